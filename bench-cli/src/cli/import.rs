@@ -13,15 +13,14 @@ use bench_report::plot::Selection;
 use bench_runner::challenge::Challenge;
 use bench_runner::options::usage::UsageError;
 use bench_runner::options::{batcher, shell};
-use bench_runner::output::wrap::wrapped;
 use bench_runner::{errln, outln};
 use bench_sweep::analysis::{FitRange, SweepRuns, conclude, names};
 use bench_sweep::campaign::import::{self, StoredRun};
-use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
-use bench_sweep::record::{RunRecord, Status, Validity, typed};
-use bench_sweep::spec::file::SPEC_FILE;
+use bench_sweep::campaign::sweep::CSV_FILE;
+use bench_sweep::record::{RunRecord, Status, Validity};
 use bench_sweep::spec::{Limits, Parameter};
-use bench_sweep::store::folder::{csv_of, files_in};
+use bench_sweep::store::folder::files_in;
+use bench_sweep::store::versions::{Lock, Relocation};
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 
@@ -61,9 +60,9 @@ pub(super) struct ImportArgs {
     /// Save the sweep in results/NAME
     #[arg(long, value_name = "NAME", conflicts_with = "out")]
     name: Option<String>,
-    /// The folder for the sweep, which must be new or empty
-    #[arg(short, long, alias = "output", value_name = "DIR", default_value = DEFAULT_OUT)]
-    out: PathBuf,
+    /// The folder for the sweep. An earlier import in it is kept as a version [default: results/imported]
+    #[arg(short, long, alias = "output", value_name = "DIR")]
+    out: Option<PathBuf>,
     #[command(flatten)]
     limits: LimitArgs,
 }
@@ -72,8 +71,12 @@ impl ImportArgs {
     fn folder(&self) -> Result<PathBuf, UsageError> {
         match &self.name {
             Some(name) => named_folder(name),
-            None => Ok(self.out.clone()),
+            None => Ok(self.out.clone().unwrap_or_else(|| DEFAULT_OUT.into())),
         }
+    }
+
+    fn names_folder(&self) -> bool {
+        self.name.is_some() || self.out.is_some()
     }
 }
 
@@ -85,7 +88,9 @@ pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
         .map(parse_timeouts)
         .transpose()?;
     let stored = of_one_workload(import::find(&args.runs)?)?;
-    ensure_free(&out, &stored)?;
+    ensure_outside_store(&out, &stored)?;
+    let _lock = Lock::take(&out)?;
+    let replaces_import = ensure_free_or_import(&out, args.names_folder())?;
     let mut found = Found::read(stored, given)?;
     if let Some(challenge) = args.challenge {
         found.keep_challenge(challenge)?;
@@ -126,6 +131,10 @@ pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
         );
     }
     warn_of_order(&runs, &timeouts);
+    if replaces_import {
+        let version = import::keep_as_version(&out, output::artifacts::is_own)?;
+        outln!("The earlier import is now {}.\n", version.display());
+    }
     import::write(&out, &records)?;
     let own = args.challenge.and_then(|it| {
         Limits::CHALLENGES
@@ -370,18 +379,35 @@ fn of_one_workload(runs: Vec<StoredRun>) -> anyhow::Result<Vec<StoredRun>> {
     Ok(kept)
 }
 
-/// Checks that writing to `out` changes neither earlier results nor a store.
-fn ensure_free(out: &Path, runs: &[StoredRun]) -> anyhow::Result<()> {
-    let refusal = |why: &str| {
+fn folder_error(out: &Path, why: &str) -> UsageError {
+    UsageError::new(format!(
+        "{} {why}; give another --out or --name",
+        out.display()
+    ))
+}
+
+/// Checks that `out` is free, or holds an import that the user has named. Returns whether it holds one.
+fn ensure_free_or_import(out: &Path, is_named: bool) -> anyhow::Result<bool> {
+    Relocation::complete(out)?;
+    if !out.is_file() && files_in(out).is_empty() {
+        return Ok(false);
+    }
+
+    ensure!(
+        import::is_import(out),
+        folder_error(out, "exists already, and is no import")
+    );
+    ensure!(
+        is_named,
         UsageError::new(format!(
-            "{} {why}; give another --out or --name",
+            "{0} exists already; --out {0} replaces that import and keeps it as a version, or give another --out or --name",
             out.display()
         ))
-    };
-    ensure!(
-        !out.is_file() && files_in(out).is_empty(),
-        refusal("exists already")
     );
+    Ok(true)
+}
+
+fn ensure_outside_store(out: &Path, runs: &[StoredRun]) -> anyhow::Result<()> {
     let existing = std::path::absolute(out)?
         .ancestors()
         .find_map(|folder| folder.canonicalize().ok());
@@ -392,7 +418,7 @@ fn ensure_free(out: &Path, runs: &[StoredRun]) -> anyhow::Result<()> {
     };
     ensure!(
         !runs.iter().filter_map(StoredRun::store).any(is_inside),
-        refusal("is in the store, which is only read")
+        folder_error(out, "is in the store, which is only read")
     );
     Ok(())
 }
@@ -491,76 +517,4 @@ pub(super) fn suggested_command(runs: &[PathBuf]) -> String {
         out = format!("{DEFAULT_OUT}-{number}").into();
     }
     command(runs, &out)
-}
-
-/// Refuses those of `paths` that have Maelstrom's runs instead of a sweep or a table, with the command that imports them.
-pub(super) fn ensure_no_runs(paths: &[PathBuf]) -> anyhow::Result<()> {
-    let runs: Vec<PathBuf> = paths
-        .iter()
-        .filter(|path| needs_import(path))
-        .cloned()
-        .collect();
-    let subject = match runs.as_slice() {
-        [] => return Ok(()),
-        [path] => format!("{} has", path.display()),
-        [path, others @ ..] => format!("{} and {} more have", path.display(), others.len()),
-    };
-
-    for path in runs.iter().filter(|path| typed::has_known_headings(path)) {
-        if let Err(error) = typed::read(path) {
-            errln!("warning: {error:#}");
-        }
-    }
-    bail!(
-        "{subject} Maelstrom's results, but no sweep or table; to make a sweep of them:\n  {}",
-        suggested_command(&runs)
-    )
-}
-
-fn needs_import(path: &Path) -> bool {
-    if path.is_dir() {
-        let is_sweep = csv_of(path).exists() || path.join(SPEC_FILE).exists();
-        return !is_sweep && !StoredRun::all_in(path).is_empty();
-    }
-    if path.is_file() && path.extension().is_some_and(|extension| extension == "edn") {
-        return true;
-    }
-
-    // The reason of a failed run in a sweep may quote Maelstrom.
-    typed::has_saved_output(path)
-        && !matches!(typed::read(path), Ok(Some(_)))
-        && StoredSweep::read(path).is_err()
-}
-
-/// Reads `path` if it is a typed table, with its horizontal axis, and says how. Returns `None` if it may be a sweep.
-///
-/// # Errors
-/// If it holds stored runs, with the command that imports them; or if the table is incomplete.
-pub(super) fn read_table(path: &Path) -> anyhow::Result<Option<(StoredSweep, Option<Parameter>)>> {
-    ensure_no_runs(&[path.to_owned()])?;
-    let csv = csv_of(path);
-    let Some(typed::TypedTable {
-        records,
-        axis,
-        notes,
-    }) = typed::read(&csv)?
-    else {
-        return Ok(None);
-    };
-    for note in notes {
-        errln!(
-            "{}",
-            wrapped(&format!("{}: {note}", csv.display()), output::prose_width()).trim_end()
-        );
-    }
-    Ok(Some((
-        StoredSweep {
-            csv,
-            records,
-            spec: None,
-            torn_line: None,
-            unread_latencies: 0,
-        },
-        axis,
-    )))
 }

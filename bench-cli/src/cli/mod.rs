@@ -21,6 +21,7 @@ pub mod doctor;
 mod flags;
 mod gate;
 mod import;
+mod input_files;
 mod latest;
 #[path = "../compat/limit_args.rs"]
 mod limit_args;

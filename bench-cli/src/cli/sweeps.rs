@@ -25,7 +25,7 @@ pub(super) struct Sweeps {
 
 impl Sweeps {
     pub fn read(paths: &[PathBuf], given: Vec<Limits>) -> anyhow::Result<Sweeps> {
-        super::import::ensure_no_runs(paths)?;
+        super::input_files::ensure_no_runs(paths)?;
         let csvs: Vec<PathBuf> = paths.iter().map(|path| csv_of(path)).collect();
         let (stored, axes): (Vec<StoredSweep>, _) = csvs
             .iter()

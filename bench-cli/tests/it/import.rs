@@ -56,7 +56,6 @@ fn the_articles_bare_results_have_a_slope_of_about_4() {
     assert!(said(&place, &format!("{import} --batch-timeout 25,50"), 2).contains("has 2 values"));
     let import = format!("{import} --batch-timeout 25,50,100,200..=0.8s:200");
     assert!(said(&place, &import, 0).contains("median = (3.9 ± "));
-    assert!(said(&place, &import, 2).contains("exists already"));
     assert!(
         place
             .records()

@@ -228,7 +228,7 @@ impl EngineArgs {
         let absolute = self
             .maelstrom
             .as_ref()
-            .map(std::path::absolute)
+            .map(|given| std::path::absolute(Places::of_process(None).locate(given)))
             .transpose()?;
         let words = |path: PathBuf| vec!["--maelstrom".to_owned(), path.display().to_string()];
         Ok(absolute.map(words).unwrap_or_default())

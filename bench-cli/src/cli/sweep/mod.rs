@@ -378,7 +378,7 @@ pub(super) fn read(path: &Path) -> anyhow::Result<StoredSweep> {
 /// Like [`read`], but also returns the parameter for the x axis, if the sweep names one. `path` may also be a table
 /// of results that the user has written by hand.
 pub(super) fn read_with_axis(path: &Path) -> anyhow::Result<(StoredSweep, Option<Parameter>)> {
-    if let Some(table) = super::import::read_table(path)? {
+    if let Some(table) = super::input_files::read_table(path)? {
         return Ok(table);
     }
     let sweep = StoredSweep::read(path)?;

@@ -27,6 +27,7 @@ mod resume;
 mod runs;
 mod saved_folders;
 mod shards;
+mod short_results;
 mod shrinking;
 mod simulated_time;
 #[cfg(linux)]

@@ -316,7 +316,7 @@ pub(crate) fn brief_reason(record: &RunRecord) -> &str {
     let reason = record.measured.reason.as_str();
     let has_count = record
         .metrics()
-        .is_some_and(|metrics| metrics.lost_count > 0);
+        .is_some_and(|metrics| (1..u64::MAX).contains(&metrics.lost_count));
     reason
         .split_once("; ")
         .filter(|_| has_count)

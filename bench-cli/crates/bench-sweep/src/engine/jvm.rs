@@ -60,6 +60,13 @@ fn java_of(launcher: &Launcher, environment: &Environment) -> Option<PathBuf> {
     }
 }
 
+/// Returns whether `launcher` is a script other than Maelstrom's own. It may bring its own Java and tools, as a container
+/// does, and need not know `--help`.
+pub(crate) fn is_users_script(launcher: &Launcher) -> bool {
+    let is_released = |script: String| is_as_released(&script);
+    !launcher.is_java() && !fs::read_to_string(&launcher.program).is_ok_and(is_released)
+}
+
 /// Returns whether `options` contain one of `words`, or name a file that may.
 fn may_choose(options: &str, words: &[&str]) -> bool {
     words

@@ -68,16 +68,26 @@ impl Places {
         Ok(is_executable(&local).then(|| script(local, "in this folder")))
     }
 
+    /// Returns the path that `given` stands for. A bare name is looked up on the `PATH`, unless it is in this folder.
+    #[doc(hidden)]
+    pub fn locate(&self, given: &Path) -> PathBuf {
+        let local: PathBuf = self.current.join(given).components().collect();
+        if local.is_file() || program_in(&local).is_some() {
+            return local;
+        }
+
+        let bare_name = given.to_str().filter(|name| !name.contains('/'));
+        bare_name
+            .and_then(|name| self.on_path(name))
+            .unwrap_or(local)
+    }
+
     /// Builds the launcher for a script, folder or jar. `origin` names the flag or variable that gave it.
     fn resolve(&self, origin: &str, given: &Path) -> anyhow::Result<Launcher> {
-        let (path, shown) = (self.current.join(given), given.display());
+        let path = self.locate(given);
+        let shown = given.display();
         if path.is_dir() {
-            let inside = ["maelstrom", "lib/maelstrom.jar", "maelstrom/maelstrom"];
-            return match inside
-                .map(|name| path.join(name))
-                .into_iter()
-                .find(|inner| inner.is_file())
-            {
+            return match program_in(&path) {
                 Some(inner) => self.resolve(origin, &inner),
                 None => {
                     bail!(
@@ -119,6 +129,14 @@ impl Places {
             env::split_paths(folders).map(|folder| self.current.join(folder).join(name));
         candidates.find(|candidate| is_executable(candidate))
     }
+}
+
+/// Finds Maelstrom's script or jar in the `folder` of its release, or in the one above.
+fn program_in(folder: &Path) -> Option<PathBuf> {
+    ["maelstrom", "lib/maelstrom.jar", "maelstrom/maelstrom"]
+        .map(|name| folder.join(name))
+        .into_iter()
+        .find(|inner| inner.is_file())
 }
 
 impl Launcher {

@@ -9,11 +9,20 @@ use super::{Finding, maelstrom};
 use crate::engine::environment::Environment;
 use crate::engine::jvm::{self, OPTION_VARIABLES};
 use crate::engine::locate::{Launcher, java_complaint};
-use crate::supervise::process::{Exit, supervise};
+use crate::record::Outcome;
+use crate::supervise::process::{Exit, log_command, supervise};
 use crate::supervise::stop::StopSignal;
 
 /// Java rejects an option or a jar within this time, whereas loading Maelstrom takes it many seconds.
 const QUICK_CHECK: Duration = Duration::from_millis(500);
+
+/// What a script prints if it cannot start Maelstrom, whatever its arguments are.
+const SIGNS_OF_BROKEN_SCRIPT: [&str; 4] = [
+    "UnsupportedClassVersionError",
+    "Unable to access jarfile",
+    "java: not found",
+    "java: command not found",
+];
 
 /// Starts Maelstrom itself and not only Java, because each version of Maelstrom needs its own version of Java.
 #[derive(Clone, Debug)]
@@ -30,6 +39,11 @@ impl StartCheck {
         }
     }
 
+    /// Returns whether Maelstrom is behind a script of the user's, whose first run is its check.
+    pub fn is_users_script(&self) -> bool {
+        jvm::is_users_script(&self.launcher)
+    }
+
     /// Returns whether the node's own variables choose the JVM or its options.
     pub fn depends_on_node_env(&self) -> bool {
         let mut names = OPTION_VARIABLES.iter().chain(&["PATH"]);
@@ -38,6 +52,10 @@ impl StartCheck {
 
     /// Returns whether Maelstrom fails at once. Does not wait for it to load.
     pub async fn fails_at_once(&self, stop: StopSignal) -> bool {
+        if self.is_users_script() {
+            return false;
+        }
+
         let mut help = self.help();
         help.stdout(Stdio::null()).stderr(Stdio::null());
         match supervise(help.into(), QUICK_CHECK, stop, || ()).await {
@@ -53,6 +71,53 @@ impl StartCheck {
             return Finding::fine("java", "starts Maelstrom");
         };
 
+        match self.explain_help(&output) {
+            fault if !self.is_users_script() => fault,
+            fault
+                if SIGNS_OF_BROKEN_SCRIPT
+                    .iter()
+                    .any(|sign| output.contains(sign)) =>
+            {
+                fault
+            }
+            _ => match correct_variables(|| self.help(), &self.environment) {
+                Some(remedy) => java_fault(&output, remedy),
+                None => Finding::fine(
+                    "java",
+                    "your script has no `test --help`, so its first run is the check",
+                ),
+            },
+        }
+    }
+
+    /// Decides whether every run would fail like the `first`, whose engine has failed.
+    pub fn after_failure(&self, first: &Outcome) -> Finding {
+        if !self.is_users_script() {
+            return self.run();
+        }
+
+        let is_broken = first.is_before_start()
+            && !first.is_transient()
+            && output_if_failed(self.help()).is_some();
+        if !is_broken {
+            return Finding::fine("maelstrom", "starts");
+        }
+        match self.run() {
+            fault if fault.is_fault() => fault,
+            _ => Finding::fault(
+                "maelstrom",
+                format!(
+                    "{} failed in the first run: {}",
+                    self.launcher.shown,
+                    first.reason()
+                ),
+                "repair that script; --dry-run prints the command of each run",
+            ),
+        }
+    }
+
+    /// Finds out why Maelstrom has printed `output` in place of its help.
+    fn explain_help(&self, output: &str) -> Finding {
         let program = if self.launcher.is_java() {
             self.launcher.program.as_os_str()
         } else {
@@ -63,16 +128,16 @@ impl StartCheck {
             return java;
         }
         if output.contains("UnsupportedClassVersionError") {
-            return java_fault(&output, install("java"));
+            return java_fault(output, install("java"));
         }
         if let Some(remedy) = correct_variables(|| self.help(), &self.environment) {
-            return java_fault(&output, remedy);
+            return java_fault(output, remedy);
         }
 
         let text = format!(
             "{} does not start, although Java does: {}",
             self.launcher.shown,
-            java_complaint(&output)
+            java_complaint(output)
         );
         Finding::fault("maelstrom", text, maelstrom::download())
     }
@@ -140,6 +205,7 @@ fn correct_variables(command: impl Fn() -> Command, environment: &Environment) -
 }
 
 fn output_if_failed(mut command: Command) -> Option<String> {
+    log_command(&command);
     match command.stdin(Stdio::null()).output() {
         Ok(output) if output.status.success() => None,
         Ok(output) => {

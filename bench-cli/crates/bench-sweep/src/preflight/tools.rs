@@ -5,35 +5,54 @@ use bench_runner::system::IS_LINUX;
 use super::Finding;
 use super::start::{StartCheck, check_java};
 use crate::engine::environment::Environment;
+use crate::engine::jvm::is_users_script;
 use crate::engine::locate::Launcher;
 
-/// Checks that Java starts and that git, gnuplot and dot are on `PATH`.
+/// Checks that Java starts and that git, gnuplot and dot are on `PATH`. Only what every run needs is a fault.
 pub fn check(launcher: Option<&Launcher>) -> Vec<Finding> {
     let environment = Environment::default();
     let java = match launcher {
         Some(launcher) => StartCheck::new(launcher, &environment).run(),
         None => check_java("java".as_ref(), &environment),
     };
-    std::iter::once(java)
-        .chain(check_path(&environment))
-        .collect()
+    let mut findings = vec![java];
+    findings.extend(check_path(launcher, &environment));
+
+    let consequence = "only the pictures of transactions' anomalies need it";
+    findings.push(require("dot", consequence, &environment).softened());
+    findings
 }
 
-/// Checks that the programs which Maelstrom calls are on the `PATH` of `environment`.
-pub(crate) fn check_path(environment: &Environment) -> [Finding; 3] {
-    let require = |program, consequence| match environment.on_path(program) {
+/// Checks that the programs which every run of Maelstrom calls are on the `PATH` of `environment`.
+pub(crate) fn check_path(launcher: Option<&Launcher>, environment: &Environment) -> [Finding; 2] {
+    let findings = [
+        require(
+            "git",
+            "without it, every Maelstrom run crashes",
+            environment,
+        ),
+        require(
+            "gnuplot",
+            "without it, every Maelstrom verdict is unknown",
+            environment,
+        ),
+    ];
+    if launcher.is_some_and(is_users_script) {
+        findings.map(Finding::softened)
+    } else {
+        findings
+    }
+}
+
+fn require(program: &str, consequence: &str, environment: &Environment) -> Finding {
+    match environment.on_path(program) {
         Some(path) => Finding::fine(program, path.display().to_string()),
         None => Finding::fault(
             program,
             format!("not on PATH; {consequence}"),
             install(program),
         ),
-    };
-    [
-        require("git", "without it, every Maelstrom run crashes"),
-        require("gnuplot", "without it, every Maelstrom verdict is unknown"),
-        require("dot", "Maelstrom draws no plots without it"),
-    ]
+    }
 }
 
 /// Returns the command that installs `program` on this operating system.

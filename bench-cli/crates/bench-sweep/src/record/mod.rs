@@ -25,7 +25,7 @@ mod routes;
 #[doc(hidden)]
 pub mod saved_output;
 mod side_table;
-mod table;
+pub(crate) mod table;
 mod table_file;
 #[doc(hidden)]
 pub mod typed;
@@ -130,6 +130,12 @@ impl RunRecord {
     #[doc(hidden)]
     pub fn has_unknown_verdict(&self) -> bool {
         !self.has_verdict() && !self.measured.reason.is_empty()
+    }
+
+    /// Returns whether the row was imported or typed, and not measured by bench-cli.
+    #[doc(hidden)]
+    pub fn is_from_elsewhere(&self) -> bool {
+        self.measured.bench_version.is_empty()
     }
 
     /// Returns whether the run had a simulated clock to its end.
@@ -460,6 +466,8 @@ pub struct Outcome {
     reason: String,
     metrics: Option<Metrics>,
     transient: bool,
+    /// Whether the engine failed before it had launched a node.
+    is_before_start: bool,
     /// The cause with which the reason begins.
     cause: Option<Cause>,
 }
@@ -480,7 +488,7 @@ impl Outcome {
             Validity::Invalid => (Status::Invalid, metrics.complaint()),
             Validity::Unknown => (Status::Unknown, metrics.complaint()),
             Validity::Valid => match metrics.stable {
-                Some(stable) if stable.max >= recovery => match missed() {
+                Some(stable) if stable.max.known() >= Some(recovery) => match missed() {
                     Some(0) => (Status::Ok, String::new()),
                     missed => (Status::LostValues, lost_values(stable.max, missed)),
                 },
@@ -492,6 +500,7 @@ impl Outcome {
             reason,
             metrics: Some(metrics),
             transient: false,
+            is_before_start: false,
             cause: None,
         }
     }
@@ -605,6 +614,7 @@ impl Outcome {
             reason: reason.into(),
             metrics: None,
             transient: false,
+            is_before_start: false,
             cause: None,
         }
     }
@@ -616,6 +626,18 @@ impl Outcome {
             status: Status::RunnerFailed,
             ..self
         }
+    }
+
+    /// Marks the failure as one of an engine that did not get as far as launching a node.
+    pub(crate) fn before_start(self) -> Outcome {
+        Outcome {
+            is_before_start: true,
+            ..self
+        }
+    }
+
+    pub(crate) fn is_before_start(&self) -> bool {
+        self.is_before_start
     }
 
     /// Appends `detail` to the reason.

@@ -1,7 +1,7 @@
 //! Extracts a run's metrics from its `results.edn`.
 //!
-//! A required key that is missing, has the wrong type or is out of range is an error that names the key; it never
-//! defaults to zero. Other keys are ignored.
+//! The verdict is required. A figure that is absent stays unknown, and never defaults to zero. One that has the wrong
+//! type or is out of range is an error that names its key. Other keys are ignored.
 
 use std::fs::File;
 use std::io::Read as _;
@@ -68,6 +68,12 @@ impl Metrics {
         Some(self.failed_operations()? as f64 / self.operations.known()?.max(1) as f64)
     }
 
+    /// Returns whether the verdict is unknown only because the checker that draws the plots has failed.
+    pub(crate) fn lacks_only_plots(&self) -> bool {
+        self.validity == Validity::Unknown
+            && matches!(&self.complaints[..], [complaint] if complaint.starts_with(":perf is unknown"))
+    }
+
     /// Explains in one sentence why the run is not valid.
     pub(super) fn complaint(&self) -> String {
         let mut parts = Vec::new();
@@ -93,7 +99,7 @@ impl Metrics {
 /// Reads the metrics from the file at `path`.
 ///
 /// # Errors
-/// If the file cannot be read, or is anything but the complete results of a run of this workload.
+/// If the file cannot be read, is cut off, or lacks the verdict on a run of this workload.
 pub fn read(path: &Path, workload: WorkloadKind) -> anyhow::Result<Metrics> {
     let shown = path.display();
     let text = text::decode(read_bytes(path)?)
@@ -113,7 +119,8 @@ pub(super) fn read_bytes(path: &Path) -> anyhow::Result<Vec<u8>> {
     read.map_err(|error| anyhow!("cannot read {shown}: {error}"))?;
     ensure!(
         bytes.len() as u64 <= MAX_BYTES,
-        "{shown} is larger than {} MiB; no results.edn is. Of a longer log, keep only the end",
+        "{shown} is larger than {} MiB; no results.edn is. If it is a log, import its store instead, such as \
+         store/latest, since a part of a log can hide lost values",
         MAX_BYTES >> 20
     );
     Ok(bytes)
@@ -122,11 +129,29 @@ pub(super) fn read_bytes(path: &Path) -> anyhow::Result<Vec<u8>> {
 /// Detects whether `results` come from a `broadcast` or a `g-set` run. Returns `None` for the other workloads, which
 /// have no stable latencies.
 pub(crate) fn workload_of(results: &Value) -> Option<WorkloadKind> {
-    results.at(&[":workload", ":stable-count"])?;
+    if !has_figures_of_set(results) {
+        return None;
+    }
     match results.at(&[":stats", ":by-f", ":add"]) {
         Some(_) => Some(WorkloadKind::GSet),
         None => Some(WorkloadKind::Broadcast),
     }
+}
+
+fn has_figures_of_set(results: &Value) -> bool {
+    [":stable-count", ":stable-latencies"]
+        .iter()
+        .any(|key| results.at(&[":workload", key]).is_some())
+}
+
+/// Returns whether the operations in `results` show that they are not those of the set `workload`.
+fn is_of_other_workload(results: &Value, workload: WorkloadKind) -> bool {
+    let adding = match workload {
+        WorkloadKind::GSet => ":add",
+        _ => ":broadcast",
+    };
+    let functions = results.at(&[":stats", ":by-f"]);
+    !has_figures_of_set(results) && functions.is_some_and(|by_name| by_name.get(adding).is_none())
 }
 
 #[doc(hidden)]
@@ -135,7 +160,7 @@ pub use self::metrics as figures;
 /// Extracts the metrics from parsed results.
 ///
 /// # Errors
-/// If `results` are not the complete results of a run of this workload.
+/// If `results` lack the verdict, have a malformed figure, or are not those of a run of this workload.
 pub fn metrics(results: &Value, workload: WorkloadKind) -> Result<Metrics, String> {
     let Value::Map(_) = results else {
         return Err("it is not a map".to_owned());
@@ -162,8 +187,6 @@ pub fn metrics(results: &Value, workload: WorkloadKind) -> Result<Metrics, Strin
         .with_value_counts(counts));
     }
 
-    // Require the workload checker's verdict, to reject files that are not a run's results.
-    ResultField::new(results, &[":workload", ":valid?"]).validity()?;
     let mut metrics = Metrics {
         validity,
         operations: count_at(results, &[":stats", ":count"])?,
@@ -174,30 +197,57 @@ pub fn metrics(results: &Value, workload: WorkloadKind) -> Result<Metrics, Strin
         msgs_per_op_all: ratio_at(results, &[":net", ":all", ":msgs-per-op"])?,
         ..Metrics::default()
     };
-
     if workload.is_set() {
-        metrics.attempt_count = count_at(results, &[":workload", ":attempt-count"])?;
-        metrics.stable_count = count_at(results, &[":workload", ":stable-count"])?;
-        metrics.lost_count = count_at(results, &[":workload", ":lost-count"])?;
-        metrics.never_read_count = count_at(results, &[":workload", ":never-read-count"])?;
-        metrics.stable = ResultField::new(results, &[":workload", ":stable-latencies"])
-            .optional(ResultField::latencies)?;
-        if metrics.stable.is_some() != (metrics.stable_count > 0) {
-            return Err(
-                ":stable-latencies and :stable-count in :workload contradict each other".to_owned(),
-            );
+        if is_of_other_workload(results, workload) {
+            return Err("its operations are those of another workload".to_owned());
         }
+        add_figures_of_set(&mut metrics, results)?;
     }
 
-    if metrics.operations > 0 && metrics.msgs_per_op.is_none() {
-        return Err(":net :servers has no :msgs-per-op although there were operations".to_owned());
+    let has_lost_values = metrics.lost_count.known() > Some(0);
+    metrics.complaints = complaints(results, has_lost_values);
+    if has_lost_values || has_invalid_checker(results) {
+        // Maelstrom's own verdict says so too, but a script in its place may always write `true`.
+        metrics.validity = Validity::Invalid;
     }
-    metrics.complaints = complaints(results, metrics.lost_count > 0);
+
+    let has_figures = metrics.msgs_per_op.is_some()
+        || metrics.stable.is_some()
+        || metrics.operations.known().is_some();
+    if metrics.validity == Validity::Valid && !has_figures {
+        return Err(
+            "it has neither :net :servers :msgs-per-op nor :workload :stable-latencies".to_owned(),
+        );
+    }
     Ok(metrics)
 }
 
+/// Adds the counts of values and their stable latencies, which only `broadcast` and `g-set` have.
+fn add_figures_of_set(metrics: &mut Metrics, results: &Value) -> Result<(), String> {
+    metrics.attempt_count = count_at(results, &[":workload", ":attempt-count"])?;
+    metrics.stable_count = count_at(results, &[":workload", ":stable-count"])?;
+    metrics.lost_count = count_at(results, &[":workload", ":lost-count"])?;
+    metrics.never_read_count = count_at(results, &[":workload", ":never-read-count"])?;
+    metrics.stable = ResultField::new(results, &[":workload", ":stable-latencies"])
+        .optional(ResultField::latencies)?;
+
+    if metrics.stable.is_some() && metrics.stable_count == 0 {
+        return Err(
+            ":stable-latencies and :stable-count in :workload contradict each other".to_owned(),
+        );
+    }
+    Ok(())
+}
+
+fn has_invalid_checker(results: &Value) -> bool {
+    let mut checkers = results.entries().unwrap_or_default().iter();
+    checkers.any(|(_, result)| result.get(":valid?") == Some(&Value::Bool(false)))
+}
+
+/// Reads a count, which is `u64::MISSING` if the results lack it.
 fn count_at(results: &Value, path: &[&str]) -> Result<u64, String> {
-    ResultField::new(results, path).count()
+    let count = ResultField::new(results, path).optional(ResultField::count)?;
+    Ok(count.unwrap_or(u64::MISSING))
 }
 
 fn ratio_at(results: &Value, path: &[&str]) -> Result<Option<f64>, String> {
@@ -271,7 +321,8 @@ impl<'a> ResultField<'a> {
             path: format!("{} {}", self.path, keys[0]),
             value,
         };
-        field.count().map(Duration::from_millis)
+        let ms = field.optional(ResultField::count)?;
+        Ok(ms.map_or(Duration::MISSING, Duration::from_millis))
     }
 
     fn latencies(self) -> Result<StableLatencies, String> {
@@ -290,7 +341,10 @@ impl<'a> ResultField<'a> {
             p99,
             max,
         } = latencies;
-        if [p0, p50, p95, p99, max].is_sorted() {
+        let known = [p0, p50, p95, p99, max].map(Duration::known);
+        if known.iter().all(Option::is_none) {
+            Err(self.mismatch("a map of quantiles, such as {0.5 412, 1 790}"))
+        } else if known.iter().flatten().is_sorted() {
             Ok(latencies)
         } else {
             Err(self.mismatch("in rising order"))
@@ -376,8 +430,38 @@ mod tests {
         assert_eq!(metrics.stable.unwrap().p95, Duration::from_millis(20));
     }
 
+    const SHORT: &str = "{:net {:servers {:msgs-per-op 3.5}}
+        :workload {:stable-latencies {0.5 100, 1 500}} :valid? true}";
+
     #[test]
-    fn a_missing_or_wrong_metric_is_named() {
+    fn absent_figures_stay_unknown() {
+        let metrics = parse(SHORT).unwrap();
+        let stable = metrics.stable.unwrap();
+        assert_eq!(metrics.validity, Validity::Valid);
+        assert_eq!(metrics.msgs_per_op, Some(3.5));
+        assert_eq!(stable.p50, Duration::from_millis(100));
+        assert_eq!(stable.p95.known(), None);
+        assert_eq!(metrics.operations.known(), None);
+        assert_eq!(metrics.lost_count.known(), None);
+    }
+
+    #[test]
+    fn a_checker_that_objects_outweighs_the_verdict() {
+        for objection in [":lost-count 2", ":valid? false"] {
+            let results = SHORT.replace(":workload {", &format!(":workload {{{objection} "));
+            assert_eq!(parse(&results).unwrap().validity, Validity::Invalid);
+        }
+    }
+
+    #[test]
+    fn the_results_of_another_workload_are_refused() {
+        let echo =
+            "{:stats {:count 3 :by-f {:echo {:count 3}}} :workload {:valid? true} :valid? true}";
+        assert!(parse(echo).unwrap_err().contains("another workload"));
+    }
+
+    #[test]
+    fn a_missing_verdict_or_a_wrong_metric_is_named() {
         for (from, to, problem) in [
             ("        :valid? true}", "}", ":valid? is missing"),
             (
@@ -385,7 +469,6 @@ mod tests {
                 ":valid? :maybe}",
                 ":valid? should be true, false or :unknown, not :maybe",
             ),
-            (":lost-count 0", "", ":workload :lost-count is missing"),
             (
                 ":lost-count 0",
                 ":lost-count \"0\"",
@@ -402,19 +485,9 @@ mod tests {
                 ":stats :count should be a count, not -1",
             ),
             (
-                " 0.95 20,",
-                "",
-                ":workload :stable-latencies 0.95 is missing",
-            ),
-            (
                 "{:msgs-per-op 1}",
                 "{:msgs-per-op -1.0}",
                 ":net :servers :msgs-per-op should be a number of at least 0, not -1.0",
-            ),
-            (
-                "{:msgs-per-op 1}",
-                "{}",
-                ":net :servers has no :msgs-per-op although there were operations",
             ),
             (
                 ":stable-count 5",

@@ -9,7 +9,7 @@ use super::{cell, columns};
 const MAX_HEADER_LINE: usize = 20;
 
 /// A table within a file's text, with its detected delimiter and decimal separator.
-pub(super) struct Table<'a> {
+pub(crate) struct Table<'a> {
     /// The text from the header line onwards.
     text: &'a str,
     lines_above: usize,
@@ -28,7 +28,7 @@ impl<'a> Table<'a> {
     ///
     /// # Errors
     /// If there is no such header, returns the first required column that the best candidate lacks.
-    pub(super) fn find(
+    pub(crate) fn find(
         text: &'a str,
         required: &[&'static str],
     ) -> Result<Table<'a>, &'static str> {

@@ -23,6 +23,7 @@ use crate::analysis::plan::SkipReason;
 use crate::analysis::runs::{Check, NodeVariant};
 use crate::analysis::{FitRange, SweepRuns};
 use crate::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER};
+use crate::engine::locate::Places;
 use crate::record::attempts::ATTEMPTS_FILE;
 use crate::record::csv_file::Rows;
 use crate::record::{ALL_RUNS_FILE, all_runs};
@@ -570,7 +571,7 @@ pub fn maelstrom_in(folder: &Path) -> anyhow::Result<Option<PathBuf>> {
 }
 
 pub(crate) fn write_maelstrom(folder: &Path, given: &Path) -> anyhow::Result<()> {
-    let path = std::path::absolute(given)?;
+    let path = Places::of_process(None).locate(given);
     replace_file(
         &folder.join(MAELSTROM_FILE),
         &toml::to_string(&MaelstromFile { path })?,

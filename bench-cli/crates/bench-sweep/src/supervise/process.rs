@@ -7,6 +7,7 @@ use std::io;
 use std::process::ExitStatus;
 use std::time::Duration;
 
+use bench_runner::options::shell;
 use bench_runner::process::capabilities;
 use bench_runner::process::group::ProcessGroup;
 use nix::sys::resource::{UsageWho, getrusage};
@@ -62,6 +63,7 @@ pub(crate) async fn supervise_until(
     mut is_hung: impl FnMut(u32) -> bool + Send,
 ) -> io::Result<Exit> {
     capabilities::drop_sys_time()?;
+    log_command(command.as_std());
     let mut child = command.process_group(0).kill_on_drop(true).spawn()?;
     // Dropping `group` kills the group on every exit path, including a panic.
     let leader = child.id().expect("nobody has waited for it");
@@ -89,6 +91,20 @@ pub(crate) async fn supervise_until(
     log::info!("{group} has reached its deadline");
     terminate(&group, &mut child, &mut stop).await;
     Ok(Exit::TimedOut)
+}
+
+/// Logs the command line of a child that is about to start.
+pub(crate) fn log_command(command: &std::process::Command) {
+    if !log::log_enabled!(log::Level::Debug) {
+        return;
+    }
+
+    let words = std::iter::once(command.get_program()).chain(command.get_args());
+    let words: Vec<String> = words
+        .map(|word| word.to_string_lossy().into_owned())
+        .collect();
+    let folder = command.get_current_dir().unwrap_or(".".as_ref());
+    log::debug!("starting in {}: {}", folder.display(), shell::join(&words));
 }
 
 /// Sleeps for `duration`, not counting the time in which this process is suspended, as by Ctrl-Z. However long a suspension

@@ -4,8 +4,10 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 use bench_harness::plural::count;
+use bench_runner::options::shell;
 use bench_runner::output::wrap::wrapped;
 use bench_sweep::analysis::Conclusions;
+use bench_sweep::campaign::sweep::CSV_FILE;
 
 use crate::sentences::failures::{self, Section};
 
@@ -35,7 +37,7 @@ pub fn render(
         Detail::Short => text.extend(
             failures::in_brief(conclusions)
                 .iter()
-                .map(|section| without_logs(section, width)),
+                .map(|section| without_logs(section, &verbose_form(conclusions, directory), width)),
         ),
         Detail::Full => text.extend(
             failures::sections(conclusions)
@@ -46,8 +48,29 @@ pub fn render(
     text
 }
 
-fn without_logs(Section { heading, groups }: &Section<'_>, width: usize) -> String {
-    let mut text = wrapped(&format!("{heading} (-v shows details and logs):"), width);
+/// Returns what to type for the details. `import` has no `-v`.
+fn verbose_form(conclusions: &Conclusions<'_>, directory: &Path) -> String {
+    let is_import = conclusions
+        .records()
+        .iter()
+        .all(|record| record.is_from_elsewhere())
+        && directory.join(CSV_FILE).exists();
+    if is_import {
+        format!("`bench-cli plot {} -v`", shell::path(directory))
+    } else {
+        "-v".to_owned()
+    }
+}
+
+fn without_logs(
+    Section { heading, groups }: &Section<'_>,
+    verbose_form: &str,
+    width: usize,
+) -> String {
+    let mut text = wrapped(
+        &format!("{heading} ({verbose_form} shows details and logs):"),
+        width,
+    );
     for group in groups.iter().take(MAX_SHORT_REASONS) {
         text.push_str(&wrapped(&format!("  {}", group.text()), width));
     }

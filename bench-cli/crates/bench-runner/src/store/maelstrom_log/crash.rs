@@ -8,7 +8,8 @@ use bench_harness::edn;
 use bench_harness::history::{History, MalformedReply};
 use bench_harness::run::SetupError;
 
-use super::{refusals, tail, without_class};
+use super::refusals::refusals_in_text;
+use super::{FILE, refusals, tail, without_class};
 use crate::error::RunError;
 use crate::output_tail::OutputTail;
 use crate::store::abort::on_one_line;
@@ -27,11 +28,21 @@ pub fn reported_crash(log: &Path) -> Option<String> {
 
 /// Returns the last crash that the text of a log reports, on one line. The run's files are in `directory`.
 pub fn crash_in(log: &str, directory: &Path) -> Option<String> {
+    describe_crash(log, Some(directory))
+}
+
+/// Like [`crash_in`], for a log that was saved without the run's files.
+#[doc(hidden)]
+pub fn crash_in_text(log: &str) -> Option<String> {
+    describe_crash(log, None)
+}
+
+fn describe_crash(log: &str, directory: Option<&Path>) -> Option<String> {
     let report = without_class(log.rsplit_once(CRASHED)?.1);
     let reason = match node_crash(report, directory) {
         Some(error) => error.brief(),
         None => match set_up_error(report) {
-            Some(error) => set_up_reason(error, directory),
+            Some(error) => set_up_reason(error, log, directory),
             None => report.lines().next().unwrap_or_default().to_owned(),
         },
     };
@@ -55,7 +66,8 @@ pub fn blames_node(log: &str) -> bool {
     let report = without_class(report);
     split_crash(report).is_some()
         || set_up_error(report).is_some()
-        || report.starts_with("Cannot run program")
+        // Maelstrom calls git to note its own revision.
+        || report.starts_with("Cannot run program") && !report.starts_with("Cannot run program \"git\"")
 }
 
 /// Returns the last Java exception in a log, without its stack trace. Of a chain of exceptions, that is the root cause.
@@ -103,7 +115,12 @@ fn split_crash(report: &str) -> Option<(&str, i32, &str)> {
     Some((node, rest.split('.').next()?.parse().ok()?, rest))
 }
 
-fn node_crash(report: &str, directory: &Path) -> Option<RunError> {
+/// Reads what `node` has written to stderr, if the run's files are at hand.
+fn stderr_of(node: &str, directory: Option<&Path>) -> Option<Vec<u8>> {
+    fs::read(node_logs::path(directory?, node)).ok()
+}
+
+fn node_crash(report: &str, directory: Option<&Path>) -> Option<RunError> {
     let (node, status, rest) = split_crash(report)?;
     // Java reports signal N as 128 + N, and cannot tell it from an exit with that status.
     let what = match status - 128 {
@@ -123,8 +140,7 @@ fn node_crash(report: &str, directory: &Path) -> Option<RunError> {
                 .into(),
         )
     };
-    let log = fs::read(node_logs::path(directory, node))
-        .ok()
+    let log = stderr_of(node, directory)
         .filter(|log| !log.is_empty())
         .or_else(quoted);
     let tail = Box::new(OutputTail::from_stderr(&log.unwrap_or_default()));
@@ -178,8 +194,8 @@ fn set_up_error(report: &str) -> Option<SetupError> {
     })
 }
 
-/// Describes `error` with what the run's files add: the node, and what it wrote.
-fn set_up_reason(mut error: SetupError, directory: &Path) -> String {
+/// Describes `error` with what the rest of the `log` and the run's files add: the node, and what it wrote.
+fn set_up_reason(mut error: SetupError, log: &str, directory: Option<&Path>) -> String {
     let is_silent = matches!(error, SetupError::Silent { .. });
     let (SetupError::Silent { node, rpc, .. }
     | SetupError::Unread { node, rpc }
@@ -190,15 +206,18 @@ fn set_up_reason(mut error: SetupError, directory: &Path) -> String {
         ProtocolError::SecondInit => *rpc != "init",
         _ => true,
     };
-    let refusals = if is_silent {
-        refusals(directory, &History::default())
-    } else {
-        Vec::new()
+    let refusals = match directory {
+        _ if !is_silent => Vec::new(),
+        // The text may be only the end of the log.
+        Some(directory) if directory.join(FILE).exists() => {
+            refusals(directory, &History::default())
+        }
+        _ => refusals_in_text(log),
     };
     let refused = refusals
         .into_iter()
         .find(|(name, refusal)| is_cause(refusal) && [name, UNNAMED].contains(&&**node));
-    let recording = Recording::read(directory).ok();
+    let recording = directory.and_then(|directory| Recording::read(directory).ok());
     if node == UNNAMED {
         let from_journal = || {
             let reply = (!is_silent).then_some("error");
@@ -220,7 +239,7 @@ fn set_up_reason(mut error: SetupError, directory: &Path) -> String {
             }
         }
     }
-    let log = fs::read(node_logs::path(directory, node)).unwrap_or_default();
+    let stderr = stderr_of(node, directory);
     let refused = refused.map(|(_, refusal)| refusal);
     let breach = recording
         .filter(|_| is_silent)
@@ -237,9 +256,13 @@ fn set_up_reason(mut error: SetupError, directory: &Path) -> String {
         refused,
         breach,
         stdout: "…".to_owned(),
-        ..OutputTail::from_stderr(&log)
+        ..OutputTail::from_stderr(stderr.as_deref().unwrap_or_default())
     });
-    RunError::SetUp { error, tail }.brief()
+    let error = RunError::SetUp { error, tail };
+    match stderr {
+        Some(_) => error.brief(),
+        None => error.headline(),
+    }
 }
 
 #[cfg(test)]

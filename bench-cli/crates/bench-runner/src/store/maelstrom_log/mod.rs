@@ -9,7 +9,8 @@ use std::path::Path;
 
 pub(super) use crash::crash_status;
 pub use crash::{
-    blames_node, crash_in, exception_in, is_slow_start, node_crash_in, reported_crash,
+    blames_node, crash_in, crash_in_text, exception_in, is_slow_start, node_crash_in,
+    reported_crash,
 };
 pub(crate) use refusals::refusals;
 

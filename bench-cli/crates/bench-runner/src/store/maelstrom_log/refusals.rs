@@ -22,14 +22,20 @@ pub(crate) fn refusals(directory: &Path, history: &History) -> Vec<(String, Prot
     let Ok(file) = File::open(directory.join(FILE)) else {
         return Vec::new();
     };
+    refusals_in(BufReader::new(file), history)
+}
+
+/// Like [`refusals`], for the text of a log.
+pub(super) fn refusals_in_text(log: &str) -> Vec<(String, ProtocolError)> {
+    refusals_in(log.as_bytes(), &History::default())
+}
+
+fn refusals_in(log: impl BufRead, history: &History) -> Vec<(String, ProtocolError)> {
     let classify = |(node, report): (String, String)| {
         let error = protocol_error(&node, without_class(&report), history);
         (node, error)
     };
-    reports(BufReader::new(file))
-        .into_iter()
-        .map(classify)
-        .collect()
+    reports(log).into_iter().map(classify).collect()
 }
 
 /// Returns the exception, without its stack trace, that ended each reader of a node's stdout.
@@ -41,14 +47,13 @@ fn reports(log: impl BufRead) -> Vec<(String, String)> {
             .to_owned()
     });
     // The nodes leave the network one by one, so the messages of correct nodes are refused from then on.
-    let mut lines = lines.take_while(|line| !line.contains("] maelstrom.db: Tearing down "));
+    let mut lines = lines.take_while(|line| !begins_teardown(line));
     let mut reports = Vec::new();
     while let Some(line) = lines.next() {
-        let thread = line.strip_suffix(" stdout] maelstrom.process: Error!");
-        if let Some((_, node)) = thread.and_then(|start| start.rsplit_once('[')) {
+        if let Some(node) = node_of_failed_reader(&line) {
             let report: Vec<String> = lines
                 .by_ref()
-                .take_while(|line| !line.starts_with("\tat "))
+                .take_while(|line| !is_stack_frame(line))
                 .collect();
             reports.push((node.to_owned(), report.join("\n")));
         } else if let Some((before, stray)) = line.split_once(NOT_JSON)
@@ -64,6 +69,24 @@ fn reports(log: impl BufRead) -> Vec<(String, String)> {
         }
     }
     reports
+}
+
+/// `jepsen.log` and the terminal have a layout each.
+fn begins_teardown(line: &str) -> bool {
+    line.contains("] maelstrom.db: Tearing down ") || line.contains(" - maelstrom.db Tearing down ")
+}
+
+/// Returns the node if `line` says, in either layout, that the reader of its stdout has failed.
+fn node_of_failed_reader(line: &str) -> Option<&str> {
+    let start = line
+        .strip_suffix(" stdout] maelstrom.process: Error!")
+        .or_else(|| line.strip_suffix(" stdout - maelstrom.process Error!"))?;
+    start.rsplit(['[', ' ']).next()
+}
+
+/// A terminal may have turned the tab into spaces.
+fn is_stack_frame(line: &str) -> bool {
+    line.starts_with(char::is_whitespace) && line.trim_start().starts_with("at ")
 }
 
 fn protocol_error(node: &str, report: &str, history: &History) -> ProtocolError {

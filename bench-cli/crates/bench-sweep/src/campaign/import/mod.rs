@@ -1,6 +1,7 @@
 //! Turns runs that were made by hand into the rows of a sweep. Their folders are only read.
 
 mod arguments;
+mod earlier;
 
 use std::collections::HashSet;
 use std::fs;
@@ -17,6 +18,7 @@ use bench_runner::{listing, text};
 use jiff::Timestamp;
 
 pub use self::arguments::logged_timeouts;
+pub use self::earlier::{is_import, keep_as_version};
 use super::sweep::CSV_FILE;
 use crate::engine::EngineResult;
 use crate::engine::child::stored;
@@ -268,13 +270,15 @@ impl StoredRun {
         } else {
             results
         };
+        if results::read(&path, WorkloadKind::Broadcast).is_ok() {
+            return Ok(vec![self]);
+        }
+
         let runs = saved_output::read(&path)?;
         let is_edn = path.extension().is_some_and(|extension| extension == "edn");
         let has_results = runs.iter().any(|run| run.content != Content::Unfinished);
         // The reader of `results.edn` says best what is wrong with such a file.
-        if !has_results && (is_edn || has_log)
-            || results::read(&path, WorkloadKind::Broadcast).is_ok()
-        {
+        if !has_results && (is_edn || has_log) {
             return Ok(vec![self]);
         }
         ensure!(

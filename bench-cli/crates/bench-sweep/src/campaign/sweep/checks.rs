@@ -152,7 +152,7 @@ pub(super) async fn check(
         if !runs.is_empty() && runs.iter().all(has_undefined_latency) {
             findings.push(Finding::fault(
                 "--latency 0",
-                "Maelstrom divides by the mean of an exponential latency",
+                "Maelstrom cannot draw a uniform or an exponential latency with a mean of 0",
                 "give a latency above 0, or --latency-dist constant",
             ));
         }
@@ -183,8 +183,10 @@ async fn check_installation(
     findings: &mut Vec<Finding>,
 ) -> anyhow::Result<Option<StartCheck>> {
     let environment = Environment::from_node(&options.node_command(run)?);
-    let start = StartCheck::new(&options.programs.maelstrom()?, &environment);
-    let tools = tools::check_path(&environment);
+    let launcher = options.programs.maelstrom()?;
+    let start = StartCheck::new(&launcher, &environment);
+    let mut tools = tools::check_path(Some(&launcher), &environment).to_vec();
+    tools.retain(Finding::is_fault);
 
     // A sweep that cannot start must not remove the one that it replaces.
     let removes_rows =
@@ -195,7 +197,7 @@ async fn check_installation(
         || start.fails_at_once(options.stop.clone()).await;
     let unfinished = if must_wait {
         findings.push(start.run());
-        None
+        start.is_users_script().then_some(start)
     } else {
         Some(start)
     };
@@ -240,5 +242,5 @@ pub(super) fn ensure_no_fault_of_maelstrom(
 
 fn has_undefined_latency(run: &RunSpec) -> bool {
     let latency = run.settings.latency;
-    latency.mean.is_zero() && latency.distribution == LatencyDistribution::Exponential
+    latency.mean.is_zero() && latency.distribution != LatencyDistribution::Constant
 }

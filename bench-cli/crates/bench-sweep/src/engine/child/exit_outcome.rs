@@ -24,9 +24,10 @@ use bench_runner::store::maelstrom_log::{crash_in, exception_in};
 use bench_runner::store::{METRICS_FILE, maelstrom_log, termination};
 
 use super::messages::{MessageFigures, Recording};
-use crate::engine::locate::java_complaint;
+use super::without_results;
 use crate::record::{
-    Distribution, Metrics, Outcome, StableLatencies, Status, Validity, results, results_edn,
+    Distribution, MaybeMissing as _, Metrics, Outcome, StableLatencies, Status, Validity, results,
+    results_edn,
 };
 
 /// The exit status of an engine whose test has crashed.
@@ -55,7 +56,22 @@ impl RunFiles {
         }
     }
 
-    fn text(&self, name: &str) -> Option<String> {
+    pub(super) fn results_path(&self) -> PathBuf {
+        self.store.join("results.edn")
+    }
+
+    pub(super) fn has_store(&self) -> bool {
+        self.store.exists()
+    }
+
+    /// Returns the end of the log that Maelstrom keeps in the store, even if a script has swallowed its output.
+    fn stored_log(&self) -> Option<String> {
+        [self.store.with_file_name("current"), self.store.clone()]
+            .iter()
+            .find_map(|folder| maelstrom_log::tail(&folder.join("jepsen.log")).ok())
+    }
+
+    pub(super) fn text(&self, name: &str) -> Option<String> {
         std::fs::read_to_string(self.store.join(name)).ok()
     }
 
@@ -223,39 +239,63 @@ pub(super) fn classify(
                 .transient();
         }
     };
-    // If no results folder was created, exit status 1 or 2 means that Java failed to start Maelstrom. It is
-    // not a verdict on the node.
-    if expected != Validity::Valid && !files.store.exists() {
-        let crash = Outcome::failed(
-            Status::RunnerFailed,
-            format!("Maelstrom did not start: {}", java_complaint(log)),
-        );
-        return if lacks_memory {
-            crash.transient()
-        } else {
-            crash
-        };
-    }
-    let results = files.store.join("results.edn");
-    match results::read(&results, settings.workload) {
-        // If a checker throws an exception, Maelstrom may write a results file that is not valid EDN.
-        Err(error) if expected == Validity::Unknown && results.exists() => with_details(
-            Outcome::failed(Status::Unknown, error.to_string()),
-            files,
-            settings,
-        ),
-        Err(error) => Outcome::failed(Status::Unreadable, error.to_string()),
+
+    match results::read(&files.results_path(), settings.workload) {
         // Our own runner's status also reflects its findings, and more of them in a replay. The sweep judges these itself.
-        Ok(metrics) if metrics.validity != expected && files.metrics().is_none() => {
+        Ok(metrics)
+            if metrics.validity == Validity::Valid
+                && expected != Validity::Valid
+                && files.metrics().is_none() =>
+        {
             Outcome::failed(
                 Status::Unreadable,
-                format!(
-                    "exit status and results.edn contradict each other: {expected:?}, {:?}",
-                    metrics.validity
-                ),
+                format!("exit status and results.edn contradict each other: {expected:?}, Valid"),
             )
         }
-        Ok(metrics) => from_metrics(metrics, files, settings),
+        // A failure counts whatever the exit status is, since a script that pipes into `tee` always exits with 0.
+        Ok(metrics) => excusing_plots(metrics, |metrics| from_metrics(metrics, files, settings)),
+        // If a checker throws an exception, Maelstrom may write a results file that is not valid EDN.
+        Err(error) if expected == Validity::Unknown && files.results_path().exists() => {
+            let outcome = Outcome::failed(Status::Unknown, error.to_string());
+            with_details(outcome, files, settings)
+        }
+        Err(error) => {
+            let stored_log = files.stored_log().unwrap_or_default();
+            let log_of_crash = [log, &stored_log]
+                .into_iter()
+                .find(|log| crash_in(log, &files.store).is_some())
+                .or(files.abort_reason().map(|_| log));
+            let outcome = match log_of_crash {
+                Some(log) => classify_abort(CRASHED_STATUS, files, log),
+                None => without_results::classify(expected, &error, files, log, settings),
+            };
+            if lacks_memory && outcome.status() == Status::RunnerFailed {
+                outcome.transient()
+            } else {
+                outcome
+            }
+        }
+    }
+}
+
+/// Judges `metrics` with `judge`. If Maelstrom could only not draw its plots, the node is blamed for nothing else than
+/// what the rest of the results shows.
+pub(super) fn excusing_plots(metrics: Metrics, judge: impl Fn(Metrics) -> Outcome) -> Outcome {
+    if !metrics.lacks_only_plots() {
+        return judge(metrics);
+    }
+
+    let outcome = judge(Metrics {
+        validity: Validity::Valid,
+        complaints: Vec::new(),
+        ..metrics
+    });
+    match outcome.status() {
+        Status::Ok => Outcome::failed(
+            Status::RunnerFailed,
+            "Maelstrom gave no verdict, because it could not draw its plots; install gnuplot where Maelstrom runs",
+        ),
+        _ => outcome,
     }
 }
 
@@ -270,6 +310,7 @@ fn classify_abort(code: i32, files: &RunFiles, log: &str) -> Outcome {
             Status::RunnerFailed,
             format!("no node was launched: {reason}"),
         )
+        .before_start()
     } else {
         Outcome::failed(Status::Crashed, reason)
     }
@@ -278,8 +319,9 @@ fn classify_abort(code: i32, files: &RunFiles, log: &str) -> Outcome {
 /// Classifies a run by its results, and completes them from its history.
 pub(super) fn from_metrics(mut metrics: Metrics, files: &RunFiles, settings: &Settings) -> Outcome {
     metrics.operation_latencies = files.history().and_then(StableLatencies::of_operations);
-    if let Some(history) = files.history().filter(|_| metrics.operations == 0) {
-        // Maelstrom's checker aborted before counting the operations, so count them here.
+    let lacks_counts = matches!(metrics.operations.known(), None | Some(0));
+    if let Some(history) = files.history().filter(|_| lacks_counts) {
+        // The results are short, or Maelstrom's checker aborted before it counted the operations.
         let stats = Stats::of(history);
         let Outcomes { ok, fail, info } = stats.all();
         (metrics.operations, metrics.fail_count, metrics.info_count) =
@@ -426,7 +468,7 @@ mod tests {
             classify(ExitStatus::from_raw(status), &files, log, &settings)
         };
         let exit = |code: i32| ended(code << 8, "bad flag\n");
-        assert_eq!(exit(0).status(), Status::Unreadable);
+        assert_eq!(exit(0).status(), Status::RunnerFailed);
         let no_java = ended(
             1 << 8,
             "Unrecognized option: -Xfoo\nError: Could not create the Java Virtual Machine.",

@@ -6,6 +6,7 @@
 //! | `monitor` | watches the running child: its `phases`, its `heartbeat` and its `deadline` |
 //! | `footprint`, `fixed_resource` | measure its cores and memory, and find a port or a file that two runs could not share |
 //! | `exit_outcome`, `messages`, `lost_replies` | read the files that it leaves |
+//! | `without_results` | decides who is to blame if it leaves no readable results |
 
 mod arguments;
 mod deadline;
@@ -19,6 +20,7 @@ mod monitor;
 mod phases;
 mod spawn_maelstrom;
 pub(crate) mod stored;
+mod without_results;
 
 use std::path::{Path, PathBuf};
 

@@ -148,7 +148,9 @@ impl Engine {
             Err(NoResult::Interrupted) => Err(Interrupted),
             Err(NoResult::Io(error)) => {
                 let reason = format!("cannot run {}: {error}", self.launcher.program.display());
-                Ok(Outcome::failed(Status::RunnerFailed, reason).into())
+                Ok(Outcome::failed(Status::RunnerFailed, reason)
+                    .before_start()
+                    .into())
             }
         }
     }

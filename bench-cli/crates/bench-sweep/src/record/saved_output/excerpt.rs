@@ -1,6 +1,7 @@
 //! Reads pieces of results that were pasted into prose or a comment, with unbalanced brackets and `...` between them.
 //!
-//! Figures only get the verdict and the counts of their own [`Fragment`].
+//! Figures get the verdict and the counts of their own [`Fragment`]. In doubt, a failure counts and a pass does not, so
+//! the only result of a text also gets a failure that follows it.
 
 use anyhow::{bail, ensure};
 
@@ -36,6 +37,8 @@ struct Group<'a> {
     own: &'a [Fragment<'a>],
     /// The same, with the adjacent fragments that have no figures.
     surroundings: &'a [Fragment<'a>],
+    /// All fragments from its first figure on.
+    from_start: &'a [Fragment<'a>],
 }
 
 fn group<'a>(fragments: &'a [Fragment<'a>]) -> Vec<Group<'a>> {
@@ -58,6 +61,7 @@ fn group<'a>(fragments: &'a [Fragment<'a>]) -> Vec<Group<'a>> {
                 line,
                 own: &fragments[start..end],
                 surroundings: &fragments[start - before..end + after],
+                from_start: &fragments[start..],
             });
         }
     }
@@ -98,7 +102,9 @@ impl Group<'_> {
         let metrics = self.metrics();
         self.ensure_unambiguous(&metrics, result_count)?;
 
-        let verdict = self.verdict();
+        let verdict = self
+            .verdict()
+            .or_else(|| self.later_failure().filter(|_| result_count == 1));
         let metrics = Metrics {
             validity: verdict.unwrap_or(Validity::Unknown),
             ..metrics
@@ -132,11 +138,8 @@ impl Group<'_> {
     /// An objection beside either map fails the run, but a run only passes if both maps share the verdict.
     fn verdict(&self) -> Option<Validity> {
         let is_stated = |verdict: &Validity| {
-            self.with_figures().any(|fragment| {
-                fragment
-                    .verdict
-                    .is_some_and(|(stated, _)| stated == *verdict)
-            })
+            self.with_figures()
+                .any(|fragment| fragment.states(*verdict))
         };
         match [Validity::Invalid, Validity::Unknown, Validity::Valid]
             .into_iter()
@@ -147,14 +150,30 @@ impl Group<'_> {
         }
     }
 
+    /// Returns a failure that is stated after the first figure. One before it may be that of an earlier attempt.
+    fn later_failure(&self) -> Option<Validity> {
+        let is_stated = |verdict: &Validity| {
+            self.from_start
+                .iter()
+                .any(|fragment| fragment.states(*verdict))
+        };
+        [Validity::Invalid, Validity::Unknown]
+            .into_iter()
+            .find(is_stated)
+    }
+
     fn doubt(&self) -> Option<String> {
-        let (_, verdict_line) = self
+        let (verdict, verdict_line) = self
             .surroundings
             .iter()
             .rev()
             .find_map(|fragment| fragment.verdict)?;
+        let nearby = match verdict {
+            Validity::Valid => "one",
+            Validity::Invalid | Validity::Unknown => "failure",
+        };
         Some(format!(
-            "the figures at line {} have no verdict, since the one at line {verdict_line} may be of another run; \
+            "the figures at line {} have no verdict, since the {nearby} at line {verdict_line} may be of another run; \
              paste a run's figures and its verdict as one block",
             self.line
         ))

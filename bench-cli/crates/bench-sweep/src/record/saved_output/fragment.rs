@@ -161,6 +161,10 @@ impl<'a> Fragment<'a> {
         self.keys.contains(&key)
     }
 
+    pub(super) fn states(&self, verdict: Validity) -> bool {
+        self.verdict.is_some_and(|(stated, _)| stated == verdict)
+    }
+
     pub(super) fn is_complete(&self) -> bool {
         self.has(":servers") && self.has(":stable-latencies")
     }
@@ -174,7 +178,9 @@ impl<'a> Fragment<'a> {
         let ended = std::mem::replace(self, Fragment::new());
         match fragments.last_mut() {
             Some(last) if last.figures_line.is_none() && ended.figures_line.is_none() => {
-                last.verdict = last.verdict.or(ended.verdict);
+                if let Some((verdict, line)) = ended.verdict {
+                    last.state(verdict, line);
+                }
                 last.other_ratio_line = last.other_ratio_line.or(ended.other_ratio_line);
                 last.is_finished |= ended.is_finished;
             }

@@ -21,7 +21,7 @@ use bench_runner::text;
 
 use self::lines::LineNumbers;
 pub use self::whole_log::StoreFiles;
-use super::{Metrics, results, results_edn};
+use super::{Metrics, Validity, results, results_edn};
 
 /// Maelstrom's results begin with its first checker.
 const START_OF_RESULTS: &str = "{:perf";
@@ -86,6 +86,15 @@ pub fn parse(text: &str) -> anyhow::Result<Vec<SavedRun>> {
     Ok(runs)
 }
 
+/// Returns the worst verdict that any checker or last line in `text` gives, unless that is a pass.
+pub(crate) fn objection_in(text: &str) -> Option<Validity> {
+    let fragments = fragment::split(text, &LineNumbers::new(text)).ok()?;
+    let is_stated = |verdict: &Validity| fragments.iter().any(|fragment| fragment.states(*verdict));
+    [Validity::Invalid, Validity::Unknown]
+        .into_iter()
+        .find(is_stated)
+}
+
 /// Reads a part of `file` that has at most one command line, at its start.
 fn runs_of_log(log: &str, file: &LineNumbers<'_>) -> anyhow::Result<Vec<SavedRun>> {
     let invocation = Invocation::from_log(log);
@@ -116,7 +125,7 @@ fn runs_of_log(log: &str, file: &LineNumbers<'_>) -> anyhow::Result<Vec<SavedRun
 
     // In a write-up, a crash without its command line may be the prelude to the figures that follow.
     let until_results = log.split(START_OF_RESULTS).next().unwrap_or_default();
-    match maelstrom_log::crash_in(until_results, Path::new("")) {
+    match maelstrom_log::crash_in_text(until_results) {
         Some(reason) if logged_workload.is_some() || runs.is_empty() => {
             runs.insert(0, run(Content::Crash(reason)))
         }

@@ -1,8 +1,10 @@
 //! Restores the files of a run's store from its whole log, so that the judge of stored runs can decide.
 //!
-//! Maelstrom logs each invocation and each completion. A log lacks the messages and the nodes' own output, and its times
+//! Maelstrom logs each invocation and each completion, with one exception: if a client throws, Jepsen's interpreter logs
+//! only `Process N crashed`, and records an `:info`. A log lacks the messages and the nodes' own output, and its times
 //! have only milliseconds.
 
+use std::collections::HashMap;
 use std::fmt::Write as _;
 
 use bench_harness::edn::{self, Value};
@@ -24,13 +26,17 @@ impl StoreFiles {
     pub(super) fn restore(log: &str, results: &str, operations: u64) -> Option<StoreFiles> {
         let mut events = Events::default();
         let mut other_lines = String::new();
-        for line in log.lines() {
+        let mut lines = log.lines();
+        while let Some(line) = lines.next() {
             match Entry::parse(line) {
                 Some(entry) if entry.logger == "jepsen.util" && is_operation(entry.message) => {
                     events.add(&entry)?
                 }
                 Some(entry) => {
                     events.note_phase(&entry);
+                    if let Some(process) = entry.crashed_process() {
+                        events.add_crash(&entry, process, &exception_message(lines.clone()))?;
+                    }
                     let _ = writeln!(other_lines, "{}", entry.as_in_file());
                 }
                 None => other_lines.extend([line, "\n"]),
@@ -107,6 +113,16 @@ impl<'a> Entry<'a> {
         self.time.parse().ok()
     }
 
+    /// Returns N if this is the warning `Process N crashed`.
+    fn crashed_process(&self) -> Option<&'a str> {
+        let process = self
+            .message
+            .trim_end()
+            .strip_prefix("Process ")?
+            .strip_suffix(" crashed")?;
+        (self.logger == "jepsen.generator.interpreter").then_some(process)
+    }
+
     fn as_in_file(&self) -> String {
         let Entry {
             level,
@@ -117,6 +133,17 @@ impl<'a> Entry<'a> {
         } = self;
         format!("{time}{{GMT}}\t{level}\t[{thread}] {logger}: {message}")
     }
+}
+
+/// Returns the message of the exception with which `lines` begin, without its class and its stack trace.
+fn exception_message(lines: std::str::Lines<'_>) -> String {
+    let is_message =
+        |line: &&str| !line.trim_start().starts_with("at ") && Entry::parse(line).is_none();
+    let report = lines.take_while(is_message).collect::<Vec<_>>().join("\n");
+    report
+        .split_once(": ")
+        .map_or(report.as_str(), |(_, message)| message)
+        .to_owned()
 }
 
 fn is_operation(message: &str) -> bool {
@@ -132,6 +159,8 @@ struct Events {
     /// Those of clients, which leaves out the nemesis.
     invocations: u64,
     completions: u64,
+    /// The function and the value of the operation that each process has open.
+    open: HashMap<String, String>,
     start: Option<DateTime>,
     latest_ns: i128,
     /// Whether the time limit is over, so that each further read is a final one.
@@ -144,6 +173,20 @@ impl Events {
             self.start = entry.date_time();
         }
         self.is_recovering |= entry.message.starts_with("Waiting for recovery");
+    }
+
+    /// Completes the open operation of `process`, whose client has thrown an exception with `message`.
+    fn add_crash(&mut self, entry: &Entry<'_>, process: &str, message: &str) -> Option<()> {
+        let Some(operation) = self.open.get(process) else {
+            return Some(());
+        };
+
+        let error = Value::Str(format!("indeterminate: {message}"));
+        let completion = format!("{process}\t:info\t{operation}\t{error}");
+        self.add(&Entry {
+            message: &completion,
+            ..*entry
+        })
     }
 
     /// Adds the event in `entry`, whose message is `PROCESS TYPE FUNCTION VALUE [ERROR]`. Returns `None` if it is cut off.
@@ -161,6 +204,12 @@ impl Events {
         if !is_nemesis {
             self.invocations += u64::from(kind == ":invoke");
             self.completions += u64::from(kind != ":invoke");
+            match kind {
+                ":invoke" => self
+                    .open
+                    .insert(process.to_owned(), format!("{function}\t{value}")),
+                _ => self.open.remove(process),
+            };
         }
 
         // Two threads may log in another order than they have read the clock.

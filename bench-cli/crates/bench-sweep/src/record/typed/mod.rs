@@ -43,6 +43,9 @@ use crate::spec::{Node, Parameter, RunSpec};
 /// The most problems, columns or lines that one message names.
 const MAX_LISTED: usize = 12;
 
+/// Nobody types a longer row, and each of its cells would be tried as a heading with every delimiter.
+const MAX_LINE_BYTES: usize = 16 << 10;
+
 #[derive(Debug)]
 pub struct TypedTable {
     pub records: Vec<RunRecord>,
@@ -74,11 +77,17 @@ pub fn read(path: &Path) -> anyhow::Result<Option<TypedTable>> {
 pub fn parse(text: &str, name: &Path) -> anyhow::Result<TypedTable> {
     let text = console::strip_ansi_codes(text);
     let (text, withdrawn) = withdrawn::remove(&text.chars().map(halfwidth).collect::<String>());
-    let (tables, main) = tables::find(&pasted::remove(&text)).context(
-        "no header line found above a row of numbers; begin with a line such as: timeout (ms),msgs/op,median,max",
-    )?;
+    let (text, long_lines) = without_long_lines(&pasted::remove(&text));
+    let Some((tables, main)) = tables::find(&text) else {
+        let left_out = long_lines.first().map(|line| format!("\nleft out: {line}"));
+        bail!(
+            "no header line found above a row of numbers; begin with a line such as: timeout (ms),msgs/op,median,max{}",
+            left_out.unwrap_or_default()
+        );
+    };
     let mut reader = Reader::new(&tables, &tables[main]);
     reader.left_out.extend(withdrawn);
+    reader.left_out.extend(long_lines);
     let Chosen { used, unused, axis } =
         columns::choose(reader.columns.clone(), &reader.rows, &mut reader.problems);
     let values = values::read(&used, &reader.rows, &mut reader.problems);
@@ -140,8 +149,26 @@ pub fn has_saved_output(path: &Path) -> bool {
 #[doc(hidden)]
 pub fn has_known_headings(path: &Path) -> bool {
     saved_text(path)
-        .and_then(|text| tables::find(&pasted::remove(&text)))
+        .and_then(|text| tables::find(&without_long_lines(&pasted::remove(&text)).0))
         .is_some_and(|(tables, main)| tables[main].header.known_headings() > 1)
+}
+
+/// Empties the lines that are too long for a row, and names them. All lines keep their numbers.
+fn without_long_lines(text: &str) -> (String, Vec<String>) {
+    let mut kept = String::new();
+    let mut left_out = Vec::new();
+    for (number, line) in (1..).zip(text.replace("\r\n", "\n").split(['\n', '\r'])) {
+        if line.len() <= MAX_LINE_BYTES {
+            kept.push_str(line);
+        } else {
+            left_out.push(format!(
+                "line {number} ({} bytes, too long for a row)",
+                line.len()
+            ));
+        }
+        kept.push('\n');
+    }
+    (kept, left_out)
 }
 
 /// Decodes a file as `import` does. A pipe is left alone, since it can be read only once.

@@ -67,7 +67,8 @@ impl<'a, O> Recorders<'a, O> {
     fn finish_check(&mut self, first: &Completed) -> anyhow::Result<()> {
         match self.unfinished_check.take() {
             Some(check) if first.finished.outcome.status() == Status::RunnerFailed => {
-                ensure_no_fault_of_maelstrom(vec![check.run()], self.main.recorder.options)
+                let finding = check.after_failure(&first.finished.outcome);
+                ensure_no_fault_of_maelstrom(vec![finding], self.main.recorder.options)
             }
             _ => Ok(()),
         }
