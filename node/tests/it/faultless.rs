@@ -352,7 +352,8 @@ fn auto_meets_its_targets() {
         plans.iter().all(|plan| matches!(plan, Plan::Hub(_))),
         "{plans:?}"
     );
-    assert!(per_op > 0.4 && per_op < 0.55);
+    // The target is a maximum, and the first node estimates the load cautiously from a dozen operations.
+    assert!(per_op > 0.35 && per_op <= 0.5);
 
     let (per_op, plans, max) = run_auto(Target::Latency(MS * 120));
     println!("120 ms: {plans:?}, {per_op:.3} msgs/op, max {max:?}");

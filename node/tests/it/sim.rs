@@ -39,7 +39,7 @@ pub enum Latency {
 
 impl Latency {
     /// Draws a latency. Each variant holds its mean in milliseconds.
-    fn draw(self, dice: &mut Dice) -> Duration {
+    pub fn draw(self, dice: &mut Dice) -> Duration {
         match self {
             Latency::Constant(ms) => MS * ms,
             Latency::Uniform(ms) => MS.mul_f64(dice.unit() * 2.0 * f64::from(ms)),

@@ -1,5 +1,6 @@
 //! A short stall delays the hub's values by about its length, and being prepared for one costs few messages.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use node::{Config, Request, StrategyKind, Time};
@@ -175,17 +176,86 @@ fn mean_messages(period: Duration, latency: Latency) -> f64 {
 #[test]
 fn extra_flushes_cost_few_messages() {
     // The means of a hub that makes one extra flush in eight periods at most, and so survives hardly any stall.
-    let baselines = [
-        (Latency::Constant(100), 1.02, [2898.0, 1196.0, 538.0]),
-        (Latency::Uniform(100), 1.1, [3167.0, 1305.0, 666.0]),
-        (Latency::Exponential(100), 1.1, [3177.0, 1306.0, 663.0]),
-    ];
-    for (latency, factor, messages) in baselines {
-        for (period_ms, baseline) in [250, 800, 2000].into_iter().zip(messages) {
-            let mean = mean_messages(MS * period_ms, latency);
+    for (period_ms, baseline) in [(250, 2898.0), (800, 1196.0), (2000, 538.0)] {
+        let mean = mean_messages(MS * period_ms, Latency::Constant(100));
+        assert!(mean <= baseline * 1.02, "at {period_ms} ms: {mean}");
+    }
+}
+
+/// Returns the messages and the median delivery time of a star that gets the values of `sim`. Its leaves send each
+/// value at once, and its centre forwards them once in each `period`.
+fn star(sim: &mut Sim, period: Duration, latency: Latency) -> (usize, Duration) {
+    let mut ticks = BTreeSet::new();
+    let mut to_centre = 0;
+    let mut times = Vec::new();
+    for (&value, &accepted) in &sim.accepted {
+        let mut arrival = accepted;
+        if !(value as usize).is_multiple_of(NODES) {
+            to_centre += 1;
+            arrival = arrival + latency.draw(&mut sim.dice);
+        }
+
+        let tick = arrival
+            .saturating_since(Time::ZERO)
+            .div_duration_f64(period)
+            .ceil() as u32;
+        let slowest = (1..NODES)
+            .map(|_| latency.draw(&mut sim.dice))
+            .max()
+            .unwrap();
+        ticks.insert(tick);
+        times.push((Time::ZERO + period * tick + slowest).saturating_since(accepted));
+    }
+
+    times.sort();
+    (
+        to_centre + ticks.len() * (NODES - 1),
+        times[times.len() / 2],
+    )
+}
+
+#[test]
+fn with_varying_latencies_the_hub_is_about_as_fast_as_a_star_and_no_dearer() {
+    for latency in [Latency::Uniform(100), Latency::Exponential(100)] {
+        for (period_ms, share_of_messages) in [(300, 1.05), (800, 1.05), (1500, 0.8)] {
+            let period = MS * period_ms;
+            let mut messages = [0.0; 2];
+            let mut medians = [Duration::ZERO; 2];
+            for seed in 0..10 {
+                let mut sim = finish(cluster(period, latency, MS * 20_000, seed));
+                let times = sim.delivery_times();
+                let (messages_of_star, median_of_star) = star(&mut sim, period, latency);
+
+                messages[0] += sim.sent.len() as f64;
+                messages[1] += messages_of_star as f64;
+                medians[0] += times[times.len() / 2];
+                medians[1] += median_of_star;
+            }
+
+            let case = format!("{latency:?} at {period_ms} ms: {messages:?}, {medians:?}");
+            assert!(messages[0] <= share_of_messages * messages[1], "{case}");
+            assert!(medians[0] <= medians[1].mul_f64(1.2), "{case}");
+        }
+    }
+}
+
+#[test]
+fn the_bound_holds_if_a_round_trip_takes_about_a_period() {
+    for (period_ms, latency_ms) in [(900, 400), (1000, 500), (2000, 1000)] {
+        for seed in 0..6 {
+            let period = MS * period_ms;
+            let sim = finish(cluster(
+                period,
+                Latency::Constant(latency_ms),
+                period * 10,
+                seed,
+            ));
+
+            let longest = *sim.delivery_times().last().unwrap();
+            let limit = period + MS * (2 * latency_ms + 11);
             assert!(
-                mean <= baseline * factor,
-                "{latency:?} at {period_ms} ms: {mean}"
+                longest <= limit,
+                "{longest:?} at {period_ms} ms, with a latency of {latency_ms} ms"
             );
         }
     }

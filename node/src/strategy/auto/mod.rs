@@ -32,8 +32,21 @@ pub(super) struct Auto {
     target: Target,
     strategy: Box<dyn Linked>,
     plan: Option<Plan>,
-    /// When the measurement began, and how many values and operations the node had seen then.
-    began: Option<(Time, (usize, u64))>,
+    /// The number of values that this node's own clients have brought.
+    accepted: u64,
+    /// When the measurement began, and the counts at that time.
+    began: Option<(Time, Counts)>,
+}
+
+/// What the first node has seen so far.
+#[derive(Clone, Copy, Debug)]
+struct Counts {
+    /// The values of the whole cluster.
+    values: usize,
+    /// The operations of its own clients.
+    operations: u64,
+    /// Those of them that brought a value.
+    accepted: u64,
 }
 
 impl Auto {
@@ -51,14 +64,19 @@ impl Auto {
             target,
             strategy,
             plan: None,
+            accepted: 0,
             began: None,
         }
     }
 
     /// Chooses and adopts a plan once the load has been measured.
     fn choose(&mut self, cx: &mut Context<'_>) {
-        let counts = (cx.values.len(), cx.operations);
-        let (began, (values, operations)) = *self.began.get_or_insert((cx.now, counts));
+        let counts = Counts {
+            values: cx.values.len(),
+            operations: cx.operations,
+            accepted: self.accepted,
+        };
+        let (began, before) = *self.began.get_or_insert((cx.now, counts));
         let seconds = cx.now.saturating_since(began).as_secs_f64();
         let round_trips = self
             .strategy
@@ -69,19 +87,23 @@ impl Auto {
             return;
         };
         // If the cluster was idle, the averages say little about the load, so measure again.
-        if counts.0 == values || seconds > 2.0 * MEASUREMENT_SECS {
+        if counts.values == before.values || seconds > 2.0 * MEASUREMENT_SECS {
             self.began = None;
             return;
         }
-        let values_per_second = (counts.0 - values) as f64 / seconds;
-        // Clients are assumed to ask all nodes equally often.
-        let operations = f64::from(self.nodes) * (counts.1 - operations) as f64 / seconds;
+        let values_per_second = (counts.values - before.values) as f64 / seconds;
+        // The hub's clients wait less than the leaves', and so get more than their share of the operations. They only
+        // show what share of all operations brings a value.
+        let share = highest_likely_share(
+            counts.accepted - before.accepted,
+            counts.operations - before.operations,
+        );
         let load = Load {
             arrivals: Poisson {
                 nodes: self.nodes,
                 values_per_second,
             },
-            operations_per_second: operations.max(values_per_second),
+            operations_per_second: values_per_second / share,
             latency: slowest / 2,
         };
         let (plan, why) = load.best_plan(self.target);
@@ -107,6 +129,15 @@ impl Auto {
         };
         (0..cx.values.len() as u32).for_each(|index| self.strategy.on_value(cx, index));
     }
+}
+
+/// Estimates the share of `hits` among few `trials`. It errs upwards by one standard error, as Wilson's interval does,
+/// because a share that is too low would overrate the operations, and so exceed a target for the messages.
+fn highest_likely_share(hits: u64, trials: u64) -> f64 {
+    let trials = trials as f64;
+    let hits = (hits as f64).min(trials);
+    let variance = hits * (trials - hits) / trials.max(1.0);
+    (hits + 0.5 + (variance + 0.25).sqrt()) / (trials + 1.0)
 }
 
 /// The load of a cluster.
@@ -185,6 +216,7 @@ impl Strategy for Auto {
 
     fn on_value(&mut self, cx: &mut Context<'_>, index: u32) {
         cx.plan = self.plan;
+        self.accepted += 1;
         self.strategy.on_value(cx, index);
     }
 

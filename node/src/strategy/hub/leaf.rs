@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use super::detour::Detour;
+use super::jitter::{Direction, Jitter};
 use super::{HUB, LONG_PERIOD, SPREAD};
 use crate::link::{ACK_DELAY, AckedPacket};
 use crate::links::Links;
@@ -25,10 +26,13 @@ pub(super) struct Leaf {
     target: Option<Time>,
     /// By how much the last sample differed from `target`.
     last_error: Duration,
-    /// A provisional send time, repeating every period. Used until the hub's first message arrives.
+    jitter: Jitter,
+    /// When the first batch leaves, with a long period. Used until the hub's first message arrives.
     first: Option<Time>,
     /// When the pending values go to the hub.
     flush_at: Option<Time>,
+    /// Whether they leave too late for a trip of the usual length. If they miss the flush, that is then no sign of a stall.
+    is_long_shot: bool,
     detour: Detour,
 }
 
@@ -41,8 +45,10 @@ impl Leaf {
             links,
             target: None,
             last_error: Duration::MAX,
+            jitter: Jitter::new(period),
             first: None,
             flush_at: None,
+            is_long_shot: false,
             detour: Detour::new(me, nodes, period),
         }
     }
@@ -50,8 +56,54 @@ impl Leaf {
     /// Returns when to send a new value: in time for the hub's next flush if that is known, and otherwise
     /// now.
     fn next_flush(&self, now: Time) -> Time {
-        let aim = self.target.map(|target| target - MARGIN).or(self.first);
-        aim.map_or(now, |aim| next_point(aim, self.period, now))
+        let Some(target) = self.target else {
+            return self.provisional_flush(now);
+        };
+        let Some(range) = self.jitter.range() else {
+            return next_point(target - MARGIN, self.period, now);
+        };
+
+        // The batch leaves early enough for a slow trip. Later values leave at once, for as long as a quick trip may
+        // still bring them in time.
+        let lead = range + MARGIN;
+        let grace = lead / 4;
+        let last_chance = next_point(target + grace, self.period, now);
+        (last_chance - (lead + grace)).max(now)
+    }
+
+    /// Returns whether the time to send with constant latencies was in the last half of a period.
+    fn has_just_passed_target(&self, now: Time) -> bool {
+        self.target.is_some_and(|target| {
+            next_point(target - MARGIN, self.period, now) > now + self.period / 2
+        })
+    }
+
+    /// Returns when to send a new value before the hub has said when it flushes.
+    fn provisional_flush(&self, now: Time) -> Time {
+        let Some(first) = self.first else {
+            return now;
+        };
+        if now <= first {
+            return first;
+        }
+
+        // The earliest of all first batches has set the hub's schedule, and this leaf's may have been the latest.
+        let second = first + (self.period - SPREAD - MARGIN);
+        second.max(now)
+    }
+
+    /// Learns from a message of the hub, which flushes `next_flush` after it has sent that.
+    fn on_schedule(&mut self, now: Time, answered: Option<AckedPacket>, next_flush: Duration) {
+        self.jitter.record(Direction::FromHub, now + next_flush);
+        if let Some(answered) = answered {
+            self.aim(answered, next_flush);
+        }
+
+        if self.jitter.range().is_some() {
+            self.flush_at = self
+                .flush_at
+                .map(|planned| planned.min(self.next_flush(now)));
+        }
     }
 
     /// Updates the estimate of when a batch must be sent to reach the hub exactly at a flush. `next_flush` is
@@ -61,6 +113,7 @@ impl Leaf {
     /// nor symmetric latencies.
     fn aim(&mut self, answered: AckedPacket, next_flush: Duration) {
         let sample = answered.sent_at + answered.ack_delay + next_flush;
+        self.jitter.record(Direction::ToHub, sample);
         let Some(target) = self.target else {
             self.target = Some(sample);
             self.last_error = Duration::MAX;
@@ -82,7 +135,7 @@ impl Leaf {
 
     /// Sets the `aimed` and `hub_unreachable` flags of a message, and sends it.
     fn send(&self, cx: &mut Context<'_>, to: PeerId, mut message: Box<LinkMessage>) {
-        message.aimed = to == HUB && self.target.is_some();
+        message.aimed = to == HUB && self.target.is_some() && !self.is_long_shot;
         message.hub_unreachable = to != HUB && self.detour.is_open();
         cx.send_link(to, message);
     }
@@ -112,7 +165,11 @@ impl Strategy for Leaf {
 
     fn on_value(&mut self, cx: &mut Context<'_>, index: u32) {
         self.links.push(HUB, [index]);
-        self.flush_at.get_or_insert(self.next_flush(cx.now));
+        if self.flush_at.is_none() {
+            let flush_at = self.next_flush(cx.now);
+            self.is_long_shot = flush_at == cx.now && self.has_just_passed_target(cx.now);
+            self.flush_at = Some(flush_at);
+        }
         self.detour.on_value(cx.now, index, &mut self.links);
     }
 
@@ -125,9 +182,10 @@ impl Strategy for Leaf {
             if heard.restarted {
                 self.links.resync(HUB, cx.values.len());
                 self.target = None;
+                self.jitter = Jitter::new(self.period);
             }
-            if let (Some(answered), Some(next)) = (heard.acked, message.announcement().next_flush) {
-                self.aim(answered, next);
+            if let Some(next_flush) = message.announcement().next_flush {
+                self.on_schedule(cx.now, heard.acked, next_flush);
             }
             if self.first.take().is_some() {
                 self.flush_at = self.flush_at.map(|_| self.next_flush(cx.now));
@@ -237,6 +295,19 @@ mod tests {
     }
 
     #[test]
+    fn with_varying_latencies_the_batch_leaves_early_and_later_values_at_once() {
+        let mut leaf = leaf(1000);
+        leaf.target = Some(at(5000));
+        leaf.jitter.record(Direction::FromHub, at(1000));
+        leaf.jitter.record(Direction::FromHub, at(2040));
+
+        assert_eq!(leaf.next_flush(at(4300)), at(4800) - MARGIN);
+        assert_eq!(leaf.next_flush(at(4900)), at(4900));
+        assert_eq!(leaf.next_flush(at(5040)), at(5040));
+        assert_eq!(leaf.next_flush(at(5100)), at(5800) - MARGIN);
+    }
+
+    #[test]
     fn first_batches_of_a_long_period_go_out_together() {
         let mut long = leaf(1000);
         long.on_topology(at(50));
@@ -244,7 +315,12 @@ mod tests {
             (long.next_flush(at(60)), long.next_flush(at(950))),
             (at(950), at(950))
         );
-        assert_eq!(long.next_flush(at(951)), at(1950));
+        assert_eq!(long.next_flush(at(951)), at(1850) - MARGIN);
+        assert_eq!(
+            long.next_flush(at(1900)),
+            at(1900),
+            "still no word from the hub"
+        );
         let mut short = leaf(400);
         short.on_topology(at(50));
         assert_eq!(short.next_flush(at(60)), at(60));

@@ -14,7 +14,12 @@
 //! number of messages. A leaf learns when to send from the hub's answers, without synchronised clocks and
 //! without a configured latency.
 //!
-//! **An extra flush** forwards the batches that a stall has made late ([`late_batches`]).
+//! **Where latencies vary** ([`jitter`]), a leaf sends its batch early enough for a slow trip, and later values at once
+//! while they may still make the flush. That costs some messages, and spares half of the batches a second period.
+//!
+//! **An extra flush** forwards the batches that a stall has made late ([`late_batches`]). Extra flushes cost messages, so
+//! the hub can afford them for two stalls at its start. It earns one more, up to four, for every eight periods in
+//! which no batch was late.
 //!
 //! **A detour** handles an unreachable hub ([`detour`]). A leaf that cannot reach the hub sends to all other
 //! leaves. They send it their own new values directly in return. So nodes that can reach each other keep
@@ -37,6 +42,7 @@
 
 mod detour;
 mod hub_node;
+mod jitter;
 mod late_batches;
 mod leaf;
 
