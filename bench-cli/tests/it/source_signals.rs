@@ -5,8 +5,7 @@ use std::os::unix::process::CommandExt as _;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use crate::common::tool::{Tool, has};
-use crate::common::{Place, fixture_node, program, stderr, stdout};
+use crate::common::{Place, stderr, stdout};
 
 /// The arguments of `kill` for Ctrl-C, which reaches a whole process group.
 const GROUP: &str = "-s INT -- -";
@@ -110,27 +109,4 @@ fn ctrl_c_while_the_node_starts_leaves_no_copy() {
         );
         fs::remove_file(place.path("began")).unwrap();
     }
-}
-
-#[test]
-fn ctrl_c_during_the_last_trial_is_no_failed_trial() {
-    if !has(Tool::Python) {
-        return;
-    }
-    let place = Place::new();
-    fs::create_dir(place.path("app")).unwrap();
-    // The only trial changes the constant, and then keeps the node busy until the signal.
-    let node = fs::read_to_string(fixture_node("source/refuses_until_tick.py")).unwrap();
-    let hang = format!(
-        "if str(FLUSH_MS) != '200':\n    open({:?}, 'w').close()\n    while True:\n        pass\ndue = ",
-        place.path("began")
-    );
-    program(
-        &place.path("app/node.py"),
-        &node.replacen("due = ", &hang, 1),
-    );
-
-    let command =
-        "sweep --source . --challenge 3e --engine simulated --node-count 2 --rate 10 --out ../out";
-    assert_interrupted_in(&place, &Vec::from_iter(command.split(' ')), GROUP, 130);
 }

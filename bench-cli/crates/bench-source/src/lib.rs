@@ -58,7 +58,7 @@ pub use self::commit::TrackedFiles;
 use self::constant::Constant;
 pub use self::experiment::{Conditions, Effort, Found, Timer};
 #[doc(hidden)]
-pub use self::experiment::{CorrectTrial, RepeatedCrash, StoppedTrial};
+pub use self::experiment::{CorrectTrial, RepeatedCrash, StoppedTrial, TimerVariable};
 #[doc(hidden)]
 pub use self::git_log::GitLog;
 use self::other_files::Survey;

@@ -10,7 +10,8 @@ use bench_runner::options::usage::{PROGRAM, SOURCE_VARIABLE, UsageError};
 use bench_runner::options::value_list::ValueList;
 use bench_runner::{errln, signals};
 use bench_source::{
-    Conditions, Effort, Found, Profile, Purpose, RepeatedCrash, Repository, Source, Timer, Vary,
+    Conditions, Effort, Found, Profile, Purpose, RepeatedCrash, Repository, Source, Timer,
+    TimerVariable, Vary,
 };
 use bench_sweep::analysis::plan::varies_only_timeout;
 use bench_sweep::campaign::sweep::KeptNode;
@@ -21,7 +22,7 @@ use bench_sweep::spec::{Parameter, SweepSpec};
 use bench_sweep::store::versions::History;
 
 use super::limits::LimitArgs;
-use crate::cli::output::provisional;
+use crate::cli::output::{invocation, provisional};
 
 /// How a command prepares its node.
 #[derive(Clone, Copy, Debug)]
@@ -171,6 +172,11 @@ pub(crate) fn prepare(
             found.timer = Timer::None;
         } else {
             found = find_timeout(&mut source, &spec, &path, effort, mode)?;
+            if found.timer == Timer::None {
+                found
+                    .notes
+                    .extend(source.timer_variables().iter().map(offer_variable));
+            }
         }
     }
     if run.batch_timeout.is_none() && !file.parameters.contains_key(BATCH_TIMEOUT) {
@@ -196,6 +202,16 @@ pub(crate) fn prepare(
         }
     }
     Ok(KeptNode::new(build.clone(), Some(source)))
+}
+
+/// Offers the command that sweeps an environment variable of the node.
+fn offer_variable(TimerVariable { name, placeholder }: &TimerVariable) -> String {
+    let mut words = invocation::command_line();
+    words.extend(["--node-env".to_owned(), format!("{name}={placeholder}")]);
+    format!(
+        "Your code reads the environment variable {name}. If that is the batch timeout, run:\n  {}",
+        invocation::as_typed(&shell::join(&words), None)
+    )
 }
 
 fn list_default_timeouts(file: &mut SpecFile) {

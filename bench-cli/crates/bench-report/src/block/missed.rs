@@ -75,6 +75,7 @@ pub(super) fn remedies(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
         parts.push(Part::Text(sentences.join(" ")));
     }
 
+    parts.extend(rejections::unsafe_zone(decision, answer).map(Part::Text));
     parts.extend(rejections::near_misses(decision).map(Part::Text));
     parts.extend(forecast::describe(answer));
     parts

@@ -3,8 +3,10 @@
 use bench_harness::plural::{count, enumeration};
 use bench_sweep::analysis::conclusions::{
     Candidate, ChallengeOutcome, ChallengeResult, Decision, Objection, Recommendation, Rejection,
+    Shortfall,
 };
 use bench_sweep::analysis::passing::ConfigurationVerdict;
+use bench_sweep::analysis::proof::{Proof, SAFETY_FACTOR};
 use bench_sweep::analysis::runs::PartitionKind;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::RunSpec;
@@ -35,6 +37,50 @@ pub(super) fn near_misses(decision: &Decision<'_>) -> Option<String> {
     } else {
         Some(sentences.join(" "))
     }
+}
+
+/// Says so if the limits could be met only near a timeout that breaks the node.
+pub(super) fn unsafe_zone(
+    decision: &Decision<'_>,
+    answer: &ChallengeResult<'_, '_>,
+) -> Option<String> {
+    let node = the_node(answer);
+    for candidate in decision.candidates() {
+        if let Proof::Rejected(failure) = candidate.proof
+            && failure.run.batch_timeout != candidate.run().batch_timeout
+            && candidate
+                .runs
+                .iter()
+                .all(|run| answer.limits.are_met_by(run))
+        {
+            return Some(format!(
+                "{} meets the limits, but gets no patch, since {node} {} at {}. A safe timeout keeps a factor of \
+                 {SAFETY_FACTOR} from that.",
+                values(candidate.run()),
+                failed::symptom(failure),
+                values(&failure.run)
+            ));
+        }
+    }
+
+    let too_costly = decision
+        .remedy()
+        .filter(|remedy| remedy.shortfall == Shortfall::Cost)?;
+    let run = too_costly.witness.run();
+    let failure = answer
+        .conclusions
+        .runs()
+        .breaking_runs(run)
+        .into_iter()
+        .filter(|failure| failure.run.batch_timeout > run.batch_timeout)
+        .min_by_key(|failure| failure.run.batch_timeout)?;
+    Some(format!(
+        "Only a longer timeout could meet the limits, but {node} {} at {}. No timeout above {:.0} ms is safe, so there is \
+         no patch.",
+        failed::symptom(failure),
+        values(&failure.run),
+        (failure.batch_timeout_ms()? as f64 / SAFETY_FACTOR).floor()
+    ))
 }
 
 /// Says which values `confirm` has found beyond a limit on another engine.

@@ -353,6 +353,6 @@ mod tests {
             assert!(svg.contains(word), "{word}");
         }
         let without = draw(Content::of(&Series::group(&records[2..]))).unwrap();
-        assert!(!without.contains("models for clients"));
+        assert!(!without.contains("two hops, one period for all"));
     }
 }

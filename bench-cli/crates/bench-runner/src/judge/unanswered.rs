@@ -1,4 +1,4 @@
-//! The answers that every broadcast node owes its clients on a healthy network.
+//! The answers that every broadcast node owes its clients on a healthy network, and once partitions have healed.
 //!
 //! Maelstrom's checker only looks at operations that have succeeded. A node without a final read therefore lacks no
 //! value, and a refused broadcast costs neither messages nor latency.
@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use bench_harness::checker::counterexample::list;
 use bench_harness::history::{History, Op, OpType, Process};
-use bench_harness::settings::{Settings, WorkloadKind};
+use bench_harness::settings::{Fault, Settings, WorkloadKind};
 
 use super::{Cause, Finding};
 
@@ -26,11 +26,20 @@ pub fn has_healthy_network(settings: &Settings) -> bool {
 
 pub(super) fn find(history: &History, settings: &Settings) -> Vec<Finding> {
     let events = history.events();
-    // A correct node may refuse requests while it recovers from a fault.
-    let had_faults = events.iter().any(|event| event.process == Process::Nemesis);
-    if history.workload() != WorkloadKind::Broadcast || had_faults || !events.iter().any(has_failed)
-    {
+    if history.workload() != WorkloadKind::Broadcast || !events.iter().any(has_failed) {
         return Vec::new();
+    }
+
+    // A correct node may refuse requests during a fault, and one that was killed or paused while it recovers.
+    if events.iter().any(|event| event.process == Process::Nemesis) {
+        let faults = settings.nemesis.faults;
+        if faults.is_empty() || !faults.without(Fault::Partition).is_empty() {
+            return Vec::new();
+        }
+        return Vec::from_iter(missing_final_reads(
+            history,
+            settings.message_faults.loss == 0.0,
+        ));
     }
 
     let is_healthy = has_healthy_network(settings);
@@ -45,7 +54,7 @@ fn has_failed(event: &Op) -> bool {
     !matches!(event.kind, OpType::Invoke | OpType::Ok)
 }
 
-fn missing_final_reads(history: &History, is_healthy: bool) -> Option<Finding> {
+fn missing_final_reads(history: &History, is_reliable: bool) -> Option<Finding> {
     let final_reads = history.events().iter().filter(|event| event.is_final);
     let answering: BTreeSet<_> = final_reads
         .clone()
@@ -55,7 +64,7 @@ fn missing_final_reads(history: &History, is_healthy: bool) -> Option<Finding> {
     let failed: Vec<&Op> = final_reads
         .filter(|read| has_failed(read) && !answering.contains(&history.node_of(read.process)))
         // A node that asks its peers first can wait for a message that was lost.
-        .filter(|read| is_healthy || !read.is_time_out())
+        .filter(|read| is_reliable || !read.is_time_out())
         .collect();
     if failed.is_empty() {
         return None;

@@ -4,6 +4,7 @@
 mod candidates;
 mod measurement;
 mod trials;
+mod variables;
 
 use anyhow::{bail, ensure};
 use bench_harness::settings::{NodeCommand, Settings};
@@ -18,6 +19,7 @@ use self::measurement::Cost;
 pub use self::measurement::{CorrectTrial, StoppedTrial};
 pub use self::trials::RepeatedCrash;
 use self::trials::{Baseline, Trial, fastest_clock, first_factor};
+pub use self::variables::TimerVariable;
 use super::constant::Constant;
 use super::tokens::{Kind, Language, Token, tokens};
 use super::vary::Varied;

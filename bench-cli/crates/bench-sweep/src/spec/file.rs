@@ -27,6 +27,9 @@ use super::sweep::{Grid, SweepSpec};
 use super::template::{ArgsTemplate, EnvTemplate};
 use crate::analysis::Goal;
 
+const NEMESIS: &str = "nemesis";
+const NO_FAULTS: &str = "none";
+
 /// The name of the specification file in a sweep's folder.
 pub const SPEC_FILE: &str = "sweep.toml";
 /// The default of `--batch-timeout`, in milliseconds.
@@ -284,6 +287,11 @@ impl SpecFile {
     /// If a parameter, a value or a placeholder is invalid, or the engine or node does not support a setting.
     pub fn resolve(self, engine: EngineKind, seed: u64) -> anyhow::Result<SweepSpec> {
         let has_timeout = self.has_default_timeouts();
+        let mut parameters = self.parameters.clone();
+        let sets_of_faults = self
+            .is_stored()
+            .then(|| take_sets_of_faults(&mut parameters))
+            .flatten();
         if self.node.has_batcher() {
             ensure!(
                 self.node.bin.is_some(),
@@ -297,13 +305,17 @@ impl SpecFile {
         }
         let node = self.node.bin.map_or(Node::Bundled, Node::Program);
         let counts = (self.repetitions.unwrap_or(DEFAULT_REPETITIONS), self.sample);
+        let mut grid = grid((&node, has_timeout), counts, &parameters)?;
+        if let Some(sets) = sets_of_faults {
+            give_sets_of_faults(&mut grid, &sets)?;
+        }
         let mut spec = SweepSpec {
             engine: self.engine.unwrap_or(engine),
             seed: self.seed.unwrap_or(seed),
             label: self.node.label,
             args: self.node.args.unwrap_or_default(),
             env: self.node.env,
-            grid: grid((&node, has_timeout), counts, &self.parameters)?,
+            grid,
             limits: self.limits,
             axis: None,
             node,
@@ -357,6 +369,34 @@ impl From<&SweepSpec> for SpecFile {
     }
 }
 
+/// Removes `nemesis` from the `parameters` of a stored sweep if it lists several sets of faults, and returns these.
+///
+/// A list of faults is one set. But control runs with and without partitions share a folder, whose list then has `none`
+/// beside the other sets.
+fn take_sets_of_faults(parameters: &mut BTreeMap<String, ValueList>) -> Option<Vec<String>> {
+    let ValueList(list) = parameters.get(NEMESIS)?;
+    let sets: Vec<String> = list.split(',').map(str::to_owned).collect();
+    if sets.len() < 2 || !sets.iter().any(|set| set == NO_FAULTS) {
+        return None;
+    }
+    parameters.remove(NEMESIS);
+    Some(sets)
+}
+
+fn give_sets_of_faults(grid: &mut Grid, sets: &[String]) -> anyhow::Result<()> {
+    let nemesis = Parameter::named(NEMESIS)?;
+    let mut values = Vec::new();
+    for set in sets {
+        values.extend(
+            nemesis
+                .read(set)
+                .with_context(|| format!("the parameter {NEMESIS}"))?,
+        );
+    }
+    grid.set(nemesis, values);
+    Ok(())
+}
+
 /// Builds the grid from the `given` parameter lists and the defaults.
 fn grid(
     (node, has_timeout): (&Node, bool),
@@ -399,11 +439,12 @@ fn grid(
 /// Converts a grid to the `[parameters]` table, keeping each value's original spelling.
 pub fn parameters(grid: &Grid) -> BTreeMap<String, ValueList> {
     let list = |values: &[Choice]| {
-        values
-            .iter()
-            .map(|one| one.text.clone())
-            .collect::<Vec<_>>()
-            .join(",")
+        // Among several values, a comma within a set of faults would begin another value.
+        let text = |choice: &Choice| match values {
+            [_] => choice.text.clone(),
+            _ => choice.text.replace(',', "+"),
+        };
+        values.iter().map(text).collect::<Vec<_>>().join(",")
     };
     let given = grid
         .axes

@@ -7,6 +7,7 @@ use bench_runner::options::engine::EngineKind;
 use bench_runner::runner::estimate::latency_factor;
 
 use crate::analysis::MetricDef;
+use crate::analysis::proof::distance::is_too_near;
 use crate::analysis::runs::{Attempt, Length};
 use crate::analysis::service::{Baseline, ServiceChange};
 use crate::record::RunRecord;
@@ -66,6 +67,8 @@ pub(super) struct Line {
     pub points: Vec<Point>,
     /// The timeouts at which the node has failed.
     pub failed_ms: Vec<f64>,
+    /// Those of them that are shown to have caused their failure.
+    pub breaking_ms: Vec<f64>,
     /// No longer timeout is tried, since one has [spoiled the forecast](Sample::spoils_forecast), lost values or served less.
     pub ceiling_ms: f64,
     /// No shorter timeout is tried, since one has lost values or served less, unlike the source's own, longer one.
@@ -165,6 +168,7 @@ impl Line {
         let mut line = Line {
             points: Vec::new(),
             failed_ms: Vec::new(),
+            breaking_ms: Vec::new(),
             ceiling_ms: f64::INFINITY,
             floor_ms: 0.0,
         };
@@ -341,9 +345,13 @@ impl Line {
     }
 
     fn is_near_failure(&self, ms: f64) -> bool {
-        self.failed_ms
-            .iter()
-            .any(|failed| (failed / FAILURE_RADIUS..=failed * FAILURE_RADIUS).contains(&ms))
+        let is_within_radius =
+            |failed: &f64| (failed / FAILURE_RADIUS..=failed * FAILURE_RADIUS).contains(&ms);
+        self.failed_ms.iter().any(is_within_radius)
+            || self
+                .breaking_ms
+                .iter()
+                .any(|breaking| is_too_near(ms, *breaking))
     }
 
     pub(super) fn load_at(&self, ms: u64) -> f64 {
@@ -493,6 +501,11 @@ pub(crate) fn timeout_step(ms: f64) -> f64 {
 pub(super) fn rounded(ms: f64) -> u64 {
     let step = timeout_step(ms);
     ((ms / step).round() * step).max(1.0) as u64
+}
+
+pub(super) fn rounded_down(ms: f64) -> u64 {
+    let step = timeout_step(ms);
+    ((ms / step).floor() * step).max(1.0) as u64
 }
 
 fn round_timeouts() -> impl Iterator<Item = u64> {

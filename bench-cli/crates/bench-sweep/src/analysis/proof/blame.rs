@@ -3,7 +3,7 @@
 use bench_runner::causes::Defect;
 use bench_runner::judge::has_healthy_network;
 
-use super::controls::Lacking;
+use super::controls::{Lacking, SLOW};
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::is_tried_with_partitions;
 use crate::analysis::runs::{Attempt, Failure, NodeVariant, PartitionKind, Purpose};
@@ -79,6 +79,17 @@ impl Symptom {
             Status::Invalid | Status::Unknown | Status::Ok => Symptom::Other,
         }
     }
+
+    /// Returns whether the failed `record` has this symptom, if only beside its [main one](Symptom::of).
+    pub(super) fn is_shown_by(self, record: &RunRecord) -> bool {
+        match self {
+            _ if Symptom::of(record) == self => true,
+            Symptom::Loss => record.has_lost_values(),
+            Symptom::Refusal => record.failed_share() > Some(0.0),
+            Symptom::Backlog => record.has_fallen_behind(),
+            _ => false,
+        }
+    }
 }
 
 impl Failure<'_> {
@@ -142,7 +153,9 @@ impl SweepRuns {
         self.blame_without_controls(attempt, deciding)
             .unwrap_or_else(|| match self.blame_by_controls(deciding) {
                 Ok(finding) => finding,
-                Err(Lacking::Recovery) => MISSING,
+                // Earlier releases made no run to compare with, and their finished sweeps keep their results.
+                Err(Lacking::Comparison) if self.missing_data.unfinished_search.is_none() => SLOW,
+                Err(Lacking::Recovery | Lacking::Comparison) => MISSING,
                 Err(Lacking::Extremes) => self
                     .blame_in_finished_sweep(deciding.record)
                     .unwrap_or(MISSING),

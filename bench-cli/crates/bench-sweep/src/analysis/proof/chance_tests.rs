@@ -1,10 +1,13 @@
 //! How often whole sweeps mistake a bug that strikes by chance for the effect of a timeout, and the reverse.
 
+use std::time::Duration;
+
+use bench_harness::settings::Settings;
 use bench_runner::causes::{Causes, Defect, Explanation};
 
 use super::Symptom;
 use crate::analysis::plan::tests::models::{go_node, measure, normal, with_lost_values};
-use crate::analysis::plan::tests::rows::Sweep;
+use crate::analysis::plan::tests::rows::{Measure, Sweep};
 use crate::analysis::runs::{Purpose, Searcher};
 use crate::record::{Distribution, RunRecord, Status};
 use crate::spec::RunSpec;
@@ -39,13 +42,35 @@ fn with_symptom(record: RunRecord, symptom: Symptom) -> RunRecord {
     failed
 }
 
+/// The seed alone decides, so a run that is repeated is struck again.
+fn is_struck(run: &RunSpec, risk: f64) -> bool {
+    let draw = (normal(run.seed.unwrap() % (1 << 40) + 7).to_bits() % 1009) as f64 / 1009.0;
+    run.settings.nemesis.faults.is_empty() && draw < risk
+}
+
+/// Measures a node whose slowest value takes `delay`. Reads show a delay only while there are operations.
+fn with_delay(run: RunSpec, delay: Duration) -> RunRecord {
+    let record = measure(run, go_node, 0.003);
+    let Settings {
+        recovery,
+        time_limit,
+        ..
+    } = *record.settings();
+    if delay > recovery {
+        with_lost_values(record)
+            .with(|record| record.stable_mut().max = delay.min(recovery + time_limit / 2))
+    } else {
+        record.with(|record| {
+            let stable = record.stable_mut();
+            stable.max = stable.max.max(delay.min(time_limit));
+        })
+    }
+}
+
 /// Sweeps a node that fails on a healthy network with the probability that `risk` gives for its timeout.
 fn sweep(seed: u64, symptom: Symptom, risk: impl Fn(f64) -> f64) -> Sweep {
     let node = |run: RunSpec| {
-        // The seed alone decides, so a run that is repeated fails again.
-        let draw = (normal(run.seed.unwrap() + 7).to_bits() % 1009) as f64 / 1009.0;
-        let fails = run.settings.nemesis.faults.is_empty()
-            && draw < risk(run.batch_timeout_ms().unwrap() as f64);
+        let fails = is_struck(&run, risk(run.batch_timeout_ms().unwrap() as f64));
         let record = measure(run, go_node, 0.003);
         if fails {
             with_symptom(record, symptom)
@@ -53,12 +78,15 @@ fn sweep(seed: u64, symptom: Symptom, risk: impl Fn(f64) -> f64) -> Sweep {
             record
         }
     };
+    sweep_of(seed, &node)
+}
 
+fn sweep_of(seed: u64, node: Measure<'_>) -> Sweep {
     let mut sweep = Sweep::with_timer(OWN_MS, 1000 * seed);
     // One sweep in four also measures the listed timeouts.
     sweep.request.planning.answer_only = !seed.is_multiple_of(4);
     sweep.attempts.missing_data.unfinished_search = Some(Searcher::Sweep);
-    let mut sweep = sweep.finished(&node);
+    let mut sweep = sweep.finished(node);
     sweep.attempts.missing_data.unfinished_search = None;
     sweep
 }
@@ -95,6 +123,7 @@ fn assert_timeouts_are_excused(seeds: u64) {
     for symptom in SYMPTOMS {
         for (width, allowed) in [(1.0, 0), (1.5, seeds / 50), (2.0, seeds / 50)] {
             let mut failed = 0;
+            let mut risks_of_answers = Vec::new();
             for seed in 0..seeds {
                 let begin = 150.0 + (seed * 37 % 450) as f64;
                 let risk = |ms: f64| (ms - begin) / (begin * (width - 1.0)).max(0.001);
@@ -106,19 +135,90 @@ fn assert_timeouts_are_excused(seeds: u64) {
                     .iter()
                     .filter_map(|failure| failure.run().batch_timeout_ms())
                     .min();
-                assert!(
-                    shortest.is_none() || sweep.answer_ms() < shortest,
-                    "seed {seed}: {:?}",
-                    sweep.waves
-                );
+                if let Some((failed_ms, answer_ms)) = shortest.zip(sweep.answer_ms()) {
+                    assert!(
+                        answer_ms == OWN_MS || 2 * answer_ms <= failed_ms,
+                        "seed {seed}: {:?}",
+                        sweep.waves
+                    );
+                    risks_of_answers.push(risk(answer_ms as f64).clamp(0.0, 1.0));
+                }
             }
 
+            let mean_risk =
+                risks_of_answers.iter().sum::<f64>() / risks_of_answers.len().max(1) as f64;
             println!(
-                "{symptom:?} over a factor of {width}: {failed} of {seeds} sweeps did not pass"
+                "{symptom:?} over a factor of {width}: {failed} of {seeds} sweeps did not pass; after the {} that saw a \
+                 failure, {:.1} % of the runs at the recommended timeout would fail",
+                risks_of_answers.len(),
+                100.0 * mean_risk
             );
+            assert!(mean_risk <= 0.02);
             assert!(failed <= allowed);
         }
     }
+}
+
+/// Returns how many sweeps saw a value that was 30 s late in a share `risk` of the runs, and how many of them passed.
+fn sweeps_of_rare_delay(seeds: u64, risk: f64) -> (usize, usize) {
+    let node = |run: RunSpec| {
+        let seconds = if is_struck(&run, risk) { 30 } else { 0 };
+        with_delay(run, Duration::from_secs(seconds))
+    };
+    let met: Vec<Sweep> = (0..seeds)
+        .map(|seed| sweep_of(seed, &node))
+        .filter(|sweep| !sweep.attempts.failures().is_empty())
+        .collect();
+    let passed = met.iter().filter(|sweep| has_passed(sweep)).count();
+
+    println!(
+        "late by chance in {risk} of the runs: {passed} of {} sweeps passed",
+        met.len()
+    );
+    (met.len(), passed)
+}
+
+#[test]
+fn a_value_that_is_late_by_chance_is_not_blamed_on_the_timeout() {
+    let (met, passed) = sweeps_of_rare_delay(24, 0.1);
+    assert!(met >= 10 && passed <= 1, "{passed} of {met}");
+}
+
+#[test]
+fn values_that_a_long_timeout_makes_late_reject_only_that_timeout() {
+    let node = |run: RunSpec| {
+        let is_slow = run.settings.nemesis.faults.is_empty() && run.batch_timeout_ms() >= Some(500);
+        with_delay(run, Duration::from_secs(if is_slow { 12 } else { 0 }))
+    };
+    for seed in 0..4 {
+        let sweep = sweep_of(seed, &node);
+        assert!(
+            has_passed(&sweep) && !sweep.attempts.failures().is_empty(),
+            "{:?}",
+            sweep.waves
+        );
+    }
+}
+
+#[test]
+fn control_runs_with_a_second_symptom_have_failed_alike() {
+    let node = |run: RunSpec| {
+        let ms = run
+            .batch_timeout_ms()
+            .filter(|_| run.settings.nemesis.faults.is_empty());
+        let record = measure(run, go_node, 0.003);
+        match ms {
+            Some(1000..) => with_lost_values(with_symptom(record, Symptom::Refusal)),
+            Some(500..) => with_symptom(record, Symptom::Refusal),
+            _ => record,
+        }
+    };
+    let sweep = sweep_of(1, &node);
+    assert!(
+        has_passed(&sweep) && !sweep.attempts.failures().is_empty(),
+        "{:?}",
+        sweep.waves
+    );
 }
 
 #[test]
@@ -152,4 +252,8 @@ fn a_short_timeout_that_floods_the_node_rejects_only_its_side() {
 fn statistical_chance_and_timeouts_are_told_apart() {
     assert_chance_is_not_excused(300);
     assert_timeouts_are_excused(300);
+    for risk in [0.05, 0.1, 0.3] {
+        let (met, passed) = sweeps_of_rare_delay(300, risk);
+        assert!(passed * 50 <= met);
+    }
 }

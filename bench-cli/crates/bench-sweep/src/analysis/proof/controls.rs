@@ -2,7 +2,7 @@
 //!
 //! | the suspect | the change | the suspect is to blame if |
 //! |---|---|---|
-//! | the timeout, for a loss | a longer recovery | the values arrive |
+//! | the timeout, for a loss | a longer recovery | the values arrive, and [other runs are slow too](super::late_values) |
 //! | a tried timeout | [more of it](super::extremes), with new seeds | two runs of two fail in the same way |
 //! | the values of `--param` | those of a correct series, with the same seed | the run is correct |
 
@@ -12,6 +12,7 @@ use std::time::Duration;
 use bench_runner::options::engine::EngineKind;
 
 use super::blame::Finding;
+use super::late_values::OtherRuns;
 use super::missing::at_timeout;
 use super::{Blame, Symptom};
 use crate::analysis::SweepRuns;
@@ -26,10 +27,16 @@ const MIN_FURTHER_TICKS: usize = 30;
 const MIN_SYSTEMATIC_RUNS: usize = 3;
 const MIN_SYSTEMATIC_LOSS: f64 = 0.1;
 
+pub(super) const SLOW: Finding = (
+    Blame::Configuration,
+    "the values arrive with a longer recovery",
+);
+
 /// The control runs without which a failure cannot be blamed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Lacking {
     Recovery,
+    Comparison,
     Extremes,
 }
 
@@ -61,7 +68,9 @@ impl SweepRuns {
         for failure in &failures {
             let failed = &failure.attempt.record.run;
             let is_settled = failures.iter().any(|other| {
-                other.blame == Blame::Node && other.concerns(failed) && !self.awaits_extremes(other)
+                other.blame == Blame::Node
+                    && other.concerns(failed)
+                    && !self.awaits(other, Lacking::Extremes)
             });
             if is_settled {
                 continue;
@@ -85,7 +94,10 @@ impl SweepRuns {
     ) -> anyhow::Result<Vec<RunSpec>> {
         let attempt = failure.attempt;
         let failed = &attempt.record.run;
-        if self.awaits_extremes(failure) {
+        if self.awaits(failure, Lacking::Comparison) {
+            return Ok(vec![self.run_to_compare(attempt.record, spec)]);
+        }
+        if self.awaits(failure, Lacking::Extremes) {
             return self.missing_extremes(attempt.record, spec);
         }
         if !matches!(failure.blame, Blame::Unexplained | Blame::Parameters) {
@@ -112,15 +124,15 @@ impl SweepRuns {
         Ok(Vec::new())
     }
 
-    /// Returns whether the runs at a more extreme timeout are the next step for `failure`.
-    fn awaits_extremes(&self, failure: &Failure<'_>) -> bool {
+    /// Returns whether the `lacking` runs are the next step for `failure`.
+    fn awaits(&self, failure: &Failure<'_>, lacking: Lacking) -> bool {
         // A finished sweep of an earlier release stays finished.
         let is_finished = self.planning.is_some() && self.missing_data.unfinished_search.is_none();
         (failure.blame == Blame::Unexplained || !is_finished)
             && self
                 .blame_without_controls(failure.attempt, failure.attempt)
                 .is_none()
-            && self.blame_by_controls(failure.attempt) == Err(Lacking::Extremes)
+            && self.blame_by_controls(failure.attempt) == Err(lacking)
     }
 
     pub(super) fn next_control_number(&self) -> u32 {
@@ -177,6 +189,9 @@ impl SweepRuns {
             let finding = by_extremes
                 .or_else(|| self.blame_by_recovery(attempt))
                 .ok_or(Lacking::Recovery)?;
+            if finding == SLOW {
+                return self.blame_for_late_values(failed);
+            }
             if finding.0 != Blame::Node {
                 return Ok(finding);
             }
@@ -208,13 +223,25 @@ impl SweepRuns {
         }
     }
 
+    /// Chooses between the node and the timeout, for values that are known to arrive after the final reads.
+    fn blame_for_late_values(&self, failed: &RunRecord) -> Result<Finding, Lacking> {
+        // Without a control run of its own, the failure is explained by that of a shorter timeout.
+        let has_control = self.controls().any(|control| {
+            control.run.batch_timeout == failed.run.batch_timeout
+                && is_variation_of(&control.run, &failed.run)
+        });
+        match self.compare_delay(failed) {
+            OtherRuns::Quick => Ok((
+                Blame::Node,
+                "another run with such a timeout was far quicker",
+            )),
+            OtherRuns::Lacking if has_control => Err(Lacking::Comparison),
+            OtherRuns::Lacking | OtherRuns::Slow => Ok(SLOW),
+        }
+    }
+
     /// Says whether lost values were only slow. Returns `None` if the control run has not been made.
     pub(super) fn blame_by_recovery(&self, attempt: Attempt<'_>) -> Option<Finding> {
-        const SLOW: Finding = (
-            Blame::Configuration,
-            "the values arrive with a longer recovery",
-        );
-
         let failed = attempt.record;
         let timeout = failed.run.batch_timeout;
         let controls: Vec<&RunRecord> = self

@@ -11,7 +11,6 @@ use super::controls::{engine_for_control, is_variation_of, lengthen_recovery};
 use super::missing::at_timeout;
 use super::{Blame, Symptom};
 use crate::analysis::SweepRuns;
-use crate::analysis::runs::Failure;
 use crate::record::RunRecord;
 use crate::spec::{RunSpec, SweepSpec};
 
@@ -109,7 +108,7 @@ impl SweepRuns {
     fn is_shown_to_follow_timeout(&self, failed: &RunRecord) -> bool {
         let records = self.attempts().into_iter().map(|attempt| attempt.record);
         records
-            .filter(|other| fails_alike(other, failed))
+            .filter(|other| other.has_failed() && Symptom::of(other) == Symptom::of(failed))
             .filter(|other| other.run.differs_only_in_timeout(&failed.run))
             .filter(|other| {
                 other.run.batch_timeout == failed.run.batch_timeout
@@ -129,19 +128,11 @@ impl SweepRuns {
     }
 
     /// Returns whether the timeout of `run` is even further from those that work than that of `failed`.
-    fn lies_beyond(&self, run: &RunSpec, failed: &RunRecord) -> bool {
+    pub(super) fn lies_beyond(&self, run: &RunSpec, failed: &RunRecord) -> bool {
         let side = run.batch_timeout.cmp(&failed.run.batch_timeout);
         side.is_ne()
             && run.differs_only_in_timeout(&failed.run)
             && self.side_of(failed) == Some(side)
-    }
-
-    /// Returns whether `failure` shows that the timeout of `run` is unsafe, although its own runs may have been correct.
-    pub(super) fn rules_out(&self, failure: &Failure<'_>, run: &RunSpec) -> bool {
-        let failed = failure.attempt.record;
-        failure.blame == Blame::Configuration
-            && self.lies_beyond(run, failed)
-            && self.is_made_certain(failed)
     }
 
     /// Lists the control runs that `failed` still lacks.
@@ -172,6 +163,7 @@ impl SweepRuns {
     }
 }
 
-fn fails_alike(other: &RunRecord, failed: &RunRecord) -> bool {
-    other.has_failed() && Symptom::of(other) == Symptom::of(failed)
+/// More of a timeout may add a second symptom, as when a node that refuses its clients also loses values.
+fn fails_alike(control: &RunRecord, failed: &RunRecord) -> bool {
+    control.has_failed() && Symptom::of(failed).is_shown_by(control)
 }

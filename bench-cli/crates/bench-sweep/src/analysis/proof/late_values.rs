@@ -36,12 +36,11 @@ impl SweepRuns {
             .unwrap_or_default()
             .max(failed.settings().recovery);
         let is_quick = |other: &Attempt<'_>| {
-            longest_delay(other).is_some_and(|longest| longest * MAX_RATIO_OF_DELAYS < delay)
+            longest_delay(other.record).is_some_and(|longest| longest * MAX_RATIO_OF_DELAYS < delay)
         };
-        // Another loss may be chance too, and a short run ends before a slow value shows its delay.
-        let is_telling = |other: &Attempt<'_>| {
-            other.purpose == Purpose::Control || other.record.is_ok() && other.length.is_none()
-        };
+        // Another loss may be chance too.
+        let is_telling =
+            |other: &Attempt<'_>| other.purpose == Purpose::Control || other.record.is_ok();
 
         if others.iter().any(is_quick) {
             OtherRuns::Quick
@@ -62,7 +61,7 @@ impl SweepRuns {
         run
     }
 
-    /// Returns whether `other` has another seed than `failed`, and a timeout that is at least as extreme.
+    /// Returns whether `other` is a whole run with another seed than `failed`, and a timeout that is at least as extreme.
     fn is_comparable(&self, other: &Attempt<'_>, failed: &RunRecord) -> bool {
         let run = &other.record.run;
         let is_as_extreme = match self.side_of_breaking(failed) {
@@ -71,7 +70,9 @@ impl SweepRuns {
             Ordering::Equal | Ordering::Greater => run.batch_timeout >= failed.run.batch_timeout,
         };
         let repeats_a_run = other.purpose == Purpose::Control && !self.has_new_seed(run);
-        other.variant == self.variant
+        // A short run ends before a backlog has grown, or a slow value has shown its delay.
+        other.length.is_none()
+            && other.variant == self.variant
             && is_as_extreme
             && is_variation_of(run, &failed.run)
             && !repeats_a_run
@@ -80,11 +81,8 @@ impl SweepRuns {
 
 /// Returns how long the slowest value of a correct run took. Reads end with the operations, so a latency near their
 /// length is only a lower bound, and gives `None`.
-fn longest_delay(attempt: &Attempt<'_>) -> Option<Duration> {
-    let record = attempt.record;
-    let operations = attempt
-        .length
-        .map_or(record.settings().time_limit, |length| length.operations);
+fn longest_delay(record: &RunRecord) -> Option<Duration> {
+    let operations = record.settings().time_limit;
     record
         .latency(Quantile::Max)
         .filter(|longest| record.is_ok() && *longest < operations / 2)

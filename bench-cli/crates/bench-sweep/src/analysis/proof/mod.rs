@@ -11,6 +11,8 @@
 //! | `blame` | whether the node, a tried value or the machine has caused a failure |
 //! | `controls` | what the control runs for a failure show |
 //! | `extremes` | whether more of a tried timeout makes its failure certain |
+//! | `late_values` | whether the timeout has made values late |
+//! | `distance` | which timeouts are too near to one that breaks the node |
 //! | `stored_controls` | what the control runs of earlier releases show |
 //! | `missing` | the runs that a proof still needs |
 //!
@@ -20,13 +22,17 @@ mod blame;
 #[cfg(test)]
 mod chance_tests;
 mod controls;
+pub(crate) mod distance;
 mod extremes;
+mod late_values;
 pub(crate) mod missing;
 mod stored_controls;
 #[cfg(test)]
 pub(crate) mod tests;
 
 pub use self::blame::{Blame, Symptom};
+#[doc(hidden)]
+pub use self::distance::SAFETY_FACTOR;
 use super::SweepRuns;
 use super::runs::{Failure, PartitionKind};
 use crate::compat::has_ended_before_long_partitions;

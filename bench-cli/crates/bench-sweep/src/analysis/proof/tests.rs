@@ -138,7 +138,8 @@ fn a_recovery_or_a_stored_control_chooses_between_the_node_and_the_timeout() {
         (
             row(900, Status::LostValues),
             longer(Status::Ok),
-            Blame::Configuration,
+            // No other run shows yet whether the timeout has made the values late.
+            Blame::Unexplained,
         ),
         (
             row(900, Status::LostValues),
@@ -167,6 +168,31 @@ fn a_recovery_or_a_stored_control_chooses_between_the_node_and_the_timeout() {
         (refusing(OWN_MS, 50), refusing(2 * OWN_MS, 400), Blame::Node),
     ] {
         assert_eq!(blame(Purpose::Search, failed, Some(control)), expected);
+    }
+}
+
+#[test]
+fn late_values_are_blamed_on_the_timeout_only_if_other_runs_are_slow_too() {
+    for (other_ms, longest_ms, expected) in [
+        (900, 3000, Blame::Node),
+        (1200, 3000, Blame::Node),
+        (900, 4000, Blame::Configuration),
+        (800, 3000, Blame::Unexplained),
+    ] {
+        let other = row(other_ms, Status::Ok).with(|record| {
+            record.run.seed = Some(77);
+            record.run.repetition = 2;
+            record.stable_mut().max = Duration::from_millis(longest_ms);
+        });
+        let mut sweep = proven();
+        sweep.missing_data.unfinished_search = Some(Searcher::Sweep);
+        sweep.add(Purpose::Search, [row(900, Status::LostValues), other]);
+        sweep.add(Purpose::Control, [with_long_recovery(row(900, Status::Ok))]);
+        assert_eq!(
+            sweep.failures()[0].blame,
+            expected,
+            "{longest_ms} ms at {other_ms} ms"
+        );
     }
 }
 

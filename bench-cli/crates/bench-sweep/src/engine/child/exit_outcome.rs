@@ -12,11 +12,10 @@ use std::time::Duration;
 use bench_harness::checker::{Outcomes, Stats, set_full};
 use bench_harness::history::History;
 use bench_harness::network::traffic::Traffic;
-use bench_harness::settings::Settings;
+use bench_harness::settings::{Settings, WorkloadKind};
 use bench_harness::{checker, edn, history, verdict};
 use bench_runner::explain::failures::unanswered;
-use bench_runner::judge::Findings;
-use bench_runner::judge::{Evidence, Policy, judge};
+use bench_runner::judge::{Cause, Circumstance, Finding, Findings, Evidence, Policy, judge};
 use bench_runner::routes;
 use bench_runner::runner::{FAILED_STATUS, FALLBACK_FILE};
 use bench_runner::store::abort::{AbortReason, on_one_line};
@@ -142,9 +141,11 @@ impl RunFiles {
                     .findings(&self.store, settings),
             )
         };
-        Findings::read(&self.store)
-            .or_else(from_files)
-            .unwrap_or_default()
+        let stored = Findings::read(&self.store).or_else(from_files).unwrap_or_default();
+
+        let mut findings = Findings::default();
+        findings.extend(stored.iter().map(|finding| as_in_whole_run(finding, settings)));
+        findings
     }
 
     /// Returns whether the history or the messages fail the node, even though Maelstrom has given no verdict.
@@ -203,6 +204,19 @@ impl RunFiles {
             .at(&[":timer-lateness-us", ":p99"])?
             .as_int()?;
         u64::try_from(p99).ok().map(Duration::from_micros)
+    }
+}
+
+/// The runner takes every replay for a shrunk run, which may be too small to owe its final reads. A sweep's run with a
+/// long partition is a replay too, but of full size.
+fn as_in_whole_run(finding: &Finding, settings: &Settings) -> Finding {
+    let is_excused_by_size = settings.workload == WorkloadKind::Broadcast
+        && finding.cause == Cause::NoFinalRead
+        && finding.doubt == Some(Circumstance::SmallRun);
+    if is_excused_by_size {
+        Finding::new(Cause::NoFinalRead, finding.sentence.clone())
+    } else {
+        finding.clone()
     }
 }
 
@@ -403,8 +417,6 @@ fn failure_reason(log: &str, store: &Path) -> String {
 
 #[cfg(test)]
 mod tests {
-    use bench_harness::settings::WorkloadKind;
-
     use super::*;
 
     #[test]

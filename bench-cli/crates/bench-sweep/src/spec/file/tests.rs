@@ -303,3 +303,62 @@ fn true_and_false_are_words() {
         with("'true,false'").unwrap()
     );
 }
+
+/// For each parameter, values of which a stored sweep may have any selection.
+const VALUES: [(&str, &[&str]); 9] = [
+    ("batch_timeout", &["0", "50", "0.2s", "1500ms"]),
+    ("fanout", &["2", "0.5", "wide"]),
+    ("latency", &["0", "10ms", "0.25s"]),
+    ("latency_dist", &["constant", "uniform"]),
+    ("time_limit", &["3", "20s"]),
+    ("recovery", &["10s", "41500ms"]),
+    ("topology", &["grid", "tree4"]),
+    ("concurrency", &["1n", "2n"]),
+    ("nemesis_interval", &["1s", "20s"]),
+];
+const FAULTS: [&str; 4] = ["none", "partition", "kill", "partition,kill"];
+
+fn spec_with(faults: &str, picks: &[usize], seed: u64) -> SweepSpec {
+    let mut file = SpecFile::default();
+    file.node.bin = Some("/bin/cat".into());
+    file.node.env.push("FANOUT={fanout}".parse().unwrap());
+    for ((name, values), pick) in VALUES.iter().zip(picks) {
+        let value = values[pick % values.len()];
+        file.parameters
+            .insert((*name).to_owned(), ValueList(value.to_owned()));
+    }
+    file.parameters
+        .insert(NEMESIS.to_owned(), ValueList(faults.to_owned()));
+    file.resolve(EngineKind::Simulated, seed).unwrap()
+}
+
+/// The order of a parameter's values does not matter, and reading sorts those of a setting.
+fn sorted(mut spec: SweepSpec) -> SweepSpec {
+    for (_, values) in &mut spec.grid.axes {
+        values.sort_by(|a, b| a.value.cmp(&b.value));
+    }
+    spec
+}
+
+proptest::proptest! {
+    /// A folder's spec is widened by each batch of runs. Those with added faults join only runs without any.
+    #[test]
+    fn a_spec_reads_back_as_it_was_written(
+        first in proptest::collection::vec(0..12_usize, VALUES.len()),
+        second in proptest::collection::vec(0..12_usize, VALUES.len()),
+        faults in proptest::sample::select(&FAULTS[..]),
+        seed in proptest::prelude::any::<u32>(),
+    ) {
+        let with_faults = spec_with(faults, &first, seed.into());
+        let healthy = spec_with(NO_FAULTS, &second, seed.into());
+        let widened = [
+            crate::store::resume::covering(&with_faults, healthy.clone()),
+            crate::store::resume::covering(&healthy, with_faults.clone()),
+        ];
+
+        for spec in [with_faults].into_iter().chain(widened) {
+            let text = toml::to_string(&SpecFile::from(&spec)).unwrap();
+            proptest::prop_assert_eq!(sorted(resolve(&text).unwrap()), sorted(spec), "{}", text);
+        }
+    }
+}

@@ -9,7 +9,7 @@ use crate::analysis::plan::check::{
     FRESH_RUNS, MAX_CHECKS, Room, Ruling, awaits_repetition, is_inconclusive, rule,
 };
 use crate::analysis::plan::initial_run::CLEAR_MISS;
-use crate::analysis::plan::line::{Aim, Line, Sample, rounded};
+use crate::analysis::plan::line::{Aim, Line, Sample, rounded_down};
 use crate::analysis::plan::wave::at_timeouts;
 use crate::analysis::plan::{Batch, Halt, Revision, Wave};
 use crate::analysis::proof::{Proof, prove};
@@ -48,8 +48,8 @@ impl<'a> Search<'a> {
                 .first()
                 .is_some_and(|run| run.has_failed())
         });
-        let failed_checks: Vec<u64> = failed_checks.map(|check| check.timeout_ms()).collect();
-        let mut line = self.safe_line(&known, &failures, &failed_checks)?;
+        let failed_checks = failed_checks.count();
+        let mut line = self.safe_line(&known, &failures)?;
         // If the source's own timeout is too long, nothing may have been measured below the failures.
         if self.range_ms.is_none()
             && line
@@ -58,8 +58,8 @@ impl<'a> Search<'a> {
                 .is_some_and(|shortest| shortest.ms > line.ceiling_ms)
             && self.sweep.is_too_slow_as_written()
         {
-            known.extend(self.probes_at(&[rounded(line.ceiling_ms)])?);
-            line = self.safe_line(&known, &failures, &failed_checks)?;
+            known.extend(self.probes_at(&[rounded_down(line.ceiling_ms)])?);
+            line = self.safe_line(&known, &failures)?;
         }
         let aim = self.aim(&line);
         let judge = Judge::new(&failures).with_baseline(self.sweep);
@@ -75,23 +75,23 @@ impl<'a> Search<'a> {
         });
         self.ensure_stored(&checks, &confirmed)?;
         let best = confirmed.last().map(|check| check.timeout_ms());
-        let may_go_on = failed_checks.len() < MAX_FAILED_CHECKS + usize::from(best.is_none())
+        let may_go_on = failed_checks < MAX_FAILED_CHECKS + usize::from(best.is_none())
             && checks.len() < MAX_CHECKS
             && !self.is_starving();
         let next = match (best, last_chance(&checks, &line)) {
             _ if checks.is_empty()
-                && self
-                    .proposed_ms
-                    .is_some_and(|ms| !line.failed_ms.contains(&(ms as f64))) =>
+                && self.proposed_ms.is_some_and(|ms| {
+                    !line.failed_ms.contains(&(ms as f64)) && self.is_safe(ms)
+                }) =>
             {
                 self.proposed_ms
             }
             (Some(_), _) if best == self.proposed_ms => None,
             // The failed checks have only shown that a patch is unsafe.
-            (None, _) if failed_checks.len() == MAX_FAILED_CHECKS => self
+            (None, _) if failed_checks == MAX_FAILED_CHECKS => self
                 .source_timeout_ms
                 .filter(|ms| self.may_pass(*ms, &line, &known)),
-            (None, Some(cautious_ms)) => Some(cautious_ms),
+            (None, Some(cautious_ms)) if self.is_safe(cautious_ms) => Some(cautious_ms),
             _ => self.next_to_check(aim, &line, &known, best),
         };
         log::debug!(

@@ -75,8 +75,8 @@ impl Search<'_> {
         const MAX_FACTOR: f64 = 1.1;
         let earlier = self.earlier_ms?;
         let is_near = (1.0 / MAX_FACTOR..=MAX_FACTOR).contains(&(earlier as f64 / aimed as f64));
-        (is_near && self.checks().is_empty() && !line.failed_ms.contains(&(earlier as f64)))
-            .then_some(earlier)
+        let may_work = !line.failed_ms.contains(&(earlier as f64)) && self.is_safe(earlier);
+        (is_near && self.checks().is_empty() && may_work).then_some(earlier)
     }
 
     /// Returns whether `ms` has runs, all of them were within the limits, and no other run speaks against it.

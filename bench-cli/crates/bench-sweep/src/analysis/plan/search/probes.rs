@@ -2,7 +2,7 @@
 
 use bench_runner::options::engine::EngineKind;
 
-use super::Search;
+use super::{Search, full_runs_at};
 use crate::analysis::plan::line::{Aim, Line, Sample, rounded};
 use crate::analysis::plan::loss::loses_at_any_timeout;
 use crate::analysis::plan::short_runs::{FAR_OFF, ShortRun, max_messages, saves_time};
@@ -84,7 +84,8 @@ impl<'a> Search<'a> {
             let short = ShortRun::Probe.of(&full, self.spec.seed);
             match self.short_sample(&short) {
                 Some(sample) => samples.push(sample),
-                None => missing.push(short),
+                None if self.is_safe(short.batch_timeout_ms().unwrap_or(0)) => missing.push(short),
+                None => {}
             }
         }
         if missing.is_empty() {
@@ -117,7 +118,8 @@ impl<'a> Search<'a> {
     /// Returns a full run at the most promising timeout if `probes` suggest that no timeout passes. Short runs alone
     /// are not enough to conclude that.
     pub fn second_opinion(&self, probes: &[Sample<'a>]) -> Result<Option<Sample<'a>>, Halt> {
-        let line = Line::new(probes, &self.limits);
+        let mut line = Line::new(probes, &self.limits);
+        self.stay_on_correct_side(&mut line, probes);
         let aim = self.aim(&line);
         let timeouts = line
             .points
@@ -135,7 +137,12 @@ impl<'a> Search<'a> {
             Aim::TooCostly(_) => closest,
             Aim::Roomy(_) | Aim::Squeezed(_) => None,
         };
-        let Some(ms) = promising else { return Ok(None) };
+        // That run itself may turn out to break the node.
+        let is_made =
+            |ms| !full_runs_at(&self.samples(&[Purpose::Grid, Purpose::Search]), ms).is_empty();
+        let Some(ms) = promising.filter(|ms| self.is_safe(*ms) || is_made(*ms)) else {
+            return Ok(None);
+        };
         let purpose = if self.source_timeout_ms == Some(ms) {
             Purpose::Grid
         } else {

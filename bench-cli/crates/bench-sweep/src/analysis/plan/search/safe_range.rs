@@ -3,37 +3,62 @@
 use std::cmp::Ordering;
 
 use bench_runner::causes::Defect;
+use bench_runner::judge::has_healthy_network;
 
 use super::Search;
 use crate::analysis::plan::line::{Line, Sample};
-use crate::analysis::proof::Blame;
+use crate::analysis::proof::distance::is_too_near;
+use crate::analysis::proof::{Blame, SAFETY_FACTOR};
 use crate::analysis::runs::Failure;
 use crate::analysis::service::Baseline;
+use crate::record::RunRecord;
 use crate::spec::RunSpec;
 
 impl Search<'_> {
-    /// Bounds `line` by the timeouts among `known` that are shown to break the node.
-    pub(super) fn stay_on_correct_side(&self, line: &mut Line, known: &[Sample<'_>]) {
-        let records = known.iter().map(|sample| sample.record);
-        for failed in
-            records.filter(|record| record.has_failed() && self.sweep.is_made_certain(record))
-        {
-            let ms = failed.batch_timeout_ms().unwrap_or(0) as f64;
-            let timeouts = line.points.iter().map(|point| point.ms);
-            let correct = timeouts.filter(|other| *other != ms);
+    /// Lists the runs that show their timeout to break the node.
+    fn breaking_runs(&self) -> Vec<&RunRecord> {
+        if self.variant == self.sweep.variant {
+            self.sweep.breaking_runs(&self.run)
+        } else {
+            Vec::new()
+        }
+    }
 
-            // The line cannot tell where the failures begin, so go halfway to the nearest correct timeout.
-            match self.sweep.side_of(failed) {
-                Some(Ordering::Greater) => {
-                    let below = correct.filter(|other| *other < ms).fold(ms / 4.0, f64::max);
-                    line.ceiling_ms = line.ceiling_ms.min((below * ms).sqrt());
-                }
-                Some(Ordering::Less) => {
-                    let above = correct.filter(|other| *other > ms).fold(ms * 4.0, f64::min);
-                    line.floor_ms = line.floor_ms.max((above * ms).sqrt());
-                }
-                Some(Ordering::Equal) | None => {}
+    /// Returns whether the search may try `ms`.
+    pub(super) fn is_safe(&self, ms: u64) -> bool {
+        let mut breaking_ms = self
+            .breaking_runs()
+            .into_iter()
+            .filter_map(RunRecord::batch_timeout_ms);
+        self.source_timeout_ms == Some(ms)
+            || !breaking_ms.any(|breaking| is_too_near(ms as f64, breaking as f64))
+    }
+
+    /// Bounds `line` by the timeouts among `known` that are shown to break the node. Later failures are left out, so that
+    /// the probes which have been made stay the same.
+    pub(super) fn stay_on_correct_side(&self, line: &mut Line, known: &[Sample<'_>]) {
+        for failed in self.breaking_runs() {
+            if known
+                .iter()
+                .any(|sample| std::ptr::eq(sample.record, failed))
+            {
+                self.keep_distance(line, failed);
             }
+        }
+    }
+
+    fn keep_distance(&self, line: &mut Line, failed: &RunRecord) {
+        let ms = failed.batch_timeout_ms().unwrap_or(0) as f64;
+        line.breaking_ms.push(ms);
+        if !has_healthy_network(failed.settings()) {
+            // Its reference run tells the side.
+            return;
+        }
+
+        match self.sweep.side_of_breaking(failed) {
+            Ordering::Greater => line.ceiling_ms = line.ceiling_ms.min(ms / SAFETY_FACTOR),
+            Ordering::Less => line.floor_ms = line.floor_ms.max(ms),
+            Ordering::Equal => {}
         }
     }
 
@@ -42,7 +67,6 @@ impl Search<'_> {
         &self,
         known: &[Sample<'_>],
         failures: &[Failure<'_>],
-        failed_checks_ms: &[u64],
     ) -> anyhow::Result<Line> {
         let mut line = Line::new(known, &self.limits);
         let failed = failures
@@ -58,13 +82,8 @@ impl Search<'_> {
         );
         line.failed_ms
             .extend(self.unbuildable_ms().map(|ms| ms as f64));
-        self.stay_on_correct_side(&mut line, known);
-        for &ms in failed_checks_ms {
-            line.failed_ms.push(ms as f64);
-            // The line cannot tell where failures begin, so go halfway to the source's own timeout.
-            if let Some(source_ms) = self.source_timeout_ms.filter(|source_ms| *source_ms < ms) {
-                line.ceiling_ms = line.ceiling_ms.min(((source_ms.max(1) * ms) as f64).sqrt());
-            }
+        for failed in self.breaking_runs() {
+            self.keep_distance(&mut line, failed);
         }
         for failed in self.sweep.rejected_with_partitions(&self.run) {
             let ms = failed.batch_timeout_ms().unwrap_or(0) as f64;
