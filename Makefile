@@ -14,8 +14,13 @@ SWEEP_FLAGS ?=
 .DEFAULT_GOAL := help
 
 .PHONY: help
-help: ## List the targets
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+# A line that begins with ##@ names the group of the targets below it. A group may be continued further down.
+help:
+	@awk -F ':.*## ' '/^##@ / { group = substr($$0, 5); if (!(group in lines)) order[++groups] = group; lines[group] = lines[group] } \
+		/^[a-z0-9-]+:.*## / { lines[group] = lines[group] sprintf("  make %-18s %s\n", $$1, $$2) } \
+		END { for (i = 1; i <= groups; i++) printf "%s%s\n%s", (i > 1 ? "\n" : ""), order[i], lines[order[i]] }' $(MAKEFILE_LIST)
+
+##@ To begin with
 
 .PHONY: build
 build: ## Build the node and bench-cli (release)
@@ -39,7 +44,7 @@ TUTORIAL := $(or $(OUT),results/tutorial-$(shell date +%Y%m%d-%H%M%S)/ours)
 .PHONY: tutorial
 tutorial: ## Sweep the tutorial's timeouts, and compare our figures with its published table
 	$(QUICK) sweep --out $(TUTORIAL) --strategy tree --batch-timeout 10,20,50,100,200,500,1000,2000 --challenge 3e --seed 1 $(SWEEP_FLAGS)
-	$(QUICK) plot results/tutorial/between-servers/table.csv $(TUTORIAL) --plot trade-off --log-x --log-y -o $(TUTORIAL)/tutorial.png \
+	$(QUICK) plot results/tutorial/between-servers/table.csv $(TUTORIAL) --plot trade-off -o $(TUTORIAL)/tutorial.png \
 		--rename "table, unknown settings (between-servers)=the tutorial's figures (Maelstrom)"
 
 .PHONY: plot
@@ -59,6 +64,7 @@ test: ## Run the quick tests, or with ONLY the named tests of both tiers
 	$(ONE_BUILD) $(TEST) --no-run
 	@$(ONE_BUILD) $(POOL) $(if $(ONLY),,--tier quick) --doc -- $(TEST)
 
+##@ While you change the code
 .PHONY: test-slow
 test-slow: ## Run the slow tests, whose names begin with slow_
 	$(ONE_BUILD) $(TEST) --no-run
@@ -77,6 +83,7 @@ check: ## Run the tests that start no node, with an incremental build
 # Such as aarch64-unknown-linux-gnu. The default is this machine.
 TARGET ?=
 
+##@ Packages
 .PHONY: dist
 dist: ## Pack an archive and a wheel, with checksums, into target/dist (needs bench-cli/dist/requirements.txt)
 	bench-cli/dist/pack.sh $(TARGET)
@@ -93,6 +100,7 @@ image: ## Build the container image localhost/bench-cli (needs Docker or Podman)
 image-dev: ## Build the image localhost/bench-cli-dev, which also has Go and Rust, for --source
 	$(CONTAINER_ENGINE) build -t localhost/bench-cli-dev --target dev -f bench-cli/dist/Containerfile .
 
+##@ Other platforms
 .PHONY: check-aarch64
 check-aarch64: ## Type-check simtime for aarch64 (needs that target's standard library)
 	$(CARGO) check --locked -p simtime --all-targets --target aarch64-unknown-linux-gnu
@@ -129,10 +137,12 @@ check-apple: ## Type-check all code for both Apple targets (needs their standard
 	$(CARGO) check --locked --workspace --all-targets $(foreach target,aarch64-apple-darwin x86_64-apple-darwin, \
 		--target $(target) --config 'target.$(target).mimalloc.rustc-link-lib=[]')
 
+##@ Packages
 .PHONY: test-wheel
 test-wheel: ## Install the wheel of make dist into a new virtual environment, and use it
 	bench-cli/dist/test-wheel.sh
 
+##@ Slower checks
 .PHONY: statistical
 statistical: ## Run the statistical tests: error rates of intervals, compare and tune, a report of 20,000 runs, and mutants
 	$(CARGO) test --release --locked --no-fail-fast -p bench-cli -p bench-sweep --lib --test it -- --ignored --show-output \
@@ -164,6 +174,7 @@ props: ## Run the property tests on PROPS_CASES_FACTOR (20) times as many cases,
 		$(CARGO) test --locked --workspace --lib && \
 		$(CARGO) test --locked --workspace --test it -- $(PROPS_MODULES)
 
+##@ While you change the code
 .PHONY: doc
 doc: ## Build the documentation, private items included; a warning is an error
 	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --locked --workspace --no-deps --document-private-items --lib --examples
@@ -192,6 +203,7 @@ NODE ?=
 # More nodes to run: a file with the path of a program and its flags for `bench-cli test` on each line.
 NODES ?=
 
+##@ Slower checks
 .PHONY: clocks
 clocks: ## Compare runs in simulated time with runs in real time (about 10 minutes)
 	$(if $(NODES),NODES=$(abspath $(NODES))) ONLY='$(ONLY)' $(CARGO) bench --locked -p bench-cli --bench clocks
@@ -242,6 +254,7 @@ soak-embedded: build ## Check that SOAK_RUNS (40) short runs in a row leave memo
 	$(CARGO) build --locked
 	$(CARGO) test --locked -p bench-cli --test real_time sweep_leaks:: -- --ignored --nocapture
 
+##@ While you change the code
 .PHONY: clean
 clean: ## Remove all build products
 	$(CARGO) clean

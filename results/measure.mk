@@ -1,5 +1,6 @@
 # The targets that measure this folder. The Makefile includes this file, so run them from the repository's root.
 
+##@ Measurements in results/
 .PHONY: first
 first: build ## Sweep tree and hub in simulated time, into results/first-plot
 	$(BENCH) sweep --out results/first-plot --force --engine simulated --strategy tree,hub --seed 1
@@ -26,6 +27,14 @@ records: build ## Run the node's best configurations in real time, into results/
 records-maelstrom: build ## Measure the node's best configurations under Maelstrom: make records-maelstrom MAELSTROM=FOLDER
 	$(BENCH) sweep --out results/records-maelstrom --force --maelstrom $(or $(MAELSTROM),./maelstrom) \
 		--strategy hub --batch-timeout 380,450,1740 --runs 10
+
+JITTER_FLAGS := --force --engine simulated --latency-dist constant,uniform,exponential --batch-timeout 300,800,1500 --runs 10 --seed 1
+
+.PHONY: jitter
+jitter: build ## Compare the hub with a plain star when latencies vary, into target/jitter
+	$(CARGO) build --release --locked -p glomers-node --example star
+	$(BENCH) sweep --out target/jitter/hub $(JITTER_FLAGS)
+	$(BENCH) sweep --out target/jitter/star $(JITTER_FLAGS) --bin $(or $(CARGO_TARGET_DIR),target)/release/examples/star
 
 # Each command has the exit status 1 if a median is outside the limits, and the next one runs all the same.
 PARITY := $(BENCH) parity --out results/parity

@@ -142,7 +142,7 @@ fn a_typed_table_is_fitted_and_nothing_else_is_claimed() {
         ("fanout;p99\n1;10\n2;20\n3;30\n", "p99 = 10.0 · fanout"),
         (
             "timeout|msgs/op\n100|5\n200|3\n400|2\n",
-            "msgs/op = (400 ± 0) / timeout",
+            "msgs/op = 400 / timeout",
         ),
     ] {
         fs::write(place.path("t.csv"), table).unwrap();

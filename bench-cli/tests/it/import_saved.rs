@@ -125,7 +125,7 @@ fn other_commands_print_the_command_that_imports_saved_output() {
 #[test]
 fn an_excerpt_is_listed_without_what_it_lacks() {
     let place = &Place::new();
-    let notes = ":servers {:msgs-per-op 3.25}\n:stable-latencies {0 0, 0.5 840,\nLater:\nAnalysis invalid!\n";
+    let notes = ":servers {:msgs-per-op 3.25}\n:stable-latencies {0 0, 0.5 840,\nLater:\nEverything looks good!\n";
     fs::write(place.path("notes.md"), notes).unwrap();
 
     let (status, text) = run(place, "import notes.md --batch-timeout 200 --out out");

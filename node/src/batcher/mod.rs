@@ -1,4 +1,6 @@
-//! Batches the messages of a node that does not batch: `glomers-node --batcher`.
+//! A proxy for other people's nodes. The bundled node does not use it, and batches in `strategy::hub` instead.
+//!
+//! `glomers-node --batcher` batches the messages of a node that does not batch:
 //!
 //! ```text
 //!            ┌─ what goes to clients and services: at once ─┐

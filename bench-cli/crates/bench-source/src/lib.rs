@@ -284,12 +284,14 @@ impl Source {
     }
 
     /// Returns whether the source has a constant for `parameter`: one of its `stored` anchors, or a namesake.
+    #[doc(hidden)]
     pub fn has_constant(&self, parameter: &str, stored: &[Anchor]) -> bool {
         let mut anchors = stored.iter().filter(|anchor| anchor.parameter == parameter);
         anchors.any(|anchor| self.has_anchor(anchor)) || self.namesakes(parameter).len() == 1
     }
 
     /// Returns whether the constant that a sweep has stored can still be found.
+    #[doc(hidden)]
     pub fn has_anchor(&self, anchor: &Anchor) -> bool {
         self.relocate(anchor).is_ok()
     }

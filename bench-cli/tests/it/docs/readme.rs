@@ -18,7 +18,12 @@ use crate::common::tool::{Tool, has};
 use crate::common::{Place, called, fixture_node, program, repository, stderr, stdout, tools};
 
 /// The prefixes of commands that are not run, with the reason.
-const NOT_RUN: [(&str, &str); 3] = [
+const NOT_RUN: [(&str, &str); 5] = [
+    (
+        "cargo build",
+        "it builds; the node's own tests start that program",
+    ),
+    ("maelstrom/maelstrom test", "it needs the real Maelstrom"),
     (
         "make sweep",
         "it builds; a test below runs it with the built program",
@@ -156,6 +161,8 @@ fn commands_run_as_they_are_and_print_the_shown_output() {
         )
         .unwrap();
         program(&folder.path().join("maelstrom"), MAELSTROM);
+        let example = repository().join("bench-cli/examples/nodes/batching.py");
+        symlink(example, folder.path().join("my-node")).unwrap();
         run_examples("README.md", &folder, |command| in_small(command, &[]));
     }
 }
@@ -180,12 +187,24 @@ fn the_first_page_leads_from_a_grid_to_a_csv_and_a_figure() {
         }
     });
 
-    for (sweep, runs) in [("grid", 40), ("both", 18), ("example", 9), ("by-hand", 3)] {
+    for (sweep, runs) in [
+        ("grid", 30),
+        ("grid.v1", 40),
+        ("both", 18),
+        ("example", 9),
+        ("by-hand", 3),
+    ] {
         let path = folder.path().join(format!("results/{sweep}/sweep.csv"));
         let csv = fs::read_to_string(path).unwrap();
         assert_eq!(csv.matches(",ok,true,").count(), runs, "{csv}");
     }
-    for figure in ["fit.png", "nodes.png", "post.png", "by-hand.png"] {
+    for figure in [
+        "fit.png",
+        "nodes.png",
+        "post.png",
+        "table.png",
+        "by-hand.png",
+    ] {
         let bytes = fs::read(folder.path().join(figure)).unwrap();
         assert!(bytes.starts_with(b"\x89PNG"), "{figure}");
     }
@@ -222,7 +241,7 @@ fn the_first_sweep_of_the_readme_is_the_stored_one() {
     let readme = read("README.md");
     let shown: Vec<String> = readme
         .lines()
-        .skip_while(|line| *line != "The bundled hub under Maelstrom")
+        .skip_while(|line| *line != "The bundled node under Maelstrom")
         .take_while(|line| *line != "…")
         .map(str::to_owned)
         .collect();
@@ -233,6 +252,49 @@ fn the_first_sweep_of_the_readme_is_the_stored_one() {
         "{}",
         stdout(&output)
     );
+}
+
+#[test]
+fn the_csv_lines_of_the_readme_are_those_of_its_record() {
+    let readme = read("README.md");
+    let mut lines = readme
+        .lines()
+        .skip_while(|line| !line.starts_with("$ cut "));
+    let command = lines.next().unwrap()[2..].replace("results/grid", "results/hub-maelstrom");
+    let shown: Vec<&str> = lines.take_while(|line| *line != "```").collect();
+
+    let mut shell = Command::new("sh");
+    let output = shell
+        .args(["-c", &command])
+        .current_dir(repository())
+        .output()
+        .unwrap();
+    assert_eq!(stdout(&output).lines().collect::<Vec<_>>(), shown);
+}
+
+#[test]
+fn the_readme_leads_to_six_places_in_the_code() {
+    let readme = read("README.md");
+    let (_, section) = readme.split_once("## Where to read the code").unwrap();
+    let rows = section.lines().take_while(|line| !line.starts_with("## "));
+    let paths: Vec<&str> = rows
+        .filter_map(|row| row.strip_suffix(") |")?.rsplit_once("]("))
+        .map(|(_, path)| path)
+        .collect();
+
+    // What each file must do to deserve its row.
+    let proofs = [
+        "flush",
+        "Command::new",
+        ":msgs-per-op",
+        "append",
+        "slope",
+        "Fit",
+    ];
+    assert_eq!(paths.len(), proofs.len());
+    for (path, proof) in paths.into_iter().zip(proofs) {
+        assert!(read(path).contains(proof), "{path} lacks {proof}");
+    }
 }
 
 /// Needs simulated time, since only stalls expose the node's race.

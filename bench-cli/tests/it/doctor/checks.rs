@@ -84,7 +84,7 @@ fn doctor_names_missing_tools_and_how_to_install_them() {
         assert!(next.starts_with("      to fix it: "), "{line}: {next}");
     }
     let gnuplot = said
-        .split("FAULT gnuplot")
+        .split("note  gnuplot")
         .nth(1)
         .unwrap()
         .lines()
@@ -94,7 +94,7 @@ fn doctor_names_missing_tools_and_how_to_install_them() {
         gnuplot.contains("to fix it: ") && gnuplot.contains("install gnuplot"),
         "{said}"
     );
-    assert!(said.ends_with("4 to fix\n"), "{said}");
+    assert!(said.ends_with("2 to fix\n"), "{said}");
 }
 
 /// A node that needs arguments answers `init` as it would in the sweep, and flags that cannot be used

@@ -90,7 +90,7 @@ fn wrong_titles_and_widths_are_refused_with_a_fix() {
     for (args, reason) in [
         (&["--title", " "][..], "use --no-title"),
         (&["--title", "A", "--no-title"], "cannot be used with"),
-        (&["--width", "1200"], "1200px for a screen"),
+        (&["--width", "wide"], "px for a screen"),
         (&["--width", "12px"], "from 320px to 8000px"),
         (&["--width", "900px", "--font-size", "9"], "--width 84mm"),
     ] {
@@ -174,7 +174,7 @@ fn the_figure_the_table_and_the_fits_show_the_same_choice() {
         "{table}"
     );
     assert!(table.contains(&format!("- Star: {equation}")), "{table}");
-    assert!(figure.contains(&format!(">{equation}<")) && figure.contains(">Star (6 runs)<"));
+    assert!(figure.contains(&format!(">{equation}<")) && figure.contains(">Star<"));
     for text in [&fits, &table] {
         assert!(!text.contains("tree") && !text.contains("median"), "{text}");
     }

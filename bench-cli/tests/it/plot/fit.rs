@@ -33,14 +33,14 @@ fn one_line_is_drawn_printed_and_exported() {
             .output()
             .unwrap(),
     );
-    assert!(whole.matches("the measured max is").count() == 1, "{whole}");
-    let compared = stdout(&place.bench(&["compare", "out", "out"]).output().unwrap());
-    assert!(compared.contains("the measured max is"), "{compared}");
-    let figure = fs::read_to_string(place.path("whole.svg")).unwrap();
     assert!(
-        figure.contains("the line of the max fits poorly"),
-        "{figure}"
+        whole.matches("The line of the max is 33 % off").count() == 1,
+        "{whole}"
     );
+    let compared = stdout(&place.bench(&["compare", "out", "out"]).output().unwrap());
+    assert!(compared.contains("max is"), "{compared}");
+    let figure = fs::read_to_string(place.path("whole.svg")).unwrap();
+    assert!(figure.contains(">R² = 0.873<"), "{figure}");
     let verbose = stdout(
         &place
             .bench(&["plot", "out", "-o", "whole.svg", "-v"])
@@ -148,7 +148,8 @@ fn markdown_is_one_narrow_table_with_units() {
         "{said}"
     );
     assert!(
-        said.lines().count() == 8 && said.lines().all(|line| line.starts_with('|')),
+        said.lines().filter(|line| line.starts_with('|')).count() == 8
+            && said.contains("\n\n- hub: median = "),
         "{said}"
     );
 }

@@ -41,8 +41,8 @@ fn size(svg: &str) -> (f64, f64) {
 fn vertical_extent(svg: &str) -> (f64, f64) {
     let grey_lines = svg
         .split('<')
-        .filter(|element| element.starts_with("polyline") && element.contains("#595959"));
-    let mut corners = grey_lines.map(|line| numbers(attribute(line, "points")));
+        .filter(|element| element.starts_with("path") && element.contains("#595959"));
+    let mut corners = grey_lines.map(|line| numbers(attribute(line, "d").trim_start_matches('M')));
     let axes = corners.find(|corners| corners.len() == 6).unwrap();
     (axes[1], axes[3])
 }

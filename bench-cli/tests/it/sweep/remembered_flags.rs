@@ -22,7 +22,7 @@ fn sweep(place: &Place, flags: &str) -> String {
 }
 
 fn write_node(place: &Place, lines: &str) {
-    let arguments = "--strategy ${DESIGN:-hub} --batch-timeout ${BATCH_TIMEOUT_MS:-50}";
+    let arguments = "--strategy ${DESIGN:-hub} --batch-timeout ${BATCH_TIMEOUT_MS:-50}ms";
     write_shell_node(&place.path("node"), lines, &built_node(), arguments);
 }
 
@@ -91,7 +91,7 @@ fn new_code_keeps_its_variables_and_loses_the_batcher() {
     write_node(&place, "# edited");
     let notes = sweep(&place, "--name mine --bin ./node");
     assert!(
-        notes.contains("From results/mine: --node-env 'DESIGN=tree' --batch-timeout 100"),
+        notes.contains("From results/mine: --node-env DESIGN=tree --batch-timeout 100"),
         "{notes}"
     );
     assert!(

@@ -153,7 +153,7 @@ fn runs_that_fail_are_recorded_and_left_out() {
             (50, Status::Ok),
             (100, Status::Invalid),
             (200, Status::Ok),
-            (300, Status::Unknown),
+            (300, Status::RunnerFailed),
             (350, Status::BadArguments),
             (400, Status::Ok),
             (600, Status::Ok),
@@ -319,9 +319,11 @@ fn problems_that_would_fail_every_run_are_found_before_the_first() {
             .unwrap()
             .success()
     );
+    let released = "#!/bin/sh\nexec java -Djava.awt.headless=true -jar \"${SCRIPT_DIR}/lib/maelstrom.jar\" \"$@\"\n";
+    crate::common::program(&place.path("released"), released);
     let mut command = place.bench(&["sweep", "--out", "out", "--bin", "mute", "--maelstrom"]);
     let output = command
-        .arg(fake())
+        .arg("released")
         .env("PATH", place.0.path())
         .output()
         .unwrap();

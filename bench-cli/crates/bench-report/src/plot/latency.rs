@@ -244,7 +244,11 @@ mod tests {
     fn the_maximum_is_drawn_over_all_else() {
         let svg = draw(Content::of(&Series::group(&swept(|timeout| timeout + 200)))).unwrap();
         let colour = |quantile| style::of(quantile).colour.to_string();
-        let last = |quantile| svg.rfind(&colour(quantile)).unwrap();
+        // The last marker of each colour is the one in the caption.
+        let last = |quantile| {
+            let fill = format!("fill=\"{}\"", colour(quantile));
+            svg.rmatch_indices(&fill).nth(1).unwrap().0
+        };
         assert!(last(Quantile::P50) < last(Quantile::Max));
     }
 

@@ -285,7 +285,7 @@ mod tests {
             .filter_map(|row| row.last())
             .map(String::as_str)
             .collect();
-        assert_eq!(last, ["passed ★", "too few runs", "missed: max"]);
+        assert_eq!(last, ["passed ★", "too close", "missed: max"]);
         let answer = &answers(&series, &limits, None)[0];
         assert_eq!(
             answer.findings.last().unwrap(),

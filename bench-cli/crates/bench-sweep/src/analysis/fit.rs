@@ -37,6 +37,7 @@ impl FitRange {
         to: f64::INFINITY,
     };
 
+    #[doc(hidden)]
     pub fn contains(self, x: f64) -> bool {
         (self.from..=self.to).contains(&x)
     }

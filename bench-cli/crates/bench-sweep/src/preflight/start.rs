@@ -18,7 +18,7 @@ const QUICK_CHECK: Duration = Duration::from_millis(500);
 
 /// What a script prints if it cannot start Maelstrom, whatever its arguments are.
 const SIGNS_OF_BROKEN_SCRIPT: [&str; 4] = [
-    "UnsupportedClassVersionError",
+    "(class file version ",
     "Unable to access jarfile",
     "java: not found",
     "java: command not found",
@@ -127,7 +127,9 @@ impl StartCheck {
         if java.is_fault() {
             return java;
         }
-        if output.contains("UnsupportedClassVersionError") {
+        if output.contains("UnsupportedClassVersionError")
+            || output.contains("(class file version ")
+        {
             return java_fault(output, install("java"));
         }
         if let Some(remedy) = correct_variables(|| self.help(), &self.environment) {

@@ -45,7 +45,9 @@ fn up_to_six_series_share_their_charts_and_every_series_has_its_equations() {
     for page in pages {
         for (count, rows) in [(2, 1), (6, 1), (7, 2), (12, 2)] {
             let svg = drawn(&grid(count), &Limits::CHALLENGES, page);
-            assert_eq!(svg.matches(">max stable latency (ms)<").count(), rows);
+            let labels =
+                [">max stable latency (ms)<", ">max (ms)<"].map(|label| svg.matches(label).count());
+            assert_eq!(labels[0] + labels[1], rows);
             assert_eq!(
                 svg.matches(">median = 0.500 · timeout + 200 ms (3 runs)<")
                     .count(),

@@ -336,7 +336,7 @@ mod tests {
             &files,
         );
         assert!(
-            slow.starts_with("expected node n1 to respond to init, but it did not within 10s. It"),
+            slow == "expected node n1 to respond to init, but it did not within 10s",
             "{slow}"
         );
         let twice = reason("Client read timeout\n\tat x$topology_BANG_", &files);

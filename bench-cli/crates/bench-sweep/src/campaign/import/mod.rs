@@ -18,6 +18,7 @@ use bench_runner::{listing, text};
 use jiff::Timestamp;
 
 pub use self::arguments::logged_timeouts;
+#[doc(hidden)]
 pub use self::earlier::{is_import, keep_as_version};
 use super::sweep::CSV_FILE;
 use crate::engine::EngineResult;

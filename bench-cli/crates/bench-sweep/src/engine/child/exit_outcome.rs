@@ -15,7 +15,7 @@ use bench_harness::network::traffic::Traffic;
 use bench_harness::settings::{Settings, WorkloadKind};
 use bench_harness::{checker, edn, history, verdict};
 use bench_runner::explain::failures::unanswered;
-use bench_runner::judge::{Cause, Circumstance, Finding, Findings, Evidence, Policy, judge};
+use bench_runner::judge::{Cause, Circumstance, Evidence, Finding, Findings, Policy, judge};
 use bench_runner::routes;
 use bench_runner::runner::{FAILED_STATUS, FALLBACK_FILE};
 use bench_runner::store::abort::{AbortReason, on_one_line};
@@ -141,10 +141,16 @@ impl RunFiles {
                     .findings(&self.store, settings),
             )
         };
-        let stored = Findings::read(&self.store).or_else(from_files).unwrap_or_default();
+        let stored = Findings::read(&self.store)
+            .or_else(from_files)
+            .unwrap_or_default();
 
         let mut findings = Findings::default();
-        findings.extend(stored.iter().map(|finding| as_in_whole_run(finding, settings)));
+        findings.extend(
+            stored
+                .iter()
+                .map(|finding| as_in_whole_run(finding, settings)),
+        );
         findings
     }
 

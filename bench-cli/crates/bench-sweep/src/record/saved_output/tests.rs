@@ -134,7 +134,7 @@ fn figures_never_get_the_verdict_of_another_output() {
         (format!("{good}{figures}"), None),
         (format!("{figures}```\n```\n{good}"), None),
         (format!("{figures}With retries:\n{good}"), None),
-        (format!("{figures}Without retries:\n{failure}"), None),
+        (format!("{figures}Without retries:\n{failure}"), invalid),
         (
             format!("{SERVERS}After the repair:\n{LATENCIES}{good}"),
             None,
@@ -146,7 +146,10 @@ fn figures_never_get_the_verdict_of_another_output() {
 
 #[test]
 fn a_doubtful_verdict_is_named_with_its_line() {
-    let runs = parse(&format!("\n{SERVERS}{LATENCIES}Later:\nAnalysis invalid!")).unwrap();
+    let runs = parse(&format!(
+        "\n{SERVERS}{LATENCIES}Later:\nEverything looks good!"
+    ))
+    .unwrap();
     let warning = runs[0].warning.as_deref().unwrap();
     assert!(warning.contains("figures at line 2 "), "{warning}");
     assert!(warning.contains("the one at line 10 "), "{warning}");
@@ -308,8 +311,13 @@ fn each_of_several_outputs_keeps_its_figures_and_borrows_no_verdict() {
                 "{text}"
             );
 
+            let has_failure = text.contains(":valid? false") || text.contains("Analysis invalid");
             let allowed: &[Validity] = match (lost, has_last_line) {
                 (0, true) => &[Validity::Valid],
+                // The only result of an output also gets a failure that follows it.
+                (0, false) if has_failure => {
+                    &[Validity::Valid, Validity::Unknown, Validity::Invalid]
+                }
                 (0, false) => &[Validity::Valid, Validity::Unknown],
                 _ => &[Validity::Invalid],
             };
