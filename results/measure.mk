@@ -28,7 +28,7 @@ records-maelstrom: build ## Measure the node's best configurations under Maelstr
 	$(BENCH) sweep --out results/records-maelstrom --force --maelstrom $(or $(MAELSTROM),./maelstrom) \
 		--strategy hub --batch-timeout 380,450,1740 --runs 10
 
-JITTER_FLAGS := --force --engine simulated --latency-dist constant,uniform,exponential --batch-timeout 300,800,1500 --runs 10 --seed 1
+JITTER_FLAGS := --force --engine simulated --latency-dist uniform,exponential --batch-timeout 300,800,1500 --runs 10 --seed 1
 
 .PHONY: jitter
 jitter: build ## Compare the hub with a plain star when latencies vary, into target/jitter
