@@ -153,7 +153,7 @@ fn slow_a_failed_run_is_dropped_with_a_warning_unless_it_has_failed_a_challenge(
         &place.path("node"),
         crash,
         &built_node(),
-        "--batch-timeout $BATCH_TIMEOUT_MS",
+        "--batch-timeout ${BATCH_TIMEOUT_MS}ms",
     );
     let grid = format!("{SMALL} --bin ./node --runs 1 --batch-timeout 100,200,300");
 
