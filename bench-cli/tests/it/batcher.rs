@@ -122,7 +122,8 @@ fn slow_a_node_that_needs_fewer_messages_gets_a_forecast_that_passes_no_gate() {
         .unwrap();
     let designs = stdout(&designs);
     assert!(
-        designs.lines().count() == 4 && designs.contains("| no batching |"),
+        designs.lines().filter(|line| line.starts_with('|')).count() == 4
+            && designs.contains("| no batching |"),
         "{designs}"
     );
     assert!(
