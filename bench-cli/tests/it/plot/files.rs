@@ -232,7 +232,7 @@ fn slow_figures_for_a_paper_have_their_width_and_legible_text() {
     }
     assert!(fs::read(place.path("out/report.html")).unwrap() == report);
     for (args, reason) in [
-        (&["--width", "84"][..], "write 84mm"),
+        (&["--width", "84"][..], "such as 84mm"),
         (&["--width", "84mm", "--font-size", "7"], "use at least 7.7"),
         (&["--font-size", "8"], "--width"),
     ] {
