@@ -26,7 +26,7 @@ fn slow_a_conflict_marker_in_any_file_is_named_or_changes_nothing() {
         &place.path("node"),
         "",
         &built_node(),
-        "--batch-timeout $BATCH_TIMEOUT_MS",
+        "--batch-timeout ${BATCH_TIMEOUT_MS}ms",
     );
     for flags in [
         "--engine simulated --seed 1 --node-count 3 --rate 20 --time-limit 2 --batch-timeout 100,200 --runs 2",

@@ -7,12 +7,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
+use bench_runner::errln;
 
 use super::document::Table;
 use super::folder::{self, CONFIRM_FOLDER, CSV_FILE, IGNORE_FILE, files_in, replace_file};
 use super::index::DESCRIPTIONS;
 use super::integrity::{Flaw, has_files_of_other_sweep};
-use super::origin::digest_in_spec;
+use super::origin::{Origin, digest_in_spec};
 use super::record::{self, Record, fingerprint};
 use super::{
     Index, LEFTOVERS_FOLDER, SESSION_FILE, SweepFolder, is_hidden_from_git, manifest,
@@ -114,7 +115,16 @@ pub(super) fn set_aside_other_sweep(folder: &SweepFolder) -> anyhow::Result<()> 
     if !folder.is_self_contained() || !has_files_of_other_sweep(&folder.root) {
         return Ok(());
     }
+
     let leftovers = Leftovers::new(&folder.root);
+    if Origin::read(&folder.root).is_err() {
+        errln!(
+            "warning: {} is damaged, so the sweep resumes from {SPEC_FILE}, {CSV_FILE} and {ALL_RUNS_FILE} alone; its \
+             other files move to {}",
+            folder.root.join(folder::ORIGIN_FILE).display(),
+            leftovers.folder.display()
+        );
+    }
     for file in files_in(&folder.root) {
         let stays = [SPEC_FILE, CSV_FILE, ALL_RUNS_FILE, IGNORE_FILE]
             .iter()
