@@ -124,7 +124,7 @@ impl Provenance {
     /// Like [`Provenance::differences`], for the files that are in `folder` now. It starts no toolchain, and so misses a
     /// new file that no other names.
     pub fn differences_in(&self, folder: &Path, varied: &[Anchor]) -> Vec<String> {
-        let code = self.code_in(folder);
+        let code = self.code_in(folder, varied);
         let contents = without_values(&code, varied);
         let blanked = with_edits(&code, varied, |constant| vec![blank(constant)]);
         let inputs = self.others.iter().flat_map(|others| &others.inputs);
@@ -159,9 +159,15 @@ impl Provenance {
         differences
     }
 
-    fn code_in(&self, folder: &Path) -> Vec<File> {
+    /// Reads the files in which the `varied` constants are looked for. Scanning vendored libraries would take far longer
+    /// than the rest of a command.
+    fn code_in(&self, folder: &Path, varied: &[Anchor]) -> Vec<File> {
         self.files
             .keys()
+            .filter(|name| {
+                let path = Path::new(name);
+                !path.starts_with("vendor") || varied.iter().any(|anchor| anchor.file == path)
+            })
             .filter_map(|name| File::new(name.into(), fs::read(folder.join(name)).ok()?))
             .collect()
     }
@@ -175,7 +181,7 @@ impl Provenance {
         varied: &[Anchor],
         stored: &Values,
     ) -> Option<Vec<(String, Value)>> {
-        let code = self.code_in(folder);
+        let code = self.code_in(folder, varied);
         let constants = constant::scan(&code);
 
         let mut values = Vec::new();
@@ -417,6 +423,25 @@ impl Source {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_vendored_file_is_compared_but_not_scanned() {
+        let name = "vendor/log.go";
+        let stored = Provenance {
+            files: [(name.to_owned(), digest(["const size = 1"]))].into(),
+            ..Provenance::default()
+        };
+        let folder = tempfile::tempdir().unwrap();
+        let folder = folder.path();
+        fs::create_dir(folder.join("vendor")).unwrap();
+
+        fs::write(folder.join(name), "const size = 1").unwrap();
+        assert!(stored.code_in(folder, &[]).is_empty());
+        assert!(stored.differences_in(folder, &[]).is_empty());
+
+        fs::write(folder.join(name), "const size = 2").unwrap();
+        assert_eq!(stored.differences_in(folder, &[]), [name]);
+    }
 
     #[test]
     fn a_constant_whose_unit_an_earlier_release_did_not_know_is_no_edit() {
