@@ -31,6 +31,8 @@ const TITLE: i32 = 56;
 const TITLE_LINE: i32 = 20;
 /// Pixels for each line of the subtitle.
 const SUBTITLE: i32 = 20;
+/// Stands between the items of a footer.
+pub(super) const SEPARATOR: &str = "  ·  ";
 
 /// The text around a plot's charts.
 #[derive(Clone, Debug)]
@@ -85,7 +87,7 @@ impl Layout<'_> {
         let title_height = TITLE + TITLE_LINE * title.len().saturating_sub(1) as i32;
 
         let subtitle = wrap_lines(self.subtitle, regular(15), width);
-        let footer = wrap_lines(&[&self.footer], regular(12), width);
+        let footer = wrap_footer(&self.footer, regular(12), width);
         let top = title_height + SUBTITLE * subtitle.len() as i32;
         let below = top + height + FOOTER_GAP;
         Canvas::draw(
@@ -159,6 +161,22 @@ pub(super) fn wrap_lines(texts: &[&str], font: Font, width: i32) -> Vec<String> 
         .collect()
 }
 
+/// Wraps a footer between its items. Only an item that is wider than `width` is broken.
+fn wrap_footer(footer: &str, font: Font, width: i32) -> Vec<String> {
+    let mut lines: Vec<String> = Vec::new();
+    for item in footer.split(SEPARATOR) {
+        if let Some(line) = lines.last_mut() {
+            let longer = format!("{line}{SEPARATOR}{item}");
+            if text_width(&longer, font) <= f64::from(width) {
+                *line = longer;
+                continue;
+            }
+        }
+        lines.extend(wrap_lines(&[item], font, width));
+    }
+    lines
+}
+
 /// Returns the width of the contents in pixels: `screen` on a screen, the column's width on paper.
 pub fn width(page: Page, screen: i32) -> i32 {
     page.width().map_or(screen, |width| width - 2 * MARGIN)
@@ -226,7 +244,7 @@ pub(super) fn settings_of_runs(records: Vec<&RunRecord>) -> String {
     let mut all = names::main_settings(records);
     all.extend(is_forecast.then(|| "with a batcher: a forecast".to_owned()));
     all.extend((!engines.is_empty()).then_some(engines));
-    all.join("  ·  ")
+    all.join(SEPARATOR)
 }
 
 /// Says what has made a run, as in `simulated by bench-cli 0.2.0`. Empty for a row of a typed table.
@@ -246,6 +264,19 @@ fn engine(record: &RunRecord) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_footer_breaks_between_its_items() {
+        let footer = "25 nodes  ·  20 s  ·  least squares, with 95 % margins";
+        let width = text_width(footer, regular(12)).ceil() as i32;
+
+        assert_eq!(wrap_footer(footer, regular(12), width), [footer]);
+        assert_eq!(
+            wrap_footer(footer, regular(12), width - 10),
+            ["25 nodes  ·  20 s", "least squares, with 95 % margins"]
+        );
+        assert!(wrap_footer("", regular(12), width).is_empty());
+    }
 
     #[test]
     fn long_lines_break_at_spaces() {

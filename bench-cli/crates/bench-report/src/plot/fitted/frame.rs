@@ -30,7 +30,7 @@ impl Frame {
         let thinning = runs::thinning_notice(sizes, scales.max_points).trim_end_matches('.');
 
         let mut parts = vec![
-            layout::settings(series),
+            layout::settings(series).trim_end_matches('.').to_owned(),
             method(panels, page).to_owned(),
             thinning.to_lowercase(),
         ];
@@ -38,7 +38,7 @@ impl Frame {
         Frame {
             page,
             title,
-            footer: parts.join("  ·  "),
+            footer: parts.join(layout::SEPARATOR),
         }
     }
 
