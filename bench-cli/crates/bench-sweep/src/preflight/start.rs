@@ -71,23 +71,15 @@ impl StartCheck {
             return Finding::fine("java", "starts Maelstrom");
         };
 
-        match self.explain_help(&output) {
-            fault if !self.is_users_script() => fault,
-            fault
-                if SIGNS_OF_BROKEN_SCRIPT
-                    .iter()
-                    .any(|sign| output.contains(sign)) =>
-            {
-                fault
-            }
-            _ => match correct_variables(|| self.help(), &self.environment) {
-                Some(remedy) => java_fault(&output, remedy),
-                None => Finding::fine(
-                    "java",
-                    "your script has no `test --help`, so its first run is the check",
-                ),
-            },
+        if !self.is_users_script() {
+            return self.explain_help(&output);
         }
+        self.fault_of_script(&output).unwrap_or_else(|| {
+            Finding::fine(
+                "java",
+                "your script has no `test --help`, so its first run is the check",
+            )
+        })
     }
 
     /// Decides whether every run would fail like the `first`, whose engine has failed.
@@ -96,24 +88,36 @@ impl StartCheck {
             return self.run();
         }
 
-        let is_broken = first.is_before_start()
+        if first.is_before_start()
             && !first.is_transient()
-            && output_if_failed(self.help()).is_some();
-        if !is_broken {
-            return Finding::fine("maelstrom", "starts");
+            && let Some(output) = output_if_failed(self.help())
+        {
+            return self.fault_of_script(&output).unwrap_or_else(|| {
+                Finding::fault(
+                    "maelstrom",
+                    format!(
+                        "{} failed in the first run: {}",
+                        self.launcher.shown,
+                        first.reason()
+                    ),
+                    "repair that script; --dry-run prints the command of each run",
+                )
+            });
         }
-        match self.run() {
-            fault if fault.is_fault() => fault,
-            _ => Finding::fault(
-                "maelstrom",
-                format!(
-                    "{} failed in the first run: {}",
-                    self.launcher.shown,
-                    first.reason()
-                ),
-                "repair that script; --dry-run prints the command of each run",
-            ),
+        Finding::fine("maelstrom", "starts")
+    }
+
+    /// Explains the `output` of a user's script whose `--help` has failed. Returns `None` if it may only lack that flag.
+    fn fault_of_script(&self, output: &str) -> Option<Finding> {
+        if SIGNS_OF_BROKEN_SCRIPT
+            .iter()
+            .any(|sign| output.contains(sign))
+        {
+            return Some(self.explain_help(output));
         }
+
+        let remedy = correct_variables(|| self.help(), &self.environment)?;
+        Some(java_fault(output, remedy))
     }
 
     /// Finds out why Maelstrom has printed `output` in place of its help.
