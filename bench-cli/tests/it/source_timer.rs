@@ -46,6 +46,33 @@ fn a_number_in_a_decorator_is_found_after_the_provisional_verdict() {
 }
 
 #[test]
+fn the_command_that_sweeps_a_variable_works_in_the_same_folder() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = with_tuning("import os\nWINDOW = float(os.environ.get('GOSSIP_SECONDS', '0.3'))");
+    let printed = says(
+        &place,
+        &format!("{SWEEP} --node-env GOSSIP_SECONDS=0.2 --node-env COLOUR=red"),
+        0,
+        "reads the environment variable GOSSIP_SECONDS",
+    );
+    let offer = printed
+        .lines()
+        .find(|line| line.contains("{batch_timeout_s}"))
+        .expect(&printed);
+
+    let words = shlex::split(offer).unwrap();
+    says(&place, &words[1..].join(" "), 0, "is now out.v1");
+    let run = &place.records()[0].run;
+    assert_eq!(run.batch_timeout_ms(), Some(300));
+    for (name, value) in [("GOSSIP_SECONDS", "0.3"), ("COLOUR", "red")] {
+        let variable = (name.to_owned(), value.to_owned());
+        assert!(run.env.contains(&variable), "{:?}", run.env);
+    }
+}
+
+#[test]
 fn a_node_in_which_values_wait_is_never_said_to_have_no_batch_timeout() {
     if !has(Tool::Python) {
         return;

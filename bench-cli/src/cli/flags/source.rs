@@ -4,6 +4,7 @@ use std::path::Path;
 
 use anyhow::{bail, ensure};
 use bench_harness::settings::{NodeCommand, WorkloadKind};
+use bench_runner::options::command_line::{with_flags, without_options};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::shell;
 use bench_runner::options::usage::{PROGRAM, SOURCE_VARIABLE, UsageError};
@@ -173,9 +174,9 @@ pub(crate) fn prepare(
         } else {
             found = find_timeout(&mut source, &spec, &path, effort, mode)?;
             if found.timer == Timer::None {
-                found
-                    .notes
-                    .extend(source.timer_variables().iter().map(offer_variable));
+                for variable in source.timer_variables() {
+                    found.notes.push(offer_variable(&variable, &spec));
+                }
             }
         }
     }
@@ -205,9 +206,18 @@ pub(crate) fn prepare(
 }
 
 /// Offers the command that sweeps an environment variable of the node.
-fn offer_variable(TimerVariable { name, placeholder }: &TimerVariable) -> String {
-    let mut words = invocation::command_line();
-    words.extend(["--node-env".to_owned(), format!("{name}={placeholder}")]);
+fn offer_variable(TimerVariable { name, placeholder }: &TimerVariable, spec: &SweepSpec) -> String {
+    // A typed `--node-env` replaces all stored variables, so the command lists the others too.
+    let mut flags = Vec::new();
+    for variable in &spec.env {
+        if variable.is_from_user() && variable.name() != name {
+            flags.extend(["--node-env".to_owned(), variable.to_string()]);
+        }
+    }
+    flags.extend(["--node-env".to_owned(), format!("{name}={placeholder}")]);
+
+    let words = without_options(invocation::command_line(), &["--node-env"]);
+    let words = with_flags(words, flags);
     format!(
         "Your code reads the environment variable {name}. If that is the batch timeout, run:\n  {}",
         invocation::as_typed(&shell::join(&words), None)

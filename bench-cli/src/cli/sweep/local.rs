@@ -111,6 +111,9 @@ impl OutputFolder {
             Ok(Some(stored)) if takes_stored_flags => {
                 let mut other_flags = args.formats.words();
                 other_flags.extend(args.plots.words());
+                if args.answer_only {
+                    other_flags.push("--answer-only".to_owned());
+                }
                 commands.with_stored_sweep(spec, &stored, &self.whole, &other_flags)
             }
             _ => commands,

@@ -7,6 +7,7 @@ use std::time::SystemTime;
 
 use super::{CSV_FILE, Options, kept_node, stopping};
 use crate::spec::defaults::Inheritance;
+use crate::spec::parameter::BATCH_TIMEOUT;
 use crate::spec::{Node, Parameter, SweepSpec};
 use crate::store::attempts_table;
 use crate::store::code::{Code, Sameness};
@@ -310,9 +311,11 @@ impl WantedRuns<'_> {
             differing.retain(|name| name == "engine" || name == "node_bin");
         }
 
-        // New code may be started in any way. So may the same code, once a stored flag is gone.
+        // New code may be started in any way. So may the same code, once a stored flag is gone, or to get its first timeout.
+        let gets_first_timeout = stored.grid.values(&Parameter::BatchTimeout).is_empty()
+            && self.spec.mentions(BATCH_TIMEOUT);
         let changes_launch = differing.iter().any(|name| is_about_launch(name));
-        if !is_same_node || inheritance.has_dropped_launch_flags() {
+        if !is_same_node || inheritance.has_dropped_launch_flags() || gets_first_timeout {
             differing.retain(|name| !is_about_launch(name));
         }
 
