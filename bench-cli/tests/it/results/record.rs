@@ -124,6 +124,18 @@ fn slow_a_sweep_of_e53309a9_with_control_runs_opens_and_resumes_as_it_is() {
 }
 
 #[test]
+fn slow_a_sweep_of_660d3480_with_controls_of_new_seeds_keeps_its_safe_patch() {
+    let place = &unpack("record-660d3480.tar.gz");
+    let released = answer(place, "out");
+    let record = read_record(place, "out");
+    assert!(record[2].matches("control,").count() >= 2);
+
+    assert_eq!(status(place, "plot out"), 0);
+    assert_eq!(answer(place, "out"), released);
+    assert_resumes_unchanged(place, &record);
+}
+
+#[test]
 fn logs_that_e53309a9_has_imported_keep_their_figures() {
     let place = &unpack("record-e53309a9.tar.gz");
     let read = |name: &str| fs::read_to_string(place.path("imported").join(name)).unwrap();

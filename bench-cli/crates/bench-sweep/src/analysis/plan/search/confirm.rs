@@ -80,9 +80,7 @@ impl<'a> Search<'a> {
             && !self.is_starving();
         let next = match (best, last_chance(&checks, &line)) {
             _ if checks.is_empty()
-                && self.proposed_ms.is_some_and(|ms| {
-                    !line.failed_ms.contains(&(ms as f64)) && self.is_safe(ms)
-                }) =>
+                && self.proposed_ms.is_some_and(|ms| self.may_work(ms, &line)) =>
             {
                 self.proposed_ms
             }

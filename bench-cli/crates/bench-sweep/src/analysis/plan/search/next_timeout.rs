@@ -53,6 +53,12 @@ impl Search<'_> {
         let Some(best) = best else {
             return (source_ms.is_some() || !has_no_effect(line)).then_some(next);
         };
+        // Once a timeout is confirmed, a further saving is not worth a step towards one that breaks the node.
+        let approaches_failure = line.breaking_ms.iter().any(|ms| *ms > next as f64);
+        if approaches_failure && source_ms != Some(next) {
+            return None;
+        }
+
         // Messages fall at most in proportion to the timeout. Half of an expected gain may be the line's error.
         let share =
             (self.score(line, next) / self.score(line, best)).max(best as f64 / next as f64);
@@ -75,8 +81,7 @@ impl Search<'_> {
         const MAX_FACTOR: f64 = 1.1;
         let earlier = self.earlier_ms?;
         let is_near = (1.0 / MAX_FACTOR..=MAX_FACTOR).contains(&(earlier as f64 / aimed as f64));
-        let may_work = !line.failed_ms.contains(&(earlier as f64)) && self.is_safe(earlier);
-        (is_near && self.checks().is_empty() && may_work).then_some(earlier)
+        (is_near && self.checks().is_empty() && self.may_work(earlier, line)).then_some(earlier)
     }
 
     /// Returns whether `ms` has runs, all of them were within the limits, and no other run speaks against it.

@@ -34,6 +34,11 @@ impl Search<'_> {
             || !breaking_ms.any(|breaking| is_too_near(ms as f64, breaking as f64))
     }
 
+    /// Returns whether `ms` is safe, and has not failed for any other reason.
+    pub(super) fn may_work(&self, ms: u64, line: &Line) -> bool {
+        !line.failed_ms.contains(&(ms as f64)) && self.is_safe(ms)
+    }
+
     /// Bounds `line` by the timeouts among `known` that are shown to break the node. Later failures are left out, so that
     /// the probes which have been made stay the same.
     pub(super) fn stay_on_correct_side(&self, line: &mut Line, known: &[Sample<'_>]) {
