@@ -252,8 +252,16 @@ fn a_short_timeout_that_floods_the_node_rejects_only_its_side() {
 fn statistical_chance_and_timeouts_are_told_apart() {
     assert_chance_is_not_excused(300);
     assert_timeouts_are_excused(300);
-    for risk in [0.05, 0.1, 0.3] {
-        let (met, passed) = sweeps_of_rare_delay(300, risk);
-        assert!(passed * 50 <= met);
-    }
+}
+
+/// A sweep is misled if every run that it compares with is late too. That happens only a few times for each risk, so the
+/// limit applies to their sum.
+#[test]
+#[ignore = "slow: make statistical"]
+fn statistical_chance_delays_are_not_blamed_on_the_timeout() {
+    let counts = [0.05, 0.1, 0.3].map(|risk| sweeps_of_rare_delay(300, risk));
+    let met: usize = counts.iter().map(|(met, _)| met).sum();
+    let passed: usize = counts.iter().map(|(_, passed)| passed).sum();
+
+    assert!(met > 0 && passed * 50 <= met, "{passed} of {met}");
 }
