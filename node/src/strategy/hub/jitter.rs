@@ -14,8 +14,7 @@ const NOISE: Duration = Duration::from_millis(5);
 const CALM_SAMPLES: u32 = 3;
 /// The mean gives a new difference at least the weight 1/8, as TCP does for round trips.
 const MAX_SAMPLES: u32 = 8;
-/// The smaller of two differences is about a fifth of the range of uniform latencies. The whole range leaves as much
-/// again for the error of the leaf's aim.
+/// On average, a uniform latency differs from the nearer of two others by 5/24 of their range, whatever its scale is.
 const RANGE_PER_DIFFERENCE: u32 = 5;
 
 #[derive(Clone, Copy, Debug)]
