@@ -10,6 +10,7 @@ mod service;
 mod stored;
 mod timers;
 mod truth;
+mod unsafe_timeouts;
 mod users_files;
 
 use std::process::Command;

@@ -72,8 +72,11 @@ pub(super) fn of_no_forecast(conclusions: &Conclusions<'_>) -> Option<String> {
 
 fn of_candidate<'a>(candidate: &Candidate<'a>, goal: &Goal) -> Option<&'a Explanation> {
     match candidate.failure {
-        Some(failed) => goal.cause_of_miss(failed),
-        None => candidate
+        // A failure at another timeout can rule this one out, but has not happened here.
+        Some(failed) if failed.run.batch_timeout == candidate.run().batch_timeout => {
+            goal.cause_of_miss(failed)
+        }
+        _ => candidate
             .runs
             .iter()
             .find_map(|record| goal.cause_of_miss(record)),

@@ -25,6 +25,9 @@ pub(super) fn describe(answer: &ChallengeResult<'_, '_>) -> (String, Vec<Part>) 
         .map(|remedy| &remedy.witness);
     let reason = match shortcoming(&answer.missed_limits()) {
         Some(shortcoming) => format!(", because {} {shortcoming}", the_node(answer)),
+        None if answer.decision.and_then(Decision::best_unsafe).is_some() => {
+            ", because no safe timeout was measured within the limits".to_owned()
+        }
         None => ", because no measured configuration meets the limits".to_owned(),
     };
 

@@ -42,6 +42,7 @@ pub(super) fn describe<'a>(
     parts.extend(
         rejections::failures(&rejections::failed_elsewhere(best, answer), answer).map(Part::Cause),
     );
+    parts.extend(rejections::unsafe_timeout(answer).map(Part::Text));
     parts.extend(
         answer
             .decision

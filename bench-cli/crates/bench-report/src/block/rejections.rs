@@ -6,7 +6,7 @@ use bench_sweep::analysis::conclusions::{
     Shortfall,
 };
 use bench_sweep::analysis::passing::ConfigurationVerdict;
-use bench_sweep::analysis::proof::{Proof, SAFETY_FACTOR};
+use bench_sweep::analysis::proof::SAFETY_FACTOR;
 use bench_sweep::analysis::runs::PartitionKind;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::RunSpec;
@@ -39,30 +39,35 @@ pub(super) fn near_misses(decision: &Decision<'_>) -> Option<String> {
     }
 }
 
+/// Names the timeout that would have been the best, if it were not near one that breaks the node.
+pub(super) fn unsafe_timeout(answer: &ChallengeResult<'_, '_>) -> Option<String> {
+    let candidate = answer.decision?.best_unsafe()?;
+    if let Some(recommended) = answer.outcome.passed()
+        && recommended.best.messages() <= candidate.messages()
+    {
+        return None;
+    }
+
+    let failure = candidate.failure?;
+    Some(format!(
+        "{} meets the limits, but is not recommended, because it is within a factor of {SAFETY_FACTOR} of {}, where {} {}.",
+        values(candidate.run()),
+        values(&failure.run),
+        the_node(answer),
+        failed::symptom(failure)
+    ))
+}
+
 /// Says so if the limits could be met only near a timeout that breaks the node.
 pub(super) fn unsafe_zone(
     decision: &Decision<'_>,
     answer: &ChallengeResult<'_, '_>,
 ) -> Option<String> {
-    let node = the_node(answer);
-    for candidate in decision.candidates() {
-        if let Proof::Rejected(failure) = candidate.proof
-            && failure.run.batch_timeout != candidate.run().batch_timeout
-            && candidate
-                .runs
-                .iter()
-                .all(|run| answer.limits.are_met_by(run))
-        {
-            return Some(format!(
-                "{} meets the limits, but gets no patch, since {node} {} at {}. A safe timeout keeps a factor of \
-                 {SAFETY_FACTOR} from that.",
-                values(candidate.run()),
-                failed::symptom(failure),
-                values(&failure.run)
-            ));
-        }
+    if let Some(sentence) = unsafe_timeout(answer) {
+        return Some(sentence);
     }
 
+    let node = the_node(answer);
     let too_costly = decision
         .remedy()
         .filter(|remedy| remedy.shortfall == Shortfall::Cost)?;
@@ -171,7 +176,7 @@ pub(super) fn failures(failed: &[&RunRecord], answer: &ChallengeResult<'_, '_>) 
     let alike = failed
         .iter()
         .filter(|record| failed::symptom(record) == symptom);
-    let places = distinct(alike.clone().map(|record| values(&record.run))).join(" and ");
+    let places = enumeration(&distinct(alike.clone().map(|record| values(&record.run))));
 
     let only_with_faults = alike
         .into_iter()

@@ -206,8 +206,8 @@ fn column_title(metric: &'static MetricDef) -> &'static str {
     }
 }
 
-/// Returns a better word than "undecided", if there is one.
-fn instead_of_undecided(row: &RowVerdict) -> Option<&'static str> {
+/// Returns a more exact word than "undecided" or "failed", if there is one.
+fn exact_word(row: &RowVerdict) -> Option<&'static str> {
     if row.is_rejected {
         Some("rejected")
     } else if row.judgement == ConfigurationVerdict::WithinSoFar && !row.has_unfit_design {
@@ -222,8 +222,8 @@ fn instead_of_undecided(row: &RowVerdict) -> Option<&'static str> {
 }
 
 fn marked_verdict(row: &RowVerdict, is_forecast: bool) -> String {
-    let verdict = instead_of_undecided(row)
-        .map_or_else(|| verdict_or_forecast(row, is_forecast), str::to_owned);
+    let verdict =
+        exact_word(row).map_or_else(|| verdict_or_forecast(row, is_forecast), str::to_owned);
     if row.is_recommended {
         format!("{verdict} {STAR}")
     } else {

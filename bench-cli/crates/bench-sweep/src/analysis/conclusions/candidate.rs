@@ -24,6 +24,8 @@ pub struct Candidate<'a> {
     /// The first of its attempts in which the node failed, wherever that was.
     pub failure: Option<&'a RunRecord>,
     pub proof: Proof<'a>,
+    /// Whether its own runs were correct, and its `failure` is that of a nearby timeout which breaks the node.
+    pub is_near_failure: bool,
     /// The runs of `confirm` on another engine, if they speak against it. They are in none of its figures.
     pub refutation: Vec<&'a RunRecord>,
     /// The latest check that has confirmed it within these limits.
@@ -71,7 +73,13 @@ impl<'a> Candidate<'a> {
                     })
                     .map(|other| other.attempt.record);
             }
+            let mut is_near_failure = false;
             if let Proof::Rejected(failed) = proof {
+                is_near_failure = failure.is_none()
+                    && failures.iter().any(|other| {
+                        std::ptr::eq(other.attempt.record, failed)
+                            && sweep.is_near_failure(&runs[0].run, other)
+                    });
                 judgement = ConfigurationVerdict::Failed;
                 failure.get_or_insert(failed);
             } else if has_bug {
@@ -93,6 +101,7 @@ impl<'a> Candidate<'a> {
                 listed,
                 failure,
                 proof,
+                is_near_failure,
                 refutation,
                 confirmation,
             });

@@ -2,7 +2,7 @@
 
 use super::scenario::Verdicts;
 use super::{Candidate, Decision};
-use super::{ChallengeOutcome, Doubt, Obstacle};
+use super::{ChallengeOutcome, Doubt};
 use crate::analysis::advice::Verdict;
 use crate::analysis::fit::Fits;
 use crate::analysis::passing::ConfigurationVerdict;
@@ -47,7 +47,7 @@ pub struct RowVerdict {
     pub is_recommended: bool,
     /// Whether the design fails with partitions, so that the row has not passed, whatever its figures.
     pub has_unfit_design: bool,
-    /// Whether a check has rejected it, although its runs alone leave it undecided.
+    /// Whether a check or a nearby failure has rejected it, although its runs alone do not rule it out.
     pub is_rejected: bool,
     /// Whether it is undecided only because its runs came too close to a limit.
     pub is_too_close: bool,
@@ -83,8 +83,7 @@ impl RowVerdict {
             judgement,
             has_unfit_design: candidate.has_unfit_design(),
             is_rejected: decision.has_only_rejected(candidate),
-            is_too_close: candidate.judgement == ConfigurationVerdict::WithinSoFar
-                && matches!(decision.obstacle(candidate), Obstacle::TooClose),
+            is_too_close: decision.is_near_limit(candidate),
             missed: candidate.missed(decision.limits()),
             is_recommended: decision
                 .outcome()

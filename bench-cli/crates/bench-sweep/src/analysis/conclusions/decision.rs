@@ -263,13 +263,42 @@ impl<'a> Decision<'a> {
         }
     }
 
-    /// Returns whether a check has rejected `candidate`, which its runs alone leave undecided.
+    /// Returns whether the row of `candidate` is undecided because it is near a limit. A row far within the limits can be
+    /// undecided too, since few runs give a wide prediction interval.
+    pub(super) fn is_near_limit(&self, candidate: &Candidate<'_>) -> bool {
+        /// The share of a limit from which a reader would call a figure close to it. This changes no verdict.
+        const MIN_LOAD: f64 = 0.8;
+
+        if candidate.judgement != ConfigurationVerdict::WithinSoFar
+            || self.obstacle(candidate) != Obstacle::TooClose
+        {
+            return false;
+        }
+
+        // A sentence below the table calls these too close, and their rows must agree with it.
+        let mut named = self.too_close().into_iter().chain(self.contender());
+        let loads = self.limits().goal().loads(&candidate.runs);
+        named.any(|other| other.is(candidate)) || loads.iter().any(|(_, load)| *load >= MIN_LOAD)
+    }
+
+    /// Returns whether `candidate` is rejected by a check or by a nearby failure, although its runs alone do not rule it out.
     pub fn has_only_rejected(&self, candidate: &Candidate<'_>) -> bool {
-        candidate.judgement.verdict() == Verdict::Unclear
+        let is_rejected_by_check = candidate.judgement.verdict() == Verdict::Unclear
             && self
                 .rejections()
                 .iter()
-                .any(|rejection| rejection.candidate.is(candidate))
+                .any(|rejection| rejection.candidate.is(candidate));
+        is_rejected_by_check || candidate.is_near_failure
+    }
+
+    /// Returns the cheapest configuration whose runs meet the limits, but which is too near to a timeout that breaks the node.
+    pub fn best_unsafe(&self) -> Option<&Candidate<'a>> {
+        let limits = self.limits();
+        self.candidates
+            .iter()
+            .filter(|candidate| candidate.is_near_failure)
+            .filter(|candidate| candidate.runs.iter().all(|run| limits.are_met_by(run)))
+            .min_by(|a, b| a.messages().total_cmp(&b.messages()))
     }
 
     /// Returns the better configurations that fresh runs did not confirm.

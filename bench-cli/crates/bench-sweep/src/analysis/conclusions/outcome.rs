@@ -126,8 +126,13 @@ impl<'a> ChallengeOutcome<'a> {
             }
         }
         // The result describes a failed configuration only if that is the unmodified code, or if all others failed too.
+        let has_correct_timeout = decision
+            .candidates()
+            .iter()
+            .any(|candidate| candidate.is_near_failure);
         if let Some(subject) = decision.subject(sweep)
             && subject.judgement == ConfigurationVerdict::Failed
+            && (sweep.has_source_values(subject.run()) || !has_correct_timeout)
             && let Some(failure) = subject.failure
         {
             return ChallengeOutcome::without_alternative(failure);

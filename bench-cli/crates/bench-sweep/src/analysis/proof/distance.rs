@@ -39,12 +39,14 @@ impl SweepRuns {
         if failure.blame != Blame::Configuration {
             return false;
         }
-        if self.lies_beyond(run, failed) && self.is_made_certain(failed) {
-            return true;
-        }
+        let lies_beyond = self.lies_beyond(run, failed) && self.is_made_certain(failed);
+        lies_beyond || self.is_near_failure(run, failure)
+    }
 
+    /// Returns whether `failure` is that of a breaking timeout, from which `run` does not keep its distance.
+    pub(crate) fn is_near_failure(&self, run: &RunSpec, failure: &Failure<'_>) -> bool {
         // At the failed timeout itself, the failure counts among its runs.
-        let timeouts = run.batch_timeout_ms().zip(failed.batch_timeout_ms());
+        let timeouts = run.batch_timeout_ms().zip(failure.run().batch_timeout_ms());
         let is_near = timeouts.is_some_and(|(ms, failed_ms)| {
             ms != failed_ms && is_too_near(ms as f64, failed_ms as f64)
         });
