@@ -20,6 +20,23 @@ fn repeat(root: &Path) -> (String, (Option<i32>, Vec<String>)) {
 }
 
 #[test]
+fn an_empty_spec_is_not_taken_for_the_default_sweep() {
+    let place = Place::new();
+    let root = place.0.path();
+    let command =
+        "sweep --out out --engine simulated --seed 1 --node-count 3 --batch-timeout 100 --runs 1";
+    assert!(bench(root, command).status.success());
+
+    fs::write(place.path("out/sweep.toml"), "").unwrap();
+    let refusal = stderr(&bench(root, "sweep --out out"));
+    assert!(refusal.contains("out/sweep.toml is empty"), "{refusal}");
+
+    fs::remove_file(place.path("out/sweep.toml")).unwrap();
+    let notes = stderr(&bench(root, command));
+    assert!(notes.contains("nothing to measure"), "{notes}");
+}
+
+#[test]
 fn slow_a_conflict_marker_in_any_file_is_named_or_changes_nothing() {
     let place = Place::new();
     write_shell_node(

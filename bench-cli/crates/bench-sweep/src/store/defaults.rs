@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::path::Path;
 
+use anyhow::ensure;
 use bench_source::Source;
 
 use super::attempts_table::AttemptsTable;
@@ -12,6 +13,7 @@ use super::{extension, folder, locality, todays_code};
 use crate::spec::Node;
 use crate::spec::backend::Backend;
 use crate::spec::defaults::{CodeChange, StoredDefaults};
+use crate::spec::file::SPEC_FILE;
 
 impl StoredDefaults {
     /// Returns `None` if `folder` has no `sweep.toml`.
@@ -22,6 +24,7 @@ impl StoredDefaults {
         let Some(mut description) = folder::description_in(folder)? else {
             return Ok(None);
         };
+        ensure_spec_is_not_empty(folder)?;
         if let Some(runs) = runs_of_every_configuration(folder)? {
             description.file.repetitions = Some(runs);
         }
@@ -85,6 +88,18 @@ impl CodeChange {
             ..CodeChange::default()
         })
     }
+}
+
+/// An empty file is valid TOML, and would describe the default sweep in place of the measured one.
+fn ensure_spec_is_not_empty(folder: &Path) -> anyhow::Result<()> {
+    let path = folder.join(SPEC_FILE);
+    let is_empty = path.metadata().is_ok_and(|file| file.len() == 0);
+    ensure!(
+        !is_empty || !folder::has_rows(folder),
+        "{} is empty; restore it, or delete it and repeat all flags of the sweep",
+        path.display()
+    );
+    Ok(())
 }
 
 /// Returns the number of runs that every measured configuration has, after a command has finished runs for only a part
