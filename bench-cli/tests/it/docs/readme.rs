@@ -260,7 +260,7 @@ fn the_csv_lines_of_the_readme_are_those_of_its_record() {
     let mut lines = readme
         .lines()
         .skip_while(|line| !line.starts_with("$ cut "));
-    let command = lines.next().unwrap()[2..].replace("results/grid", "results/hub-maelstrom");
+    let command = lines.next().unwrap()[2..].replace("results/designs", "results/hub-maelstrom");
     let shown: Vec<&str> = lines.take_while(|line| *line != "```").collect();
 
     let mut shell = Command::new("sh");
