@@ -155,7 +155,7 @@ impl SweepRuns {
                 Ok(finding) => finding,
                 // Earlier releases made no run to compare with, and their finished sweeps keep their results.
                 Err(Lacking::Comparison) if self.missing_data.unfinished_search.is_none() => SLOW,
-                Err(Lacking::Recovery | Lacking::Comparison) => MISSING,
+                Err(Lacking::Recovery | Lacking::Comparison | Lacking::OwnTimeout) => MISSING,
                 Err(Lacking::Extremes) => self
                     .blame_in_finished_sweep(deciding.record)
                     .unwrap_or(MISSING),

@@ -1,5 +1,6 @@
 //! How often whole sweeps mistake a bug that strikes by chance for the effect of a timeout, and the reverse.
 
+use std::cell::RefCell;
 use std::time::Duration;
 
 use bench_harness::settings::Settings;
@@ -82,7 +83,11 @@ fn sweep(seed: u64, symptom: Symptom, risk: impl Fn(f64) -> f64) -> Sweep {
 }
 
 fn sweep_of(seed: u64, node: Measure<'_>) -> Sweep {
-    let mut sweep = Sweep::with_timer(OWN_MS, 1000 * seed);
+    sweep_with_timer(OWN_MS, seed, node)
+}
+
+fn sweep_with_timer(own_ms: u64, seed: u64, node: Measure<'_>) -> Sweep {
+    let mut sweep = Sweep::with_timer(own_ms, 1000 * seed);
     // One sweep in four also measures the listed timeouts.
     sweep.request.planning.answer_only = !seed.is_multiple_of(4);
     sweep.attempts.missing_data.unfinished_search = Some(Searcher::Sweep);
@@ -219,6 +224,37 @@ fn control_runs_with_a_second_symptom_have_failed_alike() {
         "{:?}",
         sweep.waves
     );
+}
+
+#[test]
+fn an_own_timeout_near_a_failure_passes_only_if_it_survives_the_same_seed() {
+    const NEAR_MS: u64 = 500;
+
+    for symptom in SYMPTOMS {
+        for is_chance in [false, true] {
+            // Chance may strike in every run at a longer timeout. Those seeds then fail at any timeout.
+            let failed_seeds = RefCell::new(Vec::new());
+            let node = |run: RunSpec| {
+                let is_struck_again = is_chance && failed_seeds.borrow().contains(&run.seed);
+                let fails = run.batch_timeout_ms() > Some(NEAR_MS) || is_struck_again;
+                let record = measure(run, go_node, 0.003);
+                if fails {
+                    failed_seeds.borrow_mut().push(record.run.seed);
+                    with_symptom(record, symptom)
+                } else {
+                    record
+                }
+            };
+
+            let sweep = sweep_with_timer(NEAR_MS, 1, &node);
+            assert_eq!(
+                has_passed(&sweep),
+                !is_chance,
+                "{symptom:?}: {:?}",
+                sweep.waves
+            );
+        }
+    }
 }
 
 #[test]

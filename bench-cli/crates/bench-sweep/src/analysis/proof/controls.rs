@@ -3,7 +3,7 @@
 //! | the suspect | the change | the suspect is to blame if |
 //! |---|---|---|
 //! | the timeout, for a loss | a longer recovery | the values arrive, and [other runs are slow too](super::late_values) |
-//! | a tried timeout | [more of it](super::extremes), with new seeds | two runs of two fail in the same way |
+//! | a tried timeout | [more of it](super::extremes), with new seeds | two runs of two fail in the same way, and [the code as it is written](super::own_timeout) does not |
 //! | the values of `--param` | those of a correct series, with the same seed | the run is correct |
 
 use std::cmp::{Ordering, Reverse};
@@ -38,6 +38,7 @@ pub(super) enum Lacking {
     Recovery,
     Comparison,
     Extremes,
+    OwnTimeout,
 }
 
 impl SweepRuns {
@@ -99,6 +100,9 @@ impl SweepRuns {
         }
         if self.awaits(failure, Lacking::Extremes) {
             return self.missing_extremes(attempt.record, spec);
+        }
+        if self.awaits(failure, Lacking::OwnTimeout) {
+            return Ok(Vec::from_iter(self.replay_as_written(attempt)));
         }
         if !matches!(failure.blame, Blame::Unexplained | Blame::Parameters) {
             return Ok(Vec::new());
@@ -193,7 +197,7 @@ impl SweepRuns {
                 return self.blame_for_late_values(failed);
             }
             if finding.0 != Blame::Node {
-                return Ok(finding);
+                return self.check_own_timeout(failed, finding);
             }
         }
 
@@ -215,7 +219,7 @@ impl SweepRuns {
                 "it is the source's own timeout, or no other has been correct",
             ))
         } else if let Some(finding) = self.blame_by_extremes(failed) {
-            Ok(finding)
+            self.check_own_timeout(failed, finding)
         } else if self.follows_confirmation(attempt) {
             Ok((Blame::Node, "the timeout had been confirmed"))
         } else {
@@ -438,7 +442,7 @@ fn may_be_slow_spreading(failed: &RunRecord) -> bool {
 }
 
 /// Returns the run that repeats `failed` with the node's values of `run`.
-fn repetition_with(mut run: RunSpec, failed: Attempt<'_>) -> RunSpec {
+pub(super) fn repetition_with(mut run: RunSpec, failed: Attempt<'_>) -> RunSpec {
     let original = &failed.record.run;
     run.seed = Some(seed_for_control(original));
     run.engine = engine_for_control(original);

@@ -164,6 +164,6 @@ impl SweepRuns {
 }
 
 /// More of a timeout may add a second symptom, as when a node that refuses its clients also loses values.
-fn fails_alike(control: &RunRecord, failed: &RunRecord) -> bool {
+pub(super) fn fails_alike(control: &RunRecord, failed: &RunRecord) -> bool {
     control.has_failed() && Symptom::of(failed).is_shown_by(control)
 }

@@ -26,6 +26,7 @@ pub(crate) mod distance;
 mod extremes;
 mod late_values;
 pub(crate) mod missing;
+mod own_timeout;
 mod stored_controls;
 #[cfg(test)]
 pub(crate) mod tests;

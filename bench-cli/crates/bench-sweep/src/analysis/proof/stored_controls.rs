@@ -17,7 +17,7 @@ impl SweepRuns {
     pub(super) fn blame_by_stored_control(&self, failed: &RunRecord) -> Option<Finding> {
         let mut controls = self
             .controls()
-            .filter(|control| control.is_result())
+            .filter(|control| control.is_result() && !self.is_replay_as_written(&control.run))
             .filter(|control| control.settings().recovery <= failed.settings().recovery);
 
         let is_explained = match Symptom::of(failed) {
