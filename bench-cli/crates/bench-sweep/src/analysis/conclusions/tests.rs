@@ -107,10 +107,19 @@ fn a_missing_latency_is_not_fitted_and_never_passes() {
     let records = without("stable_max_ms", &swept(&[25], &[50, 200, 300]));
     let runs = SweepRuns::from_rows(&records);
     let conclusions = conclude(&runs, View::new(&LIMITS));
+    let decisions: Vec<_> = conclusions.decisions().collect();
+    let [(_, decision)] = decisions[..] else {
+        panic!("{:?}", choices(&conclusions));
+    };
+    let Choice::Undecided(candidate) = decision.choice() else {
+        panic!("{:?}", choices(&conclusions));
+    };
+    assert_eq!(decision.title(), "3d");
     assert_eq!(
-        choices(&conclusions),
-        [format!("3d: {:?}", Obstacle::Missing(Metric::Max.def()))]
+        decision.obstacle(candidate),
+        Obstacle::Missing(Metric::Max.def())
     );
+
     let curve = &conclusions.curves()[0];
     assert!(curve.fit(Quantile::Max).is_err() && curve.fit(Quantile::P50).is_ok());
     assert!(
