@@ -246,13 +246,19 @@ fn an_own_timeout_near_a_failure_passes_only_if_it_survives_the_same_seed() {
                 }
             };
 
-            let sweep = sweep_with_timer(NEAR_MS, 1, &node);
+            let mut sweep = sweep_with_timer(NEAR_MS, 1, &node);
             assert_eq!(
                 has_passed(&sweep),
                 !is_chance,
                 "{symptom:?}: {:?}",
                 sweep.waves
             );
+
+            // The blame stays if the user then edits the timeout.
+            sweep.attempts.source_values = Sweep::with_timer(OWN_MS, 0).attempts.source_values;
+            let failures = sweep.attempts.failures();
+            let is_excused = failures.iter().all(|failure| failure.blame.is_value());
+            assert_eq!(is_excused, !is_chance, "{symptom:?}");
         }
     }
 }

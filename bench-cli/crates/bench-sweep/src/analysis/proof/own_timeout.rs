@@ -20,7 +20,7 @@ impl SweepRuns {
         failed: &RunRecord,
         finding: Finding,
     ) -> Result<Finding, Lacking> {
-        if finding.0 != Blame::Configuration || self.own_run_just_below(failed).is_none() {
+        if finding.0 != Blame::Configuration {
             return Ok(finding);
         }
 
@@ -33,7 +33,11 @@ impl SweepRuns {
                 "the same seed fails at the source's own timeout",
             )),
             // Earlier releases made no such run, and their finished sweeps keep their results.
-            None if self.missing_data.unfinished_search.is_some() => Err(Lacking::OwnTimeout),
+            None if self.missing_data.unfinished_search.is_some()
+                && self.own_run_just_below(failed).is_some() =>
+            {
+                Err(Lacking::OwnTimeout)
+            }
             _ => Ok(finding),
         }
     }
@@ -46,15 +50,15 @@ impl SweepRuns {
         Some(replay)
     }
 
-    /// Returns whether `control` has the code's own values, and the seed of a run with a longer timeout.
+    /// Returns whether `control` has the seed of a run with a longer timeout. It need not have the code's current
+    /// timeout, because editing that constant must not clear the node.
     pub(super) fn is_replay_as_written(&self, control: &RunSpec) -> bool {
-        self.has_source_values(control)
-            && self.attempts().iter().any(|attempt| {
-                let run = &attempt.record.run;
-                attempt.purpose != Purpose::Control
-                    && run.seed == control.seed
-                    && run.batch_timeout > control.batch_timeout
-            })
+        self.attempts().iter().any(|attempt| {
+            let run = &attempt.record.run;
+            attempt.purpose != Purpose::Control
+                && run.seed == control.seed
+                && run.batch_timeout > control.batch_timeout
+        })
     }
 
     /// Finds a correct run of the code as it is written, if its timeout is shorter than that of `failed`, and near it.
