@@ -107,15 +107,22 @@ fn is_inside_quantity(before: &str, after: &str) -> bool {
         && UNITS.contains(&unit)
 }
 
+/// Returns whether `before` ends with a flag, so that the next word may be its value.
+fn ends_with_flag(before: &str) -> bool {
+    let word = before.rsplit([' ', '(']).next().unwrap_or_default();
+    word.starts_with("--") && word.ends_with(|c: char| c.is_ascii_alphabetic())
+}
+
 /// Returns the byte offsets of the spaces at which a line may break.
 fn breaks(text: &str) -> Vec<usize> {
     text.match_indices(' ')
         .map(|(space, _)| space)
         .filter(|&space| !is_inside_quantity(&text[..space], &text[space + 1..]))
+        .filter(|&space| !ends_with_flag(&text[..space]))
         .collect()
 }
 
-/// Splits `text` at each space that is not between a number and its unit.
+/// Splits `text` at each space at which a line may break.
 fn unbreakable_parts(text: &str) -> Vec<&str> {
     let mut parts = Vec::new();
     let mut start = 0;
@@ -127,7 +134,8 @@ fn unbreakable_parts(text: &str) -> Vec<&str> {
     parts
 }
 
-/// Splits a line into words with their trailing spaces. A number and its unit count as one word.
+/// Splits a line into words with their trailing spaces. A number and its unit count as one word, and so do a flag
+/// and its value.
 fn words_with_units(line: &str) -> Box<dyn Iterator<Item = Word<'_>> + '_> {
     let mut words = Vec::new();
     let mut start = 0;
@@ -219,9 +227,17 @@ mod tests {
     #[test]
     fn flags_and_paths_are_not_broken() {
         assert_eq!(
-            wrapped("  --consistency-models a/b-c", 8),
-            "  --consistency-models\n    a/b-c\n"
+            wrapped("  --consistency-models, a/b-c", 8),
+            "  --consistency-models,\n    a/b-c\n"
         );
+    }
+
+    #[test]
+    fn a_flag_stays_with_its_value() {
+        let text = "it is 0.59 (--fit-range 300..800).";
+        let expected = "it is 0.59\n    (--fit-range 300..800).";
+        assert_eq!(message(text, 25), expected);
+        assert_eq!(wrapped(text, 25), format!("{expected}\n"));
     }
 
     #[test]
