@@ -14,7 +14,7 @@ use bench_runner::challenge::Challenge;
 use bench_runner::options::usage::UsageError;
 use bench_runner::options::{batcher, shell};
 use bench_runner::{errln, outln};
-use bench_sweep::analysis::{FitRange, SweepRuns, conclude, names};
+use bench_sweep::analysis::{SweepRuns, conclude, names};
 use bench_sweep::campaign::import::{self, StoredRun};
 use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::record::{RunRecord, Status, Validity};
@@ -149,7 +149,7 @@ pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
         limits: &limits,
     };
     let runs = SweepRuns::from_rows(&records);
-    let conclusions = conclude(&runs, sweep.view(FitRange::ALL));
+    let conclusions = conclude(&runs, sweep.view(None));
     let asks_for_result = own.is_some() || !args.limits.given().is_empty();
     let summary = Summary::new(&conclusions, &out, Extent::Brief, asks_for_result);
     summary.print_tables(&Selection::whole(&conclusions), None);

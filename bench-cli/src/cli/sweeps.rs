@@ -11,6 +11,9 @@ use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Limits, Parameter};
 use bench_sweep::store::folder::csv_of;
 
+use super::output::files::Outputs;
+use super::output::fit_notes::InFolder;
+
 pub(super) struct Sweeps {
     pub stored: Vec<StoredSweep>,
     /// All attempts of each sweep, in the same order.
@@ -103,6 +106,18 @@ impl Sweeps {
             });
         }
         Combined::new(&parts, view)
+    }
+
+    /// Pairs the conclusions of each of the `combined` sweeps with its folder.
+    pub fn in_folders<'c, 'a>(&self, combined: &'c Combined<'a>) -> Vec<InFolder<'c, 'a>> {
+        let mut sweeps = Vec::new();
+        for (stored, (_, conclusions)) in self.stored.iter().zip(combined.conclusions()) {
+            sweeps.push(InFolder::new(
+                &Outputs::next_to(&stored.csv).folder,
+                conclusions,
+            ));
+        }
+        sweeps
     }
 }
 

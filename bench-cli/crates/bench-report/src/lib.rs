@@ -61,9 +61,9 @@ pub struct Sweep<'a> {
 }
 
 impl<'a> Sweep<'a> {
-    /// Returns the options for the analysis, which fits lines to the runs within `fit_range`.
+    /// Returns the options for the analysis, with the value of `--fit-range` if the command has one.
     #[doc(hidden)]
-    pub fn view(self, fit_range: FitRange) -> View<'a> {
+    pub fn view(self, fit_range: Option<FitRange>) -> View<'a> {
         View {
             axis: self.axis,
             fit_range,

@@ -16,6 +16,23 @@ pub fn with_max(batch_timeout_ms: u64, repetition: u32, max_ms: u64) -> RunRecor
         .with(|record| record.stable_mut().max = Duration::from_millis(max_ms))
 }
 
+/// Returns an [`example`] of this many `seconds`, with the p95 `p95_ms`. Its median is a fifth lower, and its max
+/// a tenth higher.
+#[doc(hidden)]
+pub fn with_latencies(batch_timeout_ms: u64, p95_ms: u64, seconds: u64) -> RunRecord {
+    example(batch_timeout_ms, 1).with(|record| {
+        let p95 = Duration::from_millis(p95_ms);
+        record.run.settings.time_limit = Duration::from_secs(seconds);
+        *record.stable_mut() = StableLatencies {
+            p0: Duration::ZERO,
+            p50: p95 * 4 / 5,
+            p95,
+            p99: p95,
+            max: p95 * 11 / 10,
+        };
+    })
+}
+
 /// Returns an [`example`] that ended with `status`.
 pub fn failed(batch_timeout_ms: u64, repetition: u32, status: Status) -> RunRecord {
     example(batch_timeout_ms, repetition).with(|record| record.measured.status = status)

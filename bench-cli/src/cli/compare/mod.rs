@@ -25,7 +25,7 @@ use bench_sweep::analysis::compare::{
 use bench_sweep::analysis::conclusions::ChallengeOutcome;
 use bench_sweep::analysis::conclusions::combined::Combined;
 use bench_sweep::analysis::{
-    Conclusions, FitRange, MetricDef, Series, SweepRuns, View, Warning, conclude, names,
+    FitRange, MetricDef, Series, SweepRuns, View, Warning, conclude, names,
 };
 use bench_sweep::gate::{Gate, GatedSweep, regression};
 use bench_sweep::record::RunRecord;
@@ -37,6 +37,7 @@ use self::screen::Screen;
 use super::flags::no_effect;
 use super::gate::{self, SubsetArgs};
 use super::output::files::write_picture;
+use super::output::fit_notes;
 use super::sweeps::Sweeps;
 use super::{latest, output};
 
@@ -135,16 +136,14 @@ pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
         args.format.note(&wrapped(&note, output::prose_width()));
     }
     let sweeps = Sweeps::read(&paths, Vec::new())?;
-    let Some(file) = &args.output else {
-        let outcome = report(args, &sweeps, None)?;
-        print_latest_result(args, &sweeps);
-        return Ok(outcome.finish());
-    };
     let combined = sweeps.combine(View::new(&sweeps.limits()));
-    let outcome = report(args, &sweeps, Some(&combined))?;
-    let selection = Selection::from_combined(&combined, Choices::ALL)?;
-    write_picture(&Figures::new(&selection).draw_comparison()?, file)?;
-    args.format.note(&format!("drew {}\n", file.display()));
+    fit_notes::note_stored_ranges(&sweeps.in_folders(&combined));
+    let outcome = report(args, &sweeps, &combined, args.output.is_some())?;
+    if let Some(file) = &args.output {
+        let selection = Selection::from_combined(&combined, Choices::ALL)?;
+        write_picture(&Figures::new(&selection).draw_comparison()?, file)?;
+        args.format.note(&format!("drew {}\n", file.display()));
+    }
     print_latest_result(args, &sweeps);
     Ok(outcome.finish())
 }
@@ -285,11 +284,13 @@ pub(super) fn warn_of_runs(sweeps: &[(String, Vec<Series<'_>>)], fit_range: FitR
     }
 }
 
-/// Prints the differences, and the answer of each sweep of `combined`. With `combined`, the sweeps need no pairs.
+/// Prints the differences, and the fitted lines. If the command `draws` the sweeps, they need no pairs, and
+/// each gets its answer.
 pub(super) fn report(
     args: &CompareArgs,
     all: &Sweeps,
-    combined: Option<&Combined<'_>>,
+    combined: &Combined<'_>,
+    draws: bool,
 ) -> anyhow::Result<ComparisonEnding> {
     if args.subset.subset && !args.fail_on_regression {
         no_effect::warn("--subset", "without --fail-on-regression");
@@ -319,7 +320,7 @@ pub(super) fn report(
         .collect();
     let named: Vec<(String, Vec<Series<'_>>)> =
         labels.iter().cloned().zip(groups.clone()).collect();
-    warn_of_runs(&named, combined.map_or(FitRange::ALL, Combined::fit_range));
+    warn_of_runs(&named, combined.fit_range());
     for (other, label) in stored.iter().zip(labels).skip(1) {
         if have_same_node(&stored[0], other) {
             errln!(
@@ -332,7 +333,7 @@ pub(super) fn report(
         gated[0]
             .rewritten_in(later)
             // `plot` mostly draws different designs.
-            .filter(|_| combined.is_none() || args.fail_on_regression)
+            .filter(|_| !draws || args.fail_on_regression)
             .into_iter()
             .chain(gated[0].other_date_in(later))
             .for_each(|note| errln!("note: {note}"));
@@ -381,15 +382,15 @@ pub(super) fn report(
             (&labels[0], sweeps[0]),
             (&labels[index + 1], sweeps[index + 1]),
         ]);
-        match (gates.is_empty(), combined) {
+        match (gates.is_empty(), draws) {
             _ if at_answers[index].is_some() && args.format != DifferencesFormat::Json => {}
-            (true, None) => {
+            (true, false) => {
                 bail!(
                     "{why}\nbench-cli plot draws any sweeps together, without a test of significance"
                 )
             }
-            (true, Some(_)) if args.all => errln!("note: no test of significance; {why}"),
-            (true, Some(_)) => {}
+            (true, true) if args.all => errln!("note: no test of significance; {why}"),
+            (true, true) => {}
             (false, _) => errln!("warning: {why}"),
         }
     }
@@ -469,16 +470,9 @@ pub(super) fn report(
     if gates.is_empty() {
         verdicts.extend(overview.verdicts(can_repeat));
     }
-    let range = combined.map_or(FitRange::ALL, |combined| combined.fit_range());
     let beside_first = |index: usize| {
-        // The figure may have another axis than the tests.
-        let drawn: &[(String, Vec<Series<'_>>)] = match combined {
-            Some(combined) => combined.sweeps(),
-            None => &named,
-        };
-        let [before, after] = [0, index + 1]
-            .map(|index| Conclusions::from_series(drawn[index].1.clone(), range, &[]));
-        slopes::section([(&labels[0], &before), (&labels[index + 1], &after)])
+        let [before, after] = [0, index + 1].map(|index| &combined.conclusions()[index].1);
+        slopes::section([(&labels[0], before), (&labels[index + 1], after)])
     };
     let limits_bytes = limits
         .iter()
@@ -514,7 +508,8 @@ pub(super) fn report(
             let screen = Screen {
                 args,
                 sweeps: all,
-                drawn: combined,
+                combined,
+                draws,
                 tabled: tabled.collect(),
                 verdicts: answers(gate::text) + &screen::lines(&verdicts),
                 overview: prose,
@@ -545,10 +540,19 @@ pub(super) fn report(
                 .collect();
             let mut sections = size_sections;
             sections.extend(reported().filter_map(beside_first));
-            let slopes = markdown::comparison::sections_markdown(&sections);
-            let best = combined
-                .map(markdown::comparison::rankings)
-                .unwrap_or_default();
+            let mut slopes = markdown::comparison::sections_markdown(&sections);
+            let cut_off = fit_notes::cut_off_in_markdown(
+                &Selection::from_combined(combined, Choices::ALL)?,
+                &all.in_folders(combined),
+            );
+            if !cut_off.is_empty() {
+                slopes = format!("{slopes}{}\n", cut_off.trim_start());
+            }
+            let best = if draws {
+                markdown::comparison::rankings(combined)
+            } else {
+                String::new()
+            };
             let [first, last] = args.place_designs(best);
             let gap = if last.is_empty() { "" } else { "\n" };
             out!(

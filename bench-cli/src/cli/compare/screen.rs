@@ -1,17 +1,17 @@
 //! A comparison on a terminal: the table of differences, the verdict, and then what that table does not show.
 
 use bench_report::formats::terminal::{self as text, comparison};
+use bench_report::plot::{Choices, Selection};
 use bench_report::sentences::standings::Overview;
 use bench_report::tables::comparison::Shown;
 use bench_runner::outln;
 use bench_runner::output::terminal;
 use bench_runner::output::wrap::wrapped;
-use bench_sweep::analysis::View;
 use bench_sweep::analysis::advice::Assessed;
 use bench_sweep::analysis::conclusions::combined::Combined;
 
 use super::CompareArgs;
-use crate::cli::output::{prose_width, width};
+use crate::cli::output::{fit_notes, prose_width, width};
 use crate::cli::sweeps::Sweeps;
 
 /// The number of lines after which the first has left a small terminal.
@@ -20,8 +20,9 @@ const SCREEN_LINES: usize = 20;
 pub(super) struct Screen<'s, 'a> {
     pub args: &'s CompareArgs,
     pub sweeps: &'s Sweeps,
-    /// The sweeps with the figure's axis and fit range, if the command draws a figure.
-    pub drawn: Option<&'s Combined<'a>>,
+    pub combined: &'s Combined<'a>,
+    /// Whether the command draws a figure.
+    pub draws: bool,
     /// The indices of the sweeps whose rows can stand beside those of the first.
     pub tabled: Vec<usize>,
     pub verdicts: String,
@@ -35,10 +36,8 @@ pub(super) struct Screen<'s, 'a> {
 impl Screen<'_, '_> {
     /// Prints the comparison. If the verdicts would scroll out of sight, returns them instead, to be printed last.
     pub fn print(self) -> Option<String> {
-        let (differences, fits) = match self.drawn {
-            Some(combined) => self.differences_and_fits(combined),
-            None => self.differences_and_fits(&self.sweeps.combine(View::new(&[]))),
-        };
+        let differences = self.differences();
+        let fits = self.fits();
         let has_table = !differences.is_empty();
         let [first, last] = if has_table {
             [differences, self.rankings(has_table)]
@@ -74,13 +73,21 @@ impl Screen<'_, '_> {
         None
     }
 
-    fn differences_and_fits(&self, combined: &Combined<'_>) -> (String, String) {
+    fn differences(&self) -> String {
         let tables: Vec<String> = self
             .tabled
             .iter()
-            .map(|&index| text::lines::differences(combined, index, self.args.all, width()))
+            .map(|&index| text::lines::differences(self.combined, index, self.args.all, width()))
             .collect();
-        (paragraphs(&tables), text::lines::fits(combined, width()))
+        paragraphs(&tables)
+    }
+
+    fn fits(&self) -> String {
+        let mut fits = text::lines::fits(self.combined, width());
+        if let Ok(selection) = Selection::from_combined(self.combined, Choices::ALL) {
+            fits += &fit_notes::cut_off(&selection, &self.sweeps.in_folders(self.combined));
+        }
+        fits
     }
 
     fn best_configurations(&self, has_table: bool) -> String {
@@ -110,7 +117,11 @@ impl Screen<'_, '_> {
 
     /// Formats each sweep at its best configuration, unless the table of differences and the overview say as much.
     fn rankings(&self, has_table: bool) -> String {
-        let mut rankings = self.drawn.map_or_else(Vec::new, Combined::rankings);
+        let mut rankings = if self.draws {
+            self.combined.rankings()
+        } else {
+            Vec::new()
+        };
         if has_table && !self.args.all {
             let with_standings = self
                 .overview

@@ -481,6 +481,7 @@ impl DescriptionArgs {
             file,
             build: Build::new(build.command.clone(), source),
             order,
+            fit_range: None,
         })
     }
 }

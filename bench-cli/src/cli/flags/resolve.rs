@@ -120,7 +120,8 @@ impl Resolver<'_> {
             &description,
             source.as_ref(),
         );
-        let node = source::prepare(&mut description, source, &given, self.mode)?;
+        let mut node = source::prepare(&mut description, source, &given, self.mode)?;
+        node.fit_range_to_store = Some(description.fit_range.unwrap_or_default());
         let engine_reason = self.choose_engine(&mut description, command, &inheritance)?;
 
         Ok(ResolvedFlags {

@@ -12,12 +12,12 @@ use bench_report::{Picture, Sweep, SweepReport, plot};
 use bench_runner::output::wrap;
 use bench_runner::{errln, out, text};
 use bench_sweep::analysis::runs::PartitionKind;
-use bench_sweep::analysis::{Conclusions, FitRange, SweepRuns, conclude};
+use bench_sweep::analysis::{Conclusions, SweepRuns, conclude};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
 use bench_sweep::record::distribution::LATENCIES_FILE;
 use bench_sweep::record::{ALL_RUNS_FILE, ROUTES_FILE, RunRecord};
 use bench_sweep::spec::Node;
-use bench_sweep::store::folder::{fit_range_of, replace_file};
+use bench_sweep::store::folder::replace_file;
 use bench_sweep::store::versions::{History, read_named};
 use bench_sweep::store::{SweepFolder, is_hidden_from_git, renew_ignore_file};
 
@@ -293,8 +293,7 @@ pub(crate) fn rewrite_all(stored: &StoredSweep, runs: &SweepRuns) -> anyhow::Res
         axis: spec.and_then(|spec| spec.axis.as_ref()),
         limits: &limits,
     };
-    let fit_range = fit_range_of(&stored.csv, None).unwrap_or(FitRange::ALL);
-    let conclusions = conclude(runs, sweep.view(fit_range));
+    let conclusions = conclude(runs, sweep.view(None));
     let outputs = Outputs::next_to(&stored.csv);
     let plots = if artifacts::has_plots(&outputs.folder) {
         Plots::Drawn

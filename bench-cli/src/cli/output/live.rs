@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 
 use bench_report::formats::html;
 use bench_report::{RunsDone, Sweep, SweepReport};
-use bench_sweep::analysis::{FitRange, SweepRuns, conclude};
+use bench_sweep::analysis::{SweepRuns, conclude};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
-use bench_sweep::store::folder::{fit_range_of, replace_file};
+use bench_sweep::store::folder::replace_file;
 
 use super::artifacts::{self, REPORT};
 use super::files::Outputs;
@@ -88,12 +88,7 @@ impl LiveReport {
                 planned: self.planned.max(records.len()),
             }),
         };
-        let fit_range = fit_range_of(&csv, None).unwrap_or(FitRange::ALL);
-        let page = html::report::render(
-            &report,
-            &conclude(&runs, report.sweep.view(fit_range)),
-            None,
-        );
+        let page = html::report::render(&report, &conclude(&runs, report.sweep.view(None)), None);
         self.next = Some(began + MIN_INTERVAL.max(MIN_INTERVAL_FACTOR * began.elapsed()));
         replace_file(&self.directory.join(REPORT), &page)
     }

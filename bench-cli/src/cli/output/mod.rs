@@ -7,6 +7,7 @@ mod committed;
 pub(crate) mod earlier;
 mod estimate;
 pub mod files;
+pub(crate) mod fit_notes;
 pub mod invocation;
 pub mod live;
 pub mod progress;
@@ -28,11 +29,10 @@ use bench_report::sentences::findings::Answer;
 use bench_runner::options::shell;
 use bench_runner::output::{terminal, wrap};
 use bench_runner::{out, outln};
-use bench_sweep::analysis::{Conclusions, FitRange, SweepRuns, View, conclude};
-use bench_sweep::campaign::sweep::{CSV_FILE, Options, SweepResult, size_note};
+use bench_sweep::analysis::{Conclusions, SweepRuns, View, conclude};
+use bench_sweep::campaign::sweep::{Options, SweepResult, size_note};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::SweepSpec;
-use bench_sweep::store::folder;
 
 use self::earlier::Earlier;
 use self::files::{Outputs, Written, write_all};
@@ -144,9 +144,7 @@ impl Reports<'_> {
             axis: spec.axis.as_ref(),
             limits: &limits,
         };
-        let stored_range = || folder::fit_range_of(&self.directory.join(CSV_FILE), None);
-        let fit_range = self.formats.fit_range().or_else(stored_range);
-        let conclusions = conclude(&runs, sweep.view(fit_range.unwrap_or(FitRange::ALL)));
+        let conclusions = conclude(&runs, sweep.view(self.formats.fit_range()));
         let outputs = Outputs::in_folder(self.directory);
 
         show(&conclusions, &|| {

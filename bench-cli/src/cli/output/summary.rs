@@ -16,6 +16,7 @@ use bench_sweep::analysis::conclusions::Grade;
 use bench_sweep::spec::Limits;
 
 use super::files::Written;
+use super::fit_notes::{self, InFolder};
 use super::{answer, as_argument, format_advice, invocation, prose_width, width};
 use crate::cli::flags::display::Extent;
 use crate::cli::flags::engine::can_confirm_under_maelstrom;
@@ -86,24 +87,13 @@ impl<'c, 'a> Summary<'c, 'a> {
         if !text.trim().is_empty() {
             outln!("{}", text.trim_matches('\n'));
         }
-        self.print_longer_timeouts();
-    }
 
-    fn print_longer_timeouts(&self) {
-        let Some(spec) = &self.conclusions.runs().spec else {
-            return;
-        };
-        let (folder, start) = as_argument(self.folder, Some(spec));
-        let described = Described {
-            spec,
-            folder: Some(&folder),
-        };
-        if let Some(command) = next_steps::longer_timeouts(self.conclusions, described) {
-            outln!(
-                "To add longer timeouts:\n  {}",
-                invocation::as_typed(&command, start.as_deref())
-            );
-        }
+        let sweep = InFolder::new(self.folder, self.conclusions);
+        out!(
+            "{}",
+            fit_notes::cut_off(selection, std::slice::from_ref(&sweep))
+        );
+        out!("{}", fit_notes::longer_timeouts(&sweep));
     }
 
     /// Returns the blocks of this layout, to which a command may add its own remarks.

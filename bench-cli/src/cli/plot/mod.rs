@@ -15,12 +15,12 @@ use bench_report::{Sweep, plot};
 use bench_runner::options::usage::UsageError;
 use bench_runner::{errln, out, outln};
 use bench_sweep::analysis::conclusions::combined::Combined;
-use bench_sweep::analysis::{Conclusions, FitRange, SweepRuns, View, conclude};
+use bench_sweep::analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::gate::{Task, exit_status};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Parameter;
-use bench_sweep::store::folder::{csv_of, fit_range_of, has_rows};
+use bench_sweep::store::folder::{csv_of, has_rows};
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 
@@ -35,6 +35,7 @@ use super::output::artifacts::{COMPARISON, FIGURE_FORMATS, PICTURE_FORMATS};
 use super::output::files::{
     Outputs, draw_combined, draw_figures, figures_folder, write_all, write_picture,
 };
+use super::output::fit_notes::{self, InFolder};
 use super::output::summary::Summary;
 use super::sweeps::Sweeps;
 use super::{compare, latest, output};
@@ -132,40 +133,6 @@ impl PlotArgs {
         self.view.choices(!self.limits.given().is_empty())
     }
 
-    /// Returns the typed range, or else the one that all the sweeps with these `csvs` have stored, and says so.
-    fn fit_range(&self, csvs: &[PathBuf]) -> FitRange {
-        if let Some(typed) = self.formats.fit_range() {
-            return typed;
-        }
-
-        let axis = self.axis.x.as_deref();
-        let stored: Vec<_> = csvs.iter().map(|csv| fit_range_of(csv, axis)).collect();
-        let is_shared = stored.iter().all(|range| *range == stored[0]);
-        for csv in csvs {
-            let Some(range) = fit_range_of(csv, None) else {
-                continue;
-            };
-            let folder = Outputs::next_to(csv).folder;
-            let folder = folder.display();
-            if fit_range_of(csv, axis).is_none() {
-                errln!(
-                    "Not kept: --fit-range {range} of {folder}, because the horizontal axis has changed"
-                );
-            } else if is_shared {
-                errln!("From {folder}: --fit-range {range}");
-            } else {
-                errln!(
-                    "Not kept: --fit-range {range} of {folder}, because the other sweeps do not have it"
-                );
-            }
-        }
-
-        match stored[0] {
-            Some(range) if is_shared => range,
-            _ => FitRange::ALL,
-        }
-    }
-
     /// Warns of flags that the plot of `--plot` ignores.
     fn warn_of_idle_flags(&self) {
         let plot = self.plot.as_deref();
@@ -224,7 +191,10 @@ pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
             if args.formats.has_markdown() {
                 let combined = simulated.combine(View::new(&simulated.limits()));
                 let selection = Selection::from_combined(&combined, args.choices()?)?;
-                out!("{}", markdown_of_several(args, &combined, &selection));
+                out!(
+                    "{}",
+                    markdown_of_several(args, &simulated, &combined, &selection)
+                );
             }
             Ok(ExitCode::SUCCESS)
         }
@@ -327,8 +297,12 @@ fn redraw(
         axis: axis.as_ref(),
         limits: &limits,
     };
-    let conclusions = conclude(runs, sweep.view(args.fit_range(std::slice::from_ref(csv))))
+    let conclusions = conclude(runs, sweep.view(args.formats.fit_range()))
         .with_foreign_limits(are_foreign(&limits, runs));
+    let sweeps = [InFolder::new(&outputs.folder, &conclusions)];
+    if args.formats.fit_range().is_none() {
+        fit_notes::note_stored_ranges(&sweeps);
+    }
     let selection = Selection::new(&conclusions, choices)?;
     let figures = Figures::new(&selection);
     // A figure that is refused must not follow a table that looks like success.
@@ -357,10 +331,11 @@ fn redraw(
         );
     }
     if is_table {
-        out!("{}", markdown_of_grid(&selection));
+        out!("{}", markdown_of_grid(&selection, &sweeps));
     } else {
         summary.print_tables(&selection, None);
     }
+    args.format().note(&fit_notes::missing_grids(&sweeps));
 
     let mut written = Ok(None);
     if !records.is_empty() && args.output.is_none() && !args.view.given() {
@@ -406,22 +381,28 @@ fn note_zeros(selection: &Selection<'_>) {
 }
 
 /// Formats every shown configuration, and the fitted lines.
-fn markdown_of_grid(selection: &Selection<'_>) -> String {
-    markdown::grid::medians(selection) + &markdown::grid::fitted_lines(selection)
+fn markdown_of_grid(selection: &Selection<'_>, sweeps: &[InFolder<'_, '_>]) -> String {
+    markdown::grid::medians(selection) + &markdown_of_lines(selection, sweeps)
+}
+
+fn markdown_of_lines(selection: &Selection<'_>, sweeps: &[InFolder<'_, '_>]) -> String {
+    markdown::grid::fitted_lines(selection) + &fit_notes::cut_off_in_markdown(selection, sweeps)
 }
 
 /// Formats each sweep at its best configuration, unless the user has left out the limits, series or
 /// metrics that decide that.
 fn markdown_of_several(
     args: &PlotArgs,
+    sweeps: &Sweeps,
     combined: &Combined<'_>,
     selection: &Selection<'_>,
 ) -> String {
+    let in_folders = sweeps.in_folders(combined);
     if args.view.no_limits || selection.is_partial() || args.view.y.is_some() {
-        markdown_of_grid(selection)
+        markdown_of_grid(selection, &in_folders)
     } else {
         markdown::comparison::designs(combined, selection, &args.view.rename)
-            + &markdown::grid::fitted_lines(selection)
+            + &markdown_of_lines(selection, &in_folders)
     }
 }
 
@@ -466,10 +447,14 @@ fn compare_all(
         })?;
     let view = View {
         axis: axis.as_ref(),
-        fit_range: args.fit_range(&Vec::from_iter(csvs.iter().map(|path| csv_of(path)))),
+        fit_range: args.formats.fit_range(),
         limits: &sweeps.limits(),
     };
     let combined = sweeps.combine(view);
+    let in_folders = sweeps.in_folders(&combined);
+    if view.fit_range.is_none() {
+        fit_notes::note_stored_ranges(&in_folders);
+    }
     let selection = Selection::from_combined(&combined, choices)?;
     let figures = Figures::new(&selection);
     let svg = match (&args.plot, of_versions) {
@@ -494,9 +479,12 @@ fn compare_all(
     let wants_figure = args.output.is_some() || args.view.given();
     let instead_of_comparison = match format {
         _ if args.verbose || args.fail_on_regression => None,
-        DifferencesFormat::Markdown => Some(markdown_of_several(args, &combined, &selection)),
+        DifferencesFormat::Markdown => {
+            Some(markdown_of_several(args, &sweeps, &combined, &selection))
+        }
         _ if wants_figure && !args.versions && selection.has_lines() => {
-            Some(fits::of_selection(&selection, output::width()))
+            let lines = fits::of_selection(&selection, output::width());
+            Some(lines + &fit_notes::cut_off(&selection, &in_folders))
         }
         _ => None,
     };
@@ -508,8 +496,9 @@ fn compare_all(
             .for_each(|caveat| errln!("warning: {caveat}"));
         None
     } else {
-        Some(compare::report(&compared, &sweeps, Some(&combined))?)
+        Some(compare::report(&compared, &sweeps, &combined, true)?)
     };
+    format.note(&fit_notes::missing_grids(&in_folders));
     if format == DifferencesFormat::Text && args.verbose && !args.versions {
         for sweep in &sweeps.stored {
             outln!("read {}", sweep.csv.display());

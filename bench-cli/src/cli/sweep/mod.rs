@@ -402,7 +402,7 @@ impl SweepArgs {
                 .typed_command(&self.settings, &self.limits, &self.build, resumed)?;
         command.wants_search = self.answer_only;
         if let Some(range) = self.formats.fit_range() {
-            command.description.set_fit_range(range);
+            command.description.fit_range = Some(range);
         }
         Ok(command)
     }

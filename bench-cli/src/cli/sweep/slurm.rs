@@ -92,7 +92,7 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
         sweep::extended(&spec, &directory)?
     };
     let mut sweep = ClusterSweep::open(&directory, &spec, shards.get(), existing)?
-        .with_build(description.build);
+        .with_description(description);
     if args.dry_run {
         return print_scripts(args, &options, &sweep).map(|()| ExitCode::SUCCESS);
     }

@@ -38,7 +38,10 @@ fn one_line_is_drawn_printed_and_exported() {
         "{whole}"
     );
     let compared = stdout(&place.bench(&["compare", "out", "out"]).output().unwrap());
-    assert!(compared.contains("max is"), "{compared}");
+    assert!(
+        compared.contains("The lines of the max are off by 33 % at "),
+        "{compared}"
+    );
     let figure = fs::read_to_string(place.path("whole.svg")).unwrap();
     assert!(figure.contains(">R² = 0.873<"), "{figure}");
     let verbose = stdout(

@@ -5,4 +5,5 @@ mod files;
 mod fit;
 mod report;
 mod shape;
+mod slope;
 mod tutorial;

@@ -23,7 +23,7 @@ fn of_series<'a>(series: &[Series<'a>], limits: &[Limits]) -> Conclusions<'a> {
 fn of_rows(sweep: Sweep<'_>, render: impl FnOnce(&Conclusions<'_>) -> String) -> String {
     render(&conclude(
         &SweepRuns::from_rows(sweep.records),
-        sweep.view(FitRange::ALL),
+        sweep.view(Some(FitRange::ALL)),
     ))
 }
 

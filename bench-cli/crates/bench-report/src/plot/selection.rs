@@ -46,6 +46,8 @@ pub(crate) struct ShownSeries<'a> {
     /// The series of `curve`, under the user's name.
     pub series: Series<'a>,
     pub curve: Curve<'a>,
+    /// The index of its sweep, among those that are shown together.
+    pub sweep: usize,
     /// Other names by which `--series` may choose it: that before `--rename`, and that of its sweep.
     aliases: Vec<String>,
     /// Whether its sweep has shown that the node's timer holds no value back.
@@ -60,6 +62,7 @@ impl<'a> ShownSeries<'a> {
                 ..curve.series().clone()
             },
             curve: curve.clone(),
+            sweep: 0,
             aliases: vec![curve.series().name.clone()],
             has_idle_timer: sweep.runs().batches == Some(false),
         }
@@ -84,6 +87,8 @@ impl<'a> ShownSeries<'a> {
 #[derive(Clone, Debug)]
 pub struct Selection<'a> {
     pub(crate) shown: Vec<ShownSeries<'a>>,
+    /// The series that `--series` has left out.
+    hidden: Vec<ShownSeries<'a>>,
     /// The series for plots with words side by side, if the axis has words.
     pub(super) on_words: Option<Vec<Series<'a>>>,
     /// The node as it is written, if the shown series are its forecast.
@@ -94,8 +99,6 @@ pub struct Selection<'a> {
     pub(super) are_limits_named: bool,
     pub(super) recommended: Vec<Recommended>,
     pub(super) page: Page,
-    /// Whether `--series` has left out any.
-    is_partial: bool,
     pub(super) palette: Palette,
     /// Whether the series come from several sweeps.
     pub(super) is_combined: bool,
@@ -134,7 +137,7 @@ impl<'a> Selection<'a> {
             limits: conclusions.limits().to_vec(),
             are_limits_named: choices.names_limits || has_named_limits(sweep),
             page: choices.page,
-            is_partial: false,
+            hidden: Vec::new(),
             palette: Palette::default(),
             is_combined: false,
         };
@@ -157,9 +160,10 @@ impl<'a> Selection<'a> {
         let mut names = rename::as_designs(choices.renames, combined.sweeps())?.into_iter();
         let mut plain_names = rename::as_designs(&[], combined.sweeps())?.into_iter();
         let mut shown = Vec::new();
-        for (label, sweep) in combined.conclusions() {
+        for (index, (label, sweep)) in combined.conclusions().iter().enumerate() {
             for (curve, name) in sweep.curves().iter().zip(names.by_ref()) {
                 let mut series = ShownSeries::new(curve, name, sweep);
+                series.sweep = index;
                 series.aliases.push((*label).to_owned());
                 series.aliases.extend(plain_names.next());
                 shown.push(series);
@@ -188,7 +192,7 @@ impl<'a> Selection<'a> {
             page: choices.page,
             palette: Palette::default(),
             is_combined: true,
-            is_partial: false,
+            hidden: Vec::new(),
         };
         selection.narrowed(choices)
     }
@@ -226,13 +230,15 @@ impl<'a> Selection<'a> {
             }
         }
 
-        self.is_partial = is_wanted.contains(&false);
-        if self.is_partial {
+        if is_wanted.contains(&false) {
             self.palette = Palette::new(&figure_series(&self.shown));
             self.as_written.clear();
         }
         let mut is_wanted = is_wanted.into_iter();
-        self.shown.retain(|_| is_wanted.next() == Some(true));
+        self.hidden = self
+            .shown
+            .extract_if(.., |_| is_wanted.next() == Some(false))
+            .collect();
 
         let records: Vec<&RunRecord> = self.records().collect();
         if let Some(on_words) = &mut self.on_words {
@@ -295,7 +301,15 @@ impl<'a> Selection<'a> {
 
     /// Returns whether `--series` has left out a series.
     pub fn is_partial(&self) -> bool {
-        self.is_partial
+        !self.hidden.is_empty()
+    }
+
+    /// Iterates over the curves of all series, whether they are shown or not.
+    pub(crate) fn all_curves(&self) -> impl Iterator<Item = &Curve<'a>> {
+        self.shown
+            .iter()
+            .chain(&self.hidden)
+            .map(|series| &series.curve)
     }
 
     /// Returns whether any shown series has a fitted line.

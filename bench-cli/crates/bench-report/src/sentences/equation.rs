@@ -4,7 +4,7 @@ use bench_harness::plural::count;
 use bench_sweep::analysis::caveat;
 use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::analysis::rounding::Rounded;
-use bench_sweep::analysis::{Fit, FitError, Metric, Series};
+use bench_sweep::analysis::{Fit, Metric, Series};
 use bench_sweep::record::Quantile;
 use bench_sweep::spec::Parameter;
 use bench_sweep::stats::least_squares::Line;
@@ -76,9 +76,10 @@ pub(crate) fn constant(series: &Series<'_>, quantile: Quantile) -> Option<String
     Some(format!("{}: {ms} ms in every run", quantile.label()))
 }
 
-/// Says why a latency has no line: it is [`constant`], or else `error`.
-pub(crate) fn no_line(series: &Series<'_>, quantile: Quantile, error: FitError) -> String {
-    constant(series, quantile).unwrap_or_else(|| format!("no line: {error}"))
+/// Says why a latency has no line. Returns `None` if it has one.
+pub(crate) fn no_line(curve: &Curve<'_>, quantile: Quantile) -> Option<String> {
+    let reason = curve.why_no_line(quantile)?;
+    constant(curve.series(), quantile).or_else(|| Some(format!("no line: {reason}")))
 }
 
 pub(crate) fn axis(series: &Series<'_>) -> String {

@@ -12,7 +12,7 @@ const MAX_SERIES: usize = 3;
 /// The fitted lines of one series, and what explains them.
 pub(crate) struct Lines<'a> {
     pub(crate) series: &'a str,
-    /// The equations of the median and the maximum, and then where the runs leave these lines.
+    /// The equations of the median and the maximum, and then how well they are known.
     pub(crate) equations: Vec<String>,
     pub(crate) cause: Option<String>,
 }
@@ -27,7 +27,7 @@ impl<'a> Lines<'a> {
                 equation::equation(series, quantile, fit),
                 equation::quality(fit)
             )),
-            Err(why) if has_others => Some(equation::no_line(series, quantile, *why)),
+            Err(_) if has_others => equation::no_line(curve, quantile),
             Err(_) => equation::constant(series, quantile),
         };
         let quantiles = equation::main_quantiles(series);

@@ -8,12 +8,15 @@
 //! | [`next_steps`] | the commands that would tell more |
 //! | [`failures`] | every attempt that failed, and why |
 //! | `fitted_lines`, `equation` | the fitted lines, and what explains them |
+//! | `fit_remarks`, `bends`, [`cut_off`] | how far a line can be trusted |
 //! | `differences`, [`standings`], [`slopes`], [`bytes`] | how two sweeps differ |
 
 pub mod answer;
 pub mod bytes;
 
+pub(crate) mod bends;
 pub mod change;
+pub mod cut_off;
 pub(crate) mod differences;
 pub(crate) mod equation;
 pub mod failures;
@@ -35,4 +38,16 @@ use bench_sweep::analysis::Warning;
 /// Formats a warning as a full sentence, for HTML and Markdown.
 pub fn warning(warning: &Warning) -> String {
     format!("Warning: {warning}.")
+}
+
+/// The most items that a list in a remark names.
+const MAX_LISTED: usize = 4;
+
+/// Joins the first of `items` into a list, and counts the others.
+fn short_list(mut items: Vec<String>) -> String {
+    if items.len() > MAX_LISTED {
+        let others = items.split_off(MAX_LISTED);
+        items.push(format!("{} more", others.len()));
+    }
+    bench_harness::plural::enumeration(&items)
 }

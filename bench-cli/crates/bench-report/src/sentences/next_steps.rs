@@ -4,15 +4,18 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
+use bench_runner::options::engine::EngineKind;
 use bench_runner::options::shell;
 use bench_runner::options::usage::PROGRAM;
 use bench_sweep::analysis::advice::{NextSweep, PROOF};
 use bench_sweep::analysis::conclusions::{Candidate, ChallengeOutcome, Decision, Doubt, Scenario};
+use bench_sweep::analysis::runs::Searcher;
 use bench_sweep::analysis::trend::{self, ShortGrid};
 use bench_sweep::analysis::{Conclusions, Series};
 use bench_sweep::spec::{Limits, Parameter, RunSpec, SweepSpec, command};
 
 use super::equation;
+use super::fitted_lines::has_skipped_lines;
 
 const TO_TUNE: &str = "To search for the longest timeout within the limits";
 
@@ -194,12 +197,12 @@ pub fn longer_timeouts(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> O
             timeouts.extend(grid.missing_ms);
         }
     }
-    // A list that repeats a stored timeout would cancel the planned runs of the others.
+    // The stored grid may have longer timeouts than its rows, if the sweep is unfinished.
     let stored = sweep.spec.grid.values(&Parameter::BatchTimeout);
     timeouts.retain(|&ms| {
         stored
             .iter()
-            .all(|timeout| timeout.value.size() != Some(ms as f64))
+            .all(|timeout| timeout.value.size() < Some(ms as f64))
     });
     if timeouts.is_empty() {
         return None;
@@ -208,6 +211,61 @@ pub fn longer_timeouts(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> O
     let list: Vec<String> = timeouts.iter().map(u64::to_string).collect();
     let resume = command::resume(Some(sweep.spec), Path::new(sweep.folder?));
     Some(format!("{resume} --batch-timeout {}", list.join(",")))
+}
+
+/// Returns the command that measures the grid in runs of `time_limit`, or `None` if the sweep cannot be repeated.
+#[doc(hidden)]
+pub fn longer_runs(
+    conclusions: &Conclusions<'_>,
+    sweep: Described<'_>,
+    time_limit: Duration,
+) -> Option<String> {
+    let runs = conclusions.runs();
+    // The spec of `tune` is a whole space of values, of which only a few were measured.
+    let can_repeat = conclusions.scenarios().iter().all(is_repeatable)
+        && runs.changed_files.is_empty()
+        && runs.tuned.is_none()
+        && runs.missing_data.unfinished_search != Some(Searcher::Tune);
+    if !can_repeat {
+        return None;
+    }
+
+    let stored = sweep.spec;
+    let folder = Path::new(sweep.folder?);
+    let seconds = time_limit.as_secs();
+    let mut longer = stored.clone();
+    longer.grid.give("time_limit", &seconds.to_string()).ok()?;
+
+    // Verdicts and patches are for one combination of settings, and a folder has only one engine.
+    let has_result =
+        !conclusions.limits().is_empty() || stored.has_source() || stored.has_batcher();
+    if has_result || stored.engine == EngineKind::Maelstrom {
+        let name = format!("{}-{seconds}s", folder.file_name()?.to_string_lossy());
+        Some(longer.command_for_new_folder(stored, folder, &folder.with_file_name(name)))
+    } else {
+        longer.command_adding_series(stored, folder)
+    }
+}
+
+/// Like [`longer_runs`], for a reader in the node's folder.
+#[doc(hidden)]
+pub fn longer_runs_in_report(
+    conclusions: &Conclusions<'_>,
+    time_limit: Duration,
+) -> Option<String> {
+    let runs = conclusions.runs();
+    let sweep = Described {
+        spec: runs.spec.as_ref()?,
+        folder: runs.folder.to_str(),
+    };
+    longer_runs(conclusions, sweep, time_limit)
+}
+
+/// Returns the command that adds the grid to a sweep which has no line because of `--answer-only`.
+#[doc(hidden)]
+pub fn missing_grid(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> Option<String> {
+    let folder = Path::new(sweep.folder?);
+    has_skipped_lines(conclusions).then(|| command::resume(Some(sweep.spec), folder))
 }
 
 /// Returns whether the rows say how their node takes its parameters, which those of imported runs do not.

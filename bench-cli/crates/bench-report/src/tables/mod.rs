@@ -17,7 +17,8 @@ use crate::sentences::{self, failures};
 
 pub(crate) const FRONT: &str = "Pareto front";
 pub(crate) const EFFECTS: &str = "Effects";
-const FITS: &str = "Fits";
+pub(crate) const FITS: &str = "Fits";
+pub(crate) const FITS_OF_FORECAST: &str = "Fits of the forecast";
 const FORECAST: &str = "Forecast with a batcher";
 const NOTES: &str = "Notes";
 
@@ -52,7 +53,7 @@ pub(crate) fn all(conclusions: &Conclusions<'_>) -> Vec<Part> {
             batched
                 .iter_mut()
                 .filter(|part| part.title == FITS)
-                .for_each(|part| part.title = "Fits of the forecast");
+                .for_each(|part| part.title = FITS_OF_FORECAST);
         }
         let notes = batched.pop_if(|part| part.title == NOTES);
         parts.splice(1..1, batched);

@@ -5,7 +5,8 @@ use std::ops::RangeInclusive;
 
 use bench_runner::spacing::evenly_spaced;
 
-use super::fit::{Fit, within};
+use super::cut_off::is_cut_off;
+use super::fit::{Fit, FitRange, within};
 use super::{Line, Series};
 use crate::record::Quantile;
 use crate::stats::groups::{Group, Groups};
@@ -181,15 +182,42 @@ pub fn constant(series: &Series<'_>, quantile: Quantile) -> Option<f64> {
     (first.0 != last.0 && points.iter().all(|point| point.1 == first.1)).then_some(first.1)
 }
 
-/// Finds a long range of at least three x whose own line is close to all of them. It ends at the last x, or else
-/// begins at the first.
-pub fn straight_part(
-    series: &Series<'_>,
-    quantile: Quantile,
-    fit: &Fit,
-) -> Option<RangeInclusive<f64>> {
+/// A line that is far from some of its runs.
+#[derive(Clone, Copy, Debug)]
+pub struct Bend<'a> {
+    pub series: &'a Series<'a>,
+    pub quantile: Quantile,
+    pub fit: &'a Fit,
+}
+
+impl Bend<'_> {
+    /// Returns whether a line through at least three x in `range` is close to all of them. Latencies that are cut off
+    /// level out along a straight line too, so such rows alone do not count.
+    fn is_straight_in(&self, range: &RangeInclusive<f64>) -> bool {
+        let points = within(&self.series.points(self.quantile), range);
+        let groups = Groups::of(&points);
+        groups.as_slice().len() >= 3
+            && !(groups.as_slice().iter()).all(|group| is_cut_off(self.series, group.x))
+            && Line::fit(&points).is_ok_and(|line| Misses::find(&groups, &line).is_none())
+    }
+
+    /// Fits the same latency within `range`.
+    pub fn fit_within(&self, range: &RangeInclusive<f64>) -> Option<Fit> {
+        FitRange::from(range.clone())
+            .fit(self.series, self.quantile)
+            .ok()
+    }
+}
+
+/// Finds a long range in which all of `bends` are straight. It ends at the last x, or else begins at the first.
+pub fn straight_part(bends: &[Bend<'_>]) -> Option<RangeInclusive<f64>> {
     const MAX_TRIES: usize = 12;
-    let points = within(&series.points(quantile), fit.range());
+    let Bend {
+        series,
+        quantile,
+        fit,
+    } = bends.first()?;
+    let points = within(&series.points(*quantile), fit.range());
     let mut xs: Vec<f64> = points.iter().map(|point| point.0).collect();
     xs.dedup();
     let (starts, ends) = (&xs[..xs.len().checked_sub(2)?], &xs[2..]);
@@ -201,10 +229,9 @@ pub fn straight_part(
         .into_iter()
         .rev()
         .map(|index| first..=ends[index]);
-    tails.chain(heads).find(|range| {
-        let part = within(&points, range);
-        Line::fit(&part).is_ok_and(|line| Misses::find(&Groups::of(&part), &line).is_none())
-    })
+    tails
+        .chain(heads)
+        .find(|range| bends.iter().all(|bend| bend.is_straight_in(range)))
 }
 
 #[cfg(test)]

@@ -43,6 +43,12 @@ impl FitRange {
     }
 }
 
+impl Default for FitRange {
+    fn default() -> FitRange {
+        FitRange::ALL
+    }
+}
+
 impl FromStr for FitRange {
     type Err = String;
 

@@ -18,6 +18,7 @@
 //! | [`fit`] | how a series' latency grows with the batch timeout |
 //! | [`breakdown`] | where that latency comes from |
 //! | [`caveat`] | where a line holds, and why its slope is uncertain |
+//! | [`cut_off`] | whether the runs are too short for their latencies |
 //! | [`rounding`] | which digits of a line are printed |
 //! | [`crossing`] | where a line meets a limit |
 //! | [`advice`] | which timeouts reliably meet limits, and what to measure next |
@@ -42,6 +43,8 @@ pub mod conditions;
 mod coverage;
 #[doc(hidden)]
 pub mod crossing;
+#[doc(hidden)]
+pub mod cut_off;
 pub mod effects;
 pub mod fit;
 mod goal;

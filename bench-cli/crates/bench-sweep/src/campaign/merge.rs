@@ -188,6 +188,7 @@ pub fn merge_reporting(
         out,
         &spec,
         &build,
+        crate::store::folder::fit_range_to_keep(&widest.folder),
         true,
         Some(&earlier_attempts_table.unwrap_or_default()),
         None,

@@ -26,8 +26,8 @@ use super::{Parameter, RunSpec, SweepSpec};
 use crate::analysis::FitRange;
 use crate::recent;
 
-/// The `[build]` table of `sweep.toml`: how the node's program is made. It also carries the top-level keys `start_date`
-/// and `fit_range`, because [`SpecFile`] is public and cannot gain a field.
+/// The `[build]` table of `sweep.toml`: how the node's program is made. It also carries the top-level key `start_date`,
+/// because [`SpecFile`] is public and cannot gain a field.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(
     default,
@@ -42,9 +42,6 @@ pub struct Build {
     /// The date on which simulated clocks start; `None` if no file has decided it.
     #[serde(skip)]
     pub start_date: Option<StartDate>,
-    /// The value of `--fit-range`. [`FitRange::ALL`] cancels that of a lower layer.
-    #[serde(skip)]
-    pub fit_range: Option<FitRange>,
 }
 
 /// The `[build.source]` table of `sweep.toml`.
@@ -77,7 +74,6 @@ impl Build {
             command,
             source,
             start_date,
-            fit_range,
         } = over;
         let source = match (self.source, source) {
             (
@@ -100,7 +96,6 @@ impl Build {
             command: command.or(self.command),
             source,
             start_date: start_date.or(self.start_date),
-            fit_range: fit_range.or(self.fit_range),
         }
     }
 
@@ -172,6 +167,8 @@ pub struct Description {
     pub build: Build,
     /// The names of the parameters, in the order in which the user gave them.
     pub order: Vec<String>,
+    /// The value of `--fit-range`. [`FitRange::ALL`] cancels that of a lower layer.
+    pub fit_range: Option<FitRange>,
 }
 
 impl From<SpecFile> for Description {
@@ -212,7 +209,6 @@ impl Description {
         } = toml::from_str(text)?;
         let build = Build {
             start_date: start_date.or(Some(StartDate::UNDATED)),
-            fit_range,
             ..build
         };
         let mut names: Vec<Spanned<String>> = parameters.into_keys().collect();
@@ -221,16 +217,8 @@ impl Description {
             file,
             build,
             order: names.into_iter().map(Spanned::into_inner).collect(),
+            fit_range,
         })
-    }
-
-    /// Returns the range within which lines are fitted, unless that is the whole axis.
-    pub fn fit_range(&self) -> Option<FitRange> {
-        self.build.fit_range.filter(|range| *range != FitRange::ALL)
-    }
-
-    pub fn set_fit_range(&mut self, range: FitRange) {
-        self.build.fit_range = Some(range);
     }
 
     /// Returns whether the parameter `name` is the horizontal axis of this stored sweep, by choice or by default.
@@ -245,7 +233,12 @@ impl Description {
 
     /// Lays `over` over this description.
     pub fn overlaid(self, over: Description) -> Description {
-        let Description { file, build, order } = over;
+        let Description {
+            file,
+            build,
+            order,
+            fit_range,
+        } = over;
         // The same script is another node with --bin than with --source.
         let is_same_kind =
             file.node.bin.is_none() || self.build.source.is_some() == build.source.is_some();
@@ -255,7 +248,6 @@ impl Description {
         } else {
             Build {
                 start_date: self.build.start_date,
-                fit_range: self.build.fit_range,
                 ..Build::default()
             }
         };
@@ -263,6 +255,7 @@ impl Description {
             file: self.file.overlaid(file),
             build: kept.overlaid(build),
             order: [self.order, order].concat(),
+            fit_range: fit_range.or(self.fit_range),
         }
     }
 
@@ -336,7 +329,6 @@ mod tests {
             command: Some("echo \"it's\" \\\n[node]".to_owned()),
             source: None,
             start_date: Some(StartDate::UNDATED),
-            fit_range: None,
         };
         let text = read(STORED).file.to_toml().unwrap() + &build.to_toml().unwrap();
         assert_eq!(read(&text).build, build);

@@ -537,18 +537,12 @@ struct MaelstromFile {
     path: PathBuf,
 }
 
-/// Returns the range within which the sweep with the table `csv` fits its lines. `axis` is the value of `--x`, and the
-/// range does not apply to another axis than the sweep's own.
-#[doc(hidden)]
-pub fn fit_range_of(csv: &Path, axis: Option<&str>) -> Option<FitRange> {
-    if !csv.ends_with(CSV_FILE) {
-        return None;
-    }
-    // Whoever has read the sweep's rows has reported a damaged `sweep.toml`.
-    let description = description_in(&csv.with_file_name("")).ok()??;
-    let range = description.fit_range()?;
-    axis.is_none_or(|name| description.has_axis(name))
-        .then_some(range)
+/// Returns the `--fit-range` that the next `sweep.toml` in `folder` keeps, unless a command has another.
+pub(crate) fn fit_range_to_keep(folder: &Path) -> FitRange {
+    let description = description_in(folder).ok().flatten();
+    description
+        .and_then(|stored| stored.fit_range)
+        .unwrap_or_default()
 }
 
 /// Returns the Maelstrom that `--maelstrom` named for the sweep in `folder`, if it is on this machine. A file that git has
@@ -595,6 +589,7 @@ pub(crate) fn write_spec(
     folder: &Path,
     spec: &SweepSpec,
     build: &Build,
+    fit_range: FitRange,
     is_whole: bool,
     attempts_table: Option<&AttemptsTable>,
     node_digest: Option<&str>,
@@ -612,9 +607,9 @@ pub(crate) fn write_spec(
         StartDate::UNDATED => String::new(),
         date => format!("start_date = \"{date}\"\n"),
     };
-    let range = match build.fit_range {
-        None | Some(FitRange::ALL) => String::new(),
-        Some(range) => format!("fit_range = \"{range}\"\n"),
+    let range = match fit_range {
+        FitRange::ALL => String::new(),
+        range => format!("fit_range = \"{range}\"\n"),
     };
     let node = node_digest
         .map(|digest| format!("node_digest = {}\n", toml::Value::from(digest)))
@@ -646,6 +641,7 @@ pub(crate) fn replace_plan(
         folder,
         whole,
         &build,
+        fit_range_to_keep(folder),
         true,
         attempts_table.as_ref(),
         node_digest.as_deref(),

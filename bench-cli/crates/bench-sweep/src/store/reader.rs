@@ -35,6 +35,7 @@ use crate::analysis::runs::{
 };
 use crate::record::RunRecord;
 use crate::record::attempts::{self, Replaced, is_same_attempt};
+use crate::spec::description::Description;
 use crate::spec::file::{DEFAULT_BATCH_TIMEOUTS, SPEC_FILE};
 use crate::spec::{Limits, RunSpec, SweepSpec};
 
@@ -124,7 +125,10 @@ impl Reader<'_> {
         };
         reader.runs.variant = variant;
         reader.runs.spec = spec.cloned();
-        let build = reader.or_note(folder.build());
+        let Description {
+            build, fit_range, ..
+        } = reader.or_note(folder.whole_description());
+        reader.runs.fit_range = fit_range.unwrap_or_default();
         if variant == NodeVariant::ORIGINAL {
             reader.runs.source_values = build.source_values();
         }
@@ -162,6 +166,7 @@ impl Reader<'_> {
             runs: SweepRuns::from_rows(&sweep.records),
         };
         reader.runs.spec.clone_from(&sweep.spec);
+        reader.runs.fit_range = folder::fit_range_to_keep(directory);
         reader.add_attempts_table();
         reader
             .runs

@@ -19,7 +19,7 @@ use crate::analysis::runs::{Check, patch_file};
 use crate::recent;
 use crate::record::RunRecord;
 use crate::record::attempts::{self, Replaced};
-use crate::spec::description::{Build, Description};
+use crate::spec::description::Description;
 use crate::spec::file::SPEC_FILE;
 use crate::spec::{RunSpec, SweepSpec};
 
@@ -284,7 +284,8 @@ impl SweepFolder {
             .transpose()
     }
 
-    pub(crate) fn build(&self) -> anyhow::Result<Build> {
+    /// Returns all that `sweep.toml` stores, which is nothing if that file is missing.
+    pub(super) fn whole_description(&self) -> anyhow::Result<Description> {
         let description = match self.record_with(SPEC_FILE) {
             Some(_) => self.description(SPEC_FILE).with_context(|| {
                 format!(
@@ -295,7 +296,7 @@ impl SweepFolder {
             })?,
             None => folder::description_in(&self.path())?,
         };
-        Ok(description.unwrap_or_default().build)
+        Ok(description.unwrap_or_default())
     }
 
     fn description(&self, name: &str) -> anyhow::Result<Option<Description>> {

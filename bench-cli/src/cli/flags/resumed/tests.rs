@@ -89,7 +89,7 @@ const FIRST_COMMANDS: [First; 4] = [
 struct Measured {
     spec: SweepSpec,
     build: Option<String>,
-    fit_range: Option<FitRange>,
+    fit_range: FitRange,
 }
 
 fn typed(line: &str, resumed: &Resumed) -> TypedCommand {
@@ -117,7 +117,7 @@ fn resolved(description: &Description) -> anyhow::Result<Measured> {
     Ok(Measured {
         spec,
         build: description.build.command().map(str::to_owned),
-        fit_range: description.fit_range(),
+        fit_range: description.fit_range.unwrap_or_default(),
     })
 }
 
@@ -127,14 +127,12 @@ fn in_empty_folder(line: &str) -> anyhow::Result<Measured> {
 
 fn stored(line: &str, situation: Situation) -> Resumed {
     let first = typed(line, &Resumed::default()).description;
-    let mut description = Description {
+    let description = Description {
         file: SpecFile::from(&resolved(&first).unwrap().spec),
         build: Build::new(first.build.command.clone(), first.build.source.clone()),
         order: Vec::new(),
+        fit_range: first.fit_range.filter(|range| *range != FitRange::ALL),
     };
-    if let Some(range) = first.fit_range() {
-        description.set_fit_range(range);
-    }
 
     Resumed {
         defaults: Some(StoredDefaults {

@@ -8,6 +8,8 @@ pub mod summary;
 
 use bench_runner::output::sheet::Sheet;
 
+use crate::sentences::cut_off::Remark;
+
 /// Formats `sheet` as a Markdown table, with numeric columns aligned right.
 pub fn table(sheet: &Sheet) -> String {
     let line = |cells: &[String]| {
@@ -24,6 +26,15 @@ pub fn table(sheet: &Sheet) -> String {
     let rule = (0..sheet.header.len()).map(rule);
     let mut text = line(&sheet.header) + "|" + &rule.collect::<String>() + "\n";
     text.extend(sheet.rows.iter().map(|cells| line(cells)));
+    text
+}
+
+/// Formats the remark on runs that are too short as a paragraph, with its commands as code.
+pub fn cut_off(remark: &Remark) -> String {
+    let mut text = format!("{}\n", escape(&remark.text));
+    for command in &remark.commands {
+        text += &format!("\n    {}\n", command.replace('\n', "\n    "));
+    }
     text
 }
 

@@ -9,6 +9,7 @@ use bench_sweep::spec::names::distinct;
 
 use super::{escape, list, table};
 use crate::formats::html::runs;
+use crate::sentences::cut_off::Remark;
 use crate::sentences::failures::{self, FailureGroup, Section};
 use crate::sentences::findings::{self, Answer};
 use crate::sentences::heading::engine_and_version;
@@ -20,6 +21,7 @@ pub fn render(conclusions: &Conclusions<'_>, first: Option<&Answer>) -> String {
     let records = conclusions.records();
     let mut text = String::from("# Summary of the sweep\n\n");
     text.push_str(&super::block::render(conclusions));
+    let mut cut_off = Remark::in_report(conclusions);
     for Part {
         title,
         sheet,
@@ -32,6 +34,11 @@ pub fn render(conclusions: &Conclusions<'_>, first: Option<&Answer>) -> String {
             let _ = writeln!(text, "{}\n{}\n", table(&sheet), escape(&legend));
         }
         text.push_str(&list(&remarks));
+        if [tables::FITS, tables::FITS_OF_FORECAST].contains(&title)
+            && let Some(remark) = cut_off.take()
+        {
+            let _ = writeln!(text, "{}", super::cut_off(&remark));
+        }
     }
     let mut answers: Vec<Answer> = first
         .cloned()

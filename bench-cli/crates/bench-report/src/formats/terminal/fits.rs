@@ -10,7 +10,7 @@ use bench_sweep::spec::names::distinct;
 
 use super::columns;
 use crate::plot::{Metrics, Selection};
-use crate::sentences::{equation, fit_remarks};
+use crate::sentences::{bends, equation, fit_remarks};
 
 const R_SQUARED: &str = "R²";
 
@@ -96,6 +96,7 @@ pub(super) fn render(curves: &[NamedCurve<'_>], metrics: Metrics, width: usize) 
             text += &wrapped(&format!("{}: {remark}", names.join("; ")), width);
         }
     }
+    text.extend(bends::remark(curves, metrics).map(|remark| wrapped(&remark, width)));
     text
 }
 
@@ -208,7 +209,7 @@ pub(crate) fn caption(curves: &[NamedCurve<'_>]) -> String {
     )
 }
 
-/// Says where the lines of `curve` do not hold, and why one is missing. Unless the screen `has_lines`, a warning says that.
+/// Says how well the lines of `curve` are known, and why one is missing. Unless the screen `has_lines`, a warning says that.
 fn remarks(curve: &Curve<'_>, metrics: Metrics, has_lines: bool) -> Vec<String> {
     let series = curve.series();
     let quantiles = metrics.quantiles(series);
@@ -220,7 +221,7 @@ fn remarks(curve: &Curve<'_>, metrics: Metrics, has_lines: bool) -> Vec<String> 
     for &quantile in &quantiles {
         match curve.fit(quantile) {
             Ok(_) => {}
-            Err(why) if has_lines => remarks.push(equation::no_line(series, quantile, *why)),
+            Err(_) if has_lines => remarks.extend(equation::no_line(curve, quantile)),
             Err(_) => remarks.extend(equation::constant(series, quantile)),
         }
     }

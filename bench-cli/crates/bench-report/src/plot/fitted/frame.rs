@@ -32,6 +32,7 @@ impl Frame {
         let mut parts = vec![
             layout::settings(series).trim_end_matches('.').to_owned(),
             method(panels, page).to_owned(),
+            cut_off(panels, page).to_owned(),
             thinning.to_lowercase(),
         ];
         parts.retain(|part| !part.is_empty());
@@ -70,5 +71,15 @@ fn method(panels: &[LatencyPanel<'_>], page: Page) -> &'static str {
         "least squares, with 95 % margins"
     } else {
         "least squares"
+    }
+}
+
+/// Warns in a few words if the runs are too short for a line that is drawn.
+fn cut_off(panels: &[LatencyPanel<'_>], page: Page) -> &'static str {
+    let is_cut_off = panels.iter().any(|panel| panel.curve.cut_off().is_some());
+    if is_cut_off && page.metrics.has_latency() {
+        "the end of the run cuts off long latencies"
+    } else {
+        ""
     }
 }

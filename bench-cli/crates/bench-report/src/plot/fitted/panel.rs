@@ -323,9 +323,17 @@ impl<'a> LatencyPanel<'a> {
                 equation::equation(self.series, quantile, fit),
                 fit,
             )),
-            Err(error) => without_quality(
-                equation::constant(self.series, quantile).unwrap_or_else(|| error.to_string()),
-            ),
+            Err(_) => {
+                let reason = self
+                    .curve
+                    .why_no_line(quantile)
+                    .map(|reason| reason.to_string());
+                without_quality(
+                    equation::constant(self.series, quantile)
+                        .or(reason)
+                        .unwrap_or_default(),
+                )
+            }
         }
     }
 

@@ -49,11 +49,11 @@ pub struct Combined<'a> {
 }
 
 impl<'a> Combined<'a> {
-    /// Concludes from `parts`. A sweep that lacks the axis of `view` keeps its own.
+    /// Concludes from `parts`. A sweep that lacks the axis of `view` keeps its own. A stored range applies only if all
+    /// sweeps share it, since slopes of different ranges can differ although the nodes do not.
     pub fn new(parts: &[Part<'a>], view: View<'_>) -> Combined<'a> {
         let all_runs: Vec<&RunSpec> = parts.iter().flat_map(Part::grid).collect();
         let all_names = Names::among_sweeps(all_runs.iter().copied());
-        let mut conclusions = Vec::new();
         let mut sweeps = Vec::new();
         let mut on_words = Vec::new();
         for part in parts {
@@ -70,15 +70,27 @@ impl<'a> Combined<'a> {
                 .filter(|axis| axis.is_numeric(&runs))
                 .unwrap_or(&names.axis);
             let series = part.group_on(numeric_axis, &names);
-            conclusions.push((
-                part.label,
-                Conclusions::new(part.runs, series.clone(), view),
-            ));
             sweeps.push((part.label.to_owned(), series));
             if let Some(axis) = axis.filter(|axis| axis.has_words(&runs)) {
                 on_words.push((axis, (part.label.to_owned(), part.group_on(axis, &names))));
             }
         }
+
+        let fit_range = view
+            .fit_range
+            .unwrap_or_else(|| shared_fit_range(parts, &sweeps));
+        let view = View {
+            fit_range: Some(fit_range),
+            ..view
+        };
+        let mut conclusions = Vec::new();
+        for (part, (_, series)) in parts.iter().zip(&sweeps) {
+            conclusions.push((
+                part.label,
+                Conclusions::new(part.runs, series.clone(), view),
+            ));
+        }
+
         let share_words = on_words.len() == parts.len()
             && on_words.iter().all(|(axis, _)| *axis == on_words[0].0);
         let settings = all_runs.iter().map(|run| &run.settings);
@@ -91,7 +103,7 @@ impl<'a> Combined<'a> {
                 .iter()
                 .map(|limits| limits.at(settings.clone()))
                 .collect(),
-            fit_range: view.fit_range,
+            fit_range,
         }
     }
 
@@ -121,6 +133,15 @@ impl<'a> Combined<'a> {
     /// Returns a ranking for each set of limits and each scenario.
     pub fn rankings(&self) -> Vec<Ranking<'a>> {
         ranking::all(&self.conclusions, &self.limits)
+    }
+}
+
+fn shared_fit_range(parts: &[Part<'_>], sweeps: &[Labelled<'_>]) -> FitRange {
+    let mut ranges =
+        (parts.iter().zip(sweeps)).map(|(part, (_, series))| part.runs.fit_range_for(series));
+    match ranges.next() {
+        Some(first) if ranges.all(|range| range == first) => first,
+        _ => FitRange::ALL,
     }
 }
 

@@ -1,9 +1,10 @@
 //! One series with what follows from it: a row for each x, the fitted lines, and why they are as they are.
 
 use super::scenario::Verdicts;
-use super::{Candidate, Decision};
+use super::{Candidate, Decision, NoLine};
 use super::{ChallengeOutcome, Doubt};
 use crate::analysis::advice::Verdict;
+use crate::analysis::cut_off::CutOff;
 use crate::analysis::fit::Fits;
 use crate::analysis::passing::ConfigurationVerdict;
 use crate::analysis::proof::{Blame, Proof};
@@ -19,6 +20,8 @@ pub struct Curve<'a> {
     /// By ascending x, including the configurations that followed the grid.
     rows: Vec<Row<'a>>,
     fits: Fits,
+    /// For each of `fits` that has failed, the reason.
+    missing_lines: [Option<NoLine>; Quantile::ALL.len()],
     further: Vec<&'a RunRecord>,
 }
 
@@ -164,10 +167,15 @@ impl<'a> Curve<'a> {
             rows.push(Row::new(point, &measured, is_listed, sweep));
         }
         let fits = Quantile::ALL.map(|quantile| (quantile, range.fit(&series, quantile)));
+        let missing_lines = fits.each_ref().map(|(quantile, fit)| {
+            let error = fit.as_ref().err()?;
+            Some(NoLine::new(*error, (&series, *quantile), range, sweep))
+        });
         Curve {
             series,
             rows,
             fits,
+            missing_lines,
             further,
         }
     }
@@ -244,6 +252,17 @@ impl<'a> Curve<'a> {
 
     pub fn fit(&self, quantile: Quantile) -> Result<&Fit, &FitError> {
         self.fits[quantile as usize].1.as_ref()
+    }
+
+    /// Says why `quantile` has no line. Returns `None` if it has one.
+    pub fn why_no_line(&self, quantile: Quantile) -> Option<NoLine> {
+        self.missing_lines[quantile as usize]
+    }
+
+    /// Finds the fitted rows whose latencies the end of the run cuts off.
+    pub fn cut_off(&self) -> Option<CutOff> {
+        let (_, fit) = self.lines().next()?;
+        CutOff::find(&self.series, fit)
     }
 
     /// Iterates over the lines that could be fitted.

@@ -18,6 +18,7 @@ mod candidate;
 pub mod combined;
 mod curve;
 mod decision;
+mod no_line;
 mod outcome;
 pub mod ranking;
 mod reason;
@@ -38,6 +39,7 @@ pub use self::candidate::Candidate;
 pub use self::curve::{Curve, Row, RowVerdict};
 pub(super) use self::decision::Choice;
 pub use self::decision::{Decision, OPERATIONS_ON_A_MAC, Obstacle};
+pub use self::no_line::NoLine;
 pub use self::outcome::{ChallengeOutcome, Doubt, Miss, Pass};
 pub use self::reason::{Grade, Reason};
 pub use self::recommendation::Recommendation;
@@ -65,16 +67,17 @@ use crate::spec::{Limits, Parameter};
 pub struct View<'a> {
     /// The horizontal axis of tables, fits and plots. `None` selects the default.
     pub axis: Option<&'a Parameter>,
-    pub fit_range: FitRange,
+    /// The range within which lines are fitted. `None` selects the one that the sweep has stored.
+    pub fit_range: Option<FitRange>,
     pub limits: &'a [Limits],
 }
 
 impl<'a> View<'a> {
-    /// Creates a view with the default axis, and lines through all runs.
+    /// Creates a view with the default axis, and the stored range.
     pub const fn new(limits: &'a [Limits]) -> View<'a> {
         View {
             axis: None,
-            fit_range: FitRange::ALL,
+            fit_range: None,
             limits,
         }
     }
@@ -85,6 +88,7 @@ impl<'a> View<'a> {
 pub struct Conclusions<'a> {
     runs: &'a SweepRuns,
     limits: Vec<Limits>,
+    fit_range: FitRange,
     series: Vec<Series<'a>>,
     by_default_axis: Vec<Series<'a>>,
     on_words: Option<Vec<Series<'a>>>,
@@ -105,18 +109,24 @@ pub struct Conclusions<'a> {
 /// Draws the conclusions from `runs`, wherever these come from.
 pub fn conclude<'a>(runs: &'a SweepRuns, view: View<'_>) -> Conclusions<'a> {
     let grid = runs.rows();
+    let own = Conclusions::new(runs, Series::group_on(view.axis, grid), view);
+    let of_forecasts = View {
+        axis: None,
+        fit_range: Some(own.fit_range),
+        ..view
+    };
     Conclusions {
         by_default_axis: Series::group(grid),
         forecasts: runs
             .forecasts
             .iter()
             .filter(|forecast| !forecast.rows().is_empty())
-            .map(|forecast| conclude(forecast, View { axis: None, ..view }))
+            .map(|forecast| conclude(forecast, of_forecasts))
             .collect(),
         on_words: view
             .axis
             .and_then(|axis| Series::group_on_words(axis, grid)),
-        ..Conclusions::new(runs, Series::group_on(view.axis, grid), view)
+        ..own
     }
 }
 
@@ -147,7 +157,7 @@ impl<'a> Conclusions<'a> {
             series,
             View {
                 axis: None,
-                fit_range,
+                fit_range: Some(fit_range),
                 limits,
             },
         )
@@ -156,9 +166,12 @@ impl<'a> Conclusions<'a> {
     /// Concludes from `runs`, whose grid is grouped into `series`.
     fn new(runs: &'a SweepRuns, series: Vec<Series<'a>>, view: View<'_>) -> Conclusions<'a> {
         let failures = runs.failures();
+        let fit_range = view
+            .fit_range
+            .unwrap_or_else(|| runs.fit_range_for(&series));
         let mut curves: Vec<Curve<'a>> = series
             .iter()
-            .map(|series| Curve::new(series.clone(), runs, view.fit_range))
+            .map(|series| Curve::new(series.clone(), runs, fit_range))
             .collect();
         let scenarios = Scenario::all(&curves, runs, &failures, view.limits);
         let verdicts = scenario::verdicts(&scenarios);
@@ -169,10 +182,6 @@ impl<'a> Conclusions<'a> {
             .iter()
             .flat_map(|series| &series.records)
             .map(|record| record.settings());
-        let fits: Vec<_> = curves
-            .iter()
-            .map(|curve| (curve.series(), curve.fits()))
-            .collect();
         let measured: Vec<Series<'a>> = curves
             .iter()
             .map(|curve| curve.series().with_runs(curve.further()))
@@ -185,7 +194,8 @@ impl<'a> Conclusions<'a> {
                 .iter()
                 .map(|limits| limits.at(settings.clone()))
                 .collect(),
-            warnings: Warning::all(&series, &fits, !runs.is_only_answer(), &measured),
+            warnings: Warning::all(&series, &curves, !runs.is_only_answer(), &measured),
+            fit_range,
             by_default_axis: series.clone(),
             series,
             on_words: None,
@@ -267,6 +277,11 @@ impl<'a> Conclusions<'a> {
     /// Returns the limits. A challenge's name says how the runs differ from its settings.
     pub fn limits(&self) -> &[Limits] {
         &self.limits
+    }
+
+    /// Returns the range within which the lines were fitted.
+    pub fn fit_range(&self) -> FitRange {
+        self.fit_range
     }
 
     /// Returns the series of [`Conclusions::curves`].

@@ -20,10 +20,10 @@ pub use self::attempt::{Attempt, Length, NodeVariant, Purpose, StoredAttempt};
 pub use self::failure::{Chooser, Failure};
 pub use self::folders::patch_file;
 pub use self::partition_kind::PartitionKind;
-use super::Goal;
 use super::conclusions::routes;
 use super::plan::{PlanningOptions, Revision, SkipReason};
 use super::series::routes_show_idle_timer;
+use super::{FitRange, Goal, Series};
 use crate::record::attempts::{Replaced, RetryReason};
 use crate::record::{Distribution, RunRecord, Validity};
 use crate::spec::test_command::Repetition;
@@ -168,6 +168,8 @@ pub struct SweepRuns {
     /// The sweep in simulated time from whose answer one under Maelstrom starts. Its runs are no attempts of this one.
     pub simulated: Option<Box<SweepRuns>>,
     pub spec: Option<SweepSpec>,
+    /// The stored `--fit-range`, which lies on the sweep's own axis.
+    pub fit_range: FitRange,
     /// The sweep's folder, as seen from the directory in which its node is.
     pub folder: PathBuf,
     pub checks: Vec<Check>,
@@ -210,6 +212,24 @@ impl SweepRuns {
     #[doc(hidden)]
     pub fn ignored_parameter(&self) -> Option<Parameter> {
         self.ignored.as_ref()?.parameter_in(self.spec.as_ref()?)
+    }
+
+    /// Returns the stored range, unless `series` have another horizontal axis than the sweep's own.
+    pub(super) fn fit_range_for(&self, series: &[Series<'_>]) -> FitRange {
+        if self.fit_range == FitRange::ALL {
+            return FitRange::ALL;
+        }
+
+        let runs: Vec<&RunSpec> = self.rows().iter().map(|record| &record.run).collect();
+        let own_axis = match self.spec.as_ref().and_then(|spec| spec.axis.as_ref()) {
+            Some(axis) if !axis.has_words(&runs) => axis.clone(),
+            _ => Parameter::default_axis(runs),
+        };
+        if series.iter().all(|series| series.axis == own_axis) {
+            self.fit_range
+        } else {
+            FitRange::ALL
+        }
     }
 
     /// Wraps rows that are all there is, such as those of a typed table.

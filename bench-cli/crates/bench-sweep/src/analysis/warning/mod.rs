@@ -13,9 +13,11 @@ use std::fmt;
 
 pub use self::ignored_timeout::ignores_timeout;
 use self::ignored_timeout::is_flat;
-use super::caveat::{self, Caveat};
+use super::caveat::{self, Bend, Caveat};
+use super::conclusions::Curve;
 use super::fit::{Fit, Fits};
 use super::series::Series;
+use crate::record::Quantile;
 
 /// A warning about a sweep's results. `Display` prints the message.
 #[derive(Clone, Debug, PartialEq)]
@@ -46,7 +48,7 @@ impl Warning {
     /// only for a sweep that `wants_lines`.
     pub(super) fn all(
         series: &[Series<'_>],
-        curves: &[(&Series<'_>, &Fits)],
+        curves: &[Curve<'_>],
         wants_lines: bool,
         measured: &[Series<'_>],
     ) -> Vec<Warning> {
@@ -61,24 +63,17 @@ impl Warning {
         ));
         warnings.extend(Warning::unread_timeouts(series));
         warnings.extend(series.iter().filter_map(Warning::retries_behind_batcher));
-        for (series, lines) in curves {
-            warnings.extend(Warning::outliers_in(series, lines));
+        for curve in curves {
+            warnings.extend(Warning::outliers_in(curve.series(), curve.fits()));
         }
 
         let mut missing = Vec::new();
-        for &(series, lines) in curves.iter().filter(|(series, _)| !is_flat(series)) {
-            warnings.extend(Warning::misfit(series, lines));
-            let varying = lines
-                .iter()
-                .filter(|(quantile, _)| caveat::constant(series, *quantile).is_none());
-            let varying = varying.filter(|(quantile, _)| !series.lacks(*quantile));
+        for curve in curves.iter().filter(|curve| !is_flat(curve.series())) {
+            warnings.extend(Warning::misfit(curve.series(), curve.fits()));
             missing.extend(
-                varying
-                    .filter_map(|(_, fit)| fit.as_ref().err())
-                    .map(|reason| Warning {
-                        subject: Subject::Fit,
-                        text: format!("no line for {}: {reason}", series.name),
-                    }),
+                Quantile::ALL
+                    .into_iter()
+                    .filter_map(|quantile| Warning::no_line(curve, quantile)),
             );
         }
         // The fits of all quantiles usually fail for the same reason.
@@ -92,6 +87,19 @@ impl Warning {
         warnings
     }
 
+    /// Warns of a missing line, unless the latency is constant or was never measured.
+    fn no_line(curve: &Curve<'_>, quantile: Quantile) -> Option<Warning> {
+        let series = curve.series();
+        let reason = curve.why_no_line(quantile)?;
+        if caveat::constant(series, quantile).is_some() || series.lacks(quantile) {
+            return None;
+        }
+        Some(Warning {
+            subject: Subject::Fit,
+            text: format!("no line for {}: {reason}", series.name),
+        })
+    }
+
     /// Warns about the first line of a series that bends, or else that unnamed outliers move. The quantiles of a series
     /// usually do so together.
     fn misfit(series: &Series<'_>, fits: &Fits) -> Option<Warning> {
@@ -102,7 +110,11 @@ impl Warning {
         let (quantile, text) = if let Some((quantile, fit)) =
             lines().find(|(_, fit)| fit.is_linear() == Some(false))
         {
-            let range = caveat::straight_part(series, quantile, fit);
+            let range = caveat::straight_part(&[Bend {
+                series,
+                quantile,
+                fit,
+            }]);
             let caveat = Caveat::of(series, quantile, fit)?;
             let text = match (range, caveat.largest_miss()) {
                 (Some(range), Some(miss)) => {

@@ -29,8 +29,9 @@ use self::rows::ShardRows;
 use self::script::Scripts;
 use super::sweep;
 use super::sweep::{CSV_FILE, Event, Existing, Observer, Options, Plan, ended_runs};
+use crate::analysis::FitRange;
 use crate::engine::Engine;
-use crate::spec::description::Build;
+use crate::spec::description::{Build, Description};
 use crate::spec::shard::Shard;
 use crate::spec::{Names, SweepSpec};
 use crate::store::attempts_table::AttemptsTable;
@@ -65,6 +66,7 @@ pub struct ClusterSweep<'a> {
     folder: &'a Path,
     spec: &'a SweepSpec,
     build: Build,
+    fit_range: FitRange,
     /// The number of shards.
     pub shards: u32,
     rows: ShardRows,
@@ -112,15 +114,16 @@ impl<'a> ClusterSweep<'a> {
                 remaining.push((shard, left));
             }
         }
-        let build = if existing == Existing::Replace {
-            Build::default()
+        let (build, fit_range) = if existing == Existing::Replace {
+            (Build::default(), FitRange::ALL)
         } else {
-            folder::build_in(folder)
+            (folder::build_in(folder), folder::fit_range_to_keep(folder))
         };
         Ok(ClusterSweep {
             folder,
             spec,
             build,
+            fit_range,
             shards,
             rows,
             known: records.len(),
@@ -128,10 +131,14 @@ impl<'a> ClusterSweep<'a> {
         })
     }
 
-    /// Sets how the node was built, which is stored with the sweep.
+    /// Takes what `sweep.toml` stores beside the spec from `description`.
     #[doc(hidden)]
-    pub fn with_build(self, build: Build) -> ClusterSweep<'a> {
-        ClusterSweep { build, ..self }
+    pub fn with_description(self, description: Description) -> ClusterSweep<'a> {
+        ClusterSweep {
+            build: description.build,
+            fit_range: description.fit_range.unwrap_or_default(),
+            ..self
+        }
     }
 
     /// Submits a job array for the unfinished shards, and a merge job that runs after the array.
@@ -149,6 +156,7 @@ impl<'a> ClusterSweep<'a> {
             self.folder,
             self.spec,
             &self.build,
+            self.fit_range,
             true,
             attempts_table.as_ref(),
             None,

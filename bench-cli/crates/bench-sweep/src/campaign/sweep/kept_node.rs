@@ -21,6 +21,7 @@ use bench_runner::options::value_list::ValueList;
 use bench_runner::program::on_path;
 use bench_source::{Profile, Purpose, Source};
 
+use crate::analysis::FitRange;
 use crate::analysis::plan::TIMER;
 use crate::engine::programs::Programs;
 use crate::spec::description::Build;
@@ -44,6 +45,9 @@ pub struct KeptNode {
     /// Whether the runs of the answer keep the node's logs even if they pass.
     #[doc(hidden)]
     pub keeps_all_logs: bool,
+    /// The `--fit-range` to store. If `None`, a resumed sweep keeps its own.
+    #[doc(hidden)]
+    pub fit_range_to_store: Option<FitRange>,
 }
 
 #[derive(Debug)]

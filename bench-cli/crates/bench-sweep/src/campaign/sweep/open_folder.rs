@@ -10,6 +10,7 @@ use bench_runner::process::orphans;
 use super::pending_runs::PendingRuns;
 use super::same_node::has_measured;
 use super::{CSV_FILE, Existing, Options, RUNS_FOLDER, SHARDS_FOLDER};
+use crate::analysis::FitRange;
 use crate::record::RunRecord;
 use crate::record::csv_file::{CsvFile, Rows};
 use crate::record::distribution::LatencyFile;
@@ -140,6 +141,11 @@ impl OpenFolder {
             None => folder::build_in(directory),
         };
         build.start_date = Some(options.start_date());
+        let fit_range = match options.kept_node.fit_range_to_store {
+            Some(range) => range,
+            None if replaces => FitRange::ALL,
+            None => folder::fit_range_to_keep(directory),
+        };
 
         let mut attempts_table = if replaces {
             None
@@ -160,6 +166,7 @@ impl OpenFolder {
             directory,
             &self.pending.spec,
             &build,
+            fit_range,
             is_whole_grid,
             attempts_table.as_ref(),
             node_digest.as_deref(),

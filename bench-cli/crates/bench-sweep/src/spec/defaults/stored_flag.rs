@@ -51,7 +51,9 @@ pub(super) enum StoredFlag {
 impl StoredDefaults {
     /// Lists the stored values. Whether one is kept may depend on those before it, but not on those after it.
     pub(super) fn flags(&self) -> Vec<StoredFlag> {
-        let Description { file, build, .. } = &self.description;
+        let Description {
+            file, fit_range, ..
+        } = &self.description;
         let mut flags = self.flags_of_node();
 
         flags.extend(self.timeouts());
@@ -70,7 +72,7 @@ impl StoredDefaults {
         }
         flags.extend(file.node.label.clone().map(StoredFlag::Label));
         flags.extend(file.x.clone().map(StoredFlag::Axis));
-        flags.extend(build.fit_range.map(StoredFlag::FitRange));
+        flags.extend(fit_range.map(StoredFlag::FitRange));
         flags
     }
 
@@ -199,7 +201,12 @@ impl StoredFlag {
     }
 
     pub fn apply(self, description: &mut Description) {
-        let Description { file, build, .. } = description;
+        let Description {
+            file,
+            build,
+            fit_range,
+            ..
+        } = description;
         match self {
             StoredFlag::Source(path) => {
                 file.node.bin = Some(path);
@@ -230,7 +237,7 @@ impl StoredFlag {
             StoredFlag::Limits(limits) => file.limits = Goal::overlaid(&limits, &file.limits),
             StoredFlag::Label(label) => file.node.label = Some(label),
             StoredFlag::Axis(name) => file.x = Some(name),
-            StoredFlag::FitRange(range) => build.fit_range = Some(range),
+            StoredFlag::FitRange(range) => *fit_range = Some(range),
         }
     }
 }

@@ -87,7 +87,7 @@ impl StoredFlag {
             StoredFlag::Limits(stored) => Goal::overlaid(stored, &file.limits) == file.limits,
             StoredFlag::Label(_) => file.node.label.is_some(),
             StoredFlag::Axis(_) => file.x.is_some(),
-            StoredFlag::FitRange(_) => build.fit_range.is_some(),
+            StoredFlag::FitRange(_) => command.description.fit_range.is_some(),
         }
     }
 

@@ -417,6 +417,7 @@ mod tests {
             &folder,
             &SweepSpec { seed, ..spec },
             &Build::default(),
+            crate::analysis::FitRange::ALL,
             true,
             None,
             None,

@@ -1,0 +1,120 @@
+//! The notes on fitted lines that name a sweep's folder: its stored range, and the commands that improve its lines.
+
+use std::path::{Path, PathBuf};
+
+use bench_report::formats::markdown;
+use bench_report::plot::Selection;
+use bench_report::sentences::cut_off::Remark;
+use bench_report::sentences::next_steps::{self, Described};
+use bench_runner::errln;
+use bench_runner::output::wrap::wrapped;
+use bench_sweep::analysis::{Conclusions, FitRange};
+
+use super::{as_argument, invocation, prose_width, width};
+
+/// The conclusions of a sweep, and the folder that a command must name.
+pub(crate) struct InFolder<'c, 'a> {
+    folder: PathBuf,
+    conclusions: &'c Conclusions<'a>,
+}
+
+impl<'c, 'a> InFolder<'c, 'a> {
+    pub fn new(folder: &Path, conclusions: &'c Conclusions<'a>) -> InFolder<'c, 'a> {
+        InFolder {
+            folder: folder.to_owned(),
+            conclusions,
+        }
+    }
+
+    /// Returns the command that `advise` builds for this sweep, as the user can paste it.
+    fn command(
+        &self,
+        advise: impl FnOnce(&Conclusions<'_>, Described<'_>) -> Option<String>,
+    ) -> Option<String> {
+        let spec = self.conclusions.runs().spec.as_ref()?;
+        let (folder, start) = as_argument(&self.folder, Some(spec));
+        let described = Described {
+            spec,
+            folder: Some(&folder),
+        };
+        let command = advise(self.conclusions, described)?;
+        Some(invocation::as_typed(&command, start.as_deref()))
+    }
+}
+
+/// Says of each stored range that it is used, or why it is not.
+pub(crate) fn note_stored_ranges(sweeps: &[InFolder<'_, '_>]) {
+    for sweep in sweeps {
+        let range = sweep.conclusions.runs().fit_range;
+        if range == FitRange::ALL {
+            continue;
+        }
+
+        let folder = sweep.folder.display();
+        let is_shared = (sweeps.iter()).all(|other| other.conclusions.runs().fit_range == range);
+        if sweep.conclusions.fit_range() == range {
+            errln!("From {folder}: --fit-range {range}");
+        } else if is_shared {
+            errln!(
+                "Not kept: --fit-range {range} of {folder}, because the horizontal axis has changed"
+            );
+        } else {
+            errln!(
+                "Not kept: --fit-range {range} of {folder}, because the other sweeps do not have it"
+            );
+        }
+    }
+}
+
+/// Formats the remark on runs that cut off latencies, for a terminal. Empty if no line of `selection` needs it.
+pub(crate) fn cut_off(selection: &Selection<'_>, sweeps: &[InFolder<'_, '_>]) -> String {
+    let Some(remark) = cut_off_remark(selection, sweeps) else {
+        return String::new();
+    };
+    let commands: String = (remark.commands.iter())
+        .map(|command| format!("  {command}\n"))
+        .collect();
+    wrapped(&remark.text, width()) + &commands
+}
+
+pub(crate) fn cut_off_in_markdown(
+    selection: &Selection<'_>,
+    sweeps: &[InFolder<'_, '_>],
+) -> String {
+    let remark = Remark::new(selection, |index, time_limit| {
+        next_steps::longer_runs_in_report(sweeps[index].conclusions, time_limit)
+    });
+    remark
+        .map(|remark| format!("\n{}", markdown::cut_off(&remark)))
+        .unwrap_or_default()
+}
+
+fn cut_off_remark(selection: &Selection<'_>, sweeps: &[InFolder<'_, '_>]) -> Option<Remark> {
+    Remark::new(selection, |index, time_limit| {
+        sweeps[index]
+            .command(|conclusions, sweep| next_steps::longer_runs(conclusions, sweep, time_limit))
+    })
+}
+
+/// Formats the command that adds longer timeouts to a grid without a trend. Empty if that would not help.
+pub(crate) fn longer_timeouts(sweep: &InFolder<'_, '_>) -> String {
+    let command = sweep.command(next_steps::longer_timeouts);
+    command
+        .map(|command| format!("To add longer timeouts:\n  {command}\n"))
+        .unwrap_or_default()
+}
+
+/// Names the sweeps that have no line because of `--answer-only`, each with the command that adds its grid.
+pub(crate) fn missing_grids(sweeps: &[InFolder<'_, '_>]) -> String {
+    let mut text = String::new();
+    for sweep in sweeps {
+        if let Some(command) = sweep.command(next_steps::missing_grid) {
+            let sentence = format!(
+                "{} has no grid yet, and so no line, since it was made with --answer-only. To add the grid:",
+                sweep.folder.display()
+            );
+            text += &format!("{}  {command}\n", wrapped(&sentence, prose_width()));
+        }
+    }
+    text
+}
