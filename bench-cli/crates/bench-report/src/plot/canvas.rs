@@ -16,7 +16,8 @@ use plotters::style::text_anchor::{HPos, Pos, VPos};
 use plotters::style::{FontDesc, FontFamily, FontStyle, TextStyle};
 
 use super::backend::{MAX_COORDINATE, SvgBackend, to_units};
-use super::overlaps::{self, Mark, Rect};
+use super::key::KeyEntry;
+use super::overlaps::{self, Mark, Plotted, Rect};
 use super::page::Page;
 pub use super::shapes::RADIUS;
 use super::shapes::{self, Element};
@@ -65,6 +66,10 @@ pub struct Canvas {
     /// Tooltip elements. They come last in the file, so that no other element takes their hover events.
     notes: String,
     marks: Vec<Mark>,
+    /// The runs and curves, which no text may cover.
+    pub(super) plotted: Plotted,
+    /// The labels that had no room in their charts.
+    displaced: Vec<KeyEntry>,
     /// Where the page ends on the right, if that is known.
     right_edge: Option<f64>,
 }
@@ -72,6 +77,21 @@ pub struct Canvas {
 impl Canvas {
     /// Draws a plot of `width` × `height` pixels for a page and returns its SVG.
     pub fn draw(page: Page, (width, height): (i32, i32), draw: impl FnOnce(&mut Canvas)) -> String {
+        let mut canvas = Canvas::new(page, width);
+        draw(&mut canvas);
+        canvas.finish(page, (width, height))
+    }
+
+    /// Starts a plot whose height depends on what is drawn.
+    pub(super) fn new(page: Page, width: i32) -> Canvas {
+        Canvas {
+            right_edge: Some((width - page.crop()).into()),
+            ..Canvas::default()
+        }
+    }
+
+    /// Returns the SVG of a plot of `width` × `height` pixels.
+    pub(super) fn finish(self, page: Page, (width, height): (i32, i32)) -> String {
         let shown = width - 2 * page.crop();
         let height =
             (page.height).map_or(height, |exact| height.max(page.layout_height(exact, shown)));
@@ -81,12 +101,7 @@ impl Canvas {
             width: shown.into(),
             height: height.into(),
         };
-        let mut canvas = Canvas {
-            right_edge: Some(visible.left + visible.width),
-            ..Canvas::default()
-        };
-        draw(&mut canvas);
-        overlaps::assert_legible(&canvas.marks, visible);
+        overlaps::assert_legible(&self.marks, &self.plotted, visible);
 
         let [outer_width, outer_height] = page.size(shown, height);
         let svg = format!(
@@ -95,8 +110,8 @@ impl Canvas {
             outer_width,
             outer_height,
             page.crop(),
-            canvas.elements,
-            canvas.notes
+            self.elements,
+            self.notes
         );
         // Titles and names may contain characters that XML forbids.
         svg.replace(
@@ -105,6 +120,17 @@ impl Canvas {
             },
             "\u{fffd}",
         )
+    }
+
+    /// Keeps a label that has no room in its chart, for [`Layout`](super::layout::Layout) to write below the charts.
+    pub(super) fn move_to_legend(&mut self, entry: KeyEntry) {
+        if !self.displaced.contains(&entry) {
+            self.displaced.push(entry);
+        }
+    }
+
+    pub(super) fn displaced_labels(&self) -> &[KeyEntry] {
+        &self.displaced
     }
 
     /// Calls `draw` with a plotters drawing area, and adds what it draws on top of the existing elements.

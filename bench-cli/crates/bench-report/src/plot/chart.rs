@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use super::axes::Axes;
 use super::canvas::{Canvas, Note, Position};
 use super::labels::Labels;
+use super::overlaps::Rect;
 use super::shapes::{self, Element, Point};
 use super::style::{Colour, Look};
 
@@ -37,6 +38,14 @@ impl<'a> Chart<'a> {
         self.draw(shapes::line(points, look, width));
     }
 
+    /// Draws a line that shows data, such as a fitted line, and keeps later labels off it.
+    pub(super) fn curve(&mut self, points: &[Point], look: Look, width: f64) {
+        self.line(points, look, width);
+        self.avoid_line(points);
+        let corners = self.positions(points);
+        self.canvas.plotted.curves.push(corners);
+    }
+
     /// Fills the area between two curves that run in the same direction.
     pub(super) fn band(&mut self, [one, other]: [&[Point]; 2], colour: Colour, opacity: f64) {
         let outline = one.iter().chain(other.iter().rev()).copied().collect();
@@ -63,6 +72,13 @@ impl<'a> Chart<'a> {
     /// Keeps later labels at least `radius` pixels from a point.
     pub(super) fn avoid(&mut self, at: Point, radius: f64) {
         self.labels.avoid(self.position(at), radius);
+    }
+
+    /// Keeps later labels off the marker of a run, which has this `radius`.
+    pub(super) fn avoid_run(&mut self, at: Point, radius: f64) {
+        self.avoid(at, shapes::MAX_EXTENT * radius);
+        let marker = Rect::around(self.position(at), radius);
+        self.canvas.plotted.runs.push(marker);
     }
 
     /// Prevents labels that are placed later from covering the line through `points`.

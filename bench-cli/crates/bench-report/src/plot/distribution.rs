@@ -177,8 +177,7 @@ impl<'a> DistributionPanel<'a> {
         for curve in &self.curves {
             let points = curve.percentiles.iter().enumerate();
             let line: Vec<_> = points.map(|(percent, &ms)| (ms, percent as f64)).collect();
-            chart.line(&line, curve.look, 1.8);
-            chart.avoid_line(&line);
+            chart.curve(&line, curve.look, 1.8);
         }
         let stars = self
             .curves

@@ -4,11 +4,30 @@ use super::canvas::{Canvas, RADIUS};
 use super::shapes;
 use super::style::{Colour, Look, MUTED};
 
-#[derive(Clone, Copy)]
+/// A text in the legend, and the symbol that it explains.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct KeyEntry {
+    pub(super) symbol: Option<KeySymbol>,
+    pub(super) text: String,
+}
+
+impl KeyEntry {
+    pub(super) fn new(symbol: KeySymbol, text: impl Into<String>) -> KeyEntry {
+        KeyEntry {
+            symbol: Some(symbol),
+            text: text.into(),
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum KeySymbol {
     Curve(Look),
+    Run(Look),
     Hollow,
     Star(Colour),
+    /// The outline of a star, which surrounds the runs of a recommended configuration.
+    OpenStar(Colour),
     Level(Look),
     Failed,
     Late,
@@ -27,9 +46,11 @@ impl KeySymbol {
                 canvas.path(&[start, end], look, 2.0);
                 canvas.marker(centre, look, RADIUS);
             }
+            KeySymbol::Run(look) => canvas.marker(centre, look, RADIUS),
             KeySymbol::Level(look) => canvas.path(&[start, end], look, 1.3),
             KeySymbol::Hollow => canvas.hollow_marker(centre, Look::solid(MUTED), RADIUS),
             KeySymbol::Star(colour) => canvas.coloured_star(centre, colour),
+            KeySymbol::OpenStar(colour) => canvas.star_around(centre, colour, 8.0),
             KeySymbol::Failed => canvas.add([shapes::failure(centre)]),
             KeySymbol::Late => canvas.add([shapes::frame(centre)]),
             KeySymbol::Coinciding => {

@@ -11,12 +11,8 @@ pub struct Labels {
     bounds: Rect,
     labels: Vec<Rect>,
     points: Vec<Rect>,
-    /// The points that no label may cover, however crowded the chart is.
-    stars: Vec<Rect>,
-    /// The lines that labels should avoid, each approximated by a chain of small squares.
+    /// The lines that labels avoid, each approximated by a chain of small squares.
     lines: Vec<Rect>,
-    /// Whether labels get an opaque background, so that no line strikes them through.
-    hides_lines: bool,
 }
 
 impl Labels {
@@ -47,32 +43,11 @@ impl Labels {
         /// Pixels around a star's centre that labels leave free.
         const RADIUS: f64 = 11.0;
         self.avoid(point, RADIUS);
-        self.stars.push(Rect::around(point, RADIUS));
     }
 
     #[cfg(test)]
     pub(super) fn places(&self) -> &[Rect] {
         &self.labels
-    }
-
-    /// Calls `write` as if the chart had no lines. Its labels hide those that they lie on.
-    pub(super) fn over_lines(&mut self, write: impl FnOnce(&mut Labels) -> bool) -> bool {
-        let lines = std::mem::take(&mut self.lines);
-        self.hides_lines = true;
-        let is_written = write(self);
-        self.hides_lines = false;
-        self.lines.extend(lines);
-        is_written
-    }
-
-    /// Calls `write` as if the chart had no lines and no points but its stars.
-    pub(super) fn over_runs(&mut self, write: impl FnOnce(&mut Labels) -> bool) -> bool {
-        let lines = std::mem::take(&mut self.lines);
-        let points = std::mem::replace(&mut self.points, self.stars.clone());
-        let is_written = write(self);
-        self.lines.extend(lines);
-        self.points = points;
-        is_written
     }
 
     /// Prevents labels that are placed later from covering the polyline through `corners`.
@@ -90,8 +65,14 @@ impl Labels {
         place.is_inside(&self.bounds) && !taken.any(|taken| taken.overlaps(place))
     }
 
-    /// Writes a label just inside the top right corner of an area, or else as near to that as possible.
-    pub fn write_in_corner(&mut self, canvas: &mut Canvas, (right, top): Position, label: &str) {
+    /// Writes a label just inside the top right corner of an area, or else as near to that as possible. Returns
+    /// `false` and writes nothing if there is no free space.
+    pub fn write_in_corner(
+        &mut self,
+        canvas: &mut Canvas,
+        (right, top): Position,
+        label: &str,
+    ) -> bool {
         const INSET: f64 = 6.0;
         let (width, height) = size(label, 13);
         let place = Rect {
@@ -100,12 +81,11 @@ impl Labels {
             width,
             height,
         };
-        let mut taken = self.labels.iter().chain(&self.stars);
-        if place.is_inside(&self.bounds) && !taken.any(|taken| taken.overlaps(&place)) {
-            self.draw_label(canvas, place, label, 13, MUTED);
-        } else {
-            self.write_important(canvas, (right, top), label, 13, MUTED);
+        if !self.is_free(&place) {
+            return self.write(canvas, ((right, top), f64::INFINITY), label, 13, MUTED);
         }
+        self.draw_label(canvas, place, label, 13, MUTED);
+        true
     }
 
     /// Writes a label as near to `point` as possible, at most `reach` pixels away, with a leader line unless
@@ -130,20 +110,6 @@ impl Labels {
         true
     }
 
-    /// Like [`Labels::write`] at any distance, but covers lines if there is no free space.
-    pub fn write_important(
-        &mut self,
-        canvas: &mut Canvas,
-        point: Position,
-        label: &str,
-        font: i32,
-        colour: Colour,
-    ) -> bool {
-        let mut write =
-            |labels: &mut Labels| labels.write(canvas, (point, f64::INFINITY), label, font, colour);
-        write(self) || self.over_lines(write)
-    }
-
     /// Writes a label on a white background, which keeps it legible over the grid.
     fn draw_label(
         &mut self,
@@ -159,27 +125,20 @@ impl Labels {
             width,
             height,
         } = place;
-        let padded = Rect {
-            left: left - 2.0,
-            width: width + 4.0,
-            ..place
-        };
-        let opacity = if self.hides_lines { 1.0 } else { 0.6 };
-        canvas.shade(
-            [
-                (padded.left, top),
-                (padded.left + padded.width, top + height),
-            ],
-            WHITE,
-            opacity,
-        );
+        canvas.shade([(left, top), (left + width, top + height)], WHITE, 0.6);
         canvas.write(
             (left.round() as i32, (top + height / 2.0).round() as i32),
             label,
             regular(font),
             colour,
         );
-        self.labels.push(padded);
+
+        // The padding keeps two labels from reading as one.
+        self.labels.push(Rect {
+            left: left - 2.0,
+            width: width + 4.0,
+            ..place
+        });
     }
 
     /// Finds the best free rectangle of `width` × `height` within `reach` pixels of a point.
@@ -361,14 +320,14 @@ mod tests {
     }
 
     #[test]
-    fn only_an_important_label_covers_lines() {
+    fn no_label_covers_lines() {
         let mut labels = Labels::new((0, 0, 300, 200));
         (0..25)
             .map(|row| f64::from(row * 8))
             .for_each(|y| labels.avoid_line(&[(0.0, y), (300.0, y)]));
         Canvas::draw(crate::plot::page::Page::SCREEN, (300, 200), |canvas| {
             assert!(!labels.write(canvas, ((100.0, 100.0), f64::INFINITY), "star", 13, MUTED));
-            assert!(labels.write_important(canvas, (100.0, 100.0), "star", 13, MUTED));
+            assert!(!labels.write_in_corner(canvas, (100.0, 100.0), "3e passes"));
         });
     }
 }

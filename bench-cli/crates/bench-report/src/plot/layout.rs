@@ -10,6 +10,7 @@ use bench_sweep::record::RunRecord;
 use bench_sweep::spec::names::first_names;
 
 use super::canvas::{Canvas, Font, bold, regular, text_width};
+use super::fitted::Caption;
 use super::page::Page;
 use super::style::{INK, MUTED};
 
@@ -68,55 +69,64 @@ impl Layout<'_> {
     /// Draws the title, subtitle and footer around an area of `width` × `height` pixels, and returns the SVG.
     /// `contents` fills that area. Its left edge is at [`MARGIN`], and its top edge is passed as an argument,
     /// because it depends on how the subtitle wraps.
-    pub fn draw(
+    pub fn draw(&self, size: (i32, i32), contents: impl FnOnce(&mut Canvas, i32)) -> String {
+        self.draw_with_footer_gap(FOOTER_GAP, size, contents)
+    }
+
+    /// Like [`Layout::draw`], with `footer_gap` pixels between the contents and the middle of the footer's first line.
+    pub(super) fn draw_with_footer_gap(
         &self,
+        footer_gap: i32,
         (width, height): (i32, i32),
         contents: impl FnOnce(&mut Canvas, i32),
     ) -> String {
         let total_width = width + 2 * MARGIN;
-        if !self.page.is_titled {
-            let top = MARGIN / 4;
-            return Canvas::draw(self.page, (total_width, top + height), |canvas| {
-                contents(canvas, top)
-            });
-        }
+        let mut canvas = Canvas::new(self.page, total_width);
+        let top = if self.page.is_titled {
+            self.draw_heading(&mut canvas, width)
+        } else {
+            MARGIN / 4
+        };
 
+        contents(&mut canvas, top);
+        let mut bottom = draw_displaced_labels(&mut canvas, top + height, width);
+
+        if self.page.is_titled {
+            bottom += footer_gap;
+            for words in wrap_footer(&self.footer, regular(12), width) {
+                canvas.write((MARGIN, bottom), &words, regular(12), MUTED);
+                bottom += FOOTER_LINE;
+            }
+        }
+        canvas.finish(self.page, (total_width, bottom))
+    }
+
+    /// Draws the title and the subtitle, and returns their lower edge.
+    fn draw_heading(&self, canvas: &mut Canvas, width: i32) -> i32 {
         let title = self.page.title.unwrap_or(self.title);
         let font = title_font(title, width);
         let title = wrap_lines(&[title], font, width);
-        let title_height = TITLE + TITLE_LINE * title.len().saturating_sub(1) as i32;
+        for (line, words) in (0..).zip(&title) {
+            canvas.write((MARGIN, 34 + line * TITLE_LINE), words, font, INK);
+        }
 
-        let subtitle = wrap_lines(self.subtitle, regular(15), width);
-        let footer = wrap_footer(&self.footer, regular(12), width);
-        let top = title_height + SUBTITLE * subtitle.len() as i32;
-        let below = top + height + FOOTER_GAP;
-        Canvas::draw(
-            self.page,
-            (total_width, below + FOOTER_LINE * footer.len() as i32),
-            |canvas| {
-                for (line, words) in (0..).zip(&title) {
-                    canvas.write((MARGIN, 34 + line * TITLE_LINE), words, font, INK);
-                }
-                for (line, words) in (0..).zip(&subtitle) {
-                    canvas.write(
-                        (MARGIN, title_height + 4 + line * SUBTITLE),
-                        words,
-                        regular(15),
-                        MUTED,
-                    );
-                }
-                contents(canvas, top);
-                for (line, words) in (0..).zip(&footer) {
-                    canvas.write(
-                        (MARGIN, below + line * FOOTER_LINE),
-                        words,
-                        regular(12),
-                        MUTED,
-                    );
-                }
-            },
-        )
+        let mut bottom = TITLE + TITLE_LINE * title.len().saturating_sub(1) as i32;
+        for words in wrap_lines(self.subtitle, regular(15), width) {
+            canvas.write((MARGIN, bottom + 4), &words, regular(15), MUTED);
+            bottom += SUBTITLE;
+        }
+        bottom
     }
+}
+
+/// Writes the labels that had no room in their charts as a legend from `top` on, and returns its lower edge.
+fn draw_displaced_labels(canvas: &mut Canvas, top: i32, width: i32) -> i32 {
+    let mut legend = Caption::new(width);
+    for entry in canvas.displaced_labels() {
+        legend.add_note(entry.symbol, &entry.text);
+    }
+    legend.draw(canvas, (MARGIN, top));
+    top + legend.height()
 }
 
 pub(super) fn lateness_notice(runs: &[&RunRecord]) -> Option<String> {

@@ -1,9 +1,9 @@
 //! Limits and [levels](super::levels) as labelled horizontal lines.
 
-use super::canvas::{Canvas, Position};
 use super::chart::Chart;
-use super::labels::Labels;
+use super::key::{KeyEntry, KeySymbol};
 use super::recommended::Recommended;
+use super::shapes::Point;
 use super::style::{self, Colour, Look};
 use bench_sweep::analysis::MetricDef;
 use bench_sweep::spec::Limits;
@@ -100,55 +100,37 @@ impl LimitLine {
         chart.avoid_line(&ends);
     }
 
-    /// Labels all `lines` of a chart. Those with room beside them come first, so that no other label takes it.
+    /// Labels all `lines` of a chart. Those with room beside them come first, so that no other label takes it. A label
+    /// without any room moves to the legend.
     pub(super) fn label_all(lines: &[LimitLine], chart: &mut Chart<'_>) {
         let mut crowded = Vec::new();
         for line in lines {
-            let places = line.places(chart);
-            if !line.write_at_any(&mut chart.labels, chart.canvas, &places, REACHES[0]) {
+            if !line.write_label(chart, REACHES[0]) {
                 crowded.push(line);
             }
         }
-        crowded
-            .into_iter()
-            .for_each(|line| line.label_farther_away(chart));
-    }
 
-    /// Writes the label as near to the line as there is room. Only without any does it hide lines, and then runs.
-    fn label_farther_away(&self, chart: &mut Chart<'_>) {
-        let places = self.places(chart);
-        let Chart { canvas, labels, .. } = chart;
-        let mut write = |labels: &mut Labels| {
-            REACHES
-                .into_iter()
-                .any(|reach| self.write_at_any(labels, canvas, &places, reach))
-        };
-        if !write(labels) && !labels.over_lines(&mut write) {
-            labels.over_runs(write);
+        for line in crowded {
+            let mut farther = REACHES[1..].iter();
+            if !farther.any(|&reach| line.write_label(chart, reach)) {
+                let entry = KeyEntry::new(KeySymbol::Level(line.look), &line.label);
+                chart.canvas.move_to_legend(entry);
+            }
         }
     }
 
-    fn places(&self, chart: &Chart<'_>) -> Vec<Position> {
+    /// Writes the label at most `reach` pixels from the line. Returns `false` if there is no room.
+    fn write_label(&self, chart: &mut Chart<'_>, reach: f64) -> bool {
         const STEPS: u32 = 24;
-        let steps = chart.axes.x.steps(STEPS);
-        let mut places: Vec<Position> = steps.map(|x| chart.position((x, self.value))).collect();
+        let mut places: Vec<Point> = chart.axes.x.steps(STEPS).map(|x| (x, self.value)).collect();
         if self.is_quiet {
             places.reverse();
         }
-        places
-    }
 
-    fn write_at_any(
-        &self,
-        labels: &mut Labels,
-        canvas: &mut Canvas,
-        places: &[Position],
-        reach: f64,
-    ) -> bool {
         let colour = style::darker(self.look.colour);
         places
-            .iter()
-            .any(|&place| labels.write(canvas, (place, reach), &self.label, FONT_SIZE, colour))
+            .into_iter()
+            .any(|at| chart.label(at, reach, &self.label, FONT_SIZE, colour))
     }
 }
 
@@ -156,6 +138,7 @@ impl LimitLine {
 mod tests {
     use super::*;
     use crate::plot::axes::{Axes, Axis};
+    use crate::plot::canvas::Canvas;
     use crate::plot::overlaps::Rect;
     use crate::plot::page::Page;
 

@@ -294,8 +294,7 @@ impl<'a> MessageCurve<'a> {
             }
             None => (runs::medians(&self.runs), 1.2),
         };
-        chart.line(&line, self.look, width);
-        chart.avoid_line(&line);
+        chart.curve(&line, self.look, width);
         let note = |record: &RunRecord| note(self.series, record);
         runs::draw(
             chart,

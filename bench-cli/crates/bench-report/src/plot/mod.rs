@@ -7,7 +7,7 @@
 //! |---|---|
 //! | [`selection`], [`metrics`] | the series, names, metrics and limits that the user has chosen |
 //! | [`figures`] | which plots apply to that selection, and what each shows |
-//! | [`layout`] | title, subtitle and footer |
+//! | [`layout`] | title, subtitle and footer, and the labels that have no room in their charts |
 //! | [`legend`] | the legend |
 //! | [`fitted`] | the chart of latencies with fitted lines, and its equations |
 //! | [`key`] | the symbols in the legend of that chart |
@@ -15,7 +15,7 @@
 //! | [`axes`] | plotters coordinates, grid, tick labels and axis titles |
 //! | [`shapes`] | lines, areas and markers as plotters elements |
 //! | [`labels`] | label placement without overlaps |
-//! | [`overlaps`] | asserts in tests that no label covers another |
+//! | [`overlaps`] | asserts in tests that no label covers another, a run or a curve |
 //! | [`side_by_side`] | replaces [`latency`] and [`messages`] if the horizontal axis has words |
 //! | [`multiples`] | splits many series into panels |
 //! | [`runs`] | runs as points with tooltips |

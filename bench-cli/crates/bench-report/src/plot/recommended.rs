@@ -2,6 +2,7 @@
 
 use super::canvas::{Canvas, Position};
 use super::chart::Chart;
+use super::key::{KeyEntry, KeySymbol};
 use super::labels::Labels;
 use super::legend::{Entry, Symbol};
 use super::runs::{self, RunPoint};
@@ -154,6 +155,21 @@ impl Recommended {
         canvas.star_around(at, self.colour(), OPEN_STAR_RADIUS);
     }
 
+    /// Labels the star at a point, or else in the legend. `names` are those of all series in the chart.
+    fn write_label(&self, chart: &mut Chart<'_>, at: Point, names: &[&str]) {
+        // A narrow chart may have no room for the series' name.
+        for label in [&self.label_among(names), &self.label] {
+            if chart.label(at, f64::INFINITY, label, LABEL_SIZE, INK) {
+                return;
+            }
+        }
+
+        // The legend serves all charts of the figure, so it needs the whole name.
+        let text = format!("{}: {}", self.series, self.label);
+        let entry = KeyEntry::new(KeySymbol::OpenStar(self.colour()), text);
+        chart.canvas.move_to_legend(entry);
+    }
+
     /// Returns the label, preceded by the parts of the series' name that tell it from the `others` in a chart.
     fn label_among(&self, others: &[&str]) -> String {
         let is_shared = |part: &str| {
@@ -237,17 +253,8 @@ impl Guide {
 pub(super) fn draw_stars(chart: &mut Chart<'_>, stars: &[(&Recommended, Point)], names: &[&str]) {
     // Reserve the places of all stars first, so that no star is drawn over the label of another.
     reserve(chart, stars);
-    for &(one, at) in stars {
-        let at = chart.position(at);
-        // A narrow chart may have no room for the series' name.
-        if !chart
-            .labels
-            .write_important(chart.canvas, at, &one.label_among(names), LABEL_SIZE, INK)
-        {
-            chart
-                .labels
-                .write_important(chart.canvas, at, &one.label, LABEL_SIZE, INK);
-        }
+    for &(star, at) in stars {
+        star.write_label(chart, at, names);
     }
     for &(star, at) in stars {
         let at = chart.position(at);
@@ -264,19 +271,9 @@ pub(super) fn reserve(chart: &mut Chart<'_>, stars: &[(&Recommended, Point)]) {
     }
 }
 
-/// Keeps later labels off the `runs`.
-pub(super) fn avoid_runs<'a>(chart: &mut Chart<'_>, runs: impl Iterator<Item = &'a RunPoint<'a>>) {
-    /// A sample of this size covers the same area as all runs, and keeps label placement fast.
-    const MAX_OBSTACLES: usize = 500;
-    for at in chart.thin(&runs.map(|run| run.at).collect::<Vec<_>>(), MAX_OBSTACLES) {
-        chart.avoid(at, 4.0);
-    }
-}
-
 /// Draws a star for each recommended configuration, at the median of its runs. If a series occurs in `groups`
-/// more than once, uses its first entry. The stars' labels are placed so as not to cover any run.
+/// more than once, uses its first entry.
 pub fn mark(chart: &mut Chart<'_>, all: &[Recommended], groups: &[(&Series<'_>, &[RunPoint<'_>])]) {
-    avoid_runs(chart, groups.iter().flat_map(|(_, runs)| *runs));
     let names: Vec<&str> = groups
         .iter()
         .map(|(series, _)| series.name.as_str())

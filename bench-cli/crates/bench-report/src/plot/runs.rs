@@ -60,16 +60,18 @@ pub fn medians(runs: &[RunPoint<'_>]) -> Vec<Point> {
         .collect()
 }
 
-/// Draws a marker with a tooltip for each run, thinned to `max_points`. Returns the points drawn.
+/// Draws a marker with a tooltip for each run, thinned to `max_points`, and keeps later labels off the markers.
 pub fn draw(
     chart: &mut Chart<'_>,
     (look, radius, max_points): (Look, f64, usize),
     runs: &[RunPoint<'_>],
     note: impl Fn(&RunRecord) -> Note,
-) -> Vec<Point> {
+) {
     let shown = add_tooltips(chart, runs, max_points, note);
-    chart.markers(shown.iter().copied(), look, radius);
-    shown
+    for &at in &shown {
+        chart.avoid_run(at, radius);
+    }
+    chart.markers(shown, look, radius);
 }
 
 /// Gives up to `max_points` of the runs a tooltip, and returns their points.

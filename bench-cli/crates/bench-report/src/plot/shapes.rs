@@ -18,6 +18,12 @@ use super::style::{CRIMSON, Colour, INK, Look, Marker, PALE, WHITE};
 /// The default radius of a marker.
 pub const RADIUS: f64 = 4.2;
 
+/// The distance from the centre of a marker to its farthest corner, in radii.
+pub(super) const MAX_EXTENT: f64 = 1.3;
+
+/// Half the width of the frame around a late run.
+pub(super) const FRAME_RADIUS: f64 = RADIUS + 2.8;
+
 /// `(x, y)` in the coordinates of the chart or canvas that draws the element.
 pub(super) type Point = (f64, f64);
 
@@ -158,7 +164,7 @@ pub(super) fn arrowhead(at: Point, colour: Colour) -> Element {
 
 /// Builds the frame around a run that was late.
 pub(super) fn frame(at: Point) -> Element {
-    let half = to_units(RADIUS + 2.8);
+    let half = to_units(FRAME_RADIUS);
     let corners = [
         (-half, -half),
         (half, -half),

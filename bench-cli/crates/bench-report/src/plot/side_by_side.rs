@@ -252,10 +252,7 @@ pub(super) fn draw(
                             .filter_map(|run| point(run.2))
                             .collect();
                         let style = (look(metric), RADIUS, max_points);
-                        for at in runs::draw(&mut chart, style, &points, |record| note(one, record))
-                        {
-                            chart.avoid(at, RADIUS);
-                        }
+                        runs::draw(&mut chart, style, &points, |record| note(one, record));
                         lowest = lowest.or(runs::medians(&points).pop());
                     }
                     stars.extend(Recommended::at(&recommended, one, one.x(first)).zip(lowest));

@@ -9,8 +9,8 @@ use crate::plot::layout::{self, Layout};
 use crate::plot::page::Page;
 use crate::plot::runs;
 
-/// Pixels by which the footer moves up. The room below a chart or a caption already separates the two.
-const FOOTER_RISE: i32 = 12;
+/// Pixels above the middle of the footer's first line. The room below a chart or a caption already separates the two.
+const FOOTER_GAP: i32 = 12;
 
 pub(in crate::plot) struct Frame {
     page: Page,
@@ -44,19 +44,14 @@ impl Frame {
     }
 
     /// Draws the figure as SVG. `contents` fills an area of this size, and gets its top edge.
-    pub fn draw(
-        &self,
-        (width, height): (i32, i32),
-        contents: impl FnOnce(&mut Canvas, i32),
-    ) -> String {
+    pub fn draw(&self, size: (i32, i32), contents: impl FnOnce(&mut Canvas, i32)) -> String {
         let layout = Layout {
             page: self.page,
             title: &self.title,
             subtitle: &[],
             footer: self.footer.clone(),
         };
-        let rise = if self.page.is_titled { FOOTER_RISE } else { 0 };
-        layout.draw((width, height - rise), contents)
+        layout.draw_with_footer_gap(FOOTER_GAP, size, contents)
     }
 }
 

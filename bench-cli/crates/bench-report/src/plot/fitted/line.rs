@@ -17,8 +17,7 @@ pub(super) fn draw(chart: &mut Chart<'_>, fit: &Fit, look: Look) {
     }
 
     let points = corners(fit, &chart.axes);
-    chart.line(&points, look, 2.0);
-    chart.avoid_line(&points);
+    chart.curve(&points, look, 2.0);
 }
 
 /// The band of an uncertain line would fill the chart, and that of a bent one would not contain the true latency.

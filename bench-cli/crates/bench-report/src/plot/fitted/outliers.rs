@@ -4,9 +4,10 @@ use bench_sweep::record::Quantile;
 
 use super::LatencyPanel;
 use crate::plot::chart::Chart;
+use crate::plot::key::{KeyEntry, KeySymbol};
 use crate::plot::recommended::LABEL_SIZE;
 use crate::plot::shapes::{self, Point};
-use crate::plot::style::{self, Colour, Look};
+use crate::plot::style::{self, Look};
 
 /// More labels for one line would hide the runs.
 const MAX_LABELS: usize = 3;
@@ -30,7 +31,7 @@ impl LatencyPanel<'_> {
                 chart.draw([shapes::arrowhead(point, colour)]);
             }
             if index < MAX_LABELS {
-                write_label(chart, point, colour);
+                write_label(chart, point, look);
             }
         }
     }
@@ -57,16 +58,12 @@ impl LatencyPanel<'_> {
     }
 }
 
-/// Labels an outlier. The line that it has pulled up often passes nearby, and may be covered to keep the label close.
-fn write_label(chart: &mut Chart<'_>, point: Point, colour: Colour) {
-    const NEARBY_PIXELS: f64 = 26.0;
+/// Labels an outlier, in the legend if the chart has no room.
+fn write_label(chart: &mut Chart<'_>, point: Point, look: Look) {
     let label = format!("outlier: {:.0} ms", point.1);
-    if chart.label(point, NEARBY_PIXELS, &label, LABEL_SIZE, colour) {
-        return;
+    let colour = style::darker(look.colour);
+    if !chart.label(point, f64::INFINITY, &label, LABEL_SIZE, colour) {
+        let entry = KeyEntry::new(KeySymbol::Run(look), label);
+        chart.canvas.move_to_legend(entry);
     }
-
-    let at = chart.position(point);
-    let Chart { canvas, labels, .. } = chart;
-    labels
-        .over_lines(|labels| labels.write(canvas, (at, f64::INFINITY), &label, LABEL_SIZE, colour));
 }

@@ -12,9 +12,9 @@ use super::{Scales, line};
 use crate::plot::Content;
 use crate::plot::canvas::Note;
 use crate::plot::chart::Chart;
-use crate::plot::key::KeySymbol;
+use crate::plot::key::{KeyEntry, KeySymbol};
 use crate::plot::limits::LimitLine;
-use crate::plot::recommended::{self, Guide, LABEL_SIZE, Recommended};
+use crate::plot::recommended::{Guide, LABEL_SIZE, Recommended};
 use crate::plot::runs::{self, RunPoint};
 use crate::plot::shapes::{self, Element, Point, RADIUS};
 use crate::plot::style::{self, INK, Look, MUTED};
@@ -55,12 +55,14 @@ impl Markers<'_> {
         self.open.iter().copied().find(|open| open.x == x)
     }
 
+    fn radius_at(self, x: f64) -> f64 {
+        let level = self.open_at(x).map_or(0, |open| open.level);
+        self.radius + OPEN_MARKER_STEP * f64::from(level)
+    }
+
     fn shape(self, at: Point) -> Element {
         match self.open_at(at.0) {
-            Some(open) => {
-                let radius = self.radius + OPEN_MARKER_STEP * f64::from(open.level);
-                shapes::open_marker(at, self.look, radius)
-            }
+            Some(_) => shapes::open_marker(at, self.look, self.radius_at(at.0)),
             None => shapes::marker(at, self.look, self.radius),
         }
     }
@@ -224,6 +226,9 @@ impl<'a> LatencyPanel<'a> {
         let max_points = markers.max_points;
         let runs = self.runs(metric);
         let points = runs::add_tooltips(chart, &runs, max_points, |record| self.tooltip(record));
+        for &at in &points {
+            chart.avoid_run(at, markers.radius_at(at.0));
+        }
         chart.draw(points.into_iter().map(|at| markers.shape(at)));
 
         let late: Vec<Point> = runs
@@ -231,8 +236,11 @@ impl<'a> LatencyPanel<'a> {
             .filter(|run| run.record.is_late())
             .map(|run| run.at)
             .collect();
-        chart.draw(chart.thin(&late, max_points).into_iter().map(shapes::frame));
-        recommended::avoid_runs(chart, runs.iter());
+        let late = chart.thin(&late, max_points);
+        for &at in &late {
+            chart.avoid(at, shapes::FRAME_RADIUS);
+        }
+        chart.draw(late.into_iter().map(shapes::frame));
     }
 
     /// Describes a run. Runs of different sweeps can have the same settings, so a renamed series adds its name.
@@ -266,25 +274,35 @@ impl<'a> LatencyPanel<'a> {
         let as_written = self.curve.as_written();
         let own_x = as_written.and_then(|record| self.series.x(record));
 
-        let mut labels = Vec::new();
         for star in &self.recommended {
             let owner = if own_x == Some(star.x) { "your " } else { "" };
+            let label = format!("{owner}{}", star.label);
             let top = (star.x, chart.axes.y.end);
-            labels.push((top, format!("{owner}{}", star.label), INK));
+            if !chart.label(top, f64::INFINITY, &label, LABEL_SIZE, INK) {
+                let entry = KeyEntry::new(KeySymbol::Star(INK), label);
+                chart.canvas.move_to_legend(entry);
+            }
         }
+
         if let Some(record) = as_written
             && self.recommended.iter().all(|star| own_x != Some(star.x))
             && let Some(median) = runs::medians(runs)
                 .into_iter()
                 .find(|at| own_x == Some(at.0))
         {
-            let label = format!("your {}", self.series.axis.label(&record.run));
-            labels.push((median, label, MUTED));
-        }
-
-        for (point, label, colour) in labels {
-            let at = chart.position(point);
-            (chart.labels).write_important(chart.canvas, at, &label, LABEL_SIZE, colour);
+            let value = self.series.axis.label(&record.run);
+            if !chart.label(
+                median,
+                f64::INFINITY,
+                &format!("your {value}"),
+                LABEL_SIZE,
+                MUTED,
+            ) {
+                chart.canvas.move_to_legend(KeyEntry {
+                    symbol: None,
+                    text: format!("your code has {value}"),
+                });
+            }
         }
     }
 

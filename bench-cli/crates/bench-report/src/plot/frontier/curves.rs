@@ -110,6 +110,9 @@ pub(super) fn draw_pale(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'
         .flat_map(|curve| curve.median_points(panel.which))
         .collect();
     let medians = panel.chart.thin(&medians, panel.max_points);
+    for &at in &medians {
+        panel.chart.avoid_run(at, RUN_RADIUS);
+    }
     panel
         .chart
         .markers(medians, Look::solid(style::PALE), RUN_RADIUS);
@@ -165,8 +168,7 @@ pub(super) fn draw(
     let (chart, which, max_points) = (&mut panel.chart, panel.which, panel.max_points);
     for curve in curves {
         let line = curve.median_points(which);
-        chart.line(&line, curve.look, 1.4);
-        chart.avoid_line(&line);
+        chart.curve(&line, curve.look, 1.4);
     }
     for curve in curves {
         let points: Vec<_> = curve
@@ -177,14 +179,12 @@ pub(super) fn draw(
                 record,
             })
             .collect();
-        for at in runs::draw(
+        runs::draw(
             chart,
             (curve.look, RUN_RADIUS, max_points),
             &points,
             |run| note(curve.series, run),
-        ) {
-            chart.avoid(at, 3.0);
-        }
+        );
     }
     for curve in curves {
         let medians = chart.thin(&curve.median_points(which), max_points);

@@ -12,13 +12,15 @@ use super::Content;
 use super::axes::{self, Axes, Axis};
 use super::canvas::Note;
 use super::chart::Chart;
+use super::key::{KeyEntry, KeySymbol};
 use super::layout::{self, CHART_TITLE, Layout, MARGIN};
 use super::legend::{Entry, Legend, Symbol};
+use super::limits::LimitLine;
 use super::multiples::multiples;
 use super::palette::Palette;
 use super::recommended::{self, Recommended};
 use super::runs::{self, nothing_to_draw};
-use super::shapes;
+use super::shapes::{self, Point};
 use super::style::{Look, MUTED};
 use bench_harness::plural::{are, count};
 use bench_sweep::analysis::pareto;
@@ -325,6 +327,10 @@ impl<'a> Scene<'a> {
         curves::draw_pale(panel, &self.curves[row.end..]);
         draw_published(panel, &self.published);
         curves::draw(panel, own, self.recommended);
+
+        for limits in self.limits {
+            label_limits(panel, limits);
+        }
         let names: Vec<&str> = own.iter().map(|curve| curve.series.name.as_str()).collect();
         recommended::draw_stars(&mut panel.chart, &stars, &names);
         curves::label(panel, own, self.recommended);
@@ -334,25 +340,49 @@ impl<'a> Scene<'a> {
     }
 }
 
-/// Outlines and shades the region that meets the limits, and labels its top right corner.
-fn draw_limits(panel: &mut FrontierPanel<'_>, limits: &Limits) {
+/// Returns the top right corner of the region that meets the limits, unless they constrain neither axis.
+fn corner_of_limits(panel: &FrontierPanel<'_>, limits: &Limits) -> Option<Point> {
     let axes = &panel.chart.axes;
     let latency = panel.which.limit(limits);
     if latency.is_none() && limits.msgs_per_op.is_none() {
-        return;
+        return None;
     }
     let latency = latency.unwrap_or(f64::INFINITY).min(axes.x.end);
     let msgs_per_op = limits.msgs_per_op.unwrap_or(f64::INFINITY).min(axes.y.end);
-    let (corner, origin) = ((latency, msgs_per_op), (axes.x.start, axes.y.start));
-    let edge = [(origin.0, corner.1), corner, (corner.0, origin.1)];
+    Some((latency, msgs_per_op))
+}
+
+/// Outlines and shades the region that meets the limits.
+fn draw_limits(panel: &mut FrontierPanel<'_>, limits: &Limits) {
+    let Some(corner) = corner_of_limits(panel, limits) else {
+        return;
+    };
     let chart = &mut panel.chart;
+    let origin = (chart.axes.x.start, chart.axes.y.start);
+    let edge = [(origin.0, corner.1), corner, (corner.0, origin.1)];
     chart.draw([shapes::rectangle([origin, corner], MUTED, 0.05)]);
     chart.line(&edge, Look::solid(MUTED), 1.0);
     chart.avoid_line(&edge);
+}
+
+/// Labels the region that meets the limits at its corner. If there is no room, the legend gives its edges.
+fn label_limits(panel: &mut FrontierPanel<'_>, limits: &Limits) {
+    let Some(corner) = corner_of_limits(panel, limits) else {
+        return;
+    };
+    let chart = &mut panel.chart;
     let corner = chart.position(corner);
-    chart
-        .labels
-        .write_in_corner(chart.canvas, corner, &format!("{} passes", limits.short()));
+    let label = format!("{} passes", limits.short());
+    if chart.labels.write_in_corner(chart.canvas, corner, &label) {
+        return;
+    }
+
+    for metric in [panel.which.metric(), Metric::MsgsPerOp] {
+        for line in LimitLine::all(&[*limits], metric, MUTED) {
+            let entry = KeyEntry::new(KeySymbol::Level(Look::solid(MUTED)), line.label);
+            chart.canvas.move_to_legend(entry);
+        }
+    }
 }
 
 /// Draws a cross with a tooltip for each published result, and prevents labels from covering it.

@@ -10,9 +10,11 @@ use bench_sweep::spec::{Limits, Node};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
+use crate::plot::axes::{Axes, Axis};
 use crate::plot::canvas::{Canvas, regular};
+use crate::plot::chart::Chart;
 use crate::plot::page::{Height, Page};
-use crate::plot::style::INK;
+use crate::plot::style::{INK, Look};
 use crate::plot::{Choices, Figures, Selection};
 
 fn write_at(places: &[(i32, i32)]) -> String {
@@ -47,6 +49,39 @@ fn a_star_on_a_label_fails() {
         canvas.write((5, 10), "3d: max < 600 ms", regular(15), INK);
         canvas.star((40.0, 12.0));
     });
+}
+
+/// Writes a text across the middle of a chart, after `plot` has drawn there. Both axes run from 0 to about 100.
+fn write_over(plot: impl FnOnce(&mut Chart<'_>)) {
+    let axes = Axes {
+        left: 70,
+        top: 10,
+        width: 210,
+        height: 210,
+        x: Axis::linear(100.0),
+        y: Axis::linear(100.0),
+    };
+    Canvas::draw(Page::SCREEN, (300, 280), |canvas| {
+        plot(&mut Chart::new(canvas, axes));
+        canvas.write((120, 120), "3d: max < 600 ms", regular(15), INK);
+    });
+}
+
+#[test]
+#[should_panic(expected = "covers a line")]
+fn a_label_on_a_curve_fails() {
+    write_over(|chart| chart.curve(&[(0.0, 0.0), (100.0, 100.0)], Look::solid(INK), 2.0));
+}
+
+#[test]
+fn a_curve_may_pass_a_label() {
+    write_over(|chart| chart.curve(&[(0.0, 40.0), (60.0, 100.0)], Look::solid(INK), 2.0));
+}
+
+#[test]
+#[should_panic(expected = "covers a run")]
+fn a_label_on_a_run_fails() {
+    write_over(|chart| chart.avoid_run((50.0, 50.0), 4.0));
 }
 
 /// A node whose latency rises with its timeout. Without timeouts, it is drawn as a level.
@@ -94,7 +129,8 @@ impl Design {
 }
 
 fn designs() -> impl Strategy<Value = Design> {
-    let timeouts = proptest::sample::subsequence(vec![50, 100, 150, 300, 500, 800], 0..=6);
+    let timeouts =
+        proptest::sample::subsequence(vec![10, 50, 100, 150, 300, 500, 800, 2000], 0..=6);
     let name = prop_oneof![4 => "[a-z]{3,10}", 1 => "([a-z]{3,10} ){8}x"];
     (
         name,
@@ -187,11 +223,28 @@ fn the_figure_of_designs_has_the_names_of_the_table_and_the_limits_of_its_stars(
     }
 }
 
+#[test]
+fn a_limit_without_room_for_its_label_is_named_below_the_charts() {
+    let design = |name: &str, base_ms, slope| Design {
+        name: name.to_owned(),
+        timeouts_ms: vec![10, 20, 50, 100, 200, 500, 1000, 2000],
+        base_ms,
+        slope,
+        messages: 18.0,
+    };
+    let designs = [design("tree", 400, 8), design("hub", 180, 1)];
+    let svg = draw(&designs, &Limits::CHALLENGES[1..], Page::SCREEN);
+
+    let label = ">3e: median &lt; 1000 ms<";
+    assert_eq!(svg.matches(label).count(), 1);
+    assert!(svg.find(label) > svg.rfind(">batch timeout (ms)<"), "{svg}");
+}
+
 proptest! {
     #![proptest_config(crate::props::config(24))]
 
     #[test]
-    fn no_label_covers_another_for_any_designs_limits_and_levels(
+    fn no_label_covers_another_or_a_line_or_a_run_for_any_designs_limits_and_levels(
         designs in vec(designs(), 2..=8),
         limits in limits(),
         is_on_paper: bool,
@@ -201,7 +254,7 @@ proptest! {
     }
 
     #[test]
-    fn no_label_covers_another_for_any_metrics_axes_and_height(
+    fn no_label_covers_another_or_a_line_or_a_run_for_any_metrics_axes_and_height(
         designs in vec(designs(), 1..=4),
         limits in limits(),
         metrics in proptest::sample::subsequence(vec!["median", "p95", "p99", "max", "msgs"], 1..=3),

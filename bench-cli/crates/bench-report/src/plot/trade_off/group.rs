@@ -54,8 +54,7 @@ impl<'p, 'a> Group<'p, 'a> {
         }
         for &(panel, look) in &self.members {
             let corners = line_of(panel, scale, &chart.axes);
-            chart.line(&corners, look, 2.0);
-            chart.avoid_line(&corners);
+            chart.curve(&corners, look, 2.0);
         }
 
         // Open markers come last, since the white rims of the others would cut them.

@@ -216,8 +216,7 @@ fn draw_messages(
     let look = Look::solid(GREEN);
     let runs = panel.runs(RunRecord::msgs_per_op);
     let medians = runs::medians(&runs);
-    chart.line(&medians, look, 2.0);
-    chart.avoid_line(&medians);
+    chart.curve(&medians, look, 2.0);
 
     panel.draw_runs(
         chart,
