@@ -13,7 +13,7 @@ use plotters::style::text_anchor::{HPos, Pos, VPos};
 use super::backend::{SvgBackend, to_pixels, to_units};
 use super::canvas::{Canvas, DrawError, Font, Position, Root, regular, shortened, text_width};
 use super::page::Page;
-use super::shapes;
+use super::shapes::{self, Point};
 use super::style::{GRID, INK, Look, MUTED};
 use bench_sweep::analysis::{MetricDef, Series};
 use bench_sweep::spec::Parameter;
@@ -34,6 +34,8 @@ const MAX_PROTRUSION: i32 = 3;
 const LABEL_GAP: f64 = 6.0;
 /// Pixels between an axis and its tick labels.
 const LABEL_DISTANCE: f64 = 8.0;
+/// The least pixels between an axis and the centre of a run, so that the axis passes the run's marker.
+const RUN_CLEARANCE: f64 = 7.0;
 const LABEL_FONT: Font = regular(14);
 const TITLE_FONT: Font = regular(15);
 /// Pixels from the horizontal axis to the bottom of its title.
@@ -234,6 +236,17 @@ impl Axis {
         self.untitled()
     }
 
+    /// Lowers the start of an axis of `length` pixels, if the marker of a run at `value` would reach beyond it. On a
+    /// logarithmic axis, 0 stays at the start, which stands for it.
+    fn make_room_for(&mut self, value: f64, length: i32) {
+        let share = RUN_CLEARANCE / f64::from(length);
+        if !self.contains(value) || !(0.0..1.0).contains(&share) {
+            return;
+        }
+        let start = (self.position(value) - share * self.position(self.end)) / (1.0 - share);
+        self.start = self.start.min(self.value_at(start));
+    }
+
     /// Returns `count + 1` values from `start` to `end` that are evenly spaced on the page.
     pub fn steps(&self, count: u32) -> impl Iterator<Item = f64> {
         let (from, to) = (self.position(self.start), self.position(self.end));
@@ -387,6 +400,14 @@ impl Axes {
         self.x.contains(x) && self.y.contains(y)
     }
 
+    /// Moves the axes away from the runs, where their markers would lie on one.
+    /// `lowest` has the lowest x and the lowest y of the runs.
+    pub(super) fn clear_of(mut self, lowest: Point) -> Axes {
+        self.x.make_room_for(lowest.0, self.width);
+        self.y.make_room_for(lowest.1, self.height);
+        self
+    }
+
     /// Draws the grid, the axes, their labels and their titles.
     pub fn draw(&self, canvas: &mut Canvas) {
         let (x, y) = (&self.x, &self.y);
@@ -514,6 +535,11 @@ impl Axes {
     }
 }
 
+/// Returns the lowest of `values`, or infinity if there are none.
+pub(super) fn lowest(values: impl IntoIterator<Item = f64>) -> f64 {
+    values.into_iter().fold(f64::INFINITY, f64::min)
+}
+
 /// Truncates a label to `width` pixels with an ellipsis. Keeps at least the first character.
 pub(super) fn truncate(label: &str, width: f64) -> String {
     let mut shown = label.to_owned();
@@ -628,6 +654,24 @@ mod tests {
         assert_eq!(axes.at(0.0, 10.0), (10.0, 120.0));
         assert!(axes.contains(100.0, 10.0) && !axes.contains(106.0, 10.0));
         assert_eq!(axes.x.steps(2).collect::<Vec<_>>(), [0.0, 52.5, 105.0]);
+    }
+
+    #[test]
+    fn an_axis_moves_only_for_a_run_that_would_lie_on_it() {
+        let axes = Axes {
+            left: 0,
+            top: 0,
+            width: 200,
+            height: 100,
+            x: Axis::linear(2000.0),
+            y: Axis::logarithmic([1.0, 10_000.0]),
+        };
+        assert_eq!(
+            axes.clone().clear_of((10.0, 1.0)).at(10.0, 1.0),
+            (7.0, 93.0)
+        );
+        assert_eq!(axes.clone().clear_of((100.0, 10.0)), axes);
+        assert_eq!(axes.clone().clear_of((lowest([]), 0.0)), axes);
     }
 
     #[test]

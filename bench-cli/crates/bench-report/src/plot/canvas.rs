@@ -204,10 +204,11 @@ impl Canvas {
 
     /// Draws the outline of a marker.
     pub(super) fn hollow_marker(&mut self, at: Position, look: Look, radius: f64) {
-        self.add([
-            shapes::marker(at, look, radius),
-            shapes::hole(at, look, radius),
-        ]);
+        self.add([shapes::open_marker(
+            at,
+            look,
+            radius - shapes::OUTLINE / 2.0,
+        )]);
     }
 
     /// Draws the ring that marks a point as being on the Pareto front.

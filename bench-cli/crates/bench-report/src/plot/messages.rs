@@ -144,6 +144,11 @@ fn render(
         page,
     );
     let y = y.titled(axes::cost_title(metric));
+    let points = all().flat_map(|curve| &curve.runs).map(|run| run.at);
+    let lowest = (
+        axes::lowest(points.clone().map(|at| at.0)),
+        axes::lowest(points.map(|at| at.1)),
+    );
     let total_width = layout::width(page, layout::COLUMN);
     let entries = |panel: &Vec<MessageCurve<'_>>| {
         let curves = panel
@@ -180,7 +185,7 @@ fn render(
                     x: x.clone(),
                     y: y.clone(),
                 };
-                let mut chart = Chart::new(canvas, axes);
+                let mut chart = Chart::new(canvas, axes.clear_of(lowest));
                 limits.iter().for_each(|limit| limit.draw(&mut chart));
                 panel
                     .iter()

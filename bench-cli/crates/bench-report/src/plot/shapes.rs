@@ -31,6 +31,8 @@ pub(super) type Element = DynElement<'static, SvgBackend, Point>;
 
 /// The width of the white rim that keeps overlapping markers apart.
 const RIM: f64 = 1.1;
+/// The width of the edge of a hollow or open marker.
+pub(super) const OUTLINE: f64 = 1.3;
 /// The centre of a marker, as an offset from the point that it marks.
 const CENTRE: (i32, i32) = (0, 0);
 
@@ -77,9 +79,27 @@ pub(super) fn marker(at: Point, look: Look, radius: f64) -> Element {
     rimmed_polygon(at, outline, look.colour, radius, RIM)
 }
 
+/// Builds a [`marker`] without its [`rim`].
+pub(super) fn rimless_marker(at: Point, look: Look, radius: f64) -> Element {
+    let style = fill(look.colour, 1.0);
+    let Some(outline) = corners(look.marker) else {
+        return (EmptyElement::at(at) + Circle::new(CENTRE, to_units(radius), style)).into_dyn();
+    };
+    (EmptyElement::at(at) + Polygon::new(scaled(outline, radius), style)).into_dyn()
+}
+
+/// Builds the white ground that reaches a little beyond the marker of the same `look` and `radius`.
+pub(super) fn rim(at: Point, look: Look, radius: f64) -> Element {
+    let white = Look {
+        colour: WHITE,
+        ..look
+    };
+    rimless_marker(at, white, radius + RIM)
+}
+
 /// Builds only the edge of the marker of `look`, which hides nothing that lies inside it.
 pub(super) fn open_marker(at: Point, look: Look, radius: f64) -> Element {
-    let style = stroke(look.colour, 1.3);
+    let style = stroke(look.colour, OUTLINE);
     match corners(look.marker) {
         Some(outline) => open_polygon(at, outline, style, radius),
         None => (EmptyElement::at(at) + Circle::new(CENTRE, to_units(radius), style)).into_dyn(),
@@ -103,19 +123,6 @@ fn open_polygon(at: Point, outline: &[Point], style: ShapeStyle, radius: f64) ->
         .map(|(x, y)| (to_units(x * radius), to_units(y * radius)))
         .collect();
     (EmptyElement::at(at) + PathElement::new(corners, style)).into_dyn()
-}
-
-/// Builds the white centre that makes a marker of the same `look` and `radius` hollow.
-pub(super) fn hole(at: Point, look: Look, radius: f64) -> Element {
-    const OUTLINE: f64 = 1.4;
-    marker(
-        at,
-        Look {
-            colour: WHITE,
-            ..look
-        },
-        radius - OUTLINE - RIM,
-    )
 }
 
 /// Builds the ring that marks a point as being on the Pareto front.
@@ -177,11 +184,14 @@ pub(super) fn frame(at: Point) -> Element {
 
 /// Scales `outline` by `radius`, and puts it over a white copy scaled by `radius + rim`.
 fn rimmed_polygon(at: Point, outline: &[Point], colour: Colour, radius: f64, rim: f64) -> Element {
-    let scaled = |colour, radius: f64| {
-        let vertices = outline
-            .iter()
-            .map(|(x, y)| (to_units(x * radius), to_units(y * radius)));
-        Polygon::new(vertices.collect::<Vec<_>>(), fill(colour, 1.0))
-    };
-    (EmptyElement::at(at) + scaled(WHITE, radius + rim) + scaled(colour, radius)).into_dyn()
+    let layer = |colour, radius| Polygon::new(scaled(outline, radius), fill(colour, 1.0));
+    (EmptyElement::at(at) + layer(WHITE, radius + rim) + layer(colour, radius)).into_dyn()
+}
+
+/// Scales `outline` by `radius`, and converts it to backend units.
+fn scaled(outline: &[Point], radius: f64) -> Vec<(i32, i32)> {
+    outline
+        .iter()
+        .map(|(x, y)| (to_units(x * radius), to_units(y * radius)))
+        .collect()
 }

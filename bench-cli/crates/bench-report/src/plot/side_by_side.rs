@@ -156,6 +156,7 @@ pub(super) fn draw(
         .collect();
     let highest = values.iter().copied().fold(f64::NAN, f64::max);
     ensure!(!highest.is_nan(), nothing_to_draw(series));
+    let lowest = axes::lowest(values.iter().copied());
     let (limits, recommended) = limits_and_stars(content, metrics, 1.25 * highest);
     let (y_title, entries) = match metrics {
         [ratio] if ratio.unit.is_empty() => (super::axes::cost_title(ratio).to_owned(), Vec::new()),
@@ -219,17 +220,15 @@ pub(super) fn draw(
                 let x = Axis::words(columns.words.iter().cloned()).titled(columns.title.as_str());
                 let top = top + legend.height() + above + row * row_height;
                 layout::chart_title(canvas, (left, top), title);
-                let mut chart = Chart::new(
-                    canvas,
-                    Axes {
-                        left,
-                        top,
-                        width,
-                        height,
-                        x,
-                        y: y.clone(),
-                    },
-                );
+                let axes = Axes {
+                    left,
+                    top,
+                    width,
+                    height,
+                    x,
+                    y: y.clone(),
+                };
+                let mut chart = Chart::new(canvas, axes.clear_of((0.0, lowest)));
                 limits.iter().for_each(|limit| limit.draw(&mut chart));
                 let mut stars = Vec::new();
                 for (index, one, first) in (0..columns.words.len())

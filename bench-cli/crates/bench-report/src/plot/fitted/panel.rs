@@ -60,10 +60,13 @@ impl Markers<'_> {
         self.radius + OPEN_MARKER_STEP * f64::from(level)
     }
 
-    fn shape(self, at: Point) -> Element {
-        match self.open_at(at.0) {
-            Some(_) => shapes::open_marker(at, self.look, self.radius_at(at.0)),
-            None => shapes::marker(at, self.look, self.radius),
+    fn shape(self, at: Point, is_hollow: bool) -> Element {
+        if self.open_at(at.0).is_some() {
+            shapes::open_marker(at, self.look, self.radius_at(at.0))
+        } else if is_hollow {
+            shapes::open_marker(at, self.look, self.radius - shapes::OUTLINE / 2.0)
+        } else {
+            shapes::rimless_marker(at, self.look, self.radius)
         }
     }
 }
@@ -180,12 +183,12 @@ impl<'a> LatencyPanel<'a> {
             }
         }
 
+        let markers = |quantile| Markers::new(style::of(quantile), scales.max_points);
         for &quantile in &self.quantiles {
-            self.draw_latencies(
-                chart,
-                quantile,
-                Markers::new(style::of(quantile), scales.max_points),
-            );
+            self.draw_rims(chart, latency(quantile), markers(quantile));
+        }
+        for &quantile in &self.quantiles {
+            self.draw_latencies(chart, quantile, markers(quantile));
         }
         self.draw_failures(chart);
         for guide in self.guides() {
@@ -203,33 +206,57 @@ impl<'a> LatencyPanel<'a> {
         Guide::all(self.recommended.iter().map(|star| (star, INK)))
     }
 
-    /// Like [`LatencyPanel::draw_runs`], with hollow markers for the runs that were not used in the fit.
-    pub fn draw_latencies(&self, chart: &mut Chart<'_>, quantile: Quantile, markers: Markers<'_>) {
-        self.draw_runs(chart, latency(quantile), markers);
-
-        let holes: Vec<_> = chart
-            .thin(&self.hollow_points(quantile), markers.max_points)
-            .into_iter()
-            .filter(|at| markers.open_at(at.0).is_none())
-            .map(|at| shapes::hole(at, markers.look, markers.radius))
-            .collect();
-        chart.draw(holes);
+    /// Draws the white rims that set the runs off from the lines. All rims of a chart must come before its first marker,
+    /// or they cut the markers of nearby runs into fragments.
+    pub fn draw_rims(
+        &self,
+        chart: &mut Chart<'_>,
+        metric: impl Fn(&RunRecord) -> Option<f64>,
+        markers: Markers<'_>,
+    ) {
+        let points: Vec<Point> = self.runs(metric).iter().map(|run| run.at).collect();
+        let mut points = chart.thin(&points, markers.max_points);
+        points.retain(|at| markers.open_at(at.0).is_none());
+        chart.draw(
+            points
+                .into_iter()
+                .map(|at| shapes::rim(at, markers.look, markers.radius)),
+        );
     }
 
-    /// Draws a point for each run, and a frame around each late one.
+    /// Like [`LatencyPanel::draw_runs`], with hollow markers for the runs that were not used in the fit.
+    pub fn draw_latencies(&self, chart: &mut Chart<'_>, quantile: Quantile, markers: Markers<'_>) {
+        let runs = self.runs(latency(quantile));
+        self.draw_markers(chart, &runs, &self.hollow_points(quantile), markers);
+    }
+
+    /// Draws a point for each run, and a frame around each late one. Call [`LatencyPanel::draw_rims`] first.
     pub fn draw_runs(
         &self,
         chart: &mut Chart<'_>,
         metric: impl Fn(&RunRecord) -> Option<f64>,
         markers: Markers<'_>,
     ) {
+        self.draw_markers(chart, &self.runs(metric), &[], markers);
+    }
+
+    fn draw_markers(
+        &self,
+        chart: &mut Chart<'_>,
+        runs: &[RunPoint<'_>],
+        hollow: &[Point],
+        markers: Markers<'_>,
+    ) {
         let max_points = markers.max_points;
-        let runs = self.runs(metric);
-        let points = runs::add_tooltips(chart, &runs, max_points, |record| self.tooltip(record));
+        let points = runs::add_tooltips(chart, runs, max_points, |record| self.tooltip(record));
         for &at in &points {
             chart.avoid_run(at, markers.radius_at(at.0));
         }
-        chart.draw(points.into_iter().map(|at| markers.shape(at)));
+        chart.draw(
+            points
+                .into_iter()
+                .map(|at| markers.shape(at, hollow.contains(&at))),
+        );
 
         let late: Vec<Point> = runs
             .iter()

@@ -9,6 +9,7 @@ use super::LatencyPanel;
 use crate::plot::axes::{self, Axis};
 use crate::plot::levels::Levels;
 use crate::plot::limits::{self, LimitLine};
+use crate::plot::shapes::Point;
 use crate::plot::{Content, runs, style};
 
 /// A limit that exceeds the highest latency by more than this factor is only named above the chart,
@@ -30,6 +31,8 @@ const LIMITED: [(&MetricDef, Quantile); 2] = [
 pub(in crate::plot) struct Scales {
     pub x: Axis,
     pub y: Axis,
+    /// The lowest x of the runs, and their lowest latency.
+    pub lowest: Point,
     /// The one set of limits that is shown. The lines of several would hide the runs.
     pub limits: Option<Limits>,
     /// The limits and levels that fit on the vertical axis.
@@ -88,6 +91,7 @@ impl Scales {
         let has_log_y = content.page.has_log_y;
         let mut values: Vec<f64> = panels.iter().flat_map(LatencyPanel::latencies).collect();
         let has_zero_on_edge = has_log_y && values.contains(&0.0);
+        let lowest_latency = axes::lowest(values.iter().copied());
         let y = if has_log_y {
             values.extend(lines.iter().map(|line| line.value));
             values.extend(of_fits);
@@ -97,8 +101,9 @@ impl Scales {
             Axis::linear(top)
         };
 
-        let xs = panels.iter().flat_map(LatencyPanel::xs).collect();
+        let xs: Vec<f64> = panels.iter().flat_map(LatencyPanel::xs).collect();
         Scales {
+            lowest: (axes::lowest(xs.iter().copied()), lowest_latency),
             x: Axis::for_lines(xs, content.page).titled(axes::parameter_title(&content.series[0])),
             y,
             has_log_y,

@@ -57,8 +57,8 @@ impl<'p, 'a> Group<'p, 'a> {
             chart.curve(&corners, look, 2.0);
         }
 
-        // Open markers come last, since the white rims of the others would cut them.
         let open = self.open_markers(scale, &chart.axes);
+        let mut layers = Vec::new();
         for (&(panel, look), open) in self.members.iter().zip(&open).rev() {
             let markers = Markers {
                 look,
@@ -66,6 +66,10 @@ impl<'p, 'a> Group<'p, 'a> {
                 open,
                 max_points,
             };
+            panel.draw_rims(chart, |record| scale.metric.of(record), markers);
+            layers.push((panel, markers));
+        }
+        for (panel, markers) in layers {
             match scale.quantile {
                 Some(quantile) => panel.draw_latencies(chart, quantile, markers),
                 None => panel.draw_runs(chart, |record| scale.metric.of(record), markers),

@@ -3,11 +3,12 @@
 use bench_sweep::analysis::MetricDef;
 use bench_sweep::record::{Quantile, RunRecord};
 
-use crate::plot::axes::Axis;
+use crate::plot::axes::{self, Axis};
 use crate::plot::fitted::{LatencyPanel, Scales};
 use crate::plot::levels::Levels;
 use crate::plot::limits::LimitLine;
 use crate::plot::metrics;
+use crate::plot::shapes::Point;
 use crate::plot::style::{INK, MUTED};
 
 /// A limit on messages that exceeds all runs by more than this factor is left out, since it would flatten them.
@@ -20,6 +21,8 @@ pub(super) struct MetricScale {
     /// `None` for messages, to which no line is fitted.
     pub quantile: Option<Quantile>,
     pub axis: Axis,
+    /// The lowest x of the runs, and their lowest value on `axis`.
+    pub lowest: Point,
     pub lines: Vec<LimitLine>,
 }
 
@@ -35,6 +38,7 @@ impl MetricScale {
             metric,
             quantile: Some(quantile),
             axis: scales.y.clone(),
+            lowest: scales.lowest,
             lines: lines.into_iter().map(LimitLine::quiet).collect(),
         }
     }
@@ -50,6 +54,7 @@ impl MetricScale {
             .map(|panel| panel.values(RunRecord::msgs_per_op))
             .collect();
         let mut values = by_series.concat();
+        let lowest = (scales.lowest.0, axes::lowest(values.iter().copied()));
 
         let mut lines = LimitLine::all(scales.limits.as_slice(), metric, MUTED);
         lines.retain(|line| line.value <= MAX_LIMIT_FACTOR * highest(&values));
@@ -70,6 +75,7 @@ impl MetricScale {
             metric,
             quantile: None,
             axis,
+            lowest,
             lines: lines.into_iter().map(LimitLine::quiet).collect(),
         }
     }

@@ -116,7 +116,7 @@ impl ChartRow<'_> {
             .grid
             .axes(index as i32, top, &self.scales.x, &scale.axis);
         axes.y = self.titled_axis(scale, axes.height);
-        axes
+        axes.clear_of(scale.lowest)
     }
 
     /// Gives the vertical axis the longest name of its metric that fits into `height` pixels.

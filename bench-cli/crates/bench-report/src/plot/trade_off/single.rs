@@ -48,6 +48,7 @@ pub(super) fn render(
         .as_ref()
         .map(|scale| scale.axis.clone().titled(axes::MESSAGES));
     let (of_latency, of_messages) = arrange(page, width, &scales.x, latency_axis, message_axis);
+    let of_latency = of_latency.clear_of(scales.lowest);
 
     let draw_latencies = |chart: &mut Chart<'_>| {
         panel.draw(chart, &scales);
@@ -90,6 +91,7 @@ pub(super) fn render(
             }
 
             if let Some((axes, scale)) = of_messages.zip(messages) {
+                let axes = axes.clear_of(scale.lowest);
                 let mut chart = Chart::new(canvas, lowered(axes, top + above));
                 draw_messages(&mut chart, panel, &scale, scales.max_points);
             }
@@ -218,11 +220,9 @@ fn draw_messages(
     let medians = runs::medians(&runs);
     chart.curve(&medians, look, 2.0);
 
-    panel.draw_runs(
-        chart,
-        RunRecord::msgs_per_op,
-        Markers::new(look, max_points),
-    );
+    let markers = Markers::new(look, max_points);
+    panel.draw_rims(chart, RunRecord::msgs_per_op, markers);
+    panel.draw_runs(chart, RunRecord::msgs_per_op, markers);
     panel.draw_failures(chart);
     for guide in panel.guides() {
         guide.draw_star(chart);

@@ -1,10 +1,12 @@
 use bench_sweep::examples::{example, failed, with_max, with_nodes};
 use bench_sweep::record::Status;
 use bench_sweep::spec::Limits;
+use node::StrategyKind;
 
 use super::*;
 use crate::plot::Recommended;
 use crate::plot::page::Page;
+use crate::plot::style::{BLUE, MUTED};
 
 /// Returns `count` series, which differ in their number of nodes.
 fn grid(count: usize) -> Vec<RunRecord> {
@@ -102,5 +104,53 @@ fn an_outlier_is_labelled_and_does_not_stretch_the_axis() {
         ] {
             assert!(svg.contains(text), "{text}");
         }
+    }
+}
+
+/// Returns runs of `strategies` at the tutorial's timeouts, five of which share the corner of a chart.
+fn tutorial_grid(strategies: &[StrategyKind]) -> Vec<RunRecord> {
+    let timeouts = [10, 20, 50, 100, 200, 500, 1000, 2000];
+    let mut records = Vec::new();
+    for (slope, &strategy) in (1..).zip(strategies) {
+        for timeout in timeouts {
+            let record = with_max(timeout, 1, 5 * slope * timeout + 300);
+            records.push(record.with(|record| record.run.strategy = Some(strategy)));
+        }
+    }
+    records
+}
+
+/// Reads the number that follows `prefix` in `text`.
+fn number_after(text: &str, prefix: &str) -> f64 {
+    let (_, rest) = text.split_once(prefix).unwrap();
+    rest.split([',', '"']).next().unwrap().parse().unwrap()
+}
+
+#[test]
+fn runs_near_the_origin_are_cut_neither_by_an_axis_nor_by_other_runs() {
+    for strategies in [
+        &[StrategyKind::Hub][..],
+        &[StrategyKind::Hub, StrategyKind::Tree],
+    ] {
+        let svg = drawn(&tutorial_grid(strategies), &[], Page::SCREEN);
+
+        // The vertical axis of the first chart is the first grey line, and its leftmost run has the first tooltip.
+        let grey = format!("stroke=\"{MUTED}\"");
+        let axis = svg.lines().find(|line| line.contains(&grey)).unwrap();
+        let distance = number_after(svg.split_once("class=\"note\"").unwrap().1, "cx=\"")
+            - number_after(axis, "d=\"M");
+        assert!(distance > 6.5, "{distance}");
+
+        // The eight blue markers follow each other, without a white rim between them.
+        let first_marker = format!("fill=\"{BLUE}\"");
+        let markers = svg
+            .lines()
+            .skip_while(|line| !(line.starts_with("<circle") && line.contains(&first_marker)));
+        let next_markers: Vec<&str> = markers.take(8).collect();
+        assert_eq!(next_markers.len(), 8);
+        assert!(
+            next_markers.iter().all(|line| line.contains(&first_marker)),
+            "{next_markers:?}"
+        );
     }
 }
