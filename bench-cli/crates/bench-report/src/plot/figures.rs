@@ -19,8 +19,8 @@ use super::selection::{Selection, figure_series};
 use super::trade_off::{Charts, several};
 use super::{
     BREAKDOWN, BYTES, Content, DISTRIBUTION, EFFECTS, FRONTIER, HEAT_MAP, LATENCY_FIT, MESSAGES,
-    PLOTS, STACKED_TRADE_OFF, TRADE_OFF, axes, frontier, heat_map, height, latency, messages,
-    trade_off,
+    PLOTS, STACKED_TRADE_OFF, TRADE_OFF, axes, frontier, heat_map, height, latency, limits,
+    messages, trade_off,
 };
 use crate::Picture;
 
@@ -184,7 +184,10 @@ impl<'s, 'a> Figures<'s, 'a> {
     /// Draws the trade-off as a report shows it on a phone, if that plot applies.
     pub fn draw_for_phone(&self) -> Option<Picture> {
         let svg = self
-            .draw_trade_off(self.content(self.selection.page), trade_off::NARROW)
+            .draw_trade_off(
+                self.content_of_trade_off(self.selection.page),
+                trade_off::NARROW,
+            )
             .ok()?;
         Some(Picture {
             name: STACKED_TRADE_OFF.to_owned(),
@@ -296,10 +299,13 @@ impl<'s, 'a> Figures<'s, 'a> {
 
     /// The trade-off of one sweep illustrates its table, which has the default limits. That of several has no such table.
     fn content_of_trade_off(&self, page: Page) -> Content<'_> {
-        if self.selection.is_combined {
-            self.content_of_fits(page)
-        } else {
-            self.content(page)
+        if self.selection.is_combined || self.selection.are_limits_named {
+            return self.content_of_fits(page);
+        }
+        let content = self.content(page);
+        Content {
+            limits: limits::prefer_3e(content.limits, content.recommended),
+            ..content
         }
     }
 

@@ -36,6 +36,22 @@ pub(super) fn choose(
     fitting.or(candidates.first()).copied()
 }
 
+/// Narrows the limits that apply by default to those of 3e, the challenge that is about batching. If only 3d has a star,
+/// all are kept, so that [`choose`] shows that star.
+pub(super) fn prefer_3e<'l>(limits: &'l [Limits], stars: &[Recommended]) -> &'l [Limits] {
+    let Some(of_3e) = limits.iter().find(|limits| limits.challenge() == "3e") else {
+        return limits;
+    };
+    let mut passes = stars.to_vec();
+    passes.retain(|star| !star.is_unclear);
+
+    if passes.is_empty() || !Recommended::within(&passes, of_3e).is_empty() {
+        std::slice::from_ref(of_3e)
+    } else {
+        limits
+    }
+}
+
 /// One limit on one metric, or the level of one design.
 pub(super) struct LimitLine {
     pub(super) value: f64,

@@ -1,12 +1,13 @@
+use bench_sweep::analysis::{SweepRuns, View, conclude};
 use bench_sweep::examples::{example, failed, with_max, with_nodes};
 use bench_sweep::record::Status;
 use bench_sweep::spec::Limits;
 use node::StrategyKind;
 
 use super::*;
-use crate::plot::Recommended;
 use crate::plot::page::Page;
 use crate::plot::style::{BLUE, MUTED};
+use crate::plot::{Choices, Figures, Recommended, Selection, TRADE_OFF};
 
 /// Returns `count` series, which differ in their number of nodes.
 fn grid(count: usize) -> Vec<RunRecord> {
@@ -152,5 +153,40 @@ fn runs_near_the_origin_are_cut_neither_by_an_axis_nor_by_other_runs() {
             next_markers.iter().all(|line| line.contains(&first_marker)),
             "{next_markers:?}"
         );
+    }
+}
+
+#[test]
+fn unasked_limits_are_those_of_3e_unless_only_3d_is_passed() {
+    for (messages, names_limits, shown, hidden) in [
+        (5.0, false, "3e", "3d"),
+        (25.0, false, "3d", "3e"),
+        (5.0, true, "3d", "3e"),
+    ] {
+        let mut records = Vec::new();
+        for timeout in [100, 300, 800] {
+            for run in [1, 2] {
+                let record = with_max(timeout, run, timeout + 100);
+                records
+                    .push(record.with(|record| record.metrics_mut().msgs_per_op = Some(messages)));
+            }
+        }
+        let runs = SweepRuns::from_rows(&records);
+        let conclusions = conclude(&runs, View::new(&Limits::CHALLENGES));
+        let choices = Choices {
+            names_limits,
+            ..Choices::ALL
+        };
+        let selection = Selection::new(&conclusions, choices).unwrap();
+        let figures = Figures::new(&selection);
+
+        for svg in [
+            figures.draw(TRADE_OFF).unwrap(),
+            figures.draw_for_phone().unwrap().svg,
+        ] {
+            assert!(svg.contains(&format!(">{shown}: median")), "{shown}");
+            assert!(svg.contains(&format!("for {shown}<")), "{shown}");
+            assert!(!svg.contains(&format!("{hidden}: ")), "{hidden}");
+        }
     }
 }
