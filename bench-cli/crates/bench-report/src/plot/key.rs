@@ -4,6 +4,9 @@ use super::canvas::{Canvas, RADIUS};
 use super::shapes;
 use super::style::{Colour, Look, MUTED};
 
+/// The opacity of a confidence band, in the chart and in the legend.
+pub(super) const BAND_OPACITY: f64 = 0.14;
+
 /// A text in the legend, and the symbol that it explains.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct KeyEntry {
@@ -33,7 +36,8 @@ pub(super) enum KeySymbol {
     Late,
     /// A larger, open marker around that of another series.
     Coinciding,
-    Band,
+    /// A confidence band around a line of this colour.
+    Band(Colour),
 }
 
 impl KeySymbol {
@@ -57,9 +61,13 @@ impl KeySymbol {
                 canvas.marker(centre, Look::solid(MUTED), 3.0);
                 canvas.add([shapes::open_marker(centre, Look::solid(MUTED), 6.0)]);
             }
-            KeySymbol::Band => {
+            KeySymbol::Band(colour) => {
                 let (x, y) = centre;
-                canvas.shade([(x - 8.0, y - 5.0), (x + 8.0, y + 5.0)], MUTED, 0.2);
+                canvas.shade(
+                    [(x - 8.0, y - 5.0), (x + 8.0, y + 5.0)],
+                    colour,
+                    BAND_OPACITY,
+                );
             }
         }
     }

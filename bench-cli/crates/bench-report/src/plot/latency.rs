@@ -131,7 +131,32 @@ mod tests {
                 .matches("<polygon")
                 .count()
         };
-        assert!(bands(600) < bands(1301));
+        assert!(bands(600) < bands(1330));
+    }
+
+    #[test]
+    fn only_a_band_that_can_be_seen_has_a_key_and_in_its_colour() {
+        let drawn = |noise_ms: u64| {
+            let records = [(100, 900), (200, 1300), (400, 2100)].map(|(timeout, ms)| {
+                [
+                    with_max(timeout, 1, ms),
+                    with_max(timeout, 2, ms + noise_ms),
+                ]
+            });
+            draw(Content::of(&Series::group(records.as_flattened()))).unwrap()
+        };
+        let shade = format!(
+            "fill=\"{}\" fill-opacity=\"0.14\"",
+            style::of(Quantile::Max).colour
+        );
+
+        let noisy = drawn(40);
+        assert_eq!(noisy.matches("confidence band").count(), 1);
+        assert!(noisy.contains(">95 % confidence band of the max<"));
+        assert_eq!(noisy.matches(&shade).count(), 2, "the band and its key");
+
+        let exact = drawn(1);
+        assert!(!exact.contains("confidence band") && !exact.contains(&shade));
     }
 
     #[test]

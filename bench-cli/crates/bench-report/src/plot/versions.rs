@@ -90,10 +90,15 @@ fn draw_shape(
     let bar_offset = BAR_OFFSET + shape.extra_row_height();
     let panels = Panel::all(answers, width, page);
     let reference = answers.iter().rev().find_map(first_run);
+    let has_limit_lines = panels.iter().any(|panel| {
+        answers
+            .iter()
+            .any(|answer| panel.bound(&answer.limits).is_some())
+    });
     let layout = Layout {
         page,
         title: TITLE,
-        subtitle: &[if page.has_limits {
+        subtitle: &[if has_limit_lines {
             "Median and range of each version's runs at its best timeout. Dotted lines are limits."
         } else {
             "Median and range of each version's runs at its best timeout."
@@ -456,7 +461,7 @@ fn write_right_aligned(
 #[cfg(test)]
 mod tests {
     use bench_sweep::analysis::SweepRuns;
-    use bench_sweep::examples::{failed, with_max};
+    use bench_sweep::examples::{failed, with_max, with_nodes};
     use bench_sweep::record::Status;
 
     use super::*;
@@ -515,6 +520,13 @@ mod tests {
                 .unwrap_or_else(|| panic!("{text} is missing or too early: {svg}"))
                 .1;
         }
+    }
+
+    #[test]
+    fn dotted_lines_are_explained_only_if_there_are_any() {
+        let versions = ["a", "b"].map(|name| version(name, &[with_nodes(5, 200, 1)]));
+        assert!(draw(&versions, OF_3E, &[], Page::SCREEN).contains("Dotted lines"));
+        assert!(!draw(&versions, &[], &[], Page::SCREEN).contains("Dotted lines"));
     }
 
     /// The canvas asserts that no text covers another or leaves the page.

@@ -7,12 +7,16 @@ use bench_sweep::analysis::{Fit, Line};
 
 use crate::plot::axes::{Axes, Axis};
 use crate::plot::chart::Chart;
+use crate::plot::key::BAND_OPACITY;
 use crate::plot::shapes::Point;
 use crate::plot::style::Look;
 
+/// The least width of a band in pixels. A narrower one would vanish behind its line.
+const MIN_BAND_WIDTH: f64 = 3.0;
+
 /// Draws the line over the range on which it was fitted.
 pub(super) fn draw(chart: &mut Chart<'_>, fit: &Fit, look: Look) {
-    if has_band(fit) {
+    if has_band(fit, &chart.axes) {
         draw_band(chart, fit, look);
     }
 
@@ -21,10 +25,22 @@ pub(super) fn draw(chart: &mut Chart<'_>, fit: &Fit, look: Look) {
 }
 
 /// The band of an uncertain line would fill the chart, and that of a bent one would not contain the true latency.
-pub(super) fn has_band(fit: &Fit) -> bool {
+pub(super) fn has_band(fit: &Fit, axes: &Axes) -> bool {
     Rounded::shows_margins(fit)
         && !fit.is_uncertain()
         && fit.holds() == std::slice::from_ref(fit.range())
+        && band_width(fit, axes) >= MIN_BAND_WIDTH
+}
+
+/// Returns the largest vertical extent of the band in pixels, which it has at one of its ends.
+fn band_width(fit: &Fit, axes: &Axes) -> f64 {
+    let ends = [*fit.range().start(), *fit.range().end()];
+    let upper = band_edge(&fit.line, &ends, 1.0);
+    let lower = band_edge(&fit.line, &ends, -1.0);
+    let edges = upper.into_iter().zip(lower);
+    edges
+        .map(|((x, high), (_, low))| axes.at(x, low).1 - axes.at(x, high).1)
+        .fold(0.0, f64::max)
 }
 
 /// Returns the points to join for the part of the line that is within `axes`.
@@ -46,7 +62,7 @@ fn draw_band(chart: &mut Chart<'_>, fit: &Fit, look: Look) {
     let xs = steps(*fit.range().start()..*fit.range().end(), &chart.axes.x);
     let upper = band_edge(&fit.line, &xs, 1.0);
     let lower = band_edge(&fit.line, &xs, -1.0);
-    chart.band([&upper, &lower], look.colour, 0.14);
+    chart.band([&upper, &lower], look.colour, BAND_OPACITY);
 }
 
 /// Returns the upper edge of the confidence band if `sign` is 1, and the lower edge if it is -1.

@@ -10,6 +10,7 @@ use bench_sweep::record::{Quantile, RunRecord};
 use super::caption::Equation;
 use super::{Scales, line};
 use crate::plot::Content;
+use crate::plot::axes::Axes;
 use crate::plot::canvas::Note;
 use crate::plot::chart::Chart;
 use crate::plot::key::{KeyEntry, KeySymbol};
@@ -382,17 +383,36 @@ impl<'a> LatencyPanel<'a> {
         }
     }
 
-    pub fn symbols(&self) -> Vec<(KeySymbol, String)> {
+    /// Explains the symbols of a chart with these `axes`.
+    pub fn symbols(&self, axes: &Axes) -> Vec<(KeySymbol, String)> {
         let mut entries = Vec::new();
         if let Some(star) = Recommended::entry(&self.recommended, [self.series]) {
             entries.push((KeySymbol::Star(INK), star.name));
         }
-        if self.shown_fits().any(line::has_band) {
-            entries.push((KeySymbol::Band, "95 % confidence band".to_owned()));
-        }
+        entries.extend(self.symbols_of_bands(axes));
         entries.extend(self.symbols_of_runs());
         if self.failed_rows().next().is_some() {
             entries.push((KeySymbol::Failed, self.meaning_of_cross().to_owned()));
+        }
+        entries
+    }
+
+    /// Explains each band that is drawn, from the highest to the lowest. Among several lines, the text says which.
+    fn symbols_of_bands(&self, axes: &Axes) -> Vec<(KeySymbol, String)> {
+        let mut entries = Vec::new();
+        for &quantile in self.quantiles.iter().rev() {
+            if !self
+                .curve
+                .fit(quantile)
+                .is_ok_and(|fit| line::has_band(fit, axes))
+            {
+                continue;
+            }
+            let mut meaning = "95 % confidence band".to_owned();
+            if self.quantiles.len() > 1 {
+                meaning += &format!(" of the {}", quantile.label());
+            }
+            entries.push((KeySymbol::Band(style::of(quantile).colour), meaning));
         }
         entries
     }

@@ -65,7 +65,7 @@ pub(super) fn render(
     if inset.is_none() {
         add_equations(&mut caption, panel);
     }
-    add_notes(&mut caption, panel, &scales);
+    add_notes(&mut caption, panel, &scales, &of_latency);
 
     let above = if panel.recommended.is_empty() {
         0
@@ -144,8 +144,8 @@ fn add_equations(caption: &mut Caption, panel: &LatencyPanel<'_>) {
     caption.add_table(&rows);
 }
 
-fn add_notes(caption: &mut Caption, panel: &LatencyPanel<'_>, scales: &Scales) {
-    for (symbol, meaning) in panel.symbols() {
+fn add_notes(caption: &mut Caption, panel: &LatencyPanel<'_>, scales: &Scales, axes: &Axes) {
+    for (symbol, meaning) in panel.symbols(axes) {
         caption.add_note(Some(symbol), &meaning);
     }
 
