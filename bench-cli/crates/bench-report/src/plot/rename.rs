@@ -7,20 +7,44 @@ use bench_sweep::analysis::Series;
 use bench_sweep::spec::RunSpec;
 use bench_sweep::spec::names::{distinct, first_names};
 
+use super::heat_map::row_labels;
 use super::short_names;
+
+/// Follows the name of a forecast in a figure, whatever the user calls the series.
+pub(super) const FORECAST_SUFFIX: &str = " (forecast)";
 
 /// Replaces the name of a series, or one of its comma-separated parts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rename {
-    old: String,
-    new: String,
+    /// `OLD=NEW`. Either name may contain `=`, so the text is split only when it is compared with a name.
+    text: String,
 }
 
 impl Rename {
+    /// Returns the new name, if this renames `old`.
+    fn new_name(&self, old: &str) -> Option<&str> {
+        let rest = self.text.strip_prefix(old)?.trim_start();
+        let new = rest.strip_prefix('=')?.trim_start();
+        (!new.is_empty()).then_some(new)
+    }
+
+    /// Returns the text before the first `=`.
+    fn old_name(&self) -> &str {
+        self.text.split('=').next().unwrap_or_default().trim_end()
+    }
+
+    pub(super) fn applies_to(&self, series: &[Series<'_>]) -> bool {
+        apply(std::slice::from_ref(self), &mut series.to_vec()).is_ok()
+    }
+
+    pub(super) fn applies_to_sweeps(&self, sweeps: &[(String, Vec<Series<'_>>)]) -> bool {
+        as_designs(std::slice::from_ref(self), sweeps).is_ok()
+    }
+
     /// Returns whether this renames the sweep with the label `sweep`, or one of its series.
     #[doc(hidden)]
     pub fn mentions(&self, sweep: &str) -> bool {
-        self.old == sweep || self.old.ends_with(&format!(" ({sweep})"))
+        self.new_name(sweep).is_some() || self.old_name().ends_with(&format!(" ({sweep})"))
     }
 }
 
@@ -33,8 +57,7 @@ impl FromStr for Rename {
             .map(|(old, new)| (old.trim(), new.trim()))
         {
             Some((old, new)) if !old.is_empty() && !new.is_empty() => Ok(Rename {
-                old: old.to_owned(),
-                new: new.to_owned(),
+                text: text.trim().to_owned(),
             }),
             _ => Err("write OLD=NEW, such as 'node=Batched gossip'"),
         }
@@ -47,10 +70,11 @@ impl FromStr for Rename {
 /// If a rename has no effect, or two series would get the same name.
 pub fn apply(renames: &[Rename], series: &mut [Series<'_>]) -> Result<(), UsageError> {
     let mut renamer = Renamer::new(renames);
-    let names: Vec<String> = series
+    let mut names: Vec<String> = series
         .iter()
         .map(|series| renamer.series(&series.name))
         .collect();
+    renamer.replace_shown(series, &mut names);
     renamer.ensure_valid(series.iter().map(|series| series.name.clone()), &names)?;
     series
         .iter_mut()
@@ -68,38 +92,54 @@ pub fn across_sweeps(
     renames: &[Rename],
     sweeps: &[(String, Vec<Series<'_>>)],
 ) -> Result<Vec<String>, UsageError> {
-    let all = || {
-        sweeps
-            .iter()
-            .flat_map(|(sweep, series)| series.iter().map(move |one| (&one.name, sweep)))
-    };
-    let join = |series: &str, sweep: &str| format!("{series} ({sweep})");
     let mut renamer = Renamer::new(renames);
-    let renamed = |(series, sweep): (&String, &String)| {
-        renamer.replace(&join(series, sweep)).unwrap_or_else(|| {
-            let (series, sweep) = (
-                renamer.series(series),
-                renamer.replace(sweep).unwrap_or_else(|| sweep.clone()),
-            );
-            if series.split(", ").next() == Some(sweep.as_str()) {
-                series
-            } else {
-                join(&series, &sweep)
-            }
-        })
-    };
-    let names: Vec<String> = all().map(renamed).collect();
-    renamer.ensure_valid(all().map(|(series, sweep)| join(series, sweep)), &names)?;
+    let names = renamer.full_names(sweeps);
+    let old_names = Renamer::new(&[]).full_names(sweeps);
+    renamer.ensure_valid(old_names.into_iter(), &names)?;
     Ok(names)
 }
 
-/// Like [`across_sweeps`], but as short as the names can be. A sweep of one user's node lends the node its name, as in
-/// the table of designs. A sweep that the user has not named is mentioned only if two series need that.
+/// Like [`across_sweeps`], but as short as the names can be. A rename may use such a short name too.
 pub(crate) fn as_designs(
     renames: &[Rename],
     sweeps: &[(String, Vec<Series<'_>>)],
 ) -> Result<Vec<String>, UsageError> {
-    let full_names = across_sweeps(renames, sweeps)?;
+    let series = sweeps.iter().flat_map(|(_, series)| series).cloned();
+    let shown: Vec<Series<'_>> = series
+        .zip(design_names(&mut Renamer::new(&[]), sweeps))
+        .map(|(series, name)| Series { name, ..series })
+        .collect();
+
+    let renames = with_whole_labels(renames, sweeps);
+    let mut renamer = Renamer::new(&renames);
+    let mut names = design_names(&mut renamer, sweeps);
+    renamer.replace_shown(&shown, &mut names);
+    renamer.ensure_valid(shown.into_iter().map(|series| series.name), &names)?;
+    Ok(names)
+}
+
+/// Restates each rename that knows a sweep only by its short label, such as `results/post` or `07:25:39`.
+fn with_whole_labels(renames: &[Rename], sweeps: &[(String, Vec<Series<'_>>)]) -> Vec<Rename> {
+    let labels: Vec<&str> = sweeps.iter().map(|(label, _)| label.as_str()).collect();
+    let mut renamer = Renamer::new(renames);
+    renamer.full_names(sweeps);
+
+    let mut restated = renames.to_vec();
+    for (label, short_label) in labels.iter().zip(short_names::of_sweeps(&labels)) {
+        if let Some((index, new)) = renamer.find(&short_label)
+            && !renamer.is_used[index]
+        {
+            restated[index].text = format!("{label}={new}");
+        }
+    }
+    restated
+}
+
+/// Names the series of `sweeps` briefly. A sweep of one user's node lends the node its name, as in the table of designs.
+/// A sweep that the user has not named is mentioned only if two series need that.
+fn design_names(renamer: &mut Renamer<'_>, sweeps: &[(String, Vec<Series<'_>>)]) -> Vec<String> {
+    let renames = renamer.renames;
+    let full_names = renamer.full_names(sweeps);
     let labels: Vec<&str> = sweeps.iter().map(|(label, _)| label.as_str()).collect();
     let all_series: Vec<&Series<'_>> = sweeps.iter().flat_map(|(_, series)| series).collect();
     let omits_settings = short_names::are_settings_redundant(&all_series);
@@ -108,6 +148,7 @@ pub(crate) fn as_designs(
         .map(|series| bare_name(renames, series, omits_settings));
     let needs_sweeps = distinct(bare_names).len() < all_series.len();
 
+    // The full names have decided which renames have an effect. The lookups below must not add to those.
     let mut renamer = Renamer::new(renames);
     let mut names = Vec::new();
     for ((label, of_sweep), short_label) in sweeps.iter().zip(short_names::of_sweeps(&labels)) {
@@ -135,11 +176,11 @@ pub(crate) fn as_designs(
         }
     }
 
-    Ok(if distinct(&names).len() == names.len() {
+    if distinct(&names).len() == names.len() {
         names
     } else {
         full_names
-    })
+    }
 }
 
 /// Names a series without its sweep.
@@ -165,6 +206,10 @@ fn only_node(series: &[Series<'_>]) -> Option<String> {
 /// Renames a sweep, or the series of a configuration such as `hub at 200 ms`.
 pub(crate) fn name(renames: &[Rename], text: &str) -> String {
     let mut renamer = Renamer::new(renames);
+    // The name of a version may contain " at " itself.
+    if let Some(new) = renamer.replace(text) {
+        return new;
+    }
     match text.rsplit_once(" at ") {
         Some((series, value)) => format!("{} at {value}", renamer.series(series)),
         None => renamer.series(text),
@@ -177,18 +222,78 @@ struct Renamer<'a> {
     is_used: Vec<bool>,
 }
 
-impl Renamer<'_> {
-    fn new(renames: &[Rename]) -> Renamer<'_> {
+impl<'a> Renamer<'a> {
+    fn new(renames: &'a [Rename]) -> Renamer<'a> {
         Renamer {
             renames,
             is_used: vec![false; renames.len()],
         }
     }
 
+    /// Returns the index of the first rename of `old`, and the new name.
+    fn find(&self, old: &str) -> Option<(usize, &'a str)> {
+        let mut renames = self.renames.iter().enumerate();
+        renames.find_map(|(index, rename)| Some((index, rename.new_name(old)?)))
+    }
+
     fn replace(&mut self, text: &str) -> Option<String> {
-        let index = self.renames.iter().position(|rename| rename.old == text)?;
+        let (index, new) = self.find(text)?;
         self.is_used[index] = true;
-        Some(self.renames[index].new.clone())
+        Some(new.to_owned())
+    }
+
+    /// Names each series of `sweeps` as `series (sweep)`, or as `series` if the sweep is named after its node.
+    fn full_names(&mut self, sweeps: &[(String, Vec<Series<'_>>)]) -> Vec<String> {
+        let mut names = Vec::new();
+        for (label, of_sweep) in sweeps {
+            for series in of_sweep {
+                names.push(self.full_name(&series.name, label));
+            }
+        }
+        names
+    }
+
+    fn full_name(&mut self, series: &str, sweep: &str) -> String {
+        if let Some(new) = self.replace(&format!("{series} ({sweep})")) {
+            return new;
+        }
+
+        let series = self.series(series);
+        let sweep = self.replace(sweep).unwrap_or_else(|| sweep.to_owned());
+        if series.split(", ").next() == Some(sweep.as_str()) {
+            series
+        } else {
+            format!("{series} ({sweep})")
+        }
+    }
+
+    /// Replaces those of `names` whose series a rename calls as a figure does. `shown` are the series under the names
+    /// that they have without any rename.
+    fn replace_shown(&mut self, shown: &[Series<'_>], names: &mut [String]) {
+        for ((series, row_label), name) in shown.iter().zip(row_labels(shown)).zip(names) {
+            let new = self.replace(&series.name).or_else(|| self.forecast(series));
+            if let Some(new) = new.or_else(|| self.row_label(&row_label)) {
+                *name = new;
+            }
+        }
+    }
+
+    /// Replaces the name that a forecast has in a figure. The figure adds the suffix to the new name too.
+    fn forecast(&mut self, series: &Series<'_>) -> Option<String> {
+        if !series.is_forecast() {
+            return None;
+        }
+        let new = self.replace(&format!("{}{FORECAST_SUFFIX}", series.name))?;
+        Some(new.trim_end_matches(FORECAST_SUFFIX).to_owned())
+    }
+
+    /// Replaces a label that leaves out what all names share, unless its rename has replaced a part of a name.
+    fn row_label(&mut self, label: &str) -> Option<String> {
+        let (index, _) = self.find(label)?;
+        if self.is_used[index] {
+            return None;
+        }
+        self.replace(label)
     }
 
     /// Replaces the whole name of a series, or else its parts.
@@ -211,7 +316,7 @@ impl Renamer<'_> {
         if let Some(unused) = self.is_used.iter().position(|is_used| !is_used) {
             return Err(UsageError::new(format!(
                 "--rename: no series is called {:?}, or it is renamed twice; the series are {}",
-                self.renames[unused].old,
+                self.renames[unused].old_name(),
                 first_names(&known, 8)
             )));
         }
@@ -226,7 +331,9 @@ impl Renamer<'_> {
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::examples::with_nodes;
+    use bench_runner::options::value::Value;
+    use bench_sweep::examples::{example, with_nodes};
+    use bench_sweep::record::RunRecord;
 
     use super::*;
 
@@ -297,5 +404,73 @@ mod tests {
                 .contains("\"hub (v1)\", \"hub (v2)\"")
         );
         assert!(renamed(&["v1=v2"]).unwrap_err().contains("the same name"));
+    }
+
+    fn parsed(texts: &[&str]) -> Vec<Rename> {
+        texts.iter().map(|text| text.parse().unwrap()).collect()
+    }
+
+    #[test]
+    fn short_names_are_accepted_beside_the_long_ones_and_are_listed() {
+        let typed = [example(50, 1).with(|record| record.run.strategy = None)];
+        let measured = [example(50, 1)];
+        let mut old = Series::group(&typed);
+        old[0].name = "mine".to_owned();
+        let sweeps = [
+            ("mine.csv".to_owned(), old),
+            (
+                "results/post/sweep.csv".to_owned(),
+                Series::group(&measured),
+            ),
+        ];
+        let renamed =
+            |text| as_designs(&parsed(&[text]), &sweeps).map_err(|error| error.to_string());
+
+        assert_eq!(
+            as_designs(&[], &sweeps).unwrap(),
+            ["mine", "hub (results/post)"]
+        );
+        for (rename, expected) in [
+            ("hub (results/post)=Rust", ["mine", "Rust"]),
+            ("hub (results/post/sweep.csv)=Rust", ["mine", "Rust"]),
+            ("results/post=Rust", ["mine", "hub (Rust)"]),
+            ("hub=Rust", ["mine", "Rust (results/post)"]),
+            ("mine=Go", ["Go", "hub (results/post)"]),
+        ] {
+            assert_eq!(renamed(rename).unwrap(), expected, "{rename}");
+        }
+        assert!(
+            renamed("post=Rust")
+                .unwrap_err()
+                .ends_with("\"mine\", \"hub (results/post)\"")
+        );
+        assert!(
+            renamed("hub (results/post)=mine")
+                .unwrap_err()
+                .contains("the same name")
+        );
+    }
+
+    #[test]
+    fn the_label_of_a_row_is_accepted() {
+        let records: Vec<RunRecord> = [(5, 2), (5, 3), (9, 2)]
+            .map(|(nodes, fanout)| {
+                let parameters = vec![("fanout".to_owned(), Value::count(fanout))];
+                with_nodes(nodes, 50, 1).with(|record| record.run.parameters = parameters)
+            })
+            .into();
+        let mut series = Series::group(&records);
+        let label = row_labels(&series).remove(0);
+        assert!(label.contains(", ") && label != series[0].name, "{label}");
+
+        apply(&parsed(&[&format!("{label}=small")]), &mut series).unwrap();
+        assert_eq!(series[0].name, "small");
+    }
+
+    #[test]
+    fn a_name_may_contain_an_equals_sign_or_the_word_at() {
+        let renames = parsed(&["Set fanout=3=Wide", "Batch at the root=Root"]);
+        assert_eq!(name(&renames, "Set fanout=3"), "Wide");
+        assert_eq!(name(&renames, "Batch at the root"), "Root");
     }
 }

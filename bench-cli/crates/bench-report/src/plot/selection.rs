@@ -115,7 +115,12 @@ impl<'a> Selection<'a> {
         if !std::ptr::eq(conclusions, sweep) {
             series.extend_from_slice(sweep.series());
         }
-        rename::apply(choices.renames, &mut series)?;
+        let mut renames = choices.renames.to_vec();
+        if let Some(on_words) = conclusions.on_words() {
+            // A name that only the plots of words show is valid, although it has no effect here.
+            renames.retain(|rename| rename.applies_to(&series) || !rename.applies_to(on_words));
+        }
+        rename::apply(&renames, &mut series)?;
         let as_written = series.split_off(conclusions.series().len());
 
         let mut on_words = conclusions.on_words().map(<[_]>::to_vec);
@@ -157,7 +162,14 @@ impl<'a> Selection<'a> {
         combined: &Combined<'a>,
         choices: Choices<'_>,
     ) -> Result<Selection<'a>, UsageError> {
-        let mut names = rename::as_designs(choices.renames, combined.sweeps())?.into_iter();
+        let mut renames = choices.renames.to_vec();
+        if let Some(on_words) = combined.on_words() {
+            // A name that only the plots of words show is valid, although it has no effect here.
+            renames.retain(|rename| {
+                rename.applies_to_sweeps(combined.sweeps()) || !rename.applies_to_sweeps(on_words)
+            });
+        }
+        let mut names = rename::as_designs(&renames, combined.sweeps())?.into_iter();
         let mut plain_names = rename::as_designs(&[], combined.sweeps())?.into_iter();
         let mut shown = Vec::new();
         for (index, (label, sweep)) in combined.conclusions().iter().enumerate() {
@@ -353,7 +365,7 @@ impl<'a> Selection<'a> {
 pub(super) fn figure_series<'a>(shown: &[ShownSeries<'a>]) -> Vec<Series<'a>> {
     let mut all: Vec<Series<'a>> = shown.iter().map(ShownSeries::extended).collect();
     for series in all.iter_mut().filter(|series| series.is_forecast()) {
-        series.name.push_str(" (forecast)");
+        series.name.push_str(rename::FORECAST_SUFFIX);
     }
     all
 }
@@ -364,7 +376,7 @@ fn named_on_words<'a>(
 ) -> Result<Vec<Series<'a>>, UsageError> {
     // A rename of one of the words has no effect here, and is valid all the same.
     let mut renames = renames.to_vec();
-    renames.retain(|rename| rename::as_designs(std::slice::from_ref(rename), sweeps).is_ok());
+    renames.retain(|rename| rename.applies_to_sweeps(sweeps));
 
     let all = sweeps.iter().flat_map(|(_, series)| series).cloned();
     let names = rename::as_designs(&renames, sweeps)?;
@@ -388,8 +400,10 @@ pub(crate) fn has_named_limits(sweep: &Conclusions<'_>) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use bench_runner::options::value::Value;
     use bench_sweep::analysis::{SweepRuns, View, conclude};
-    use bench_sweep::examples::with_nodes;
+    use bench_sweep::examples::{example, with_nodes};
+    use bench_sweep::spec::Parameter;
     use node::StrategyKind;
 
     use super::*;
@@ -442,6 +456,30 @@ mod tests {
                 ["Star, 25 nodes", "Star, 5 nodes"]
             );
         }
+    }
+
+    #[test]
+    fn a_name_that_only_the_plots_of_words_show_can_be_renamed() {
+        let mut rows = Vec::new();
+        for timeout in [50, 100] {
+            for mode in ["lazy", "eager"] {
+                let parameters = vec![("mode".to_owned(), Value::word(mode))];
+                rows.push(example(timeout, 1).with(|record| record.run.parameters = parameters));
+            }
+        }
+        let runs = SweepRuns::from_rows(&rows);
+        let axis = Parameter::User("mode".to_owned());
+        let mut view = View::new(&[]);
+        view.axis = Some(&axis);
+        let conclusions = conclude(&runs, view);
+
+        let shown = &conclusions.on_words().unwrap()[0].name;
+        let choices = Choices {
+            renames: &[format!("{shown}=Short").parse().unwrap()],
+            ..Choices::ALL
+        };
+        let selection = Selection::new(&conclusions, choices).unwrap();
+        assert_eq!(selection.on_words.unwrap()[0].name, "Short");
     }
 
     #[test]
