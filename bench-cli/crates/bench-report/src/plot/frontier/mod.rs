@@ -36,6 +36,8 @@ const CHART_HEIGHT: i32 = 360;
 const MIN_WIDTH_FOR_NAMES: i32 = 400;
 /// The maximum number of published results that are labelled in a chart.
 const MAX_NAMES: usize = 3;
+/// The least pixels between a name and the cross of an unnamed result. A closer name would seem to belong to it.
+const UNNAMED_CLEARANCE: f64 = 14.0;
 
 /// Draws the plot as SVG, shading the region that meets each set of limits.
 ///
@@ -426,7 +428,12 @@ fn label_published(panel: &mut FrontierPanel<'_>, published: &[Published]) {
         .filter(|one| !published.iter().any(|other| beats(at(other), at(one))))
         .collect();
     best.sort_by(|one, other| one.msgs_per_op.total_cmp(&other.msgs_per_op));
-    for one in best.into_iter().take(MAX_NAMES) {
+    best.truncate(MAX_NAMES);
+
+    for unnamed in published.iter().filter(|result| !best.contains(result)) {
+        panel.chart.avoid(at(unnamed), UNNAMED_CLEARANCE);
+    }
+    for one in best {
         panel
             .chart
             .label(at(one), f64::INFINITY, &one.name, 11, MUTED);
@@ -436,6 +443,7 @@ fn label_published(panel: &mut FrontierPanel<'_>, published: &[Published]) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::plot::canvas::{Canvas, regular, text_width};
     use crate::plot::page::Page;
     use bench_harness::settings::LatencyDistribution;
     use bench_sweep::examples::example;
@@ -450,6 +458,37 @@ mod tests {
             page,
             ..Content::of(series)
         })
+    }
+
+    #[test]
+    fn a_name_does_not_stand_beside_the_cross_of_another_node() {
+        let result = |name: &str, median_ms| Published {
+            name: name.to_owned(),
+            median_ms,
+            msgs_per_op: 50.0,
+            ..best_known().remove(0)
+        };
+        // A millisecond is a pixel, so the name would just fit between the two crosses.
+        let gap = text_width("fastest", regular(11)) + 15.0;
+        let published = [result("fastest", 200.0), result("slower", 200.0 + gap)];
+        let axes = Axes {
+            left: 0,
+            top: 0,
+            width: 420,
+            height: 200,
+            x: Axis::linear(400.0),
+            y: Axis::linear(100.0),
+        };
+
+        let mut canvas = Canvas::default();
+        let mut panel = FrontierPanel {
+            chart: Chart::new(&mut canvas, axes),
+            which: FrontLatency::Median,
+            max_points: 10,
+        };
+        draw_published(&mut panel, &published);
+        label_published(&mut panel, &published);
+        assert!(panel.chart.labels.places()[0].left < 200.0);
     }
 
     #[test]
