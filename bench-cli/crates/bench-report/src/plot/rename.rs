@@ -22,7 +22,7 @@ pub struct Rename {
 
 impl Rename {
     /// Returns the new name, if this renames `old`.
-    fn new_name(&self, old: &str) -> Option<&str> {
+    pub(super) fn new_name(&self, old: &str) -> Option<&str> {
         let rest = self.text.strip_prefix(old)?.trim_start();
         let new = rest.strip_prefix('=')?.trim_start();
         (!new.is_empty()).then_some(new)
@@ -331,6 +331,7 @@ impl<'a> Renamer<'a> {
 
 #[cfg(test)]
 mod tests {
+    use bench_runner::options::batcher::BATCHER_VARIABLE;
     use bench_runner::options::value::Value;
     use bench_sweep::examples::{example, with_nodes};
     use bench_sweep::record::RunRecord;
@@ -449,6 +450,18 @@ mod tests {
                 .unwrap_err()
                 .contains("the same name")
         );
+    }
+
+    #[test]
+    fn a_forecast_is_renamed_with_its_suffix_which_is_not_repeated() {
+        let batcher = (BATCHER_VARIABLE.to_owned(), "50".to_owned());
+        let records = [example(50, 1).with(|record| record.run.env.push(batcher))];
+        for new in ["Star", "Star (forecast)"] {
+            let mut series = Series::group(&records);
+            let rename = format!("{} (forecast)={new}", series[0].name);
+            apply(&parsed(&[&rename]), &mut series).unwrap();
+            assert_eq!(series[0].name, "Star");
+        }
     }
 
     #[test]

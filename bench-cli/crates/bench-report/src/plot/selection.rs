@@ -331,10 +331,28 @@ impl<'a> Selection<'a> {
 
     /// Returns the name of the series that has `run`.
     pub(crate) fn name_of(&self, run: &RunRecord) -> Option<&str> {
+        Some(&self.series_of(run)?.series.name)
+    }
+
+    /// Returns the name of the series that has `run`, if one of `renames` has replaced all of it.
+    pub(crate) fn new_name_of(&self, run: &RunRecord, renames: &[Rename]) -> Option<&str> {
+        let shown = self.series_of(run)?;
+        let name = &shown.series.name;
+        let mut old_names = shown.aliases.iter();
+        old_names
+            .any(|old| {
+                renames
+                    .iter()
+                    .any(|rename| rename.new_name(old) == Some(name))
+            })
+            .then_some(name)
+    }
+
+    fn series_of(&self, run: &RunRecord) -> Option<&ShownSeries<'a>> {
         let has_run = |shown: &&ShownSeries<'_>| {
             (shown.extended().records.iter()).any(|own| std::ptr::eq(*own, run))
         };
-        Some(&self.shown.iter().find(has_run)?.series.name)
+        self.shown.iter().find(has_run)
     }
 
     fn records(&self) -> impl Iterator<Item = &'a RunRecord> {
@@ -401,12 +419,14 @@ pub(crate) fn has_named_limits(sweep: &Conclusions<'_>) -> bool {
 #[cfg(test)]
 mod tests {
     use bench_runner::options::value::Value;
+    use bench_sweep::analysis::conclusions::combined::Part;
     use bench_sweep::analysis::{SweepRuns, View, conclude};
-    use bench_sweep::examples::{example, with_nodes};
+    use bench_sweep::examples::{example, of_program, with_nodes};
     use bench_sweep::spec::Parameter;
     use node::StrategyKind;
 
     use super::*;
+    use crate::formats::markdown::comparison::designs;
 
     /// Returns the names that remain of two strategies with 5 and 25 nodes.
     fn shown(series: &str, renames: &[&str]) -> Result<Vec<String>, String> {
@@ -480,6 +500,29 @@ mod tests {
         };
         let selection = Selection::new(&conclusions, choices).unwrap();
         assert_eq!(selection.on_words.unwrap()[0].name, "Short");
+    }
+
+    #[test]
+    fn the_table_of_designs_follows_a_rename_of_the_name_in_the_figure() {
+        let sweeps = [50, 100].map(|timeout| SweepRuns::from_rows(&[of_program("node", timeout)]));
+        let parts = [("old.csv", &sweeps[0]), ("new.csv", &sweeps[1])].map(|(label, runs)| Part {
+            label,
+            runs,
+            axis: None,
+        });
+        let combined = Combined::new(&parts, View::new(&[]));
+        let renames = ["old=Go".parse().unwrap()];
+        let choices = Choices {
+            renames: &renames,
+            ..Choices::ALL
+        };
+        let selection = Selection::from_combined(&combined, choices).unwrap();
+
+        let table = designs(&combined, &selection, &renames);
+        assert!(
+            table.contains("| Go |") && table.contains("| new.csv |"),
+            "{table}"
+        );
     }
 
     #[test]

@@ -79,7 +79,14 @@ pub fn designs(combined: &Combined<'_>, selection: &Selection<'_>, renames: &[Re
             .runs
             .first()
             .filter(|record| record.run.strategy.is_some());
-        if let Some(name) = of_bundled.and_then(|record| selection.name_of(record)) {
+        let renamed = entry
+            .runs
+            .first()
+            .and_then(|record| selection.new_name_of(record, renames));
+        if let Some(name) = of_bundled
+            .and_then(|record| selection.name_of(record))
+            .or(renamed)
+        {
             name.clone_into(&mut row[0]);
         }
     }
