@@ -30,6 +30,8 @@ pub const LEFT: i32 = 64;
 pub const BELOW: i32 = 60;
 /// Pixels that a tick label may extend past the chart's right edge. A figure for a paper is cropped there.
 const MAX_PROTRUSION: i32 = 3;
+/// Pixels that the title of a vertical axis may extend past each of its ends. The figure's title may be just above.
+const MAX_TITLE_PROTRUSION: i32 = 12;
 /// Minimum pixels between labels of the horizontal axis. A label that would be closer is dropped.
 const LABEL_GAP: f64 = 6.0;
 /// Pixels between an axis and its tick labels.
@@ -465,7 +467,13 @@ impl Axes {
         [self.y.title.clone(), short]
             .into_iter()
             .find(fits)
-            .unwrap_or_else(|| shortened(&shorter, TITLE_FONT, f64::from(self.height + 30)))
+            .unwrap_or_else(|| {
+                shortened(
+                    &shorter,
+                    TITLE_FONT,
+                    f64::from(self.height + 2 * MAX_TITLE_PROTRUSION),
+                )
+            })
     }
 
     /// Chooses the ticks of the vertical axis that have room for a label. Powers of ten are kept longest.

@@ -240,6 +240,19 @@ fn a_limit_without_room_for_its_label_is_named_below_the_charts() {
     assert!(svg.find(label) > svg.rfind(">batch timeout (ms)<"), "{svg}");
 }
 
+#[test]
+fn the_title_of_a_short_axis_stays_below_that_of_the_figure() {
+    let design = Design {
+        name: "hub".to_owned(),
+        timeouts_ms: vec![2000],
+        base_ms: 50,
+        slope: 1,
+        messages: 1.0,
+    };
+    let page = Page::SCREEN.with_metrics("max".parse().unwrap());
+    draw(&[design], &[], page.with_log_y(true).with_chart_height(80));
+}
+
 proptest! {
     #![proptest_config(crate::props::config(24))]
 
