@@ -7,10 +7,11 @@ use std::time::SystemTime;
 use bench_runner::errln;
 use bench_runner::options::usage::UsageError;
 use bench_sweep::campaign::sweep::CSV_FILE;
+use bench_sweep::store::versions::Version;
 
 use super::output::artifacts::{CONFIRMATION, PARITY_TEXT};
 
-/// Lists the sweeps in `root/results` and `root`, by when their rows were written.
+/// Lists the sweeps in `root/results` and `root`, by when their rows were written. Archives do not count.
 fn by_age(root: &Path) -> Vec<(SystemTime, PathBuf)> {
     let mut found = Vec::new();
     for parent in [Path::new("results"), Path::new("")] {
@@ -26,7 +27,7 @@ fn by_age(root: &Path) -> Vec<(SystemTime, PathBuf)> {
                 .any(|name| folder.join(name).exists());
             let csv = fs::metadata(folder.join(CSV_FILE))
                 .ok()
-                .filter(|csv| csv.len() > 0 && !is_repetition);
+                .filter(|csv| csv.len() > 0 && !is_repetition && !Version::is_archive_in(&folder));
             found.extend(
                 csv.and_then(|csv| Some((csv.modified().ok()?, parent.join(entry.file_name())))),
             );

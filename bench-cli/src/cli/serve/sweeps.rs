@@ -8,8 +8,8 @@ use bench_sweep::campaign::sweep::{CSV_FILE, RUNS_FOLDER, StoredSweep};
 use bench_sweep::record::csv_file;
 use bench_sweep::record::distribution::LATENCIES_FILE;
 use bench_sweep::spec::file::SPEC_FILE;
-use bench_sweep::store::extension;
 use bench_sweep::store::folder::spec_in;
+use bench_sweep::store::{LEFTOVERS_FOLDER, extension};
 
 use crate::cli::output::artifacts::{REPORT, SUMMARY};
 
@@ -62,8 +62,8 @@ fn search(root: &Path, relative: &Path, depth: usize, entries: &mut Vec<Listed>)
     let mut folders: Vec<_> = folders
         .filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()))
         .map(|entry| entry.file_name())
-        // Skip the folder of the individual runs: it contains their output and logs, but no sweeps.
-        .filter(|name| name != RUNS_FOLDER)
+        // Skip the folders that contain the output and logs of runs, or what is left of them, but no sweeps.
+        .filter(|name| name != RUNS_FOLDER && name != LEFTOVERS_FOLDER)
         .collect();
     folders.sort();
     for name in folders {

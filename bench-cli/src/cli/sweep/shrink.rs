@@ -30,6 +30,7 @@ pub(super) fn find_dropped(
         if let Some(version) = history
             .earlier
             .iter()
+            .chain(&history.archives)
             .rfind(|version| selection.overlaps(&version.spec))
         {
             errln!(

@@ -1,6 +1,5 @@
 //! `--on slurm`: submits a sweep to a cluster, and follows its jobs.
 
-use std::fs;
 use std::num::NonZeroU32;
 use std::path::Path;
 use std::process::ExitCode;
@@ -17,8 +16,8 @@ use bench_sweep::campaign::{answer, merge, sweep};
 use bench_sweep::record::distribution::LATENCIES_FILE;
 use bench_sweep::record::{CAUSES_FILE, ROUTES_FILE, TALLIES_FILE};
 use bench_sweep::spec::file::SPEC_FILE;
-use bench_sweep::store::Session;
 use bench_sweep::store::folder::{self, ORIGIN_FILE};
+use bench_sweep::store::{Session, remove_entry};
 use clap::Args;
 
 use super::{SweepArgs, finish};
@@ -237,17 +236,10 @@ fn remove(directory: &Path) -> anyhow::Result<()> {
         SPEC_FILE,
     ]
     .map(|name| directory.join(name));
-    let own = own
-        .into_iter()
-        .chain(SlurmPaths(directory).of_slurm())
-        .chain([directory.join(SHARDS_FOLDER)]);
-    for path in own.filter(|path| path.exists()) {
-        let removed = if path.is_dir() {
-            fs::remove_dir_all(&path)
-        } else {
-            fs::remove_file(&path)
-        };
-        removed.with_context(|| format!("cannot remove {}", path.display()))?;
+    // The rows go last, so that they stay if a folder cannot be removed.
+    let paths = SlurmPaths(directory).of_slurm().into_iter();
+    for path in paths.chain([directory.join(SHARDS_FOLDER)]).chain(own) {
+        remove_entry(&path)?;
     }
     Ok(())
 }

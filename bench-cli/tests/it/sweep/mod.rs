@@ -7,6 +7,8 @@ mod bytes;
 mod damaged_files;
 mod disk;
 mod engines;
+#[cfg(linux)]
+mod file_faults;
 mod grid;
 #[cfg(simulated)]
 mod ignored_timeout;

@@ -113,6 +113,50 @@ fn a_sweep_with_dropped_timeouts_equals_one_that_never_had_them() {
 }
 
 #[test]
+fn an_archive_is_passed_over_unless_it_is_named() {
+    let place = Place::new();
+    let grid = format!("{SMALL} --name grid --runs 1 --batch-timeout 100,200");
+    sweep(&place, &format!("{grid},4000"), 0);
+    sweep(&place, "--name grid --drop-timeout 4000", 0);
+
+    let says = |command: &str, expected: &str| {
+        let output = bench(place.0.path(), command);
+        let screen = stdout(&output) + &stderr(&output);
+        assert!(screen.contains(expected), "{command}: {screen}");
+    };
+    says("compare", "results/grid is the only sweep");
+    says("plot grid --versions", "has no other version");
+    says("compare grid.v1 grid", "does not differ");
+
+    fs::remove_dir_all(place.path("results/grid")).unwrap();
+    says("plot", "there is no sweep");
+    sweep(&place, &grid, 0);
+    assert_eq!(records(&place.path("results/grid")).len(), 2);
+
+    fs::rename(place.path("results/grid.v1"), place.path("results/wide")).unwrap();
+    says("compare", "results/wide");
+}
+
+#[test]
+fn an_empty_folder_gets_no_version_with_a_timeout_that_is_not_listed() {
+    let place = Place::new();
+    let grid = format!("{SMALL} --name grid --runs 1 --batch-timeout 100,200");
+    sweep(&place, &format!("{grid},4000"), 0);
+    sweep(&place, "--name grid --drop-timeout 4000", 0);
+    // Earlier releases did not mark their archives.
+    let marked = place.path("results/grid.v1/version.toml");
+    let text = fs::read_to_string(&marked).unwrap();
+    fs::write(marked, text.replace("archive = true\n", "")).unwrap();
+
+    for (more, rows, is_reused) in [("", 2, false), (",4000", 3, true)] {
+        fs::remove_dir_all(place.path("results/grid")).unwrap();
+        let screen = sweep(&place, &format!("{grid}{more}"), 0);
+        assert_eq!(screen.contains("measured before"), is_reused, "{screen}");
+        assert_eq!(records(&place.path("results/grid")).len(), rows);
+    }
+}
+
+#[test]
 fn a_timeout_that_cannot_be_dropped_is_refused_with_the_reason() {
     let place = Place::new();
     sweep(

@@ -36,7 +36,19 @@ impl CsvFile {
         replace: bool,
         durable: bool,
     ) -> anyhow::Result<(CsvFile, Rows)> {
+        CsvFile::open_after(path, parameters, replace, durable, || Ok(()))
+    }
+
+    /// Like [`CsvFile::open`], but calls `prepare` as soon as the file is locked. If that fails, the rows stay.
+    pub(crate) fn open_after(
+        path: &Path,
+        parameters: ParameterColumns,
+        replace: bool,
+        durable: bool,
+        prepare: impl FnOnce() -> anyhow::Result<()>,
+    ) -> anyhow::Result<(CsvFile, Rows)> {
         let mut file = open_locked(path)?;
+        prepare()?;
         let (rows, parameters) = if replace {
             file.clear()?;
             (Rows::default(), parameters)

@@ -195,7 +195,9 @@ fn back_up(path: &Path) -> anyhow::Result<PathBuf> {
     let backup = names
         .find(|name| !name.exists())
         .context("there are too many backups")?;
-    fs::copy(path, &backup).with_context(|| format!("cannot write {}", backup.display()))?;
+    fs::read(path)
+        .and_then(|bytes| fs::write(&backup, bytes))
+        .with_context(|| format!("cannot write {}", backup.display()))?;
     Ok(backup)
 }
 

@@ -334,9 +334,12 @@ pub(crate) fn is_named_like_ours(file: &Path) -> bool {
     NAMES.contains(&name.strip_suffix(".new").unwrap_or(&name))
 }
 
-/// Lists the entries of a folder, except `.DS_Store` and the like. Empty if the folder is missing or unreadable.
+/// Lists the entries of a folder, except `.leftovers`, `.DS_Store` and the like. Empty if the folder is missing or
+/// unreadable.
 pub fn files_in(folder: &Path) -> Vec<PathBuf> {
-    listing::paths(folder)
+    let mut entries = listing::paths(folder);
+    entries.retain(|entry| !entry.ends_with(super::LEFTOVERS_FOLDER));
+    entries
 }
 
 /// Returns whether `folder` has one of the files that describe a sweep.
@@ -648,8 +651,10 @@ pub(crate) fn replace_plan(
     )
 }
 
-/// Removes the temporary files that [`replace_file`] has left in the folder of a sweep when its process was killed.
+/// Removes the temporary files that a killed command has left in the folder of a sweep.
 pub(super) fn remove_temporary_files(folder: &Path) {
+    removal::empty_trash(folder);
+    removal::empty_trash(&folder.join(RUNS_FOLDER));
     if !is_described(folder) {
         return;
     }

@@ -5,7 +5,7 @@ use std::path::Path;
 use bench_runner::text;
 use bench_source::TrackedFiles;
 
-use super::folder::{IGNORE_FILE, replace_file};
+use super::folder::{IGNORE_FILE, RUNS_FOLDER, replace_file};
 use crate::compat::EARLIER_IGNORE_FILES;
 
 const HEADING: &str = "# The working material of a sweep of bench-cli.";
@@ -40,6 +40,16 @@ pub(super) fn is_marked_as_measured_here(folder: &Path) -> bool {
 /// Like [`hide_from_git`], for a command that starts a node.
 pub(crate) fn mark_as_measured_here(folder: &Path) {
     write(folder, true);
+}
+
+/// Like [`mark_as_measured_here`], for a folder that has no `sweep.toml` yet. If the file cannot take the mark, the
+/// folder of the runs is the evidence.
+pub(crate) fn mark_as_begun_here(folder: &Path) {
+    mark_as_measured_here(folder);
+    if !is_marked_as_measured_here(folder) {
+        // The first run reports a folder that cannot be made.
+        let _ = std::fs::create_dir(folder.join(RUNS_FOLDER));
+    }
 }
 
 /// Writes the file into the folder of a sweep, unless the user has one there.

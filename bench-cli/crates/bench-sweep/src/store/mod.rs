@@ -19,7 +19,7 @@
 //! | `extension.toml` | `extension` |
 //! | `origin.toml`, `source.toml` | `origin` |
 //! | `.measured` | `receipts` |
-//! | `.measuring`, `.leftovers/` | `session` |
+//! | `.measuring`, `.leftovers/` | `session`; `.leftovers/removed/` belongs to `removal` |
 //! | `.gitignore` | `ignore` |
 //! | `version.toml`, the lock, the folders `NAME.vN` | `versions` |
 //! | `answer/answer.toml` | `manifest` |
@@ -64,9 +64,11 @@ pub mod versions;
 
 #[doc(hidden)]
 pub use self::ignore::{is_hidden_from_git, renew_ignore_file};
-pub(crate) use self::ignore::{is_own_ignore_file, mark_as_measured_here};
+pub(crate) use self::ignore::{is_own_ignore_file, mark_as_begun_here, mark_as_measured_here};
 pub(crate) use self::index::Index;
 pub(crate) use self::record::add_recorded_figures;
+#[doc(hidden)]
+pub use self::removal::remove_entry;
 #[doc(hidden)]
 pub use self::resume::OtherSettings;
 #[doc(hidden)]
@@ -82,5 +84,7 @@ pub(crate) const MAX_RUNS: usize = 1_000_000;
 
 /// Exists during a [`Session`], and names the record from which that has started.
 const SESSION_FILE: &str = ".measuring";
-/// Takes the working material of other sweeps, since no measurement is ever deleted.
-const LEFTOVERS_FOLDER: &str = ".leftovers";
+/// Takes the working material of other sweeps, since no measurement is ever deleted, and files that cannot be
+/// deleted.
+#[doc(hidden)]
+pub const LEFTOVERS_FOLDER: &str = ".leftovers";

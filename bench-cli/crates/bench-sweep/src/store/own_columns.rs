@@ -96,7 +96,8 @@ pub(super) fn back_up(root: &Path) -> anyhow::Result<()> {
         }
         copy = free_folder_beside(&copy);
     }
-    fs::copy(&file, &copy).with_context(|| format!("cannot write {}", copy.display()))?;
+    super::copy::copy_file(&file, &copy)
+        .with_context(|| format!("cannot write {}", copy.display()))?;
     errln!(
         "warning: rows of {} are replaced; {} keeps the columns that you have added",
         file.display(),

@@ -1,13 +1,19 @@
-//! Removes the answer of a sweep whose runs are replaced, but no file that the user has put there.
+//! Removes parts of a sweep, each in one step, and tells whether its answer has files that the user has put there.
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::Once;
 
 use anyhow::Context as _;
+use bench_runner::errln;
 
-use super::folder::{self, files_in};
+use super::LEFTOVERS_FOLDER;
+use super::folder::{self, IGNORE_FILE, files_in};
 use super::manifest::{FILE, FOLDER, is_claimed};
 use crate::analysis::runs::NodeVariant;
+
+/// The subfolder of [`LEFTOVERS_FOLDER`] in which folders are deleted.
+const TRASH_FOLDER: &str = "removed";
 
 const PARTS: [&str; 7] = [
     NodeVariant::CONTROLS_FOLDER,
@@ -77,10 +83,69 @@ fn is_stored_patch(file: &Path, sweep: &Path) -> bool {
 
 /// Removes the answer of `sweep`. The caller has checked that it has no [`foreign_files`].
 pub(crate) fn remove(sweep: &Path) -> anyhow::Result<()> {
-    let folder = sweep.join(FOLDER);
     if is_claimed(sweep) {
-        fs::remove_dir_all(&folder)
-            .with_context(|| format!("cannot remove {}", folder.display()))?;
+        remove_entry(&sweep.join(FOLDER))?;
     }
     Ok(())
+}
+
+/// Removes a file or a folder, if it exists. A folder is renamed before it is deleted, so that neither a kill nor a file
+/// of another user leaves half of it at `path`. What cannot be deleted stays in `.leftovers`, with a warning.
+///
+/// # Errors
+/// If `path` still exists.
+pub fn remove_entry(path: &Path) -> anyhow::Result<()> {
+    let cannot_remove = || format!("cannot remove {}", path.display());
+    match path.symlink_metadata() {
+        Ok(metadata) if metadata.is_dir() => {}
+        Ok(_) => return fs::remove_file(path).with_context(cannot_remove),
+        Err(_) => return Ok(()),
+    }
+
+    let parent = path.with_file_name("");
+    let trash = parent.join(LEFTOVERS_FOLDER).join(TRASH_FOLDER);
+    let aside = folder::free_folder_beside(&trash.join(path.file_name().unwrap_or_default()));
+    let is_aside = fs::create_dir_all(&trash).is_ok() && fs::rename(path, &aside).is_ok();
+    if is_aside && let Err(error) = fs::remove_dir_all(&aside) {
+        warn_once(&format!(
+            "cannot delete all of {}: {error}; the rest is now in {}",
+            path.display(),
+            trash.display()
+        ));
+    }
+    empty_trash(&parent);
+
+    // A full disk has no room for the trash folder.
+    if !is_aside {
+        fs::remove_dir_all(path).with_context(cannot_remove)?;
+    }
+    Ok(())
+}
+
+/// Removes the directory of a run, or leaves it with a warning, since no result depends on it.
+pub(crate) fn remove_logs(directory: &Path) {
+    if let Err(error) = remove_entry(directory) {
+        warn_once(&format!("{error:#}"));
+    }
+}
+
+/// Deletes what [`remove_entry`] has left of the entries of `parent`, as far as that is possible.
+pub(super) fn empty_trash(parent: &Path) {
+    let leftovers = parent.join(LEFTOVERS_FOLDER);
+    let trash = leftovers.join(TRASH_FOLDER);
+    if trash.exists() && fs::remove_dir_all(&trash).is_err() {
+        let _ = fs::write(trash.join(IGNORE_FILE), "*\n");
+    }
+    // This fails if the folder has anything else.
+    let _ = fs::remove_dir(leftovers);
+}
+
+/// Prints only the first warning, since the cause is usually the same for every run.
+fn warn_once(problem: &str) {
+    static WARNED: Once = Once::new();
+    WARNED.call_once(|| {
+        errln!(
+            "warning: {problem}. If a container has written these files, start it with --user \"$(id -u):$(id -g)\""
+        );
+    });
 }

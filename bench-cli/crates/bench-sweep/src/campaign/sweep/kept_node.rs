@@ -415,8 +415,8 @@ fn copy(program: &Path, folder: &Path) -> io::Result<Option<PathBuf>> {
     let folder = std::path::absolute(folder)?;
     fs::create_dir(&folder)?;
     let copy = folder.join(name);
-    fs::copy(program, &copy)
-        .map(|_| Some(copy))
+    crate::store::copy::copy_file(program, &copy)
+        .map(|()| Some(copy))
         .inspect_err(|_| {
             // Remove a partial copy, to leave disk space for results.
             let _ = fs::remove_dir_all(&folder);

@@ -12,15 +12,17 @@ use super::same_node::has_measured;
 use super::{CSV_FILE, Existing, Options, RUNS_FOLDER, SHARDS_FOLDER};
 use crate::analysis::FitRange;
 use crate::record::RunRecord;
-use crate::record::csv_file::{CsvFile, Rows};
+use crate::record::csv_file::CsvFile;
 use crate::record::distribution::LatencyFile;
 use crate::record::parameter_columns::ParameterColumns;
 use crate::spec::description::Build;
+use crate::spec::file::SPEC_FILE;
 use crate::spec::{Node, RunSpec, SweepSpec};
 use crate::store::attempts_table::AttemptsTable;
 use crate::store::origin::{Origin, store_provenance, stored_provenance};
 use crate::store::{
-    extension, folder, mark_as_measured_here, receipts, removal, replaced, series_names,
+    extension, folder, mark_as_begun_here, mark_as_measured_here, receipts, removal, replaced,
+    series_names,
 };
 
 /// The folder of a sweep, locked against other writers and ready to take new rows.
@@ -47,11 +49,31 @@ impl OpenFolder {
         let parameters = ParameterColumns::of(&spec.outline()?);
 
         // Opening `sweep.csv` takes the lock, so it must precede any removal. With `--force` it also empties that
-        // file, so that a crash in a later step cannot leave old rows under the new description.
+        // file, so that a crash in a later step cannot leave old rows under the new description. The rows go
+        // only once the node is readable, and the folders of the new runs are free.
         let replaces = options.existing == Existing::Replace;
         let is_durable = spec.backend().spawns_process();
-        let (csv, rows) = CsvFile::open(&csv_path, parameters.clone(), replaces, is_durable)?;
-        let mut warnings = clear_leftovers(&rows, options)?;
+        let mut warnings = Vec::new();
+        let (csv, rows) =
+            CsvFile::open_after(&csv_path, parameters.clone(), replaces, is_durable, || {
+                // This process holds the folder's lock, so any nodes still running in it are orphans.
+                warnings.extend(orphans::end(directory));
+                if replaces {
+                    keep_node(spec, options)?;
+                    removal::remove_entry(&directory.join(RUNS_FOLDER))?;
+                    removal::remove(directory)?;
+                }
+                Ok(())
+            })?;
+        if replaces {
+            replaced::remove(directory)?;
+        }
+        if let Some(line) = rows.torn_line {
+            warnings.push(format!(
+                "line {line} of {} was cut off; that run is repeated",
+                csv_path.display()
+            ));
+        }
 
         // Check that the spec and the node match the stored rows before `write_description` overwrites any file.
         let is_whole_grid = chosen.is_none();
@@ -104,6 +126,12 @@ impl OpenFolder {
     /// Writes the files that say which runs belong to the sweep, and which code has made them.
     fn write_description(&self, is_whole_grid: bool, options: &Options) -> anyhow::Result<()> {
         let directory = &options.directory;
+        // A new `sweep.toml` must never look as if git had brought it. One that git did bring is replaced before the mark.
+        let starts_node = self.pending.spec.backend().spawns_process();
+        if starts_node && !directory.join(SPEC_FILE).exists() {
+            mark_as_begun_here(directory);
+        }
+
         extension::replace(directory, self.pending.extension.as_ref())?;
         self.write_spec(is_whole_grid, options)?;
         if let Some(origin) = &self.pending.node.origin {
@@ -124,7 +152,7 @@ impl OpenFolder {
             store_provenance(source, directory, has_runs)?;
         }
 
-        if self.pending.spec.backend().spawns_process() {
+        if starts_node {
             mark_as_measured_here(directory);
         }
         Ok(())
@@ -182,33 +210,6 @@ fn create_directory(options: &Options) -> anyhow::Result<()> {
             options.directory.display()
         )
     })
-}
-
-/// Kills the nodes that a killed command has left running, and with `--force` removes the earlier sweep. Returns
-/// warnings about those nodes, and about a truncated line in `sweep.csv`.
-fn clear_leftovers(rows: &Rows, options: &Options) -> anyhow::Result<Vec<String>> {
-    let directory = &options.directory;
-    let mut warnings = Vec::new();
-    if let Some(line) = rows.torn_line {
-        warnings.push(format!(
-            "line {line} of {} was cut off; that run is repeated",
-            directory.join(CSV_FILE).display()
-        ));
-    }
-
-    // This process holds the folder's lock, so any nodes still running in it are orphans.
-    warnings.extend(orphans::end(directory));
-
-    if options.existing == Existing::Replace {
-        removal::remove(directory)?;
-        replaced::remove(directory)?;
-        let runs = directory.join(RUNS_FOLDER);
-        if runs.exists() {
-            fs::remove_dir_all(&runs)
-                .with_context(|| format!("cannot remove {}", runs.display()))?;
-        }
-    }
-    Ok(warnings)
 }
 
 /// Copies the program of `--bin` into the folder, so that all runs use one build even if the user rebuilds it meanwhile.

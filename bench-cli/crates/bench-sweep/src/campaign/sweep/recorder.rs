@@ -22,7 +22,7 @@ use crate::record::distribution::LatencyFile;
 use crate::record::{Measured, Outcome, RunRecord, Status};
 use crate::spec::Node;
 use crate::store::resume::ensure_not_rebuilt;
-use crate::store::{VERSION, receipts, replaced};
+use crate::store::{VERSION, receipts, removal, replaced};
 
 /// Writes records, and reports them to the observer.
 pub(super) struct Recorder<'a, O> {
@@ -158,8 +158,7 @@ impl<O: Observer> Recorder<'_, O> {
             self.csv.rewrite(&self.records)?;
         }
         if !kept {
-            fs::remove_dir_all(&job.directory)
-                .with_context(|| format!("cannot remove {}", job.directory.display()))?;
+            removal::remove_logs(&job.directory);
         }
         let record = self.records.last().expect("it was just added");
         self.observer.on(Event::Completed(index, record))?;

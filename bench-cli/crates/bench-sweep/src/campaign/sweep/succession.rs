@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use super::{CSV_FILE, Options, kept_node, stopping};
-use crate::spec::defaults::Inheritance;
+use crate::spec::defaults::{Inheritance, StoredDefaults};
 use crate::spec::parameter::BATCH_TIMEOUT;
 use crate::spec::{Node, Parameter, SweepSpec};
 use crate::store::attempts_table;
@@ -114,10 +114,14 @@ impl<'h> Succession<'h> {
             }
         }
 
-        // A command inherits no limits from an empty folder, so it resumes only a version with the limits that it names.
+        // A command inherits nothing from an empty folder, so it resumes only a version with the limits that it names,
+        // and without other timeouts.
+        let inherits_timeouts = stored.is_some() || history.version_being_replaced().is_some();
         succession.restored = history.moved_aside().find(|member| {
             let has_limits = stored.is_some() || member.spec.limits == wanted.spec.limits;
-            has_limits && wanted.can_resume(member)
+            has_limits
+                && wanted.can_resume(member)
+                && (inherits_timeouts || wanted.has_all_timeouts_of(member))
         });
         if has_flaw
             && succession.restored.is_none()
@@ -333,6 +337,18 @@ impl WantedRuns<'_> {
     fn can_resume(&self, member: &Member) -> bool {
         let has_seed = !self.has_seed || member.spec.seed == self.spec.seed;
         has_seed && self.repeats(member) && Flaw::find(&member.folder).is_none()
+    }
+
+    /// Returns whether the command asks for each timeout of `member`, apart from those that its source has had.
+    fn has_all_timeouts_of(&self, member: &Member) -> bool {
+        let Ok(Some(stored)) = StoredDefaults::read(&member.folder) else {
+            return false;
+        };
+        let asked = self.spec.grid.values(&Parameter::BatchTimeout);
+        let timeouts = member.spec.grid.values(&Parameter::BatchTimeout);
+        timeouts.iter().all(|timeout| {
+            asked.iter().any(|other| other.value == timeout.value) || stored.is_from_source(timeout)
+        })
     }
 
     /// Returns whether `member` claims the same code, engine and settings.

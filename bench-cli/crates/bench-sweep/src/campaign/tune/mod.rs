@@ -38,11 +38,10 @@ mod scenarios;
 mod space;
 
 use std::collections::HashSet;
-use std::fs;
 use std::num::NonZeroUsize;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context as _, ensure};
+use anyhow::ensure;
 use bench_harness::plural::count;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::usage::UsageError;
@@ -399,9 +398,9 @@ impl<'a> Tuner<'a> {
         }
         self.options.existing = Existing::Resume;
         self.options.preflight = false;
-        for check in earlier {
-            fs::remove_dir_all(&check)
-                .with_context(|| format!("cannot remove {}", check.display()))?;
+        // The last check goes first, since no check is found behind a missing one.
+        for check in earlier.iter().rev() {
+            crate::store::remove_entry(check)?;
         }
         self.take_attempts(match purpose {
             Purpose::Check => SweepRuns::read_folder(

@@ -136,7 +136,7 @@ impl StoredDefaults {
         Some(StoredFlag::Timeouts(ValueList(chosen.join(","))))
     }
 
-    fn is_from_source(&self, timeout: &Choice) -> bool {
+    pub(crate) fn is_from_source(&self, timeout: &Choice) -> bool {
         let is_former = self
             .former_timeouts_ms
             .iter()

@@ -1,10 +1,11 @@
-//! `--drop-timeout`: takes measured timeouts out of a grid, and keeps the earlier state as a version.
+//! `--drop-timeout`: takes measured timeouts out of a grid, and keeps the earlier state as an archive.
 
-use std::fs;
+use std::collections::HashSet;
+use std::hash::Hash;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-use anyhow::{Context as _, bail, ensure};
+use anyhow::{bail, ensure};
 use bench_runner::options::list::Choice;
 use bench_runner::options::usage::UsageError;
 use bench_runner::options::value_list::ValueList;
@@ -26,7 +27,7 @@ use crate::spec::{Parameter, SweepSpec};
 use crate::store::folder::{self, CSV_FILE, RUNS_FOLDER};
 use crate::store::versions::relocation::ensure_movable;
 use crate::store::versions::{History, IsReport};
-use crate::store::{Session, SweepFolder, attempts_table, extension};
+use crate::store::{Session, SweepFolder, attempts_table, extension, receipts, removal};
 
 /// The value of `--drop-timeout`. Unlike in `--batch-timeout`, a range without a step stands for every timeout in it.
 #[derive(Clone, Debug, Default)]
@@ -225,7 +226,7 @@ impl DroppedTimeouts {
         retain_timeouts(spec, |timeout| !self.timeouts.contains(timeout));
     }
 
-    /// Copies the sweep to its next version, and then removes the timeouts from it. Returns the folder of the copy.
+    /// Copies the sweep to an archive, and then removes the timeouts from it. Returns the folder of the copy.
     /// `wanted` is the spec of the command, and the caller holds the folder's lock.
     ///
     /// # Errors
@@ -238,13 +239,14 @@ impl DroppedTimeouts {
     ) -> anyhow::Result<PathBuf> {
         let directory = &history.latest;
         ensure_movable(directory, is_report)?;
-        let copy = history.next_folder();
-        history.archival(is_report).into_copy().execute(directory)?;
+        let copy = ensure_archived(history, is_report)?;
 
         let session = Session::begin(directory)?;
         session.back_up_own_columns()?;
-        let rows = self.remove_rows(directory)?;
-        self.remove_runs_beyond_grid(directory)?;
+        let rows = self.remove_runs(directory)?;
+        // A session that has lost a part does not outlast a kill, so the record must be saved before the plan changes.
+        session.save()?;
+        let session = Session::begin(directory)?;
 
         // `sweep.toml` comes last, so that a command that was killed before this point still finds the timeouts.
         let mut plan = extension::read(directory)?.unwrap_or_else(|| self.remaining.clone());
@@ -257,9 +259,9 @@ impl DroppedTimeouts {
         Ok(copy)
     }
 
-    /// Removes the runs with partitions at the timeouts. If a dropped run has failed, this also removes the control runs,
-    /// and the sweep repeats those that other failures need.
-    fn remove_runs_beyond_grid(&self, directory: &Path) -> anyhow::Result<()> {
+    /// Removes all runs at the timeouts, and returns the remaining rows of the grid. If a dropped run has failed, this
+    /// first removes the control runs, and the sweep repeats those that other failures need.
+    fn remove_runs(&self, directory: &Path) -> anyhow::Result<Vec<RunRecord>> {
         let removes_controls = self.failures > 0;
         for part in SweepFolder::on_disk(directory).parts_of_answer() {
             let is_emptied = match Purpose::of_folder(part.subfolder()) {
@@ -267,42 +269,40 @@ impl DroppedTimeouts {
                 _ => self.remove_rows(&part.path())?.is_empty(),
             };
             if is_emptied {
-                fs::remove_dir_all(part.path())
-                    .with_context(|| format!("cannot remove {}", part.path().display()))?;
+                removal::remove_entry(&part.path())?;
             }
         }
 
+        let rows = self.remove_rows(directory)?;
         attempts_table::forget(directory, |attempt| match attempt.purpose {
             Purpose::Control => removes_controls,
             _ => self.includes(&attempt.record),
-        })
+        })?;
+        Ok(rows)
     }
 
     /// Removes the runs at the timeouts from the tables in `folder`, and their logs. Returns the remaining rows.
     fn remove_rows(&self, folder: &Path) -> anyhow::Result<Vec<RunRecord>> {
+        let (dropped, kept): (Vec<_>, Vec<_>) = attempts::read(folder)?
+            .into_iter()
+            .partition(|attempt| self.includes(&attempt.record));
+        for attempt in &dropped {
+            remove_logs(folder, &attempt.record);
+        }
+        match (dropped.as_slice(), kept.as_slice()) {
+            ([], _) => {}
+            (_, []) => removal::remove_entry(&folder.join(ATTEMPTS_FILE))?,
+            _ => folder::replace_file(&folder.join(ATTEMPTS_FILE), &attempts::to_csv(&kept))?,
+        }
+
         let (dropped, kept): (Vec<RunRecord>, Vec<RunRecord>) = folder::records_in(folder)?
             .into_iter()
             .partition(|row| self.includes(row));
         if dropped.is_empty() {
             return Ok(kept);
         }
-
-        let mut replaced = attempts::read(folder)?;
-        for attempt in replaced
-            .extract_if(.., |attempt| self.includes(&attempt.record))
-            .collect::<Vec<_>>()
-        {
-            remove_logs(folder, &attempt.record)?;
-        }
-        let table_of_attempts = folder.join(ATTEMPTS_FILE);
-        if !replaced.is_empty() {
-            folder::replace_file(&table_of_attempts, &attempts::to_csv(&replaced))?;
-        } else if table_of_attempts.exists() {
-            fs::remove_file(table_of_attempts)?;
-        }
-
         for row in &dropped {
-            remove_logs(folder, row)?;
+            remove_logs(folder, row);
         }
         let parameters = ParameterColumns::of(dropped.iter().chain(&kept).map(|row| &row.run));
         LatencyFile::open(folder, parameters.clone(), false)?.rewrite(&kept)?;
@@ -312,21 +312,47 @@ impl DroppedTimeouts {
     }
 }
 
-/// Removes the directory of a run, which the earlier version has too.
-fn remove_logs(folder: &Path, row: &RunRecord) -> anyhow::Result<()> {
-    // The table may have been edited, so only a directory directly below `runs` counts.
-    let Some(run) = Path::new(&row.measured.log).parent() else {
-        return Ok(());
-    };
-    let directory = folder.join(run);
-    if run.parent() == Some(Path::new(RUNS_FOLDER))
-        && run.file_name().is_some()
-        && directory.is_dir()
+/// Returns an archive with the spec and all runs of the latest sweep. A drop that was killed has left one already.
+fn ensure_archived(history: &History, is_report: IsReport) -> anyhow::Result<PathBuf> {
+    let latest = &history.latest;
+    if let Some(archive) = history.archives.last()
+        && folder::spec_in(latest)?.as_ref() == Some(&archive.spec)
+        && let Ok(archived) = run_keys(&archive.folder)
+        && run_keys(latest)?.is_subset(&archived)
     {
-        fs::remove_dir_all(&directory)
-            .with_context(|| format!("cannot remove {}", directory.display()))?;
+        return Ok(archive.folder.clone());
     }
-    Ok(())
+
+    let archive = history.next_folder();
+    history.copy_as_archive(is_report).execute(latest)?;
+    Ok(archive)
+}
+
+/// Identifies the runs in `folder` by their figures, their seeds and their start times.
+fn run_keys(folder: &Path) -> anyhow::Result<HashSet<impl Eq + Hash + use<>>> {
+    let sweep = SweepRuns::read_so_far(folder)?;
+    let rows = sweep.attempts().into_iter().map(|attempt| attempt.record);
+    Ok(rows
+        .map(|row| {
+            (
+                receipts::fingerprint(row),
+                row.run.seed,
+                row.measured.started_at,
+            )
+        })
+        .collect())
+}
+
+/// Removes the directory of a run, which the archive has too.
+fn remove_logs(folder: &Path, row: &RunRecord) {
+    // The table may have been edited, so only a directory directly below `runs` counts.
+    if let Some(run) = Path::new(&row.measured.log).parent()
+        && run.parent() == Some(Path::new(RUNS_FOLDER))
+        && run.file_name().is_some()
+        && folder.join(run).is_dir()
+    {
+        removal::remove_logs(&folder.join(run));
+    }
 }
 
 fn list(timeouts: &[Choice]) -> String {

@@ -23,6 +23,8 @@ pub struct History {
     pub series: Option<String>,
     /// Oldest first.
     pub earlier: Vec<Member>,
+    /// The copies that `--drop-timeout` has left, oldest first.
+    pub archives: Vec<Member>,
     /// The last sweep of the series, if the user has named an earlier one.
     pub successor: Option<PathBuf>,
 }
@@ -65,6 +67,7 @@ impl History {
             latest,
             series,
             earlier: Vec::new(),
+            archives: Vec::new(),
             successor: None,
         };
         let siblings = history.siblings();
@@ -84,6 +87,9 @@ impl History {
                 .cmp(&order(&b.version))
                 .then(a.folder.cmp(&b.folder))
         });
+        (history.archives, history.earlier) = std::mem::take(&mut history.earlier)
+            .into_iter()
+            .partition(|member| Version::is_archive_in(&member.folder));
         // The user may name any version, and means those before it.
         if let Some(version) = version.filter(|version| {
             is_numbered(&file_name(&history.latest), version.number) || version.series.is_none()
@@ -208,9 +214,19 @@ impl History {
 
     /// Plans the move of the latest sweep to the [next folder](History::next_folder).
     pub(crate) fn archival(&self, is_report: IsReport) -> Relocation {
+        self.to_next_folder(false, is_report)
+    }
+
+    /// Plans a copy of the latest sweep in the [next folder](History::next_folder), as an archive.
+    pub(crate) fn copy_as_archive(&self, is_report: IsReport) -> Relocation {
+        self.to_next_folder(true, is_report).into_copy()
+    }
+
+    fn to_next_folder(&self, archive: bool, is_report: IsReport) -> Relocation {
         let version = Version {
             series: self.series.clone(),
             number: Some(self.next_number()),
+            archive,
             ..Version::read(&self.latest).unwrap_or_default()
         };
         Relocation::new(&self.latest, &self.next_folder(), version, is_report)
@@ -353,7 +369,7 @@ fn file_name(path: &Path) -> String {
         .into_owned()
 }
 
-fn is_numbered(name: &str, number: Option<u64>) -> bool {
+pub(super) fn is_numbered(name: &str, number: Option<u64>) -> bool {
     number.is_some_and(|number| name.ends_with(&format!(".v{number}")))
 }
 

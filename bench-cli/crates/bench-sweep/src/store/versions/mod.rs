@@ -1,7 +1,8 @@
 //! The versions of a sweep: one for each edit of its node.
 //!
 //! The latest is in the folder that the user names, such as `results/mine`. Earlier ones lie beside it, as `mine.v1`,
-//! `mine.v2` and so on. Sweeps without a name each have a folder of their own, and never move.
+//! `mine.v2` and so on. Sweeps without a name each have a folder of their own, and never move. The copy that
+//! `--drop-timeout` leaves is numbered in the same way, but is an *archive*, and no version.
 //!
 //! | module | its job |
 //! |---|---|

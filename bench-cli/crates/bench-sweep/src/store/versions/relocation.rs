@@ -4,6 +4,7 @@
 //! An earlier version comes back as a copy, since scripts and links may name its folder.
 //!
 //! The move is first written down in the locked folder. If it is killed halfway, the next command completes it.
+//! If it fails, it is taken back.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -18,7 +19,7 @@ use crate::store::copy::{STAGING_FOLDER, copy_atomically};
 use crate::store::folder::{
     self, CONFIRM_FOLDER, CSV_FILE, IGNORE_FILE, RUNS_FOLDER, read_toml, replace_file,
 };
-use crate::store::{is_own_ignore_file, manifest};
+use crate::store::{is_own_ignore_file, manifest, remove_entry};
 
 const JOURNAL_FILE: &str = ".moving";
 
@@ -81,18 +82,37 @@ impl Relocation {
         if !locked.join(JOURNAL_FILE).exists() {
             return Ok(());
         }
-        read_toml::<Relocation>(&locked.join(JOURNAL_FILE))?
-            .map_or(Ok(()), |begun| begun.execute(locked))
+        let Some(begun) = read_toml::<Relocation>(&locked.join(JOURNAL_FILE))? else {
+            return Ok(());
+        };
+        match begun.finish(locked) {
+            // The move was taken back, and this command may not need it.
+            Err(_) if !locked.join(JOURNAL_FILE).exists() => Ok(()),
+            finished => finished,
+        }
     }
 
-    pub(crate) fn execute(&self, locked: &Path) -> anyhow::Result<()> {
+    pub(crate) fn execute(mut self, locked: &Path) -> anyhow::Result<()> {
+        // What is there already is neither replaced nor taken back.
+        let [_, to] = self.folders(locked)?;
+        self.entries
+            .retain(|entry| to.join(entry).symlink_metadata().is_err());
+        self.finish(locked)
+    }
+
+    fn finish(&self, locked: &Path) -> anyhow::Result<()> {
         let [from, to] = self.folders(locked)?;
         let moved = self
             .begin(locked, self.entries.len())
             .and_then(|()| self.version.write(&to));
+        if moved.is_err() {
+            // If this fails too, the journal stays, and the next command tries again.
+            let _ = self.take_back(locked);
+        }
         moved.with_context(|| {
             format!(
-                "cannot move {} to {}; give another --out or --name",
+                "cannot {} {} to {}; give another --out or --name",
+                if self.is_copy { "copy" } else { "move" },
                 from.display(),
                 to.display()
             )
@@ -112,9 +132,13 @@ impl Relocation {
     /// Writes the move down, and moves its first `count` entries. Tests stop it after each.
     pub fn begin(&self, locked: &Path, count: usize) -> anyhow::Result<()> {
         let [from, to] = self.folders(locked)?;
-        fs::create_dir_all(&to)?;
         replace_file(&locked.join(JOURNAL_FILE), &toml::to_string(self)?)?;
-        for (index, entry) in self.entries.iter().enumerate().take(count) {
+        fs::create_dir_all(&to)?;
+        if self.version.archive {
+            // Not even half of an archive may pass for a sweep.
+            self.version.write(&to)?;
+        }
+        for entry in self.entries.iter().take(count) {
             if from.join(entry).symlink_metadata().is_err()
                 || to.join(entry).symlink_metadata().is_ok()
             {
@@ -122,17 +146,32 @@ impl Relocation {
             }
             if self.is_copy {
                 copy_atomically(&from.join(entry), &to.join(entry), &to)?;
-                continue;
+            } else {
+                fs::rename(from.join(entry), to.join(entry))?;
             }
-            fs::rename(from.join(entry), to.join(entry)).inspect_err(|_| {
-                // Nothing has moved, as from a folder that is a disk of its own.
-                if index == 0 {
-                    let _ = fs::remove_file(locked.join(JOURNAL_FILE))
-                        .and_then(|()| fs::remove_dir(&to));
-                }
-            })?;
         }
         Ok(())
+    }
+
+    /// Puts back the entries that have moved, or removes their copies.
+    fn take_back(&self, locked: &Path) -> anyhow::Result<()> {
+        let [from, to] = self.folders(locked)?;
+        for entry in self.entries.iter().rev() {
+            let (original, new) = (from.join(entry), to.join(entry));
+            if original.symlink_metadata().is_err() && new.symlink_metadata().is_ok() {
+                fs::rename(new, original)?;
+            } else if self.is_copy {
+                remove_entry(&new)?;
+            }
+        }
+        if self.version.archive {
+            remove_entry(&to.join(VERSION_FILE))?;
+        }
+
+        if from == locked.canonicalize()? {
+            let _ = fs::remove_dir(to);
+        }
+        remove_entry(&locked.join(JOURNAL_FILE))
     }
 
     pub fn entry_count(&self) -> usize {
@@ -164,15 +203,11 @@ pub(crate) fn ensure_movable(directory: &Path, is_report: IsReport) -> anyhow::R
 
 /// Removes the files of a sweep that has no finished run.
 pub(crate) fn discard(directory: &Path, is_report: IsReport) -> anyhow::Result<()> {
-    for entry in own_entries(directory, is_report) {
-        let removed = if entry.is_dir() {
-            fs::remove_dir_all(&entry)
-        } else {
-            fs::remove_file(&entry)
-        };
-        removed.with_context(|| format!("cannot remove {}", entry.display()))?;
-    }
-    Ok(())
+    // While these files remain, what a kill leaves is a sweep of this machine that lacks nothing.
+    const LAST: [&str; 3] = [CSV_FILE, SPEC_FILE, IGNORE_FILE];
+    let mut entries = own_entries(directory, is_report);
+    entries.sort_by_key(|entry| LAST.iter().position(|name| entry.ends_with(name)));
+    entries.iter().try_for_each(|entry| remove_entry(entry))
 }
 
 /// Lists the entries of `directory` that belong to its sweep. `sweep.toml` comes last, since it marks the others as ours.

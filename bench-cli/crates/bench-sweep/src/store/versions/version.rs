@@ -5,6 +5,7 @@ use std::path::Path;
 use bench_source::Commit;
 use serde::{Deserialize, Serialize};
 
+use super::history::is_numbered;
 use crate::store::folder::{self, read_toml, replace_file};
 use crate::store::origin::Origin;
 
@@ -25,6 +26,9 @@ pub struct Version {
     pub challenge: Option<String>,
     /// The value of `--label`, if a command on this very code had one.
     pub label: Option<String>,
+    /// Whether this is the copy that `--drop-timeout` has left; see [`Version::is_archive_in`].
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub archive: bool,
     pub git: Option<Commit>,
 }
 
@@ -33,8 +37,17 @@ impl Version {
     pub fn read(folder: &Path) -> Option<Version> {
         let version: Version = read_toml(&folder.join(VERSION_FILE)).ok()??;
         let is_complete = version.latest_since_us.is_some()
+            || version.archive
             || version.series.is_some() && version.number.is_some();
         is_complete.then_some(version)
+    }
+
+    /// Returns whether `folder` is an archive, which commands pass over unless the user names it. Under another name
+    /// than `NAME.vN`, an archive is an ordinary sweep again.
+    pub fn is_archive_in(folder: &Path) -> bool {
+        Version::read(folder).is_some_and(|version| {
+            version.archive && is_numbered(&folder.to_string_lossy(), version.number)
+        })
     }
 
     /// Returns whether `folder` has a `version.toml` that bench-cli wrote, even if it was cut off or merged since.
@@ -99,6 +112,7 @@ impl Version {
             digest,
             challenge: self.challenge.clone().or(stored.challenge),
             label: self.label.clone().or(stored.label),
+            archive: false,
             git,
         };
         latest.write(folder)

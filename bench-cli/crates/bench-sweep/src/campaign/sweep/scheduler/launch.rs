@@ -1,7 +1,7 @@
 //! Prepares the directory of a run, and holds the run until its group begins.
 
+use std::fs;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
 use anyhow::Context as _;
 use bench_harness::schedule::Plan;
@@ -11,6 +11,7 @@ use bench_runner::runner::{PLAN_FILE, budget, hold};
 
 use super::{Job, Schedule};
 use crate::engine::{Backend, Execute, RunRequest};
+use crate::store::remove_entry;
 
 /// Keeps a run from beginning its operations, until this value is dropped.
 pub(super) struct Hold(PathBuf);
@@ -73,10 +74,7 @@ pub(super) fn grant_all_cores(job: &Job) -> anyhow::Result<()> {
 }
 
 /// Creates or empties a directory, so that old result files are not mistaken for those of the new run.
-fn make_empty(directory: &Path) -> io::Result<()> {
-    match fs::remove_dir_all(directory) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-        _ => {}
-    }
-    fs::create_dir_all(directory)
+fn make_empty(directory: &Path) -> anyhow::Result<()> {
+    remove_entry(directory)?;
+    Ok(fs::create_dir_all(directory)?)
 }
