@@ -124,7 +124,7 @@ fn describe_several(misses: &[Miss<'_>], straight: Option<RangeInclusive<f64>>) 
     let labels = distinct(misses.iter().map(|miss| miss.bend.quantile.label()));
     let name = |miss: &Miss<'_>| match labels[..] {
         [_] => miss.name.to_owned(),
-        _ => format!("{}, {}", miss.name, miss.bend.quantile.label()),
+        _ => format!("the {} of {}", miss.bend.quantile.label(), miss.name),
     };
     let subject = match labels[..] {
         [label] => format!("The lines of the {label}"),
@@ -133,7 +133,7 @@ fn describe_several(misses: &[Miss<'_>], straight: Option<RangeInclusive<f64>>) 
 
     let distances = misses
         .iter()
-        .map(|miss| format!("{} at {} ({})", miss.distance(), miss.at, name(miss)));
+        .map(|miss| format!("{} at {} for {}", miss.distance(), miss.at, name(miss)));
     let finding = format!("{subject} are off by {}.", short_list(distances.collect()));
     let Some(range) = straight else {
         return finding;
@@ -141,7 +141,7 @@ fn describe_several(misses: &[Miss<'_>], straight: Option<RangeInclusive<f64>>) 
 
     let slopes = misses.iter().filter_map(|miss| {
         let fit = miss.bend.fit_within(&range)?;
-        Some(format!("{} ({})", slope_without_margin(&fit), name(miss)))
+        Some(format!("{} for {}", slope_without_margin(&fit), name(miss)))
     });
     let clause = format!("their slopes are {}", short_list(slopes.collect()));
     format!("{finding} {}", misses[0].within(&range, &clause))
@@ -243,7 +243,7 @@ mod tests {
         let remark = said(&records.concat()).unwrap();
         assert!(
             remark.starts_with("The lines of the median are off by ")
-                && remark.ends_with("From 500 to 2000 ms, their slopes are 4.00 (tree) and 1.00 (hub) (--fit-range 500..2000)."),
+                && remark.ends_with("From 500 to 2000 ms, their slopes are 4.00 for tree and 1.00 for hub (--fit-range 500..2000)."),
             "{remark}"
         );
     }

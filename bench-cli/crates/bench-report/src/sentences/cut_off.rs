@@ -107,7 +107,7 @@ fn finding(affected: &[Affected<'_, '_>], names_series: bool) -> String {
                 .filter(|series| place(&series.cut_off) == *shared)
                 .map(|series| series.shown.series.name.clone())
                 .collect();
-            *shared = format!("{shared} ({})", series_names(&names));
+            *shared = format!("{shared} for {}", series_names(&names));
         }
     }
 
@@ -166,7 +166,7 @@ fn settled_slopes(affected: &[Affected<'_, '_>]) -> Option<String> {
             cut_off::time_limit(curve).as_secs()
         );
         if affected.len() > 1 {
-            slope += &format!(" ({})", curve.series().name);
+            slope += &format!(" for {}", curve.series().name);
         }
         slopes.push(slope);
     }
@@ -257,7 +257,7 @@ mod tests {
         let Remark { text, commands } = remark(&records.concat(), true).unwrap();
         assert!(
             text.contains(
-                "from 1000 ms on (tree) and from 2000 ms on (direct), so these slopes are"
+                "from 1000 ms on for tree and from 2000 ms on for direct, so these slopes are"
             ),
             "{text}"
         );
