@@ -110,3 +110,7 @@ pub use strategy::tree::TreeGrid;
 pub use time::Time;
 pub use timer_queue::{Deadline, TimerQueue};
 pub use values::{Value, Values};
+
+/// A hash of this crate's source files, by which a sweep tells the runs of two revisions of the node apart.
+#[doc(hidden)]
+pub const REVISION: &str = env!("NODE_REVISION");

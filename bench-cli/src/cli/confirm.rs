@@ -148,6 +148,9 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     if confirm::is_another_build(&recorded, &directory)? {
         warnings.push(Warning::another_build());
     }
+    warnings.extend(Warning::several_revisions(
+        recorded.records.iter().chain(&records),
+    ));
     outln!(
         "{}\n",
         confirmation::sheet(&confirmations).text(0, output::width())

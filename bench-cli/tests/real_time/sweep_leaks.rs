@@ -8,8 +8,6 @@ use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use crate::common::built_node;
-
 /// The resident memory and the file descriptors of a process.
 #[derive(Clone, Copy, Debug)]
 struct Holding {
@@ -65,8 +63,6 @@ fn many_runs_leave_nothing_behind() {
     // The path of the copy identifies this test's processes.
     let bench: PathBuf = place.path().join("bench-cli");
     fs::copy(assert_cmd::cargo::cargo_bin!("bench-cli"), &bench).expect("a copy");
-    let node = built_node();
-    fs::copy(&node, place.path().join("glomers-node")).expect("a built node: cargo build");
     let mut sweep = Command::new(&bench)
         .args([
             "sweep",

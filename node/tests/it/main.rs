@@ -16,6 +16,7 @@ mod log_example;
 mod memory;
 mod process;
 mod props;
+mod revision;
 mod sim;
 mod stalls;
 mod storage;

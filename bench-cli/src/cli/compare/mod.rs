@@ -274,6 +274,7 @@ pub(super) fn warn_of_runs(sweeps: &[(String, Vec<Series<'_>>)], fit_range: FitR
     for (label, series) in sweeps {
         for warning in [
             Warning::timing(series),
+            Vec::from_iter(Warning::mixed_revisions(series)),
             Warning::outliers(series, fit_range),
         ]
         .iter()

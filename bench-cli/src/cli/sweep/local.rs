@@ -12,7 +12,9 @@ use bench_sweep::spec::parameter::BATCH_TIMEOUT;
 use bench_sweep::store::versions::{History, Lock, Version};
 use bench_sweep::store::{SweepFolder, folder};
 
+use bench_sweep::analysis::Series;
 use bench_sweep::analysis::plan::{NextSteps, SweepRequest};
+use bench_sweep::analysis::warning::Warning;
 use bench_sweep::campaign::answer;
 use bench_sweep::campaign::sweep::EarlyStop;
 use bench_sweep::campaign::sweep::succession::ignored_parameter;
@@ -304,6 +306,9 @@ impl LocalSweep {
     ) -> anyhow::Result<()> {
         let directory = &self.options.directory;
         if let Some(shard) = self.options.shard {
+            if let Some(warning) = Warning::mixed_revisions(&Series::group(&sweep.records)) {
+                errln!("warning: {warning}");
+            }
             // A shard has too few runs for plots, and many shards would be drawing at once.
             screen.note(&format!(
                 "shard {shard}: {} in {}; bench-cli merge {} puts the shards together",

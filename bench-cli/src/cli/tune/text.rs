@@ -144,7 +144,8 @@ pub(super) fn print_answer(
     extent: Extent,
 ) {
     let series = Series::group(&found.searched.records);
-    let warnings = [Warning::fallbacks(&series), Warning::of_nodes(&series)].concat();
+    let mut warnings = [Warning::fallbacks(&series), Warning::of_nodes(&series)].concat();
+    warnings.extend(Warning::several_revisions(&found.searched.records));
     print_details(&sentences(&warnings), MAX_WARNING_ROWS, extent);
     let limits = spec
         .limits

@@ -3,7 +3,6 @@
 use std::fs;
 use std::time::{Duration, SystemTime};
 
-use bench_sweep::record::columns::to_the_second;
 use bench_sweep::record::{RunRecord, Status};
 
 use crate::common::{self, Place, bench, cat, fake, stderr, stdout};
@@ -198,44 +197,6 @@ fn slow_a_sweep_is_not_resumed_with_another_build_of_the_node() {
     assert!(sweep(&[]).status().unwrap().success());
     assert_eq!(fs::read(place.path("out.v1/sweep.csv")).unwrap(), before);
     assert!(place.records().iter().all(RunRecord::is_ok));
-}
-
-#[test]
-fn resuming_runs_that_are_older_than_bench_cli_warns() {
-    let place = Place::new();
-    let args = [
-        "sweep",
-        "--engine",
-        "simulated",
-        "--out",
-        "out",
-        "--time-limit",
-        "1s",
-        "--batch-timeouts",
-        "50",
-    ];
-    let sweep = || {
-        place
-            .bench(&args)
-            .args(["--repetitions", "1"])
-            .output()
-            .unwrap()
-    };
-    assert!(sweep().status.success());
-    assert!(stderr(&sweep()).contains("the runs are done already"));
-    let csv = place.path("out/sweep.csv");
-    let text = fs::read_to_string(&csv).unwrap().replace(
-        &to_the_second(place.records()[0].measured.started_at.unwrap()),
-        "2001-02-03T04:05:06Z",
-    );
-    fs::write(&csv, text).unwrap();
-    let warned = sweep();
-    assert_eq!(warned.status.code(), Some(0), "{}", stderr(&warned));
-    assert!(
-        stderr(&warned).contains("the stored runs began at 2001-02-03T04:05:06Z"),
-        "{}",
-        stderr(&warned)
-    );
 }
 
 fn timeless(place: &Place) -> Vec<RunRecord> {

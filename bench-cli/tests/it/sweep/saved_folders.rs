@@ -74,10 +74,10 @@ fn a_sweep_without_sweep_toml_opens_and_resumes() {
     // A sweep of an older release resumes, with a warning.
     let resumed = resume(&[]);
     done(&resumed);
-    let said = stderr(&resumed);
+    let said = stdout(&resumed);
     assert!(
         said.contains(
-            "warning: the stored runs began at 2026-11-27T01:34:44Z with bench-cli 0.1.0, and"
+            "warning: tree: the runs mix revisions of the bundled node (21 runs of an unknown one, "
         ),
         "{said}"
     );
@@ -142,7 +142,7 @@ fn shards_of_an_earlier_version_are_merged() {
     let args = "sweep --spec out --out out --shard 1/2 --repetitions 3";
     let said = stderr(&bench(place.0.path(), args));
     assert!(
-        said.contains("with bench-cli 0.1.0, and new ones are made with"),
+        said.contains("mix revisions of the bundled node (2 runs of an unknown one, 1 run of "),
         "{said}"
     );
 }

@@ -265,7 +265,7 @@ fn engine(record: &RunRecord) -> String {
         _ if record.is_simulated() => "simulated by bench-cli",
         _ => "measured in real time by bench-cli",
     };
-    let version = record.measured.engine_version.split('+').next();
+    let version = record.measured.version_of_engine().split('+').next();
     format!("{how} {}", version.unwrap_or_default())
         .trim_end()
         .to_owned()

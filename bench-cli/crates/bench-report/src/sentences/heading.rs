@@ -39,7 +39,10 @@ pub fn engine_name(engine: EngineKind) -> String {
 /// Names the engine of `record` with its version, for the settings of a report.
 pub(crate) fn engine_and_version(record: &RunRecord) -> String {
     if record.run.has_engine() && record.run.engine == EngineKind::Embedded {
-        format!("bench-cli {} in real time", record.measured.engine_version)
+        format!(
+            "bench-cli {} in real time",
+            record.measured.version_of_engine()
+        )
     } else {
         record.engine()
     }

@@ -79,11 +79,11 @@ impl Warning {
             .partition(|record| record.run.node == Node::Bundled);
         let mut engines: BTreeSet<_> = programs
             .iter()
-            .map(|record| (record.run.engine, record.measured.engine_version.as_str()))
+            .map(|record| (record.run.engine, record.measured.version_of_engine()))
             .collect();
         // A suffix such as `+sim1` is the revision of the simulated kernel, which the bundled node does not need.
         for record in bundled {
-            let (engine, version) = (record.run.engine, record.measured.engine_version.as_str());
+            let (engine, version) = (record.run.engine, record.measured.version_of_engine());
             let is_known = engines.iter().any(|(known_engine, known_version)| {
                 *known_engine == engine && known_version.split('+').next() == Some(version)
             });

@@ -2,7 +2,9 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::SystemTime;
 
 use anyhow::{Context as _, anyhow, ensure};
 use bench_harness::settings::NodeCommand;
@@ -20,6 +22,13 @@ pub const NODE_COMMAND: &str = "node";
 /// Whether the current executable can be spawned as runner and node; set by [`declare_startable`].
 static IS_STARTABLE: AtomicBool = AtomicBool::new(false);
 
+/// The path and modification time of the current executable, as [`Programs::of_process`] first saw them.
+static OWN_FILE: OnceLock<(PathBuf, Option<SystemTime>)> = OnceLock::new();
+
+fn modified(file: &Path) -> Option<SystemTime> {
+    file.metadata().and_then(|file| file.modified()).ok()
+}
+
 /// Declares that the current executable handles bench-cli's subcommands when a sweep spawns it.
 pub fn declare_startable() {
     IS_STARTABLE.store(true, Ordering::Relaxed);
@@ -30,24 +39,25 @@ pub fn declare_startable() {
 pub struct Programs {
     /// The bench-cli executable, whose `test` command is the embedded runner. Defaults to the current one.
     pub bench_cli: PathBuf,
-    /// The path of the bundled node's own executable, which need not exist.
+    /// An executable to start as the bundled node, in place of `bench-cli node`. Empty by default, and ignored if it
+    /// does not exist.
     pub node: PathBuf,
     /// The value of `--maelstrom`, if given.
     pub maelstrom: Option<PathBuf>,
 }
 
 impl Programs {
-    /// Uses the current executable as bench-cli, and `glomers-node` next to it as the bundled node.
+    /// Uses the current executable as bench-cli and as the bundled node. A `glomers-node` next to it is not used,
+    /// because it may be of another build.
     ///
     /// # Errors
     /// If the path of the current executable is unknown.
     pub fn of_process() -> io::Result<Programs> {
         let bench_cli = std::env::current_exe()?;
-        let node =
-            bench_cli.with_file_name(format!("glomers-node{}", std::env::consts::EXE_SUFFIX));
+        OWN_FILE.get_or_init(|| (bench_cli.clone(), modified(&bench_cli)));
         Ok(Programs {
             bench_cli,
-            node,
+            node: PathBuf::new(),
             maelstrom: None,
         })
     }
@@ -127,7 +137,7 @@ impl Programs {
         Ok(command)
     }
 
-    /// Returns the command that starts the bundled node: `glomers-node` if it exists, else `bench-cli node`.
+    /// Returns the command that starts the bundled node: [`Programs::node`] if it exists, else `bench-cli node`.
     ///
     /// # Errors
     /// If bench-cli is needed but not [startable](Programs::startable).
@@ -142,5 +152,42 @@ impl Programs {
             args,
             env: Vec::new(),
         })
+    }
+
+    /// Returns the revision of the bundled node for a `run` that has just ended. It is unknown if the run has started
+    /// another build than this process: a program that the caller has named, or a bench-cli that was replaced since.
+    pub(crate) fn node_revision(&self, run: &RunSpec) -> Option<&'static str> {
+        if run.node != Node::Bundled {
+            return None;
+        }
+        let is_this_build = !run.backend().spawns_process() || self.starts_own_node();
+        is_this_build.then_some(node::REVISION)
+    }
+
+    fn starts_own_node(&self) -> bool {
+        let is_own_file = OWN_FILE
+            .get()
+            .is_some_and(|(path, time)| *path == self.bench_cli && *time == modified(path));
+        is_own_file && !is_executable(&self.node)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_runner::options::engine::EngineKind;
+
+    use super::*;
+
+    #[test]
+    fn a_node_that_the_caller_names_is_started_and_has_no_known_revision() {
+        let in_real_time = RunSpec::of(EngineKind::Embedded, Node::Bundled);
+        let simulated = RunSpec::of(EngineKind::Simulated, Node::Bundled);
+        let mut programs = Programs::of_process().unwrap();
+        assert_eq!(programs.node_revision(&in_real_time), Some(node::REVISION));
+
+        programs.node = "/bin/sh".into();
+        assert_eq!(programs.bundled().unwrap().bin, programs.node);
+        assert_eq!(programs.node_revision(&in_real_time), None);
+        assert_eq!(programs.node_revision(&simulated), Some(node::REVISION));
     }
 }

@@ -21,6 +21,7 @@ mod missing;
 pub mod parameter_columns;
 pub mod results;
 pub(crate) mod results_edn;
+mod revision;
 mod routes;
 #[doc(hidden)]
 pub mod saved_output;
@@ -63,6 +64,7 @@ pub use routes::ROUTES_FILE;
 
 pub(crate) use self::load::Load;
 pub(crate) use self::missing::MaybeMissing;
+pub(crate) use self::revision::with_node_revision;
 use crate::spec::RunSpec;
 use crate::spec::backend::Backend;
 
@@ -94,7 +96,7 @@ pub struct Measured {
     /// The clock that the run actually used, since a simulated run may fall back to real time. `None` in
     /// files that predate the `clock` column.
     pub clock: Option<ClockKind>,
-    /// The version of the engine; empty if it is not known.
+    /// The version of the engine; empty if it is not known. For the bundled node, it ends with the node's revision.
     pub engine_version: String,
     /// The version of bench-cli that executed the run.
     pub bench_version: String,
@@ -198,7 +200,7 @@ impl RunRecord {
         if !self.run.has_engine() {
             return String::new();
         }
-        let engine = format!("{} {}", self.run.engine, self.measured.engine_version);
+        let engine = format!("{} {}", self.run.engine, self.measured.version_of_engine());
         format!("{}{}", engine.trim_end(), self.fallback_suffix())
     }
 

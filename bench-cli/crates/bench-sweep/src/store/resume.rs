@@ -11,7 +11,6 @@ use bench_runner::options::batcher::BATCHER_VARIABLE;
 use bench_runner::options::list::Choice;
 use jiff::Timestamp;
 
-use super::VERSION;
 use crate::record::RunRecord;
 use crate::record::columns::to_the_second;
 use crate::spec::run::ConfigurationId;
@@ -316,30 +315,6 @@ pub(crate) fn ensure_not_rebuilt(
     )
 }
 
-/// Returns a warning if bench-cli, and thus the bundled node, was modified after the first recorded run
-/// started. This is not an error, because an upgrade should not cost the user a sweep.
-pub(crate) fn upgraded(
-    program: &Path,
-    records: &[RunRecord],
-    retry_failed: bool,
-) -> anyhow::Result<Option<String>> {
-    let Some((first, modified)) = modified_since(program, records, retry_failed)? else {
-        return Ok(None);
-    };
-    let (before, now) = (&first.measured.bench_version, VERSION);
-    let column = if before == now {
-        "started_at"
-    } else {
-        "bench_version"
-    };
-    Ok(Some(format!(
-        "the stored runs began at {} with bench-cli {before}, and new ones are made with bench-cli \
-         {now} of {}; its node may behave differently. The column {column} tells them apart",
-        to_the_second(first.measured.started_at.unwrap_or_default()),
-        to_the_second(modified)
-    )))
-}
-
 /// If `program` was modified after the earliest finished run started, returns that run and the modification
 /// time.
 fn modified_since<'a>(
@@ -519,23 +494,6 @@ mod tests {
         assert!(modified(1000, &failed, false).is_err());
         assert_eq!(modified(1000, &failed, true), Ok(()));
         assert_eq!(modified(1000, &[], false), Ok(()));
-        // The bundled node comes with bench-cli, which users upgrade.
-        let said = upgraded(program.path(), &records, false).unwrap().unwrap();
-        assert!(
-            said.contains(&format!(
-                "began at {first} with bench-cli {VERSION}, and new ones"
-            )),
-            "{said}"
-        );
-        assert!(said.contains("The column started_at"), "{said}");
-        let older = records
-            .map(|record| record.with(|record| record.measured.bench_version = "0.0.9".into()));
-        let said = upgraded(program.path(), &older, false).unwrap().unwrap();
-        assert!(
-            said.contains("bench-cli 0.0.9, ") && said.contains("column bench_version"),
-            "{said}"
-        );
-        assert_eq!(upgraded(program.path(), &failed, true).unwrap(), None);
     }
 
     #[test]

@@ -5,6 +5,7 @@ mod batcher;
 mod ignored_timeout;
 mod loss;
 mod outlier;
+mod revisions;
 #[cfg(test)]
 mod tests;
 mod timing;
@@ -61,6 +62,7 @@ impl Warning {
                 .iter()
                 .flat_map(|series| series.records.iter().copied()),
         ));
+        warnings.extend(Warning::mixed_revisions(measured));
         warnings.extend(Warning::unread_timeouts(series));
         warnings.extend(series.iter().filter_map(Warning::retries_behind_batcher));
         for curve in curves {

@@ -246,3 +246,30 @@ fn a_counter_shows_its_batch_timeout_in_messages_alone() {
     assert!(is_warned([8.0, 8.1, 7.9]));
     assert!(!is_warned([8.0, 4.0, 2.0]));
 }
+
+#[test]
+fn series_that_mix_revisions_of_the_bundled_node_share_one_warning() {
+    let row = |strategy: node::StrategyKind, repetition, version: &str| {
+        example(100, repetition).with(|record| {
+            record.run.strategy = Some(strategy);
+            record.measured.engine_version = version.to_owned();
+        })
+    };
+    let about_versions = |records: &[RunRecord]| {
+        let mut warnings = messages(records);
+        warnings.retain(|warning| warning.contains("engine_version"));
+        warnings
+    };
+    let (hub, tree) = (node::StrategyKind::Hub, node::StrategyKind::Tree);
+
+    let mut records = vec![row(hub, 1, "1"), row(hub, 2, "1"), row(tree, 1, "1+node.a")];
+    assert_eq!(about_versions(&records), [""; 0]);
+
+    records.extend([row(hub, 3, "1+node.b"), row(tree, 2, "1+node.b")]);
+    let warnings = about_versions(&records);
+    assert_eq!(warnings.len(), 1, "{warnings:?}");
+    assert!(
+        warnings[0].contains("(2 runs of an unknown one, 1 run of a, 2 runs of b)"),
+        "{warnings:?}"
+    );
+}

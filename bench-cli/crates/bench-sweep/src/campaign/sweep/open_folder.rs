@@ -97,10 +97,6 @@ impl OpenFolder {
         open.update_series_names(directory)?;
         folder::add_distributions(&mut open.records, directory);
         open.write_description(is_whole_grid, options)?;
-
-        if let Some(warning) = &open.pending.node.upgrade_warning {
-            open.warnings.push(format!("warning: {warning}"));
-        }
         Ok(open)
     }
 
@@ -134,7 +130,7 @@ impl OpenFolder {
 
         extension::replace(directory, self.pending.extension.as_ref())?;
         self.write_spec(is_whole_grid, options)?;
-        if let Some(origin) = &self.pending.node.origin {
+        if let Some(origin) = &self.pending.origin {
             origin.write(directory)?;
         }
 
@@ -185,7 +181,7 @@ impl OpenFolder {
             table.former_timeouts_ms.insert(ms);
         }
 
-        let node_digest = match &self.pending.node.origin {
+        let node_digest = match &self.pending.origin {
             Some(origin) => origin.node_digest(),
             None if self.pending.spec.node == Node::Bundled => None,
             None => Origin::claimed(directory)?.and_then(|origin| origin.node_digest()),

@@ -3,13 +3,14 @@
 use anyhow::{Context as _, bail};
 
 use super::open_folder::ensure_usable_folder;
-use super::same_node::{CheckedNode, check_node, origin_of_source};
+use super::same_node::{check_node, origin_of_source};
 use super::siblings::recorded_by_siblings;
 use super::{CSV_FILE, CannotResume, Existing, Options};
 use crate::record::RunRecord;
 use crate::record::csv_file::{self, Rows};
 use crate::spec::{RunSpec, SweepSpec};
 use crate::store::integrity::Flaw;
+use crate::store::origin::Origin;
 use crate::store::resume::{self, Remaining};
 use crate::store::{extension, folder};
 
@@ -22,7 +23,8 @@ pub(super) struct PendingRuns {
     pub remaining: Remaining,
     /// How many runs were asked for.
     pub planned: usize,
-    pub node: CheckedNode,
+    /// The content of `origin.toml`, if that file needs writing.
+    pub origin: Option<Origin>,
 }
 
 /// The spec of a command, joined with the one that its folder has stored.
@@ -92,14 +94,14 @@ impl PendingRuns {
         let done_by_siblings = resume::ended_runs(&of_siblings, retries_failed);
         wanted_runs.retain(|run| !done_by_siblings.contains_key(&run.identity()));
 
-        let node = check_node(&spec, source_origin, records, options)?;
+        let origin = check_node(&spec, source_origin, records, options)?;
 
         Ok(PendingRuns {
             spec,
             extension,
             planned: wanted_runs.len(),
             remaining: resume::remaining(wanted_runs, records, retries_failed),
-            node,
+            origin,
         })
     }
 }

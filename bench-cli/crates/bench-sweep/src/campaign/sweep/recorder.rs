@@ -19,7 +19,7 @@ use crate::engine::child::{LOG_FILE, latest_store};
 use crate::record::attempts::{Replaced, RetryReason};
 use crate::record::csv_file::CsvFile;
 use crate::record::distribution::LatencyFile;
-use crate::record::{Measured, Outcome, RunRecord, Status};
+use crate::record::{Measured, Outcome, RunRecord, Status, with_node_revision};
 use crate::spec::Node;
 use crate::store::resume::ensure_not_rebuilt;
 use crate::store::{VERSION, receipts, removal, replaced};
@@ -252,6 +252,7 @@ impl<O: Observer> Recorder<'_, O> {
         } = &completed.finished;
         let was_never_launched =
             completed.finished.is_slow_start && outcome.status() == Status::TimedOut;
+        let node_revision = self.options.programs.node_revision(&job.run);
         Measured {
             status: outcome.status(),
             reason: Outcome::reason(outcome).to_owned(),
@@ -266,7 +267,7 @@ impl<O: Observer> Recorder<'_, O> {
             } else {
                 job.run.backend().clock()
             }),
-            engine_version: self.engine_version.clone(),
+            engine_version: with_node_revision(&self.engine_version, node_revision),
             host: host(),
             bench_version: VERSION.to_owned(),
             started_at: Some(completed.started_at),

@@ -14,22 +14,16 @@ use crate::store::folder::has_runs_of_answer;
 use crate::store::origin::{Origin, stored_provenance};
 use crate::store::resume;
 
-/// A node that may add runs to a folder.
-pub(super) struct CheckedNode {
-    /// The content of `origin.toml`, which identifies the node's build, if that file needs writing.
-    pub origin: Option<Origin>,
-    /// A warning that another release of the bundled node has made the earlier runs.
-    pub upgrade_warning: Option<String>,
-}
-
 /// Fails if the user's node has changed since it made `records`. A node that is built from a source has been checked
 /// already, by [`origin_of_source`], whose result is `source_origin`.
+///
+/// Returns the content of `origin.toml`, which identifies the node's build, if that file needs writing.
 pub(super) fn check_node(
     spec: &SweepSpec,
     source_origin: Option<Origin>,
     records: &[RunRecord],
     options: &Options,
-) -> anyhow::Result<CheckedNode> {
+) -> anyhow::Result<Option<Origin>> {
     let directory = &options.directory;
     let retries_failed = options.existing == Existing::RetryFailed;
     let has_source = source_origin.is_some();
@@ -45,7 +39,6 @@ pub(super) fn check_node(
     };
 
     let stored = Origin::claimed(directory)?;
-    let mut upgrade_warning = None;
     match (&of_users_node, &stored) {
         _ if has_source => {}
         (Some(current), Some(stored)) if stored.has_same_node(current) == Some(true) => {}
@@ -53,16 +46,14 @@ pub(super) fn check_node(
             let file = script.as_deref().unwrap_or(&program);
             resume::ensure_not_rebuilt(file, records, retries_failed)?;
         }
-        (None, _) => upgrade_warning = resume::upgraded(&program, records, retries_failed)?,
+        // An upgrade should not cost the user a sweep. Each row tells the revision of the bundled node.
+        (None, _) => {}
     }
 
     let runs_one_program = spec.backend().spawns_process() && !has_source;
     let program = runs_one_program.then_some(program.as_path());
     let is_empty = !has_measured(directory, records);
-    Ok(CheckedNode {
-        origin: origin_to_write(options, program, of_users_node, stored, is_empty)?,
-        upgrade_warning,
-    })
+    origin_to_write(options, program, of_users_node, stored, is_empty)
 }
 
 /// Returns whether the folder has any run, either among the `rows` of its grid or in its subfolder `answer`.
