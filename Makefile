@@ -185,7 +185,7 @@ lint: ## Check formatting and lints as CI does
 	$(CARGO) clippy --locked --workspace --all-targets -- -D warnings
 
 # The latest release.
-RELEASED ?= 660d3480
+RELEASED ?= 44c18cde
 
 .PHONY: api
 api: ## Fail if a public Rust item of RELEASED has changed (needs cargo-public-api and jq)

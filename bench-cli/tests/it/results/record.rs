@@ -5,9 +5,9 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use super::truth::{CORRECT, FLAGS, NEVER_RESENDS, answer, status};
+use super::truth::{CORRECT, FLAGS, NEVER_RESENDS, answer, status, status_and_screen};
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, fixtures};
+use crate::common::{Place, fixtures, records};
 
 const RECORD: [&str; 3] = ["sweep.toml", "sweep.csv", "all-runs.csv"];
 
@@ -133,6 +133,39 @@ fn slow_a_sweep_of_660d3480_with_controls_of_new_seeds_keeps_its_safe_patch() {
     assert_eq!(status(place, "plot out"), 0);
     assert_eq!(answer(place, "out"), released);
     assert_resumes_unchanged(place, &record);
+}
+
+#[test]
+fn a_sweep_of_44c18cde_keeps_its_fit_range_and_its_dropped_timeout() {
+    let place = &unpack("dropped-44c18cde.tar.gz");
+    let read = |name: &str| fs::read_to_string(place.path(name)).unwrap();
+    let [record, before_drop] = ["out", "out.v1"].map(|folder| read_record(place, folder));
+    let fits = read("out/fits.csv");
+    let rows = place.records();
+
+    for command in ["plot out", "plot out.v1", "sweep --out out"] {
+        let (status, screen) = status_and_screen(place, command);
+        assert_eq!(status, 0, "{command}");
+        assert!(screen.contains("fitted on 100–400 ms"), "{screen}");
+        assert!(!screen.contains("warning"), "{screen}");
+    }
+    assert_eq!(read_record(place, "out"), record);
+    assert_eq!(read("out/fits.csv"), fits);
+
+    fs::create_dir(place.path("clone")).unwrap();
+    for (name, text) in RECORD.iter().zip(&record) {
+        fs::write(place.path("clone").join(name), text).unwrap();
+    }
+    for folder in ["out", "clone"] {
+        let (status, screen) = status_and_screen(place, &format!("sweep --out {folder} --runs 3"));
+        assert_eq!(status, 0);
+        assert!(screen.contains("fitted on 100–400 ms"), "{screen}");
+        assert!(screen.contains("mix revisions"), "{screen}");
+        let resumed = records(&place.path(folder));
+        assert_eq!((&resumed[..10], resumed.len()), (&rows[..], 15));
+    }
+    assert_eq!(read_record(place, "out.v1"), before_drop);
+    assert!(!place.path("out.v2").exists());
 }
 
 #[test]
