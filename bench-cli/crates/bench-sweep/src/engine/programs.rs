@@ -47,8 +47,8 @@ pub struct Programs {
 }
 
 impl Programs {
-    /// Uses the current executable as bench-cli and as the bundled node. A `glomers-node` next to it is not used,
-    /// because it may be of another build.
+    /// Uses the current executable as bench-cli and as the bundled node. A `glomers-node` next to it may be of another
+    /// build, and is only used if this executable cannot be [started](Programs::startable).
     ///
     /// # Errors
     /// If the path of the current executable is unknown.
@@ -142,10 +142,15 @@ impl Programs {
     /// # Errors
     /// If bench-cli is needed but not [startable](Programs::startable).
     pub fn bundled(&self) -> anyhow::Result<NodeCommand> {
-        let (bin, args) = if is_executable(&self.node) {
-            (self.node.clone(), Vec::new())
-        } else {
-            (self.startable()?.to_owned(), vec![NODE_COMMAND.to_owned()])
+        let neighbour = self
+            .bench_cli
+            .with_file_name(format!("glomers-node{}", std::env::consts::EXE_SUFFIX));
+        let (bin, args) = match self.startable() {
+            _ if is_executable(&self.node) => (self.node.clone(), Vec::new()),
+            Ok(bench_cli) => (bench_cli.to_owned(), vec![NODE_COMMAND.to_owned()]),
+            // A program that uses the library may have no other way to start the node.
+            Err(_) if is_executable(&neighbour) => (neighbour, Vec::new()),
+            Err(error) => return Err(error),
         };
         Ok(NodeCommand {
             bin,
@@ -168,7 +173,7 @@ impl Programs {
         let is_own_file = OWN_FILE
             .get()
             .is_some_and(|(path, time)| *path == self.bench_cli && *time == modified(path));
-        is_own_file && !is_executable(&self.node)
+        is_own_file && self.startable().is_ok() && !is_executable(&self.node)
     }
 }
 
@@ -182,6 +187,7 @@ mod tests {
     fn a_node_that_the_caller_names_is_started_and_has_no_known_revision() {
         let in_real_time = RunSpec::of(EngineKind::Embedded, Node::Bundled);
         let simulated = RunSpec::of(EngineKind::Simulated, Node::Bundled);
+        declare_startable();
         let mut programs = Programs::of_process().unwrap();
         assert_eq!(programs.node_revision(&in_real_time), Some(node::REVISION));
 
