@@ -30,7 +30,7 @@ use bench_sweep::analysis::{
 use bench_sweep::gate::{Gate, GatedSweep, regression};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Limits, Names, Parameter};
-use bench_sweep::store::origin::have_same_node;
+use bench_sweep::store::origin::have_same_code_and_launch;
 use clap::{Args, ValueEnum};
 
 use self::screen::Screen;
@@ -323,7 +323,7 @@ pub(super) fn report(
         labels.iter().cloned().zip(groups.clone()).collect();
     warn_of_runs(&named, combined.fit_range());
     for (other, label) in stored.iter().zip(labels).skip(1) {
-        if have_same_node(&stored[0], other) {
+        if have_same_code_and_launch(&stored[0], other) {
             errln!(
                 "note: {} and {label} measured the same build of the node",
                 labels[0]

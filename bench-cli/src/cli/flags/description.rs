@@ -423,7 +423,7 @@ impl DescriptionArgs {
     }
 
     /// Converts the flags alone into a layer of the description.
-    fn flags(
+    pub(crate) fn flags(
         &self,
         settings: &SettingsArgs,
         limits: &LimitArgs,

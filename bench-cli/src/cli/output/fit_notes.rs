@@ -1,6 +1,7 @@
 //! The notes on fitted lines that name a sweep's folder: its stored range, and the commands that improve its lines.
 
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use bench_report::formats::markdown;
 use bench_report::plot::Selection;
@@ -9,6 +10,7 @@ use bench_report::sentences::next_steps::{self, Described};
 use bench_runner::errln;
 use bench_runner::output::wrap::wrapped;
 use bench_sweep::analysis::{Conclusions, FitRange};
+use bench_sweep::spec::Limits;
 
 use super::{as_argument, invocation, prose_width, width};
 
@@ -30,6 +32,7 @@ impl<'c, 'a> InFolder<'c, 'a> {
     fn command(
         &self,
         advise: impl FnOnce(&Conclusions<'_>, Described<'_>) -> Option<String>,
+        as_typed: fn(&str, Option<&Path>) -> String,
     ) -> Option<String> {
         let spec = self.conclusions.runs().spec.as_ref()?;
         let (folder, start) = as_argument(&self.folder, Some(spec));
@@ -38,7 +41,7 @@ impl<'c, 'a> InFolder<'c, 'a> {
             folder: Some(&folder),
         };
         let command = advise(self.conclusions, described)?;
-        Some(invocation::as_typed(&command, start.as_deref()))
+        Some(as_typed(&command, start.as_deref()))
     }
 }
 
@@ -91,14 +94,31 @@ pub(crate) fn cut_off_in_markdown(
 
 fn cut_off_remark(selection: &Selection<'_>, sweeps: &[InFolder<'_, '_>]) -> Option<Remark> {
     Remark::new(selection, |index, time_limit| {
-        sweeps[index]
-            .command(|conclusions, sweep| next_steps::longer_runs(conclusions, sweep, time_limit))
+        sweeps[index].command(
+            |conclusions, sweep| longer_runs(conclusions, sweep, time_limit),
+            invocation::as_typed_for_any_engine,
+        )
     })
+}
+
+fn longer_runs(
+    conclusions: &Conclusions<'_>,
+    sweep: Described<'_>,
+    time_limit: Duration,
+) -> Option<String> {
+    let mut command = next_steps::longer_runs(conclusions, sweep, time_limit)?;
+    // The limits of the challenges apply unasked only to runs of their length, and a gate may need them.
+    if invocation::has_gate() && sweep.spec.limits.is_empty() {
+        for (name, value) in Limits::flags(conclusions.limits()) {
+            command += &format!(" --{name} {value}");
+        }
+    }
+    Some(command)
 }
 
 /// Formats the command that adds longer timeouts to a grid without a trend. Empty if that would not help.
 pub(crate) fn longer_timeouts(sweep: &InFolder<'_, '_>) -> String {
-    let command = sweep.command(next_steps::longer_timeouts);
+    let command = sweep.command(next_steps::longer_timeouts, invocation::as_typed);
     command
         .map(|command| format!("To add longer timeouts:\n  {command}\n"))
         .unwrap_or_default()
@@ -108,7 +128,7 @@ pub(crate) fn longer_timeouts(sweep: &InFolder<'_, '_>) -> String {
 pub(crate) fn missing_grids(sweeps: &[InFolder<'_, '_>]) -> String {
     let mut text = String::new();
     for sweep in sweeps {
-        if let Some(command) = sweep.command(next_steps::missing_grid) {
+        if let Some(command) = sweep.command(next_steps::missing_grid, invocation::as_typed) {
             let sentence = format!(
                 "{} has no grid yet, and so no line, since it was made with --answer-only. To add the grid:",
                 sweep.folder.display()

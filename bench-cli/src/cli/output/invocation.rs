@@ -1,10 +1,13 @@
 //! Builds commands that the user can paste into a shell, for example to resume a sweep.
+//!
+//! Advice that restates a command edits the typed words, so that no flag is lost. No command is rebuilt from its spec.
+//! The steps that reports show too only name a stored sweep and what to add, and get the typed gates in [`as_typed`].
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use bench_runner::options::command_line::{end_of_flags, with_flags, without_options};
+use bench_runner::options::command_line::{end_of_flags, values_of, with_flags, without_options};
 use bench_runner::options::shell;
 use bench_runner::options::usage::PROGRAM;
 use bench_sweep::spec::{Parameter, SweepSpec, command};
@@ -12,6 +15,8 @@ use bench_sweep::store::folder::free_folder_beside;
 
 /// The flags that name the output folder.
 pub(super) const FOLDER_FLAGS: [&str; 4] = ["--out", "--output", "-o", "--name"];
+
+const GATE_FLAG: &str = "--fail-if";
 
 /// Returns the shell-quoted path by which the user started this program, which need not be on `PATH`.
 ///
@@ -28,7 +33,19 @@ pub(crate) fn program() -> String {
 /// Replaces the leading `bench-cli` of a command with the path by which the user started the program. If
 /// `start` is given, the returned command first changes to that directory.
 pub(crate) fn as_typed(text: &str, start: Option<&Path>) -> String {
-    let text = &with_kept_flags(text);
+    from_directory(&with_kept_flags(text, ""), start)
+}
+
+/// Like [`as_typed`], for a command whose `--spec` supplies the path of Maelstrom, so that the user can add an engine.
+pub(crate) fn as_typed_for_any_engine(text: &str, start: Option<&Path>) -> String {
+    from_directory(&with_kept_flags(text, "--maelstrom"), start)
+}
+
+pub(crate) fn has_gate() -> bool {
+    !values_of(&command_line(), GATE_FLAG).is_empty()
+}
+
+fn from_directory(text: &str, start: Option<&Path>) -> String {
     let Some(start) = start else {
         return with_program(text, &program());
     };
@@ -52,7 +69,7 @@ pub(crate) fn keep_flags(words: &[String]) {
     KEPT_FLAGS.get_or_init(|| words.as_chunks().0.to_vec());
 }
 
-fn with_kept_flags(command: &str) -> String {
+fn with_kept_flags(command: &str, except: &str) -> String {
     let mut command = command.to_owned();
     if !["sweep", "tune", "confirm"]
         .iter()
@@ -61,8 +78,15 @@ fn with_kept_flags(command: &str) -> String {
         return command;
     }
     for pair in KEPT_FLAGS.get().into_iter().flatten() {
-        if !command.contains(&format!(" {} ", pair[0])) {
+        if pair[0] != except && !command.contains(&format!(" {} ", pair[0])) {
             command = format!("{command} {}", shell::join(pair));
+        }
+    }
+    if command.starts_with(&format!("{PROGRAM} sweep "))
+        && !command.contains(&format!(" {GATE_FLAG}"))
+    {
+        for condition in values_of(&command_line(), GATE_FLAG) {
+            command = format!("{command} {GATE_FLAG} {}", shell::quote(&condition));
         }
     }
     command
@@ -93,11 +117,21 @@ pub(crate) struct Commands {
     pub restart: String,
     /// The advice that adds the command's values as further series, if they would replace stored ones.
     pub add_series: Option<String>,
+    words: Vec<String>,
 }
 
 impl Commands {
     /// Derives both commands from the command line `words`, whose output folder is `directory`.
     pub fn new(words: impl IntoIterator<Item = OsString>, directory: &Path) -> Commands {
+        Commands::with_inherited(words, directory, Vec::new())
+    }
+
+    /// Like [`Commands::new`], for a command that has `inherited` flags from its folder, which a new folder lacks.
+    pub fn with_inherited(
+        words: impl IntoIterator<Item = OsString>,
+        directory: &Path,
+        inherited: Vec<String>,
+    ) -> Commands {
         let words = words
             .into_iter()
             .map(|word| word.to_string_lossy().into_owned())
@@ -106,46 +140,51 @@ impl Commands {
             without_flags(&words, &["--force", "--retry-failed"]),
             &FOLDER_FLAGS,
         );
+        let restart = with_flags(restart, inherited);
         Commands {
             resume: resume(&words, directory),
             restart: shell::join(&with_output_dir(restart, &free_folder_beside(directory))),
             add_series: None,
+            words,
         }
     }
 
-    /// Derives the alternatives to a refused command from its spec, `wanted`, because its words leave out all that it has
-    /// taken from the `stored` sweep in `folder`. Both commands end with `other_flags`, which no spec has.
-    pub fn with_stored_sweep(
-        self,
+    /// Adds the advice to keep the values of the `stored` sweep in `folder` beside those of `wanted`, if that is all
+    /// that the two differ in.
+    pub fn with_series(
+        mut self,
         wanted: &SweepSpec,
         stored: &SweepSpec,
         folder: &Path,
-        other_flags: &[String],
     ) -> Commands {
-        let complete = |command: String| {
-            let command = format!("{command} {}", shell::join(other_flags));
-            as_typed(command.trim_end(), None)
+        let Some(lists) = wanted.lists_adding_series(stored) else {
+            return self;
         };
 
-        let add_series = wanted.command_adding_series(stored, folder).map(|command| {
-            let introduction = match &wanted.replaced_values(stored)[..] {
-                [(Parameter::Strategy, before, now)] => {
-                    format!("{} has only {before}. To add {now}", folder.display())
-                }
-                [(_, _, now)] => format!("To add {now} as a series"),
-                _ => "To add these values as series".to_owned(),
-            };
-            format!("{introduction}:\n  {}", complete(command))
-        });
-        Commands {
-            restart: complete(wanted.command_for_new_folder(
-                stored,
-                folder,
-                &free_folder_beside(folder),
-            )),
-            add_series,
-            ..self
+        let mut words = self.words.clone();
+        for list in &lists {
+            let flag = command::parameter_flag(&list.parameter, &list.all);
+            // Of several `--param` with one name, the last counts.
+            if !matches!(list.parameter, Parameter::User(_)) {
+                words = without_options(words, &[&flag[0]]);
+            }
+            words = with_flags(words, flag);
         }
+
+        let introduction = match &lists[..] {
+            [list] if list.parameter == Parameter::Strategy => {
+                format!(
+                    "{} has only {}. To add {}",
+                    folder.display(),
+                    list.stored,
+                    list.added
+                )
+            }
+            [list] => format!("To add {} as a series", list.added),
+            _ => "To add these values as series".to_owned(),
+        };
+        self.add_series = Some(format!("{introduction}:\n  {}", resume(&words, folder)));
+        self
     }
 }
 

@@ -1,14 +1,16 @@
 //! A sweep, or one of its shards, that this process executes.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use bench_runner::errln;
+use bench_runner::options::engine::EngineKind;
 use bench_runner::options::shell;
 use bench_runner::options::usage::random_seed;
 use bench_runner::output::terminal;
 use bench_sweep::campaign::sweep::{self, End, Ended, Existing, Options, SweepResult};
 use bench_sweep::spec::description::Description;
 use bench_sweep::spec::parameter::BATCH_TIMEOUT;
+use bench_sweep::store::extension::{self, TypedGrid};
 use bench_sweep::store::versions::{History, Lock, Version};
 use bench_sweep::store::{SweepFolder, folder};
 
@@ -19,9 +21,9 @@ use bench_sweep::campaign::answer;
 use bench_sweep::campaign::sweep::EarlyStop;
 use bench_sweep::campaign::sweep::succession::ignored_parameter;
 
-use bench_sweep::spec::defaults::includes_default_timeouts;
+use bench_sweep::spec::defaults::{Inheritance, includes_default_timeouts};
 use bench_sweep::spec::shard::Shard;
-use bench_sweep::spec::{Node, Parameter, SweepSpec};
+use bench_sweep::spec::{Node, Parameter, RunSpec, SweepSpec};
 use bench_sweep::supervise::stop::Stop;
 
 use super::narration::Narration;
@@ -46,6 +48,8 @@ const SHARD_SEED: u64 = 1;
 /// What the flags of `sweep` ask for.
 pub(super) struct LocalSweep {
     pub spec: SweepSpec,
+    /// See [`SweepRequest::other_rows`].
+    pub other_rows: Vec<RunSpec>,
     pub options: Options,
     pub commands: Commands,
     /// The folder of the whole sweep, of which a shard has a subfolder.
@@ -56,8 +60,6 @@ pub(super) struct LocalSweep {
     /// Describes this version of the user's node. `None` for a shard and for the bundled node.
     pub version: Option<Version>,
     pub earlier: Option<Earlier>,
-    /// The advice on the measured timeouts that the user's list leaves out.
-    pub offer_to_drop: Option<String>,
     _lock: Option<Lock>,
 }
 
@@ -106,17 +108,21 @@ impl OutputFolder {
     }
 
     /// Returns the commands to suggest if the sweep of `spec` ends early, or is refused.
-    fn commands(&self, args: &SweepArgs, spec: &SweepSpec) -> Commands {
-        let commands = Commands::new(std::env::args_os(), &self.whole);
-        let takes_stored_flags = args.existing() != Existing::Replace && self.shard.is_none();
+    fn commands(&self, args: &SweepArgs, spec: &SweepSpec, inheritance: &Inheritance) -> Commands {
+        let mut inherited = inheritance.taken_words();
+        if let Some(path) = args
+            .description
+            .engine
+            .recalled()
+            .filter(|_| spec.engine == EngineKind::Maelstrom)
+        {
+            inherited.extend(["--maelstrom".to_owned(), shell::path_argument(path)]);
+        }
+
+        let commands = Commands::with_inherited(std::env::args_os(), &self.whole, inherited);
         match folder::spec_in(&self.whole) {
-            Ok(Some(stored)) if takes_stored_flags => {
-                let mut other_flags = args.formats.words();
-                other_flags.extend(args.plots.words());
-                if args.answer_only {
-                    other_flags.push("--answer-only".to_owned());
-                }
-                commands.with_stored_sweep(spec, &stored, &self.whole, &other_flags)
+            Ok(Some(stored)) if self.shard.is_none() => {
+                commands.with_series(spec, &stored, &self.whole)
             }
             _ => commands,
         }
@@ -136,7 +142,7 @@ impl LocalSweep {
         // The lock comes first, so that no other command moves or changes the stored sweep after it has been read.
         let output = OutputFolder::lock(args)?;
         let movable_versions = output.movable_versions(args);
-        let dropped = shrink::find_dropped(args, &output.whole)?;
+        let mut dropped = shrink::find_dropped(args, &output.whole)?;
 
         let mut resumed =
             args.read_resumed(&[&output.directory, &output.whole], movable_versions)?;
@@ -154,28 +160,38 @@ impl LocalSweep {
         let (mut options, engine_reason) = prepare_node(args, flags, &mut spec, &output)?;
 
         // Folders change last, so that a command that fails before this point leaves the stored sweep as it is.
-        let mut has_moved = false;
-        if let Some(history) = &resumed.history {
-            has_moved = versions::make_way(history, args, &mut spec, &mut options, &inheritance)?;
+        if let Some(history) = &resumed.history
+            && versions::make_way(history, args, &mut spec, &mut options, &inheritance)?
+        {
+            // A version that has come back may have the timeouts too.
+            let is_restored = folder::spec_in(&options.directory)?.is_some() && !args.dry_run;
+            dropped = if is_restored {
+                shrink::find_dropped(args, &options.directory)?
+            } else {
+                None
+            };
         }
-        let mut offer_to_drop = None;
-        if !has_moved && output.shard.is_none() {
-            offer_to_drop = shrink::offer_to_drop(args, &spec, &options)?;
+        let commands = output.commands(args, &spec, &inheritance);
+        let mut other_rows = Vec::new();
+        if output.shard.is_none() && options.existing != Existing::Replace {
             shrink::execute(args, dropped.as_ref(), &spec, &options)?;
+            if let Some(typed) = typed_grid(args, &output.whole)? {
+                other_rows = extension::keep_to_plan(&options.directory, &mut spec, &typed)?;
+            }
         }
         let (version, earlier) = read_versions(args, &spec, &options, &output).unzip();
 
         options.shard = output.shard;
         Ok(LocalSweep {
-            commands: output.commands(args, &spec),
+            commands,
             spec,
+            other_rows,
             options,
             whole: output.whole,
             engine_reason,
             is_resumed: resumed.description().is_some(),
             version,
             earlier,
-            offer_to_drop,
             _lock: output.lock,
         })
     }
@@ -238,6 +254,7 @@ impl LocalSweep {
         }
 
         let mut request = answer::request(spec, args.limits.for_spec(spec)?, planning, options)?;
+        request.other_rows.clone_from(&self.other_rows);
         request.proves_as_written |= args.fail_if.judges_unpatched();
         if let Some(earlier) = &self.earlier
             && !folder::has_rows(&options.directory)
@@ -355,6 +372,25 @@ fn resolve_flags(args: &SweepArgs, resumed: &Resumed) -> anyhow::Result<Resolved
         flags.add_source_values(stored);
     }
     Ok(flags)
+}
+
+/// Returns what the flags say about the grid, or `None` if they ask for a grid of their own.
+fn typed_grid(args: &SweepArgs, folder: &Path) -> anyhow::Result<Option<TypedGrid>> {
+    let description = &args.description;
+    let flags = description
+        .flags(&args.settings, &args.limits, &args.build)?
+        .file;
+    // A sweep's own `sweep.toml` only names its node.
+    let is_own_spec = description
+        .spec_folder()
+        .is_some_and(|named| named.canonicalize().ok() == folder.canonicalize().ok());
+    if args.answer_only || flags.sample.is_some() || description.has_spec() && !is_own_spec {
+        return Ok(None);
+    }
+    Ok(Some(TypedGrid {
+        parameters: flags.parameters.into_keys().collect(),
+        runs: flags.repetitions,
+    }))
 }
 
 /// Runs the build command of `--spec`, and checks whether the node can be simulated, which may change the engine of

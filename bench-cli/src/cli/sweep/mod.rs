@@ -182,7 +182,7 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     })?;
     if args.dry_run {
         let status = dry_run::run(&sweep, args)?;
-        print_offer(&sweep);
+        shrink::offer_to_drop(args, &sweep.spec, &sweep.options)?;
         return Ok(status);
     }
 
@@ -208,7 +208,7 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
         screen.note("The sweep has stopped, because your node fails. To make all runs anyway, add --skip-preflight.");
     }
     sweep.report(args, &ended, &screen)?;
-    print_offer(&sweep);
+    shrink::offer_to_drop(args, &sweep.spec, &sweep.options)?;
 
     match ended.end {
         End::Finished => finish(args, ended.sweep, directory, None),
@@ -233,12 +233,6 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
             );
             finish(args, ended.sweep, directory, Some(anyway))
         }
-    }
-}
-
-fn print_offer(sweep: &LocalSweep) {
-    if let Some(offer) = &sweep.offer_to_drop {
-        errln!("\n{offer}");
     }
 }
 

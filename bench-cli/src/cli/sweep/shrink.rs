@@ -9,7 +9,9 @@ use bench_runner::options::usage::UsageError;
 use bench_sweep::campaign::sweep::{self, Existing, Options};
 use bench_sweep::spec::{SweepSpec, command};
 use bench_sweep::store::folder;
-use bench_sweep::store::shrink::{Cancellation, DroppedTimeouts, left_out_timeouts};
+use bench_sweep::store::shrink::{
+    Cancellation, DroppedTimeouts, is_selection, left_out_timeouts, note_list,
+};
 use bench_sweep::store::versions::History;
 
 use super::{SweepArgs, versions};
@@ -72,8 +74,7 @@ pub(super) fn execute(
     let has_typed_runs = args.description.repetitions.is_some();
     let has_typed_timeouts = args.description.has_timeouts();
     let may_shrink = dropped.is_some() || has_typed_runs || has_typed_timeouts;
-    if !may_shrink || options.existing == Existing::Replace || folder::spec_in(directory)?.is_none()
-    {
+    if !may_shrink || folder::spec_in(directory)?.is_none() {
         return Ok(());
     }
     // A command that is about to be refused changes nothing.
@@ -86,19 +87,31 @@ pub(super) fn execute(
     if let Some(dropped) = dropped {
         drop_timeouts(args, dropped, spec, directory)?;
     }
+    let selects_timeouts = has_typed_timeouts && is_selection(directory, spec)?;
     if let Some(cancellation) =
-        Cancellation::find(directory, spec, has_typed_runs, has_typed_timeouts)?
+        Cancellation::find(directory, spec, has_typed_runs, selects_timeouts)?
     {
-        let runs = count(cancellation.runs, "planned run");
-        if args.dry_run {
-            errln!("{runs} would be cancelled");
-        } else {
-            cancellation.execute(directory)?;
-            errln!(
-                "Cancelled {runs} that this command no longer asks for. The finished runs stay."
-            );
-        }
+        cancel(args, cancellation, directory)?;
     }
+    if has_typed_timeouts && !args.dry_run {
+        note_list(directory, spec)?;
+    }
+    Ok(())
+}
+
+fn cancel(args: &SweepArgs, cancellation: Cancellation, directory: &Path) -> anyhow::Result<()> {
+    let runs = count(cancellation.runs, "planned run");
+    if args.dry_run {
+        errln!("{runs} would be cancelled");
+        return Ok(());
+    }
+
+    let restoring = command::asking_for(&cancellation.earlier_plan, directory);
+    cancellation.execute(directory)?;
+    errln!(
+        "Cancelled {runs} that this command no longer asks for. The finished runs stay. To make the others after all:\n  {}",
+        invocation::as_typed(&restoring, None)
+    );
     Ok(())
 }
 
@@ -116,7 +129,7 @@ fn drop_timeouts(
             history.next_folder().display()
         );
     } else {
-        let copy = dropped.execute(&history, spec, artifacts::is_own)?;
+        let copy = dropped.execute(&history, spec.grid.repetitions, artifacts::is_own)?;
         errln!(
             "Dropped {what}. The sweep as it was before is now {}",
             copy.display()
@@ -134,34 +147,33 @@ fn drop_timeouts(
     Ok(())
 }
 
-/// Returns the advice that drops the measured timeouts which the user's list leaves out. Call this before the list is
-/// stored, after which even a list of only new timeouts would repeat stored ones.
+/// Prints the command that drops the measured timeouts which the user's list leaves out.
 pub(super) fn offer_to_drop(
     args: &SweepArgs,
     spec: &SweepSpec,
     options: &Options,
-) -> anyhow::Result<Option<String>> {
+) -> anyhow::Result<()> {
     let directory = &options.directory;
     let is_wanted = args.description.has_timeouts()
         && args.drop_timeout.is_none()
         && !args.runs.verbosity.quiet
-        && options.existing != Existing::Replace;
-    if !is_wanted {
-        return Ok(None);
+        && options.existing != Existing::Replace
+        && options.shard.is_none();
+    if !is_wanted || !is_selection(directory, spec)? {
+        return Ok(());
     }
 
-    let left_out = left_out_timeouts(directory, spec)?;
-    if left_out.is_empty() {
-        return Ok(None);
-    }
     // A command that would be refused is no offer.
-    let Ok(dropped) = DroppedTimeouts::find(directory, &left_out.into()) else {
-        return Ok(None);
-    };
-    let list = dropped.list();
-    let resume = command::resume(Some(spec), directory);
-    Ok(Some(format!(
-        "Your list leaves out {list} ms, but the runs there stay in the table and the fit. To drop them:\n  {}",
-        invocation::as_typed(&format!("{resume} --drop-timeout {list}"), None)
-    )))
+    let left_out = left_out_timeouts(directory, spec)?;
+    if !left_out.is_empty()
+        && let Ok(dropped) = DroppedTimeouts::find(directory, &left_out.into())
+    {
+        let list = dropped.list();
+        let resume = command::resume(Some(spec), directory);
+        errln!(
+            "\nYour list leaves out {list} ms, but the runs there stay in the table and the fit. To drop them:\n  {}",
+            invocation::as_typed(&format!("{resume} --drop-timeout {list}"), None)
+        );
+    }
+    Ok(())
 }

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::common::{Place, bench, bench_with_plots, built_node, called, program, stderr, stdout};
+use crate::common::{Place, bench, bench_with_plots, called, stderr, stdout};
 
 const REMARK: &str = "The end of the run cuts off latencies from ";
 const SMALL: &str = "sweep --engine simulated --seed 1 --node-count 3 --rate 20 --runs 2";
@@ -91,18 +91,23 @@ fn a_sweep_without_verdicts_gets_the_longer_runs_as_a_series() {
     assert!(!settled.contains("Longer runs"), "{settled}");
 }
 
+#[cfg(simulated)]
 #[test]
 fn slow_after_answer_only_plot_gives_the_command_that_adds_the_line() {
+    use crate::common::built_node;
+    use crate::common::scripts::write_shell_node;
+
     let place = Place::new();
-    let node = "#!/bin/sh\nBATCH_TIMEOUT_MS=200\nexec NODE --batch-timeout ${BATCH_TIMEOUT_MS}ms\n";
     fs::create_dir(place.path("node")).unwrap();
-    program(
+    write_shell_node(
         &place.path("node/node.sh"),
-        &node.replace("NODE", &built_node().display().to_string()),
+        "BATCH_MS=200",
+        &built_node(),
+        "--batch-timeout ${BATCH_MS}ms",
     );
     run(
         &place,
-        "sweep --source node --max-latency 600ms --answer-only --engine simulated --node-count 3 --rate 20 \
+        "sweep --source node/node.sh --vary BATCH_MS --max-latency 600ms --answer-only --engine simulated --node-count 3 --rate 20 \
          --time-limit 4 --recovery 2 --seed 1 --no-plots --name mine",
     );
     let figure = || fs::read_to_string(place.path("fit.svg")).unwrap();
@@ -123,6 +128,35 @@ fn slow_after_answer_only_plot_gives_the_command_that_adds_the_line() {
         figure().contains("· timeout") && !printed.contains("no grid"),
         "{printed}"
     );
+}
+
+#[test]
+fn the_advised_runs_keep_a_gate_and_the_limits_that_it_needs() {
+    let sweep = "sweep --engine simulated --strategy tree --batch-timeout 500,800,1000 --runs 1 --fail-if unmet";
+    let printed = stdout(&bench(&Place::new().path(""), sweep));
+    let command = advised(&printed, "--time-limit");
+    assert!(
+        command.ends_with(" --limit 3d,3e --fail-if unmet"),
+        "{command}"
+    );
+}
+
+#[test]
+fn the_advised_runs_can_move_from_maelstrom_to_simulated_time() {
+    let place = Place::new();
+    let sweep = [
+        "--batch-timeout",
+        "200,400,800",
+        "--runs",
+        "1",
+        "--time-limit",
+        "10",
+    ];
+    let printed = stdout(&place.sweep(&sweep).output().unwrap());
+    assert!(printed.contains("(add --engine simulated)"), "{printed}");
+
+    let command = advised(&printed, "--time-limit");
+    run(&place, &format!("{command} --engine simulated --dry-run"));
 }
 
 #[test]

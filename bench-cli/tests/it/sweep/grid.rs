@@ -49,17 +49,15 @@ fn slow_a_grid_is_named_resumed_and_repeated() {
     done(place, &format!("{GRID} --out stopped"));
     assert_eq!(timeless(&place.join("stopped")), whole);
 
-    // A smaller grid cannot resume it; the error names the setting that differs.
-    let smaller = bench(
-        place,
-        &format!(
-            "{} --out stopped",
-            GRID.replace("--latency 20ms,10ms", "--latency 20ms")
-        ),
-    );
-    let said = String::from_utf8_lossy(&smaller.stderr).into_owned();
+    // A part of the grid resumes it, but another latency does not; the error names the setting that differs.
+    let with_latency =
+        |latency: &str| format!("{} --out stopped", GRID.replace("20ms,10ms", latency));
+    done(place, &with_latency("20ms"));
+    assert_eq!(timeless(&place.join("stopped")), whole);
+    let other = bench(place, &with_latency("30ms"));
+    let said = String::from_utf8_lossy(&other.stderr).into_owned();
     assert!(
-        !smaller.status.success() && said.contains("latency: 10ms, 20ms there, 20ms now"),
+        !other.status.success() && said.contains("latency: 10ms, 20ms there, 30ms now"),
         "{said}"
     );
 

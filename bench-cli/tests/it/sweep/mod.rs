@@ -16,6 +16,7 @@ mod interruption;
 #[cfg(linux)]
 mod interruption_table;
 mod large;
+mod laws;
 #[cfg(linux)]
 mod no_locks;
 #[cfg(simulated)]

@@ -119,13 +119,16 @@ fn slow_a_node_without_a_batch_timeout_is_swept_by_its_own_parameters() {
         said.contains("cannot be the axis of these runs; those that vary are: fanout, period"),
         "{said}"
     );
-    // More values extend the sweep, however they are spelled. Fewer values are refused.
+    // More values extend the sweep, however they are spelled. A part of them is accepted, but not a replacement.
     let output = sweep("fanout=1..=3", "period=50ms,100ms").output().unwrap();
     assert!(output.status.success(), "{}", stderr(&output));
     assert_eq!(place.records().len(), 12);
-    let refused = sweep("fanout=3", "period=50ms,100ms").output().unwrap();
+    let part = sweep("fanout=3", "period=50ms,100ms").output().unwrap();
+    assert!(part.status.success(), "{}", stderr(&part));
+    assert_eq!(place.records().len(), 12);
+    let refused = sweep("fanout=3,4", "period=50ms,100ms").output().unwrap();
     assert!(
-        stderr(&refused).contains("fanout: 1, 2, 3 there, 3 now"),
+        stderr(&refused).contains("fanout: 1, 2, 3 there, 3, 4 now"),
         "{}",
         stderr(&refused)
     );

@@ -72,7 +72,7 @@ fn only_a_list_that_repeats_stored_timeouts_cancels_others() {
     );
     assert!(screen.contains("Cancelled 1 planned run "), "{screen}");
     assert!(
-        screen.contains("sweep --name grid --drop-timeout 300\n"),
+        screen.contains("sweep --name grid --drop-timeout 300 --fail-if 'msgs_per_op>100'\n"),
         "{screen}"
     );
 

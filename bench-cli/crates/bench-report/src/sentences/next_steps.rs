@@ -12,6 +12,7 @@ use bench_sweep::analysis::conclusions::{Candidate, ChallengeOutcome, Decision, 
 use bench_sweep::analysis::runs::Searcher;
 use bench_sweep::analysis::trend::{self, ShortGrid};
 use bench_sweep::analysis::{Conclusions, Series};
+use bench_sweep::spec::names::distinct;
 use bench_sweep::spec::{Limits, Parameter, RunSpec, SweepSpec, command};
 
 use super::equation;
@@ -233,17 +234,29 @@ pub fn longer_runs(
     let stored = sweep.spec;
     let folder = Path::new(sweep.folder?);
     let seconds = time_limit.as_secs();
-    let mut longer = stored.clone();
-    longer.grid.give("time_limit", &seconds.to_string()).ok()?;
-
     // Verdicts and patches are for one combination of settings, and a folder has only one engine.
     let has_result =
         !conclusions.limits().is_empty() || stored.has_source() || stored.has_batcher();
     if has_result || stored.engine == EngineKind::Maelstrom {
         let name = format!("{}-{seconds}s", folder.file_name()?.to_string_lossy());
-        Some(longer.command_for_new_folder(stored, folder, &folder.with_file_name(name)))
+        let new_folder = command::folder_flag(&folder.with_file_name(name));
+        Some(format!(
+            "{PROGRAM} sweep --spec {} --time-limit {seconds}s {}",
+            shell::path(folder),
+            shell::join(&new_folder)
+        ))
     } else {
-        longer.command_adding_series(stored, folder)
+        let stored_limits = stored.grid.values(&Parameter::named("time_limit").ok()?);
+        let mut list: Vec<String> = stored_limits
+            .iter()
+            .map(|limit| limit.text.clone())
+            .collect();
+        list.push(format!("{seconds}s"));
+        Some(format!(
+            "{} --time-limit {}",
+            command::resume(Some(stored), folder),
+            distinct(list).join(",")
+        ))
     }
 }
 

@@ -31,6 +31,20 @@ pub fn without_options(mut words: Vec<String>, flags: &[&str]) -> Vec<String> {
     words
 }
 
+/// Lists the values of a repeatable `flag`.
+#[doc(hidden)]
+pub fn values_of(words: &[String], flag: &str) -> Vec<String> {
+    let mut values = Vec::new();
+    for index in (1..end_of_flags(words)).filter(|&index| !is_node_argument(words, index)) {
+        match words[index].split_once('=') {
+            Some((name, value)) if name == flag => values.push(value.to_owned()),
+            None if words[index] == flag => values.extend(words.get(index + 1).cloned()),
+            _ => {}
+        }
+    }
+    values
+}
+
 /// Replaces the value of `flag`. Returns `None` if the command line lacks that flag.
 pub fn with_value(words: &[String], flag: &str, value: &str) -> Option<Vec<String>> {
     // If the flag is repeated, the last one counts.
@@ -50,6 +64,12 @@ pub fn with_value(words: &[String], flag: &str, value: &str) -> Option<Vec<Strin
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn each_value_of_a_flag_is_found_but_none_among_the_nodes_arguments() {
+        let words = shlex::split("b --if a=1 --node-args --if=x --if=b>=2 -- --if y").unwrap();
+        assert_eq!(values_of(&words, "--if"), ["a=1", "b>=2"]);
+    }
 
     #[test]
     fn only_the_flag_that_counts_is_replaced() {

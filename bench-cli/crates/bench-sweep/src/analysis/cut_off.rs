@@ -117,7 +117,7 @@ pub fn time_limit(curve: &Curve<'_>) -> Duration {
 fn is_same_line_in_longer_runs(short: &Curve<'_>, long: &Curve<'_>) -> bool {
     let axis = &short.series().axis;
     let runs = [short, long].map(|curve| &curve.series().records[0].run);
-    let is_same_node = runs[0].node == runs[1].node
+    let is_same_design = runs[0].node == runs[1].node
         && runs[0].engine == runs[1].engine
         && runs[0].has_batcher() == runs[1].has_batcher()
         && (Parameter::varying(runs).iter())
@@ -131,7 +131,7 @@ fn is_same_line_in_longer_runs(short: &Curve<'_>, long: &Curve<'_>) -> bool {
         }
         _ => false,
     };
-    is_same_node
+    is_same_design
         && *axis == long.series().axis
         && covers_range
         && time_limit(long) > time_limit(short)

@@ -16,6 +16,7 @@ use crate::record::csv_file::{CsvFile, Rows};
 use crate::record::distribution::{self, LatencyFile};
 use crate::record::parameter_columns::ParameterColumns;
 use crate::record::{RunRecord, csv_file};
+use crate::spec::compatibility::differences;
 use crate::spec::description::Build;
 use crate::spec::file::SPEC_FILE;
 use crate::spec::shard::Shard;
@@ -26,7 +27,7 @@ use crate::store::folder::{
     add_distributions, build_in, files_in, relocate_log, spec_in, write_spec,
 };
 use crate::store::origin::Origin;
-use crate::store::resume::{differences, ensure_not_rebuilt, ensure_records_match, recorded};
+use crate::store::resume::{ensure_not_rebuilt, ensure_records_match, recorded};
 use crate::store::{replaced, series_names};
 
 /// The result of merging shards.
@@ -389,7 +390,7 @@ impl SweepPart {
         };
         let is_same = self.origin.as_ref().zip(other.origin.as_ref());
         let is_same = is_same
-            .and_then(|(own, other)| own.has_same_node(other))
+            .and_then(|(own, other)| own.has_same_code(other))
             .unwrap_or_else(|| {
                 // There are no hashes to compare, so assume that both parts used the same build if the node's
                 // program has not been modified since their runs began.

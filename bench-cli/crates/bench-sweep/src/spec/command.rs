@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use bench_harness::settings::Settings;
 use bench_runner::options::batcher::BATCHER_VARIABLE;
+use bench_runner::options::list::Choice;
 use bench_runner::options::node::Node;
 use bench_runner::options::shell;
 use bench_runner::options::usage::{PROGRAM, SOURCE_VARIABLE, node_flags};
@@ -12,7 +13,7 @@ use super::file::DEFAULT_BATCH_TIMEOUTS;
 use super::limits::Limits;
 use super::parameter::{NO_BATCH_TIMEOUT, Parameter};
 use super::sweep::{Grid, SweepSpec};
-use crate::store::resume::differences;
+use crate::spec::compatibility::differences;
 
 /// Prefixes `command` with a `cd` to `start`.
 pub fn from(start: &Path, command: &str) -> String {
@@ -20,7 +21,8 @@ pub fn from(start: &Path, command: &str) -> String {
 }
 
 /// Returns the flag that gives `parameter` the values of `list`, and its value.
-pub(crate) fn parameter_flag(parameter: &Parameter, list: &str) -> [String; 2] {
+#[doc(hidden)]
+pub fn parameter_flag(parameter: &Parameter, list: &str) -> [String; 2] {
     match parameter {
         Parameter::BatchTimeout => ["--batch-timeout".to_owned(), list.replace("ms", "")],
         Parameter::User(name) => ["--param".to_owned(), format!("{name}={list}")],
@@ -29,6 +31,21 @@ pub(crate) fn parameter_flag(parameter: &Parameter, list: &str) -> [String; 2] {
             list.to_owned(),
         ],
     }
+}
+
+fn list(values: &[Choice]) -> String {
+    let texts: Vec<&str> = values.iter().map(|value| value.text.as_str()).collect();
+    texts.join(",")
+}
+
+/// The values of a parameter in a stored sweep and in a later command, each as a flag takes them.
+#[derive(Clone, Debug)]
+#[doc(hidden)]
+pub struct JoinedList {
+    pub parameter: Parameter,
+    pub stored: String,
+    pub added: String,
+    pub all: String,
 }
 
 impl SweepSpec {
@@ -93,116 +110,30 @@ impl SweepSpec {
         shell::join(&words)
     }
 
-    /// Returns the command that adds the values of this sweep to the `stored` one in `folder`, as further series.
-    /// Returns `None` if the two differ in more than their values.
+    /// Returns the lists with which this sweep would add its values to the `stored` one, as further series. Returns
+    /// `None` unless it replaces stored values, and differs in nothing else.
     #[doc(hidden)]
-    pub fn command_adding_series(&self, stored: &SweepSpec, folder: &Path) -> Option<String> {
-        let mut both = self.clone();
-        for (parameter, _, _) in self.replaced_values(stored) {
-            let mut values = stored.grid.values(&parameter).to_vec();
-            for value in self.grid.values(&parameter) {
-                if !values.contains(value) {
-                    values.push(value.clone());
-                }
-            }
-            both.grid.set(parameter, values);
-        }
-        if both == *self || !differences(stored, &both, true).is_empty() {
-            return None;
-        }
-
-        let mut words = resume_words(Some(stored), folder);
-        words.extend(both.flags_that_differ(stored));
-        Some(shell::join(&words))
-    }
-
-    /// Lists the parameters of which this sweep lacks a `stored` value and has another, with the stored and the new values.
-    #[doc(hidden)]
-    pub fn replaced_values(&self, stored: &SweepSpec) -> Vec<(Parameter, String, String)> {
-        let mut replaced = Vec::new();
-        for (name, before, now) in differences(stored, self, true) {
-            if let Some((parameter, _)) = stored
+    pub fn lists_adding_series(&self, stored: &SweepSpec) -> Option<Vec<JoinedList>> {
+        let mut lists = Vec::new();
+        for (name, ..) in differences(stored, self, true) {
+            let (parameter, before) = stored
                 .grid
                 .axes
                 .iter()
-                .find(|(parameter, _)| parameter.name() == name)
-            {
-                replaced.push((parameter.clone(), before, now));
+                .find(|(parameter, _)| parameter.name() == name)?;
+            let mut added = self.grid.values(parameter).to_vec();
+            added.retain(|value| !before.contains(value));
+            if added.is_empty() {
+                return None;
             }
+            lists.push(JoinedList {
+                parameter: parameter.clone(),
+                stored: list(before),
+                all: format!("{},{}", list(before), list(&added)),
+                added: list(&added),
+            });
         }
-        replaced
-    }
-
-    /// Returns the command that measures this sweep in `new_folder`. It starts from the `stored` sweep in `folder`, unless
-    /// that has another node.
-    #[doc(hidden)]
-    pub fn command_for_new_folder(
-        &self,
-        stored: &SweepSpec,
-        folder: &Path,
-        new_folder: &Path,
-    ) -> String {
-        let has_same_parameters = self
-            .grid
-            .users()
-            .map(|(parameter, _)| parameter)
-            .eq(stored.grid.users().map(|(parameter, _)| parameter));
-        let has_same_node = self.node == stored.node
-            && self.args == stored.args
-            && self.env == stored.env
-            && self.engine == stored.engine
-            && has_same_parameters;
-
-        let mut words;
-        let start = if has_same_node {
-            words = self.flags_that_differ(stored);
-            shell::join(
-                &[PROGRAM, "sweep", "--spec", &shell::path_argument(folder)].map(String::from),
-            )
-        } else {
-            words = self.flags_beyond_grid(None);
-            self.command(None)
-        };
-        words.extend(folder_flag(new_folder));
-        format!("{start} {}", shell::join(&words))
-    }
-
-    /// Returns the flags that turn the `stored` sweep of the same node into this one.
-    fn flags_that_differ(&self, stored: &SweepSpec) -> Vec<String> {
-        let mut words = self.grid_flags(Some(stored));
-        if self.grid.repetitions != stored.grid.repetitions {
-            words.extend(["--runs".to_owned(), self.grid.repetitions.to_string()]);
-        }
-        words.extend(self.limit_flags(Some(stored)));
-        if let Some(label) = self
-            .label
-            .as_ref()
-            .filter(|&label| stored.label.as_ref() != Some(label))
-        {
-            words.extend(["--label".to_owned(), label.clone()]);
-        }
-        words.extend(self.flags_beyond_grid(Some(stored)));
-        words
-    }
-
-    /// Returns the sample, the seed and the axis, as far as they differ from those of the `stored` sweep.
-    fn flags_beyond_grid(&self, stored: Option<&SweepSpec>) -> Vec<String> {
-        let mut words = Vec::new();
-        if let Some(sample) = self.grid.sample
-            && stored.is_none_or(|stored| stored.grid.sample != Some(sample))
-        {
-            words.extend(["--sample".to_owned(), sample.to_string()]);
-        }
-        let uses_seed = self.engine.takes_seed() || self.grid.sample.is_some();
-        if stored.map_or(uses_seed, |stored| stored.seed != self.seed) {
-            words.extend(["--seed".to_owned(), self.seed.to_string()]);
-        }
-        if let Some(axis) = &self.axis
-            && stored.is_none_or(|stored| stored.axis != self.axis)
-        {
-            words.extend(["--x".to_owned(), axis.name().to_owned()]);
-        }
-        words
+        (!lists.is_empty()).then_some(lists)
     }
 
     fn limit_flags(&self, stored: Option<&SweepSpec>) -> Vec<String> {
@@ -263,8 +194,7 @@ impl SweepSpec {
         let mut words = Vec::new();
         for (parameter, values) in self.grid.own_first() {
             if values != known.values(parameter) {
-                let texts: Vec<&str> = values.iter().map(|value| value.text.as_str()).collect();
-                words.extend(parameter_flag(parameter, &texts.join(",")));
+                words.extend(parameter_flag(parameter, &list(values)));
             }
         }
         if stored.is_none()
@@ -301,6 +231,19 @@ pub fn resume(stored: Option<&SweepSpec>, folder: &Path) -> String {
     shell::join(&resume_words(stored, folder))
 }
 
+/// Returns the command that asks the sweep in `folder` for all runs of `plan`, which is a part of it.
+#[doc(hidden)]
+pub fn asking_for(plan: &SweepSpec, folder: &Path) -> String {
+    let mut words = resume_words(Some(plan), folder);
+    for (parameter, values) in plan.grid.own_first() {
+        if values.len() > 1 || *parameter == Parameter::BatchTimeout {
+            words.extend(parameter_flag(parameter, &list(values)));
+        }
+    }
+    words.extend(["--runs".to_owned(), plan.grid.repetitions.to_string()]);
+    shell::join(&words)
+}
+
 fn resume_words(stored: Option<&SweepSpec>, folder: &Path) -> Vec<String> {
     let mut words = vec![PROGRAM.to_owned(), "sweep".to_owned()];
     match stored.and_then(SweepSpec::flag_naming_node) {
@@ -311,7 +254,9 @@ fn resume_words(stored: Option<&SweepSpec>, folder: &Path) -> Vec<String> {
     words
 }
 
-fn folder_flag(folder: &Path) -> [String; 2] {
+/// Returns `--name` or `--out`, with the value that means `folder`.
+#[doc(hidden)]
+pub fn folder_flag(folder: &Path) -> [String; 2] {
     match name_in_results(folder) {
         Some(name) => ["--name".to_owned(), name.to_owned()],
         None => ["--out".to_owned(), shell::path_argument(folder)],

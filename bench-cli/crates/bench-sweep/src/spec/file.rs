@@ -139,8 +139,11 @@ impl NodeTable {
 
     /// Returns whether `over` names no program, or the same one.
     pub(super) fn keeps_program(&self, over: &NodeTable) -> bool {
-        let absolute = |node: &NodeTable| std::path::absolute(node.bin.as_ref()?).ok();
-        over.bin.is_none() || self.bin.is_some() && absolute(self) == absolute(over)
+        over.bin.is_none() || self.bin.is_some() && self.absolute_path() == over.absolute_path()
+    }
+
+    pub(super) fn absolute_path(&self) -> Option<PathBuf> {
+        std::path::absolute(self.bin.as_ref()?).ok()
     }
 
     fn overlaid(self, over: NodeTable) -> NodeTable {

@@ -8,6 +8,7 @@
 //! | `sample`, `seed` | a space-filling subset of a grid; the seed of a run |
 //! | [`mod@file`] | the keys of `sweep.toml`, and their defaults |
 //! | `description` | how flags are laid over `--spec`; the build command |
+//! | `compatibility` | whether two specs describe one sweep |
 //! | `defaults` | what a stored sweep supplies to the command that resumes it |
 //! | [`parameter`] | the built-in and user-defined parameters that a sweep varies |
 //! | [`template`] | node arguments with placeholders for parameters |
@@ -19,6 +20,7 @@
 
 pub(crate) mod backend;
 pub mod command;
+pub(crate) mod compatibility;
 #[doc(hidden)]
 pub mod defaults;
 #[doc(hidden)]
@@ -41,3 +43,6 @@ pub use names::Names;
 pub use parameter::Parameter;
 pub use run::RunSpec;
 pub use sweep::{Grid, SweepSpec};
+
+/// The maximum number of runs in a sweep. A larger sweep is probably a typo, and would not fit in memory.
+pub(crate) const MAX_RUNS: usize = 1_000_000;

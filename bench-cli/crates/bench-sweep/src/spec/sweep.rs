@@ -20,8 +20,8 @@ use super::parameter::{BATCH_TIMEOUT, Parameter, did_you_mean};
 use super::run::RunSpec;
 use super::sample::{coordinates, sample};
 use super::template::{ArgsTemplate, EnvTemplate};
+use crate::spec::MAX_RUNS;
 use crate::spec::backend::Backend;
-use crate::store::MAX_RUNS;
 
 /// A complete description of a sweep, which determines its runs and their seeds.
 #[derive(Clone, Debug, PartialEq)]

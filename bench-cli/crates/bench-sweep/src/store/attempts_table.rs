@@ -37,6 +37,9 @@ pub(crate) struct AttemptsTable {
     /// See [`SweepRuns::former_timeouts_ms`].
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub former_timeouts_ms: BTreeSet<u64>,
+    /// The last typed list of timeouts, if all of them were new.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub added_timeouts: Vec<String>,
     /// The number of attempts that rows of `sweep.csv` have replaced. Those that failed are in `failed`.
     pub replaced: usize,
     /// The other files that have attempts, or say what they mean.
@@ -152,7 +155,9 @@ impl AttemptsTable {
             }
         }
 
+        let stored = AttemptsTable::read(folder)?.unwrap_or_default();
         Ok(AttemptsTable {
+            added_timeouts: stored.added_timeouts,
             unfinished: runs.missing_data.unfinished_search,
             skip_reason: runs.missing_data.skip_reason,
             ignored: runs.ignored.clone(),
@@ -162,7 +167,7 @@ impl AttemptsTable {
             replaced: attempts::replaced_count(runs.grid())
                 .saturating_sub(runs.missing_data.unknown_attempts),
             files: list_files(folder),
-            record: AttemptsTable::read(folder)?.and_then(|stored| stored.record),
+            record: stored.record,
             failed,
             missed: runs
                 .attempts()
@@ -208,6 +213,15 @@ pub(crate) fn set_record(folder: &Path, record: Option<Index>) -> anyhow::Result
             }),
         ),
     }
+}
+
+pub(super) fn set_added_timeouts(folder: &Path, timeouts: Vec<String>) -> anyhow::Result<()> {
+    let mut table = AttemptsTable::read(folder)?.unwrap_or_default();
+    if table.added_timeouts == timeouts {
+        return Ok(());
+    }
+    table.added_timeouts = timeouts;
+    replace(folder, Some(&table))
 }
 
 /// Removes the attempts for which `is_forgotten` holds from the table, after their files have been removed.

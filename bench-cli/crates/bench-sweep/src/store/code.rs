@@ -91,7 +91,7 @@ impl Code<'_> {
                     origin: Some(after),
                     ..
                 },
-            ) => before.has_same_node(after).into(),
+            ) => before.has_same_code(after).into(),
             (
                 _,
                 Some(before),
@@ -99,7 +99,7 @@ impl Code<'_> {
                     origin: Some(after),
                     ..
                 },
-            ) if before.has_same_node(after) == Some(true) => Sameness::Same,
+            ) if before.has_same_code(after) == Some(true) => Sameness::Same,
             // Releases without `source.toml` computed the digest of a source in another way.
             (_, Some(_), Code::Measured { .. }) => Sameness::Unknown,
         }

@@ -1,6 +1,5 @@
 //! Reads what the sweep in a folder supplies to the next command.
 
-use std::collections::HashMap;
 use std::path::Path;
 
 use anyhow::ensure;
@@ -25,8 +24,10 @@ impl StoredDefaults {
             return Ok(None);
         };
         ensure_spec_is_not_empty(folder)?;
-        if let Some(runs) = runs_of_every_configuration(folder)? {
-            description.file.repetitions = Some(runs);
+        // `sweep.toml` covers the runs of all commands, which may be more than any of them has asked for.
+        if let Some((plan, whole)) = extension::read(folder)?.zip(folder::spec_in(folder)?) {
+            description.file.repetitions = Some(extension::default_runs(folder, &whole, &plan)?);
+            description.file.sample = plan.grid.sample;
         }
 
         let file = &description.file;
@@ -100,24 +101,4 @@ fn ensure_spec_is_not_empty(folder: &Path) -> anyhow::Result<()> {
         path.display()
     );
     Ok(())
-}
-
-/// Returns the number of runs that every measured configuration has, after a command has finished runs for only a part
-/// of the grid. `sweep.toml` then has the largest number, which nobody has asked of the other configurations.
-fn runs_of_every_configuration(folder: &Path) -> anyhow::Result<Option<u32>> {
-    let Some(extension) = extension::read(folder)? else {
-        return Ok(None);
-    };
-    let records = folder::records_in(folder)?;
-    if extension::missing_runs(&extension, &records)? > 0 {
-        return Ok(None);
-    }
-
-    let mut repetitions = HashMap::new();
-    for record in &records {
-        let highest = repetitions.entry(record.run.configuration()).or_insert(0);
-        *highest = record.run.repetition.max(*highest);
-    }
-    let planned = folder::spec_in(folder)?.map(|whole| whole.grid.repetitions);
-    Ok(repetitions.into_values().chain(planned).min())
 }

@@ -4,6 +4,7 @@
 //! repetitions, it therefore also has runs that no command asked for. `extension.toml` then holds the part of
 //! the grid that must be complete for the sweep to be finished.
 
+use std::collections::{HashMap, HashSet};
 use std::path::Path;
 use std::{fs, io};
 
@@ -13,8 +14,9 @@ use super::folder::{self, EXTENSION_FILE};
 use super::resume;
 use crate::analysis::runs::RunCount;
 use crate::record::RunRecord;
-use crate::spec::SweepSpec;
+use crate::spec::compatibility::covering;
 use crate::spec::file::SpecFile;
+use crate::spec::{RunSpec, SweepSpec};
 
 /// Reads the extension of the sweep in `directory`. Returns `None` if all runs of `sweep.toml` were asked for.
 ///
@@ -71,12 +73,107 @@ pub(crate) fn after(
         return Ok(None);
     }
     let asked = match read(directory)?.or(folder::spec_in(directory)?) {
-        Some(previous) if missing_runs(&previous, records)? > 0 => {
-            resume::covering(&previous, wanted)
-        }
+        Some(previous) if missing_runs(&previous, records)? > 0 => joined(previous, wanted),
         _ => wanted,
     };
     Ok(Some(asked).filter(is_part))
+}
+
+/// Joins an unfinished plan with a further request.
+fn joined(mut unfinished: SweepSpec, wanted: SweepSpec) -> SweepSpec {
+    // A sample that has the configurations of two others has most of the grid, which nobody has asked for.
+    if unfinished.grid.sample.is_some() && unfinished.grid.axes != wanted.grid.axes {
+        unfinished.grid.repetitions = unfinished.grid.repetitions.max(wanted.grid.repetitions);
+        return unfinished;
+    }
+    covering(&unfinished, wanted)
+}
+
+/// Returns the `--runs` that the sweep in `directory` supplies to a command that has none. That is the number of its
+/// plan, or more if every measured configuration has more.
+pub(super) fn default_runs(
+    directory: &Path,
+    whole: &SweepSpec,
+    plan: &SweepSpec,
+) -> anyhow::Result<u32> {
+    let mut runs_by_configuration = HashMap::new();
+    for RunRecord { run, .. } in folder::records_in(directory)? {
+        let runs = runs_by_configuration
+            .entry(run.configuration())
+            .or_insert(0);
+        *runs = run.repetition.max(*runs);
+    }
+
+    // `sweep.toml` has the largest number of any command. If no run has reached it, no later command has lowered it.
+    let largest = whole.grid.repetitions;
+    if runs_by_configuration.values().all(|&runs| runs < largest) {
+        return Ok(largest);
+    }
+    let fewest = runs_by_configuration.into_values().fold(largest, u32::min);
+    Ok(fewest.max(plan.grid.repetitions))
+}
+
+/// What a command has typed about the grid.
+#[derive(Clone, Debug, Default)]
+#[doc(hidden)]
+pub struct TypedGrid {
+    /// The names of the parameters whose values it lists.
+    pub parameters: Vec<String>,
+    pub runs: Option<u32>,
+}
+
+/// Keeps a command that lists no new values from measuring the runs of `sweep.toml` that nobody has asked for. If there
+/// are any, `spec` gets the grid of the plan. Returns the other runs that the command covers: those that were made
+/// before, or with typed runs, that many of each measured configuration.
+///
+/// # Errors
+/// If the sweep cannot be read.
+#[doc(hidden)]
+pub fn keep_to_plan(
+    directory: &Path,
+    spec: &mut SweepSpec,
+    typed: &TypedGrid,
+) -> anyhow::Result<Vec<RunSpec>> {
+    let (Some(plan), Some(mut whole)) = (read(directory)?, folder::spec_in(directory)?) else {
+        return Ok(Vec::new());
+    };
+    let lists_more_than_plan = whole.grid.axes.iter().any(|(parameter, values)| {
+        typed.parameters.iter().any(|name| name == parameter.name())
+            && plan.grid.values(parameter) != values
+    });
+    if lists_more_than_plan || spec.grid.axes != whole.grid.axes {
+        return Ok(Vec::new());
+    }
+
+    let repetitions = typed.runs.unwrap_or(plan.grid.repetitions);
+    let planned: HashSet<_> = plan.runs()?.iter().map(RunSpec::configuration).collect();
+    let made: HashSet<_> = folder::records_in(directory)?
+        .iter()
+        .map(|row| row.run.slot())
+        .collect();
+    let measured: HashSet<_> = made
+        .iter()
+        .map(|(configuration, _)| configuration)
+        .collect();
+    let is_planned =
+        |run: &RunSpec| run.repetition <= repetitions && planned.contains(&run.configuration());
+
+    whole.grid.repetitions = typed.runs.unwrap_or(whole.grid.repetitions);
+    spec.grid = whole.grid;
+    let mut wanted = spec.runs()?;
+    wanted.retain(|run| match typed.runs {
+        _ if is_planned(run) => true,
+        Some(_) => measured.contains(&run.configuration()),
+        None => made.contains(&run.slot()),
+    });
+    if wanted.len() == spec.run_count() {
+        return Ok(Vec::new());
+    }
+
+    spec.grid = plan.grid;
+    spec.grid.repetitions = repetitions;
+    wanted.retain(|run| !is_planned(run));
+    Ok(wanted)
 }
 
 /// Writes the extension, or removes it. Call this before `sweep.toml` grows: a process that is killed in between then

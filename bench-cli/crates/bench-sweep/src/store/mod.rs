@@ -79,9 +79,6 @@ pub use self::sweep_folder::SweepFolder;
 /// The version of bench-cli, recorded in each row of `sweep.csv`.
 pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// The maximum number of runs in a sweep. A larger sweep is probably a typo, and would not fit in memory.
-pub(crate) const MAX_RUNS: usize = 1_000_000;
-
 /// Exists during a [`Session`], and names the record from which that has started.
 const SESSION_FILE: &str = ".measuring";
 /// Takes the working material of other sweeps, since no measurement is ever deleted, and files that cannot be

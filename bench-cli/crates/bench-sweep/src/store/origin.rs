@@ -188,7 +188,7 @@ impl Origin {
     }
 
     /// Returns whether both origins have the same build of the user's node, or `None` if that is unknown.
-    pub(crate) fn has_same_node(&self, other: &Origin) -> Option<bool> {
+    pub(crate) fn has_same_code(&self, other: &Origin) -> Option<bool> {
         // Earlier versions did not hash scripts, so compare them only if both origins have one.
         if self
             .script
@@ -218,7 +218,7 @@ impl Origin {
                 shown(now.shard)
             );
         }
-        if self.has_same_node(now) == Some(false) {
+        if self.has_same_code(now) == Some(false) {
             bail!(
                 "the node was built again since its first run; runs of two builds are not one sweep\nGive another \
                  --out or --name"
@@ -349,7 +349,7 @@ fn began_by(folder: &Path) -> Option<SystemTime> {
 /// Returns whether two sweeps in different folders are known to have measured the same build of the user's node, with
 /// the same arguments and variables.
 #[doc(hidden)]
-pub fn have_same_node(a: &StoredSweep, b: &StoredSweep) -> bool {
+pub fn have_same_code_and_launch(a: &StoredSweep, b: &StoredSweep) -> bool {
     let node = |sweep: &StoredSweep| {
         let spec = sweep
             .spec

@@ -355,7 +355,7 @@ impl Reader<'_> {
             .is_some_and(|origin| origin.shard.is_some());
         // By design, `tune` runs only some of the grid.
         let is_search = runs.tuned.is_some()
-            || spec.run_count() > crate::store::MAX_RUNS
+            || spec.run_count() > crate::spec::MAX_RUNS
             || runs.missing_data.unfinished_search == Some(Searcher::Tune)
             || runs
                 .grid()

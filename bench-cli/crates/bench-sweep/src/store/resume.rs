@@ -7,14 +7,12 @@ use std::collections::{HashMap, HashSet};
 use std::path::Path;
 
 use anyhow::{Context as _, bail, ensure};
-use bench_runner::options::batcher::BATCHER_VARIABLE;
-use bench_runner::options::list::Choice;
 use jiff::Timestamp;
 
 use crate::record::RunRecord;
 use crate::record::columns::to_the_second;
-use crate::spec::run::ConfigurationId;
-use crate::spec::{Parameter, RunSpec, SweepSpec};
+use crate::spec::compatibility::differences;
+use crate::spec::{RunSpec, SweepSpec};
 
 /// The advice for a folder that holds an incompatible sweep.
 const INCOMPATIBLE_ADVICE: &str =
@@ -44,18 +42,6 @@ pub(crate) struct Remaining {
     pub tried: Vec<u32>,
     /// The number of planned runs that are already done.
     pub done: usize,
-}
-
-impl Remaining {
-    /// Leaves out the runs that are not `wanted`.
-    pub fn retain(&mut self, wanted: &HashSet<(ConfigurationId, u32)>) {
-        let pending = std::mem::take(&mut self.runs)
-            .into_iter()
-            .zip(std::mem::take(&mut self.tried));
-        (self.runs, self.tried) = pending
-            .filter(|(run, _)| wanted.contains(&run.slot()))
-            .unzip();
-    }
 }
 
 /// Returns the runs among `records` that resuming repeats.
@@ -181,23 +167,6 @@ pub(crate) fn extended(existing: &SweepSpec, wanted: &SweepSpec) -> anyhow::Resu
     Ok(spec)
 }
 
-/// Widens `now` to include the values and repetitions of `before`, so that the spec covers every run in the folder.
-pub(crate) fn covering(before: &SweepSpec, now: SweepSpec) -> SweepSpec {
-    let mut whole = now.clone();
-    whole.grid.include(&before.grid);
-    whole.grid.repetitions = now.grid.repetitions.max(before.grid.repetitions);
-    if before.grid.sample.or(now.grid.sample).is_none() {
-        return whole;
-    }
-
-    // A sample of the same grid includes every smaller one. Other values give another sample, which must therefore
-    // grow until it has the configurations of both.
-    if before.grid.axes == now.grid.axes {
-        return now;
-    }
-    whole.with_sample_including(&[before, &now]).unwrap_or(now)
-}
-
 /// Fails, listing the differences, if `wanted` is not a valid extension of `existing`.
 fn ensure_extends(existing: &SweepSpec, wanted: &SweepSpec) -> anyhow::Result<()> {
     let differing = differences(existing, wanted, true);
@@ -207,90 +176,6 @@ fn ensure_extends(existing: &SweepSpec, wanted: &SweepSpec) -> anyhow::Result<()
     let lines: String = differing.iter().map(line).collect();
     ensure!(lines.is_empty(), OtherSettings(lines));
     Ok(())
-}
-
-/// Lists the incompatibilities of two specs, as `(name, stored value, new value)`.
-///
-/// If `may_extend` is set, `now` may add values to a parameter. It may also change the batch timeouts and
-/// repetitions, or drop strategies.
-pub(crate) fn differences<'a>(
-    stored: &'a SweepSpec,
-    now: &'a SweepSpec,
-    may_extend: bool,
-) -> Vec<(&'a str, String, String)> {
-    let both = |name, of: &dyn Fn(&SweepSpec) -> String| (name, of(stored), of(now));
-    let mut all = vec![
-        both("engine", &|spec| spec.engine.to_string()),
-        both("node_bin", &|spec| spec.node.shown()),
-        both("node_args", &|spec| spec.args.to_string()),
-        both("--batcher", &|spec| {
-            if spec.has_batcher() {
-                "given"
-            } else {
-                "not given"
-            }
-            .to_owned()
-        }),
-        both("node_env", &|spec| {
-            let variables = spec
-                .env
-                .iter()
-                .filter(|variable| variable.name() != BATCHER_VARIABLE);
-            variables
-                .map(ToString::to_string)
-                .collect::<Vec<_>>()
-                .join(" ")
-        }),
-        both("seed", &|spec| spec.seed.to_string()),
-    ];
-    if !may_extend {
-        all.push(both("repetitions", &|spec| {
-            spec.grid.repetitions.to_string()
-        }));
-        all.push(both("sample", &|spec| {
-            spec.grid
-                .sample
-                .map_or_else(String::new, |sample| sample.to_string())
-        }));
-    }
-    let shown = |values: &[Choice]| {
-        values
-            .iter()
-            .map(|choice| choice.text.as_str())
-            .collect::<Vec<_>>()
-            .join(", ")
-    };
-    let new = now
-        .grid
-        .axes
-        .iter()
-        .filter(|(parameter, _)| stored.grid.values(parameter).is_empty());
-    for (parameter, _) in stored.grid.axes.iter().chain(new) {
-        let (before, after) = (stored.grid.values(parameter), now.grid.values(parameter));
-        let gone: Vec<&Choice> = before
-            .iter()
-            .filter(|choice| !after.contains(choice))
-            .collect();
-        let is_same = match parameter {
-            _ if !may_extend => before == after,
-            Parameter::BatchTimeout => true,
-            Parameter::Strategy => {
-                gone.is_empty() || after.iter().all(|choice| before.contains(choice))
-            }
-            _ => gone.is_empty() && !before.is_empty(),
-        };
-        if !is_same {
-            all.push((parameter.name(), shown(before), shown(after)));
-        }
-    }
-    all.retain(|(_, stored, now)| stored != now);
-    for (_, stored, now) in &mut all {
-        [stored, now]
-            .into_iter()
-            .filter(|text| text.is_empty())
-            .for_each(|text| text.push_str("none"));
-    }
-    all
 }
 
 /// Fails if `program`, the user's node, was modified after the first recorded run started. Resuming would
@@ -351,6 +236,7 @@ mod tests {
     use super::*;
     use crate::examples::example;
     use crate::record::Status;
+    use crate::spec::compatibility::covering;
 
     fn spec(timeouts: &[u64], repetitions: u32) -> SweepSpec {
         let timeouts: Vec<Duration> = timeouts
@@ -531,6 +417,8 @@ mod tests {
             extended(&two, &stored).is_ok(),
             "runs that are no longer asked for stay"
         );
+        set("rate", "100,50")(&mut two);
+        assert!(extended(&two, &stored).is_ok(), "so do other settings");
         let args = other(&|spec| spec.args = "-x".parse().unwrap()).unwrap_err();
         assert!(args.contains("node_args: none there, -x now"), "{args}");
         let seed = other(&|spec| spec.seed = 5).unwrap_err();

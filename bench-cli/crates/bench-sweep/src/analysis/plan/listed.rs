@@ -51,7 +51,10 @@ impl<'a> Planner<'a> {
             return Ok(Vec::new());
         }
         match (self.skip_reason, self.row_as_written()) {
-            (None, _) => missing_rows(self.sweep, &self.request.spec),
+            (None, _) => {
+                let listed = [self.request.spec.runs()?, self.request.other_rows.clone()].concat();
+                Ok(without_rows(self.sweep, listed))
+            }
             // A later comparison needs repetitions, however clear the verdict is.
             (Some(SkipReason::ClearMiss | SkipReason::NoBatchTimeout), _)
                 if !self.request.planning.answer_only && !self.is_storm_as_written() =>
@@ -168,8 +171,11 @@ impl<'a> Planner<'a> {
 
 /// Returns the runs of `spec` that are no rows of `runs` yet.
 pub(super) fn missing_rows(runs: &SweepRuns, spec: &SweepSpec) -> anyhow::Result<Vec<RunSpec>> {
-    let rows: HashSet<_> = runs.grid().iter().map(|row| row.run.slot()).collect();
-    let mut missing = spec.runs()?;
-    missing.retain(|run| !rows.contains(&run.slot()));
-    Ok(missing)
+    Ok(without_rows(runs, spec.runs()?))
+}
+
+fn without_rows(sweep: &SweepRuns, mut runs: Vec<RunSpec>) -> Vec<RunSpec> {
+    let rows: HashSet<_> = sweep.grid().iter().map(|row| row.run.slot()).collect();
+    runs.retain(|run| !rows.contains(&run.slot()));
+    runs
 }

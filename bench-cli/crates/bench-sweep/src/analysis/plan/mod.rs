@@ -77,6 +77,8 @@ pub struct SweepRequest {
     pub spec: SweepSpec,
     /// Whether all runs of `spec` are wanted. They are not after `tune`, which has chosen among them.
     pub wants_whole_grid: bool,
+    /// Further rows of the grid that are wanted, at configurations that earlier commands have measured.
+    pub other_rows: Vec<RunSpec>,
     pub limits: Vec<Limits>,
     pub planning: PlanningOptions,
     /// The values of the varied constants in the node's source.
@@ -320,6 +322,7 @@ impl SweepRequest {
         };
         Some(SweepRequest {
             wants_whole_grid: attempts.missing_data.unfinished_grid.is_some(),
+            other_rows: Vec::new(),
             limits: limits.to_vec(),
             source_values: attempts.source_values.clone(),
             planning: attempts.planning.unwrap_or(PlanningOptions {

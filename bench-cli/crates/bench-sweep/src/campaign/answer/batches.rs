@@ -1,5 +1,6 @@
 //! Divides the runs of a planned wave among the folders that store them.
 
+use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
@@ -47,8 +48,12 @@ impl<'a> SweepWave<'a> {
     }
 
     /// Adds the stored runs that must be retried when the sweep is resumed, such as those without a result. Only the
-    /// first wave of a command calls this.
-    pub fn add_retries(&mut self, attempts: &SweepRuns) -> anyhow::Result<()> {
+    /// first wave of a command calls this. Of the grid's rows, it takes those of the spec and the `other_rows`.
+    pub fn add_retries(
+        &mut self,
+        attempts: &SweepRuns,
+        other_rows: &[RunSpec],
+    ) -> anyhow::Result<()> {
         let Options {
             directory,
             existing,
@@ -58,9 +63,13 @@ impl<'a> SweepWave<'a> {
             return Ok(());
         }
         let retries_failed = *existing == Existing::RetryFailed;
-        self.grid
-            .runs
-            .extend(runs_to_repeat(attempts.grid(), retries_failed));
+        let to_repeat = runs_to_repeat(attempts.grid(), retries_failed);
+        if !to_repeat.is_empty() {
+            let slots: HashSet<_> = to_repeat.iter().map(RunSpec::slot).collect();
+            let mut listed = [self.grid.spec.runs()?, other_rows.to_vec()].concat();
+            listed.retain(|run| slots.contains(&run.slot()));
+            self.grid.runs.extend(listed);
+        }
 
         for stored in SweepFolder::on_disk(directory).parts_of_answer() {
             // The simulated part is a sweep of its own, which repeats its runs itself.

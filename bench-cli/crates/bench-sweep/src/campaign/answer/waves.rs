@@ -93,7 +93,7 @@ fn run_first(
 
         let wave = next_steps.wave.unwrap_or_default();
         let mut first = SweepWave::new(&wave, &request.spec, options);
-        first.add_retries(&attempts)?;
+        first.add_retries(&attempts, &request.other_rows)?;
         // A finished sweep needs neither Maelstrom nor its tools.
         let preflight = if first.has_runs() {
             Preflight::from_options(options)

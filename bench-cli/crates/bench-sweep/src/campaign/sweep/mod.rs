@@ -41,10 +41,11 @@ use self::wave_folders::{FolderRuns, Preflight, Role, WaveFolders};
 use crate::analysis::SweepRuns;
 use crate::engine::{Engine, Execute as _, Phase};
 use crate::record::RunRecord;
+use crate::spec::MAX_RUNS;
 use crate::spec::{Names, RunSpec, SweepSpec};
 pub use crate::store::folder::{CSV_FILE, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep};
 pub use crate::store::resume::ended_runs;
-use crate::store::{MAX_RUNS, Session, SweepFolder, attempts_table, resume};
+use crate::store::{Session, SweepFolder, attempts_table, resume};
 #[doc(inline)]
 pub use crate::store::{extension, folder, origin};
 

@@ -1,5 +1,7 @@
 //! Determines which runs a folder still lacks. Nothing here writes a file.
 
+use std::collections::HashSet;
+
 use anyhow::{Context as _, bail};
 
 use super::open_folder::ensure_usable_folder;
@@ -8,7 +10,7 @@ use super::siblings::recorded_by_siblings;
 use super::{CSV_FILE, CannotResume, Existing, Options};
 use crate::record::RunRecord;
 use crate::record::csv_file::{self, Rows};
-use crate::spec::{RunSpec, SweepSpec};
+use crate::spec::{RunSpec, SweepSpec, compatibility};
 use crate::store::integrity::Flaw;
 use crate::store::origin::Origin;
 use crate::store::resume::{self, Remaining};
@@ -67,6 +69,29 @@ impl PendingRuns {
     ) -> anyhow::Result<PendingRuns> {
         PendingRuns::compare_with_folder(spec, chosen, records, options)
             .with_context(|| CannotResume(options.directory.join(CSV_FILE)))
+    }
+
+    /// Keeps only the `wanted` runs, and adds those of them that are beyond the command's spec.
+    pub(super) fn choose(
+        &mut self,
+        wanted: &[RunSpec],
+        records: &[RunRecord],
+        retries_failed: bool,
+    ) {
+        let mut slots: HashSet<_> = wanted.iter().map(RunSpec::slot).collect();
+        let mut runs = std::mem::take(&mut self.remaining.runs);
+        runs.retain(|run| slots.remove(&run.slot()));
+        let of_spec = runs.len();
+
+        runs.extend(
+            wanted
+                .iter()
+                .filter(|run| slots.remove(&run.slot()))
+                .cloned(),
+        );
+        let Remaining { runs, tried, .. } = resume::remaining(runs, records, retries_failed);
+        self.planned += runs.len() - of_spec;
+        (self.remaining.runs, self.remaining.tried) = (runs, tried);
     }
 
     fn compare_with_folder(
@@ -147,7 +172,7 @@ fn extend_spec(
         && options.shard.is_none()
     {
         let wanted = spec.clone();
-        spec = resume::covering(&stored, spec);
+        spec = compatibility::covering(&stored, spec);
         if wants_whole_grid {
             extension = extension::after(&options.directory, (wanted, &spec), records)?;
         }

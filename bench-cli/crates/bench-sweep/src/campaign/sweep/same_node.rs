@@ -41,7 +41,7 @@ pub(super) fn check_node(
     let stored = Origin::claimed(directory)?;
     match (&of_users_node, &stored) {
         _ if has_source => {}
-        (Some(current), Some(stored)) if stored.has_same_node(current) == Some(true) => {}
+        (Some(current), Some(stored)) if stored.has_same_code(current) == Some(true) => {}
         (Some(_), _) => {
             let file = script.as_deref().unwrap_or(&program);
             resume::ensure_not_rebuilt(file, records, retries_failed)?;

@@ -46,7 +46,7 @@ pub(super) fn ensure_siblings_match(options: &Options, now: &Origin) -> anyhow::
     let other = siblings(options)
         .filter_map(|other| Some((Origin::read(&other).ok()??, other)))
         .next();
-    if let Some((_, other)) = other.filter(|(stored, _)| stored.has_same_node(now) == Some(false)) {
+    if let Some((_, other)) = other.filter(|(stored, _)| stored.has_same_code(now) == Some(false)) {
         bail!(
             "the node was built again since the shard in {} began; runs of two builds are not one sweep\nGive another \
              --out or --name",

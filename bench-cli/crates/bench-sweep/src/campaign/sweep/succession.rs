@@ -282,7 +282,7 @@ impl WantedRuns<'_> {
         stored: &SweepSpec,
         inheritance: &Inheritance,
     ) -> anyhow::Result<Option<Reason>> {
-        let Some(is_same_node) = self.has_measured(directory, stored)? else {
+        let Some(is_same_code) = self.has_measured(directory, stored)? else {
             return Ok(None);
         };
         let mut differing = settings_that_differ(stored, self.spec);
@@ -319,13 +319,13 @@ impl WantedRuns<'_> {
         let gets_first_timeout = stored.grid.values(&Parameter::BatchTimeout).is_empty()
             && self.spec.mentions(BATCH_TIMEOUT);
         let changes_launch = differing.iter().any(|name| is_about_launch(name));
-        if !is_same_node || inheritance.has_dropped_launch_flags() || gets_first_timeout {
+        if !is_same_code || inheritance.has_dropped_launch_flags() || gets_first_timeout {
             differing.retain(|name| !is_about_launch(name));
         }
 
         Ok(if differing.iter().any(|name| name != "engine") {
             None
-        } else if !is_same_node || is_renamed {
+        } else if !is_same_code || is_renamed {
             Some(Reason::Node(self.changed_files(directory)))
         } else if !differing.is_empty() {
             Some(Reason::Engine)

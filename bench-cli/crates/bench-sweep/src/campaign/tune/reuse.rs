@@ -102,7 +102,7 @@ impl Tuner<'_> {
         let origins = Origin::read(folder)?.zip(Origin::read(&self.options.directory)?);
         let source = self.options.kept_node.source();
         Ok(origins.is_some_and(|(before, now)| {
-            before.has_same_node(&now) == Some(true)
+            before.has_same_code(&now) == Some(true)
                 || source.is_some_and(|source| before.is_of(source, folder))
         }))
     }

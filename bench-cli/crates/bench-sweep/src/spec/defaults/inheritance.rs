@@ -50,7 +50,7 @@ impl Inheritance {
     pub fn has_dropped_launch_flags(&self) -> bool {
         self.dropped
             .iter()
-            .any(|(flag, _)| flag.kind != Kind::Measurement)
+            .any(|(flag, reason)| flag.kind != Kind::Measurement && reason.permits_new_version())
     }
 
     /// Returns the taken flags, as the words of a command line.

@@ -25,8 +25,9 @@ use bench_runner::options::value_list::ValueList;
 
 pub use self::inheritance::Inheritance;
 pub use self::naming::NodeNotNamed;
-use self::table::Decision;
+use self::stored_flag::StoredFlag;
 pub use self::table::Kind;
+use self::table::{Decision, Reason};
 use super::Parameter;
 use super::description::Description;
 use super::file::DEFAULT_BATCH_TIMEOUTS;
@@ -87,6 +88,8 @@ impl StoredDefaults {
                 Decision::Keep => {
                     if flag.differs_from_default(&description, self) {
                         inheritance.take(flag.kind(), flag.words());
+                    } else if let StoredFlag::Build(_) = flag {
+                        inheritance.drop_flag(flag.kind(), flag.words(), Reason::NotRebuilt);
                     }
                     flag.apply(&mut description);
                 }
@@ -127,7 +130,7 @@ impl StoredDefaults {
     pub fn constants(&self) -> Vec<String> {
         let mut names = Vec::new();
         for flag in self.flags() {
-            if let stored_flag::StoredFlag::Constant(name, _) = flag {
+            if let StoredFlag::Constant(name, _) = flag {
                 names.push(name);
             }
         }

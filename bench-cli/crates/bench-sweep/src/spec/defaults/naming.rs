@@ -8,7 +8,6 @@ use bench_runner::options::shell;
 use super::stored_flag::{StoredFlag, user_variables};
 use super::{StoredDefaults, TypedCommand};
 use crate::spec::description::Description;
-use crate::spec::file::NodeTable;
 use crate::spec::parameter::STRATEGY;
 
 /// The flags without which a command would run other code than its sweep has measured.
@@ -60,7 +59,7 @@ impl StoredDefaults {
         let Description { file, build, .. } = &command.description;
         let names_node = command.names_node();
         let builds_source = self.has_source() && (!names_node || build.source.is_some());
-        let is_continued = !names_node || self.has_same_node(&command.description);
+        let is_continued = !names_node || self.has_same_path(&command.description);
 
         match flag {
             StoredFlag::Source(_) => !names_node,
@@ -84,18 +83,14 @@ impl StoredDefaults {
         self.description.file.node.bin.is_some() && self.description.build.source.is_some()
     }
 
-    /// Returns whether `description` names the stored node. A source may be named by the repository that contains it.
-    pub(super) fn has_same_node(&self, description: &Description) -> bool {
-        let absolute = |node: &NodeTable| std::path::absolute(node.bin.as_ref()?).ok();
-        let is_source = self.has_source();
-
-        match (
-            absolute(&self.description.file.node),
-            absolute(&description.file.node),
-        ) {
+    /// Returns whether `description` names the stored node's path. A source may be named by the repository that
+    /// contains it.
+    pub(super) fn has_same_path(&self, description: &Description) -> bool {
+        let (stored, named) = (&self.description.file.node, &description.file.node);
+        match (stored.absolute_path(), named.absolute_path()) {
             (None, None) => true,
-            _ if is_source != description.build.source.is_some() => false,
-            (Some(stored), Some(named)) if is_source => stored.starts_with(named),
+            _ if self.has_source() != description.build.source.is_some() => false,
+            (Some(stored), Some(named)) if self.has_source() => stored.starts_with(named),
             (stored, named) => stored == named,
         }
     }

@@ -70,7 +70,9 @@ impl StoredFlag {
             StoredFlag::BuiltProgram(_) => build.source.iter().any(|table| table.bin.is_some()),
             StoredFlag::Strategies(_) => file.parameters.contains_key(STRATEGY),
             StoredFlag::Arguments(_) => file.node.args.iter().any(|words| !words.is_empty()),
-            StoredFlag::Variable(_) => user_variables(&file.node).next().is_some(),
+            StoredFlag::Variable(stored) => {
+                user_variables(&file.node).any(|typed| typed.name() == stored.name())
+            }
             StoredFlag::Batcher => file.node.has_batcher(),
             StoredFlag::Parameter(name, _) | StoredFlag::Constant(name, _) => {
                 file.parameters.contains_key(name)
@@ -121,11 +123,22 @@ pub(super) enum Reason {
     OtherConstants,
     MeasuredWithout(PathBuf),
     Cleared,
+    NotRebuilt,
+    OtherVariables,
+    OtherParameters,
     Unused,
     /// It cannot be combined with this flag.
     ConflictsWith(String),
     LackedBy(EngineKind),
     OtherAxis,
+}
+
+impl Reason {
+    /// Returns whether the same code may then be started in another way. Typed variables that replace the stored ones
+    /// may be a mistake, which the sweep refuses.
+    pub fn permits_new_version(&self) -> bool {
+        !matches!(self, Reason::NotRebuilt | Reason::OtherVariables)
+    }
 }
 
 impl fmt::Display for Reason {
@@ -142,6 +155,11 @@ impl fmt::Display for Reason {
                 version.display()
             ),
             Reason::Cleared => write!(f, "the command clears it"),
+            Reason::NotRebuilt => {
+                write!(f, "a program is only rebuilt if the command has that flag")
+            }
+            Reason::OtherVariables => write!(f, "the command lists other variables"),
+            Reason::OtherParameters => write!(f, "the command varies other parameters"),
             Reason::Unused => write!(f, "nothing uses that parameter any more"),
             Reason::ConflictsWith(flag) => write!(f, "it cannot be combined with {flag}"),
             Reason::LackedBy(engine) => write!(f, "the engine {engine} lacks that setting"),
@@ -178,19 +196,22 @@ impl StoredDefaults {
         command: &TypedCommand,
         so_far: &Description,
     ) -> bool {
-        let varies_other_parameters =
-            user_parameters(&so_far.file) != user_parameters(&self.description.file);
         match flag {
             _ if command.chooses_grid && flag.is_part_of_grid() => true,
-            // Default timeouts and a sample belong to the grid for which they were chosen.
-            StoredFlag::Timeouts(values) => are_default_timeouts(values) && varies_other_parameters,
-            StoredFlag::Sample(_) => varies_other_parameters,
+            // Default timeouts belong to the grid for which they were chosen.
+            StoredFlag::Timeouts(values) => {
+                are_default_timeouts(values) && self.varies_other_parameters(so_far)
+            }
             // The command adds runs to one series. The folder keeps its axis by itself.
             StoredFlag::Axis(name) => {
                 so_far.file.parameters.contains_key(name) && !can_be_axis(name, &so_far.file)
             }
             _ => false,
         }
+    }
+
+    fn varies_other_parameters(&self, description: &Description) -> bool {
+        user_parameters(&description.file) != user_parameters(&self.description.file)
     }
 
     fn expiry(
@@ -213,7 +234,7 @@ impl StoredDefaults {
                 None
             }
             (_, StoredFlag::Source(_)) => None,
-            _ if !self.has_same_node(so_far) => Some(Reason::OtherNode),
+            _ if !self.has_same_path(so_far) => Some(Reason::OtherNode),
             (Kind::Launch, _) => None,
 
             (_, StoredFlag::Constant(name, _)) => change
@@ -237,6 +258,9 @@ impl StoredDefaults {
 
         match flag {
             StoredFlag::Arguments(_) if typed.node.args.is_some() => Some(Reason::Cleared),
+            StoredFlag::Variable(_) if user_variables(&typed.node).next().is_some() => {
+                Some(Reason::OtherVariables)
+            }
             StoredFlag::Variable(_) if command.clears_variables => Some(Reason::Cleared),
             StoredFlag::Arguments(arguments) if has_no_timeout && arguments.uses(BATCH_TIMEOUT) => {
                 with("--batch-timeout none")
@@ -253,6 +277,9 @@ impl StoredDefaults {
             }
             StoredFlag::NoTimeout if command.wants_search => with("--answer-only"),
             StoredFlag::Sample(_) if command.wants_search => with("--answer-only"),
+            StoredFlag::Sample(_) if self.varies_other_parameters(so_far) => {
+                Some(Reason::OtherParameters)
+            }
             StoredFlag::NoTimeout if typed.node.has_batcher() => with("--batcher"),
             StoredFlag::NoTimeout if is_passed_to(&typed.node, BATCH_TIMEOUT) => {
                 with("a placeholder for the timeout")

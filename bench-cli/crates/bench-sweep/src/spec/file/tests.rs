@@ -352,8 +352,8 @@ proptest::proptest! {
         let with_faults = spec_with(faults, &first, seed.into());
         let healthy = spec_with(NO_FAULTS, &second, seed.into());
         let widened = [
-            crate::store::resume::covering(&with_faults, healthy.clone()),
-            crate::store::resume::covering(&healthy, with_faults.clone()),
+            crate::spec::compatibility::covering(&with_faults, healthy.clone()),
+            crate::spec::compatibility::covering(&healthy, with_faults.clone()),
         ];
 
         for spec in [with_faults].into_iter().chain(widened) {

@@ -9,6 +9,7 @@ use super::{has_shards, is_measured, retain_timeouts, store_plan, timeouts};
 use crate::analysis::SweepRuns;
 use crate::record::RunRecord;
 use crate::spec::{RunSpec, SweepSpec};
+use crate::store::attempts_table::{self, AttemptsTable};
 use crate::store::{Session, extension, folder, resume};
 
 /// The smaller plan of an unfinished sweep.
@@ -16,6 +17,8 @@ use crate::store::{Session, extension, folder, resume};
 pub struct Cancellation {
     /// How many planned runs will no longer be made.
     pub runs: usize,
+    /// The plan that had them.
+    pub earlier_plan: SweepSpec,
     whole: SweepSpec,
     plan: SweepSpec,
     rows: Vec<RunRecord>,
@@ -23,7 +26,7 @@ pub struct Cancellation {
 
 impl Cancellation {
     /// Compares the plan of the sweep in `directory` with the runs that a command wants. Only what the user has typed
-    /// cancels anything: a lower number of runs, or a list that repeats some stored timeouts and leaves out others.
+    /// cancels anything: a lower number of runs, or a list of timeouts that [`is_selection`].
     ///
     /// # Errors
     /// If the sweep cannot be read.
@@ -31,7 +34,7 @@ impl Cancellation {
         directory: &Path,
         wanted: &SweepSpec,
         has_typed_runs: bool,
-        has_typed_timeouts: bool,
+        selects_timeouts: bool,
     ) -> anyhow::Result<Option<Cancellation>> {
         let Some(whole) = folder::spec_in(directory)? else {
             return Ok(None);
@@ -43,7 +46,7 @@ impl Cancellation {
             plan.grid.repetitions = plan.grid.repetitions.min(wanted.grid.repetitions);
         }
         // Fewer values would give another sample.
-        if has_typed_timeouts && repeats_timeouts(wanted, &whole) && whole.grid.sample.is_none() {
+        if selects_timeouts && whole.grid.sample.is_none() {
             retain_timeouts(&mut plan, |timeout| timeouts(wanted).contains(timeout));
             if timeouts(&plan).is_empty() {
                 plan = resume::extended(&whole, wanted)?;
@@ -70,6 +73,7 @@ impl Cancellation {
         }
         Ok(Some(Cancellation {
             runs: cancelled.len(),
+            earlier_plan: planned,
             whole,
             plan,
             rows,
@@ -83,26 +87,56 @@ impl Cancellation {
     pub fn execute(self, directory: &Path) -> anyhow::Result<()> {
         // The record describes the parts by how they differ from `sweep.toml`, so that changes only in a session.
         let session = Session::begin(directory)?;
-        store_plan(directory, self.whole, &self.plan, &self.rows)?;
+        store_plan(directory, self.whole, &self.plan, &self.rows, 1)?;
         session.save()
     }
 }
 
-fn repeats_timeouts(wanted: &SweepSpec, stored: &SweepSpec) -> bool {
-    timeouts(wanted)
+/// Returns whether the typed timeouts of `wanted` choose among those of the sweep in `directory`. A list of only new
+/// timeouts adds them instead, and means the same when its command is repeated, although they are stored by then.
+///
+/// # Errors
+/// If the sweep cannot be read.
+pub fn is_selection(directory: &Path, wanted: &SweepSpec) -> anyhow::Result<bool> {
+    let Some(stored) = folder::spec_in(directory)? else {
+        return Ok(false);
+    };
+    let last_added = AttemptsTable::read(directory)?
+        .unwrap_or_default()
+        .added_timeouts;
+    let repeats_timeouts = timeouts(wanted)
         .iter()
-        .any(|timeout| timeouts(stored).contains(timeout))
+        .any(|timeout| timeouts(&stored).contains(timeout));
+    Ok(repeats_timeouts && last_added != spelled_alike(wanted))
 }
 
-/// Lists the measured timeouts of the sweep in `directory` that `wanted` leaves out, if it repeats others.
+/// Stores whether the typed timeouts of `wanted` are an addition. Call this before they are stored themselves.
+///
+/// # Errors
+/// If `sweep.toml` cannot be read or written.
+pub fn note_list(directory: &Path, wanted: &SweepSpec) -> anyhow::Result<()> {
+    let added = if is_selection(directory, wanted)? {
+        Vec::new()
+    } else {
+        spelled_alike(wanted)
+    };
+    attempts_table::set_added_timeouts(directory, added)
+}
+
+fn spelled_alike(spec: &SweepSpec) -> Vec<String> {
+    timeouts(spec)
+        .iter()
+        .map(|timeout| timeout.value.to_string())
+        .collect()
+}
+
+/// Lists the measured timeouts of the sweep in `directory` that `wanted` leaves out.
 ///
 /// # Errors
 /// If the sweep cannot be read.
 pub fn left_out_timeouts(directory: &Path, wanted: &SweepSpec) -> anyhow::Result<Vec<Choice>> {
-    let mut left_out = match folder::spec_in(directory)? {
-        Some(stored) if repeats_timeouts(wanted, &stored) => timeouts(&stored).to_vec(),
-        _ => Vec::new(),
-    };
+    let stored = folder::spec_in(directory)?;
+    let mut left_out = stored.as_ref().map_or(&[][..], timeouts).to_vec();
     left_out.retain(|timeout| !timeouts(wanted).contains(timeout));
 
     if !left_out.is_empty() {

@@ -10,7 +10,7 @@ use bench_runner::options::list::Choice;
 use bench_runner::options::usage::UsageError;
 use bench_runner::options::value_list::ValueList;
 
-use super::{has_shards, has_timeout, retain_timeouts, store_plan, timeouts};
+use super::{finished_part, has_shards, has_timeout, retain_timeouts, store_plan, timeouts};
 use crate::analysis::conclusions::ChallengeOutcome;
 use crate::analysis::proof::Blame;
 use crate::analysis::runs::{Attempt, Purpose};
@@ -227,14 +227,14 @@ impl DroppedTimeouts {
     }
 
     /// Copies the sweep to an archive, and then removes the timeouts from it. Returns the folder of the copy.
-    /// `wanted` is the spec of the command, and the caller holds the folder's lock.
+    /// `default_runs` is the `--runs` that later commands get, and the caller holds the folder's lock.
     ///
     /// # Errors
     /// If a file cannot be written. The same command can then be repeated.
     pub fn execute(
         &self,
         history: &History,
-        wanted: &SweepSpec,
+        default_runs: u32,
         is_report: IsReport,
     ) -> anyhow::Result<PathBuf> {
         let directory = &history.latest;
@@ -252,9 +252,15 @@ impl DroppedTimeouts {
         let mut plan = extension::read(directory)?.unwrap_or_else(|| self.remaining.clone());
         self.remove_from_spec(&mut plan);
         if timeouts(&plan).is_empty() {
-            plan = wanted.clone();
+            plan = finished_part(&self.remaining, &rows)?;
         }
-        store_plan(directory, self.remaining.clone(), &plan, &rows)?;
+        store_plan(
+            directory,
+            self.remaining.clone(),
+            &plan,
+            &rows,
+            default_runs,
+        )?;
         session.save()?;
         Ok(copy)
     }

@@ -8,11 +8,11 @@ use bench_source::Source;
 use super::{Flaw, IsReport, Relocation, Version};
 use crate::compat::versions as released;
 use crate::spec::SweepSpec;
+use crate::spec::compatibility::differences;
 use crate::spec::description::SourceTable;
 use crate::spec::file::SPEC_FILE;
 use crate::store::code::{Code, Sameness};
 use crate::store::folder::{self, has_runs};
-use crate::store::resume::differences;
 
 /// A sweep's folder, and the versions before it.
 #[derive(Clone, Debug)]

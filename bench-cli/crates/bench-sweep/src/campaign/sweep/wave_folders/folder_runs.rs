@@ -127,10 +127,10 @@ impl FolderRuns {
         };
         let mut open_folder = OpenFolder::open(&self.spec, chosen, &self.options)?;
         if let Runs::Among(wanted) = &self.runs {
+            let retries_failed = self.options.existing == Existing::RetryFailed;
             open_folder
                 .pending
-                .remaining
-                .retain(&wanted.iter().map(RunSpec::slot).collect());
+                .choose(wanted, &open_folder.records, retries_failed);
         }
         Ok(open_folder)
     }

@@ -1,0 +1,84 @@
+//! The five laws of a sweep's folder, which `docs/operations.md` states, on random sequences of commands.
+//!
+//! A stand-in for Maelstrom makes the runs, so that a test can count them and press Ctrl-C in any of them. A failing
+//! test prints its commands with their screens.
+
+mod folder;
+mod steps;
+
+use proptest::prelude::*;
+
+use self::folder::{Folder, Node};
+use self::steps::{Change, Step};
+
+fn live(node: Node, steps: &[Step]) {
+    let mut folder = Folder::new(node);
+    for step in steps {
+        folder.take(*step);
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { max_shrink_iters: 0, ..crate::props::config(12) })]
+
+    #[test]
+    fn slow_every_sequence_of_commands_obeys_the_laws(node in steps::node(), steps in steps::sequence()) {
+        live(node, &steps);
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { max_shrink_iters: 0, ..crate::props::config(400) })]
+
+    #[test]
+    #[ignore = "statistical"]
+    fn statistical_many_more_sequences_obey_the_laws(node in steps::node(), steps in steps::sequence()) {
+        live(node, &steps);
+    }
+}
+
+#[test]
+fn an_interrupted_addition_is_still_an_addition_when_it_is_repeated() {
+    let steps = [
+        Step::stopped(Change::MoreRuns, 3),
+        Step::stopped(Change::AddTimeout, 1),
+        Step::Repeat,
+        Step::whole(Change::Nothing),
+    ];
+    live(Node::Bundled, &steps);
+}
+
+#[test]
+fn a_timeout_that_is_added_to_a_sample_or_to_one_series_asks_for_nothing_else() {
+    for first in [Change::Sample, Change::Nothing] {
+        let steps = [first, Change::AddTimeoutToOneSeries, Change::MoreRuns].map(Step::whole);
+        live(Node::Bundled, &steps);
+    }
+}
+
+#[test]
+fn neither_cancelling_nor_dropping_lowers_the_runs() {
+    let steps = [
+        Step::stopped(Change::MoreRuns, 8),
+        Step::whole(Change::ListSome(0b1)),
+        Step::whole(Change::Drop(0)),
+        Step::whole(Change::AddTimeout),
+    ];
+    live(Node::Program, &steps);
+}
+
+#[test]
+fn the_advice_of_a_refusal_and_of_a_shorter_list_works() {
+    let steps = [
+        Step::stopped(Change::MoreRuns, 5),
+        Step::whole(Change::ListSome(0b11)),
+        Step::Paste(0),
+        Step::whole(Change::OtherLatency),
+        Step::Paste(1),
+        Step::whole(Change::OtherLatency),
+        Step::Paste(0),
+        Step::whole(Change::AddTimeoutToOneSeries),
+        Step::whole(Change::Edit),
+    ];
+    live(Node::Program, &steps);
+}
