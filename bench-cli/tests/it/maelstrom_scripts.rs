@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::process::Command;
+use std::time::{Duration, SystemTime};
 
 use bench_sweep::record::Status;
 
@@ -49,7 +50,7 @@ fn results_in_another_folder_say_nothing_about_the_node() {
         &place,
         &format!("mkdir elsewhere; cd elsewhere; \"$M\" \"$@\"; {logging}"),
     );
-    let said = ends_with(1, &mut sweep(&place, "wrapper"));
+    let said = ends_with(1, sweep(&place, "wrapper").arg("--skip-preflight"));
     assert_eq!(statuses(&place), [Status::RunnerFailed; 2]);
     assert!(!said.contains("does not work correctly"), "{said}");
 
@@ -83,6 +84,7 @@ fn a_failure_counts_although_the_script_exits_with_0() {
         let place = Place::new();
         install(&place, commands);
         sweep(&place, "wrapper")
+            .arg("--skip-preflight")
             .env("FAKE_100", run)
             .output()
             .unwrap();
@@ -129,6 +131,111 @@ fn a_broken_script_gets_one_message() {
     let said = ends_with(1, &mut sweep(&place, "wrapper"));
     assert!(said.contains("failed in the first run"), "{said}");
     assert_eq!(said.matches("no such image").count(), 1, "{said}");
+}
+
+/// Prints Maelstrom's report of a crash, whose text is in `$REPORT`.
+const CRASH: &str =
+    r#"printf 'WARN main - jepsen.core Test crashed!\n%b\n\tat a.b\n' "$REPORT"; exit 255"#;
+
+fn report_of_exit(status: i32) -> String {
+    format!(
+        "REPORT='clojure.lang.ExceptionInfo: Node n0 crashed with exit status {status}. Before crashing, it wrote to \
+         STDOUT:\\n\\n\\n\\nAnd to STDERR:\\n\\nenv: python3: No such file\\n\\nFull STDERR logs'; {CRASH}"
+    )
+}
+
+/// Installs a script that executes `commands` for a test, and counts those in the file `runs`.
+fn install_counting(place: &Place, commands: &str) {
+    let runs = place.path("runs");
+    install(
+        place,
+        &format!("[ \"$2\" = --help ] && exit 0\nprintf x >>{runs:?}\n{commands}"),
+    );
+    fs::write(runs, "").unwrap();
+}
+
+fn runs_made(place: &Place) -> usize {
+    fs::read(place.path("runs")).unwrap().len()
+}
+
+#[test]
+fn a_broken_set_up_stops_after_one_run_and_the_repaired_one_makes_all() {
+    let cannot_run = |program: &str| {
+        format!("REPORT='java.io.IOException: Cannot run program \"{program}\"'; {CRASH}")
+    };
+    for (commands, why) in [
+        (
+            "FAKE_50=no-gnuplot exec \"$M\" \"$@\"".to_owned(),
+            "install gnuplot",
+        ),
+        (cannot_run("git"), "Cannot run program \"git\""),
+        (cannot_run("/my/node"), "Cannot run program \"/my/node\""),
+        (report_of_exit(127), "env: python3: No such file"),
+        (
+            "echo starting; no-java 2>&1 | tee log".to_owned(),
+            "no-java: ",
+        ),
+        (
+            "mkdir a; cd a; \"$M\" \"$@\"".to_owned(),
+            "in the working directory",
+        ),
+    ] {
+        let place = Place::new();
+        install_counting(&place, &commands);
+        let said = ends_with(1, &mut sweep(&place, "wrapper"));
+        assert_eq!(
+            (runs_made(&place), said.matches(why).count()),
+            (1, 1),
+            "{said}"
+        );
+
+        install_counting(&place, "exec \"$M\" \"$@\"");
+        ends_with(0, &mut sweep(&place, "wrapper"));
+        assert_eq!(statuses(&place), [Status::Ok; 2]);
+    }
+}
+
+#[test]
+fn a_node_that_crashes_in_another_way_still_counts_against_itself() {
+    let place = Place::new();
+    install_counting(&place, &report_of_exit(1));
+    ends_with(1, &mut sweep(&place, "wrapper"));
+    assert_eq!(statuses(&place), [Status::Crashed; 2]);
+}
+
+#[test]
+fn a_failure_after_working_runs_ends_the_sweep_only_under_another_script() {
+    let place = Place::new();
+    install_counting(
+        &place,
+        &format!(
+            "[ -z \"$BREAK\" ] && exec \"$M\" \"$@\"\n{}",
+            report_of_exit(127)
+        ),
+    );
+    ends_with(0, &mut sweep(&place, "wrapper"));
+
+    ends_with(
+        1,
+        sweep(&place, "wrapper")
+            .args(["--runs", "2"])
+            .env("BREAK", "1"),
+    );
+    assert_eq!(statuses(&place)[2..], [Status::RunnerFailed; 2]);
+
+    let edited = SystemTime::now() + Duration::from_secs(2);
+    fs::File::open(place.path("wrapper"))
+        .unwrap()
+        .set_modified(edited)
+        .unwrap();
+    let before = runs_made(&place);
+    ends_with(
+        1,
+        sweep(&place, "wrapper")
+            .args(["--runs", "2"])
+            .env("BREAK", "1"),
+    );
+    assert_eq!(runs_made(&place), before + 1);
 }
 
 #[test]

@@ -82,29 +82,18 @@ impl StartCheck {
         })
     }
 
-    /// Decides whether every run would fail like the `first`, whose engine has failed.
+    /// Finds out whether Java or its variables have made the engine fail in the `first` run.
     pub fn after_failure(&self, first: &Outcome) -> Finding {
         if !self.is_users_script() {
             return self.run();
         }
 
-        if first.is_before_start()
-            && !first.is_transient()
-            && let Some(output) = output_if_failed(self.help())
-        {
-            return self.fault_of_script(&output).unwrap_or_else(|| {
-                Finding::fault(
-                    "maelstrom",
-                    format!(
-                        "{} failed in the first run: {}",
-                        self.launcher.shown,
-                        first.reason()
-                    ),
-                    "repair that script; --dry-run prints the command of each run",
-                )
-            });
-        }
-        Finding::fine("maelstrom", "starts")
+        let help = (first.is_before_start() && !first.is_transient())
+            .then(|| output_if_failed(self.help()));
+        let fault = help
+            .flatten()
+            .and_then(|output| self.fault_of_script(&output));
+        fault.unwrap_or_else(|| Finding::fine("maelstrom", "starts"))
     }
 
     /// Explains the `output` of a user's script whose `--help` has failed. Returns `None` if it may only lack that flag.

@@ -66,8 +66,63 @@ pub fn blames_node(log: &str) -> bool {
     let report = without_class(report);
     split_crash(report).is_some()
         || set_up_error(report).is_some()
-        // Maelstrom calls git to note its own revision.
-        || report.starts_with("Cannot run program") && !report.starts_with("Cannot run program \"git\"")
+        || is_about_executing_node(report)
+}
+
+/// A node that never began to work, although nothing is known against its code.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[doc(hidden)]
+pub enum LaunchFailure {
+    /// Maelstrom could not execute the program. This is Java's complaint.
+    NotExecuted(String),
+    /// The node exited with one of the statuses by which a shell, `env` or the loader says that something is missing or
+    /// cannot be executed, and has sent no message.
+    NotFound {
+        node: String,
+        status: i32,
+        stderr: String,
+    },
+}
+
+/// Recognises a node that could not be launched. The run's files are in `directory`.
+#[doc(hidden)]
+pub fn launch_failure(log: &str, directory: &Path) -> Option<LaunchFailure> {
+    let report = without_class(log.rsplit_once(CRASHED)?.1);
+    if is_about_executing_node(report) {
+        return Some(LaunchFailure::NotExecuted(on_one_line(
+            report.lines().next()?,
+        )));
+    }
+
+    let (node, status @ (126 | 127), rest) = split_crash(report)? else {
+        return None;
+    };
+    let (stdout, rest) = rest.split_once("And to STDERR:")?;
+    if stdout
+        .lines()
+        .any(|line| line.trim_start().starts_with('{'))
+    {
+        return None;
+    }
+
+    let stored = stderr_of(node, Some(directory)).unwrap_or_default();
+    let texts = [
+        &String::from_utf8_lossy(&stored),
+        rest.split("Full STDERR").next()?,
+    ];
+    let last_line = texts
+        .iter()
+        .find_map(|text| text.lines().rfind(|line| !line.trim().is_empty()));
+    Some(LaunchFailure::NotFound {
+        node: node.to_owned(),
+        status,
+        stderr: on_one_line(last_line.unwrap_or("nothing")),
+    })
+}
+
+fn is_about_executing_node(report: &str) -> bool {
+    // Maelstrom calls git to note its own revision.
+    report.starts_with("Cannot run program") && !report.starts_with("Cannot run program \"git\"")
 }
 
 /// Returns the last Java exception in a log, without its stack trace. Of a chain of exceptions, that is the root cause.

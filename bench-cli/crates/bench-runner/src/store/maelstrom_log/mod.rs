@@ -10,6 +10,8 @@ use std::path::Path;
 #[doc(hidden)]
 pub use crash::crash_in_text;
 pub(super) use crash::crash_status;
+#[doc(hidden)]
+pub use crash::{LaunchFailure, launch_failure};
 pub use crash::{
     blames_node, crash_in, exception_in, is_slow_start, node_crash_in, reported_crash,
 };

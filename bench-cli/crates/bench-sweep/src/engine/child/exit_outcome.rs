@@ -19,7 +19,7 @@ use bench_runner::judge::{Cause, Circumstance, Evidence, Finding, Findings, Poli
 use bench_runner::routes;
 use bench_runner::runner::{FAILED_STATUS, FALLBACK_FILE};
 use bench_runner::store::abort::{AbortReason, on_one_line};
-use bench_runner::store::maelstrom_log::{crash_in, exception_in};
+use bench_runner::store::maelstrom_log::{LaunchFailure, crash_in, exception_in, launch_failure};
 use bench_runner::store::{METRICS_FILE, maelstrom_log, termination};
 
 use super::messages::{MessageFigures, Recording};
@@ -319,8 +319,12 @@ pub(super) fn excusing_plots(metrics: Metrics, judge: impl Fn(Metrics) -> Outcom
     }
 }
 
-/// Tells the crash of a node from an engine that exited with `code` before it had launched one.
+/// Tells the crash of a node from an engine that exited with `code` before it had launched one, or could not launch it.
 fn classify_abort(code: i32, files: &RunFiles, log: &str) -> Outcome {
+    if let Some(failure) = launch_failure(log, &files.store) {
+        return Outcome::failed(Status::RunnerFailed, describe_launch(&failure));
+    }
+
     let reason = format!("exit status {code}: {}", files.reason(log));
 
     // Maelstrom has the same exit status for a node's crash as for an exception of its own.
@@ -333,6 +337,23 @@ fn classify_abort(code: i32, files: &RunFiles, log: &str) -> Outcome {
         .before_start()
     } else {
         Outcome::failed(Status::Crashed, reason)
+    }
+}
+
+/// Blames the set-up, since bench-cli starts the same node itself before a sweep.
+fn describe_launch(failure: &LaunchFailure) -> String {
+    match failure {
+        LaunchFailure::NotExecuted(complaint) => format!(
+            "Maelstrom cannot execute the node: {complaint}. The node's files must have the same paths where Maelstrom runs"
+        ),
+        LaunchFailure::NotFound {
+            node,
+            status,
+            stderr,
+        } => format!(
+            "{node} exited with {status} before its first message, and printed: {stderr}. The node's interpreter and \
+             libraries must exist where Maelstrom runs, and be on the PATH there"
+        ),
     }
 }
 
@@ -424,6 +445,41 @@ fn failure_reason(log: &str, store: &Path) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_node_that_could_not_be_launched_is_the_fault_of_the_set_up() {
+        let of_report = |report: &str| {
+            let log = format!("WARN main - jepsen.core Test crashed!\n{report}\n\tat a.b\n");
+            let outcome = classify_abort(CRASHED_STATUS, &RunFiles::new("/none".into()), &log);
+            (outcome.status(), outcome.reason().to_owned())
+        };
+        let of_exit = |status: i32, stdout: &str| {
+            of_report(&format!(
+                "clojure.lang.ExceptionInfo: Node n1 crashed with exit status {status}. Before crashing, it wrote to \
+                 STDOUT:\n\n{stdout}\n\nAnd to STDERR:\n\nenv: no python3\n\nFull STDERR logs are available in n1.log"
+            ))
+        };
+
+        let (status, reason) = of_report("java.io.IOException: Cannot run program \"/x\": error=2");
+        assert!(
+            status == Status::RunnerFailed && reason.contains("\"/x\": error=2"),
+            "{reason}"
+        );
+        for (code, stdout) in [(127, ""), (126, "starting")] {
+            let (status, reason) = of_exit(code, stdout);
+            assert!(
+                status == Status::RunnerFailed && reason.contains("printed: env: no python3."),
+                "{reason}"
+            );
+        }
+        for (code, stdout) in [
+            (127, r#"{"body": {"type": "init_ok"}}"#),
+            (1, ""),
+            (125, ""),
+        ] {
+            assert_eq!(of_exit(code, stdout).0, Status::Crashed, "{code} {stdout}");
+        }
+    }
 
     #[test]
     fn the_reason_of_a_crash_is_found_before_its_stack_trace() {

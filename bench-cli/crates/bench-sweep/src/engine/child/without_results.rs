@@ -31,7 +31,10 @@ pub(super) fn classify(
         return failure.with_detail(&whereabouts(error, files, log));
     }
 
-    if expected == Validity::Valid {
+    // A script that pipes into `tee` exits with 0 even if Java is missing.
+    let has_begun = files.has_store() || written_path(log).is_some();
+    let complaint = complaint_in(log).filter(|_| !has_begun);
+    if expected == Validity::Valid && complaint.is_none() {
         let reason = format!(
             "Maelstrom exited with 0, but {}",
             whereabouts(error, files, log)
@@ -39,9 +42,30 @@ pub(super) fn classify(
         Outcome::failed(Status::RunnerFailed, reason)
     } else {
         // Java has the same exit statuses as Maelstrom's verdicts.
-        let reason = format!("Maelstrom did not start: {}", java_complaint(log));
+        let reason = format!(
+            "Maelstrom did not start: {}",
+            java_complaint(complaint.unwrap_or(log))
+        );
         Outcome::failed(Status::RunnerFailed, reason).before_start()
     }
+}
+
+/// Finds the line in which Java, the shell or a container engine says why it cannot go on. A script may print other
+/// lines before it.
+fn complaint_in(log: &str) -> Option<&str> {
+    const SIGNS: [&str; 8] = [
+        "(class file version ",
+        "not found",
+        "no such file",
+        "permission denied",
+        "unable to",
+        "cannot",
+        "could not",
+        "error",
+    ];
+    SIGNS
+        .iter()
+        .find_map(|sign| log.lines().find(|line| line.to_lowercase().contains(sign)))
 }
 
 /// Returns the failure that Maelstrom's `output`, or a part of its results, shows.

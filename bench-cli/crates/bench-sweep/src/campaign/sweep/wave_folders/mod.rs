@@ -4,6 +4,7 @@
 //! find the engine ─► build the nodes ─► preflight checks ─► open the folders ─► schedule the jobs ─► close the folders
 //! ```
 
+mod first_run;
 mod folder_runs;
 mod open;
 mod recorders;
@@ -12,8 +13,10 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bench_runner::options::engine::EngineKind;
 use tokio::runtime::Runtime;
 
+use self::first_run::FirstRun;
 pub(crate) use self::folder_runs::{FolderRuns, Role};
 use self::open::OpenWave;
 use super::checks::Passed;
@@ -95,7 +98,20 @@ impl WaveFolders {
         if needs_engine || !folder::has_rows(directory) {
             self.remember_maelstrom()?;
         }
-        runtime.block_on(open.run(&Arc::new(engine), unfinished, observer))
+
+        // Maelstrom's first run may be in a later wave than the preflight checks.
+        let options = &self.main.options;
+        let is_checked = preflight == Preflight::Check || options.preflight;
+        let first_run = if is_checked && kind == EngineKind::Maelstrom && !pending.is_empty() {
+            Some(FirstRun::new(
+                options.programs.maelstrom()?,
+                directory,
+                unfinished,
+            ))
+        } else {
+            None
+        };
+        runtime.block_on(open.run(&Arc::new(engine), first_run, observer))
     }
 
     fn iter(&self) -> impl Iterator<Item = &FolderRuns> {

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use bench_runner::options::engine::ClockKind;
 
+use super::first_run::FirstRun;
 use super::recorders::{FolderRecorder, Owner, Recorders, Shared};
 use super::{FolderRuns, WaveFolders};
 use crate::campaign::sweep::open_folder::OpenFolder;
@@ -18,7 +19,6 @@ use crate::campaign::sweep::{
     measured_duration, trial,
 };
 use crate::engine::{Engine, Execute as _};
-use crate::preflight::start::StartCheck;
 use crate::record::RunRecord;
 use crate::spec::RunSpec;
 use crate::store::manifest;
@@ -60,7 +60,7 @@ impl<'p> OpenWave<'p> {
     pub async fn run(
         mut self,
         engine: &Arc<Engine>,
-        unfinished_check: Option<StartCheck>,
+        first_run: Option<FirstRun>,
         observer: &mut dyn Observer,
     ) -> anyhow::Result<Ended> {
         let main = self.main.folder_runs;
@@ -81,7 +81,7 @@ impl<'p> OpenWave<'p> {
                 .map(|other| other.recorder(engine, &tried, Shared(&observer)))
                 .collect(),
             owners,
-            unfinished_check,
+            first_run,
         };
         if main.may_stop_early() {
             let recorder = &mut recorders.main.recorder;

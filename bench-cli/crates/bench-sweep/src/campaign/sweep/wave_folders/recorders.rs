@@ -5,14 +5,14 @@ use std::cell::RefCell;
 use bench_harness::settings::NodeCommand;
 
 use super::Role;
+use super::first_run::FirstRun;
 use crate::analysis::plan::has_lost;
-use crate::campaign::sweep::checks::ensure_no_fault_of_maelstrom;
 use crate::campaign::sweep::recorder::Recorder;
 use crate::campaign::sweep::scheduler::{Completed, Events, Job};
 use crate::campaign::sweep::{EarlyStop, Event, Observer};
-use crate::preflight::start::StartCheck;
+use crate::engine::child::LOG_FILE;
+use crate::record::RunRecord;
 use crate::record::attempts::RetryReason;
-use crate::record::{RunRecord, Status};
 
 /// The one observer of all recorders.
 pub(super) struct Shared<'a, 'o>(pub &'a RefCell<&'o mut dyn Observer>);
@@ -39,8 +39,8 @@ pub(super) struct Recorders<'a, O> {
     pub main: FolderRecorder<'a, O>,
     pub others: Vec<FolderRecorder<'a, O>>,
     pub owners: Vec<Owner>,
-    /// The check of Maelstrom's start, until the first run has ended.
-    pub unfinished_check: Option<StartCheck>,
+    /// Present until a run of Maelstrom has shown whether its set-up works.
+    pub first_run: Option<FirstRun>,
 }
 
 impl<'a, O> Recorders<'a, O> {
@@ -63,15 +63,16 @@ impl<'a, O> Recorders<'a, O> {
         }
     }
 
-    /// Fails if the `first` attempt shows a broken installation, which gets one message instead of a row for each run.
-    fn finish_check(&mut self, first: &Completed) -> anyhow::Result<()> {
-        match self.unfinished_check.take() {
-            Some(check) if first.finished.outcome.status() == Status::RunnerFailed => {
-                let finding = check.after_failure(&first.finished.outcome);
-                ensure_no_fault_of_maelstrom(vec![finding], self.main.recorder.options)
-            }
-            _ => Ok(()),
+    fn check_first_run(&mut self, job: &Job, completed: &Completed) -> anyhow::Result<()> {
+        if let Some(check) = self.first_run.take() {
+            let log = job.directory.join(LOG_FILE);
+            self.first_run = check.examine(
+                &completed.finished.outcome,
+                &log,
+                self.main.recorder.options,
+            )?;
         }
+        Ok(())
     }
 
     fn has_check_missed(&self) -> bool {
@@ -113,13 +114,13 @@ impl<O: Observer> Events for Recorders<'_, O> {
         completed: &Completed,
         reason: RetryReason,
     ) -> anyhow::Result<()> {
-        self.finish_check(completed)?;
+        self.check_first_run(job, completed)?;
         self.recorder_of(index)
             .discarded(index, job, completed, reason)
     }
 
     fn completed(&mut self, index: usize, job: &Job, completed: &Completed) -> anyhow::Result<()> {
-        self.finish_check(completed)?;
+        self.check_first_run(job, completed)?;
         self.recorder_of(index).completed(index, job, completed)
     }
 
