@@ -6,10 +6,8 @@ use std::path::Path;
 use bench_runner::system::IS_LINUX;
 use rustix::fs::OFlags;
 
-use super::DATA_FOLDER;
-
-/// Names a port on which `process` listens, or a file that it may overwrite.
-pub(super) fn held_by(process: u32) -> Option<String> {
+/// Names a port on which `process` listens, or a file that it may overwrite outside its `run_folder`.
+pub(super) fn held_by(process: u32, run_folder: &Path) -> Option<String> {
     if !IS_LINUX {
         return None;
     }
@@ -29,7 +27,7 @@ pub(super) fn held_by(process: u32) -> Option<String> {
                     .map(|port| format!("port {port}")),
                 None => {
                     let is_fixed = target.is_file()
-                        && !is_private(&target, process)
+                        && !is_private(&target, process, run_folder)
                         && holds_state(&folder, descriptor)?;
                     is_fixed.then(|| format!("the file {}", target.display()))
                 }
@@ -54,12 +52,9 @@ fn listening_port(process_folder: &Path, inode: &str) -> Option<u16> {
     None
 }
 
-/// Returns whether `file` is named after its process, as those of a JVM are, or lies in the data folder of one run.
-fn is_private(file: &Path, process: u32) -> bool {
-    let is_of_one_run = file.ancestors().any(|folder| {
-        folder.ends_with(DATA_FOLDER) && folder.with_file_name(super::LOG_FILE).exists()
-    });
-    is_of_one_run || file.to_string_lossy().contains(&process.to_string())
+/// Returns whether `file` is named after its process, as those of a JVM are, or lies in the folder of its run.
+fn is_private(file: &Path, process: u32, run_folder: &Path) -> bool {
+    file.starts_with(run_folder) || file.to_string_lossy().contains(&process.to_string())
 }
 
 /// Returns whether a descriptor is open for writing, and not only for appending. Any number of runs can share a log.
@@ -93,7 +88,7 @@ mod tests {
             .unwrap();
         shell.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
 
-        let held = held_by(shell.id());
+        let held = held_by(shell.id(), &folder.path().join("run"));
         shell.wait().unwrap();
         held
     }

@@ -55,7 +55,7 @@ impl<'a> Monitor<'a> {
             progress,
             phases,
             last_phase: None,
-            meter: Meter::new(settings.time_limit),
+            meter: Meter::new(settings.time_limit, &request.directory),
             deadline: Deadline::new(request.deadline),
             heartbeat: Heartbeat::new(jepsen_log, Instant::now()),
             max_silence: (!has_deadline).then(|| default_deadline(settings)),
