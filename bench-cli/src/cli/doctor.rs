@@ -211,9 +211,10 @@ fn check_maelstrom(args: &EngineArgs, engine: Option<EngineKind>) -> anyhow::Res
         // Called only to reject a --maelstrom that would have no effect.
         return args.choose(engine, |_| None).map(|_| Vec::new());
     }
-    let found = Places::of_process(args.maelstrom.clone()).find();
+    let places = Places::of_process(args.maelstrom.clone());
+    let found = places.find();
     let tools = tools::check(found.as_ref().ok().and_then(Option::as_ref));
-    Ok(match found {
+    let findings = match found {
         Ok(Some(launcher)) => [maelstrom::check(&launcher)]
             .into_iter()
             .chain(tools)
@@ -235,5 +236,11 @@ fn check_maelstrom(args: &EngineArgs, engine: Option<EngineKind>) -> anyhow::Res
             let remedy = "--maelstrom PATH, or unset MAELSTROM";
             vec![Finding::fault("maelstrom", error.to_string(), remedy)]
         }
-    })
+    };
+
+    let passed_over = places.passed_over().map(|note| Finding {
+        severity: Severity::Note,
+        ..Finding::fine("maelstrom", note)
+    });
+    Ok(passed_over.into_iter().chain(findings).collect())
 }

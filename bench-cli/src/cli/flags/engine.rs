@@ -118,7 +118,7 @@ impl EngineArgs {
             _ if asked == earlier => EngineSource::EarlierRuns,
             _ => EngineSource::Description,
         };
-        let (kind, text) = match asked {
+        let (kind, mut text) = match asked {
             Some(kind @ (EngineKind::Embedded | EngineKind::Simulated)) => {
                 let useless =
                     || format!("--maelstrom has no effect with --engine {kind}; leave it out");
@@ -141,6 +141,15 @@ impl EngineArgs {
                 Err(error) => return Err(error),
             },
         };
+
+        let has_searched = matches!(asked, None | Some(EngineKind::Maelstrom));
+        let places = Places::of_process(self.programs()?.maelstrom);
+        if has_searched
+            && !text.is_empty()
+            && let Some(note) = places.passed_over()
+        {
+            text = format!("{text}; {note}");
+        }
         Ok((kind, EngineReason { text, source }))
     }
 

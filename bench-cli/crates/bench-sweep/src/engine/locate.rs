@@ -12,6 +12,8 @@ use bench_runner::program::is_executable;
 use zip::ZipArchive;
 use zip::result::ZipError;
 
+use super::namesake;
+
 /// The command that starts Maelstrom, and where it was found.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Launcher {
@@ -62,10 +64,27 @@ impl Places {
             return self.resolve("MAELSTROM", path).map(Some);
         }
         let local = self.current.join("maelstrom/maelstrom");
-        if let Some(program) = self.on_path("maelstrom") {
+        let mut candidates = self.all_on_path("maelstrom");
+        if let Some(program) = candidates.find(|program| !namesake::is_other_program(program)) {
             return Ok(Some(script(program, "on PATH")));
         }
         Ok(is_executable(&local).then(|| script(local, "in this folder")))
+    }
+
+    /// Says which program on the `PATH` has only Maelstrom's name, if [`Places::find`] passes over one.
+    #[doc(hidden)]
+    pub fn passed_over(&self) -> Option<String> {
+        if self.flag.is_some() || self.variable.is_some() {
+            return None;
+        }
+
+        let program = self.on_path("maelstrom")?;
+        namesake::is_other_program(&program).then(|| {
+            format!(
+                "passed over {}, another program, which refuses `test --help`",
+                program.display()
+            )
+        })
     }
 
     /// Returns the path that `given` stands for. A bare name is looked up on the `PATH`, unless it is in this folder.
@@ -124,10 +143,14 @@ impl Places {
     }
 
     fn on_path(&self, name: &str) -> Option<PathBuf> {
-        let folders = self.path.as_ref()?;
-        let mut candidates =
-            env::split_paths(folders).map(|folder| self.current.join(folder).join(name));
-        candidates.find(|candidate| is_executable(candidate))
+        self.all_on_path(name).next()
+    }
+
+    fn all_on_path(&self, name: &str) -> impl Iterator<Item = PathBuf> {
+        let folders = self.path.iter().flat_map(env::split_paths);
+        folders
+            .map(move |folder| self.current.join(folder).join(name))
+            .filter(|candidate| is_executable(candidate))
     }
 }
 

@@ -9,6 +9,7 @@ pub(crate) mod environment;
 pub mod in_process;
 pub(crate) mod jvm;
 pub mod locate;
+mod namesake;
 pub mod programs;
 #[cfg(any(test, feature = "test-support"))]
 #[doc(hidden)]

@@ -87,10 +87,15 @@ impl Programs {
 
     /// Locates Maelstrom, and fails with advice if it is not installed.
     pub fn maelstrom(&self) -> anyhow::Result<Launcher> {
-        Places::of_process(self.maelstrom.clone()).find()?.context(
-            "Maelstrom was not found in $MAELSTROM, on PATH or in ./maelstrom. Pass --maelstrom PATH, \
-             or use --engine simulated, which does not need it",
-        )
+        let places = Places::of_process(self.maelstrom.clone());
+        places.find()?.with_context(|| {
+            let note = places.passed_over().map(|note| format!(" ({note})"));
+            format!(
+                "Maelstrom was not found in $MAELSTROM, on PATH or in ./maelstrom{}. Pass --maelstrom PATH, \
+                 or use --engine simulated, which does not need it",
+                note.unwrap_or_default()
+            )
+        })
     }
 
     /// Returns the command that starts a node of `run`.
