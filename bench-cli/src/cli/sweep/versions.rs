@@ -6,7 +6,7 @@ use bench_runner::errln;
 use bench_runner::options::engine::EngineKind;
 use bench_source::Source;
 use bench_sweep::campaign::sweep::succession::{
-    Archival, Reason, Succession, WantedRuns, ignored_parameter,
+    Archival, Reason, Succession, WantedRuns, has_script_lost_parameter, ignored_parameter,
 };
 use bench_sweep::campaign::sweep::{Existing, Options};
 use bench_sweep::spec::defaults::Inheritance;
@@ -55,15 +55,21 @@ pub(super) fn make_way(
     let description = &args.description;
     let wanted = wanted_runs(args, spec, options);
     let mut succession = Succession::with_inheritance(history, wanted, inheritance)?;
+    let is_lost = has_script_lost_parameter(&history.latest);
     // Every change of a source is noticed without a run.
     if succession.is_empty()
         && !args.dry_run
-        && !spec.has_source()
+        && (is_lost || !spec.has_source())
         && spec.node != Node::Bundled
         && let Some(parameter) = ignored_parameter(&history.latest)
     {
+        let doubt = if is_lost {
+            "the script still loses"
+        } else {
+            "the node still ignores"
+        };
         Screen::new(args.runs.detail()).note(&format!(
-            "checking whether the node still ignores the {}",
+            "checking whether {doubt} the {}",
             parameter.words()
         ));
         succession.notice_indirect_change(wanted)?;

@@ -205,12 +205,13 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
     if has_unknown_speed(&spec.sweep) {
         screen.await_measurement();
     }
-    let searches = tune::run_each(
-        &spec,
-        given.as_ref(),
-        &options,
-        &mut Watch::new(&spec.sweep, &options, &mut screen),
-    )?;
+    let mut watch = Watch::new(&spec.sweep, &options, &mut screen);
+    watch.ensure_rows_are_usable()?;
+    let searches = tune::run_each(&spec, given.as_ref(), &options, &mut watch);
+    if let Err(error) = &searches {
+        watch.store_loss(error)?;
+    }
+    let searches = searches?;
     let Searches { found, searched } = &searches;
     if !searched.stopped {
         answer::adopt(&searches, spec.limits, &options)?;

@@ -17,6 +17,9 @@ mod interruption;
 mod interruption_table;
 mod large;
 mod laws;
+#[cfg(simulated)]
+mod maelstrom_script;
+mod namesake;
 #[cfg(linux)]
 mod no_locks;
 #[cfg(simulated)]

@@ -325,8 +325,13 @@ fn caveats(answers: &[ChallengeResult<'_, '_>], conclusions: &Conclusions<'_>) -
 
     // More runs cannot help, whether the sweep is finished or not.
     if let Some(parameter) = conclusions.runs().ignored_parameter() {
+        let cause = if conclusions.runs().has_script_lost_parameter() {
+            "The script for Maelstrom has not passed on"
+        } else {
+            "The node ignores"
+        };
         parts.push(Part::Text(format!(
-            "The node ignores the {}, so the figures at its values differ only by chance. Repeat the sweep's command to see the remedies.",
+            "{cause} the {}, so the figures at its values differ only by chance. Repeat the sweep's command to see the remedies.",
             parameter.words()
         )));
         return parts;

@@ -12,8 +12,13 @@ use bench_sweep::spec::names::distinct;
 pub fn sentence(label: &str, conclusions: &Conclusions<'_>) -> Option<String> {
     let sweep = conclusions.runs();
     if let Some(parameter) = sweep.ignored_parameter() {
+        let cause = if sweep.has_script_lost_parameter() {
+            "was made by a script that has not passed on"
+        } else {
+            "has measured a node that ignores"
+        };
         return Some(format!(
-            "{label} has measured a node that ignores the {}, so its values differ only by chance.",
+            "{label} {cause} the {}, so its values differ only by chance.",
             parameter.words()
         ));
     }

@@ -104,19 +104,23 @@ pub enum Searcher {
     Tune,
 }
 
-/// The finding that the node ignores a swept parameter.
+/// The finding that the node ignores a swept parameter, or does not get it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct IgnoredFinding {
     parameter: String,
     /// The size of the grid for which that was shown. A stored grid can only grow.
     configurations: usize,
+    /// The digest of the user's script for Maelstrom, if that has lost the parameter.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub script: Option<String>,
 }
 
 impl IgnoredFinding {
-    pub fn new(parameter: &Parameter, spec: &SweepSpec) -> IgnoredFinding {
+    pub fn new(parameter: &Parameter, spec: &SweepSpec, script: Option<String>) -> IgnoredFinding {
         IgnoredFinding {
             parameter: parameter.name().to_owned(),
             configurations: spec.run_count() / spec.grid.repetitions.max(1) as usize,
+            script,
         }
     }
 
@@ -124,10 +128,12 @@ impl IgnoredFinding {
         Parameter::named(&self.parameter).ok()
     }
 
-    /// Returns the parameter, unless `spec` has gained values since. The parameter may matter at those.
+    /// Returns the parameter, unless `spec` has gained values since. The parameter may matter at those. Rows whose
+    /// parameter a script has lost stay wrong in any grid.
     pub fn parameter_in(&self, spec: &SweepSpec) -> Option<Parameter> {
-        self.parameter()
-            .filter(|parameter| *self == IgnoredFinding::new(parameter, spec))
+        self.parameter().filter(|parameter| {
+            self.script.is_some() || *self == IgnoredFinding::new(parameter, spec, None)
+        })
     }
 }
 
@@ -212,6 +218,15 @@ impl SweepRuns {
     #[doc(hidden)]
     pub fn ignored_parameter(&self) -> Option<Parameter> {
         self.ignored.as_ref()?.parameter_in(self.spec.as_ref()?)
+    }
+
+    /// Returns whether the [ignored parameter](SweepRuns::ignored_parameter) never reached the node, because the user's
+    /// script for Maelstrom has lost it.
+    #[doc(hidden)]
+    pub fn has_script_lost_parameter(&self) -> bool {
+        self.ignored
+            .as_ref()
+            .is_some_and(|finding| finding.script.is_some())
     }
 
     /// Returns the stored range, unless `series` have another horizontal axis than the sweep's own.

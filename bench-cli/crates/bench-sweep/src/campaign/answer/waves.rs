@@ -4,7 +4,7 @@ use super::batches::SweepWave;
 use super::{Narrator, attempts_so_far, read, store};
 use crate::analysis::SweepRuns;
 use crate::analysis::plan::{NextSteps, SweepRequest, Wave, plan};
-use crate::analysis::runs::{IgnoredFinding, Purpose};
+use crate::analysis::runs::Purpose;
 use crate::campaign::sweep::wave_folders::Preflight;
 use crate::campaign::sweep::{EarlyStop, End, Ended, Event, Existing, Options, SweepResult};
 use crate::supervise::stop::Stop;
@@ -71,7 +71,7 @@ pub(super) fn run(
 fn update_ignored(attempts: &mut SweepRuns, ended: &Ended) {
     match &ended.end {
         End::StoppedEarly(EarlyStop::Ignored(ignored)) => {
-            attempts.ignored = Some(IgnoredFinding::new(ignored.parameter(), &ended.sweep.spec));
+            attempts.ignored = Some(ignored.finding(&ended.sweep.spec));
         }
         End::Finished if attempts.ignored_parameter().is_none() => attempts.ignored = None,
         _ => {}

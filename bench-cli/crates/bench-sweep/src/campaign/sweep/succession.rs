@@ -158,7 +158,8 @@ impl<'h> Succession<'h> {
     }
 
     /// Archives the sweep if its node now reads the parameter that it has ignored, although the node's own file is
-    /// unchanged. It may be a script that starts another program. This makes control runs.
+    /// unchanged. It may be a script that starts another program. Likewise if an unchanged script for Maelstrom now passes
+    /// the parameter on. This makes control runs.
     pub fn notice_indirect_change(&mut self, wanted: WantedRuns<'_>) -> anyhow::Result<()> {
         let latest = &self.history.latest;
         let (Some(parameter), Some(stored)) = (ignored_parameter(latest), folder::spec_in(latest)?)
@@ -167,7 +168,11 @@ impl<'h> Succession<'h> {
         };
 
         let records = folder::records_in(latest)?;
-        if stopping::has_gained_effect(&stored, &parameter, wanted.options, &records)? {
+        if has_script_lost_parameter(latest) {
+            if stopping::is_passed_on_now(&stored, &parameter, wanted.options, &records) {
+                self.archive(Reason::Launch);
+            }
+        } else if stopping::has_gained_effect(&stored, &parameter, wanted.options, &records)? {
             self.archive(Reason::Node(Vec::new()));
         }
         Ok(())
@@ -249,6 +254,12 @@ pub fn ignored_parameter(directory: &Path) -> Option<Parameter> {
     attempts_table::ignored_in(directory)?.parameter_in(&folder::spec_in(directory).ok()??)
 }
 
+/// Returns whether the [`ignored_parameter`] never reached the node, because the user's script for Maelstrom has lost it.
+#[doc(hidden)]
+pub fn has_script_lost_parameter(directory: &Path) -> bool {
+    attempts_table::ignored_in(directory).is_some_and(|finding| finding.script.is_some())
+}
+
 /// Returns whether `name`, one of the [`settings_that_differ`], says how the node is started.
 fn is_about_launch(name: &str) -> bool {
     match name {
@@ -282,6 +293,10 @@ impl WantedRuns<'_> {
         stored: &SweepSpec,
         inheritance: &Inheritance,
     ) -> anyhow::Result<Option<Reason>> {
+        if self.replaces_lossy_script(directory, stored) {
+            return Ok(Some(Reason::Launch));
+        }
+
         let Some(is_same_code) = self.has_measured(directory, stored)? else {
             return Ok(None);
         };
@@ -334,9 +349,26 @@ impl WantedRuns<'_> {
         })
     }
 
+    /// Returns whether a script has lost a parameter of the `stored` sweep, and the script or the command has changed since.
+    fn replaces_lossy_script(&self, directory: &Path, stored: &SweepSpec) -> bool {
+        let Some(finding) = attempts_table::ignored_in(directory) else {
+            return false;
+        };
+        let (Some(digest), Some(parameter)) = (&finding.script, finding.parameter()) else {
+            return false;
+        };
+
+        stopping::Script::find(self.spec, self.options).is_none_or(|now| now.digest != *digest)
+            || !settings_that_differ(stored, self.spec).is_empty()
+            || self.spec.grid.values(&parameter).is_empty()
+    }
+
     fn can_resume(&self, member: &Member) -> bool {
         let has_seed = !self.has_seed || member.spec.seed == self.spec.seed;
-        has_seed && self.repeats(member) && Flaw::find(&member.folder).is_none()
+        has_seed
+            && self.repeats(member)
+            && !has_script_lost_parameter(&member.folder)
+            && Flaw::find(&member.folder).is_none()
     }
 
     /// Returns whether the command asks for each timeout of `member`, apart from those that its source has had.

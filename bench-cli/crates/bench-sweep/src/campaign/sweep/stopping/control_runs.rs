@@ -1,6 +1,8 @@
 //! Control runs: extra runs in simulated time that share one seed and differ only in one parameter. Any effect of
 //! the parameter changes their results, however small it is.
 
+use std::path::Path;
+
 use anyhow::{Context as _, anyhow, ensure};
 use bench_runner::options::engine::EngineKind;
 
@@ -87,13 +89,47 @@ pub(super) fn combinations(
     Ok(Some(combinations).filter(|all| all.len() * values.len() <= MAX_CONTROL_RUNS))
 }
 
+/// Executes two `runs` of `spec` in a temporary folder below `parent`. Returns their records in the same order, if both
+/// have passed on the engine that they name.
+pub(super) fn pair(
+    spec: &SweepSpec,
+    runs: &[RunSpec; 2],
+    seed: u64,
+    options: &Options,
+    parent: &Path,
+) -> Option<[RunRecord; 2]> {
+    let mut control = SweepSpec {
+        engine: runs[0].engine,
+        axis: None,
+        seed,
+        ..SweepSpec::like(Some(spec), &runs.each_ref())?
+    };
+    control.grid.repetitions = 1;
+
+    let mut records = execute_in(parent, &control, runs, options)
+        .inspect_err(|error| log::warn!("cannot make control runs: {error:#}"))
+        .ok()?;
+    records.retain(|record| record.is_ok() && !record.fell_back());
+    records.sort_by_key(|record| record.run.configuration() != runs[0].configuration());
+    records.try_into().ok()
+}
+
 /// Executes `runs` with the seed of `spec`, in a temporary folder.
 fn execute(
     spec: &SweepSpec,
     runs: &[RunSpec],
     options: &Options,
 ) -> anyhow::Result<Vec<RunRecord>> {
-    let folder = tempfile::tempdir()?;
+    execute_in(&std::env::temp_dir(), spec, runs, options)
+}
+
+fn execute_in(
+    parent: &Path,
+    spec: &SweepSpec,
+    runs: &[RunSpec],
+    options: &Options,
+) -> anyhow::Result<Vec<RunRecord>> {
+    let folder = tempfile::tempdir_in(parent)?;
     let options = Options {
         keep: Keep::None,
         preflight: false,
@@ -103,7 +139,10 @@ fn execute(
         kept_node: options.kept_node.for_other_folder(options.start_date()),
         ..Options::new(folder.path())?
     };
-    let seed = Some(spec.first_run()?.seed_from(spec.seed));
+    let seed = match spec.engine {
+        EngineKind::Maelstrom => None,
+        _ => Some(spec.first_run()?.seed_from(spec.seed)),
+    };
     let seeded = runs
         .iter()
         .map(|run| RunSpec {

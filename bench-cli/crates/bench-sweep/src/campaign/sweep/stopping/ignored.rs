@@ -14,6 +14,7 @@ use bench_runner::options::usage::BATCH_TIMEOUT_VARIABLE;
 use bench_runner::runner::probe;
 
 use super::control_runs::{self, Effect};
+use super::script::{Examined, Loss, Script};
 use crate::analysis::Metric;
 use crate::analysis::runs::IgnoredFinding;
 use crate::campaign::sweep::{Event, Observer, Options};
@@ -21,7 +22,7 @@ use crate::engine::Backend;
 use crate::record::RunRecord;
 use crate::spec::{Parameter, SweepSpec};
 
-/// A parameter that the node ignores. `Display` explains how to pass it to the node.
+/// A parameter that the node ignores, or that a script for Maelstrom loses. `Display` explains how to pass it to the node.
 #[derive(Debug)]
 pub struct IgnoredParameter {
     parameter: Parameter,
@@ -33,6 +34,8 @@ pub struct IgnoredParameter {
     warning: Option<String>,
     /// The flags with which `--source` has built the node, if they vary a constant.
     built_with: Option<String>,
+    /// Present if the node reads the parameter, but does not get it.
+    loss: Option<Loss>,
 }
 
 impl std::error::Error for IgnoredParameter {}
@@ -53,12 +56,18 @@ impl fmt::Display for IgnoredParameter {
 }
 
 impl IgnoredParameter {
-    pub(crate) fn parameter(&self) -> &Parameter {
-        &self.parameter
+    /// Returns what the sweep of `spec` stores, so that later commands know the cause.
+    pub(crate) fn finding(&self, spec: &SweepSpec) -> IgnoredFinding {
+        let script = self.loss.as_ref().map(|loss| loss.digest.clone());
+        IgnoredFinding::new(&self.parameter, spec, script)
     }
 
     /// Writes the cause and its remedies, as whole lines.
     pub(super) fn explain(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(loss) = &self.loss {
+            return loss.explain(&self.parameter, f);
+        }
+
         let words = self.parameter.words();
         let values = match self.values.as_slice() {
             [first, _, .., last] => format!("from {first} to {last}"),
@@ -113,6 +122,14 @@ impl IgnoredParameter {
                 .source_flags()
                 .filter(|flags| flags.contains("--vary"))
                 .map(str::to_owned),
+            loss: None,
+        }
+    }
+
+    fn with_loss(self, loss: Loss) -> IgnoredParameter {
+        IgnoredParameter {
+            loss: Some(loss),
+            ..self
         }
     }
 }
@@ -129,6 +146,7 @@ pub(super) struct Suspect {
     has_differed: bool,
     /// `None` until control runs have been tried.
     effect: Option<Effect>,
+    examined: Examined,
 }
 
 impl Suspect {
@@ -141,6 +159,7 @@ impl Suspect {
             parameter: parameter.clone(),
             has_differed: false,
             effect: None,
+            examined: Examined::default(),
         };
         varying(spec).filter(of_node).map(suspect).collect()
     }
@@ -185,6 +204,25 @@ impl Suspect {
         Ok(is_ignored.then(|| IgnoredParameter::new(spec, &self.parameter, example)))
     }
 
+    /// Returns the parameter if `records`, with control runs if need be, show that `script` does not pass it on.
+    pub fn examine_script(
+        &mut self,
+        script: &Script,
+        spec: &SweepSpec,
+        options: &Options,
+        records: &[RunRecord],
+    ) -> Option<IgnoredParameter> {
+        let example = records.iter().find(|record| record.is_ok())?;
+        let is_lost = records.len() <= MAX_WATCHED_RUNS
+            && self
+                .examined
+                .find_loss(spec, &self.parameter, options, records);
+        is_lost.then(|| {
+            let loss = Loss::new(Some(script), &script.digest, &example.run);
+            IgnoredParameter::new(spec, &self.parameter, example).with_loss(loss)
+        })
+    }
+
     /// Returns the parameter if the stored `finding` is about it, and still holds. If the grid has grown, control runs
     /// decide.
     pub fn recall(
@@ -201,6 +239,12 @@ impl Suspect {
         let Some(example) = records.iter().find(|record| record.is_ok()) else {
             return Ok(None);
         };
+
+        if let Some(digest) = &finding.script {
+            let loss = Loss::new(Script::find(spec, options).as_ref(), digest, &example.run);
+            let ignored = IgnoredParameter::new(spec, &self.parameter, example);
+            return Ok(Some(ignored.with_loss(loss)));
+        }
 
         let effect = match finding.parameter_in(spec) {
             Some(_) => Effect::Absent,
@@ -283,7 +327,7 @@ impl Evidence {
     }
 }
 
-fn varying(spec: &SweepSpec) -> impl Iterator<Item = &Parameter> {
+pub(super) fn varying(spec: &SweepSpec) -> impl Iterator<Item = &Parameter> {
     spec.grid
         .axes
         .iter()
@@ -291,7 +335,7 @@ fn varying(spec: &SweepSpec) -> impl Iterator<Item = &Parameter> {
         .map(|(parameter, _)| parameter)
 }
 
-fn can_simulate(spec: &SweepSpec, options: &Options, record: &RunRecord) -> bool {
+pub(super) fn can_simulate(spec: &SweepSpec, options: &Options, record: &RunRecord) -> bool {
     if spec.engine == EngineKind::Simulated {
         return !record.fell_back();
     }
@@ -346,20 +390,24 @@ pub(super) fn are_extreme_timeouts_similar(records: &[RunRecord]) -> bool {
 
 /// Compares the means of two groups of runs, neither of which is empty.
 fn are_similar(first: &[&RunRecord], second: &[&RunRecord]) -> bool {
-    // Widen the `NOISE` tolerances by the sampling error, which is inversely proportional to the square root
-    // of the number of operations.
-    let settings = first[0].settings();
-    let sampling = 3.0 / (settings.rate * settings.time_limit.as_secs_f64()).sqrt();
-
     NOISE.into_iter().all(
         |(metric, factor)| match mean(metric, first).zip(mean(metric, second)) {
-            Some((a, b)) => a.max(b) <= (factor + sampling) * a.min(b) + metric.resolution(),
+            Some((a, b)) => {
+                a.max(b) <= tolerance(factor, first[0]) * a.min(b) + metric.resolution()
+            }
             None => true,
         },
     )
 }
 
-fn mean(metric: Metric, runs: &[&RunRecord]) -> Option<f64> {
+/// Widens a `factor` for noise by the sampling error of `record`, which is inversely proportional to the square root
+/// of the number of operations.
+pub(super) fn tolerance(factor: f64, record: &RunRecord) -> f64 {
+    let settings = record.settings();
+    factor + 3.0 / (settings.rate * settings.time_limit.as_secs_f64()).sqrt()
+}
+
+pub(super) fn mean(metric: Metric, runs: &[&RunRecord]) -> Option<f64> {
     let sum: Option<f64> = runs.iter().map(|record| metric.of(record)).sum();
     Some(sum? / runs.len() as f64)
 }

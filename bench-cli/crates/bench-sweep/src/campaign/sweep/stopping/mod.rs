@@ -5,6 +5,7 @@
 
 mod control_runs;
 mod ignored;
+mod script;
 
 use std::fmt;
 use std::mem::discriminant;
@@ -15,10 +16,12 @@ use bench_runner::judge::{Cause, Class};
 pub use self::ignored::IgnoredParameter;
 use self::ignored::Suspect;
 pub(super) use self::ignored::has_gained_effect;
-use super::{Event, Observer, Options};
+pub(super) use self::script::{Script, is_passed_on_now};
+use super::{Event, Existing, Observer, Options};
+use crate::analysis::SweepRuns;
 use crate::record::RunRecord;
 use crate::spec::{Node, SweepSpec};
-use crate::store::attempts_table;
+use crate::store::{attempts_table, folder};
 
 /// The number of runs that must fail alike.
 const MIN_FAILED_RUNS: usize = 3;
@@ -27,7 +30,7 @@ const MIN_FAILED_RUNS: usize = 3;
 #[doc(hidden)]
 #[derive(Debug)]
 pub enum EarlyStop {
-    /// The node ignores a swept parameter.
+    /// The node ignores a swept parameter, or does not get it.
     Ignored(IgnoredParameter),
     /// Every configuration has failed, each by the same kind of cause.
     FailedAlike { runs: usize, reason: String },
@@ -60,6 +63,8 @@ pub(super) struct StoppingRule<'a> {
     options: &'a Options,
     /// The swept parameters that the node is not yet known to read.
     suspects: Vec<Suspect>,
+    /// The user's script for Maelstrom, which may lose those parameters.
+    script: Option<Script>,
     /// The causes of the runs so far, as long as all have failed alike.
     failures: Option<Vec<Cause>>,
 }
@@ -77,6 +82,7 @@ impl<'a> StoppingRule<'a> {
             spec,
             options,
             suspects,
+            script: applies.then(|| Script::find(spec, options)).flatten(),
             failures: applies.then(Vec::new),
         }
     }
@@ -147,6 +153,11 @@ impl<'a> StoppingRule<'a> {
             if let Some(ignored) = suspect.examine(self.spec, self.options, records, observer)? {
                 return Ok(Some(ignored));
             }
+            if let Some(script) = &self.script
+                && let Some(lost) = suspect.examine_script(script, self.spec, self.options, records)
+            {
+                return Ok(Some(lost));
+            }
         }
         Ok(None)
     }
@@ -168,6 +179,40 @@ impl<'a, O: Observer> Watch<'a, O> {
             observer,
             records: Vec::new(),
         }
+    }
+
+    /// Fails if the folder has rows whose parameter a script has lost, since a search would build on them.
+    #[doc(hidden)]
+    pub fn ensure_rows_are_usable(&mut self) -> anyhow::Result<()> {
+        let options = self.rule.options;
+        let finding = attempts_table::ignored_in(&options.directory);
+        let is_lost = finding.is_some_and(|finding| finding.script.is_some());
+        if !is_lost || options.existing == Existing::Replace {
+            return Ok(());
+        }
+
+        let records = folder::records_in(&options.directory)?;
+        match self.rule.resume(&records, self.observer)? {
+            Some(EarlyStop::Ignored(lost)) => Err(lost.into()),
+            _ => Ok(()),
+        }
+    }
+
+    /// Stores the finding that a script has lost a parameter, so that the rows cannot pass.
+    #[doc(hidden)]
+    pub fn store_loss(&self, error: &anyhow::Error) -> anyhow::Result<()> {
+        let StoppingRule { spec, options, .. } = self.rule;
+        let ignored = error.downcast_ref::<IgnoredParameter>();
+        let finding = ignored.map(|ignored| ignored.finding(spec));
+        let Some(finding) = finding.filter(|finding| finding.script.is_some()) else {
+            return Ok(());
+        };
+
+        super::in_session(options, || {
+            let mut runs = SweepRuns::read_so_far(&options.directory)?;
+            runs.ignored = Some(finding);
+            attempts_table::write(&options.directory, &runs)
+        })
     }
 }
 
