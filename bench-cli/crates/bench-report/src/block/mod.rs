@@ -162,6 +162,7 @@ impl Block {
             ChallengeOutcome::Undecided(doubt) => undecided::describe(doubt, answer),
         };
 
+        parts.extend(rejections::delay_by_chance(answer).map(Part::Text));
         parts.extend(service::rejection(answer).map(Part::Text));
         parts.extend(rejections::refutations(answer).map(Part::Text));
         parts.extend(

@@ -1,6 +1,7 @@
 //! Why other values than the best one are not recommended.
 
 use bench_harness::plural::{count, enumeration};
+use bench_sweep::analysis::MetricDef;
 use bench_sweep::analysis::conclusions::{
     Candidate, ChallengeOutcome, ChallengeResult, Decision, Objection, Recommendation, Rejection,
     Shortfall,
@@ -85,6 +86,20 @@ pub(super) fn unsafe_zone(
         failed::symptom(failure),
         values(&failure.run),
         (failure.batch_timeout_ms()? as f64 / SAFETY_FACTOR).floor()
+    ))
+}
+
+/// Says that a value was late by chance, so that longer timeouts meet the limits only by luck.
+pub(super) fn delay_by_chance(answer: &ChallengeResult<'_, '_>) -> Option<String> {
+    if matches!(answer.outcome, ChallengeOutcome::Incorrect { .. }) {
+        return None;
+    }
+
+    let run = answer.decision?.delay_by_chance()?.record;
+    Some(format!(
+        "At {}, a value took {} on a healthy network. That delay comes by chance, so no longer timeout is recommended.",
+        values(&run.run),
+        MetricDef::MAX.show(MetricDef::MAX.of(run)?)
     ))
 }
 

@@ -57,7 +57,7 @@ pub(super) fn all(
     if sweep.is_some() || is_repeatable(scenario) {
         let limits = limits_to_name(conclusions, sweep);
         let too_close = if decision.advice().next.is_empty() {
-            decision.too_close()
+            decision.worth_repeating()
         } else {
             None
         };

@@ -25,6 +25,9 @@ pub enum NextRun {
     Beyond,
 }
 
+/// A run that exceeds a limit by this factor needs no repetition.
+pub(crate) const CLEAR_MISS: f64 = 1.25;
+
 /// What the runs of a configuration show, best first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ConfigurationVerdict {

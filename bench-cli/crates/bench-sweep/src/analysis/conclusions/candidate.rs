@@ -5,7 +5,7 @@ use std::cmp::Ordering;
 use super::Grade;
 use crate::analysis::advice::{Assessed, assess};
 use crate::analysis::passing::{ConfigurationVerdict, Judge, NextRun};
-use crate::analysis::proof::{Blame, Proof, prove_among};
+use crate::analysis::proof::{Blame, Delay, Proof, prove_among};
 use crate::analysis::runs::{Confirmation, Failure};
 use crate::analysis::service::ServiceChange;
 use crate::analysis::{MetricDef, Series, SweepRuns};
@@ -41,6 +41,7 @@ impl<'a> Candidate<'a> {
         limits: &Limits,
         sweep: &'a SweepRuns,
         failures: &[Failure<'a>],
+        delays: &[Delay<'a>],
     ) -> Vec<Candidate<'a>> {
         let further = sweep.further();
         let failures_and_hangs = sweep.failures_and_hangs();
@@ -52,7 +53,8 @@ impl<'a> Candidate<'a> {
             listed.retain(|run| !further.iter().any(|other| std::ptr::eq(*run, *other)));
             let proof = prove_among(&failures_and_hangs, sweep, &runs[0].run, limits);
             let has_bug = proof.shows_bug();
-            let confirmation = if has_bug {
+            let may_be_luck = has_bug || delays.iter().any(|delay| delay.rules_out(&runs[0].run));
+            let confirmation = if may_be_luck {
                 None
             } else {
                 find_confirmation(sweep, limits, &runs[0].run)
@@ -82,7 +84,7 @@ impl<'a> Candidate<'a> {
                     });
                 judgement = ConfigurationVerdict::Failed;
                 failure.get_or_insert(failed);
-            } else if has_bug {
+            } else if may_be_luck {
                 judgement = judgement.max(ConfigurationVerdict::WithinSoFar);
             }
 

@@ -7,12 +7,14 @@ use bench_runner::runner::message_storm;
 
 use super::curve::Curve;
 use super::{
-    Candidate, ChallengeOutcome, Doubt, MIN_GAIN, Recommendation, Rejection, Remedy, remedy,
+    Candidate, ChallengeOutcome, Doubt, MIN_GAIN, Objection, Recommendation, Rejection, Remedy,
+    remedy,
 };
 use crate::analysis::advice::{Assessed, Verdict, is_evidence};
 use crate::analysis::crossing::Crossing;
 use crate::analysis::passing::ConfigurationVerdict;
 use crate::analysis::plan::SkipReason;
+use crate::analysis::proof::Delay;
 use crate::analysis::runs::Failure;
 use crate::analysis::warning::ignores_timeout;
 use crate::analysis::{Advice, Conditions, Metric, MetricDef, Series, SweepRuns};
@@ -76,6 +78,7 @@ pub struct Decision<'a> {
     crossing: Option<(String, Crossing)>,
     recommendation: Option<Recommendation<'a>>,
     rejections: Vec<Rejection<'a>>,
+    delays: Vec<Delay<'a>>,
     remedy: Option<Remedy<'a>>,
     is_as_it_is: bool,
     outcome: ChallengeOutcome<'a>,
@@ -96,9 +99,15 @@ impl<'a> Decision<'a> {
             .map(|record| record.settings());
         let (title, other_settings) = title(limits, settings.clone().collect(), labels);
         let limits = limits.at(settings);
+        let has_searched = !sweep.checks.is_empty() && sweep.tuned.is_none();
+        let delays = if has_searched {
+            sweep.incurable_delays(sweep.variant, &limits)
+        } else {
+            Vec::new()
+        };
         let by_series: Vec<Vec<Candidate<'a>>> = series
             .iter()
-            .map(|series| Candidate::all(series, &limits, sweep, failures))
+            .map(|series| Candidate::all(series, &limits, sweep, failures, &delays))
             .collect();
         let candidates = by_series.concat();
         let assessed = candidates
@@ -122,6 +131,7 @@ impl<'a> Decision<'a> {
             outcome: ChallengeOutcome::Undecided(Doubt::Unfinished),
             recommendation: None,
             rejections: Vec::new(),
+            delays,
             candidates,
             advice,
         };
@@ -186,25 +196,72 @@ impl<'a> Decision<'a> {
         Some((series.name.clone(), crossing))
     }
 
-    /// Keeps the advice from asking for more runs of a configuration that no number of them can pass.
+    /// Keeps the advice from asking for runs that cannot pass. If the shortest timeout of a series was too slow in some
+    /// runs, asks for shorter ones instead.
     fn drop_futile_repetitions(&mut self) {
-        for futile in self.candidates.iter().filter(|candidate| {
-            matches!(
-                candidate.judgement,
-                ConfigurationVerdict::Flaky | ConfigurationVerdict::ServesLess
-            )
-        }) {
-            for next in self
-                .advice
-                .next
-                .iter_mut()
-                .filter(|next| next.series == futile.assessed.series)
+        let mut sweeps = std::mem::take(&mut self.advice.next);
+        for next in &mut sweeps {
+            let series: Vec<&Candidate<'a>> = self
+                .candidates
+                .iter()
+                .filter(|candidate| candidate.assessed.series == next.series)
+                .collect();
+            for candidate in &series {
+                let ms = candidate.assessed.timeout_ms();
+                if candidate.judgement.is_ruled_out() || self.is_beyond_delay(candidate) {
+                    next.timeouts_ms.retain(|other| *other != ms);
+                }
+                if self.has_delay(candidate) {
+                    next.timeouts_ms.retain(|other| *other < ms);
+                }
+            }
+            if let Some(shortest) = series.first()
+                && next.timeouts_ms.is_empty()
+                && self.recommendation.is_none()
             {
-                next.timeouts_ms
-                    .retain(|ms| *ms != futile.assessed.timeout_ms());
+                next.timeouts_ms = self.shorter_timeouts(shortest);
             }
         }
-        self.advice.next.retain(|next| !next.timeouts_ms.is_empty());
+        sweeps.retain(|next| !next.timeouts_ms.is_empty());
+        self.advice.next = sweeps;
+    }
+
+    /// Suggests timeouts below that of `shortest`, if some of its runs have missed limits, and only those on latency.
+    fn shorter_timeouts(&self, shortest: &Candidate<'_>) -> Vec<u64> {
+        let missed = shortest.missed(self.limits());
+        if missed.is_empty() || !missed.iter().all(|metric| metric.is_latency()) {
+            return Vec::new();
+        }
+
+        let ms = shortest.assessed.timeout_ms();
+        let mut timeouts = vec![ms / 2, ms * 3 / 4];
+        timeouts.retain(|shorter| *shorter > 0);
+        timeouts.dedup();
+        timeouts
+    }
+
+    fn has_delay(&self, candidate: &Candidate<'_>) -> bool {
+        let configuration = candidate.run().configuration();
+        let mut delayed = self.delays.iter().map(|delay| &delay.record.run);
+        delayed.any(|run| run.configuration() == configuration)
+    }
+
+    /// Returns whether a shorter timeout than that of `candidate` has had a delay that no longer one can cure.
+    pub(super) fn is_beyond_delay(&self, candidate: &Candidate<'_>) -> bool {
+        let mut delays = self.delays.iter();
+        delays.any(|delay| delay.rules_out(candidate.run()))
+    }
+
+    /// Returns the delay by chance at the shortest timeout, if it explains why there is no recommendation, or no better one.
+    pub fn delay_by_chance(&self) -> Option<Delay<'a>> {
+        let delay = self.delays.iter().find(|delay| delay.is_by_chance)?;
+        let mut lucky = self
+            .candidates
+            .iter()
+            .filter(|candidate| candidate.judgement.is_within_limits());
+        let matters = self.recommendation.is_none()
+            || lucky.any(|candidate| delay.rules_out(candidate.run()));
+        matters.then_some(*delay)
     }
 
     /// Returns the best configuration by its figures, which the planner then tries with partitions.
@@ -263,6 +320,22 @@ impl<'a> Decision<'a> {
         }
     }
 
+    /// Returns the configuration that is [too close to a limit](Decision::too_close), if more runs could still pass it.
+    pub fn worth_repeating(&self) -> Option<&Candidate<'a>> {
+        self.too_close().filter(|candidate| {
+            candidate.judgement.is_within_limits() && !self.is_beyond_delay(candidate)
+        })
+    }
+
+    /// Returns whether no further runs can pass `candidate`, since the search has rejected it for a missed limit.
+    pub(super) fn is_rejected_for_good(&self, candidate: &Candidate<'_>) -> bool {
+        let has_missed = self.rejections.iter().any(|rejection| {
+            rejection.candidate.is(candidate)
+                && matches!(rejection.objection, Objection::Missed { .. })
+        });
+        has_missed || self.is_beyond_delay(candidate)
+    }
+
     /// Returns whether the row of `candidate` is undecided because it is near a limit. A row far within the limits can be
     /// undecided too, since few runs give a wide prediction interval.
     pub(super) fn is_near_limit(&self, candidate: &Candidate<'_>) -> bool {
@@ -281,14 +354,15 @@ impl<'a> Decision<'a> {
         named.any(|other| other.is(candidate)) || loads.iter().any(|(_, load)| *load >= MIN_LOAD)
     }
 
-    /// Returns whether `candidate` is rejected by a check or by a nearby failure, although its runs alone do not rule it out.
+    /// Returns whether `candidate` is rejected by a check, a delay or a nearby failure, although its runs alone do not rule it out.
     pub fn has_only_rejected(&self, candidate: &Candidate<'_>) -> bool {
         let is_rejected_by_check = candidate.judgement.verdict() == Verdict::Unclear
             && self
                 .rejections()
                 .iter()
                 .any(|rejection| rejection.candidate.is(candidate));
-        is_rejected_by_check || candidate.is_near_failure
+        let is_lucky = candidate.judgement.is_within_limits() && self.is_beyond_delay(candidate);
+        is_rejected_by_check || is_lucky || candidate.is_near_failure
     }
 
     /// Returns the cheapest configuration whose runs meet the limits, but which is too near to a timeout that breaks the node.
@@ -417,7 +491,7 @@ impl<'a> Decision<'a> {
             .recommendation()
             .is_some_and(|answer| answer.best.is(contender));
         (!is_recommended
-            && contender.judgement != ConfigurationVerdict::ServesLess
+            && !contender.judgement.is_ruled_out()
             && contender.failure.is_none()
             && !contender.proof.shows_bug()
             && !self.has_only_rejected(contender))

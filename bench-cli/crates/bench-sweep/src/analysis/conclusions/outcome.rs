@@ -248,6 +248,7 @@ impl<'a> Doubt<'a> {
                 Some(trouble) if candidate.judgement == ConfigurationVerdict::NoEvidence => {
                     Doubt::Machine(trouble)
                 }
+                _ if decision.is_rejected_for_good(candidate) => Doubt::Unconfirmed,
                 _ => Doubt::Unproven(Box::new(candidate.clone()), decision.obstacle(candidate)),
             }),
             Choice::None if has_other_values && lacks_rows && lacks_listed_timeouts(sweep) => {

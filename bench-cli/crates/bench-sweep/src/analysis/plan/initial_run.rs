@@ -9,13 +9,11 @@ use super::search::Search;
 use super::short_runs::{FAR_OFF, ShortRun, max_messages, run_from_trial, saves_time};
 use super::steps::Planner;
 use super::{Batch, Halt, SkipReason, SweepRequest};
+use crate::analysis::passing::CLEAR_MISS;
 use crate::analysis::runs::{NodeVariant, Purpose};
 use crate::analysis::series::routes_show_idle_timer;
 use crate::analysis::{Conclusions, MetricDef};
 use crate::record::RunRecord;
-
-/// A run that exceeds a limit by this factor needs no repetition.
-pub(super) const CLEAR_MISS: f64 = 1.25;
 
 impl<'a> Planner<'a> {
     /// Returns whether the initial run exceeds every limit on messages by `factor`.

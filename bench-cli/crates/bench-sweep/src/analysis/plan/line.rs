@@ -362,6 +362,10 @@ impl Line {
         self.cost_at(ms as f64) > MAX_SQUEEZED_LOAD
     }
 
+    pub(super) fn has_messages_to_spare(&self, ms: u64) -> bool {
+        self.cost_at(ms as f64) < AIMED_LOAD
+    }
+
     fn latency_at(&self, ms: f64) -> f64 {
         match self.nearest(ms) {
             Some((near, Some(far))) => {

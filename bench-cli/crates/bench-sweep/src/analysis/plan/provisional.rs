@@ -3,9 +3,9 @@
 use bench_runner::runner::estimate::Estimate;
 
 use super::SweepRequest;
-use super::initial_run::CLEAR_MISS;
 use super::line::Sample;
 use crate::analysis::conclusions::routes;
+use crate::analysis::passing::CLEAR_MISS;
 use crate::analysis::runs::NodeVariant;
 use crate::analysis::{Goal, MetricDef, SweepRuns};
 use crate::record::RunRecord;

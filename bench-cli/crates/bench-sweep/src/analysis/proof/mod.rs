@@ -13,6 +13,7 @@
 //! | `extremes` | whether more of a tried timeout makes its failure certain |
 //! | `late_values` | whether the timeout has made values late |
 //! | `distance` | which timeouts are too near to one that breaks the node |
+//! | `delays` | which misses of the max latency rule out all longer timeouts |
 //! | `stored_controls` | what the control runs of earlier releases show |
 //! | `missing` | the runs that a proof still needs |
 //!
@@ -22,6 +23,7 @@ mod blame;
 #[cfg(test)]
 mod chance_tests;
 mod controls;
+mod delays;
 pub(crate) mod distance;
 mod extremes;
 mod late_values;
@@ -32,6 +34,8 @@ mod stored_controls;
 pub(crate) mod tests;
 
 pub use self::blame::{Blame, Symptom};
+#[doc(hidden)]
+pub use self::delays::Delay;
 #[doc(hidden)]
 pub use self::distance::SAFETY_FACTOR;
 use super::SweepRuns;

@@ -4,11 +4,11 @@ use std::path::{Path, PathBuf};
 
 use super::next_timeout::last_chance;
 use super::{Found, Search, full_runs_at};
+use crate::analysis::passing::CLEAR_MISS;
 use crate::analysis::passing::{Judge, NextRun};
 use crate::analysis::plan::check::{
     FRESH_RUNS, MAX_CHECKS, Room, Ruling, awaits_repetition, is_inconclusive, rule,
 };
-use crate::analysis::plan::initial_run::CLEAR_MISS;
 use crate::analysis::plan::line::{Aim, Line, Sample, rounded_down};
 use crate::analysis::plan::wave::at_timeouts;
 use crate::analysis::plan::{Batch, Halt, Revision, Wave};
@@ -90,7 +90,11 @@ impl<'a> Search<'a> {
                 .source_timeout_ms
                 .filter(|ms| self.may_pass(*ms, &line, &known)),
             (None, Some(cautious_ms)) if self.is_safe(cautious_ms) => Some(cautious_ms),
-            _ => self.next_to_check(aim, &line, &known, best),
+            (None, _) => self
+                .next_to_check(aim, &line, &known, None)
+                .filter(|ms| checks.iter().all(|check| check.timeout_ms() != *ms))
+                .or_else(|| self.clearly_shorter(&checks, &line)),
+            (Some(_), _) => self.next_to_check(aim, &line, &known, best),
         };
         log::debug!(
             "search for {}: {aim:?} from {:?}; failed at {:?} ms, confirmed {best:?}, next {next:?}",
@@ -139,7 +143,7 @@ impl<'a> Search<'a> {
     }
 
     /// Returns whether `run` has failed, or exceeds a limit on latency by `factor`.
-    fn is_too_slow(&self, run: &RunRecord, factor: f64) -> bool {
+    pub(super) fn is_too_slow(&self, run: &RunRecord, factor: f64) -> bool {
         run.has_failed()
             || Sample::whole(run)
                 .missed(&self.limits, factor)
@@ -175,6 +179,7 @@ impl<'a> Search<'a> {
         let ms = check.timeout_ms();
         let is_contradicted = self.source_timeout_ms != Some(ms) && self.is_contradicted(ms, known);
         if is_contradicted
+            || self.is_beyond_delay(ms)
             || matches!(
                 prove(self.sweep, &check.planned()?, &self.limits),
                 Proof::Rejected(_)

@@ -65,6 +65,24 @@ impl Search<'_> {
         (share < 1.0 - 2.0 * MIN_GAIN).then_some(next)
     }
 
+    /// Returns half of the shortest timeout among the `rejected` checks, if all were too slow and messages are to spare.
+    /// The line misleads if the max latency varies much between runs.
+    pub(super) fn clearly_shorter(&self, rejected: &[&Check], line: &Line) -> Option<u64> {
+        let was_too_slow = |check: &&Check| {
+            let mut correct = check.runs.iter().filter(|run| run.is_ok());
+            correct.any(|run| self.is_too_slow(run, 1.0))
+        };
+        if !rejected.iter().all(was_too_slow) || has_no_effect(line) {
+            return None;
+        }
+
+        let shortest = rejected.iter().map(|check| check.timeout_ms()).min()?;
+        let half = rounded(shortest as f64 / 2.0);
+        let lowest = self.range_ms.map_or(1, |(lowest, _)| lowest);
+        let is_open = half >= lowest && half as f64 > line.floor_ms && self.may_work(half, line);
+        (is_open && line.has_messages_to_spare(half)).then_some(half)
+    }
+
     /// Returns whether the first full run at the source's own timeout met the limits, and had so few msgs/op that
     /// `messages` may not be a real saving.
     fn may_be_as_good(&self, source_timeout_ms: u64, messages: f64) -> bool {
@@ -93,6 +111,7 @@ impl Search<'_> {
         let is_too_costly = full_runs_at(known, ms).is_empty() && line.is_too_costly(ms);
         samples.peek().is_some()
             && !is_too_costly
+            && !self.is_beyond_delay(ms)
             && !line.failed_ms.contains(&(ms as f64))
             && samples
                 .all(|sample| sample.record.is_ok() && sample.missed(&self.limits, 1.0).is_empty())

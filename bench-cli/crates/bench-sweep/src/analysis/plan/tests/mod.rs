@@ -1,6 +1,7 @@
 //! The sequences of waves, on rows that models make.
 
 mod answers;
+mod delays;
 pub(crate) mod models;
 pub(crate) mod rows;
 mod service;

@@ -1,0 +1,101 @@
+//! Where the search goes after a timeout has missed the limit on the max latency.
+
+use std::time::Duration;
+
+use super::models::{go_node, measure, normal};
+use super::rows::Sweep;
+use crate::analysis::MetricDef;
+use crate::record::RunRecord;
+use crate::spec::RunSpec;
+
+const SEEDS: u64 = 40;
+
+fn with_max(record: RunRecord, max_ms: f64) -> RunRecord {
+    record.with(|record| record.stable_mut().max = Duration::from_millis(max_ms as u64))
+}
+
+/// Returns an approximately standard normal number for `run`, which also differs between timeouts.
+fn luck(run: &RunSpec) -> f64 {
+    normal(run.seed.unwrap_or(0) % (1 << 30) * 4099 + run.batch_timeout_ms().unwrap_or(0))
+}
+
+/// Measures a node that delivers a value 3 s late in a third of its runs, whatever its timeout.
+fn rarely_late(run: RunSpec) -> RunRecord {
+    let is_late = luck(&run) > 0.43;
+    let record = measure(run, |ms| (300.0 / ms, ms / 2.0), 0.003);
+    if is_late {
+        with_max(record, 3000.0)
+    } else {
+        record
+    }
+}
+
+/// Measures gossip to a random peer, which needs few messages, and whose max varies much.
+fn gossip(run: RunSpec) -> RunRecord {
+    let factor = 3.4 * (0.2 * luck(&run)).exp();
+    let max_ms = factor * run.batch_timeout_ms().unwrap_or(0) as f64;
+    with_max(measure(run, |ms| (260.0 / ms, 1.2 * ms), 0.02), max_ms)
+}
+
+fn shortest_delayed_ms(sweep: &Sweep) -> Option<u64> {
+    let mut attempts = sweep.attempts.attempts();
+    attempts.retain(|attempt| {
+        attempt.length.is_none()
+            && bench_runner::judge::has_healthy_network(attempt.record.settings())
+            && MetricDef::MAX.of(attempt.record) == Some(3000.0)
+    });
+    let timeouts = attempts
+        .iter()
+        .filter_map(|attempt| attempt.record.batch_timeout_ms());
+    timeouts.min()
+}
+
+#[test]
+fn a_rare_delay_is_seldom_taken_for_one_that_a_longer_timeout_cures() {
+    let mut delayed = 0;
+    let mut passed_above = 0;
+    for seed in 0..SEEDS {
+        let sweep = Sweep::with_timer(200, 1000 * seed).answer_only();
+        let sweep = sweep.finished(&rarely_late);
+        if let Some(delayed_ms) = shortest_delayed_ms(&sweep) {
+            delayed += 1;
+            passed_above += u64::from(sweep.answer_ms().is_some_and(|ms| ms >= delayed_ms));
+        }
+    }
+
+    println!("{passed_above} of {delayed} sweeps have passed above a delay");
+    assert!(delayed >= SEEDS / 2);
+    // Every run at one timeout can be late by chance, and then looks like an overload.
+    assert!(passed_above <= delayed / 10);
+}
+
+#[test]
+fn a_node_that_its_own_short_timeout_overloads_gets_a_longer_one() {
+    let overloaded = |ms: f64| {
+        if ms < 50.0 {
+            (40.0, 4000.0)
+        } else {
+            go_node(ms)
+        }
+    };
+    for sweep in [
+        Sweep::with_timer(10, 1),
+        Sweep::with_timer(10, 1).answer_only(),
+    ] {
+        let answer_ms = sweep
+            .finished(&|run| measure(run, overloaded, 0.003))
+            .answer_ms();
+        assert!(answer_ms.is_some_and(|ms| ms > 500), "{answer_ms:?}");
+    }
+}
+
+#[test]
+fn gossip_with_messages_to_spare_gets_a_timeout_that_is_short_enough() {
+    let without_answer: Vec<u64> = (0..SEEDS)
+        .filter(|seed| {
+            let sweep = Sweep::with_timer(1000, 1000 * seed).answer_only();
+            sweep.finished(&gossip).answer_ms().is_none()
+        })
+        .collect();
+    assert_eq!(without_answer, [0_u64; 0]);
+}
