@@ -4,6 +4,7 @@ use bench_runner::causes::{Defect, Explanation};
 use bench_sweep::analysis::Goal;
 use bench_sweep::analysis::conclusions::{Candidate, Conclusions, Decision, Recommendation};
 
+use super::late;
 use crate::sentences::answer::values;
 
 /// Explains why nothing is recommended: by a failure, by the configuration that comes closest, or by the source's own.
@@ -120,6 +121,13 @@ fn with_place(
     cause: &Explanation,
     conclusions: &Conclusions<'_>,
 ) -> String {
+    if late::refutes(cause)
+        && let Some(failure) = candidate.failure
+        && let Some(delay) = late::delay(failure, conclusions.runs())
+    {
+        return delay;
+    }
+
     let run = candidate.run();
     let attempts = conclusions.runs().attempts();
     let mut longer = attempts

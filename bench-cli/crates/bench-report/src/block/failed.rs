@@ -1,13 +1,13 @@
 //! The block of a node that loses values, hangs or crashes.
 
-use bench_sweep::analysis::Goal;
 use bench_sweep::analysis::conclusions::ChallengeResult;
 use bench_sweep::analysis::proof::Symptom;
 use bench_sweep::analysis::runs::PartitionKind;
+use bench_sweep::analysis::{Goal, SweepRuns};
 use bench_sweep::record::{RunRecord, Validity};
 
 use super::figures::table;
-use super::{Part, Step, forecast, missed, sentence, the_node};
+use super::{Part, Step, forecast, late, missed, sentence, the_node};
 use crate::sentences::answer::values;
 use crate::sentences::failures::brief_reason;
 
@@ -18,20 +18,18 @@ pub(super) fn describe(
 ) -> (String, Vec<Part>) {
     let sweep = answer.conclusions.runs();
     let circumstance = match partition_kind {
-        Some(_) => " under network partitions".to_owned(),
-        None if failure.run.has_batcher() => " behind a batcher".to_owned(),
-        None if sweep.has_source_values(&failure.run) || failure.run.batch_timeout.is_none() => {
-            String::new()
-        }
-        None => format!(" with {}", values(&failure.run)),
+        Some(_) => " under network partitions",
+        None if failure.run.has_batcher() => " behind a batcher",
+        None => "",
     };
     let reason = format!(
-        ", because {} {}{circumstance}",
+        ", because {} {}{circumstance}{}",
         the_node(answer),
-        symptom(failure)
+        symptom(failure),
+        tried_values(failure, sweep)
     );
 
-    let mut explanation = explain(failure);
+    let mut explanation = explain_with_controls(failure, sweep);
     if partition_kind == Some(PartitionKind::Long) {
         explanation = format!(
             "This happened with {}. {explanation}",
@@ -45,9 +43,11 @@ pub(super) fn describe(
     {
         explanation += " Maelstrom would accept this run, since its checker only looks at the reads that were answered.";
     }
-    let is_at_other_timeout =
-        failure.run.batch_timeout.is_some() && !sweep.has_source_values(&failure.run);
-    if is_at_other_timeout && sweep.faults().contains(&failure) {
+    let is_fault = sweep.faults().contains(&failure);
+    if is_fault && let Some(comparison) = late::comparison(failure, sweep) {
+        explanation = format!("{explanation} {comparison}");
+    }
+    if is_fault && is_at_tried_timeout(failure, sweep) {
         explanation += " The network was healthy, and the timeout does not explain this, so another timeout would only hide it.";
     }
 
@@ -64,6 +64,20 @@ pub(super) fn describe(
     (reason, parts)
 }
 
+fn is_at_tried_timeout(failure: &RunRecord, sweep: &SweepRuns) -> bool {
+    let run = &failure.run;
+    run.batch_timeout.is_some() && (run.has_batcher() || !sweep.has_source_values(run))
+}
+
+/// Names the values of a failed run at the end of a phrase, unless they are the code's own.
+pub(super) fn tried_values(failure: &RunRecord, sweep: &SweepRuns) -> String {
+    if is_at_tried_timeout(failure, sweep) {
+        format!(" with {}", values(&failure.run))
+    } else {
+        String::new()
+    }
+}
+
 /// Says what the node does in a failed run, after a subject such as "your node".
 pub(super) fn symptom(failure: &RunRecord) -> &'static str {
     match Symptom::of(failure) {
@@ -73,6 +87,19 @@ pub(super) fn symptom(failure: &RunRecord) -> &'static str {
         Symptom::Refusal => "fails its clients' requests",
         Symptom::Backlog => "cannot keep up",
         _ => "does not work correctly",
+    }
+}
+
+/// Like [`explain`], but says how late the missing values were if a control run has delivered them.
+pub(super) fn explain_with_controls(failure: &RunRecord, sweep: &SweepRuns) -> String {
+    let cause = Goal::default().cause_of_miss(failure);
+    match (late::delay(failure, sweep), cause) {
+        (Some(delay), Some(cause)) if !late::refutes(cause) => format!("{delay} {}", cause.text),
+        (Some(delay), _) => delay,
+        (None, Some(cause)) if late::refutes(cause) => {
+            late::pause_elsewhere(failure, sweep).unwrap_or_else(|| explain(failure))
+        }
+        (None, _) => explain(failure),
     }
 }
 

@@ -56,8 +56,9 @@ pub(super) fn describe(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
             ""
         };
         parts.push(Part::Cause(format!(
-            "With its messages batched, the node {}{circumstance}. {}",
+            "With its messages batched, the node {}{circumstance}{}. {}",
             failed::symptom(failure),
+            failed::tried_values(failure, conclusions.runs()),
             failed::explain(failure)
         )));
         parts.extend(

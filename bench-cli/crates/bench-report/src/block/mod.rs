@@ -18,6 +18,7 @@ mod failed;
 mod figures;
 mod forecast;
 pub mod grid;
+mod late;
 mod missed;
 mod passed;
 pub mod provisional;

@@ -204,7 +204,7 @@ pub(super) fn failures(failed: &[&RunRecord], answer: &ChallengeResult<'_, '_>) 
     Some(format!(
         "Avoid {places}, where {} {symptom}{circumstance}. {}",
         the_node(answer),
-        failed::explain(first)
+        failed::explain_with_controls(first, answer.conclusions.runs())
     ))
 }
 

@@ -102,7 +102,7 @@ impl Failure<'_> {
         let run = partitioned.as_ref().unwrap_or(run);
         // All values meet the same partitions, so other parameters can prove that they survive them.
         let may_be_cured =
-            self.partition_kind().is_some() && !is_never_excused(self.attempt.record);
+            self.partition_kind().is_some() && !no_survivor_excuses(self.attempt.record);
 
         match self.blame {
             Blame::Node | Blame::Unexplained if !may_be_cured => {
@@ -254,23 +254,28 @@ impl SweepRuns {
             && (self.has_control_runs() || needs_no_control)
     }
 
-    /// Blames the tried values if a reference has survived the same partitions.
+    /// Blames the tried values if a reference has survived the same partitions. A crash also needs its control runs.
     fn blame_with_partitions(&self, attempt: Attempt<'_>) -> Blame {
         let failed = attempt.record;
         let run = &failed.run;
+
+        if let Some(crash) = self.crash_without_partitions(failed) {
+            match self.blame_by_extremes(&crash) {
+                Some((blame, _)) => return blame,
+                None if self.missing_data.unfinished_search.is_some() => return Blame::Unexplained,
+                // Earlier releases made no such runs, and their finished sweeps keep their results.
+                None => {}
+            }
+        }
+
         // Without a seed, a run has met other partitions.
-        let survivors = if run.seed.is_none() || is_never_excused(failed) {
+        let survivors = if run.seed.is_none() || no_survivor_excuses(failed) {
             Vec::new()
         } else {
             self.survivors_of(run)
         };
-        let has_shorter = survivors.iter().any(|other| {
-            other.differs_only_in_timeout(run) && other.batch_timeout < run.batch_timeout
-        });
 
-        if survivors.iter().any(|other| self.has_source_values(other))
-            || has_shorter && self.compares_with_shorter_timeout()
-        {
+        if survivors.iter().any(|other| self.is_reference(other, run)) {
             // The reference may have been lucky, so a control run has the last word, where there is one.
             self.blame_by_recovery(attempt)
                 .map_or(Blame::Configuration, |(blame, _)| blame)
@@ -285,6 +290,34 @@ impl SweepRuns {
         } else {
             Blame::Node
         }
+    }
+
+    /// Returns whether `survivor` can show that the values of `failed` matter under its partitions.
+    fn is_reference(&self, survivor: &RunSpec, failed: &RunSpec) -> bool {
+        let is_shorter = survivor.differs_only_in_timeout(failed)
+            && survivor.batch_timeout < failed.batch_timeout;
+        self.has_source_values(survivor) || is_shorter && self.compares_with_shorter_timeout()
+    }
+
+    /// Returns `failed`, a run with partitions, with the settings of its series on a healthy network, where its
+    /// [control runs](super::extremes) are made. Returns `None` unless it is a crash at a tried timeout, and a reference
+    /// has survived the same partitions.
+    pub(super) fn crash_without_partitions(&self, failed: &RunRecord) -> Option<RunRecord> {
+        let run = &failed.run;
+        if Symptom::of(failed) != Symptom::Crash || run.seed.is_none() || !self.has_control_runs() {
+            return None;
+        }
+        let survivors = self.survivors_of(run);
+        if !survivors.iter().any(|other| self.is_reference(other, run)) {
+            return None;
+        }
+
+        let healthy = self
+            .correct_runs()
+            .find(|correct| PartitionKind::tries_series(run, correct))?;
+        let mut crash = failed.clone();
+        crash.run.settings = healthy.settings.clone();
+        self.side_of(&crash).is_some().then_some(crash)
     }
 
     /// Lists the failures that are blamed on the node: those on a healthy network first, and of these the unmodified code's.
@@ -348,8 +381,8 @@ impl SweepRuns {
     }
 }
 
-/// Returns whether another run that survives the same partitions does not explain this failure.
-fn is_never_excused(failed: &RunRecord) -> bool {
+/// Returns whether it takes more to explain this failure than another run that survives the same partitions.
+fn no_survivor_excuses(failed: &RunRecord) -> bool {
     failed.is_simulated() && failed.causes().fatal().is_some()
         || Symptom::of(failed) == Symptom::Other
 }

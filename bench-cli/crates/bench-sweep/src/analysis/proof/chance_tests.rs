@@ -264,6 +264,34 @@ fn an_own_timeout_near_a_failure_passes_only_if_it_survives_the_same_seed() {
 }
 
 #[test]
+fn a_crash_under_partitions_passes_only_if_a_longer_timeout_crashes_without_them() {
+    for (healthy_limit_ms, should_pass) in [(800, true), (u64::MAX, false)] {
+        let node = |run: RunSpec| {
+            let is_healthy = run.settings.nemesis.faults.is_empty();
+            let limit_ms = if is_healthy { healthy_limit_ms } else { 400 };
+            let crashes = run.batch_timeout_ms() > Some(limit_ms);
+            let record = measure(run, go_node, 0.003);
+            if crashes {
+                with_symptom(record, Symptom::Crash)
+            } else {
+                record
+            }
+        };
+
+        let sweep = sweep_of(1, &node);
+        let failures = sweep.attempts.failures();
+        assert!(
+            failures
+                .iter()
+                .any(|failure| failure.partition_kind().is_some()),
+            "{:?}",
+            sweep.waves
+        );
+        assert_eq!(has_passed(&sweep), should_pass, "{:?}", sweep.waves);
+    }
+}
+
+#[test]
 fn a_bug_that_strikes_by_chance_is_not_blamed_on_the_timeout() {
     assert_chance_is_not_excused(12);
 }

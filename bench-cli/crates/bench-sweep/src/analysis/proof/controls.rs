@@ -4,6 +4,7 @@
 //! |---|---|---|
 //! | the timeout, for a loss | a longer recovery | the values arrive, and [other runs are slow too](super::late_values) |
 //! | a tried timeout | [more of it](super::extremes), with new seeds | two runs of two fail in the same way, and [the code as it is written](super::own_timeout) does not |
+//! | a tried timeout, for a crash under partitions | more of it, with new seeds and no partitions | two runs of two crash, and the code as it is written survives those partitions |
 //! | the values of `--param` | those of a correct series, with the same seed | the run is correct |
 
 use std::cmp::{Ordering, Reverse};
@@ -82,6 +83,10 @@ impl SweepRuns {
                 return Ok(Some((failed, controls)));
             }
         }
+
+        if let Some((failed, crash)) = self.unexamined_crash_with_partitions() {
+            return Ok(Some((failed, self.missing_extremes(&crash, spec)?)));
+        }
         Ok(self
             .unproven_slow_repair()
             .map(|attempt| (&attempt.record.run, vec![self.recovery_control(attempt)])))
@@ -130,13 +135,32 @@ impl SweepRuns {
 
     /// Returns whether the `lacking` runs are the next step for `failure`.
     fn awaits(&self, failure: &Failure<'_>, lacking: Lacking) -> bool {
-        // A finished sweep of an earlier release stays finished.
-        let is_finished = self.planning.is_some() && self.missing_data.unfinished_search.is_none();
-        (failure.blame == Blame::Unexplained || !is_finished)
+        self.may_examine(failure)
             && self
                 .blame_without_controls(failure.attempt, failure.attempt)
                 .is_none()
             && self.blame_by_controls(failure.attempt) == Err(lacking)
+    }
+
+    /// Returns whether `failure` may still get control runs. A finished sweep of an earlier release stays finished.
+    fn may_examine(&self, failure: &Failure<'_>) -> bool {
+        let is_finished = self.planning.is_some() && self.missing_data.unfinished_search.is_none();
+        failure.blame == Blame::Unexplained || !is_finished
+    }
+
+    /// Finds a crash under partitions that lacks its control runs. Returns its run, and its record without the partitions.
+    fn unexamined_crash_with_partitions(&self) -> Option<(&RunSpec, RunRecord)> {
+        self.failures()
+            .into_iter()
+            .filter(|failure| {
+                failure.partition_kind().is_some()
+                    && failure.attempt.variant == self.variant
+                    && failure.blame != Blame::Machine
+                    && self.may_examine(failure)
+            })
+            .map(|failure| failure.attempt.record)
+            .filter_map(|failed| Some((&failed.run, self.crash_without_partitions(failed)?)))
+            .find(|(_, crash)| self.blame_by_extremes(crash).is_none())
     }
 
     pub(super) fn next_control_number(&self) -> u32 {
@@ -408,7 +432,7 @@ impl SweepRuns {
             && (loses_much || failed.len() >= MIN_SYSTEMATIC_RUNS)
     }
 
-    fn correct_runs(&self) -> impl Iterator<Item = &RunSpec> {
+    pub(super) fn correct_runs(&self) -> impl Iterator<Item = &RunSpec> {
         self.attempts()
             .into_iter()
             .filter(|attempt| {

@@ -39,6 +39,11 @@ impl SweepRuns {
         if failure.blame != Blame::Configuration {
             return false;
         }
+
+        let crash = failure
+            .partition_kind()
+            .and_then(|_| self.crash_without_partitions(failed));
+        let failed = crash.as_ref().unwrap_or(failed);
         let lies_beyond = self.lies_beyond(run, failed) && self.is_made_certain(failed);
         lies_beyond || self.is_near_failure(run, failure)
     }

@@ -107,7 +107,9 @@ impl SweepRuns {
     /// Returns whether control runs have blamed the same symptom on the timeout of `failed`, or on a less extreme one.
     fn is_shown_to_follow_timeout(&self, failed: &RunRecord) -> bool {
         let records = self.attempts().into_iter().map(|attempt| attempt.record);
+        // A crash under partitions is not among the attempts with these settings.
         records
+            .chain([failed])
             .filter(|other| other.has_failed() && Symptom::of(other) == Symptom::of(failed))
             .filter(|other| other.run.differs_only_in_timeout(&failed.run))
             .filter(|other| {

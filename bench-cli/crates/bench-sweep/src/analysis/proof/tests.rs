@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use bench_runner::causes::{Causes, Defect, Explanation};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::value::Value;
 
 use super::*;
 use crate::analysis::runs::{Purpose, Searcher};
 use crate::examples::of_program;
-use crate::record::Status;
+use crate::record::{Distribution, Status};
 use crate::spec::{Node, SweepSpec};
 
 pub(crate) const LIMITS: Limits = Limits::CHALLENGES[1];
@@ -320,4 +321,89 @@ fn a_lucky_reference_does_not_explain_values_that_never_arrive() {
         let control = with_long_recovery(partitioned(PartitionKind::Long, row(900, status)));
         assert_eq!(blame(Purpose::Partitions, failed, Some(control)), expected);
     }
+}
+
+fn with_defect(defect: Defect, ms: u64) -> RunRecord {
+    let cause = Explanation {
+        defect,
+        percent: 0,
+        text: String::new(),
+    };
+    row(ms, Status::Crashed).with(|record| {
+        Distribution::set_causes(&mut record.measured.distribution, Causes(vec![cause]));
+    })
+}
+
+/// Returns an unfinished sweep in which `failed` had partitions, and its control runs at 1800 ms have `statuses`.
+fn failing_with_partitions(failed: RunRecord, statuses: &[Status]) -> SweepRuns {
+    let mut sweep = proven();
+    sweep.missing_data.unfinished_search = Some(Searcher::Sweep);
+    sweep.add(
+        Purpose::Partitions,
+        [partitioned(PartitionKind::Long, failed)],
+    );
+    let controls = statuses.iter().map(|&status| {
+        with_long_recovery(row(1800, status)).with(|record| record.run.seed = Some(77))
+    });
+    sweep.add(Purpose::Control, controls);
+    sweep
+}
+
+#[test]
+fn a_crash_under_partitions_is_blamed_on_the_timeout_only_if_both_control_runs_crash() {
+    use Status::{Crashed, LostValues, Ok};
+
+    for (statuses, expected) in [
+        (&[Crashed, Crashed][..], Blame::Configuration),
+        (&[Ok, Ok], Blame::Node),
+        (&[Crashed, Ok], Blame::Node),
+        (&[Crashed, LostValues], Blame::Unexplained),
+        (&[Crashed], Blame::Unexplained),
+        (&[], Blame::Unexplained),
+    ] {
+        let sweep = failing_with_partitions(with_defect(Defect::Crashes, 900), statuses);
+        assert_eq!(sweep.failures()[0].blame, expected, "{statuses:?}");
+
+        let is_excused = expected == Blame::Configuration;
+        let as_written = proof_at(&sweep, &row(OWN_MS, Ok));
+        assert_eq!(matches!(as_written, Proof::Proven), is_excused);
+        for unsafe_ms in [500, 900, 2000] {
+            let proof = proof_at(&sweep, &row(unsafe_ms, Ok));
+            assert_eq!(
+                matches!(proof, Proof::Rejected(_)),
+                is_excused,
+                "{unsafe_ms} ms"
+            );
+        }
+    }
+}
+
+#[test]
+fn control_runs_excuse_no_other_failure_under_partitions() {
+    let crashes = [Status::Crashed; 2];
+    for failed in [
+        with_defect(Defect::Hangs, 900),
+        row(900, Status::Invalid),
+        with_defect(Defect::Crashes, OWN_MS),
+    ] {
+        let sweep = failing_with_partitions(failed, &crashes);
+        assert_eq!(sweep.failures()[0].blame, Blame::Node);
+    }
+
+    let mut sweep = failing_with_partitions(with_defect(Defect::Crashes, 900), &crashes);
+    let as_written = partitioned(PartitionKind::Long, row(OWN_MS, Status::LostValues));
+    sweep.add(Purpose::Partitions, [as_written]);
+    assert!(
+        sweep
+            .failures()
+            .iter()
+            .all(|failure| failure.blame == Blame::Node)
+    );
+}
+
+#[test]
+fn a_finished_sweep_without_control_runs_keeps_its_crash_under_partitions() {
+    let mut sweep = failing_with_partitions(with_defect(Defect::Crashes, 900), &[]);
+    sweep.missing_data.unfinished_search = None;
+    assert_eq!(sweep.failures()[0].blame, Blame::Node);
 }
