@@ -314,13 +314,27 @@ impl FailureGroup<'_> {
 /// Leaves out which node lacks which values, if the reason also counts the lost ones.
 pub(crate) fn brief_reason(record: &RunRecord) -> &str {
     let reason = record.measured.reason.as_str();
-    let has_count = record
-        .metrics()
-        .is_some_and(|metrics| (1..u64::MAX).contains(&metrics.lost_count));
-    reason
-        .split_once("; ")
-        .filter(|_| has_count)
-        .map_or(reason, |(first, _)| first)
+    let lost_count = record.metrics().map_or(0, |metrics| metrics.lost_count);
+    if !(1..u64::MAX).contains(&lost_count) {
+        return reason;
+    }
+
+    let end = if has_invalid_output(record) {
+        // The quoted line may have semicolons of its own.
+        reason.rfind(&format!("; {lost_count} of "))
+    } else {
+        reason.find("; ")
+    };
+    end.map_or(reason, |end| &reason[..end])
+}
+
+/// Returns whether the run's reason begins with a line on a node's stdout that is not a message. Nothing is read from
+/// the node after such a line, which explains lost values and unanswered requests.
+pub(crate) fn has_invalid_output(record: &RunRecord) -> bool {
+    // What follows a colon may be the node's own words.
+    let reason = &record.measured.reason;
+    let finding = reason.split([':', ';']).next().unwrap_or_default();
+    finding.contains(" printed ") && finding.contains(" to STDOUT")
 }
 
 /// Returns the series with all runs that their table shows: the listed ones, and others such as the answer's fresh runs.
@@ -384,6 +398,34 @@ mod tests {
 
     use super::*;
     use bench_sweep::analysis::{View, conclude};
+
+    fn with_three_lost(reason: &str) -> RunRecord {
+        failed(100, 1, Status::Invalid).with(|record| {
+            record.measured.reason = reason.to_owned();
+            record.measured.figures.as_mut().unwrap().lost_count = 3;
+        })
+    }
+
+    #[test]
+    fn a_stray_line_is_quoted_whole() {
+        let finding =
+            "n0 and n1 printed a line to STDOUT which was not well-formed JSON: flush; 5 values";
+        let record = with_three_lost(&format!("{finding}; 3 of 9 values lost; Lost value: 7."));
+        assert!(has_invalid_output(&record));
+        assert_eq!(brief_reason(&record), finding);
+    }
+
+    #[test]
+    fn other_losses_are_not_blamed_on_stdout() {
+        for first in [
+            "3 of 9 values lost",
+            "n0 reported an error on STDERR: I printed nothing to STDOUT",
+        ] {
+            let record = with_three_lost(&format!("{first}; Lost value: 7."));
+            assert!(!has_invalid_output(&record));
+            assert_eq!(brief_reason(&record), first);
+        }
+    }
 
     #[test]
     fn each_reason_is_shown_once_with_its_runs() {

@@ -3,10 +3,13 @@
 use std::path::Path;
 
 use super::{Causes, Defect, Explanation};
-use crate::explain::silence;
+use crate::explain::{goroutines, silence};
 use crate::judge::{Cause, Circumstance, Finding, Findings};
 use crate::store::abort::on_one_line;
 use crate::store::{maelstrom_log, node_logs};
+
+const LOCK_ADVICE: &str =
+    "Look for a lock that is never released, or a handler that holds a lock while it waits.";
 
 impl Causes {
     /// Puts a deadlock or a crash first, if the run in `directory` had one. `log` is the end of the engine's output.
@@ -72,15 +75,18 @@ fn dead_handler(findings: &Findings) -> Option<String> {
 
 fn hang(findings: &Findings, directory: &Path) -> Option<Explanation> {
     let stuck = credible(findings, &Cause::Stuck)?;
-    let places = node_logs::read(directory)
-        .find_map(|(name, log)| silence::waiting_places(&name, &String::from_utf8_lossy(&log)));
+
+    let mut places = None;
+    let mut dumps = Vec::new();
+    for (name, log) in node_logs::read(directory) {
+        let log = String::from_utf8_lossy(&log);
+        places = places.or_else(|| silence::waiting_places(&name, &log));
+        dumps.extend(goroutines::dump_in(&log).map(str::to_owned));
+    }
 
     let mut sentences = vec![as_sentence(&stuck.sentence)];
     sentences.extend(places);
-    sentences.push(
-        "Look for a lock that is never released, or a handler that holds a lock while it waits."
-            .to_owned(),
-    );
+    sentences.push(goroutines::advice(&dumps).unwrap_or_else(|| LOCK_ADVICE.to_owned()));
     Some(Explanation {
         defect: Defect::Hangs,
         percent: 0,

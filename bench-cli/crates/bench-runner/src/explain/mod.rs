@@ -9,6 +9,7 @@
 pub mod diagnosis;
 pub mod early_end;
 pub mod failures;
+pub(crate) mod goroutines;
 mod messages;
 mod page;
 #[doc(hidden)]

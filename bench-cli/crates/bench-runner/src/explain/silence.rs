@@ -17,6 +17,7 @@ use bench_harness::run::Unanswered;
 use bench_harness::{history, json};
 
 use super::failures::fault_during;
+use super::goroutines;
 use crate::output_tail::OutputTail;
 use crate::stack_trace;
 
@@ -218,6 +219,20 @@ pub(crate) fn counterexample(history: &History, silences: &[Silence]) -> Option<
         ],
         witnesses.collect(),
     ))
+}
+
+/// Replaces the advice to look for a lock, if the thread dumps of the `nodes` support other advice.
+pub(crate) fn advise_from_dumps(
+    counterexample: &mut Counterexample,
+    nodes: &[(String, OutputTail)],
+) {
+    let dumps: Vec<String> = nodes
+        .iter()
+        .map(|(_, tail)| tail.thread_dump.join("\n"))
+        .collect();
+    if let Some(advice) = goroutines::advice(&dumps) {
+        counterexample.advice = format!("The process did not exit. {advice}");
+    }
 }
 
 /// Describes where the threads of a node are blocked, for the nodes whose stacks are known. Returns an empty string if

@@ -12,16 +12,17 @@ use bench_harness::payload::short;
 
 use super::{Cause, Finding, Findings};
 use crate::explain::silence::Silence;
+use crate::output_tail::OutputTail;
 use crate::wire::breach::Breach;
 
 impl Findings {
-    /// Adds the breaches of the protocol, and those `silences` that they do not explain, with the `stacks` of their threads.
+    /// Adds the breaches of the protocol, and those `silences` that they do not explain, with the threads of the `nodes`.
     pub(crate) fn add_replies(
         &mut self,
         history: &History,
         breaches: &[(NodeId, Breach)],
         silences: &[Silence],
-        stacks: &str,
+        nodes: &[(String, OutputTail)],
     ) {
         for (index, (_, breach)) in breaches.iter().enumerate() {
             let is_same =
@@ -53,7 +54,7 @@ impl Findings {
                 .filter(is_unexplained)
                 .cloned()
                 .collect::<Vec<_>>(),
-            stacks,
+            nodes,
         );
         // These come last, since a malformed reply is an answer, and so explains no silence.
         self.extend(malformed_replies(history));

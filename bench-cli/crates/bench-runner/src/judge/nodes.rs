@@ -103,8 +103,13 @@ impl Findings {
         }));
     }
 
-    /// Adds the nodes that do not answer, with the `stacks` of their threads.
-    pub(super) fn add_silences(&mut self, history: &History, silences: &[Silence], stacks: &str) {
+    /// Adds the nodes that do not answer, with the stacks of their threads. `nodes` has each node's name and last lines.
+    pub(super) fn add_silences(
+        &mut self,
+        history: &History,
+        silences: &[Silence],
+        nodes: &[(String, OutputTail)],
+    ) {
         let Some(mut counterexample) = silence::counterexample(history, silences) else {
             return;
         };
@@ -122,6 +127,11 @@ impl Findings {
         } else {
             Cause::NeverAnswered
         };
+        if cause == Cause::Stuck {
+            silence::advise_from_dumps(&mut counterexample, nodes);
+        }
+
+        let stacks = silence::stacks(nodes);
         let mut finding = Finding::from_counterexample(cause, history, &counterexample, None);
         finding.evidence = format!("{}\n\n{stacks}", finding.evidence)
             .trim_end()
@@ -159,7 +169,7 @@ impl Findings {
         {
             silences.clear();
         }
-        self.add_replies(history, &breaches, &silences, "");
+        self.add_replies(history, &breaches, &silences, &[]);
     }
 }
 

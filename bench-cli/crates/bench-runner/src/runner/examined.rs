@@ -48,7 +48,7 @@ impl Examined {
         let busy = backlog::busy_nodes(history, &stats.journal);
         let mut silences = stats.silences.clone();
         silences.retain(|silence| !busy.contains(&silence.node));
-        findings.add_replies(history, &stats.breaches, &silences, &stacks);
+        findings.add_replies(history, &stats.breaches, &silences, &nodes);
 
         let advised = |anomaly: Counterexample| match (refused, anomaly.claim()) {
             ([], _) => findings.advised(early_end::explain(history, &stats.journal, anomaly)),
@@ -82,7 +82,13 @@ impl Examined {
                 && causes.is_empty()
                 && (control.is_strict || report.validity() == Validity::Valid);
         if is_stuck {
-            counterexamples.extend(silence::counterexample(history, &silences));
+            let mut counterexample = silence::counterexample(history, &silences);
+            if findings.has(&Cause::Stuck)
+                && let Some(counterexample) = &mut counterexample
+            {
+                silence::advise_from_dumps(counterexample, &nodes);
+            }
+            counterexamples.extend(counterexample);
             causes.extend((!stacks.is_empty()).then_some(stacks));
         }
         let broke = findings
