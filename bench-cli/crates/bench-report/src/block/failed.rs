@@ -9,7 +9,7 @@ use bench_sweep::record::{RunRecord, Validity};
 use super::figures::table;
 use super::{Part, Step, forecast, late, missed, sentence, the_node};
 use crate::sentences::answer::values;
-use crate::sentences::failures::brief_reason;
+use crate::sentences::failures::{brief_reason, has_invalid_output};
 
 pub(super) fn describe(
     failure: &RunRecord,
@@ -83,6 +83,9 @@ pub(super) fn symptom(failure: &RunRecord) -> &'static str {
     match Symptom::of(failure) {
         Symptom::Hang => "stops answering",
         Symptom::Crash => "crashes",
+        Symptom::Loss | Symptom::Refusal if has_invalid_output(failure) => {
+            "prints an invalid line to STDOUT"
+        }
         Symptom::Loss => "loses values",
         Symptom::Refusal => "fails its clients' requests",
         Symptom::Backlog => "cannot keep up",
@@ -92,6 +95,10 @@ pub(super) fn symptom(failure: &RunRecord) -> &'static str {
 
 /// Like [`explain`], but says how late the missing values were if a control run has delivered them.
 pub(super) fn explain_with_controls(failure: &RunRecord, sweep: &SweepRuns) -> String {
+    if has_invalid_output(failure) {
+        return explain(failure);
+    }
+
     let cause = Goal::default().cause_of_miss(failure);
     match (late::delay(failure, sweep), cause) {
         (Some(delay), Some(cause)) if !late::refutes(cause) => format!("{delay} {}", cause.text),
@@ -105,6 +112,14 @@ pub(super) fn explain_with_controls(failure: &RunRecord, sweep: &SweepRuns) -> S
 
 /// Returns the cause that the run proves, or else what the checker has said.
 pub(super) fn explain(failure: &RunRecord) -> String {
+    if has_invalid_output(failure) && failure.causes().fatal().is_none() {
+        return format!(
+            "{}. Maelstrom reads nothing more from a node after such a line. Print only messages to STDOUT, one on each \
+             line, and everything else to STDERR.",
+            brief_reason(failure).trim_end_matches('.')
+        );
+    }
+
     match (
         failure
             .causes()
@@ -146,4 +161,25 @@ fn without_partitions(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
     ));
     parts.extend(missed::remedies(answer));
     parts
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_sweep::examples::failed;
+    use bench_sweep::record::Status;
+
+    use super::*;
+
+    #[test]
+    fn a_stray_line_is_the_symptom_and_not_the_loss_that_follows() {
+        let lost = |reason: &str| {
+            failed(100, 1, Status::LostValues)
+                .with(|record| record.measured.reason = reason.to_owned())
+        };
+
+        let stray = lost("n0 printed a line to STDOUT which was not well-formed JSON: hello");
+        assert_eq!(symptom(&stray), "prints an invalid line to STDOUT");
+        assert!(explain(&stray).contains("JSON: hello. Maelstrom reads nothing more"));
+        assert_eq!(symptom(&lost("3 of 9 values lost")), "loses values");
+    }
 }

@@ -24,14 +24,22 @@ pub(super) fn describe<'a>(
         Doubt::NoPartitions(best) => {
             parts.push(Part::Text("These figures meet the limits, but the challenge also requires that no value is lost under partitions.".to_owned()));
             let stopped = best.partitioned.iter().find(|run| !run.is_ok());
-            parts.extend(stopped.map(|run| Part::Cause(failed::explain(run))));
+            parts.extend(stopped.map(|run| {
+                Part::Cause(failed::explain_with_controls(
+                    run,
+                    answer.conclusions.runs(),
+                ))
+            }));
             format!(
                 "{} has no result under network partitions",
                 subject(&best.best, answer)
             )
         }
         Doubt::Unexplained(run) => {
-            parts.push(Part::Cause(failed::explain(run)));
+            parts.push(Part::Cause(failed::explain_with_controls(
+                run,
+                answer.conclusions.runs(),
+            )));
             parts.push(Part::Text(
                 "No run has shown that the timeout or the machine explains this.".to_owned(),
             ));
