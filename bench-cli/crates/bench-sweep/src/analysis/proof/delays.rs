@@ -101,7 +101,7 @@ fn incurable_delay<'a>(group: &Group<'a>, all: &[Group<'a>], limit_ms: f64) -> O
         .filter(|other| has_longer_timeout(other.run, group.run))
         .collect();
     let is_systematic = group.full.iter().all(|run| max_ms(run) >= limit_ms);
-    if is_systematic && longer.iter().any(|other| is_faster(other, &group.full)) {
+    if is_systematic && longer.iter().any(|other| is_faster(other, group)) {
         return None;
     }
 
@@ -112,15 +112,19 @@ fn incurable_delay<'a>(group: &Group<'a>, all: &[Group<'a>], limit_ms: f64) -> O
     })
 }
 
-/// Returns whether every run of `longer` is faster than all `slow` ones. A single slow run may be chance, unless its
-/// median is higher too, which a rare delay does not explain.
-fn is_faster(longer: &Group<'_>, slow: &[&RunRecord]) -> bool {
-    let is_lower = |metric: &MetricDef| {
+/// Returns whether every run of `longer` is faster than the `slow` ones. A single slow run may be chance, unless its
+/// short run was slow too, or its median is higher, which a rare delay does not explain.
+fn is_faster(longer: &Group<'_>, slow: &Group<'_>) -> bool {
+    let is_lower = |metric: &MetricDef, slow: &[&RunRecord]| {
         let fast = metric.spread(longer.full_and_short.iter().copied());
         let both = fast.zip(metric.spread(slow.iter().copied()));
         both.is_some_and(|(fast, slow)| fast.max < slow.min)
     };
-    is_lower(MetricDef::MAX) && (slow.len() > 1 || is_lower(MetricDef::MEDIAN))
+    let is_repeated = |slow: &[&RunRecord]| slow.len() > 1 && is_lower(MetricDef::MAX, slow);
+
+    is_repeated(&slow.full)
+        || is_repeated(&slow.full_and_short)
+        || is_lower(MetricDef::MAX, &slow.full) && is_lower(MetricDef::MEDIAN, &slow.full)
 }
 
 fn has_longer_timeout(run: &RunSpec, other: &RunSpec) -> bool {
@@ -129,4 +133,46 @@ fn has_longer_timeout(run: &RunSpec, other: &RunSpec) -> bool {
 
 fn max_ms(record: &RunRecord) -> f64 {
     MetricDef::MAX.of(record).unwrap_or(0.0)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::examples::example;
+
+    /// Lists the timeouts with an incurable delay among `rows` of timeout, median and max, within the limits of 3e.
+    fn delayed_ms(rows: &[(u64, u64, u64)]) -> Vec<u64> {
+        let record = |(repetition, &(ms, median, max)): (u32, &(u64, u64, u64))| {
+            example(ms, repetition).with(|record| {
+                record.stable_mut().p50 = Duration::from_millis(median);
+                record.stable_mut().max = Duration::from_millis(max);
+            })
+        };
+        let sweep = SweepRuns::from_rows(&Vec::from_iter((1..).zip(rows).map(record)));
+        let delays = sweep.incurable_delays(sweep.variant, &Limits::CHALLENGES[1]);
+        delays
+            .iter()
+            .filter_map(|delay| delay.record.batch_timeout_ms())
+            .collect()
+    }
+
+    #[test]
+    fn a_far_miss_by_chance_rules_out_longer_timeouts() {
+        let longer = (900, 450, 1000);
+        assert_eq!(
+            delayed_ms(&[(300, 150, 3000), (300, 150, 400), longer]),
+            [300]
+        );
+        assert_eq!(delayed_ms(&[(300, 150, 3000), longer]), [300]);
+    }
+
+    #[test]
+    fn a_near_miss_and_an_overload_rule_out_nothing() {
+        let longer = (340, 700, 1876);
+        assert!(delayed_ms(&[(260, 600, 2399), (260, 600, 1900), longer]).is_empty());
+        assert!(delayed_ms(&[(10, 300, 5000), (10, 300, 4000), longer]).is_empty());
+        assert!(delayed_ms(&[(10, 2500, 5000), longer]).is_empty());
+    }
 }

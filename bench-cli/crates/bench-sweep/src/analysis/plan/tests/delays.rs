@@ -70,23 +70,9 @@ fn a_rare_delay_is_seldom_taken_for_one_that_a_longer_timeout_cures() {
 }
 
 #[test]
-fn a_node_that_its_own_short_timeout_overloads_gets_a_longer_one() {
-    let overloaded = |ms: f64| {
-        if ms < 50.0 {
-            (40.0, 4000.0)
-        } else {
-            go_node(ms)
-        }
-    };
-    for sweep in [
-        Sweep::with_timer(10, 1),
-        Sweep::with_timer(10, 1).answer_only(),
-    ] {
-        let answer_ms = sweep
-            .finished(&|run| measure(run, overloaded, 0.003))
-            .answer_ms();
-        assert!(answer_ms.is_some_and(|ms| ms > 500), "{answer_ms:?}");
-    }
+fn a_node_whose_own_timer_is_10_ms_gets_a_longer_one() {
+    let sweep = Sweep::with_timer(10, 1).finished(&|run| measure(run, go_node, 0.003));
+    assert!(sweep.answer_ms().is_some_and(|ms| ms > 500));
 }
 
 #[test]
