@@ -245,7 +245,8 @@ fn axes_around(
 
 /// Returns the model's messages per operation at a batch timeout in milliseconds.
 fn predict(model: &MessageModel, timeout: f64) -> f64 {
-    model.msgs_per_op(Duration::from_secs_f64(timeout / 1e3))
+    // The axis begins a little below zero, to show the markers there whole.
+    model.msgs_per_op(Duration::from_secs_f64(timeout.max(0.0) / 1e3))
 }
 
 /// A series and its model.
