@@ -16,6 +16,7 @@ use crate::analysis::runs::RunCount;
 use crate::record::RunRecord;
 use crate::spec::compatibility::covering;
 use crate::spec::file::SpecFile;
+use crate::spec::run::ConfigurationId;
 use crate::spec::{RunSpec, SweepSpec};
 
 /// Reads the extension of the sweep in `directory`. Returns `None` if all runs of `sweep.toml` were asked for.
@@ -96,13 +97,7 @@ pub(super) fn default_runs(
     whole: &SweepSpec,
     plan: &SweepSpec,
 ) -> anyhow::Result<u32> {
-    let mut runs_by_configuration = HashMap::new();
-    for RunRecord { run, .. } in folder::records_in(directory)? {
-        let runs = runs_by_configuration
-            .entry(run.configuration())
-            .or_insert(0);
-        *runs = run.repetition.max(*runs);
-    }
+    let runs_by_configuration = runs_by_configuration(directory)?;
 
     // `sweep.toml` has the largest number of any command. If no run has reached it, no later command has lowered it.
     let largest = whole.grid.repetitions;
@@ -142,6 +137,11 @@ pub fn keep_to_plan(
             && plan.grid.values(parameter) != values
     });
     if lists_more_than_plan || spec.grid.axes != whole.grid.axes {
+        if typed.runs.is_none()
+            && let Some(runs) = runs_outside_plan(directory, spec, &plan)?
+        {
+            spec.grid.repetitions = spec.grid.repetitions.min(runs);
+        }
         return Ok(Vec::new());
     }
 
@@ -174,6 +174,35 @@ pub fn keep_to_plan(
     spec.grid.repetitions = repetitions;
     wanted.retain(|run| !is_planned(run));
     Ok(wanted)
+}
+
+/// Returns the fewest runs of any configuration of `spec`, if all are measured and `plan` has none of them. The runs that
+/// were typed for other configurations are not meant for these.
+fn runs_outside_plan(
+    directory: &Path,
+    spec: &SweepSpec,
+    plan: &SweepSpec,
+) -> anyhow::Result<Option<u32>> {
+    let planned: HashSet<_> = plan.runs()?.iter().map(RunSpec::configuration).collect();
+    let measured = runs_by_configuration(directory)?;
+    let wanted = spec.runs()?;
+    let counts = wanted.iter().map(|run| {
+        let configuration = run.configuration();
+        let runs = measured.get(&configuration).copied();
+        runs.filter(|_| !planned.contains(&configuration))
+    });
+    // `None` is less than any number.
+    Ok(counts.min().flatten())
+}
+
+/// Returns the highest repetition of each measured configuration.
+fn runs_by_configuration(directory: &Path) -> anyhow::Result<HashMap<ConfigurationId, u32>> {
+    let mut highest = HashMap::new();
+    for RunRecord { run, .. } in folder::records_in(directory)? {
+        let runs = highest.entry(run.configuration()).or_insert(0);
+        *runs = run.repetition.max(*runs);
+    }
+    Ok(highest)
 }
 
 /// Writes the extension, or removes it. Call this before `sweep.toml` grows: a process that is killed in between then
