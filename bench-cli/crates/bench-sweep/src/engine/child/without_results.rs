@@ -53,8 +53,9 @@ pub(super) fn classify(
 /// Finds the line in which Java, the shell or a container engine says why it cannot go on. A script may print other
 /// lines before it.
 fn complaint_in(log: &str) -> Option<&str> {
-    const SIGNS: [&str; 8] = [
+    const SIGNS: [&str; 9] = [
         "(class file version ",
+        "unrecognized",
         "not found",
         "no such file",
         "permission denied",
