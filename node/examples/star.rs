@@ -4,7 +4,7 @@
 //! acknowledged, so a partition loses values.
 //!
 //! ```sh
-//! cargo build --release --example star
+//! cargo build --release -p glomers-node --example star
 //! bench-cli sweep --bin target/release/examples/star --batch-timeout 300,800,1500
 //! ```
 

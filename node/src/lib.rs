@@ -1,5 +1,23 @@
 //! Nodes for Maelstrom and the Gossip Glomers challenges, in Rust.
 //!
+//! # Begin with the star
+//!
+//! A node that *batches* collects values for a while, the *batch timeout*, and then sends them all in one message. A
+//! longer timeout saves messages, and makes values wait longer.
+//!
+//! `node/examples/star.rs` is a whole batched broadcast server in about 100 lines. Its leaves send each value to the
+//! centre at once, and the centre forwards what it has collected once per batch timeout. To run it, and to sweep it:
+//!
+//! ```sh
+//! cargo build --release -p glomers-node --example star
+//! BATCH_TIMEOUT_MS=300 bench-cli test --challenge 3e --bin target/release/examples/star
+//! bench-cli sweep --bin target/release/examples/star --batch-timeout 300,800,1500
+//! ```
+//!
+//! The star never resends, so a partition loses values. The default strategy of [the broadcast
+//! node](#the-broadcast-node), `strategy::hub`, is the step from there. It acknowledges values and sends them again, and
+//! its leaves batch too, without a second wait.
+//!
 //! # Write a node
 //!
 //! This is a whole node for challenge 2, `unique-ids`:

@@ -298,7 +298,7 @@ fn leaves_trust_a_hub_that_stood_still_for_a_moment() {
 }
 
 /// Runs `auto` with a target. Returns the messages per operation after the first 5 s, the plans that were
-/// announced, and the maximum delivery time.
+/// announced, and the maximum delivery time of the values after the first 5 s.
 fn run_auto(target: Target) -> (f64, Vec<Plan>, Duration) {
     let config = Config {
         strategy: StrategyKind::Auto(target),
@@ -332,7 +332,9 @@ fn run_auto(target: Target) -> (f64, Vec<Plan>, Duration) {
     (
         settled.count() as f64 / 1500.0,
         plans,
-        *sim.delivery_times().last().expect("some values"),
+        *sim.delivery_times_from(start + MS * 5000)
+            .last()
+            .expect("some values"),
     )
 }
 
@@ -344,7 +346,7 @@ fn auto_meets_its_targets() {
         matches!(plans[..], [Plan::Hub(period)] if period > MS * 380 && period < MS * 420),
         "{plans:?}"
     );
-    assert!(per_op < 1.1 && max < MS * 630);
+    assert!(per_op < 1.1 && max <= MS * 600);
 
     let (per_op, plans, max) = run_auto(Target::MsgsPerOp { thousandths: 500 });
     println!("0.5 msgs/op: {plans:?}, {per_op:.3} msgs/op, max {max:?}");
@@ -362,4 +364,5 @@ fn auto_meets_its_targets() {
         "{plans:?}"
     );
     assert!(per_op > 8.0 && per_op < 13.0);
+    assert!(max <= MS * 120);
 }

@@ -316,6 +316,11 @@ impl Sim {
 
     /// Returns each value's time from acceptance until it reached the last node, sorted.
     pub fn delivery_times(&self) -> Vec<Duration> {
+        self.delivery_times_from(Time::ZERO)
+    }
+
+    /// Like [`Sim::delivery_times`], for the values that were accepted at `start` or later.
+    pub fn delivery_times_from(&self, start: Time) -> Vec<Duration> {
         let mut last: BTreeMap<i64, Time> = BTreeMap::new();
         for (node, times) in self.nodes.iter().zip(&self.arrived) {
             for (value, time) in node.values().as_slice().iter().zip(times) {
@@ -329,6 +334,7 @@ impl Sim {
         let mut times: Vec<_> = self
             .accepted
             .iter()
+            .filter(|(_, at)| **at >= start)
             .map(|(int, at)| last[int].saturating_since(*at))
             .collect();
         times.sort();

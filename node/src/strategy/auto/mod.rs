@@ -173,7 +173,11 @@ impl Load {
                         cost_model::one_hop(&arrivals, timeout),
                         timeout + latency,
                     ),
-                    (Plan::Hub(timeout), two_hops(timeout), timeout + latency * 2),
+                    (
+                        Plan::Hub(timeout),
+                        two_hops(timeout),
+                        hub::longest_delay(timeout, latency),
+                    ),
                 ]
             });
         // Rank plans by how far they exceed the limit, then by messages or latency, whichever is not limited.
@@ -274,13 +278,13 @@ mod tests {
     #[test]
     fn a_latency_target_takes_the_hub_where_there_is_time_for_two_hops() {
         let (hub, why) = CHALLENGE.best_plan(Target::Latency(MS * 600));
-        assert_eq!(hub, Plan::Hub(MS * 400));
+        assert_eq!(hub, Plan::Hub(MS * 389));
         assert!(
             why.contains("50.0 values/s") && why.contains("100.0 operations/s"),
             "{why}"
         );
         assert!(
-            why.contains("0.93 messages per operation and at most 600ms"),
+            why.contains("0.95 messages per operation and at most 600ms"),
             "{why}"
         );
         assert_eq!(plan(Target::Latency(MS * 150)), Plan::Direct(MS * 50));

@@ -1,18 +1,16 @@
 //! The hub: it collects the values of all nodes, and flushes them periodically.
+//!
+//! [The parent module](super), in `mod.rs`, explains the design.
 
 use std::ops::Range;
 use std::time::Duration;
 
 use super::late_batches::LateBatches;
-use super::{HUB, LONG_PERIOD, SPREAD};
+use super::{HUB, LONG_PERIOD, MIN_PERIOD, SPREAD};
 use crate::links::Links;
 use crate::message::{Announcement, LinkMessage, PeerId, PeerMessage};
 use crate::strategy::{Context, Linked, Strategy, others};
 use crate::time::{Time, next_point};
-
-/// With a shorter period than this, the hub keeps no fixed schedule: leaves send at once, and the hub
-/// forwards one period after the first value arrives. That takes fewer messages.
-const MIN_PERIOD: Duration = Duration::from_millis(250);
 
 #[derive(Debug)]
 pub(super) struct Hub {

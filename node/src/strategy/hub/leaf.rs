@@ -16,7 +16,7 @@ use crate::time::{Time, next_point};
 ///
 /// Real Maelstrom's delivery thread oversleeps by up to 10 ms once in ten thousand messages, which delays
 /// everything queued for the hub. A larger margin would add directly to the maximum latency.
-const MARGIN: Duration = Duration::from_micros(10_500);
+pub(super) const MARGIN: Duration = Duration::from_micros(10_500);
 
 #[derive(Debug)]
 pub(super) struct Leaf {

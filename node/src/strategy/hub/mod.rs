@@ -5,14 +5,32 @@
 //! leaf ─── batch ──► hub ─── until its flush ──► all leaves
 //! ```
 //!
-//! **The hub flushes periodically** ([`hub_node`]). In each period W it sends at most one message to each
+//! This is the star of `node/examples/star.rs`, with acknowledgements, and with leaves that batch too. L is the network's
+//! latency, and the *period* W is the batch timeout.
+//!
+//! **The hub flushes periodically** ([`hub_node`]). In each period it sends at most one message to each
 //! leaf, and none when there is nothing to send.
 //!
-//! **A leaf aims** ([`leaf`]). It collects its clients' values, and sends them so that they arrive just
-//! before the hub's flush. They would otherwise have waited at the hub for that time. So, with a constant
-//! latency, every node has a value after W + 2·L at most. The [cost model](crate::cost_model) gives the
-//! number of messages. A leaf learns when to send from the hub's answers, without synchronised clocks and
-//! without a configured latency.
+//! **A leaf aims** ([`leaf`]). It collects its clients' values, and sends them so that they arrive 10.5 ms
+//! before the hub's flush. They would otherwise have waited at the hub for that time, so they wait once, not twice.
+//! A leaf learns when to send from the hub's answers, without synchronised clocks and without a configured latency.
+//! The [cost model](crate::cost_model) gives the number of messages.
+//!
+//! What the nodes do depends on the period:
+//!
+//! | period | the leaves | the hub | every node has a value after |
+//! |---|---|---|---|
+//! | below 250 ms | send each value at once | flushes one period after the first value arrives | W + 2·L |
+//! | from 250 ms | aim; until the hub has answered, they send at once | flushes on a fixed schedule | W + 2·L + 10.5 ms |
+//! | from 900 ms | aim, and also hold back their first batches | begins its schedule when those arrive | the same, if L ≤ W / 2 |
+//!
+//! In a short period, a leaf among 25 nodes seldom has two values, so aiming would cost more messages than it saves.
+//! Among 5 nodes, it would save some.
+//!
+//! The bounds hold for a constant latency, without faults or stalls. Maelstrom usually reports one latency less, because
+//! a read waits behind the batch that is on its way to the node. After a stall of up to 100 ms, the bound is W + 2·L + the
+//! stall + 30 ms. The delays of two stalls add up if they hit the same value, or if one of them falls in the first two
+//! periods. If stalls are frequent or latencies vary, a batch can miss its flush, and a value then takes 2·W + 2·L.
 //!
 //! **Where latencies vary** ([`jitter`]), a leaf sends its batch early enough for a slow trip, and later values at once
 //! while they may still make the flush. That costs some messages, and spares half of the batches a second period.
@@ -57,10 +75,23 @@ use crate::message::PeerId;
 /// The hub is the first node.
 pub(super) const HUB: PeerId = PeerId(0);
 
+/// With a shorter period than this, the hub keeps no fixed schedule: leaves send at once, and the hub
+/// forwards one period after the first value arrives. That takes fewer messages.
+const MIN_PERIOD: Duration = Duration::from_millis(250);
 /// With at least this period, leaves hold back their first batches so that they reach the hub together.
 const LONG_PERIOD: Duration = Duration::from_millis(900);
 /// The assumed maximum skew between the nodes' starts. Under Maelstrom it was 40 to 70 ms on a busy machine.
 const SPREAD: Duration = Duration::from_millis(100);
+
+/// Returns the time after which every node has a value, with a constant one-way `latency` and without faults.
+pub(super) fn longest_delay(period: Duration, latency: Duration) -> Duration {
+    let margin = if period < MIN_PERIOD {
+        Duration::ZERO
+    } else {
+        leaf::MARGIN
+    };
+    period + latency * 2 + margin
+}
 
 /// Creates the hub if `me` is the first node, and a leaf otherwise.
 pub(super) fn build(me: PeerId, nodes: u32, period: Duration, links: Links) -> Box<dyn Linked> {

@@ -3,7 +3,8 @@
 //! A leader sits in the middle of a [grid](TreeGrid). Every node sends its clients' values to the leader and
 //! to its own children, and passes received values on to its children. A ticker that runs freely from the
 //! process start flushes one batch per peer. The receiver acknowledges every batch at once. After a second
-//! without an acknowledgement the sender backs off and sends the batch again under a new id, for ever.
+//! without an acknowledgement the sender backs off and sends the batch again under a new id, for ever. A late
+//! acknowledgement does not count, so the resending never ends if a round trip takes over a second, as in the original.
 //!
 //! The original's ticker cannot have a period of zero. Here zero flushes at once.
 
