@@ -282,14 +282,14 @@ fn the_readme_leads_to_six_places_in_the_code() {
         .map(|(_, path)| path)
         .collect();
 
-    // What each file must do to deserve its row.
+    // What the last file of each row must do to deserve it.
     let proofs = [
         "flush",
-        "Command::new",
-        ":msgs-per-op",
-        "append",
+        ".spawn()",
+        "edn_rs::",
+        "csv::WriterBuilder",
         "slope",
-        "Fit",
+        "fn draw",
     ];
     assert_eq!(paths.len(), proofs.len());
     for (path, proof) in paths.into_iter().zip(proofs) {
