@@ -8,6 +8,7 @@ use anyhow::bail;
 use bench_runner::errln;
 use bench_runner::options::shell;
 use bench_runner::output::wrap::wrapped;
+use bench_runner::text;
 use bench_sweep::campaign::import::StoredRun;
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
 use bench_sweep::record::typed;
@@ -22,6 +23,9 @@ use super::output;
 pub(super) fn ensure_no_runs(paths: &[PathBuf]) -> anyhow::Result<()> {
     // A report may quote Maelstrom, so this comes first.
     paths.iter().try_for_each(|path| ensure_no_report(path))?;
+    paths
+        .iter()
+        .try_for_each(|path| ensure_no_large_stranger(path))?;
 
     let runs: Vec<PathBuf> = paths
         .iter()
@@ -43,6 +47,20 @@ pub(super) fn ensure_no_runs(paths: &[PathBuf]) -> anyhow::Result<()> {
         "{subject} Maelstrom's results, but no sweep or table; to make a sweep of them:\n  {}",
         suggested_command(&runs)
     )
+}
+
+/// Refuses a large file that does not begin as a table, before it is read whole.
+fn ensure_no_large_stranger(path: &Path) -> anyhow::Result<()> {
+    let file = csv_of(path);
+    if text::beginning_if_large(&file).is_some_and(|beginning| !typed::begins_a_table(&beginning)) {
+        bail!(
+            "{} does not begin as a {CSV_FILE} or a table of results; name a sweep's folder. If it has Maelstrom's \
+             results, make a sweep of them:\n  {}",
+            file.display(),
+            suggested_command(&[path.to_owned()])
+        );
+    }
+    Ok(())
 }
 
 /// Refuses JSON, HTML and SVG, whose lines would be tried as the rows of a typed table.

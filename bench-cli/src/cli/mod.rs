@@ -137,7 +137,7 @@ pub fn run() -> ExitCode {
         Command::Test | Command::Node => unreachable!("run_as_child has executed it"),
         Command::Check(args) => args.run(),
         Command::Doctor(args) => guarded(|| doctor::run(&args)),
-        Command::Sweep(args) => guarded(|| sweep::run(&args)),
+        Command::Sweep(args) => guarded(|| sweep::run(&args)).map_err(usage::explain_stored_sweep),
         Command::Tune(args) => guarded(|| tune::run(&args)),
         Command::Compare(args) => compare::run(&args),
         Command::Plot(args) => plot::run(&args),

@@ -12,6 +12,7 @@ use bench_runner::error::RunError;
 use bench_runner::options::shell;
 use bench_runner::options::usage::UsageError;
 use bench_runner::program::{build_instead, is_executable, on_path};
+use bench_sweep::spec::file::SPEC_FILE;
 use bench_test::flags::refusal;
 pub(super) use bench_test::flags::shared::one_of;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
@@ -25,6 +26,29 @@ pub(super) fn arguments() -> Vec<OsString> {
         words.insert(index, "--source".into());
     }
     words
+}
+
+/// Replaces the `error` of `sweep FOLDER` if that folder is no source to build, but a stored sweep.
+pub(super) fn explain_stored_sweep(error: anyhow::Error) -> anyhow::Error {
+    let typed: Vec<OsString> = std::env::args_os().collect();
+    let Some(index) = bare_source(&typed) else {
+        return error;
+    };
+    let folder = Path::new(&typed[index]);
+    if !folder.join(SPEC_FILE).exists() || !format!("{error:#}").contains("needs --build") {
+        return error;
+    }
+
+    let mut words: Vec<String> = typed
+        .iter()
+        .map(|word| shell::quote(&word.to_string_lossy()).to_string())
+        .collect();
+    words.insert(index, "--out".to_owned());
+    anyhow::anyhow!(
+        "{} is a sweep, and not a node's source. To extend it:\n  {}",
+        folder.display(),
+        words.join(" ")
+    )
 }
 
 /// Finds the path that is the value of no flag, if no flag names the node.

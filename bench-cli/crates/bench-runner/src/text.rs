@@ -1,6 +1,7 @@
 //! Decodes text files saved by editors and spreadsheets: UTF-8, UTF-16 or Windows-1252, with or without a
 //! byte order mark, and with any line endings.
 
+use std::io::Read as _;
 use std::path::Path;
 use std::string::FromUtf8Error;
 use std::{fs, io};
@@ -11,6 +12,38 @@ use std::{fs, io};
 /// If the file cannot be read, or is binary.
 pub fn read(path: &Path) -> io::Result<String> {
     saved(fs::read(path)?)
+}
+
+/// Returns the first lines of a file that is too large to read without knowing its kind. They are empty if it is binary.
+///
+/// Returns `None` for a smaller file, for a pipe, and on an error, which reading the whole file then reports.
+#[doc(hidden)]
+pub fn beginning_if_large(path: &Path) -> Option<String> {
+    const LARGE_BYTES: u64 = 16 << 20;
+    const BEGINNING_BYTES: u64 = 64 << 10;
+
+    if fs::metadata(path).ok()?.len() <= LARGE_BYTES {
+        return None;
+    }
+
+    let mut bytes = Vec::new();
+    let file = fs::File::open(path).ok()?;
+    file.take(BEGINNING_BYTES).read_to_end(&mut bytes).ok()?;
+    let mut text = decode(bytes)
+        .unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned());
+    if let Some(end) = text.rfind('\n') {
+        text.truncate(end);
+    }
+    // A lossy decoding keeps the byte order mark.
+    let text = text.trim_start_matches('\u{feff}');
+    Some(if text.contains('\0') { "" } else { text }.to_owned())
+}
+
+/// Returns the first line of `text` that is neither blank nor a comment after `#`.
+#[doc(hidden)]
+pub fn first_entry(text: &str) -> Option<&str> {
+    let mut lines = text.lines().map(str::trim);
+    lines.find(|line| !line.is_empty() && !line.starts_with('#'))
 }
 
 /// Decodes a file's bytes as [`decode`] does, but falls back to Windows-1252.

@@ -24,6 +24,12 @@ pub(super) struct Stored {
 impl Stored {
     /// Reads the run that `path` names. Returns `None` if it has no results.
     pub(super) fn read(path: &Path) -> Option<Stored> {
+        // Only the history of a run's folder is that large. Any other file would be read whole, as saved output.
+        if !path.ends_with("history.edn") && bench_runner::text::beginning_if_large(path).is_some()
+        {
+            return None;
+        }
+
         let stored = StoredRun::at(&if path.is_dir() {
             folder_of_run(path)
         } else {

@@ -200,7 +200,10 @@ impl LocalSweep {
     pub fn announce(&self, args: &SweepArgs) -> Screen {
         let screen = Screen::new(args.runs.detail());
         match &self.spec.node {
-            Node::Bundled if self.is_resumed || args.description.has_strategy() => {}
+            Node::Bundled
+                if self.is_resumed
+                    || args.description.has_strategy()
+                    || args.description.has_spec() => {}
             Node::Bundled => screen.note("node: the bundled one; for yours, add --source ."),
             // With `--source`, the node was already announced before its first build.
             Node::Program(_) if self.spec.has_source() => {}

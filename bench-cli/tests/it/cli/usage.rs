@@ -543,3 +543,13 @@ fn a_closed_pipe_ends_any_command_quietly() {
         );
     }
 }
+
+#[test]
+fn a_sweep_in_place_of_a_source_gets_the_command_that_extends_it() {
+    let folder = tempfile::TempDir::new().unwrap();
+    std::fs::create_dir(folder.path().join("quick")).unwrap();
+    std::fs::write(folder.path().join("quick/sweep.toml"), "").unwrap();
+
+    let error = crate::common::stderr(&crate::common::bench(folder.path(), "sweep quick --runs 5"));
+    assert!(error.contains(" --out quick --runs 5"), "{error}");
+}

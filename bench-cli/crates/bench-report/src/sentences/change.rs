@@ -118,13 +118,13 @@ fn reservation(change: &Change<'_>, steps: &[Step]) -> String {
     {
         return " (single runs)".to_owned();
     }
-    // Beside a single run, even a large difference can fail the test. That does not make it noise.
-    let has_single_run = change.before.runs.len().min(change.after.runs.len()) == 1;
+    // Beside one or two runs, even a large difference can fail the test. That does not make it noise.
+    let has_few_runs = change.before.runs.len().min(change.after.runs.len()) <= 2;
     let is_unproven = |step: &Step| {
         step.significance == Significance::WithinNoise
             && (step.after - step.before).abs() > NEGLIGIBLE * step.before
     };
-    if has_single_run && steps.iter().any(is_unproven) {
+    if has_few_runs && steps.iter().any(is_unproven) {
         return " (too few runs to tell)".to_owned();
     }
     let mut remarks = Vec::new();
@@ -196,5 +196,13 @@ mod tests {
             let line = line(&changes(&before, &after, &[]).unwrap()).unwrap();
             assert!(line.ends_with(remark), "{line}");
         }
+    }
+
+    #[test]
+    fn two_runs_do_not_make_a_large_difference_noise() {
+        let before = with_messages(&[0.33, 0.43]);
+        let after = with_messages(&[0.6, 0.82]);
+        let line = line(&changes(&before, &after, &[]).unwrap()).unwrap();
+        assert!(line.ends_with("(too few runs to tell)"), "{line}");
     }
 }

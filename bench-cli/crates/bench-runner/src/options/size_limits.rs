@@ -16,6 +16,7 @@ pub(crate) fn ensure_within_limits(settings: &Settings) -> Result<(), InvalidSet
         _ => settings.client_count() as f64,
     };
     ensure("concurrency", clients, 1e6, "clients")?;
+    ensure("rate", settings.rate, 1e6, "operations per second")?;
     ensure("key-count", settings.key_count as f64, 1e6, "keys")?;
     ensure(
         "max-txn-length",
@@ -47,6 +48,7 @@ mod tests {
             ("concurrency", "100000000"),
             ("concurrency", "9999999n"),
             ("key_count", "1000001"),
+            ("rate", "1e9"),
         ] {
             assert!(
                 apply(name, text)

@@ -38,6 +38,14 @@ impl RecordedRun {
         } else {
             path.to_owned()
         };
+        if text::beginning_if_large(&file).is_some_and(|beginning| !begins_a_history(&beginning)) {
+            bail!(
+                "{} is not a history, since it does not begin with events such as {{:type :invoke, :f :read}}; name a \
+                 run, its history.edn, or a store",
+                file.display()
+            );
+        }
+
         let folder = file.parent().unwrap_or(Path::new("")).to_owned();
         let mut run = RecordedRun {
             invocation: Invocation::read(&folder),
@@ -116,6 +124,12 @@ impl RecordedRun {
     pub fn flag<T: FromStr>(&self, name: &str) -> Option<T> {
         self.invocation.flag(name)
     }
+}
+
+fn begins_a_history(beginning: &str) -> bool {
+    let mut lines = beginning.lines().map(str::trim);
+    let first = lines.find(|line| !line.is_empty() && !line.starts_with(';'));
+    first.is_some_and(|line| line.starts_with(['{', '[', '(', '#'])) && beginning.contains(":type")
 }
 
 /// Finds the run in `folder`: the folder itself, the `latest` link of a store, or else the newest run.

@@ -76,6 +76,7 @@ impl Warning {
     pub fn mixed_engines<'a>(records: impl IntoIterator<Item = &'a RunRecord>) -> Option<Warning> {
         let (bundled, programs): (Vec<&RunRecord>, Vec<&RunRecord>) = records
             .into_iter()
+            .filter(|record| record.run.has_engine())
             .partition(|record| record.run.node == Node::Bundled);
         let mut engines: BTreeSet<_> = programs
             .iter()
@@ -144,6 +145,17 @@ mod tests {
             record.measured.engine_version = "1+sim1".to_owned();
         });
         assert_eq!(Warning::mixed_engines([&bundled, &program]), None);
+    }
+
+    #[test]
+    fn a_typed_table_names_no_engine() {
+        let typed = example(100, 1).with(|record| {
+            record.run = crate::spec::RunSpec::without_settings(Node::Program("table".into()));
+        });
+        let simulated = example(100, 1).with(|record| {
+            record.run.engine = bench_runner::options::engine::EngineKind::Simulated
+        });
+        assert_eq!(Warning::mixed_engines([&typed, &simulated]), None);
     }
 
     #[test]

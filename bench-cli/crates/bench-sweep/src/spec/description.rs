@@ -180,12 +180,30 @@ impl From<SpecFile> for Description {
     }
 }
 
+/// Returns whether the first entry of `text` is the header of a table, or has a key. Its value may go on for lines.
+fn begins_as_toml(text: &str) -> bool {
+    text::first_entry(text).is_some_and(|line| {
+        let entry = match line.split_once('=') {
+            Some((key, _)) => format!("{key}= 0"),
+            None => line.to_owned(),
+        };
+        toml::from_str::<toml::Table>(&entry).is_ok()
+    })
+}
+
 impl Description {
     /// Reads a `sweep.toml`.
     ///
     /// # Errors
     /// If the file is unreadable or invalid; a parse error names the line.
     pub fn read(path: &Path) -> anyhow::Result<Description> {
+        if text::beginning_if_large(path).is_some_and(|beginning| !begins_as_toml(&beginning)) {
+            anyhow::bail!(
+                "{} does not describe a sweep, since it does not begin as TOML; name a sweep's folder or its sweep.toml",
+                path.display()
+            );
+        }
+
         let text = text::read(path).with_context(|| format!("cannot read {}", path.display()))?;
         recent::parsed(&text, Description::from_toml)
             .with_context(|| format!("{} does not describe a sweep", path.display()))

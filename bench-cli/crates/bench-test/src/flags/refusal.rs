@@ -28,6 +28,7 @@ const REASONS: &[(&str, &str, &str)] = &[
         "--drop-timeout",
         "changes no stored grid; leave it out, or use sweep",
     ),
+    ("plot compare", "--challenge", "calls it --limit"),
     ("test soak", "--preset", "calls it --challenge"),
     ("test soak", "--repeat", "calls it --runs"),
     (

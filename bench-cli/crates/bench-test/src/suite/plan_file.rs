@@ -7,6 +7,7 @@ use anyhow::{Context as _, ensure};
 use bench_harness::schedule::Plan;
 use bench_runner::config::TestConfig;
 use bench_runner::options::engine::ClockKind;
+use bench_runner::text;
 
 use super::anchor::{self, Anchor};
 
@@ -17,6 +18,29 @@ pub(crate) struct PlanFile {
     text: String,
 }
 
+/// Returns whether the first entry of `text` begins with a keyword of plans, or with a time.
+fn begins_a_plan(text: &str) -> bool {
+    const KEYWORDS: [&str; 6] = [
+        FLAGS_KEYWORD,
+        anchor::KEYWORD,
+        "option",
+        "after",
+        "between",
+        "when",
+    ];
+
+    let first_word = text::first_entry(text).and_then(|line| line.split_whitespace().next());
+    first_word.is_some_and(|word| {
+        let word = word.to_ascii_lowercase();
+        let is_time = word.starts_with(|first: char| first.is_ascii_digit())
+            && word
+                .chars()
+                .all(|letter| letter.is_alphanumeric() || letter == '.')
+            && word.len() < 32;
+        is_time || KEYWORDS.contains(&word.as_str())
+    })
+}
+
 impl PlanFile {
     pub(crate) fn read(path: &Path) -> anyhow::Result<PlanFile> {
         let path = &if path.is_dir() {
@@ -25,7 +49,12 @@ impl PlanFile {
             path.to_owned()
         };
         let name = path.display().to_string();
-        let text = bench_runner::text::read(path).with_context(|| {
+        ensure!(
+            text::beginning_if_large(path).is_none_or(|beginning| begins_a_plan(&beginning)),
+            "{name} does not begin as a plan; for --replay, name the plan.txt of a run that soak found"
+        );
+
+        let text = text::read(path).with_context(|| {
             format!("cannot read --replay {name}; name the plan.txt of a run that soak found")
         })?;
         Ok(PlanFile { name, text })

@@ -150,8 +150,8 @@ fn assert_timeouts_are_excused(seeds: u64) {
                 }
             }
 
-            let mean_risk =
-                risks_of_answers.iter().sum::<f64>() / risks_of_answers.len().max(1) as f64;
+            assert!(!risks_of_answers.is_empty(), "no sweep saw a failure");
+            let mean_risk = risks_of_answers.iter().sum::<f64>() / risks_of_answers.len() as f64;
             println!(
                 "{symptom:?} over a factor of {width}: {failed} of {seeds} sweeps did not pass; after the {} that saw a \
                  failure, {:.1} % of the runs at the recommended timeout would fail",

@@ -262,6 +262,7 @@ fn each_of_several_outputs_keeps_its_figures_and_borrows_no_verdict() {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         let mut text = String::new();
         let mut expected = Vec::new();
+        let mut last_failed_fragment = 0;
         for id in 1..=rng.random_range(1..5) {
             let lost = id * rng.random_range(0..2);
             let kept = match rng.random_range(0..5) {
@@ -273,6 +274,8 @@ fn each_of_several_outputs_keeps_its_figures_and_borrows_no_verdict() {
             };
             if kept.contains(&MAX_LINE) {
                 expected.push((id, lost, kept.end == LINE_COUNT));
+            } else if lost > 0 {
+                last_failed_fragment = id;
             }
 
             let whole = output(id, lost);
@@ -311,11 +314,10 @@ fn each_of_several_outputs_keeps_its_figures_and_borrows_no_verdict() {
                 "{text}"
             );
 
-            let has_failure = text.contains(":valid? false") || text.contains("Analysis invalid");
             let allowed: &[Validity] = match (lost, has_last_line) {
                 (0, true) => &[Validity::Valid],
-                // The only result of an output also gets a failure that follows it.
-                (0, false) if has_failure => {
+                // The only result of an output also gets the failure of a later fragment, which has no result of its own.
+                (0, false) if last_failed_fragment > id => {
                     &[Validity::Valid, Validity::Unknown, Validity::Invalid]
                 }
                 (0, false) => &[Validity::Valid, Validity::Unknown],

@@ -73,6 +73,13 @@ pub fn read(path: &Path) -> anyhow::Result<Option<TypedTable>> {
         .with_context(|| format!("{} is not a readable table of results", path.display()))
 }
 
+/// Returns whether the first lines of a file are those of a `sweep.csv` or of a typed table.
+#[doc(hidden)]
+pub fn begins_a_table(beginning: &str) -> bool {
+    super::table::Table::find(beginning, &layout::REQUIRED).is_ok()
+        || parse(beginning, Path::new("table")).is_ok()
+}
+
 /// Like [`read`], for the `text` of a file with this `name`.
 pub fn parse(text: &str, name: &Path) -> anyhow::Result<TypedTable> {
     let text = console::strip_ansi_codes(text);
