@@ -102,7 +102,8 @@ pub(super) fn explain_with_controls(failure: &RunRecord, sweep: &SweepRuns) -> S
     let cause = Goal::default().cause_of_miss(failure);
     match (late::delay(failure, sweep), cause) {
         (Some(delay), Some(cause)) if !late::refutes(cause) => format!("{delay} {}", cause.text),
-        (Some(delay), _) => delay,
+        (Some(delay), Some(_)) => delay,
+        (Some(delay), None) => format!("{delay} {}", explain(failure)),
         (None, Some(cause)) if late::refutes(cause) => {
             late::pause_elsewhere(failure, sweep).unwrap_or_else(|| explain(failure))
         }

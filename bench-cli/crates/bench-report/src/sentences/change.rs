@@ -112,6 +112,9 @@ fn figure(
 
 /// Says in brackets which of the figures prove no change.
 fn reservation(change: &Change<'_>, steps: &[Step]) -> String {
+    /// A reader would not believe that a change by this share is noise. It only chooses the words.
+    const LARGE_CHANGE: f64 = 0.25;
+
     if steps
         .iter()
         .any(|step| step.significance == Significance::Unknown)
@@ -119,12 +122,16 @@ fn reservation(change: &Change<'_>, steps: &[Step]) -> String {
         return " (single runs)".to_owned();
     }
     // Beside one or two runs, even a large difference can fail the test. That does not make it noise.
-    let has_few_runs = change.before.runs.len().min(change.after.runs.len()) <= 2;
+    let largest_noise = match change.before.runs.len().min(change.after.runs.len()) {
+        1 => NEGLIGIBLE,
+        2 => LARGE_CHANGE,
+        _ => f64::INFINITY,
+    };
     let is_unproven = |step: &Step| {
         step.significance == Significance::WithinNoise
-            && (step.after - step.before).abs() > NEGLIGIBLE * step.before
+            && (step.after - step.before).abs() > largest_noise * step.before
     };
-    if has_few_runs && steps.iter().any(is_unproven) {
+    if steps.iter().any(is_unproven) {
         return " (too few runs to tell)".to_owned();
     }
     let mut remarks = Vec::new();
