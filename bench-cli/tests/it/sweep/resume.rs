@@ -177,7 +177,8 @@ fn slow_a_sweep_is_not_resumed_with_another_build_of_the_node() {
         // The error ends with the command that starts over.
         let restart = said.trim_end().lines().last().unwrap().trim_start();
         assert!(
-            restart.starts_with(&format!("{} sweep --spec out ", common::called())),
+            restart.starts_with(&format!("{} sweep --bin ./node ", common::called()))
+                && restart.contains(" --spec out "),
             "{said}"
         );
         assert!(
