@@ -117,9 +117,11 @@ pub struct TypedGrid {
     pub runs: Option<u32>,
 }
 
-/// Keeps a command that lists no new values from measuring the runs of `sweep.toml` that nobody has asked for. If there
-/// are any, `spec` gets the grid of the plan. Returns the other runs that the command covers: those that were made
-/// before, or with typed runs, that many of each measured configuration.
+/// Narrows `spec` to the runs that some command has asked for, and returns those of them that lie outside its grid.
+///
+/// `sweep.toml` combines the values and repetitions of all commands, so it can have runs that nobody wants. A command
+/// that lists no new values therefore gets the grid of the plan. The returned runs are those that were made before.
+/// With a typed `--runs`, they are that many runs of each measured configuration.
 ///
 /// # Errors
 /// If the sweep cannot be read.
@@ -132,13 +134,15 @@ pub fn keep_to_plan(
     let (Some(plan), Some(mut whole)) = (read(directory)?, folder::spec_in(directory)?) else {
         return Ok(Vec::new());
     };
+    let planned: HashSet<_> = plan.runs()?.iter().map(RunSpec::configuration).collect();
+
     let lists_more_than_plan = whole.grid.axes.iter().any(|(parameter, values)| {
         typed.parameters.iter().any(|name| name == parameter.name())
             && plan.grid.values(parameter) != values
     });
     if lists_more_than_plan || spec.grid.axes != whole.grid.axes {
         if typed.runs.is_none()
-            && let Some(runs) = runs_outside_plan(directory, spec, &plan)?
+            && let Some(runs) = runs_outside_plan(directory, spec, &planned)?
         {
             spec.grid.repetitions = spec.grid.repetitions.min(runs);
         }
@@ -146,7 +150,6 @@ pub fn keep_to_plan(
     }
 
     let repetitions = typed.runs.unwrap_or(plan.grid.repetitions);
-    let planned: HashSet<_> = plan.runs()?.iter().map(RunSpec::configuration).collect();
     let made: HashSet<_> = folder::records_in(directory)?
         .iter()
         .map(|row| row.run.slot())
@@ -176,14 +179,13 @@ pub fn keep_to_plan(
     Ok(wanted)
 }
 
-/// Returns the fewest runs of any configuration of `spec`, if all are measured and `plan` has none of them. The runs that
+/// Returns the fewest runs of any configuration of `spec`, if all are measured and none is `planned`. The runs that
 /// were typed for other configurations are not meant for these.
 fn runs_outside_plan(
     directory: &Path,
     spec: &SweepSpec,
-    plan: &SweepSpec,
+    planned: &HashSet<ConfigurationId>,
 ) -> anyhow::Result<Option<u32>> {
-    let planned: HashSet<_> = plan.runs()?.iter().map(RunSpec::configuration).collect();
     let measured = runs_by_configuration(directory)?;
     let wanted = spec.runs()?;
     let counts = wanted.iter().map(|run| {

@@ -12,6 +12,7 @@ use super::metric::Metric;
 use super::series::Series;
 use crate::spec::{Limits, Parameter};
 use next_sweep::next_sweep;
+pub(crate) use next_sweep::shorter_than;
 
 #[doc(hidden)]
 pub const FEWEST_MESSAGES: &str = "fewest messages";

@@ -119,14 +119,16 @@ fn shorter(assessed: &[Assessed], limits: &Limits) -> Vec<u64> {
                 .is_some_and(|predicted| predicted.mean >= limit)
         })
     };
-    let shortest = assessed
-        .first()
-        .filter(is_slow)
-        .map_or(0, Assessed::timeout_ms);
-    between(
-        0,
-        shortest.min(limits.timeout_bound_ms().unwrap_or(shortest)),
-    )
+    match assessed.first().filter(is_slow) {
+        Some(shortest) => shorter_than(shortest.timeout_ms(), limits),
+        None => Vec::new(),
+    }
+}
+
+/// Suggests timeouts below `slow_ms`, at which a latency has missed `limits`.
+pub(crate) fn shorter_than(slow_ms: u64, limits: &Limits) -> Vec<u64> {
+    let bound_ms = limits.timeout_bound_ms().unwrap_or(slow_ms);
+    between(0, slow_ms.min(bound_ms))
 }
 
 /// Returns about three round numbers strictly between `low` and `high`.

@@ -38,6 +38,8 @@ pub(super) struct Search<'a> {
     pub proposed_ms: Option<u64>,
     /// The listed timeouts, if the search must stay between them.
     pub range_ms: Option<(u64, u64)>,
+    /// The shortest timeout with a delay that no longer timeout can cure.
+    pub delayed_ms: Option<u64>,
 }
 
 /// How a search has ended.
@@ -57,6 +59,12 @@ impl<'a> Search<'a> {
     ) -> anyhow::Result<Search<'a>> {
         let run = spec.first_run()?;
         let proposed_ms = proposal::first_timeout_ms(sweep, variant, limits);
+        let delayed_ms = sweep
+            .incurable_delays(variant, &limits)
+            .iter()
+            .find(|delay| delay.record.run.differs_only_in_timeout(&run))
+            .and_then(|delay| delay.record.batch_timeout_ms());
+
         Ok(Search {
             sweep,
             variant,
@@ -67,6 +75,7 @@ impl<'a> Search<'a> {
             earlier_ms: None,
             proposed_ms,
             range_ms: None,
+            delayed_ms,
         })
     }
 

@@ -76,10 +76,9 @@ impl Search<'_> {
             return None;
         }
 
-        let shortest = rejected.iter().map(|check| check.timeout_ms()).min()?;
-        let half = rounded(shortest as f64 / 2.0);
+        let half = half_of_shortest(rejected, line)?;
         let lowest = self.range_ms.map_or(1, |(lowest, _)| lowest);
-        let is_open = half >= lowest && half as f64 > line.floor_ms && self.may_work(half, line);
+        let is_open = half >= lowest && self.may_work(half, line);
         (is_open && line.has_messages_to_spare(half)).then_some(half)
     }
 
@@ -120,10 +119,15 @@ impl Search<'_> {
 
 /// Returns a cautious timeout for the last check, since the line has misled all others.
 pub(super) fn last_chance(rejected: &[&Check], line: &Line) -> Option<u64> {
+    let half = half_of_shortest(rejected, line)?;
+    (rejected.len() + 1 == MAX_CHECKS && line.load_at(half) < 1.0).then_some(half)
+}
+
+/// Returns half of the shortest timeout among the `rejected` checks, unless the node breaks at so short a timeout.
+fn half_of_shortest(rejected: &[&Check], line: &Line) -> Option<u64> {
     let shortest = rejected.iter().map(|check| check.timeout_ms()).min()?;
     let half = rounded(shortest as f64 / 2.0);
-    (rejected.len() + 1 == MAX_CHECKS && line.load_at(half) < 1.0 && half as f64 > line.floor_ms)
-        .then_some(half)
+    (half as f64 > line.floor_ms).then_some(half)
 }
 
 /// Returns whether neither messages nor latency depend on the timeout, as for a node that does not read it.

@@ -34,16 +34,9 @@ impl Search<'_> {
             || !breaking_ms.any(|breaking| is_too_near(ms as f64, breaking as f64))
     }
 
-    /// Returns the shortest timeout with a delay that no longer timeout can cure.
-    fn delayed_ms(&self) -> Option<u64> {
-        let delays = self.sweep.incurable_delays(self.variant, &self.limits);
-        let shortest = delays.iter().find(|delay| self.has(&delay.record.run))?;
-        shortest.record.batch_timeout_ms()
-    }
-
     /// Returns whether runs at `ms` could meet the limit on the max latency only by luck.
     pub(super) fn is_beyond_delay(&self, ms: u64) -> bool {
-        self.delayed_ms().is_some_and(|delayed| ms > delayed)
+        self.delayed_ms.is_some_and(|delayed| ms > delayed)
     }
 
     /// Returns whether `ms` is safe, and has not failed for any other reason.
@@ -111,7 +104,7 @@ impl Search<'_> {
                 None => line.floor_ms = line.floor_ms.max(ms),
             }
         }
-        if let Some(ms) = self.delayed_ms() {
+        if let Some(ms) = self.delayed_ms {
             line.ceiling_ms = line.ceiling_ms.min(ms as f64);
         }
         if let Some(source_timeout_ms) = self.source_timeout_ms {
