@@ -10,8 +10,9 @@ use bench_runner::challenge::Challenge;
 use bench_runner::errln;
 use bench_runner::error::RunError;
 use bench_runner::options::shell;
-use bench_runner::options::usage::UsageError;
+use bench_runner::options::usage::{PROGRAM, UsageError};
 use bench_runner::program::{build_instead, is_executable, on_path};
+use bench_source::NeedsBuild;
 use bench_sweep::spec::file::SPEC_FILE;
 use bench_test::flags::refusal;
 pub(super) use bench_test::flags::shared::one_of;
@@ -35,20 +36,22 @@ pub(super) fn explain_stored_sweep(error: anyhow::Error) -> anyhow::Error {
         return error;
     };
     let folder = Path::new(&typed[index]);
-    if !folder.join(SPEC_FILE).exists() || !format!("{error:#}").contains("needs --build") {
+    if !folder.join(SPEC_FILE).exists() || !error.is::<NeedsBuild>() {
         return error;
     }
 
     let mut words: Vec<String> = typed
         .iter()
-        .map(|word| shell::quote(&word.to_string_lossy()).to_string())
+        .map(|word| word.to_string_lossy().into_owned())
         .collect();
+    words[0] = PROGRAM.to_owned();
     words.insert(index, "--out".to_owned());
-    anyhow::anyhow!(
+    let advice = format!(
         "{} is a sweep, and not a node's source. To extend it:\n  {}",
         folder.display(),
-        words.join(" ")
-    )
+        shell::join(&words)
+    );
+    UsageError::new(advice).into()
 }
 
 /// Finds the path that is the value of no flag, if no flag names the node.

@@ -550,6 +550,30 @@ fn a_sweep_in_place_of_a_source_gets_the_command_that_extends_it() {
     std::fs::create_dir(folder.path().join("quick")).unwrap();
     std::fs::write(folder.path().join("quick/sweep.toml"), "").unwrap();
 
-    let error = crate::common::stderr(&crate::common::bench(folder.path(), "sweep quick --runs 5"));
+    let refused = crate::common::bench(folder.path(), "sweep quick --runs 5");
+    let error = crate::common::stderr(&refused);
+    assert_eq!(refused.status.code(), Some(2), "{error}");
     assert!(error.contains(" --out quick --runs 5"), "{error}");
+}
+
+#[test]
+fn a_rate_beyond_the_limit_makes_no_run_but_a_sweep_that_has_it_opens() {
+    use crate::common::{Place, bench, copy_folder, fixtures, stderr, stdout};
+
+    let place = Place::new();
+    copy_folder(&fixtures().join("high-rate"), &place.path("old"));
+    let resumed = bench(&place.path(""), "sweep --out old");
+    assert!(resumed.status.success(), "{}", stderr(&resumed));
+    assert!(stdout(&resumed).contains(" 2/2"), "{}", stdout(&resumed));
+
+    for command in [
+        "sweep --rate 1e9",
+        "sweep --out old --runs 3",
+        "sweep --spec old --skip-preflight --out new",
+    ] {
+        let refused = bench(&place.path(""), command);
+        let error = stderr(&refused);
+        assert!(!refused.status.success(), "{command}");
+        assert!(error.contains("give at most 1000000"), "{command}: {error}");
+    }
 }

@@ -11,6 +11,8 @@ use bench_harness::settings::{NodeCommand, Settings, node_names};
 pub use self::crash_point::CrashPoint;
 pub use self::validation::ensure_valid_settings;
 use crate::options::engine::ClockKind;
+#[doc(hidden)]
+pub use crate::options::size_limits::ensure_rate_within_limit;
 
 /// The environment variable that names a directory whose files survive when a node is killed.
 pub const DATA_VARIABLE: &str = "DATA_DIR";

@@ -5,11 +5,12 @@ use bench_harness::settings::{InvalidSetting, Settings};
 
 use super::{CrashPoint, TestConfig};
 use crate::options::engine::ClockKind;
-use crate::options::size_limits::ensure_within_limits;
+use crate::options::size_limits::{ensure_rate_within_limit, ensure_within_limits};
 
 /// Fails if these settings do not go together, under any clock.
 pub fn ensure_valid_settings(settings: &Settings) -> Result<(), InvalidSetting> {
     ensure_within_limits(settings)?;
+    ensure_rate_within_limit(settings)?;
     settings.workload.validate(settings)
 }
 

@@ -10,7 +10,7 @@ use bench_harness::settings::{Availability, InvalidSetting, Settings, WorkloadKi
 
 use super::durations::{DefaultUnit, parse_duration};
 use super::engine::EngineKind;
-use super::size_limits::ensure_within_limits;
+use super::size_limits::{ensure_rate_within_limit, ensure_within_limits};
 use super::value::Value;
 use super::{durations, list};
 
@@ -284,6 +284,20 @@ impl SettingDef {
             }
         }
         Ok(read)
+    }
+
+    /// Checks the values of a flag. Unlike stored values, they are all meant for new runs.
+    ///
+    /// # Errors
+    /// As [`SettingDef::parse_list`], or if a value is too large for a new run.
+    #[doc(hidden)]
+    pub fn ensure_can_run(&self, text: &str) -> Result<(), InvalidSetting> {
+        let mut probe = Settings::default();
+        for value in self.parse_list(text)? {
+            self.apply(&mut probe, &value)?;
+            ensure_rate_within_limit(&probe)?;
+        }
+        Ok(())
     }
 
     /// Returns the value to pass to `maelstrom test` or `bench-cli test`, or `None` to omit the option.

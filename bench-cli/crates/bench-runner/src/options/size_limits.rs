@@ -4,19 +4,12 @@ use bench_harness::settings::{Concurrency, InvalidSetting, Settings};
 
 /// Fails if a size in `settings` is past its limit.
 pub(crate) fn ensure_within_limits(settings: &Settings) -> Result<(), InvalidSetting> {
-    let ensure = |flag: &str, size: f64, max: f64, unit: &str| match size <= max {
-        true => Ok(()),
-        false => Err(InvalidSetting(format!(
-            "--{flag} asks for {size} {unit}; give at most {max}"
-        ))),
-    };
     ensure("node-count", settings.node_count as f64, 1e4, "nodes")?;
     let clients = match settings.concurrency {
         Concurrency::PerNode(clients) => clients as f64 * settings.node_count as f64,
         _ => settings.client_count() as f64,
     };
     ensure("concurrency", clients, 1e6, "clients")?;
-    ensure("rate", settings.rate, 1e6, "operations per second")?;
     ensure("key-count", settings.key_count as f64, 1e6, "keys")?;
     ensure(
         "max-txn-length",
@@ -24,6 +17,21 @@ pub(crate) fn ensure_within_limits(settings: &Settings) -> Result<(), InvalidSet
         1e5,
         "micro-operations",
     )
+}
+
+/// Fails if the rate is too high for a new run. Stored runs may have a higher one, so their readers do not ask.
+#[doc(hidden)]
+pub fn ensure_rate_within_limit(settings: &Settings) -> Result<(), InvalidSetting> {
+    ensure("rate", settings.rate, 1e6, "operations per second")
+}
+
+fn ensure(flag: &str, size: f64, max: f64, unit: &str) -> Result<(), InvalidSetting> {
+    if size <= max {
+        return Ok(());
+    }
+    Err(InvalidSetting(format!(
+        "--{flag} asks for {size} {unit}; give at most {max}"
+    )))
 }
 
 #[cfg(test)]
@@ -48,7 +56,6 @@ mod tests {
             ("concurrency", "100000000"),
             ("concurrency", "9999999n"),
             ("key_count", "1000001"),
-            ("rate", "1e9"),
         ] {
             assert!(
                 apply(name, text)
@@ -57,5 +64,17 @@ mod tests {
                 "{name} {text}"
             );
         }
+    }
+
+    #[test]
+    fn a_rate_past_its_limit_can_be_read_but_not_typed() {
+        let rate = SettingDef::named("rate").unwrap();
+        let mut stored = Settings::default();
+        rate.apply_cell(&mut stored, "2000000.0").unwrap();
+        assert!(crate::config::ensure_valid_settings(&stored).is_err());
+
+        assert!(rate.ensure_can_run("100,1e6").is_ok());
+        let error = rate.ensure_can_run("100,1e9").unwrap_err().to_string();
+        assert!(error.ends_with("give at most 1000000"), "{error}");
     }
 }

@@ -92,8 +92,11 @@ impl FromArgMatches for SettingsArgs {
 impl Args for SettingsArgs {
     fn augment_args(command: Command) -> Command {
         let flag = |setting: &'static SettingDef| {
-            let parser =
-                move |text: &str| setting.parse_list(text).map(|_| ValueList(text.to_owned()));
+            let parser = move |text: &str| {
+                setting
+                    .ensure_can_run(text)
+                    .map(|()| ValueList(text.to_owned()))
+            };
             let arg = Arg::new(setting.name)
                 .long(setting.flag())
                 .value_name(setting.value_name)

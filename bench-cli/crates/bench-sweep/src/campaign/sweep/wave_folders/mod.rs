@@ -13,6 +13,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bench_runner::config::ensure_rate_within_limit;
 use bench_runner::options::engine::EngineKind;
 use tokio::runtime::Runtime;
 
@@ -148,6 +149,11 @@ impl WaveFolders {
         engine: &Engine,
         runtime: &Runtime,
     ) -> anyhow::Result<Passed> {
+        // A spec may have any rate, since a stored sweep must open.
+        for run in pending.iter().flat_map(|folder| &folder.runs) {
+            ensure_rate_within_limit(&run.settings)?;
+        }
+
         for PendingFolder { folder_runs, runs } in pending {
             folder_runs.build(runs)?;
         }
