@@ -138,3 +138,35 @@ fn the_advice_for_a_node_that_does_not_start_works_after_the_sweep() {
     let (_, command) = advice.split_once("bench-cli ").expect(advice);
     says(&place, command, 255, "no window");
 }
+
+#[test]
+fn a_timer_that_has_moved_into_a_variable_is_not_called_no_batching() {
+    if !has(Tool::Python) {
+        return;
+    }
+    const ANSWER: &str = "sweep --source . --engine simulated --seed 1 --node-count 3 --rate 30 --time-limit 3 --recovery 2 \
+                          --max-latency 1s --answer-only --no-plots --out out --node-env GOSSIP_SECONDS=0.2";
+    let place = with_tuning("WINDOW = 0.3");
+    says(&place, ANSWER, 0, "batch timeout: tuning.py:2");
+
+    let edited = "import os\nfrom math import pi as RESEND_AFTER\nWINDOW = float(os.environ['GOSSIP_SECONDS'])\n";
+    fs::write(place.path("tuning.py"), edited).unwrap();
+    says(&place, ANSWER, 0, "reads the environment variable");
+
+    let versions = says(
+        &place,
+        "plot out --versions --format markdown -o versions.svg",
+        0,
+        "timeout not found",
+    );
+    assert!(!versions.contains("no batching"), "{versions}");
+    // Resuming the earlier version would measure today's code.
+    assert!(!versions.contains("--out out.v1"), "{versions}");
+
+    says(
+        &place,
+        "sweep --bin node.py --out out --dry-run",
+        1,
+        "node: --source . there, --bin node.py now",
+    );
+}

@@ -11,7 +11,6 @@ use bench_report::plot::{Figures, Selection};
 use bench_report::{Picture, Sweep, SweepReport, plot};
 use bench_runner::output::wrap;
 use bench_runner::{errln, out, text};
-use bench_sweep::analysis::runs::PartitionKind;
 use bench_sweep::analysis::{Conclusions, SweepRuns, conclude};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
 use bench_sweep::record::distribution::LATENCIES_FILE;
@@ -178,10 +177,6 @@ pub fn write_all(
         .filter(|name| has_latencies && outputs.folder.join(name).exists());
     Ok(Written {
         csv: csv.clone(),
-        has_partitions: csv == ALL_RUNS_FILE
-            && PartitionKind::ALL
-                .iter()
-                .any(|partition_kind| conclusions.runs().or_simulated().has_tried(*partition_kind)),
         main_picture: plot::main_picture(&pictures, conclusions)
             .map(|picture| format!("{}.png", picture.name)),
         folder: outputs.folder.clone(),
@@ -306,8 +301,6 @@ pub(crate) fn rewrite_all(stored: &StoredSweep, runs: &SweepRuns) -> anyhow::Res
 /// The files of a sweep, of which the report is the first.
 pub struct Written {
     csv: String,
-    /// Whether the sweep has added runs with partitions to that table.
-    has_partitions: bool,
     main_picture: Option<String>,
     folder: PathBuf,
     files: Vec<String>,
@@ -321,15 +314,7 @@ impl Written {
 
     /// Returns the files that users take away, each after its label.
     pub fn main_files(&self) -> Vec<(&'static str, String)> {
-        let remark = if self.has_partitions {
-            " (includes the runs with partitions)"
-        } else {
-            ""
-        };
-        let mut files = vec![(
-            "CSV",
-            format!("{}{remark}", self.folder.join(&self.csv).display()),
-        )];
+        let mut files = vec![("CSV", self.folder.join(&self.csv).display().to_string())];
         if let Some(name) = &self.main_picture {
             files.push(("Plot", self.folder.join(name).display().to_string()));
         }

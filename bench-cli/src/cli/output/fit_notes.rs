@@ -69,6 +69,23 @@ pub(crate) fn note_stored_ranges(sweeps: &[InFolder<'_, '_>]) {
     }
 }
 
+/// Says that the next command will undo the range with which `plot` has rewritten a report. Empty if that is the stored range.
+pub(crate) fn unstored_range(sweep: &InFolder<'_, '_>) -> String {
+    let Some(command) = sweep.command(next_steps::storing_range, invocation::as_typed) else {
+        return String::new();
+    };
+    let sentence = "plot does not store --fit-range, so the next command will not use this range. To store it:";
+    format!("{}  {command}\n", wrapped(sentence, prose_width()))
+}
+
+/// Formats the command that drops the timeouts which are too long for their runs. Empty if there are none.
+pub(crate) fn overlong_timeouts(sweep: &InFolder<'_, '_>) -> String {
+    let command = sweep.command(next_steps::dropping_overlong_timeouts, invocation::as_typed);
+    command
+        .map(|command| format!("To drop the timeouts that are too long:\n  {command}\n"))
+        .unwrap_or_default()
+}
+
 /// Formats the remark on runs that cut off latencies, for a terminal. Empty if no line of `selection` needs it.
 pub(crate) fn cut_off(selection: &Selection<'_>, sweeps: &[InFolder<'_, '_>]) -> String {
     let Some(remark) = cut_off_remark(selection, sweeps) else {

@@ -13,6 +13,7 @@ use bench_runner::output::wrap::wrapped;
 use bench_runner::{out, outln};
 use bench_sweep::analysis::Conclusions;
 use bench_sweep::analysis::conclusions::Grade;
+use bench_sweep::analysis::conditions::Conditions;
 use bench_sweep::spec::Limits;
 
 use super::files::Written;
@@ -89,6 +90,7 @@ impl<'c, 'a> Summary<'c, 'a> {
         }
 
         let sweep = InFolder::new(self.folder, self.conclusions);
+        out!("{}", fit_notes::overlong_timeouts(&sweep));
         out!(
             "{}",
             fit_notes::cut_off(selection, std::slice::from_ref(&sweep))
@@ -118,6 +120,10 @@ impl<'c, 'a> Summary<'c, 'a> {
             Layout::Fits => {}
             Layout::Grid => {
                 self.print_result_lines();
+                // A series at other settings takes the limits from the rows that had them.
+                if self.has_rows_of_challenge() {
+                    self.explain_missing_limits(&mut ending);
+                }
                 if self.is_undecided() {
                     self.add_next_step(&mut ending, described, start);
                 }
@@ -168,6 +174,11 @@ impl<'c, 'a> Summary<'c, 'a> {
             .answers()
             .last()
             .is_some_and(|answer| answer.outcome.grade() == Grade::Undecided)
+    }
+
+    fn has_rows_of_challenge(&self) -> bool {
+        let mut rows = self.conclusions.records().iter();
+        rows.any(|row| Conditions::of(row.settings()) == Conditions::Challenge)
     }
 
     fn explain_missing_limits(&self, ending: &mut Ending) {

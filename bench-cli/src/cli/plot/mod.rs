@@ -303,7 +303,13 @@ fn redraw(
     if args.formats.fit_range().is_none() {
         fit_notes::note_stored_ranges(&sweeps);
     }
-    let selection = Selection::new(&conclusions, choices)?;
+    let mut selection = Selection::new(&conclusions, choices)?;
+    // A gate judges the whole sweep, and the result above it must agree.
+    let of_shown_series = if args.fail_if.given() {
+        None
+    } else {
+        selection.judge_shown_series(&conclusions)
+    };
     let figures = Figures::new(&selection);
     // A figure that is refused must not follow a table that looks like success.
     let picture = match &args.plot {
@@ -320,7 +326,8 @@ fn redraw(
         Extent::from_verbose(args.verbose)
     };
     let asks_for_result = args.fail_if.given() || !args.limits.given().is_empty();
-    let summary = Summary::new(&conclusions, &outputs.folder, extent, asks_for_result);
+    let shown = of_shown_series.as_ref().unwrap_or(&conclusions);
+    let summary = Summary::new(shown, &outputs.folder, extent, asks_for_result);
     let is_table = args.formats.has_markdown();
     if runs.patch_base.is_none()
         && !args.limits.given().is_empty()
@@ -340,6 +347,9 @@ fn redraw(
     let mut written = Ok(None);
     if !records.is_empty() && args.output.is_none() && !args.view.given() {
         written = write_all(sweep, &conclusions, &outputs, &args.formats, Plots::Drawn).map(Some);
+        if args.formats.fit_range().is_some() {
+            args.format().note(&fit_notes::unstored_range(&sweeps[0]));
+        }
     }
     // The table is all that is printed, so that it can be redirected into a file.
     if !is_table {

@@ -1,4 +1,4 @@
-//! The flags that choose what a figure and its table show. They change no result and no gate.
+//! The flags that choose what a figure and its table show. They change no stored result and no gate.
 
 use bench_report::plot::page::{Height, Page, Width};
 use bench_report::plot::rename::Rename;

@@ -1,5 +1,6 @@
 //! `bench-cli plot`: plots and the report of a sweep.
 
+mod advice;
 mod figure;
 mod files;
 mod fit;

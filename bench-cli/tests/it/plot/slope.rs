@@ -2,30 +2,11 @@
 
 use std::fs;
 
+use super::advice::{advised, run};
 use crate::common::{Place, bench, bench_with_plots, called, stderr, stdout};
 
 const REMARK: &str = "The end of the run cuts off latencies from ";
 const SMALL: &str = "sweep --engine simulated --seed 1 --node-count 3 --rate 20 --runs 2";
-
-/// Runs a command that must succeed, and returns all that it has printed.
-fn run(place: &Place, command: &str) -> String {
-    let output = bench_with_plots(&place.path(""), command);
-    let printed = stderr(&output) + &stdout(&output);
-    assert!(output.status.success(), "{command}\n{printed}");
-    printed
-}
-
-/// Returns the arguments of the first command in `printed` that has `flag`.
-fn advised(printed: &str, flag: &str) -> String {
-    let mut commands = printed
-        .lines()
-        .filter_map(|line| line.trim().strip_prefix(&called()));
-    let command = commands.find(|command| command.contains(flag));
-    command
-        .unwrap_or_else(|| panic!("{printed}"))
-        .trim()
-        .to_owned()
-}
 
 fn slope_of_median(place: &Place, name: &str) -> f64 {
     let mut fits = csv::Reader::from_path(place.path(&format!("results/{name}/fits.csv"))).unwrap();

@@ -5,7 +5,7 @@ use bench_harness::plural::count;
 use bench_runner::spacing::evenly_spaced;
 use bench_sweep::analysis::Series;
 use bench_sweep::analysis::breakdown::Breakdown;
-use bench_sweep::analysis::series::NO_BATCHING;
+use bench_sweep::analysis::series::in_place_of_timeout;
 use bench_sweep::record::Quantile;
 use plotters::style::text_anchor::{HPos, Pos, VPos};
 
@@ -143,7 +143,7 @@ fn panels<'a>(series: &'a [Series<'a>]) -> Vec<Panel<'a>> {
         let panel = |one: &'a Series<'a>| {
             let bars = bars(one);
             let x = if one.is_unbatched() {
-                Axis::words([NO_BATCHING.to_owned()])
+                Axis::words([in_place_of_timeout(&one.records).to_owned()])
             } else {
                 Axis::words(bars.iter().map(|(bar, _)| bar.x.to_string()))
                     .titled(axes::parameter_title(one))

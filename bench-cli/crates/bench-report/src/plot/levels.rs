@@ -1,6 +1,6 @@
 //! Designs that have no place on the axis of the others. Each is drawn as a horizontal line.
 
-use bench_sweep::analysis::series::NO_BATCHING;
+use bench_sweep::analysis::series::in_place_of_timeout;
 use bench_sweep::analysis::{MetricDef, Series};
 use bench_sweep::spec::Parameter;
 
@@ -88,7 +88,7 @@ fn is_level(series: &Series<'_>, all: &[Series<'_>]) -> bool {
 
 fn kind(level: &Series<'_>) -> &'static str {
     if level.is_unbatched() {
-        NO_BATCHING
+        in_place_of_timeout(&level.records)
     } else {
         "your code"
     }

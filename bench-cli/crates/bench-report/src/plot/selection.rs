@@ -149,6 +149,31 @@ impl<'a> Selection<'a> {
         selection.narrowed(choices)
     }
 
+    /// Chooses the best configurations among the shown series of `sweep`, and returns the conclusions of those series.
+    /// Returns `None`, and changes nothing, if all series are shown or they are a forecast.
+    #[doc(hidden)]
+    pub fn judge_shown_series(&mut self, sweep: &Conclusions<'a>) -> Option<Conclusions<'a>> {
+        if !self.is_partial() || !std::ptr::eq(sweep.with_lines(), sweep) {
+            return None;
+        }
+
+        let index_of = |shown: &ShownSeries<'a>| {
+            let mut curves = sweep.curves().iter();
+            curves.position(|curve| curve.series().name == shown.curve.series().name)
+        };
+        let indices: Vec<usize> = self.shown.iter().map(index_of).collect::<Option<_>>()?;
+        let conclusions = sweep.of_series(&indices);
+
+        for (shown, curve) in self.shown.iter_mut().zip(conclusions.curves()) {
+            shown.curve = curve.clone();
+        }
+        if self.page.has_limits {
+            self.recommended =
+                Recommended::from_conclusions(&conclusions, &figure_series(&self.shown));
+        }
+        Some(conclusions)
+    }
+
     /// Selects all of a sweep.
     pub fn whole(sweep: &Conclusions<'a>) -> Selection<'a> {
         Selection::new(sweep, Choices::ALL).expect("no choice can be wrong")

@@ -5,6 +5,7 @@ use bench_sweep::analysis::advice::Verdict;
 use bench_sweep::analysis::compare::NEGLIGIBLE;
 use bench_sweep::analysis::compare::answers::{Basis, Change, Side};
 use bench_sweep::analysis::compare::step::{Significance, Step};
+use bench_sweep::analysis::series::in_place_of_timeout;
 
 use crate::tables::medians;
 
@@ -90,8 +91,14 @@ fn timeouts(change: &Change<'_>) -> Option<String> {
             (None, None) => return None,
             (Some(before), Some(after)) if before == after => format!("at {after} ms"),
             (Some(before), Some(after)) => format!("timeout {before} → {after} ms"),
-            (None, Some(after)) => format!("no batching → timeout {after} ms"),
-            (Some(before), None) => format!("timeout {before} ms → no batching"),
+            (None, Some(after)) => format!(
+                "{} → timeout {after} ms",
+                in_place_of_timeout(&change.before.runs)
+            ),
+            (Some(before), None) => format!(
+                "timeout {before} ms → {}",
+                in_place_of_timeout(&change.after.runs)
+            ),
         },
     )
 }

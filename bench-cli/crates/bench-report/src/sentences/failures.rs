@@ -4,6 +4,7 @@ use crate::block::{MAX_BLOCKS, explained_runs};
 use bench_harness::plural::{are, count};
 use bench_sweep::analysis::Series;
 use bench_sweep::analysis::series::Point;
+use bench_sweep::analysis::warning::has_overlong_timeout;
 use bench_sweep::record::{RunRecord, Status};
 use bench_sweep::spec::Names;
 use bench_sweep::spec::names::first_names;
@@ -176,7 +177,12 @@ fn brief_section<'a>(failures: &[&Failure<'a>], rows: &[RunRecord]) -> Option<Se
             Some(group) => group.runs.push(run),
             None => groups.push(FailureGroup {
                 status: record.measured.status,
-                reason: &record.measured.reason,
+                // A warning has the cause of such a loss, and which node lacks which value adds nothing.
+                reason: if has_overlong_timeout(record) {
+                    brief_reason(record)
+                } else {
+                    &record.measured.reason
+                },
                 runs: vec![run],
             }),
         }

@@ -11,7 +11,9 @@ use bench_sweep::analysis::advice::{NextSweep, PROOF};
 use bench_sweep::analysis::conclusions::{Candidate, ChallengeOutcome, Decision, Doubt, Scenario};
 use bench_sweep::analysis::runs::Searcher;
 use bench_sweep::analysis::trend::{self, ShortGrid};
+use bench_sweep::analysis::warning::has_overlong_timeout;
 use bench_sweep::analysis::{Conclusions, Series};
+use bench_sweep::record::RunRecord;
 use bench_sweep::spec::names::distinct;
 use bench_sweep::spec::{Limits, Parameter, RunSpec, SweepSpec, command};
 
@@ -221,13 +223,8 @@ pub fn longer_runs(
     sweep: Described<'_>,
     time_limit: Duration,
 ) -> Option<String> {
-    let runs = conclusions.runs();
     // The spec of `tune` is a whole space of values, of which only a few were measured.
-    let can_repeat = conclusions.scenarios().iter().all(is_repeatable)
-        && runs.changed_files.is_empty()
-        && runs.tuned.is_none()
-        && runs.missing_data.unfinished_search != Some(Searcher::Tune);
-    if !can_repeat {
+    if !is_plain_sweep(conclusions) {
         return None;
     }
 
@@ -278,7 +275,58 @@ pub fn longer_runs_in_report(
 #[doc(hidden)]
 pub fn missing_grid(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> Option<String> {
     let folder = Path::new(sweep.folder?);
-    has_skipped_lines(conclusions).then(|| command::resume(Some(sweep.spec), folder))
+    // After an edit, the command would measure the new code, and move this sweep away.
+    let is_current = conclusions.runs().changed_files.is_empty();
+    (has_skipped_lines(conclusions) && is_current)
+        .then(|| command::resume(Some(sweep.spec), folder))
+}
+
+/// Returns the command that stores the range of `conclusions`, if that is not the one that the sweep supplies.
+#[doc(hidden)]
+pub fn storing_range(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> Option<String> {
+    let range = conclusions.fit_range();
+    let is_stored = range == conclusions.runs().fit_range;
+    let is_on_timeouts =
+        (conclusions.series().iter()).all(|series| series.axis == Parameter::BatchTimeout);
+    if is_stored || !is_on_timeouts || !is_plain_sweep(conclusions) {
+        return None;
+    }
+
+    let resume = command::resume(Some(sweep.spec), Path::new(sweep.folder?));
+    Some(format!("{resume} --fit-range {range}"))
+}
+
+/// Returns the command that drops the timeouts which have lost their values by outlasting the run, unless all have.
+#[doc(hidden)]
+pub fn dropping_overlong_timeouts(
+    conclusions: &Conclusions<'_>,
+    sweep: Described<'_>,
+) -> Option<String> {
+    let rows = conclusions.records();
+    let mut overlong: BTreeSet<u64> = (rows.iter())
+        .filter(|row| has_overlong_timeout(row))
+        .filter_map(RunRecord::batch_timeout_ms)
+        .collect();
+    // A series with longer runs may need the same timeout.
+    for row in rows.iter().filter(|row| row.is_ok()) {
+        overlong.retain(|ms| row.batch_timeout_ms() != Some(*ms));
+    }
+    if overlong.is_empty() || !rows.iter().any(RunRecord::is_ok) || !is_plain_sweep(conclusions) {
+        return None;
+    }
+
+    let list: Vec<String> = overlong.iter().map(u64::to_string).collect();
+    let resume = command::resume(Some(sweep.spec), Path::new(sweep.folder?));
+    Some(format!("{resume} --drop-timeout {}", list.join(",")))
+}
+
+/// Returns whether `sweep` can resume the folder as it is. It cannot after an edit of the node, `import` or `tune`.
+fn is_plain_sweep(conclusions: &Conclusions<'_>) -> bool {
+    let runs = conclusions.runs();
+    conclusions.scenarios().iter().all(is_repeatable)
+        && runs.changed_files.is_empty()
+        && runs.tuned.is_none()
+        && runs.missing_data.unfinished_search != Some(Searcher::Tune)
 }
 
 /// Returns whether the rows say how their node takes its parameters, which those of imported runs do not.
@@ -358,12 +406,24 @@ fn tune_command(decision: &Decision<'_>, sweep: Described<'_>) -> Option<String>
     ]
     .map(str::to_owned)
     .to_vec();
+    words.extend(strategy_flag(decision, sweep.spec));
     if !is_inside {
         let beyond = (MIN_GAIN * reach_ms).round();
         words.extend(["--batch-timeout".to_owned(), format!("{},{beyond}", best.x)]);
     }
     words.extend(limit_flags(&[*decision.limits()]));
     (is_last && !decision.is_settled() && reach_ms > MIN_GAIN * best.x).then(|| shell::join(&words))
+}
+
+/// Names the strategies among which `decision` has chosen, if `spec` has others too.
+fn strategy_flag(decision: &Decision<'_>, spec: &SweepSpec) -> Vec<String> {
+    let candidates = decision.candidates().iter();
+    let strategies = candidates.filter_map(|candidate| candidate.runs[0].strategy());
+    let names: Vec<&str> = distinct(strategies.map(|strategy| strategy.name()));
+    if names.is_empty() || names.len() >= spec.grid.values(&Parameter::Strategy).len() {
+        return Vec::new();
+    }
+    vec!["--strategy".to_owned(), names.join(",")]
 }
 
 /// Returns the command of a follow-up sweep, which adds to the same folder if the settings match. Returns

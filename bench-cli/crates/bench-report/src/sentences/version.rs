@@ -2,11 +2,12 @@
 
 use bench_sweep::analysis::compare::answers::{NoAnswer, Side};
 use bench_sweep::analysis::compare::versions::VersionAnswer;
-use bench_sweep::analysis::series::NO_BATCHING;
+use bench_sweep::analysis::series::in_place_of_timeout;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Limits;
 
 use super::answer;
+use super::failures::has_invalid_output;
 use crate::tables::medians;
 
 /// Names the version's timeout and its verdict, as in `225 ms · 3d: passed`, or says why it has no answer.
@@ -37,14 +38,16 @@ fn name_of(limits: &Limits) -> String {
 
 fn configuration(side: &Side<'_>) -> String {
     if side.batch_timeout_ms().is_none() && side.run().parameters.is_empty() {
-        NO_BATCHING.to_owned()
+        in_place_of_timeout(&side.runs).to_owned()
     } else {
         answer::values(side.run())
     }
 }
 
 fn failure(record: &RunRecord) -> String {
-    if record.has_lost_values() {
+    if has_invalid_output(record) {
+        "invalid output".to_owned()
+    } else if record.has_lost_values() {
         "loses values".to_owned()
     } else {
         record.measured.status.to_string()

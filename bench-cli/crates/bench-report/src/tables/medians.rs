@@ -5,7 +5,7 @@ use std::time::Duration;
 use bench_runner::output::sheet::Sheet;
 use bench_sweep::analysis::conclusions::{Curve, Row, RowVerdict};
 use bench_sweep::analysis::passing::ConfigurationVerdict;
-use bench_sweep::analysis::series::NO_BATCHING;
+use bench_sweep::analysis::series::in_place_of_timeout;
 use bench_sweep::analysis::{Conclusions, MetricDef, Series};
 use bench_sweep::spec::{Limits, Parameter};
 use bench_sweep::stats::median::Spread;
@@ -83,9 +83,9 @@ fn build(
     for (shown, curve, has_idle_timer) in curves {
         for row in curve.table_rows() {
             let is_unbatched = has_idle_timer && curve.table_rows().count() == 1;
-            let x = if is_unbatched || row.point.label == NO_BATCHING || row.point.label.is_empty()
-            {
-                NO_BATCHING.to_owned()
+            let no_timeout = in_place_of_timeout(&row.runs);
+            let x = if is_unbatched || row.point.label == no_timeout || row.point.label.is_empty() {
+                no_timeout.to_owned()
             } else {
                 row.point.x.to_string()
             };
@@ -210,12 +210,12 @@ fn column_title(metric: &'static MetricDef) -> &'static str {
 fn exact_word(row: &RowVerdict) -> Option<&'static str> {
     if row.is_rejected {
         Some("rejected")
-    } else if row.judgement == ConfigurationVerdict::WithinSoFar && !row.has_unfit_design {
-        Some(if row.is_too_close {
-            "too close"
-        } else {
-            "too few runs"
-        })
+    } else if row.has_unfit_design {
+        None
+    } else if row.is_too_close {
+        Some("too close")
+    } else if row.judgement == ConfigurationVerdict::WithinSoFar {
+        Some("too few runs")
     } else {
         None
     }
@@ -270,8 +270,8 @@ pub(super) fn legend(conclusions: &Conclusions<'_>) -> String {
     }
     if !limits.is_empty() {
         legend.push_str(
-            " passed: the next run would meet the limits (95 % confidence); too close or too few runs: every run met them, \
-             but the next one may not; missed: the next run would miss \
+            " passed: the next run would meet the limits (95 % confidence); too close or too few runs: \
+             the next run may miss them; missed: the next run would miss \
              this limit, or every run did; failed: a run was not correct. Limits:",
         );
     }

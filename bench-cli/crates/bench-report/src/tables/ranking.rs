@@ -4,11 +4,12 @@ use bench_runner::output::sheet::Sheet;
 use bench_sweep::analysis::MetricDef;
 use bench_sweep::analysis::advice::Verdict;
 use bench_sweep::analysis::conclusions::ranking::{COSTS, Entry, Ranking};
-use bench_sweep::analysis::series::NO_BATCHING;
+use bench_sweep::analysis::series::in_place_of_timeout;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::RunSpec;
 
 use super::medians;
+use crate::sentences::failures::has_invalid_output;
 
 const CONFIGURATION: &str = "configuration";
 const VERDICT: &str = "verdict";
@@ -126,10 +127,11 @@ fn insert_column(sheet: &mut Sheet, title: &str, cells: impl IntoIterator<Item =
 /// Returns `None` for a node that has other parameters in place of a timeout.
 fn timeout(entry: &Entry<'_>) -> Option<String> {
     let run = &entry.runs.first()?.run;
+    let no_timeout = in_place_of_timeout(&entry.runs);
     match run.batch_timeout_ms() {
-        Some(_) if entry.has_idle_timer() => Some(NO_BATCHING.to_owned()),
+        Some(_) if entry.has_idle_timer() => Some(no_timeout.to_owned()),
         Some(ms) => Some(format!("{ms} ms")),
-        None => run.parameters.is_empty().then(|| NO_BATCHING.to_owned()),
+        None => run.parameters.is_empty().then(|| no_timeout.to_owned()),
     }
 }
 
@@ -164,6 +166,8 @@ fn outcome(record: &RunRecord) -> &'static str {
         "correct"
     } else if !record.is_result() {
         "no result"
+    } else if has_invalid_output(record) {
+        "invalid output"
     } else if record.has_lost_values() {
         "loses values"
     } else {

@@ -13,6 +13,7 @@ use super::conclusions::routes;
 use super::conditions;
 use super::conditions::Conditions;
 use super::metric::Metric;
+use super::plan::provisional::wait_in_each_node_ms;
 use crate::model::{Cluster, LatencyModel, MessageModel};
 use crate::record::{Quantile, RunRecord};
 use crate::spec::names::distinct;
@@ -22,6 +23,23 @@ use crate::stats::median::Spread;
 /// What tables and plots show in place of the timeout of a node that has none.
 #[doc(hidden)]
 pub const NO_BATCHING: &str = "no batching";
+/// What they show if values wait in the node, but `--source` has not found the constant that makes them wait.
+pub(crate) const TIMEOUT_NOT_FOUND: &str = "timeout not found";
+
+/// Returns what to show in place of the timeout of `runs`, which have none, or one that holds no value back.
+#[doc(hidden)]
+pub fn in_place_of_timeout(runs: &[&RunRecord]) -> &'static str {
+    let has_unknown_timer = |record: &&RunRecord| {
+        record.run.source_flags().is_some()
+            && record.run.batch_timeout.is_none()
+            && wait_in_each_node_ms(record).is_some()
+    };
+    if runs.iter().any(has_unknown_timer) {
+        TIMEOUT_NOT_FOUND
+    } else {
+        NO_BATCHING
+    }
+}
 
 /// All runs of one strategy (or of one other node) under the same settings.
 #[derive(Clone, Debug)]
@@ -271,7 +289,7 @@ impl<'a> Series<'a> {
     pub fn label(&self, record: &RunRecord) -> String {
         // A typed table does not say whether a named design batches.
         if self.is_unbatched() && record.has_verdict() {
-            NO_BATCHING.to_owned()
+            in_place_of_timeout(&self.records).to_owned()
         } else {
             self.axis.label(&record.run)
         }
@@ -403,7 +421,7 @@ impl<'a> Series<'a> {
         let point = |records: &[&RunRecord]| {
             let x = self.x(records[0])?;
             let label = if lacks_timeout(&self.axis, records[0]) && records[0].has_verdict() {
-                NO_BATCHING.to_owned()
+                in_place_of_timeout(records).to_owned()
             } else {
                 self.axis.label(&records[0].run)
             };

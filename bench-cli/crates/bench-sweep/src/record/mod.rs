@@ -645,6 +645,9 @@ impl Outcome {
     /// Appends `detail` to the reason.
     pub(crate) fn with_detail(mut self, detail: &str) -> Outcome {
         if !self.reason.is_empty() {
+            if self.reason.ends_with('.') {
+                self.reason.pop();
+            }
             self.reason.push_str("; ");
         }
         self.reason.push_str(detail);

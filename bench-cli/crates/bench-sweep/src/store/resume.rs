@@ -12,7 +12,7 @@ use jiff::Timestamp;
 use crate::record::RunRecord;
 use crate::record::columns::to_the_second;
 use crate::spec::compatibility::differences;
-use crate::spec::{RunSpec, SweepSpec};
+use crate::spec::{Node, RunSpec, SweepSpec};
 
 /// The advice for a folder that holds an incompatible sweep.
 const INCOMPATIBLE_ADVICE: &str =
@@ -169,13 +169,28 @@ pub(crate) fn extended(existing: &SweepSpec, wanted: &SweepSpec) -> anyhow::Resu
 
 /// Fails, listing the differences, if `wanted` is not a valid extension of `existing`.
 fn ensure_extends(existing: &SweepSpec, wanted: &SweepSpec) -> anyhow::Result<()> {
-    let differing = differences(existing, wanted, true);
+    let mut differing = differences(existing, wanted, true);
+    if existing.has_source() != wanted.has_source() {
+        // The stored keys of a source would show a variable that the user has never typed.
+        differing.retain(|(name, ..)| !["node_bin", "node_env"].contains(name));
+        differing.insert(0, ("node", as_named(existing), as_named(wanted)));
+    }
+
     let line = |(name, stored, now): &(&str, String, String)| {
         format!("  {name}: {stored} there, {now} now\n")
     };
     let lines: String = differing.iter().map(line).collect();
     ensure!(lines.is_empty(), OtherSettings(lines));
     Ok(())
+}
+
+/// Says how a command names the node of `spec`.
+fn as_named(spec: &SweepSpec) -> String {
+    match &spec.node {
+        Node::Bundled => "the bundled one".to_owned(),
+        node if spec.has_source() => format!("--source {}", node.shown()),
+        node => format!("--bin {}", node.shown()),
+    }
 }
 
 /// Fails if `program`, the user's node, was modified after the first recorded run started. Resuming would

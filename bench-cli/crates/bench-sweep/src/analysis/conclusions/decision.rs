@@ -10,7 +10,7 @@ use super::{
     Candidate, ChallengeOutcome, Doubt, MIN_GAIN, Objection, Recommendation, Rejection, Remedy,
     remedy,
 };
-use crate::analysis::advice::{Assessed, Verdict, is_evidence};
+use crate::analysis::advice::{Assessed, Verdict, is_evidence, shorter_than};
 use crate::analysis::crossing::Crossing;
 use crate::analysis::passing::ConfigurationVerdict;
 use crate::analysis::plan::SkipReason;
@@ -218,26 +218,18 @@ impl<'a> Decision<'a> {
             if let Some(shortest) = series.first()
                 && next.timeouts_ms.is_empty()
                 && self.recommendation.is_none()
+                && self.has_missed_only_latencies(shortest)
             {
-                next.timeouts_ms = self.shorter_timeouts(shortest);
+                next.timeouts_ms = shorter_than(shortest.assessed.timeout_ms(), self.limits());
             }
         }
         sweeps.retain(|next| !next.timeouts_ms.is_empty());
         self.advice.next = sweeps;
     }
 
-    /// Suggests timeouts below that of `shortest`, if some of its runs have missed limits, and only those on latency.
-    fn shorter_timeouts(&self, shortest: &Candidate<'_>) -> Vec<u64> {
-        let missed = shortest.missed(self.limits());
-        if missed.is_empty() || !missed.iter().all(|metric| metric.is_latency()) {
-            return Vec::new();
-        }
-
-        let ms = shortest.assessed.timeout_ms();
-        let mut timeouts = vec![ms / 2, ms * 3 / 4];
-        timeouts.retain(|shorter| *shorter > 0);
-        timeouts.dedup();
-        timeouts
+    fn has_missed_only_latencies(&self, candidate: &Candidate<'_>) -> bool {
+        let missed = candidate.missed(self.limits());
+        !missed.is_empty() && missed.iter().all(|metric| metric.is_latency())
     }
 
     fn has_delay(&self, candidate: &Candidate<'_>) -> bool {
@@ -342,16 +334,22 @@ impl<'a> Decision<'a> {
         /// The share of a limit from which a reader would call a figure close to it. This changes no verdict.
         const MIN_LOAD: f64 = 0.8;
 
-        if candidate.judgement != ConfigurationVerdict::WithinSoFar
-            || self.obstacle(candidate) != Obstacle::TooClose
-        {
+        if self.obstacle(candidate) != Obstacle::TooClose {
             return false;
         }
 
         // A sentence below the table calls these too close, and their rows must agree with it.
         let mut named = self.too_close().into_iter().chain(self.contender());
+        let is_named = named.any(|other| other.is(candidate));
         let loads = self.limits().goal().loads(&candidate.runs);
-        named.any(|other| other.is(candidate)) || loads.iter().any(|(_, load)| *load >= MIN_LOAD)
+        match candidate.judgement {
+            ConfigurationVerdict::WithinSoFar => {
+                is_named || loads.iter().any(|(_, load)| *load >= MIN_LOAD)
+            }
+            // Its runs lie on both sides of a limit.
+            ConfigurationVerdict::Mixed => is_named,
+            _ => false,
+        }
     }
 
     /// Returns whether `candidate` is rejected by a check, a delay or a nearby failure, although its runs alone do not rule it out.

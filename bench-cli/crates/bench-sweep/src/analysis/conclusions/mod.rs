@@ -165,6 +165,32 @@ impl<'a> Conclusions<'a> {
 
     /// Concludes from `runs`, whose grid is grouped into `series`.
     fn new(runs: &'a SweepRuns, series: Vec<Series<'a>>, view: View<'_>) -> Conclusions<'a> {
+        Conclusions::among(runs, series, &runs.further(), view)
+    }
+
+    /// Concludes from the series at `indices` alone, so that each result names the best configuration of those.
+    #[doc(hidden)]
+    pub fn of_series(&self, indices: &[usize]) -> Conclusions<'a> {
+        let curves = indices.iter().map(|&index| &self.curves[index]);
+        let series = curves.clone().map(|curve| curve.series().clone()).collect();
+        let further: Vec<&RunRecord> = curves.flat_map(Curve::further).copied().collect();
+        let view = View {
+            axis: None,
+            fit_range: Some(self.fit_range),
+            limits: &self.limits,
+        };
+
+        // The sweep's patch may be that of another series.
+        Conclusions::among(self.runs, series, &further, view).with_foreign_limits(true)
+    }
+
+    /// Like [`Conclusions::new`], with only these `further` runs beside the grid.
+    fn among(
+        runs: &'a SweepRuns,
+        series: Vec<Series<'a>>,
+        further: &[&'a RunRecord],
+        view: View<'_>,
+    ) -> Conclusions<'a> {
         let failures = runs.failures();
         let fit_range = view
             .fit_range
@@ -173,7 +199,7 @@ impl<'a> Conclusions<'a> {
             .iter()
             .map(|series| Curve::new(series.clone(), runs, fit_range))
             .collect();
-        let scenarios = Scenario::all(&curves, runs, &failures, view.limits);
+        let scenarios = Scenario::all(&curves, further, runs, &failures, view.limits);
         let verdicts = scenario::verdicts(&scenarios);
         for curve in &mut curves {
             curve.judge_rows(&verdicts, &failures, view.limits.len());

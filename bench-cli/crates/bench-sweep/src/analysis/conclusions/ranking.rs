@@ -8,7 +8,7 @@ use crate::analysis::advice::Verdict;
 use crate::analysis::compare::answers::{NoAnswer, lack_of_answer};
 use crate::analysis::passing::Judge;
 use crate::analysis::proof::Proof;
-use crate::analysis::series::{NO_BATCHING, has_idle_timer};
+use crate::analysis::series::{has_idle_timer, in_place_of_timeout};
 use crate::analysis::{MetricDef, Series};
 use crate::record::RunRecord;
 use crate::spec::{Limits, Names, RunSpec};
@@ -172,7 +172,7 @@ fn answer_entry<'a>(
     };
     let is_unbatched = decision.as_it_is().is_some() || has_idle_timer(&candidate.runs);
     let configuration = if is_unbatched {
-        NO_BATCHING.to_owned()
+        in_place_of_timeout(&candidate.runs).to_owned()
     } else {
         candidate.assessed.configuration()
     };
@@ -234,7 +234,7 @@ fn entries_of<'a>(
 
 fn configuration(series: &Series<'_>, value: &str) -> String {
     if series.is_unbatched() {
-        NO_BATCHING.to_owned()
+        in_place_of_timeout(&series.records).to_owned()
     } else {
         format!("{} at {value}", series.subject)
     }

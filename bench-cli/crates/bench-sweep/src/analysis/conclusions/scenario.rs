@@ -25,11 +25,12 @@ impl<'a> Scenario<'a> {
     /// Divides the runs of `curves`, and those that followed them, into scenarios. Decides each on `limits`.
     pub(super) fn all(
         curves: &[Curve<'a>],
+        further: &[&'a RunRecord],
         sweep: &'a SweepRuns,
         failures: &[Failure<'a>],
         limits: &[Limits],
     ) -> Vec<Scenario<'a>> {
-        let groups = group_by_settings(curves, sweep);
+        let groups = group_by_settings(curves, further);
         // Decisions are made along the default axis, so that they do not depend on the view.
         let names = Names::among(
             groups
@@ -87,7 +88,10 @@ impl<'a> Scenario<'a> {
 }
 
 /// Groups runs by engine and settings. A check on another engine than the grid's joins no group.
-fn group_by_settings<'a>(curves: &[Curve<'a>], sweep: &'a SweepRuns) -> Vec<Vec<&'a RunRecord>> {
+fn group_by_settings<'a>(
+    curves: &[Curve<'a>],
+    further: &[&'a RunRecord],
+) -> Vec<Vec<&'a RunRecord>> {
     let mut indices = HashMap::new();
     let mut groups: Vec<Vec<&RunRecord>> = Vec::new();
     for &record in curves.iter().flat_map(|curve| &curve.series().records) {
@@ -99,7 +103,7 @@ fn group_by_settings<'a>(curves: &[Curve<'a>], sweep: &'a SweepRuns) -> Vec<Vec<
         }
         groups[index].push(record);
     }
-    for record in sweep.further() {
+    for &record in further {
         if let Some(&index) = indices.get(&(record.run.engine, record.settings())) {
             groups[index].push(record);
         }

@@ -54,6 +54,11 @@ impl Warning {
     }
 }
 
+/// Returns whether a run has lost nearly all values because its batch timeout is at least as long as the run.
+pub fn has_overlong_timeout(record: &RunRecord) -> bool {
+    lost_nearly_all(record) && timeout_outlasts_run(record)
+}
+
 /// Returns whether a run failed with almost no messages between nodes, and nearly all values lost or very
 /// slow.
 fn lost_nearly_all(record: &RunRecord) -> bool {

@@ -14,6 +14,8 @@ use std::fmt;
 
 pub use self::ignored_timeout::ignores_timeout;
 use self::ignored_timeout::is_flat;
+#[doc(hidden)]
+pub use self::loss::has_overlong_timeout;
 use super::caveat::{self, Bend, Caveat};
 use super::conclusions::Curve;
 use super::fit::{Fit, Fits};

@@ -1,6 +1,6 @@
 //! Parses numbers as people type them: with a unit, thousands separators or a decimal comma.
 
-use crate::analysis::series::NO_BATCHING;
+use crate::analysis::series::{NO_BATCHING, TIMEOUT_NOT_FOUND};
 
 /// Returns the milliseconds in one `unit`, if it is a unit of time.
 pub(super) fn unit_in_ms(unit: &str) -> Option<f64> {
@@ -47,7 +47,7 @@ fn without_range(cell: &str) -> &str {
 
 impl Quantity {
     pub(super) fn parse(cell: &str) -> Option<Quantity> {
-        if cell.eq_ignore_ascii_case(NO_BATCHING) {
+        if cell.eq_ignore_ascii_case(NO_BATCHING) || cell.eq_ignore_ascii_case(TIMEOUT_NOT_FOUND) {
             return Some(Quantity {
                 digits: "0".to_owned(),
                 unit: Some(1.0),
