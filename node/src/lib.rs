@@ -5,8 +5,9 @@
 //! A node that *batches* collects values for a while, the *batch timeout*, and then sends them all in one message. A
 //! longer timeout saves messages, and makes values wait longer.
 //!
-//! `node/examples/star.rs` is a whole batched broadcast server in about 100 lines. Its leaves send each value to the
-//! centre at once, and the centre forwards what it has collected once per batch timeout. To run it, and to sweep it:
+//! `node/examples/star.rs` is a whole batched broadcast server in about 100 lines. One node is the *centre*, and all
+//! others are *leaves*. A leaf sends each value to the centre at once, and the centre forwards what it has collected once
+//! per batch timeout. To build, run and sweep it:
 //!
 //! ```sh
 //! cargo build --release -p glomers-node --example star

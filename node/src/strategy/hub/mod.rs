@@ -6,13 +6,14 @@
 //! ```
 //!
 //! This is the star of `node/examples/star.rs`, with acknowledgements, and with leaves that batch too. L is the network's
-//! latency, and the *period* W is the batch timeout.
+//! latency, and the *period* W is the batch timeout. To *flush* is to send all collected values. A *stall* is a short pause
+//! of a node or of the network, as on a busy machine.
 //!
 //! **The hub flushes periodically** ([`hub_node`]). In each period it sends at most one message to each
 //! leaf, and none when there is nothing to send.
 //!
 //! **A leaf aims** ([`leaf`]). It collects its clients' values, and sends them so that they arrive 10.5 ms
-//! before the hub's flush. They would otherwise have waited at the hub for that time, so they wait once, not twice.
+//! before the hub's flush. Sent any earlier, they would only wait at the hub instead, so batching in the leaf adds no second wait.
 //! A leaf learns when to send from the hub's answers, without synchronised clocks and without a configured latency.
 //! The [cost model](crate::cost_model) gives the number of messages.
 //!
@@ -24,7 +25,7 @@
 //! | from 250 ms | aim; until the hub has answered, they send at once | flushes on a fixed schedule | W + 2·L + 10.5 ms |
 //! | from 900 ms | aim, and also hold back their first batches | begins its schedule when those arrive | the same, if L ≤ W / 2 |
 //!
-//! In a short period, a leaf among 25 nodes seldom has two values, so aiming would cost more messages than it saves.
+//! In less than 250 ms, a leaf among 25 nodes seldom has two values, so aiming would cost more messages than it saves.
 //! Among 5 nodes, it would save some.
 //!
 //! The bounds hold for a constant latency, without faults or stalls. Maelstrom usually reports one latency less, because
@@ -33,11 +34,12 @@
 //! periods. If stalls are frequent or latencies vary, a batch can miss its flush, and a value then takes 2·W + 2·L.
 //!
 //! **Where latencies vary** ([`jitter`]), a leaf sends its batch early enough for a slow trip, and later values at once
-//! while they may still make the flush. That costs some messages, and spares half of the batches a second period.
+//! while they may still make the flush. That costs some messages, but without it half of the batches would miss the flush
+//! and wait another period.
 //!
 //! **An extra flush** forwards the batches that a stall has made late ([`late_batches`]). Extra flushes cost messages, so
-//! the hub can afford them for two stalls at its start. It earns one more, up to four, for every eight periods in
-//! which no batch was late.
+//! the hub has a budget. It starts with enough for two stalls, and gains enough for one more after every eight periods
+//! without a late batch, up to four.
 //!
 //! **A detour** handles an unreachable hub ([`detour`]). A leaf that cannot reach the hub sends to all other
 //! leaves. They send it their own new values directly in return. So nodes that can reach each other keep
@@ -48,10 +50,10 @@
 //! - **Responsibility.** The origin is responsible for a value until the hub has acknowledged it, then the
 //!   hub until every leaf has. [Links](crate::link) deliver after any fault that ends, so every accepted
 //!   value reaches every node.
-//! - **Start.** A leaf cannot aim before the hub has answered it. If the period is short, it sends each value at
-//!   once. With a long period, that would cost 7 % more messages in a run of 20 s. But all nodes learn the topology
-//!   at about the same time. So leaves hold their first batches until nearly a period after that, and the hub
-//!   flushes when the batches have arrived.
+//! - **Start.** A leaf cannot aim before the hub has answered it. With a period below 900 ms, it sends each value at
+//!   once until then. With a longer one, that would cost 7 % more messages in a run of 20 s. The nodes therefore use
+//!   Maelstrom's `topology` message as a common start, since all get it at about the same time. Leaves hold their first
+//!   batches for nearly a period after it, and the hub flushes when those have arrived.
 //! - **End.** The hub learns that its last flush arrived only from each leaf's next message. A leaf with
 //!   nothing else to send must send a bare acknowledgement.
 //! - **Restarts.** A restarted node and its peer on each link send each other everything that they know. The
