@@ -3,7 +3,7 @@
 use std::fs;
 
 use super::advice::{advised, run};
-use crate::common::{Place, bench, bench_with_plots, called, stderr, stdout};
+use crate::common::{Place, bench, stdout};
 
 const REMARK: &str = "The end of the run cuts off latencies from ";
 const SMALL: &str = "sweep --engine simulated --seed 1 --node-count 3 --rate 20 --runs 2";
