@@ -324,14 +324,13 @@ fn statistical_chance_and_timeouts_are_told_apart() {
     assert_timeouts_are_excused(300);
 }
 
-/// A sweep is misled if every run that it compares with is late too. That happens only a few times for each risk, so the
-/// limit applies to their sum.
+/// A sweep is misled if every run that it compares with is late too. That is so rare that 300 sweeps would not tell 1 %
+/// from 2 %.
 #[test]
 #[ignore = "slow: make statistical"]
 fn statistical_chance_delays_are_not_blamed_on_the_timeout() {
-    let counts = [0.05, 0.1, 0.3].map(|risk| sweeps_of_rare_delay(300, risk));
-    let met: usize = counts.iter().map(|(met, _)| met).sum();
-    let passed: usize = counts.iter().map(|(_, passed)| passed).sum();
-
-    assert!(met > 0 && passed * 50 <= met, "{passed} of {met}");
+    let counts = [0.05, 0.1, 0.3].map(|risk| sweeps_of_rare_delay(3000, risk));
+    for (met, passed) in counts {
+        assert!(met > 0 && passed * 50 <= met, "{passed} of {met}");
+    }
 }
