@@ -76,8 +76,15 @@ pub fn read(path: &Path) -> anyhow::Result<Option<TypedTable>> {
 /// Returns whether the first lines of a file are those of a `sweep.csv` or of a typed table.
 #[doc(hidden)]
 pub fn begins_a_table(beginning: &str) -> bool {
+    // Each line is tried as a header, which takes a second for a few thousand of them.
+    const MAX_LINES: usize = 200;
+
+    let first_lines: String = beginning
+        .split_inclusive(['\n', '\r'])
+        .take(MAX_LINES)
+        .collect();
     super::table::Table::find(beginning, &layout::REQUIRED).is_ok()
-        || parse(beginning, Path::new("table")).is_ok()
+        || parse(&first_lines, Path::new("table")).is_ok()
 }
 
 /// Like [`read`], for the `text` of a file with this `name`.

@@ -406,3 +406,13 @@ fn pasted_results_are_no_table() {
         }
     }
 }
+
+#[test]
+fn the_beginning_of_a_large_file_tells_a_table_from_other_text() {
+    let table = "timeout (ms),msgs/op,median\n".to_owned() + &"100,2.5,300\n".repeat(5000);
+
+    assert!(begins_a_table(&table));
+    assert!(begins_a_table(&table.replace('\n', "\r\n")));
+    assert!(begins_a_table(&format!("My results\n\n{table}")));
+    assert!(!begins_a_table(&"hello, world\n".repeat(5000)));
+}
