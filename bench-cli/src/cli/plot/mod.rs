@@ -304,7 +304,7 @@ fn redraw(
         fit_notes::note_stored_ranges(&sweeps);
     }
     let mut selection = Selection::new(&conclusions, choices)?;
-    // A gate judges the whole sweep, and the result above it must agree.
+    // A gate judges the whole sweep, so the printed result must be for the whole sweep too.
     let of_shown_series = if args.fail_if.given() {
         None
     } else {

@@ -157,11 +157,12 @@ impl<'a> Selection<'a> {
             return None;
         }
 
-        let index_of = |shown: &ShownSeries<'a>| {
+        let mut indices = Vec::new();
+        for shown in &self.shown {
+            let name = &shown.curve.series().name;
             let mut curves = sweep.curves().iter();
-            curves.position(|curve| curve.series().name == shown.curve.series().name)
-        };
-        let indices: Vec<usize> = self.shown.iter().map(index_of).collect::<Option<_>>()?;
+            indices.push(curves.position(|curve| curve.series().name == *name)?);
+        }
         let conclusions = sweep.of_series(&indices);
 
         for (shown, curve) in self.shown.iter_mut().zip(conclusions.curves()) {

@@ -343,6 +343,17 @@ pub(crate) fn has_invalid_output(record: &RunRecord) -> bool {
     finding.contains(" printed ") && finding.contains(" to STDOUT")
 }
 
+/// Names invalid output or a loss, for a table or a legend. Invalid output comes first, since it also loses values.
+pub(crate) fn brief_defect(record: &RunRecord) -> Option<&'static str> {
+    if has_invalid_output(record) {
+        Some("invalid output")
+    } else if record.has_lost_values() {
+        Some("loses values")
+    } else {
+        None
+    }
+}
+
 /// Returns the series with all runs that their table shows: the listed ones, and others such as the answer's fresh runs.
 pub(crate) fn shown_series<'a>(conclusions: &Conclusions<'a>) -> Vec<Series<'a>> {
     let mut shown = Vec::new();

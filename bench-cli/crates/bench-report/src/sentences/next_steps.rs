@@ -223,7 +223,6 @@ pub fn longer_runs(
     sweep: Described<'_>,
     time_limit: Duration,
 ) -> Option<String> {
-    // The spec of `tune` is a whole space of values, of which only a few were measured.
     if !is_plain_sweep(conclusions) {
         return None;
     }
@@ -288,11 +287,11 @@ pub fn storing_range(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> Opt
     let is_stored = range == conclusions.runs().fit_range;
     let is_on_timeouts =
         (conclusions.series().iter()).all(|series| series.axis == Parameter::BatchTimeout);
-    if is_stored || !is_on_timeouts || !is_plain_sweep(conclusions) {
+    if is_stored || !is_on_timeouts {
         return None;
     }
 
-    let resume = command::resume(Some(sweep.spec), Path::new(sweep.folder?));
+    let resume = resume_command(conclusions, sweep)?;
     Some(format!("{resume} --fit-range {range}"))
 }
 
@@ -311,18 +310,25 @@ pub fn dropping_overlong_timeouts(
     for row in rows.iter().filter(|row| row.is_ok()) {
         overlong.retain(|ms| row.batch_timeout_ms() != Some(*ms));
     }
-    if overlong.is_empty() || !rows.iter().any(RunRecord::is_ok) || !is_plain_sweep(conclusions) {
+    if overlong.is_empty() || !rows.iter().any(RunRecord::is_ok) {
         return None;
     }
 
     let list: Vec<String> = overlong.iter().map(u64::to_string).collect();
-    let resume = command::resume(Some(sweep.spec), Path::new(sweep.folder?));
+    let resume = resume_command(conclusions, sweep)?;
     Some(format!("{resume} --drop-timeout {}", list.join(",")))
+}
+
+/// Returns the command that resumes the sweep as it is, if there is one.
+fn resume_command(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> Option<String> {
+    let folder = Path::new(sweep.folder?);
+    is_plain_sweep(conclusions).then(|| command::resume(Some(sweep.spec), folder))
 }
 
 /// Returns whether `sweep` can resume the folder as it is. It cannot after an edit of the node, `import` or `tune`.
 fn is_plain_sweep(conclusions: &Conclusions<'_>) -> bool {
     let runs = conclusions.runs();
+    // The spec of `tune` is a whole space of values, of which only a few were measured.
     conclusions.scenarios().iter().all(is_repeatable)
         && runs.changed_files.is_empty()
         && runs.tuned.is_none()

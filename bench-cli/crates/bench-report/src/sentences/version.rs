@@ -7,7 +7,7 @@ use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Limits;
 
 use super::answer;
-use super::failures::has_invalid_output;
+use super::failures::brief_defect;
 use crate::tables::medians;
 
 /// Names the version's timeout and its verdict, as in `225 ms · 3d: passed`, or says why it has no answer.
@@ -45,12 +45,9 @@ fn configuration(side: &Side<'_>) -> String {
 }
 
 fn failure(record: &RunRecord) -> String {
-    if has_invalid_output(record) {
-        "invalid output".to_owned()
-    } else if record.has_lost_values() {
-        "loses values".to_owned()
-    } else {
-        record.measured.status.to_string()
+    match brief_defect(record) {
+        Some(defect) => defect.to_owned(),
+        None => record.measured.status.to_string(),
     }
 }
 

@@ -9,7 +9,7 @@ use bench_sweep::record::RunRecord;
 use bench_sweep::spec::RunSpec;
 
 use super::medians;
-use crate::sentences::failures::has_invalid_output;
+use crate::sentences::failures::brief_defect;
 
 const CONFIGURATION: &str = "configuration";
 const VERDICT: &str = "verdict";
@@ -166,10 +166,8 @@ fn outcome(record: &RunRecord) -> &'static str {
         "correct"
     } else if !record.is_result() {
         "no result"
-    } else if has_invalid_output(record) {
-        "invalid output"
-    } else if record.has_lost_values() {
-        "loses values"
+    } else if let Some(defect) = brief_defect(record) {
+        defect
     } else {
         "failed"
     }

@@ -29,16 +29,18 @@ pub(crate) const TIMEOUT_NOT_FOUND: &str = "timeout not found";
 /// Returns what to show in place of the timeout of `runs`, which have none, or one that holds no value back.
 #[doc(hidden)]
 pub fn in_place_of_timeout(runs: &[&RunRecord]) -> &'static str {
-    let has_unknown_timer = |record: &&RunRecord| {
-        record.run.source_flags().is_some()
-            && record.run.batch_timeout.is_none()
-            && wait_in_each_node_ms(record).is_some()
-    };
-    if runs.iter().any(has_unknown_timer) {
+    if runs.iter().copied().any(has_unknown_timer) {
         TIMEOUT_NOT_FOUND
     } else {
         NO_BATCHING
     }
+}
+
+/// Returns whether values wait in a node in whose source no batch timeout was found.
+fn has_unknown_timer(record: &RunRecord) -> bool {
+    record.run.source_flags().is_some()
+        && record.run.batch_timeout.is_none()
+        && wait_in_each_node_ms(record).is_some()
 }
 
 /// All runs of one strategy (or of one other node) under the same settings.
