@@ -10,6 +10,8 @@ use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Limits, Parameter};
 use bench_sweep::store::folder::csv_of;
+use bench_sweep::store::origin::is_same_node;
+use bench_sweep::store::versions::differ_only_in_length;
 
 use super::output::files::Outputs;
 use super::output::fit_notes::InFolder;
@@ -106,6 +108,17 @@ impl Sweeps {
             });
         }
         Combined::new(&parts, view)
+    }
+
+    /// Returns whether the sweep at `index` has only repeated the first in runs of another length.
+    pub fn has_other_length(&self, index: usize) -> bool {
+        let [first, other] = [0, index].map(|index| {
+            let sweep = &self.stored[index];
+            Some((sweep.csv.parent()?, sweep.spec.as_ref()?))
+        });
+        first.zip(other).is_some_and(|(first, other)| {
+            differ_only_in_length(first.1, other.1) && is_same_node(first, other)
+        })
     }
 
     /// Pairs the conclusions of each of the `combined` sweeps with its folder.

@@ -469,7 +469,17 @@ pub(super) fn report(
     // A gate's answer is the verdict.
     let mut verdicts: Vec<String> = at_answers.iter().flatten().cloned().collect();
     if gates.is_empty() {
-        verdicts.extend(overview.verdicts(can_repeat));
+        for (index, verdict) in reported().zip(overview.verdicts(can_repeat)) {
+            verdicts.push(if all.has_other_length(index + 1) {
+                format!(
+                    "{} and {} have measured the same node in runs of different lengths, so neither is better.",
+                    labels[0],
+                    labels[index + 1]
+                )
+            } else {
+                verdict
+            });
+        }
     }
     let beside_first = |index: usize| {
         let [before, after] = [0, index + 1].map(|index| &combined.conclusions()[index].1);
@@ -482,7 +492,8 @@ pub(super) fn report(
         .iter()
         .map(|other| compare_bytes(question.threshold, &groups[0], other))
         .collect();
-    let size_sections = reported().filter_map(|index| {
+    let ranked = reported().filter(|index| !all.has_other_length(index + 1));
+    let size_sections = ranked.filter_map(|index| {
         bytes::section(
             [&labels[0], &labels[index + 1]],
             &sizes[index],
@@ -542,12 +553,12 @@ pub(super) fn report(
             let mut sections = size_sections;
             sections.extend(reported().filter_map(beside_first));
             let mut slopes = markdown::comparison::sections_markdown(&sections);
-            let cut_off = fit_notes::cut_off_in_markdown(
+            let remark = fit_notes::slope_remark_as_markdown(
                 &Selection::from_combined(combined, Choices::ALL)?,
                 &all.in_folders(combined),
             );
-            if !cut_off.is_empty() {
-                slopes = format!("{slopes}{}\n", cut_off.trim_start());
+            if !remark.is_empty() {
+                slopes = format!("{slopes}{}\n", remark.trim_start());
             }
             let best = if draws {
                 markdown::comparison::rankings(combined)

@@ -85,7 +85,10 @@ impl Screen<'_, '_> {
     fn fits(&self) -> String {
         let mut fits = text::lines::fits(self.combined, width());
         if let Ok(selection) = Selection::from_combined(self.combined, Choices::ALL) {
-            fits += &fit_notes::cut_off(&selection, &self.sweeps.in_folders(self.combined));
+            fits += &fit_notes::slope_remark_as_text(
+                &selection,
+                &self.sweeps.in_folders(self.combined),
+            );
         }
         fits
     }

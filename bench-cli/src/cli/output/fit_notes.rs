@@ -1,16 +1,18 @@
 //! The notes on fitted lines that name a sweep's folder: its stored range, and the commands that improve its lines.
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use bench_report::formats::markdown;
+use bench_report::formats::terminal::fits;
 use bench_report::plot::Selection;
-use bench_report::sentences::cut_off::Remark;
 use bench_report::sentences::next_steps::{self, Described};
+use bench_report::sentences::slope_remark::{LongerRuns, SlopeRemark, SweepFolders};
 use bench_runner::errln;
+use bench_runner::output::terminal;
 use bench_runner::output::wrap::wrapped;
 use bench_sweep::analysis::{Conclusions, FitRange};
 use bench_sweep::spec::Limits;
+use bench_sweep::store::origin::is_same_node;
 
 use super::{as_argument, invocation, prose_width, width};
 
@@ -86,44 +88,86 @@ pub(crate) fn overlong_timeouts(sweep: &InFolder<'_, '_>) -> String {
         .unwrap_or_default()
 }
 
-/// Formats the remark on runs that cut off latencies, for a terminal. Empty if no line of `selection` needs it.
-pub(crate) fn cut_off(selection: &Selection<'_>, sweeps: &[InFolder<'_, '_>]) -> String {
-    let Some(remark) = cut_off_remark(selection, sweeps) else {
-        return String::new();
-    };
-    let commands: String = (remark.commands.iter())
-        .map(|command| format!("  {command}\n"))
-        .collect();
-    wrapped(&remark.text, width()) + &commands
+/// Returns the remark on the median's slope, unless all of `selection` can be quoted.
+pub(crate) fn slope_remark(
+    selection: &Selection<'_>,
+    sweeps: &[InFolder<'_, '_>],
+) -> Option<SlopeRemark> {
+    let fitted = sweeps.first()?.conclusions.fit_range();
+    SlopeRemark::new(selection, fitted, &ShownSweeps(sweeps))
 }
 
-pub(crate) fn cut_off_in_markdown(
+/// Formats the [`slope_remark`] for a terminal. Empty if there is none.
+pub(crate) fn slope_remark_as_text(
     selection: &Selection<'_>,
     sweeps: &[InFolder<'_, '_>],
 ) -> String {
-    let remark = Remark::new(selection, |index, time_limit| {
-        next_steps::longer_runs_in_report(sweeps[index].conclusions, time_limit)
-    });
-    remark
-        .map(|remark| format!("\n{}", markdown::cut_off(&remark)))
+    slope_remark(selection, sweeps)
+        .map(|remark| fits::slope_remark(&remark, width()))
         .unwrap_or_default()
 }
 
-fn cut_off_remark(selection: &Selection<'_>, sweeps: &[InFolder<'_, '_>]) -> Option<Remark> {
-    Remark::new(selection, |index, time_limit| {
-        sweeps[index].command(
-            |conclusions, sweep| longer_runs(conclusions, sweep, time_limit),
+/// Returns the finding of the [`slope_remark`] as a paragraph. Its advice is for the author of a post, and not for the
+/// readers, so this prints it on stderr.
+pub(crate) fn slope_remark_as_markdown(
+    selection: &Selection<'_>,
+    sweeps: &[InFolder<'_, '_>],
+) -> String {
+    let Some(remark) = slope_remark(selection, sweeps) else {
+        return String::new();
+    };
+
+    if let Some(advice) = &remark.advice {
+        errln!("{advice}");
+    }
+    if let Some(command) = &remark.command {
+        // `errln!` would wrap the command.
+        terminal::to_stderr(format_args!("  {command}\n"));
+    }
+    format!("\n{}\n", markdown::escape(&remark.finding))
+}
+
+/// The sweeps on one screen.
+struct ShownSweeps<'s, 'c, 'a>(&'s [InFolder<'c, 'a>]);
+
+impl SweepFolders for ShownSweeps<'_, '_, '_> {
+    fn have_same_node(&self, first: usize, second: usize) -> bool {
+        let [first, second] = [first, second].map(|index| {
+            let sweep = &self.0[index];
+            Some((
+                sweep.folder.as_path(),
+                sweep.conclusions.runs().spec.as_ref()?,
+            ))
+        });
+        first
+            .zip(second)
+            .is_some_and(|(first, second)| is_same_node(first, second))
+    }
+
+    fn repeating(&self, sweep: usize, runs: LongerRuns) -> Option<String> {
+        self.0[sweep].command(
+            |conclusions, sweep| longer_runs(conclusions, sweep, runs),
             invocation::as_typed_for_any_engine,
         )
-    })
+    }
+
+    fn fitting(&self, range: FitRange) -> Option<String> {
+        invocation::plot_with_range(range).or_else(|| match self.0 {
+            [only] => only.command(
+                |conclusions, sweep| next_steps::fitting_range(conclusions, sweep, range),
+                invocation::as_typed,
+            ),
+            _ => None,
+        })
+    }
 }
 
 fn longer_runs(
     conclusions: &Conclusions<'_>,
     sweep: Described<'_>,
-    time_limit: Duration,
+    runs: LongerRuns,
 ) -> Option<String> {
-    let mut command = next_steps::longer_runs(conclusions, sweep, time_limit)?;
+    let mut command = next_steps::longer_runs(conclusions, sweep, runs)?;
     // The limits of the challenges apply unasked only to runs of their length, and a gate may need them.
     if invocation::has_gate() && sweep.spec.limits.is_empty() {
         for (name, value) in Limits::flags(conclusions.limits()) {

@@ -10,6 +10,7 @@ use std::sync::OnceLock;
 use bench_runner::options::command_line::{end_of_flags, values_of, with_flags, without_options};
 use bench_runner::options::shell;
 use bench_runner::options::usage::PROGRAM;
+use bench_sweep::analysis::FitRange;
 use bench_sweep::spec::{Parameter, SweepSpec, command};
 use bench_sweep::store::folder::free_folder_beside;
 
@@ -43,6 +44,21 @@ pub(crate) fn as_typed_for_any_engine(text: &str, start: Option<&Path>) -> Strin
 
 pub(crate) fn has_gate() -> bool {
     !values_of(&command_line(), GATE_FLAG).is_empty()
+}
+
+/// Returns the typed command with `range` as its `--fit-range`, if that command is `plot`.
+pub(crate) fn plot_with_range(range: FitRange) -> Option<String> {
+    const FLAG: &str = "--fit-range";
+    let words = command_line();
+    if words.get(1)? != "plot" {
+        return None;
+    }
+
+    let words = with_flags(
+        without_options(words, &[FLAG]),
+        [FLAG.to_owned(), range.to_string()],
+    );
+    Some(from_directory(&shell::join(&words), None))
 }
 
 fn from_directory(text: &str, start: Option<&Path>) -> String {

@@ -396,7 +396,8 @@ fn markdown_of_grid(selection: &Selection<'_>, sweeps: &[InFolder<'_, '_>]) -> S
 }
 
 fn markdown_of_lines(selection: &Selection<'_>, sweeps: &[InFolder<'_, '_>]) -> String {
-    markdown::grid::fitted_lines(selection) + &fit_notes::cut_off_in_markdown(selection, sweeps)
+    markdown::grid::fitted_lines(selection)
+        + &fit_notes::slope_remark_as_markdown(selection, sweeps)
 }
 
 /// Formats each sweep at its best configuration, unless the user has left out the limits, series or
@@ -494,7 +495,7 @@ fn compare_all(
         }
         _ if wants_figure && !args.versions && selection.has_lines() => {
             let lines = fits::of_selection(&selection, output::width());
-            Some(lines + &fit_notes::cut_off(&selection, &in_folders))
+            Some(lines + &fit_notes::slope_remark_as_text(&selection, &in_folders))
         }
         _ => None,
     };

@@ -4,7 +4,7 @@ use std::fs;
 use std::process::{Command, Stdio};
 
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, program, stderr, stdout};
+use crate::common::{Place, called, program, stderr, stdout};
 
 /// Control sequences for `printf`: set the title, clear the screen, red text by a C1 character, and DEL.
 const COMMANDS: &str = r"\033]0;owned\007\033[2J\302\23331m\177";
@@ -242,7 +242,8 @@ fn the_default_sweep_ends_in_its_engine_table_and_lines_on_one_small_screen() {
     let mut sweep = terminal_command(&place, 80, &["sweep", "--seed", "1", "--name", "x"]);
     let output = sweep.env_remove("RUST_LOG").output().unwrap();
     let mut terminal = vt100::Parser::new(24, 80, 0);
-    terminal.process(&output.stdout);
+    let printed = stdout(&output).replace(&called(), "bench-cli");
+    terminal.process(printed.trim_end().as_bytes());
 
     insta::assert_snapshot!("default_sweep", terminal.screen().contents());
 }

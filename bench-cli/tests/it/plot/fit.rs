@@ -34,14 +34,11 @@ fn one_line_is_drawn_printed_and_exported() {
             .unwrap(),
     );
     assert!(
-        whole.matches("The line of the max is 33 % off").count() == 1,
+        whole.matches("The max is not linear").count() == 1,
         "{whole}"
     );
     let compared = stdout(&place.bench(&["compare", "out", "out"]).output().unwrap());
-    assert!(
-        compared.contains("The lines of the max are off by 33 % at "),
-        "{compared}"
-    );
+    assert!(compared.contains("The max is not linear"), "{compared}");
     let figure = fs::read_to_string(place.path("whole.svg")).unwrap();
     assert!(figure.contains(">R² = 0.873<"), "{figure}");
     let verbose = stdout(
@@ -58,10 +55,7 @@ fn one_line_is_drawn_printed_and_exported() {
             .unwrap(),
     );
     let read = |name: &str| fs::read_to_string(place.path("out").join(name)).unwrap();
-    for text in [
-        " = (2.000 ± 0.012) · timeout + (1 ± 5) ms",
-        "fitted on 200–500 ms",
-    ] {
+    for text in [" = (2.000 ± 0.012) · timeout + (1 ± 5) ms", " 200–500 ms"] {
         assert!(
             said.contains(text) && read("latency-fit.svg").contains(text),
             "{text}\n{said}"

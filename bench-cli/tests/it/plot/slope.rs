@@ -3,9 +3,9 @@
 use std::fs;
 
 use super::advice::{advised, run};
-use crate::common::{Place, bench, stdout};
+use crate::common::{Place, bench, fake, program, records, stderr, stdout, tools};
 
-const REMARK: &str = "The end of the run cuts off latencies from ";
+const REMARK: &str = "The runs are too short at ";
 const SMALL: &str = "sweep --engine simulated --seed 1 --node-count 3 --rate 20 --runs 2";
 
 fn slope_of_median(place: &Place, name: &str) -> f64 {
@@ -26,7 +26,7 @@ fn slow_the_advised_runs_give_the_true_slope_and_keep_the_verdicts() {
     let place = Place::new();
     let printed = run(
         &place,
-        "sweep --engine simulated --seed 1 --runs 2 --strategy tree --batch-timeout 500,1000,1500,2000 --name tree",
+        "sweep --engine simulated --seed 1 --runs 2 --strategy tree --batch-timeout 10,20,50,100,200,500,1000,2000 --name tree",
     );
     let read = |name: &str| fs::read_to_string(place.path("results/tree").join(name)).unwrap();
     let markdown = run(&place, "plot results/tree --format markdown -o fit.svg");
@@ -37,8 +37,11 @@ fn slow_the_advised_runs_give_the_true_slope_and_keep_the_verdicts() {
         &read("report.html"),
     ] {
         assert_eq!(text.matches(REMARK).count(), 1, "{text}");
+        assert_eq!(text.matches("--fit-range").count(), 1, "{text}");
         assert!(
-            text.contains(" sweep --spec results/tree --time-limit 100s --name tree-100s"),
+            text.contains(
+                " sweep --spec results/tree --time-limit 100s --fit-range 500.. --name tree-100s"
+            ),
             "{text}"
         );
     }
@@ -46,30 +49,141 @@ fn slow_the_advised_runs_give_the_true_slope_and_keep_the_verdicts() {
 
     let summary = read("summary.md");
     let longer = run(&place, &advised(&printed, "--time-limit"));
-    assert!(!longer.contains(REMARK), "{longer}");
+    assert!(
+        !longer.contains(REMARK) && !longer.contains("bends"),
+        "{longer}"
+    );
     assert!(slope_of_median(&place, "tree") < 4.15 && slope_of_median(&place, "tree-100s") > 4.35);
     assert_eq!(read("summary.md"), summary);
+
+    let both = run(
+        &place,
+        "plot results/tree results/tree-100s --fit-range 500..",
+    );
+    assert!(
+        both.contains("Quote the slope of the longer runs"),
+        "{both}"
+    );
+    assert!(
+        both.contains("so neither is better") && !both.contains("--time-limit"),
+        "{both}"
+    );
+}
+
+/// Follows the remark on each of many sweeps. Prints how many of them are left with a bend.
+#[test]
+fn slow_the_advised_command_changes_no_row_and_no_verdict_and_ends_the_remark_on_short_runs() {
+    const GRIDS: [&str; 6] = [
+        "10,20,50,100,200,500,1000,2000",
+        "50,100,150,300,500,800",
+        "300,600,900,1200",
+        "25,50,100,250,500,1000",
+        "1000,2000,2500",
+        "100,1000,3000,6000",
+    ];
+    let mut cases = Vec::new();
+    for strategy in ["tree", "hub", "direct"] {
+        for (nodes, latency) in [(5, 10), (5, 100), (25, 10), (25, 100)] {
+            cases.extend(GRIDS.map(|grid| {
+                format!("--strategy {strategy} --node-count {nodes} --latency {latency} --batch-timeout {grid}")
+            }));
+        }
+    }
+
+    let screens: Vec<String> = cases
+        .iter()
+        .filter_map(|case| follow_remark(case))
+        .collect();
+    let has_bend = |screen: &&String| screen.contains(" bends") || screen.contains(" its line.");
+    let bends = screens.iter().filter(has_bend).count();
+    println!(
+        "{} of {} sweeps got a command, and {bends} are left with a bend",
+        screens.len(),
+        cases.len()
+    );
+    assert!(
+        screens.len() >= cases.len() / 3,
+        "the grids no longer test the remark"
+    );
+}
+
+/// Returns the screen after the command that a sweep with these `flags` advises, if it advises one.
+fn follow_remark(flags: &str) -> Option<String> {
+    let place = Place::new();
+    let folder = place.path("results/first");
+    let result = || (records(&folder), fs::read(folder.join("answer.json")).ok());
+
+    let sweep = format!("sweep --engine simulated --seed 1 --name first {flags}");
+    let first = stdout(&bench(&place.path(""), &sweep));
+    let flag = if first.contains(REMARK) {
+        "--time-limit"
+    } else {
+        "--fit-range"
+    };
+    if !first.contains(flag) {
+        return None;
+    }
+
+    let before = result();
+    let output = bench(&place.path(""), &advised(&first, flag));
+    let screen = stderr(&output) + &stdout(&output);
+    let has_failed_before = flag == "--fit-range" && first.contains("did not pass");
+    assert!(
+        output.status.success() || has_failed_before,
+        "{flags}\n{first}\n{screen}"
+    );
+    assert!(!screen.contains(REMARK), "{flags}\n{first}\n{screen}");
+    assert_eq!(result(), before, "{flags}");
+    Some(screen)
 }
 
 #[test]
-fn a_sweep_without_verdicts_gets_the_longer_runs_as_a_series() {
+fn longer_runs_always_get_a_new_folder() {
     let place = Place::new();
-    let printed = run(
-        &place,
-        &format!("{SMALL} --no-plots --time-limit 3 --batch-timeout 300,600,900 --name few"),
-    );
-    let command = advised(&printed, "--time-limit");
-    assert!(
-        command.starts_with("sweep --name few --time-limit 3s,"),
-        "{command}"
+    let sweep = format!("{SMALL} --no-plots --time-limit 3 --batch-timeout 300,600,900 --name few");
+    let command = advised(&run(&place, &sweep), "--time-limit");
+    assert_eq!(
+        command,
+        "sweep --spec results/few --time-limit 10s --name few-10s"
     );
 
     let settled = run(&place, &format!("{command} --no-plots"));
-    assert!(
-        settled.contains(REMARK) && settled.contains("The median's slope is"),
-        "{settled}"
+    assert!(!settled.contains(REMARK), "{settled}");
+    assert!(advised(&run(&place, &sweep), "--time-limit").ends_with(" --name few-10s-2"));
+}
+
+#[test]
+fn markdown_leaves_the_command_to_stderr() {
+    let place = Place::new();
+    run(
+        &place,
+        &format!("{SMALL} --no-plots --time-limit 3 --batch-timeout 300,600,900 --name few"),
     );
-    assert!(!settled.contains("Longer runs"), "{settled}");
+
+    let output = bench(
+        &place.path(""),
+        "plot results/few --format markdown -o fit.svg",
+    );
+    assert!(stdout(&output).contains(REMARK) && !stdout(&output).contains("--time-limit"));
+    assert!(stderr(&output).contains(" sweep --spec results/few --time-limit "));
+}
+
+#[test]
+fn a_bend_gets_the_typed_plot_with_its_range() {
+    let place = Place::new();
+    let printed = run(
+        &place,
+        "sweep --engine simulated --seed 1 --no-plots --name hub",
+    );
+    assert_eq!(
+        advised(&printed, "--fit-range"),
+        "sweep --name hub --fit-range 300.."
+    );
+
+    let printed = run(&place, "plot results/hub --fit-range 100.. -o fit.svg");
+    let command = advised(&printed, "--fit-range");
+    assert_eq!(command, "plot results/hub -o fit.svg --fit-range 300..");
+    assert!(!run(&place, &command).contains("bends"));
 }
 
 #[cfg(simulated)]
@@ -134,9 +248,10 @@ fn the_advised_runs_can_move_from_maelstrom_to_simulated_time() {
         "10",
     ];
     let printed = stdout(&place.sweep(&sweep).output().unwrap());
-    assert!(printed.contains("(add --engine simulated)"), "{printed}");
+    assert!(printed.contains("(add --engine"), "{printed}");
 
     let command = advised(&printed, "--time-limit");
+    assert!(command.contains(" --keep failed "), "{command}");
     run(&place, &format!("{command} --engine simulated --dry-run"));
 }
 
@@ -180,4 +295,43 @@ fn a_range_that_leaves_too_few_runs_is_named_with_the_flag_that_clears_it() {
 
     run(&place, &format!("{sweep} --fit-range .."));
     assert!(place.path("results/short/fits.csv").exists());
+}
+
+#[test]
+fn only_longer_runs_of_the_same_code_settle_a_slope_and_they_are_no_version() {
+    let place = Place::new();
+    let node = place.path("node");
+    let sweep = |code: &str, flags: &[&str]| {
+        program(&node, &format!("#!/bin/sh\nexec cat # {code}\n"));
+        let grid = [
+            "--bin",
+            "./node",
+            "--skip-preflight",
+            "--batch-timeout",
+            "200,400,800",
+            "--runs",
+            "1",
+        ];
+        let mut command = place.bench(&["sweep", "--maelstrom"]);
+        command.arg(fake()).env("PATH", tools());
+        stdout(&command.args(grid).args(flags).output().unwrap())
+    };
+    let is_settled = || {
+        let printed = run(&place, "plot results/mine results/long -o both.svg");
+        assert!(printed.contains(REMARK), "{printed}");
+        !printed.contains("--time-limit")
+    };
+
+    sweep("first", &["--time-limit", "10", "--name", "mine"]);
+    sweep("first", &["--time-limit", "100", "--name", "long"]);
+    assert!(is_settled());
+    sweep("edited", &["--time-limit", "10", "--name", "mine"]);
+    assert!(!is_settled());
+
+    sweep("edited", &["--time-limit", "10"]);
+    let longer = sweep("edited", &["--time-limit", "100"]);
+    assert!(
+        !longer.contains("comparison") && !longer.contains("--versions"),
+        "{longer}"
+    );
 }

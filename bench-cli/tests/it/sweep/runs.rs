@@ -100,7 +100,8 @@ fn a_sweep_writes_rows_plots_and_a_summary() {
         .unwrap();
     assert!(
         result.split("  CSV:").next().unwrap().lines().count() <= 4
-            && measurements.lines().all(|line| line.chars().count() <= 100),
+            && (measurements.lines())
+                .all(|line| line.chars().count() <= 100 || line.contains(&crate::common::called())),
         "{said}"
     );
     let said = stdout(&place.bench(&["plot", "out", "-v"]).output().unwrap());

@@ -109,7 +109,11 @@ mod tests {
                 },
             )
             .unwrap();
-            for text in ["max = (1.0", "fitted on 200–600 ms<", ">not fitted<"] {
+            for text in [
+                "max = (1.0",
+                "(6 runs)",
+                ">not fitted (the fit covers 200–600 ms)<",
+            ] {
                 assert!(svg.contains(text), "{page:?}: {text}");
             }
         }

@@ -342,14 +342,6 @@ impl<'a> Selection<'a> {
         !self.hidden.is_empty()
     }
 
-    /// Iterates over the curves of all series, whether they are shown or not.
-    pub(crate) fn all_curves(&self) -> impl Iterator<Item = &Curve<'a>> {
-        self.shown
-            .iter()
-            .chain(&self.hidden)
-            .map(|series| &series.curve)
-    }
-
     /// Returns whether any shown series has a fitted line.
     pub fn has_lines(&self) -> bool {
         (self.shown.iter()).any(|shown| shown.curve.lines().next().is_some())

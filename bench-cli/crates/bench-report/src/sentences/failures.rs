@@ -4,7 +4,7 @@ use crate::block::{MAX_BLOCKS, explained_runs};
 use bench_harness::plural::{are, count};
 use bench_sweep::analysis::Series;
 use bench_sweep::analysis::series::Point;
-use bench_sweep::analysis::warning::has_overlong_timeout;
+use bench_sweep::analysis::warning::{LateRows, has_overlong_timeout};
 use bench_sweep::record::{RunRecord, Status};
 use bench_sweep::spec::Names;
 use bench_sweep::spec::names::first_names;
@@ -148,11 +148,15 @@ pub(crate) fn in_brief<'a>(conclusions: &Conclusions<'a>) -> Vec<Section<'a>> {
     }
     [others, flaky]
         .iter()
-        .filter_map(|failures| brief_section(failures, conclusions.records()))
+        .filter_map(|failures| brief_section(failures, conclusions))
         .collect()
 }
 
-fn brief_section<'a>(failures: &[&Failure<'a>], rows: &[RunRecord]) -> Option<Section<'a>> {
+fn brief_section<'a>(
+    failures: &[&Failure<'a>],
+    conclusions: &Conclusions<'a>,
+) -> Option<Section<'a>> {
+    let rows = conclusions.records();
     let topic = Topic::new(failures.first()?);
     let heading = if failures.iter().all(|failure| Topic::new(failure) == topic) {
         topic.heading(failures.len(), rows)
@@ -167,6 +171,11 @@ fn brief_section<'a>(failures: &[&Failure<'a>], rows: &[RunRecord]) -> Option<Se
         .chain(failed.clone().map(|record| &record.run))
         .collect();
     let names = Names::among(runs);
+    let late: Vec<&RunRecord> = (conclusions.curves().iter())
+        .filter_map(LateRows::find)
+        .flat_map(|late| late.runs)
+        .collect();
+
     let mut groups: Vec<FailureGroup<'a>> = Vec::new();
     for record in failed {
         let run = (names.run(&record.run), record);
@@ -180,6 +189,8 @@ fn brief_section<'a>(failures: &[&Failure<'a>], rows: &[RunRecord]) -> Option<Se
                 // A warning has the cause of such a loss, and which node lacks which value adds nothing.
                 reason: if has_overlong_timeout(record) {
                     brief_reason(record)
+                } else if late.contains(&record) {
+                    "some values were missing from the final reads"
                 } else {
                     &record.measured.reason
                 },

@@ -1,6 +1,7 @@
 //! What a reader must know beside the equations of a series: whether there is a trend, and how well its slope is known.
 
 use bench_sweep::analysis::Series;
+use bench_sweep::analysis::bend::Bend;
 use bench_sweep::analysis::caveat::Caveat;
 use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::analysis::rounding::Rounded;
@@ -20,8 +21,10 @@ pub(crate) fn all(curve: &Curve<'_>, quantiles: &[Quantile]) -> Vec<String> {
         let label = quantile.label();
         match Caveat::of(series, quantile, fit) {
             _ if trend::is_absent(fit) => without_trend.push(label),
-            // All series share one remark on their bends.
-            Some(Caveat::Off { .. }) => {}
+            // The lines of a series usually bend together, and the median has a remark of its own.
+            Some(Caveat::Off { .. })
+                if Bend::find(curve).is_some() || curve.cut_off().is_some() => {}
+            Some(bend @ Caveat::Off { .. }) => doubts.push(format!("The {label} is {bend}.")),
             Some(trend @ Caveat::FewRuns { trend_ms: Some(_) }) => {
                 doubts.push(format!("The {label} {}.", trend.with_advice(series)));
             }

@@ -8,15 +8,14 @@
 //! | [`next_steps`] | the commands that would tell more |
 //! | [`failures`] | every attempt that failed, and why |
 //! | `fitted_lines`, `equation` | the fitted lines, and what explains them |
-//! | `fit_remarks`, `bends`, [`cut_off`] | how far a line can be trusted |
+//! | `fit_remarks` | whether a line has a trend, and how well its slope is known |
+//! | [`slope_remark`] | whether the median's slope can be quoted, and the command after which it can |
 //! | `differences`, [`standings`], [`slopes`], [`bytes`] | how two sweeps differ |
 
 pub mod answer;
 pub mod bytes;
 
-pub(crate) mod bends;
 pub mod change;
-pub mod cut_off;
 pub(crate) mod differences;
 pub(crate) mod equation;
 pub mod failures;
@@ -27,6 +26,7 @@ pub mod heading;
 
 pub mod next_steps;
 
+pub mod slope_remark;
 pub mod slopes;
 pub mod standings;
 

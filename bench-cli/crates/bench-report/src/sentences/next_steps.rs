@@ -9,16 +9,19 @@ use bench_runner::options::shell;
 use bench_runner::options::usage::PROGRAM;
 use bench_sweep::analysis::advice::{NextSweep, PROOF};
 use bench_sweep::analysis::conclusions::{Candidate, ChallengeOutcome, Decision, Doubt, Scenario};
+use bench_sweep::analysis::cut_off::advised_recovery;
 use bench_sweep::analysis::runs::Searcher;
 use bench_sweep::analysis::trend::{self, ShortGrid};
 use bench_sweep::analysis::warning::has_overlong_timeout;
-use bench_sweep::analysis::{Conclusions, Series};
+use bench_sweep::analysis::{Conclusions, FitRange, Series};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::names::distinct;
 use bench_sweep::spec::{Limits, Parameter, RunSpec, SweepSpec, command};
+use bench_sweep::store::folder::free_folder_beside;
 
 use super::equation;
 use super::fitted_lines::has_skipped_lines;
+use super::slope_remark::LongerRuns;
 
 const TO_TUNE: &str = "To search for the longest timeout within the limits";
 
@@ -28,6 +31,17 @@ pub struct Described<'a> {
     pub spec: &'a SweepSpec,
     /// The sweep's folder as the user would type it, or `None` if a follow-up sweep cannot add runs to it.
     pub folder: Option<&'a str>,
+}
+
+impl<'a> Described<'a> {
+    /// Describes a sweep for a reader in the node's folder. Returns `None` if it has no spec.
+    pub(super) fn in_report(conclusions: &'a Conclusions<'_>) -> Option<Described<'a>> {
+        let runs = conclusions.runs();
+        Some(Described {
+            spec: runs.spec.as_ref()?,
+            folder: runs.folder.to_str(),
+        })
+    }
 }
 
 /// Returns the follow-up commands of a decision, each with its purpose.
@@ -207,6 +221,8 @@ pub fn longer_timeouts(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> O
             .iter()
             .all(|timeout| timeout.value.size() < Some(ms as f64))
     });
+    // A timeout outside the fitted range cannot change the line.
+    timeouts.retain(|&ms| conclusions.fit_range().contains(ms as f64));
     if timeouts.is_empty() {
         return None;
     }
@@ -216,58 +232,74 @@ pub fn longer_timeouts(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> O
     Some(format!("{resume} --batch-timeout {}", list.join(",")))
 }
 
-/// Returns the command that measures the grid in runs of `time_limit`, or `None` if the sweep cannot be repeated.
+/// Returns the command that repeats the grid in `runs`, or `None` if the sweep cannot be repeated. It names a new
+/// folder, because verdicts and patches hold for only one length of run.
 #[doc(hidden)]
 pub fn longer_runs(
     conclusions: &Conclusions<'_>,
     sweep: Described<'_>,
-    time_limit: Duration,
+    runs: LongerRuns,
 ) -> Option<String> {
     if !is_plain_sweep(conclusions) {
         return None;
     }
 
-    let stored = sweep.spec;
     let folder = Path::new(sweep.folder?);
-    let seconds = time_limit.as_secs();
-    // Verdicts and patches are for one combination of settings, and a folder has only one engine.
-    let has_result =
-        !conclusions.limits().is_empty() || stored.has_source() || stored.has_batcher();
-    if has_result || stored.engine == EngineKind::Maelstrom {
-        let name = format!("{}-{seconds}s", folder.file_name()?.to_string_lossy());
-        let new_folder = command::folder_flag(&folder.with_file_name(name));
-        Some(format!(
-            "{PROGRAM} sweep --spec {} --time-limit {seconds}s {}",
-            shell::path(folder),
-            shell::join(&new_folder)
-        ))
-    } else {
-        let stored_limits = stored.grid.values(&Parameter::named("time_limit").ok()?);
-        let mut list: Vec<String> = stored_limits
-            .iter()
-            .map(|limit| limit.text.clone())
-            .collect();
-        list.push(format!("{seconds}s"));
-        Some(format!(
-            "{} --time-limit {}",
-            command::resume(Some(stored), folder),
-            distinct(list).join(",")
-        ))
+    let seconds = runs.time_limit.as_secs();
+    let mut command = format!(
+        "{PROGRAM} sweep --spec {} --time-limit {seconds}s",
+        shell::path(folder)
+    );
+
+    let curves = conclusions.with_lines().curves();
+    // Maelstrom's recovery is fixed.
+    if let Some(recovery) = curves.iter().filter_map(advised_recovery).max()
+        && sweep.spec.engine != EngineKind::Maelstrom
+    {
+        command += &format!(" --recovery {}s", recovery.as_secs());
     }
+    if runs.range != conclusions.runs().fit_range && can_store_range(conclusions) {
+        command += &format!(" --fit-range {}", runs.range);
+    }
+    // The logs of a long run take hundreds of megabytes.
+    if sweep.spec.backend().spawns_process() {
+        command += " --keep failed";
+    }
+
+    let name = format!("{}-{seconds}s", folder.file_name()?.to_string_lossy());
+    let mut new_folder = folder.with_file_name(name);
+    if new_folder.exists() {
+        new_folder = free_folder_beside(&new_folder);
+    }
+    Some(format!(
+        "{command} {}",
+        shell::join(&command::folder_flag(&new_folder))
+    ))
 }
 
-/// Like [`longer_runs`], for a reader in the node's folder.
+/// Returns the command that fits a sweep on `range`, and makes no run. It stores the range if it can.
 #[doc(hidden)]
-pub fn longer_runs_in_report(
+pub fn fitting_range(
     conclusions: &Conclusions<'_>,
-    time_limit: Duration,
+    sweep: Described<'_>,
+    range: FitRange,
 ) -> Option<String> {
+    if !can_store_range(conclusions) {
+        return None;
+    }
+
     let runs = conclusions.runs();
-    let sweep = Described {
-        spec: runs.spec.as_ref()?,
-        folder: runs.folder.to_str(),
+    let is_finished = conclusions.missing().is_empty() && !runs.is_only_answer();
+    let command = match resume_command(conclusions, sweep) {
+        Some(resume) if is_finished => resume,
+        _ => format!("{PROGRAM} plot {}", shell::path(Path::new(sweep.folder?))),
     };
-    longer_runs(conclusions, sweep, time_limit)
+    Some(format!("{command} --fit-range {range}"))
+}
+
+fn can_store_range(conclusions: &Conclusions<'_>) -> bool {
+    let with_lines = conclusions.with_lines();
+    with_lines.runs().has_axis_of(with_lines.series())
 }
 
 /// Returns the command that adds the grid to a sweep which has no line because of `--answer-only`.
@@ -285,9 +317,7 @@ pub fn missing_grid(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> Opti
 pub fn storing_range(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> Option<String> {
     let range = conclusions.fit_range();
     let is_stored = range == conclusions.runs().fit_range;
-    let is_on_timeouts =
-        (conclusions.series().iter()).all(|series| series.axis == Parameter::BatchTimeout);
-    if is_stored || !is_on_timeouts {
+    if is_stored || !can_store_range(conclusions) {
         return None;
     }
 

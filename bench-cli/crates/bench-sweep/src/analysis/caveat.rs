@@ -3,10 +3,7 @@
 use std::fmt;
 use std::ops::RangeInclusive;
 
-use bench_runner::spacing::evenly_spaced;
-
-use super::cut_off::is_cut_off;
-use super::fit::{Fit, FitRange, within};
+use super::fit::{Fit, within};
 use super::{Line, Series};
 use crate::record::Quantile;
 use crate::stats::groups::{Group, Groups};
@@ -65,24 +62,6 @@ impl Caveat {
         })
     }
 
-    /// Describes the configuration that the line misses most, if it is off.
-    pub(super) fn largest_miss(&self) -> Option<String> {
-        let Caveat::Off {
-            at,
-            line_ms,
-            runs_ms,
-            ..
-        } = self
-        else {
-            return None;
-        };
-        // Adding zero turns -0 into 0.
-        Some(format!(
-            "at {at}: mean {runs_ms:.0} ms, fitted {} ms",
-            line_ms.round() + 0.0
-        ))
-    }
-
     /// Returns the clause with its remedy, which names no flag, since every command shows it. A typed table gets none.
     pub fn with_advice(&self, series: &Series<'_>) -> String {
         let mut records = series.records.iter();
@@ -101,15 +80,21 @@ impl Caveat {
 impl fmt::Display for Caveat {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Caveat::Off { range, .. } => {
+            Caveat::Off {
+                range,
+                at,
+                line_ms,
+                runs_ms,
+            } => {
                 let range = range
                     .as_ref()
                     .map(|range| format!(" {range}"))
                     .unwrap_or_default();
+                // Adding zero turns -0 into 0.
+                let line_ms = line_ms.round() + 0.0;
                 write!(
                     f,
-                    "not linear{range} ({})",
-                    self.largest_miss().unwrap_or_default()
+                    "not linear{range} (at {at}: mean {runs_ms:.0} ms, fitted {line_ms} ms)"
                 )
             }
             Caveat::Noisy { at } => write!(f, "uncertain, since the runs at {at} differ"),
@@ -180,58 +165,6 @@ pub fn constant(series: &Series<'_>, quantile: Quantile) -> Option<f64> {
     let points = series.points(quantile);
     let (first, last) = (points.first()?, points.last()?);
     (first.0 != last.0 && points.iter().all(|point| point.1 == first.1)).then_some(first.1)
-}
-
-/// A line that is far from some of its runs.
-#[derive(Clone, Copy, Debug)]
-pub struct Bend<'a> {
-    pub series: &'a Series<'a>,
-    pub quantile: Quantile,
-    pub fit: &'a Fit,
-}
-
-impl Bend<'_> {
-    /// Returns whether a line through at least three x in `range` is close to all of them. Latencies that are cut off
-    /// level out along a straight line too, so such rows alone do not count.
-    fn is_straight_in(&self, range: &RangeInclusive<f64>) -> bool {
-        let points = within(&self.series.points(self.quantile), range);
-        let groups = Groups::of(&points);
-        groups.as_slice().len() >= 3
-            && !(groups.as_slice().iter()).all(|group| is_cut_off(self.series, group.x))
-            && Line::fit(&points).is_ok_and(|line| Misses::find(&groups, &line).is_none())
-    }
-
-    /// Fits the same latency within `range`.
-    pub fn fit_within(&self, range: &RangeInclusive<f64>) -> Option<Fit> {
-        FitRange::from(range.clone())
-            .fit(self.series, self.quantile)
-            .ok()
-    }
-}
-
-/// Finds a long range in which all of `bends` are straight. It ends at the last x, or else begins at the first.
-pub fn straight_part(bends: &[Bend<'_>]) -> Option<RangeInclusive<f64>> {
-    const MAX_TRIES: usize = 12;
-    let Bend {
-        series,
-        quantile,
-        fit,
-    } = bends.first()?;
-    let points = within(&series.points(*quantile), fit.range());
-    let mut xs: Vec<f64> = points.iter().map(|point| point.0).collect();
-    xs.dedup();
-    let (starts, ends) = (&xs[..xs.len().checked_sub(2)?], &xs[2..]);
-    let (first, last) = fit.range().clone().into_inner();
-    let tails = evenly_spaced(starts.len(), MAX_TRIES)
-        .into_iter()
-        .map(|index| starts[index]..=last);
-    let heads = evenly_spaced(ends.len(), MAX_TRIES)
-        .into_iter()
-        .rev()
-        .map(|index| first..=ends[index]);
-    tails
-        .chain(heads)
-        .find(|range| bends.iter().all(|bend| bend.is_straight_in(range)))
 }
 
 #[cfg(test)]

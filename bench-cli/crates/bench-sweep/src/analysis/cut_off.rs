@@ -9,9 +9,11 @@ use std::time::Duration;
 
 use bench_runner::options::durations::milliseconds;
 
+use super::Series;
 use super::conclusions::Curve;
-use super::{Fit, Series};
+use super::warning::LateRows;
 use crate::record::{Quantile, RunRecord};
+use crate::spec::parameter::RUN_LENGTH;
 use crate::spec::{Parameter, RunSpec};
 use crate::stats::median::Spread;
 
@@ -19,10 +21,12 @@ use crate::stats::median::Spread;
 const MIN_RUN_PER_LATENCY: f64 = 5.0;
 /// The length to advise. It leaves room, because the measured p95 is itself cut off.
 const ADVISED_RUN_PER_LATENCY: f64 = 10.0;
-/// An advised length is a multiple of this.
+/// A latency above this share of the run may have been much longer than it was measured.
+const MAX_MEASURABLE_SHARE: f64 = 0.8;
+/// An advised duration is a multiple of this.
 const ADVISED_STEP: Duration = Duration::from_secs(10);
 
-/// The fitted rows of a series whose latencies are cut off.
+/// The rows in the line of a median whose latencies are cut off.
 #[derive(Clone, Debug, PartialEq)]
 pub struct CutOff {
     /// The values of these rows on the horizontal axis, in ascending order and with their unit.
@@ -34,7 +38,9 @@ pub struct CutOff {
 }
 
 impl CutOff {
-    pub(super) fn find(series: &Series<'_>, fit: &Fit) -> Option<CutOff> {
+    pub(super) fn find(curve: &Curve<'_>) -> Option<CutOff> {
+        let series = curve.series();
+        let fit = curve.fit(Quantile::P50).ok()?;
         let mut xs: Vec<f64> = series
             .records
             .iter()
@@ -48,16 +54,46 @@ impl CutOff {
             .copied()
             .filter(|x| is_cut_off(series, *x))
             .collect();
-        let slowest_ms = Spread::of(cut.iter().filter_map(|x| slow_latency_ms(series, *x)))?.max;
-        let steps = (ADVISED_RUN_PER_LATENCY * slowest_ms / milliseconds(ADVISED_STEP)).ceil();
+        let mut slowest_ms =
+            Spread::of(cut.iter().filter_map(|x| slow_latency_ms(series, *x)))?.max;
+
+        let settings = series.records[0].settings();
+        if slowest_ms > MAX_MEASURABLE_SHARE * milliseconds(settings.time_limit) {
+            // All that is known then is that the values have arrived within the recovery.
+            slowest_ms = slowest_ms.max(milliseconds(settings.recovery));
+        }
+        if let Some(late) = LateRows::find(curve) {
+            slowest_ms = slowest_ms.max(late.longest_ms);
+        }
+
         Some(CutOff {
             rows: (cut.iter())
                 .filter_map(|x| Some(series.axis.label(&series.at(*x).next()?.run)))
                 .collect(),
             reaches_end: xs.ends_with(&cut),
-            advised_time_limit: ADVISED_STEP.saturating_mul(steps as u32),
+            advised_time_limit: round_up(ADVISED_RUN_PER_LATENCY * slowest_ms),
         })
     }
+}
+
+/// Returns the recovery that longer runs of `curve` need, unless theirs is enough. A latency above the recovery fails a
+/// run only if it hits one of the last values, so a correct run can have one too.
+pub fn advised_recovery(curve: &Curve<'_>) -> Option<Duration> {
+    let rows = &curve.series().records;
+    let measured = (rows.iter())
+        .filter(|row| row.is_ok())
+        .filter_map(|row| row.latency(Quantile::Max));
+    let predicted_ms = LateRows::find(curve).map(|late| late.longest_ms);
+    let longest_ms = Spread::of(measured.map(milliseconds).chain(predicted_ms))?.max;
+
+    // The factor leaves room for slower runs.
+    (longest_ms > milliseconds(rows[0].settings().recovery)).then(|| round_up(2.0 * longest_ms))
+}
+
+/// Rounds `ms` up to a duration that is easy to read in a command.
+fn round_up(ms: f64) -> Duration {
+    let steps = (ms / milliseconds(ADVISED_STEP)).ceil();
+    ADVISED_STEP.saturating_mul(steps as u32)
 }
 
 /// Returns whether the end of the run cuts off the latencies of the row at `x`.
@@ -99,42 +135,30 @@ fn is_time_limit(parameter: &Parameter) -> bool {
     matches!(parameter, Parameter::Setting(setting) if setting.name == "time_limit")
 }
 
-/// Finds the one of `others` that has measured the same line as `curve`, in the longest runs that cut off nothing.
-pub fn in_long_runs<'c, 'a>(
-    curve: &Curve<'_>,
-    others: impl IntoIterator<Item = &'c Curve<'a>>,
-) -> Option<&'c Curve<'a>> {
-    others
-        .into_iter()
-        .filter(|other| is_same_line_in_longer_runs(curve, other) && other.cut_off().is_none())
-        .max_by_key(|other| time_limit(other))
-}
-
-pub fn time_limit(curve: &Curve<'_>) -> Duration {
-    curve.series().records[0].settings().time_limit
-}
-
-fn is_same_line_in_longer_runs(short: &Curve<'_>, long: &Curve<'_>) -> bool {
-    let axis = &short.series().axis;
-    let runs = [short, long].map(|curve| &curve.series().records[0].run);
-    let is_same_design = runs[0].node == runs[1].node
-        && runs[0].engine == runs[1].engine
-        && runs[0].has_batcher() == runs[1].has_batcher()
-        && (Parameter::varying(runs).iter())
-            .all(|parameter| parameter == axis || is_time_limit(parameter));
-
-    // An unfinished series may lack the very timeouts that are cut off.
-    let covers_range = match (short.lines().next(), long.lines().next()) {
-        (Some((_, short)), Some((_, long))) => {
-            long.range().contains(short.range().start())
-                && long.range().contains(short.range().end())
-        }
-        _ => false,
+/// Returns whether `long` has measured the line of `short` in runs that cut off nothing. Rows do not tell whether two
+/// sweeps had the same code, so the caller must check that.
+pub fn is_settled_by(short: &Curve<'_>, long: &Curve<'_>) -> bool {
+    let (Ok(short_fit), Ok(long_fit)) = (short.fit(Quantile::P50), long.fit(Quantile::P50)) else {
+        return false;
     };
-    is_same_design
+    // An unfinished series may lack the very timeouts that are cut off.
+    let covers_range = long_fit.range().contains(short_fit.range().start())
+        && long_fit.range().contains(short_fit.range().end());
+
+    let axis = &short.series().axis;
+    let [before, after] = [short, long].map(|curve| curve.series().records[0]);
+    let has_same_settings = Parameter::varying([&before.run, &after.run])
+        .iter()
+        .all(|parameter| parameter == axis || RUN_LENGTH.contains(&parameter.name()));
+
+    covers_range
+        && has_same_settings
         && *axis == long.series().axis
-        && covers_range
-        && time_limit(long) > time_limit(short)
+        && before.run.engine == after.run.engine
+        && before.run.has_batcher() == after.run.has_batcher()
+        && before.measured.node_revision() == after.measured.node_revision()
+        && before.settings().time_limit < after.settings().time_limit
+        && long.cut_off().is_none()
 }
 
 #[cfg(test)]
@@ -180,6 +204,14 @@ mod tests {
     }
 
     #[test]
+    fn a_latency_as_long_as_the_run_is_taken_to_last_the_whole_recovery() {
+        let saturated =
+            [500, 800, 1000].map(|timeout| with_latencies(timeout, 2600 + timeout / 5, 3));
+        let advised = cut_off(&saturated, "..").unwrap().advised_time_limit;
+        assert_eq!(advised, Duration::from_secs(100));
+    }
+
+    #[test]
     fn one_slow_run_among_three_is_no_reason_for_longer_runs() {
         let mut records = [tree(50), tree(50), tree(50)].concat();
         records[0].stable_mut().p95 = Duration::from_secs(30);
@@ -218,11 +250,11 @@ mod tests {
             let records = [&tree(20), others].concat();
             let conclusions = Conclusions::from_series(Series::group(&records), FitRange::ALL, &[]);
             let curves = conclusions.curves();
-            let short = curves
-                .iter()
-                .find(|curve| time_limit(curve).as_secs() == 20)
-                .unwrap();
-            in_long_runs(short, curves).map(|long| time_limit(long).as_secs())
+            let seconds =
+                |curve: &Curve<'_>| curve.series().records[0].settings().time_limit.as_secs();
+            let short = curves.iter().find(|curve| seconds(curve) == 20).unwrap();
+            let settling = curves.iter().filter(|long| is_settled_by(short, long));
+            settling.map(seconds).max()
         };
         let mut fewer_nodes = tree(200);
         fewer_nodes

@@ -41,6 +41,21 @@ impl FitRange {
     pub fn contains(self, x: f64) -> bool {
         (self.from..=self.to).contains(&x)
     }
+
+    pub(super) fn starting_at(self, from: f64) -> FitRange {
+        FitRange { from, ..self }
+    }
+
+    /// Describes the range at the start of a sentence, as in `From 300 ms on`. `unit` may be empty.
+    #[doc(hidden)]
+    pub fn in_words(self, unit: &str) -> String {
+        let with_unit = |x: f64| format!("{x} {unit}").trim_end().to_owned();
+        if self.to.is_finite() {
+            format!("From {} to {}", self.from, with_unit(self.to))
+        } else {
+            format!("From {} on", with_unit(self.from))
+        }
+    }
 }
 
 impl Default for FitRange {
@@ -64,13 +79,6 @@ impl FromStr for FitRange {
             _ => Err("write FROM..TO with the smaller end first, such as 300..800; one end may be left out"
                 .to_owned()),
         }
-    }
-}
-
-impl From<RangeInclusive<f64>> for FitRange {
-    fn from(range: RangeInclusive<f64>) -> FitRange {
-        let (from, to) = range.into_inner();
-        FitRange { from, to }
     }
 }
 

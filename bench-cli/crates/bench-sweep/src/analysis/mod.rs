@@ -32,6 +32,8 @@
 
 pub mod advice;
 #[doc(hidden)]
+pub mod bend;
+#[doc(hidden)]
 pub mod breakdown;
 mod cause;
 #[doc(hidden)]

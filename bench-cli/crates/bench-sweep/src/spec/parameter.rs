@@ -15,6 +15,8 @@ use super::run::RunSpec;
 
 /// The name of the batch timeout parameter.
 pub const BATCH_TIMEOUT: &str = super::template::BATCH_TIMEOUT;
+/// The settings that only say how long a run lasts.
+pub(crate) const RUN_LENGTH: [&str; 2] = ["time_limit", "recovery"];
 /// The value of [`BATCH_TIMEOUT`] for a node that has none.
 pub const NO_BATCH_TIMEOUT: &str = "none";
 /// The name of the bundled node's strategy parameter.

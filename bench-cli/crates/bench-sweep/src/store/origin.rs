@@ -15,7 +15,7 @@ use siphasher::sip::SipHasher13;
 use super::SweepFolder;
 use super::code::{Code, Sameness};
 use super::folder::{
-    CSV_FILE, ORIGIN_FILE, SHARDS_FOLDER, SOURCE_FILE, StoredSweep, files_in, read_toml,
+    CSV_FILE, ORIGIN_FILE, SHARDS_FOLDER, SOURCE_FILE, StoredSweep, build_in, files_in, read_toml,
     replace_file,
 };
 use super::integrity::has_files_of_other_sweep;
@@ -299,7 +299,7 @@ pub(crate) fn changed_files(folder: &Path, spec: &SweepSpec) -> Vec<String> {
     if has_files_of_other_sweep(folder) && SweepFolder::open(folder).is_self_contained() {
         return Vec::new();
     }
-    let Some(source) = super::folder::build_in(folder).source else {
+    let Some(source) = build_in(folder).source else {
         return Vec::from_iter(is_rebuilt(folder, spec, program).then(|| spec.node.shown()));
     };
     let Some(stored) = stored_provenance(folder) else {
@@ -350,25 +350,33 @@ fn began_by(folder: &Path) -> Option<SystemTime> {
 /// the same arguments and variables.
 #[doc(hidden)]
 pub fn have_same_code_and_launch(a: &StoredSweep, b: &StoredSweep) -> bool {
-    let node = |sweep: &StoredSweep| {
-        let spec = sweep
-            .spec
-            .as_ref()
-            .filter(|spec| spec.node != Node::Bundled)?;
-        let folder = sweep.csv.with_file_name("");
-        Some((
-            Code::read(&folder),
-            (
-                spec.args.clone(),
-                spec.env.clone(),
-                super::folder::build_in(&folder).source,
-            ),
-        ))
+    let (Some(first), Some(second)) = (&a.spec, &b.spec) else {
+        return false;
     };
-    a.csv.canonicalize().ok() != b.csv.canonicalize().ok()
-        && node(a)
-            .zip(node(b))
-            .is_some_and(|(a, b)| a.0.compare(&b.0) == Sameness::Same && a.1 == b.1)
+    first.node != Node::Bundled
+        && a.csv.canonicalize().ok() != b.csv.canonicalize().ok()
+        && is_same_node(
+            (&a.csv.with_file_name(""), first),
+            (&b.csv.with_file_name(""), second),
+        )
+}
+
+/// Like [`have_same_code_and_launch`], for the folders and specs of two sweeps. The bundled node counts as one node,
+/// since its revision is in the rows.
+#[doc(hidden)]
+pub fn is_same_node(
+    (first_folder, first): (&Path, &SweepSpec),
+    (second_folder, second): (&Path, &SweepSpec),
+) -> bool {
+    let is_same_code = if first.node == Node::Bundled || second.node == Node::Bundled {
+        first.node == second.node
+    } else {
+        Code::read(first_folder).compare(&Code::read(second_folder)) == Sameness::Same
+    };
+    is_same_code
+        && first.args == second.args
+        && first.env == second.env
+        && build_in(first_folder).source == build_in(second_folder).source
 }
 
 #[cfg(test)]

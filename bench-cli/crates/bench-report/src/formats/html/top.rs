@@ -12,10 +12,9 @@ use super::plots::Plots;
 use crate::formats::terminal::fits;
 use crate::plot::Selection;
 use crate::plot::selection::has_named_limits;
-use crate::sentences::bends;
-use crate::sentences::cut_off::Remark;
 use crate::sentences::findings::Answer;
 use crate::sentences::fitted_lines::{self, Lines, has_skipped_lines};
+use crate::sentences::slope_remark::SlopeRemark;
 use crate::tables::{self, cells};
 
 /// Renders the section. `checked` is the answer of `tune`, which replaces the recommendation of its search.
@@ -102,22 +101,20 @@ fn equations(conclusions: &Conclusions<'_>) -> Markup {
             },
             None => (table_of_fits(conclusions)),
         }
-        (remarks_on_lines(conclusions))
+        (slope_remark(conclusions))
         @if has_skipped_lines(conclusions) {
             p { "For the fitted line, repeat the sweep without " code { "--answer-only" } "." }
         }
     }
 }
 
-/// Renders the remarks that all series share.
-fn remarks_on_lines(conclusions: &Conclusions<'_>) -> Markup {
-    let selection = Selection::whole(conclusions);
-    let bends = bends::remark(&fits::named_curves(&selection), selection.metrics());
+/// Renders the remark that all series share. Without a heading, it would seem to belong to the last of them.
+fn slope_remark(conclusions: &Conclusions<'_>) -> Markup {
     html! {
-        @if let Some(bends) = bends { p class="equation" { (prose(&bends)) } }
-        @if let Some(remark) = Remark::in_report(conclusions) {
-            p { (prose(&remark.text)) }
-            @for command in &remark.commands { p class="step" { code { (command) } } }
+        @if let Some(remark) = SlopeRemark::in_report(conclusions) {
+            h3 { "Before you quote a slope" }
+            p { (prose(&remark.text())) }
+            @if let Some(command) = &remark.command { p class="step" { code { (command) } } }
         }
     }
 }

@@ -8,7 +8,7 @@ pub mod summary;
 
 use bench_runner::output::sheet::Sheet;
 
-use crate::sentences::cut_off::Remark;
+use crate::sentences::slope_remark::SlopeRemark;
 
 /// Formats `sheet` as a Markdown table, with numeric columns aligned right.
 pub fn table(sheet: &Sheet) -> String {
@@ -29,10 +29,10 @@ pub fn table(sheet: &Sheet) -> String {
     text
 }
 
-/// Formats the remark on runs that are too short as a paragraph, with its commands as code.
-pub fn cut_off(remark: &Remark) -> String {
-    let mut text = format!("{}\n", escape(&remark.text));
-    for command in &remark.commands {
+/// Formats `remark` as a paragraph, with its command as code.
+fn slope_remark(remark: &SlopeRemark) -> String {
+    let mut text = format!("{}\n", escape(&remark.text()));
+    if let Some(command) = &remark.command {
         text += &format!("\n    {}\n", command.replace('\n', "\n    "));
     }
     text

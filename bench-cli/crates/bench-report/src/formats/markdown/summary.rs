@@ -9,10 +9,10 @@ use bench_sweep::spec::names::distinct;
 
 use super::{escape, list, table};
 use crate::formats::html::runs;
-use crate::sentences::cut_off::Remark;
 use crate::sentences::failures::{self, FailureGroup, Section};
 use crate::sentences::findings::{self, Answer};
 use crate::sentences::heading::engine_and_version;
+use crate::sentences::slope_remark::SlopeRemark;
 use crate::tables::{self, Part};
 
 /// Renders `summary.md`: the result, the tables, the failed runs and the settings.
@@ -21,7 +21,7 @@ pub fn render(conclusions: &Conclusions<'_>, first: Option<&Answer>) -> String {
     let records = conclusions.records();
     let mut text = String::from("# Summary of the sweep\n\n");
     text.push_str(&super::block::render(conclusions));
-    let mut cut_off = Remark::in_report(conclusions);
+    let mut slope_remark = SlopeRemark::in_report(conclusions);
     for Part {
         title,
         sheet,
@@ -35,9 +35,9 @@ pub fn render(conclusions: &Conclusions<'_>, first: Option<&Answer>) -> String {
         }
         text.push_str(&list(&remarks));
         if [tables::FITS, tables::FITS_OF_FORECAST].contains(&title)
-            && let Some(remark) = cut_off.take()
+            && let Some(remark) = slope_remark.take()
         {
-            let _ = writeln!(text, "{}", super::cut_off(&remark));
+            let _ = writeln!(text, "{}", super::slope_remark(&remark));
         }
     }
     let mut answers: Vec<Answer> = first

@@ -10,7 +10,8 @@ use bench_sweep::spec::names::distinct;
 
 use super::columns;
 use crate::plot::{Metrics, Selection};
-use crate::sentences::{bends, equation, fit_remarks};
+use crate::sentences::slope_remark::SlopeRemark;
+use crate::sentences::{equation, fit_remarks};
 
 const R_SQUARED: &str = "R²";
 
@@ -96,7 +97,21 @@ pub(super) fn render(curves: &[NamedCurve<'_>], metrics: Metrics, width: usize) 
             text += &wrapped(&format!("{}: {remark}", names.join("; ")), width);
         }
     }
-    text.extend(bends::remark(curves, metrics).map(|remark| wrapped(&remark, width)));
+    text
+}
+
+/// Formats `remark` after a blank line, which sets it apart from the equations. Its command is not wrapped.
+pub fn slope_remark(remark: &SlopeRemark, width: usize) -> String {
+    let mut text = "\n".to_owned();
+    if remark.text().chars().count() <= width {
+        text += &wrapped(&remark.text(), width);
+    } else {
+        let sentences = std::iter::once(&remark.finding).chain(&remark.advice);
+        text.extend(sentences.map(|sentence| wrapped(sentence, width)));
+    }
+    if let Some(command) = &remark.command {
+        text += &format!("  {command}\n");
+    }
     text
 }
 

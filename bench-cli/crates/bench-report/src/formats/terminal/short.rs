@@ -16,6 +16,7 @@ use super::fits::{self, NamedCurve};
 use super::{WIDEST, columns};
 use crate::plot::Selection;
 use crate::sentences::fitted_lines;
+use crate::sentences::slope_remark::SlopeRemark;
 use crate::tables::{cells, medians};
 
 /// The number of rows beyond which the table leaves out whole series.
@@ -38,13 +39,17 @@ pub enum Content {
 /// with `directory`.
 pub fn render(conclusions: &Conclusions<'_>, directory: &Path, width: usize) -> String {
     let selection = Selection::whole(conclusions);
-    measurements(
+    let mut text = measurements(
         conclusions,
         &selection,
         directory,
         width,
         Content::Explained,
-    ) + &super::block::for_report(conclusions, width)
+    );
+    text.extend(
+        SlopeRemark::in_report(conclusions).map(|remark| fits::slope_remark(&remark, width)),
+    );
+    text + &super::block::for_report(conclusions, width)
 }
 
 /// Like [`render`], without the result, and with the table and the fits of `selection`.

@@ -1,7 +1,7 @@
 //! The title and the footer of a figure with fitted lines. It has no subtitle, so that the charts get the room.
 
-use bench_sweep::analysis::Series;
 use bench_sweep::analysis::rounding::Rounded;
+use bench_sweep::analysis::{MetricDef, Series};
 
 use super::{LatencyPanel, Scales};
 use crate::plot::canvas::Canvas;
@@ -69,10 +69,10 @@ fn method(panels: &[LatencyPanel<'_>], page: Page) -> &'static str {
     }
 }
 
-/// Warns in a few words if the runs are too short for a line that is drawn.
+/// Warns in a few words if the runs are too short for the line of a median that is drawn.
 fn cut_off(panels: &[LatencyPanel<'_>], page: Page) -> &'static str {
     let is_cut_off = panels.iter().any(|panel| panel.curve.cut_off().is_some());
-    if is_cut_off && page.metrics.has_latency() {
+    if is_cut_off && page.metrics.allows(MetricDef::MEDIAN) {
         "the end of the run cuts off long latencies"
     } else {
         ""

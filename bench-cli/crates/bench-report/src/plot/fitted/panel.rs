@@ -153,9 +153,20 @@ impl<'a> LatencyPanel<'a> {
             .collect()
     }
 
+    /// Names the series, and counts its runs. If a range leaves runs out of the lines, only the others count.
     pub fn title(&self) -> String {
-        let total = self.records().count();
-        let correct = self.records().filter(|record| record.is_ok()).count();
+        let mut records: Vec<&RunRecord> = self.records().collect();
+        if let Some(fit) = self.shown_fits().find(|fit| fit.left_out() > 0) {
+            records.clone_from(&self.series.records);
+            records.retain(|record| {
+                self.series
+                    .x(record)
+                    .is_some_and(|x| fit.range().contains(&x))
+            });
+        }
+
+        let total = records.len();
+        let correct = records.iter().filter(|record| record.is_ok()).count();
         let runs = if correct == total {
             count(total, "run")
         } else {
@@ -425,11 +436,13 @@ impl<'a> LatencyPanel<'a> {
     /// Explains the hollow and the framed markers, if there are any.
     pub fn symbols_of_runs(&self) -> Vec<(KeySymbol, String)> {
         let mut entries = Vec::new();
-        if self
-            .quantiles
-            .iter()
-            .any(|&quantile| !self.hollow_points(quantile).is_empty())
-        {
+        let has_hollow_markers =
+            (self.quantiles.iter()).any(|&quantile| !self.hollow_points(quantile).is_empty());
+        if let Some(fit) = self.shown_fits().find(|fit| fit.left_out() > 0) {
+            let range = format!("{} {}", equation::range(fit), self.series.axis_unit());
+            let meaning = format!("not fitted (the fit covers {})", range.trim_end());
+            entries.push((KeySymbol::Hollow, meaning));
+        } else if has_hollow_markers {
             entries.push((KeySymbol::Hollow, "not fitted".to_owned()));
         }
         if self
@@ -449,18 +462,8 @@ impl<'a> LatencyPanel<'a> {
         }
     }
 
-    /// Says on which range the lines were fitted, if that leaves out runs.
-    pub fn fitted_range(&self) -> Option<String> {
-        if self.curve.lines().any(|(_, fit)| fit.left_out() > 0) {
-            equation::range_of_lines(self.curve)
-        } else {
-            None
-        }
-    }
-
     pub fn remarks(&self, scales: &Scales) -> Vec<String> {
-        let mut remarks = Vec::from_iter(self.fitted_range());
-        remarks.extend(self.outlier_remarks());
+        let mut remarks = Vec::from_iter(self.outlier_remarks());
         remarks.extend(scales.remarks());
         remarks
     }

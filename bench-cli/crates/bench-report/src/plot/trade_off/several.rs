@@ -3,7 +3,6 @@
 use anyhow::ensure;
 use bench_sweep::analysis::Series;
 use bench_sweep::record::{Quantile, RunRecord};
-use bench_sweep::spec::names::distinct;
 
 use super::grid::Grid;
 use super::group::Group;
@@ -262,8 +261,7 @@ fn add_shared_notes(
         }
     }
 
-    let mut remarks = distinct(panels.iter().filter_map(LatencyPanel::fitted_range));
-    remarks.extend(scales.remarks());
+    let mut remarks = Vec::from_iter(scales.remarks());
     remarks.extend(layout::lateness_notice(&Vec::from_iter(
         panels.iter().flat_map(LatencyPanel::records),
     )));

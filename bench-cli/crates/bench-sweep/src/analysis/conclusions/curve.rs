@@ -259,10 +259,9 @@ impl<'a> Curve<'a> {
         self.missing_lines[quantile as usize]
     }
 
-    /// Finds the fitted rows whose latencies the end of the run cuts off.
+    /// Finds the rows in the median's line whose latencies the end of the run cuts off.
     pub fn cut_off(&self) -> Option<CutOff> {
-        let (_, fit) = self.lines().next()?;
-        CutOff::find(&self.series, fit)
+        CutOff::find(self)
     }
 
     /// Iterates over the lines that could be fitted.

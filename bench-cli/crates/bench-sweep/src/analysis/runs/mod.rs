@@ -231,20 +231,21 @@ impl SweepRuns {
 
     /// Returns the stored range, unless `series` have another horizontal axis than the sweep's own.
     pub(super) fn fit_range_for(&self, series: &[Series<'_>]) -> FitRange {
-        if self.fit_range == FitRange::ALL {
-            return FitRange::ALL;
+        if self.fit_range != FitRange::ALL && self.has_axis_of(series) {
+            self.fit_range
+        } else {
+            FitRange::ALL
         }
+    }
 
+    /// Returns whether `series` have the sweep's own horizontal axis, on which it stores a range.
+    pub fn has_axis_of(&self, series: &[Series<'_>]) -> bool {
         let runs: Vec<&RunSpec> = self.rows().iter().map(|record| &record.run).collect();
         let own_axis = match self.spec.as_ref().and_then(|spec| spec.axis.as_ref()) {
             Some(axis) if !axis.has_words(&runs) => axis.clone(),
             _ => Parameter::default_axis(runs),
         };
-        if series.iter().all(|series| series.axis == own_axis) {
-            self.fit_range
-        } else {
-            FitRange::ALL
-        }
+        series.iter().all(|series| series.axis == own_axis)
     }
 
     /// Wraps rows that are all there is, such as those of a typed table.

@@ -1,11 +1,53 @@
-//! Warns of runs that lost nearly all values because their batch timeout was too long, or was read in another unit.
+//! Warns of runs that lost values because their batch timeout was too long, or was read in another unit.
 
 use bench_harness::plural::count;
+use bench_runner::options::engine::EngineKind;
 
 use super::{Subject, Warning};
 use crate::analysis::Series;
-use crate::record::{MaybeMissing as _, RunRecord};
-use crate::spec::Node;
+use crate::analysis::conclusions::Curve;
+use crate::analysis::cut_off::advised_recovery;
+use crate::record::{MaybeMissing as _, Quantile, RunRecord};
+use crate::spec::names::{distinct, first_names};
+use crate::spec::{Node, Parameter};
+
+/// The runs of a series that lack values at timeouts where the line of the max exceeds the recovery. The final reads
+/// come too early for the last values of such a run, even if the node is correct.
+#[derive(Clone, Debug)]
+pub struct LateRows<'a> {
+    pub runs: Vec<&'a RunRecord>,
+    /// The highest latency that the line predicts for them.
+    pub longest_ms: f64,
+}
+
+impl<'a> LateRows<'a> {
+    /// Returns `None` if any run has lost values that had enough time, since the node then has a bug.
+    pub fn find(curve: &Curve<'a>) -> Option<LateRows<'a>> {
+        let series = curve.series();
+        let line = curve.fit(Quantile::Max).ok()?.line;
+        if series.axis != Parameter::BatchTimeout {
+            return None;
+        }
+
+        let mut late = LateRows {
+            runs: Vec::new(),
+            longest_ms: 0.0,
+        };
+        for &record in series.records.iter().chain(curve.further()) {
+            // An overlong timeout has a warning of its own.
+            if !record.has_lost_values() || has_overlong_timeout(record) {
+                continue;
+            }
+            let predicted_ms = line.at(series.x(record)?);
+            if predicted_ms <= record.settings().recovery.as_millis() as f64 {
+                return None;
+            }
+            late.runs.push(record);
+            late.longest_ms = late.longest_ms.max(predicted_ms);
+        }
+        (!late.runs.is_empty()).then_some(late)
+    }
+}
 
 impl Warning {
     /// Warns if more than `share` of the runs both match `has_cause` and lost nearly all values. `why` is
@@ -40,6 +82,33 @@ impl Warning {
         let why = " because the batch timeout is not shorter than the run. Use shorter timeouts (a number without \
                    a unit is milliseconds) or a longer --time-limit";
         Warning::loss(series, timeout_outlasts_run, 0.0, why)
+    }
+
+    /// Warns that the values which some runs lack may only be [late](LateRows).
+    pub(super) fn short_recovery(curve: &Curve<'_>) -> Option<Warning> {
+        const MAX_NAMED: usize = 4;
+        let late = LateRows::find(curve)?;
+        let series = curve.series();
+        let first = late.runs[0];
+
+        let timeouts = distinct(late.runs.iter().map(|record| series.label(record)));
+        let other_engine = if first.run.engine == EngineKind::Maelstrom {
+            "--engine simulated "
+        } else {
+            ""
+        };
+        let text = format!(
+            "{}: the values missing at {} may only be late, since the line of the max exceeds the {} s before the \
+             final reads; to tell, sweep in a new folder with {other_engine}--recovery {}s",
+            series.name,
+            first_names(&timeouts, MAX_NAMED),
+            first.settings().recovery.as_secs_f64(),
+            advised_recovery(curve)?.as_secs()
+        );
+        Some(Warning {
+            subject: Subject::Loss,
+            text,
+        })
     }
 
     /// Warns if the node appears to read milliseconds as seconds. Such a node sends no batch before the run

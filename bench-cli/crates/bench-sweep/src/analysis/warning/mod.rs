@@ -15,8 +15,8 @@ use std::fmt;
 pub use self::ignored_timeout::ignores_timeout;
 use self::ignored_timeout::is_flat;
 #[doc(hidden)]
-pub use self::loss::has_overlong_timeout;
-use super::caveat::{self, Bend, Caveat};
+pub use self::loss::{LateRows, has_overlong_timeout};
+use super::caveat::{self, Caveat};
 use super::conclusions::Curve;
 use super::fit::{Fit, Fits};
 use super::series::Series;
@@ -57,6 +57,7 @@ impl Warning {
     ) -> Vec<Warning> {
         let mut warnings: Vec<Warning> = series.iter().filter_map(Warning::long_timeout).collect();
         warnings.extend(series.iter().filter_map(Warning::unit));
+        warnings.extend(curves.iter().filter_map(Warning::short_recovery));
         warnings.extend(Warning::of_nodes(series));
         warnings.extend(Warning::timing(measured));
         warnings.extend(Warning::mixed_engines(
@@ -114,23 +115,8 @@ impl Warning {
         let (quantile, text) = if let Some((quantile, fit)) =
             lines().find(|(_, fit)| fit.is_linear() == Some(false))
         {
-            let range = caveat::straight_part(&[Bend {
-                series,
-                quantile,
-                fit,
-            }]);
             let caveat = Caveat::of(series, quantile, fit)?;
-            let text = match (range, caveat.largest_miss()) {
-                (Some(range), Some(miss)) => {
-                    format!(
-                        "not linear ({miss}); try --fit-range {}..{}",
-                        range.start(),
-                        range.end()
-                    )
-                }
-                _ => caveat.with_advice(series),
-            };
-            (quantile, text)
+            (quantile, caveat.with_advice(series))
         } else {
             let (quantile, Fit { robust, .. }) = lines().find(|(_, fit)| {
                 fit.robust_disagrees() && fit.slope_without_outliers().is_none()

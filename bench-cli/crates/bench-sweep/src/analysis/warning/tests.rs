@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use super::*;
-use crate::examples::{example, late, of_program, with_max};
+use crate::examples::{example, failed, late, of_program, with_max};
 use crate::record::Status;
 use crate::record::{Quantile, RunRecord};
 use crate::spec::Node;
@@ -30,6 +30,26 @@ fn a_straight_line_needs_no_warning() {
 }
 
 #[test]
+fn values_are_called_late_only_where_the_max_exceeds_the_recovery_and_none_are_lost_elsewhere() {
+    let is_late = |lost_at: &[u64]| {
+        let mut records = Vec::new();
+        for timeout in [1000, 1500, 1900] {
+            records.extend([1, 2].map(|run| with_max(timeout, run, 5 * timeout)));
+        }
+        records.extend(
+            lost_at
+                .iter()
+                .map(|&timeout| failed(timeout, 3, Status::LostValues)),
+        );
+        let warnings = messages(&records).join("\n");
+        warnings.contains("at 2500 ms may only be late") && warnings.contains("--recovery 30s")
+    };
+    assert!(is_late(&[2500]));
+    assert!(!is_late(&[1500, 2500]));
+    assert!(!is_late(&[1950]));
+}
+
+#[test]
 fn outliers_are_named_only_if_they_are_fitted() {
     let mut records = swept(|timeout| timeout + 200);
     records.extend([with_max(50, 4, 7000), with_max(100, 4, 9000)]);
@@ -54,10 +74,7 @@ fn a_bend_is_reported_where_the_line_is_furthest_off() {
         }
     }));
     assert!(
-        warnings
-            == [
-                "hub, max: not linear (at 400 ms: mean 605 ms, fitted 1086 ms); try --fit-range 50..400"
-            ],
+        warnings == ["hub, max: not linear below 600 ms (at 400 ms: mean 605 ms, fitted 1086 ms)"],
         "{warnings:?}"
     );
 }

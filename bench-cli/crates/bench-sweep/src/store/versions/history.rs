@@ -11,6 +11,7 @@ use crate::spec::SweepSpec;
 use crate::spec::compatibility::differences;
 use crate::spec::description::SourceTable;
 use crate::spec::file::SPEC_FILE;
+use crate::spec::parameter::RUN_LENGTH;
 use crate::store::code::{Code, Sameness};
 use crate::store::folder::{self, has_runs};
 
@@ -90,6 +91,12 @@ impl History {
         (history.archives, history.earlier) = std::mem::take(&mut history.earlier)
             .into_iter()
             .partition(|member| Version::is_archive_in(&member.folder));
+        // Longer runs give other figures for the same code, so they have a line of versions of their own.
+        if let Some(spec) = &spec {
+            history.earlier.retain(|member| {
+                member.is_moved_aside || !differ_only_in_length(&member.spec, spec)
+            });
+        }
         // The user may name any version, and means those before it.
         if let Some(version) = version.filter(|version| {
             is_numbered(&file_name(&history.latest), version.number) || version.series.is_none()
@@ -375,6 +382,13 @@ pub(super) fn is_numbered(name: &str, number: Option<u64>) -> bool {
 
 fn order(version: &Version) -> (Option<i64>, Option<u64>) {
     (version.latest_since_us, version.number)
+}
+
+/// Returns whether two sweeps have runs of different lengths, and are otherwise alike, apart from the engine.
+pub fn differ_only_in_length(a: &SweepSpec, b: &SweepSpec) -> bool {
+    let mut names = settings_that_differ(a, b);
+    names.retain(|name| name != "engine");
+    !names.is_empty() && names.iter().all(|name| RUN_LENGTH.contains(&name.as_str()))
 }
 
 fn is_same_program(a: &SweepSpec, b: &SweepSpec) -> bool {
