@@ -35,9 +35,12 @@ QUICK := $(ONE_BUILD) $(CARGO) run --profile $(PROFILE) --locked $(if $(filter d
 # The tutorial's tree beside the default strategy, unless SWEEP_FLAGS chooses the node.
 STRATEGIES := $(if $(filter --strateg% --bin% --spec% --node-args% strategy=%,$(SWEEP_FLAGS)),,--strategy tree,hub)
 
+# The lines bend at shorter timeouts. Those rows are measured all the same.
+STRAIGHT_RANGE := --fit-range 300..
+
 .PHONY: sweep
 sweep: ## Sweep the bundled node's batch timeout: CSV, plots and a report
-	$(QUICK) sweep $(if $(OUT),--out $(OUT)) $(STRATEGIES) $(SWEEP_FLAGS)
+	$(QUICK) sweep $(if $(OUT),--out $(OUT)) $(STRATEGIES) $(if $(OUT)$(SWEEP_FLAGS),$(SWEEP_FLAGS),$(STRAIGHT_RANGE))
 
 TUTORIAL := $(or $(OUT),results/tutorial-$(shell date +%Y%m%d-%H%M%S)/ours)
 
