@@ -5,11 +5,11 @@ use std::path::Path;
 
 use bench_report::formats::html::index::Listed;
 use bench_sweep::campaign::sweep::{CSV_FILE, RUNS_FOLDER, StoredSweep};
-use bench_sweep::record::csv_file;
 use bench_sweep::record::distribution::LATENCIES_FILE;
+use bench_sweep::record::{RunRecord, csv_file};
 use bench_sweep::spec::file::SPEC_FILE;
 use bench_sweep::store::folder::spec_in;
-use bench_sweep::store::{LEFTOVERS_FOLDER, extension};
+use bench_sweep::store::{LEFTOVERS_FOLDER, SweepFolder};
 
 use crate::cli::output::artifacts::{REPORT, SUMMARY};
 
@@ -21,6 +21,15 @@ pub(super) fn below(root: &Path) -> Vec<Listed> {
     let mut entries = Vec::new();
     search(root, Path::new(""), MAX_DEPTH, &mut entries);
     entries
+}
+
+/// Counts the `rows` of the sweep in `folder`, and the runs that it still lacks.
+fn count_planned(folder: &Path, rows: &[RunRecord]) -> Option<usize> {
+    let spec = spec_in(folder).ok()??;
+    match SweepFolder::open(folder).partial_plan(&spec) {
+        Ok(Some(plan)) => Some(rows.len() + plan.pending(rows).ok()?.len()),
+        _ => Some(spec.run_count()),
+    }
 }
 
 fn search(root: &Path, relative: &Path, depth: usize, entries: &mut Vec<Listed>) {
@@ -35,12 +44,7 @@ fn search(root: &Path, relative: &Path, depth: usize, entries: &mut Vec<Listed>)
         } else {
             StoredSweep::rows(&csv).map(|sweep| sweep.records)
         };
-        let planned = match (extension::read(&folder), &records) {
-            (Ok(Some(asked)), Ok(records)) => extension::missing_runs(&asked, records)
-                .ok()
-                .map(|missing| records.len() + missing),
-            _ => spec_in(&folder).ok().flatten().map(|spec| spec.run_count()),
-        };
+        let planned = count_planned(&folder, records.as_deref().unwrap_or_default());
         // The files that the index page links to.
         let files = [REPORT, SUMMARY, CSV_FILE, LATENCIES_FILE, SPEC_FILE];
         entries.push(Listed {

@@ -30,19 +30,8 @@ pub(super) fn run(sweep: &LocalSweep, args: &SweepArgs) -> anyhow::Result<ExitCo
     } = sweep;
     sweep::validate_without_engine(spec, options)?;
     artifacts::ensure_no_foreign_files(&options.directory)?;
-    let mut left =
-        sweep::pending_runs(spec, options).map_err(|error| with_restart(error, commands))?;
-    if let Some(left) = left.as_mut().filter(|_| !sweep.other_rows.is_empty()) {
-        let rows = StoredSweep::rows(&options.directory)?.records;
-        let ended = sweep::ended_runs(&rows, options.existing == Existing::RetryFailed);
-        left.extend(
-            sweep
-                .other_rows
-                .iter()
-                .filter(|run| !ended.contains_key(&run.identity()))
-                .cloned(),
-        );
-    }
+    let left = sweep::pending_after(spec, sweep.plan_change.as_ref(), options)
+        .map_err(|error| with_restart(error, commands))?;
     let request = sweep.request(args)?;
     if options.shard.is_some() || !request.has_runs_beyond_grid() {
         return print_plan(spec, left, None, options);

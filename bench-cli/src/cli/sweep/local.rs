@@ -1,16 +1,17 @@
 //! A sweep, or one of its shards, that this process executes.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use bench_runner::errln;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::shell;
 use bench_runner::options::usage::random_seed;
 use bench_runner::output::terminal;
+use bench_sweep::analysis::grid_plan::PlanChange;
 use bench_sweep::campaign::sweep::{self, End, Ended, Existing, Options, SweepResult};
 use bench_sweep::spec::description::Description;
 use bench_sweep::spec::parameter::BATCH_TIMEOUT;
-use bench_sweep::store::extension::{self, TypedGrid};
+use bench_sweep::store::shrink::DroppedTimeouts;
 use bench_sweep::store::versions::{History, Lock, Version};
 use bench_sweep::store::{SweepFolder, folder};
 
@@ -23,12 +24,12 @@ use bench_sweep::campaign::sweep::succession::ignored_parameter;
 
 use bench_sweep::spec::defaults::{Inheritance, includes_default_timeouts};
 use bench_sweep::spec::shard::Shard;
-use bench_sweep::spec::{Node, Parameter, RunSpec, SweepSpec};
+use bench_sweep::spec::{Node, Parameter, SweepSpec};
 use bench_sweep::supervise::stop::Stop;
 
 use super::narration::Narration;
 use super::shard::ShardChoice;
-use super::{SweepArgs, done, shrink, versions};
+use super::{SweepArgs, done, grid_plan, shrink, versions};
 use crate::cli::flags::engine::EngineReason;
 use crate::cli::flags::limits::LimitArgs;
 use crate::cli::flags::resolve::{ResolvedFlags, Resolver};
@@ -48,8 +49,8 @@ const SHARD_SEED: u64 = 1;
 /// What the flags of `sweep` ask for.
 pub(super) struct LocalSweep {
     pub spec: SweepSpec,
-    /// See [`SweepRequest::other_rows`].
-    pub other_rows: Vec<RunSpec>,
+    /// See [`SweepRequest::plan_change`].
+    pub plan_change: Option<PlanChange>,
     pub options: Options,
     pub commands: Commands,
     /// The folder of the whole sweep, of which a shard has a subfolder.
@@ -107,6 +108,20 @@ impl OutputFolder {
         may_move.then(|| History::read(&self.whole, args.place.given(), None))
     }
 
+    /// Reads what the stored sweep supplies to the command, apart from the `dropped` timeouts.
+    fn read_resumed(
+        &self,
+        args: &SweepArgs,
+        dropped: Option<&DroppedTimeouts>,
+    ) -> anyhow::Result<Resumed> {
+        let folders = [self.directory.as_path(), &self.whole];
+        let mut resumed = args.read_resumed(&folders, self.movable_versions(args))?;
+        if let (Some(dropped), Some(defaults)) = (dropped, &mut resumed.defaults) {
+            dropped.remove_from_defaults(defaults);
+        }
+        Ok(resumed)
+    }
+
     /// Returns the commands to suggest if the sweep of `spec` ends early, or is refused.
     fn commands(&self, args: &SweepArgs, spec: &SweepSpec, inheritance: &Inheritance) -> Commands {
         let mut inherited = inheritance.taken_words();
@@ -141,51 +156,29 @@ impl LocalSweep {
     pub fn new(args: &SweepArgs) -> anyhow::Result<LocalSweep> {
         // The lock comes first, so that no other command moves or changes the stored sweep after it has been read.
         let output = OutputFolder::lock(args)?;
-        let movable_versions = output.movable_versions(args);
         let mut dropped = shrink::find_dropped(args, &output.whole)?;
+        let resumed = output.read_resumed(args, dropped.as_ref())?;
 
-        let mut resumed =
-            args.read_resumed(&[&output.directory, &output.whole], movable_versions)?;
-        if let (Some(dropped), Some(defaults)) = (&dropped, &mut resumed.defaults) {
-            dropped.remove_from_defaults(defaults);
-        }
         let flags = resolve_flags(args, &resumed)?;
         let inheritance = flags.inheritance.clone();
-        let mut spec = args
-            .description
-            .complete(&flags.description, output.default_seed())?;
-        if let Some(dropped) = &dropped {
-            shrink::leave_out(dropped, args, &mut spec)?;
-        }
+        let mut spec = complete_spec(args, &flags, dropped.as_ref(), &output)?;
         let (mut options, engine_reason) = prepare_node(args, flags, &mut spec, &output)?;
 
         // Folders change last, so that a command that fails before this point leaves the stored sweep as it is.
         if let Some(history) = &resumed.history
             && versions::make_way(history, args, &mut spec, &mut options, &inheritance)?
         {
-            // A version that has come back may have the timeouts too.
-            let is_restored = folder::spec_in(&options.directory)?.is_some() && !args.dry_run;
-            dropped = if is_restored {
-                shrink::find_dropped(args, &options.directory)?
-            } else {
-                None
-            };
+            dropped = shrink::find_dropped_in_restored(args, &options.directory)?;
         }
         let commands = output.commands(args, &spec, &inheritance);
-        let mut other_rows = Vec::new();
-        if output.shard.is_none() && options.existing != Existing::Replace {
-            shrink::execute(args, dropped.as_ref(), &spec, &options)?;
-            if let Some(typed) = typed_grid(args, &output.whole)? {
-                other_rows = extension::keep_to_plan(&options.directory, &mut spec, &typed)?;
-            }
-        }
-        let (version, earlier) = read_versions(args, &spec, &options, &output).unzip();
-
         options.shard = output.shard;
+        let plan_change = grid_plan::update(args, dropped.as_ref(), &spec, &options)?;
+
+        let (version, earlier) = read_versions(args, &spec, &options, &output).unzip();
         Ok(LocalSweep {
             commands,
             spec,
-            other_rows,
+            plan_change,
             options,
             whole: output.whole,
             engine_reason,
@@ -228,17 +221,20 @@ impl LocalSweep {
             ));
         }
 
-        if let Some(sampled) = self.spec.sampled() {
+        let runs =
+            (self.plan_change.as_ref()).map_or(self.spec.run_count(), |change| change.wanted.len());
+        // A command that resumes several samples has more than the last one.
+        if let Some(sampled) = self.spec.sampled()
+            && runs == self.spec.run_count()
+        {
             screen.note(&format!("sample: {sampled}"));
         }
         match self.options.shard {
             // Rewriting a live report after each run would load a shared file system.
             Some(_) => screen,
-            None => screen.with_report(LiveReport::new(
-                &self.options.directory,
-                &args.limits,
-                self.spec.run_count(),
-            )),
+            None => {
+                screen.with_report(LiveReport::new(&self.options.directory, &args.limits, runs))
+            }
         }
     }
 
@@ -257,7 +253,7 @@ impl LocalSweep {
         }
 
         let mut request = answer::request(spec, args.limits.for_spec(spec)?, planning, options)?;
-        request.other_rows.clone_from(&self.other_rows);
+        request.plan_change.clone_from(&self.plan_change);
         request.proves_as_written |= args.fail_if.judges_unpatched();
         if let Some(earlier) = &self.earlier
             && !folder::has_rows(&options.directory)
@@ -377,23 +373,20 @@ fn resolve_flags(args: &SweepArgs, resumed: &Resumed) -> anyhow::Result<Resolved
     Ok(flags)
 }
 
-/// Returns what the flags say about the grid, or `None` if they ask for a grid of their own.
-fn typed_grid(args: &SweepArgs, folder: &Path) -> anyhow::Result<Option<TypedGrid>> {
-    let description = &args.description;
-    let flags = description
-        .flags(&args.settings, &args.limits, &args.build)?
-        .file;
-    // A sweep's own `sweep.toml` only names its node.
-    let is_own_spec = description
-        .spec_folder()
-        .is_some_and(|named| named.canonicalize().ok() == folder.canonicalize().ok());
-    if args.answer_only || flags.sample.is_some() || description.has_spec() && !is_own_spec {
-        return Ok(None);
+/// Gives the `flags` their defaults, and leaves out the `dropped` timeouts.
+fn complete_spec(
+    args: &SweepArgs,
+    flags: &ResolvedFlags,
+    dropped: Option<&DroppedTimeouts>,
+    output: &OutputFolder,
+) -> anyhow::Result<SweepSpec> {
+    let mut spec = args
+        .description
+        .complete(&flags.description, output.default_seed())?;
+    if let Some(dropped) = dropped {
+        shrink::leave_out(dropped, args, &mut spec)?;
     }
-    Ok(Some(TypedGrid {
-        parameters: flags.parameters.into_keys().collect(),
-        runs: flags.repetitions,
-    }))
+    Ok(spec)
 }
 
 /// Runs the build command of `--spec`, and checks whether the node can be simulated, which may change the engine of

@@ -2,6 +2,7 @@
 
 pub(super) mod derived;
 mod dry_run;
+mod grid_plan;
 mod help;
 mod local;
 mod narration;

@@ -1,4 +1,4 @@
-//! Makes a stored sweep smaller if the command asks for less, and says so.
+//! Carries out `--drop-timeout`, and offers it if a list leaves out measured timeouts.
 
 use std::path::Path;
 
@@ -6,12 +6,10 @@ use anyhow::ensure;
 use bench_harness::plural::count;
 use bench_runner::errln;
 use bench_runner::options::usage::UsageError;
-use bench_sweep::campaign::sweep::{self, Existing, Options};
+use bench_sweep::campaign::sweep::{Existing, Options};
 use bench_sweep::spec::{SweepSpec, command};
 use bench_sweep::store::folder;
-use bench_sweep::store::shrink::{
-    Cancellation, DroppedTimeouts, is_selection, left_out_timeouts, note_list,
-};
+use bench_sweep::store::shrink::{DroppedTimeouts, is_selection, left_out_timeouts};
 use bench_sweep::store::versions::History;
 
 use super::{SweepArgs, versions};
@@ -45,6 +43,18 @@ pub(super) fn find_dropped(
     DroppedTimeouts::find(directory, selection).map(Some)
 }
 
+/// Like [`find_dropped`], after the sweep in `directory` has moved aside. A version that has come back in its place may
+/// have the timeouts too.
+pub(super) fn find_dropped_in_restored(
+    args: &SweepArgs,
+    directory: &Path,
+) -> anyhow::Result<Option<DroppedTimeouts>> {
+    if args.dry_run || folder::spec_in(directory)?.is_none() {
+        return Ok(None);
+    }
+    find_dropped(args, directory)
+}
+
 /// Removes the `dropped` timeouts from the `spec` of the command, which may have got them from `--spec`.
 pub(super) fn leave_out(
     dropped: &DroppedTimeouts,
@@ -63,62 +73,10 @@ pub(super) fn leave_out(
     Ok(())
 }
 
-/// Drops the `dropped` timeouts, and cancels the planned runs that the command no longer asks for.
-pub(super) fn execute(
-    args: &SweepArgs,
-    dropped: Option<&DroppedTimeouts>,
-    spec: &SweepSpec,
-    options: &Options,
-) -> anyhow::Result<()> {
-    let directory = &options.directory;
-    let has_typed_runs = args.description.repetitions.is_some();
-    let has_typed_timeouts = args.description.has_timeouts();
-    let may_shrink = dropped.is_some() || has_typed_runs || has_typed_timeouts;
-    if !may_shrink || folder::spec_in(directory)?.is_none() {
-        return Ok(());
-    }
-    // A command that is about to be refused changes nothing.
-    if sweep::validate_without_engine(spec, options).is_err()
-        || sweep::pending_runs(spec, options).is_err()
-    {
-        return Ok(());
-    }
-
-    if let Some(dropped) = dropped {
-        drop_timeouts(args, dropped, spec, directory)?;
-    }
-    let selects_timeouts = has_typed_timeouts && is_selection(directory, spec)?;
-    if let Some(cancellation) =
-        Cancellation::find(directory, spec, has_typed_runs, selects_timeouts)?
-    {
-        cancel(args, cancellation, directory)?;
-    }
-    if has_typed_timeouts && !args.dry_run {
-        note_list(directory, spec)?;
-    }
-    Ok(())
-}
-
-fn cancel(args: &SweepArgs, cancellation: Cancellation, directory: &Path) -> anyhow::Result<()> {
-    let runs = count(cancellation.runs, "planned run");
-    if args.dry_run {
-        errln!("{runs} would be cancelled");
-        return Ok(());
-    }
-
-    let restoring = command::asking_for(&cancellation.earlier_plan, directory);
-    cancellation.execute(directory)?;
-    errln!(
-        "Cancelled {runs} that this command no longer asks for. The finished runs stay. To make the others after all:\n  {}",
-        invocation::as_typed(&restoring, None)
-    );
-    Ok(())
-}
-
-fn drop_timeouts(
+/// Takes the `dropped` timeouts out of the sweep in `directory`, and says so.
+pub(super) fn drop_timeouts(
     args: &SweepArgs,
     dropped: &DroppedTimeouts,
-    spec: &SweepSpec,
     directory: &Path,
 ) -> anyhow::Result<()> {
     let history = History::read(directory, args.place.given(), None);
@@ -129,7 +87,7 @@ fn drop_timeouts(
             history.next_folder().display()
         );
     } else {
-        let copy = dropped.execute(&history, spec.grid.repetitions, artifacts::is_own)?;
+        let copy = dropped.execute(&history, artifacts::is_own)?;
         errln!(
             "Dropped {what}. The sweep as it was before is now {}",
             copy.display()

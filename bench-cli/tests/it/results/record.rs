@@ -247,3 +247,32 @@ fn assert_resumes_unchanged(place: &Place, record: &[String; 3]) {
     let copy = assert_copy_agrees(place, "out");
     assert_copy_resumes(place, "out", &copy);
 }
+
+#[test]
+fn an_unfinished_extension_of_9789f61d_is_read_as_it_is_and_resumes_also_in_a_clone() {
+    let place = &unpack("extension-9789f61d.tar.gz");
+    let record = read_record(place, "out");
+    fs::create_dir(place.path("clone")).unwrap();
+    for (name, text) in RECORD.iter().zip(&record) {
+        fs::write(place.path("clone").join(name), text).unwrap();
+    }
+
+    for folder in ["out", "clone"] {
+        let gate = format!("plot {folder} --fail-if msgs_per_op>100");
+        let (gate_status, screen) = status_and_screen(place, &gate);
+        assert!(
+            gate_status == 4 && screen.contains("12 of 68 runs"),
+            "{screen}"
+        );
+        assert_eq!(read_record(place, folder), record);
+        assert_eq!(
+            place.path(folder).join("extension.toml").exists(),
+            folder == "out"
+        );
+
+        assert_eq!(status(place, &format!("sweep --out {folder}")), 0);
+        assert_eq!(records(&place.path(folder)).len(), 8 + 60);
+        assert_eq!(status(place, &gate), 0);
+        assert!(!place.path(folder).join("extension.toml").exists());
+    }
+}

@@ -69,10 +69,8 @@ fn slow_a_conflict_marker_in_any_file_is_named_or_changes_nothing() {
             names.push(entry.file_name().into_string().unwrap());
         }
     }
-    assert!(
-        names.iter().any(|name| name == "extension.toml"),
-        "{names:?}"
-    );
+    let description = fs::read_to_string(place.path("results/mine/sweep.toml")).unwrap();
+    assert!(description.contains("[attempts.plan]"), "{description}");
 
     for name in names {
         let copy = Place::new();

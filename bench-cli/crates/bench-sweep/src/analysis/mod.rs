@@ -50,6 +50,8 @@ pub mod cut_off;
 pub mod effects;
 pub mod fit;
 mod goal;
+#[doc(hidden)]
+pub mod grid_plan;
 pub(crate) mod lateness;
 pub mod metric;
 mod metric_table;

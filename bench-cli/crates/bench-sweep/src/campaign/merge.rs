@@ -22,7 +22,6 @@ use crate::spec::file::SPEC_FILE;
 use crate::spec::shard::Shard;
 use crate::spec::{Names, Node, RunSpec, SweepSpec};
 use crate::store::attempts_table::{self, AttemptsTable};
-use crate::store::extension;
 use crate::store::folder::{
     add_distributions, build_in, files_in, relocate_log, spec_in, write_spec,
 };
@@ -182,9 +181,8 @@ pub fn merge_reporting(
     let earlier_attempts_table = if replace {
         None
     } else {
-        AttemptsTable::read(out)?
+        AttemptsTable::with_plan(AttemptsTable::read(out)?, None)?
     };
-    extension::replace(out, None)?;
     write_spec(
         out,
         &spec,

@@ -32,6 +32,7 @@ pub(crate) const EARLIER_IGNORE_FILES: [&str; 3] = [
      /.gitignore\n/.written\n/report.html\n/summary.md\n/summary.csv\n/fits.csv\n/*.svg\n/*.png\n",
 ];
 
+pub mod extension;
 pub(crate) mod versions;
 
 /// Returns whether an earlier release has finished `sweep`, for which `plan` would only gather more evidence.

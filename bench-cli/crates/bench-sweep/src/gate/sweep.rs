@@ -9,6 +9,7 @@ use bench_runner::options::usage::PROGRAM;
 
 use super::{Checks, Command, MAX_NAMED};
 use crate::analysis::SweepRuns;
+use crate::analysis::grid_plan::GridPlan;
 use crate::analysis::plan::SkipReason;
 use crate::analysis::runs::{RunCount, Searcher};
 use crate::analysis::series::{Point, Series};
@@ -19,7 +20,7 @@ use crate::spec::description::Build;
 use crate::spec::names::first_names;
 use crate::spec::shard::Shard;
 use crate::spec::{Parameter, RunSpec, SweepSpec, command};
-use crate::store::extension;
+use crate::store::SweepFolder;
 use crate::store::folder::{SHARDS_FOLDER, StoredSweep, build_in, free_folder_beside};
 use crate::store::origin::Origin;
 
@@ -86,12 +87,10 @@ impl<'a> GatedSweep<'a> {
             .ok()
             .filter(|_| gated.start.is_some());
         gated.folder = absolute.unwrap_or_else(|| folder.to_owned());
-        // If one of these two files cannot be read, all runs of `sweep.toml` are required.
         let shard = Origin::read(folder)
             .ok()
             .flatten()
             .and_then(|origin| origin.shard);
-        let extension = extension::read(folder).ok().flatten();
         gated.progress = match shard {
             Some(shard) if shard.count() > 1 => Progress::Shard(shard),
             // By design, `tune` runs only some of the grid.
@@ -102,7 +101,7 @@ impl<'a> GatedSweep<'a> {
             }
             _ if runs.missing_data.skip_reason.is_some() => Progress::Finished,
             _ => gated
-                .progress_of(spec, extension.as_ref())
+                .progress_of(spec, folder)
                 .unwrap_or(Progress::Unknown { is_torn: false }),
         };
         gated
@@ -190,24 +189,17 @@ impl<'a> GatedSweep<'a> {
         ))
     }
 
-    fn progress_of(
-        &self,
-        spec: &SweepSpec,
-        extension: Option<&SweepSpec>,
-    ) -> anyhow::Result<Progress> {
-        let Some(RunCount { done, planned }) =
-            extension::unfinished(spec, extension, self.records)?
-        else {
+    fn progress_of(&self, spec: &SweepSpec, folder: &Path) -> anyhow::Result<Progress> {
+        // If the plan cannot be read, all runs of `sweep.toml` are required.
+        let plan =
+            (SweepFolder::open(folder).plan(spec)).or_else(|_| GridPlan::whole_grid(spec))?;
+        let Some(RunCount { done, planned }) = plan.unfinished(self.records)? else {
             return Ok(Progress::Finished);
-        };
-        let command = match extension {
-            Some(extension) => self.command(extension),
-            None => self.with_flags(""),
         };
         Ok(Progress::Unfinished(Unfinished {
             done,
             planned,
-            command,
+            command: self.with_flags(""),
         }))
     }
 

@@ -300,6 +300,13 @@ impl RunRecord {
                 .is_some_and(|metrics| metrics.lost_count.known() > Some(0))
     }
 
+    /// Returns whether resuming skips this run. A run in which the node failed is repeated only if `retry_failed`
+    /// is set. A run that failed for another reason is always repeated.
+    pub(crate) fn is_final(&self, retry_failed: bool) -> bool {
+        let is_storm = self.storm().is_some() && !self.was_cut_short();
+        self.is_ok() || (self.is_result() || is_storm) && !retry_failed
+    }
+
     /// Says why the run failed, and where its log is if its sweep is in `folder`.
     #[doc(hidden)]
     pub fn reason_and_log(&self, folder: &Path) -> String {

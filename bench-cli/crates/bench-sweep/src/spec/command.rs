@@ -231,16 +231,19 @@ pub fn resume(stored: Option<&SweepSpec>, folder: &Path) -> String {
     shell::join(&resume_words(stored, folder))
 }
 
-/// Returns the command that asks the sweep in `folder` for all runs of `plan`, which is a part of it.
+/// Returns the command that asks the `stored` sweep in `folder` for all runs of `request`.
 #[doc(hidden)]
-pub fn asking_for(plan: &SweepSpec, folder: &Path) -> String {
-    let mut words = resume_words(Some(plan), folder);
-    for (parameter, values) in plan.grid.own_first() {
-        if values.len() > 1 || *parameter == Parameter::BatchTimeout {
+pub fn asking_for(request: &Grid, stored: &SweepSpec, folder: &Path) -> String {
+    let mut words = resume_words(Some(stored), folder);
+    for (parameter, values) in request.own_first() {
+        if stored.grid.values(parameter).len() > 1 || *parameter == Parameter::BatchTimeout {
             words.extend(parameter_flag(parameter, &list(values)));
         }
     }
-    words.extend(["--runs".to_owned(), plan.grid.repetitions.to_string()]);
+    if let Some(sample) = request.sample {
+        words.extend(["--sample".to_owned(), sample.to_string()]);
+    }
+    words.extend(["--runs".to_owned(), request.repetitions.to_string()]);
     shell::join(&words)
 }
 

@@ -24,7 +24,7 @@ pub(crate) fn covering(before: &SweepSpec, now: SweepSpec) -> SweepSpec {
     // A sample of the same grid includes every smaller one. Other values give another sample, which must therefore
     // grow until it has the configurations of both.
     if before.grid.axes == now.grid.axes {
-        return now;
+        return whole;
     }
     whole.with_sample_including(&[before, &now]).unwrap_or(now)
 }

@@ -45,4 +45,5 @@ pub use run::RunSpec;
 pub use sweep::{Grid, SweepSpec};
 
 /// The maximum number of runs in a sweep. A larger sweep is probably a typo, and would not fit in memory.
-pub(crate) const MAX_RUNS: usize = 1_000_000;
+#[doc(hidden)]
+pub const MAX_RUNS: usize = 1_000_000;

@@ -11,9 +11,11 @@ use bench_runner::text;
 use serde::{Deserialize, Serialize};
 
 use super::folder::{CSV_FILE, read_toml, relocate_log, replace_file};
+use super::stored_plan::StoredPlan;
 use super::{Index, SweepFolder, manifest};
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::is_tried_with_partitions;
+use crate::analysis::grid_plan::GridPlan;
 use crate::analysis::plan::SkipReason;
 use crate::analysis::proof::Blame;
 use crate::analysis::runs::{
@@ -54,6 +56,7 @@ pub(crate) struct AttemptsTable {
     /// The correct runs of `confirm` that have missed a limit.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     missed: Vec<Entry>,
+    pub plan: Option<StoredPlan>,
     pub record: Option<Index>,
 }
 
@@ -103,6 +106,19 @@ impl AttemptsTable {
     pub fn read(folder: &Path) -> anyhow::Result<Option<AttemptsTable>> {
         Ok(read_toml(&folder.join(SPEC_FILE))?
             .and_then(|file: InSpecFile<AttemptsTable>| file.attempts))
+    }
+
+    /// Returns `table` with `plan` in place of its own. `None` stands for the whole grid.
+    pub fn with_plan(
+        table: Option<AttemptsTable>,
+        plan: Option<&GridPlan>,
+    ) -> anyhow::Result<Option<AttemptsTable>> {
+        let plan = plan.map(StoredPlan::new).transpose()?.flatten();
+        let is_needed = table.is_some() || plan.is_some();
+        Ok(is_needed.then(|| AttemptsTable {
+            plan,
+            ..table.unwrap_or_default()
+        }))
     }
 
     pub fn attempts(&self) -> anyhow::Result<Vec<StoredAttempt>> {
@@ -167,6 +183,7 @@ impl AttemptsTable {
             replaced: attempts::replaced_count(runs.grid())
                 .saturating_sub(runs.missing_data.unknown_attempts),
             files: list_files(folder),
+            plan: stored.plan,
             record: stored.record,
             failed,
             missed: runs

@@ -8,7 +8,7 @@ use bench_source::Source;
 use super::attempts_table::AttemptsTable;
 use super::versions::History;
 use super::versions::history::has_measured_source;
-use super::{extension, folder, locality, todays_code};
+use super::{SweepFolder, folder, locality, todays_code};
 use crate::spec::Node;
 use crate::spec::backend::Backend;
 use crate::spec::defaults::{CodeChange, StoredDefaults};
@@ -25,9 +25,11 @@ impl StoredDefaults {
         };
         ensure_spec_is_not_empty(folder)?;
         // `sweep.toml` covers the runs of all commands, which may be more than any of them has asked for.
-        if let Some((plan, whole)) = extension::read(folder)?.zip(folder::spec_in(folder)?) {
-            description.file.repetitions = Some(extension::default_runs(folder, &whole, &plan)?);
-            description.file.sample = plan.grid.sample;
+        if let Some(whole) = folder::spec_in(folder)?
+            && let Some(plan) = SweepFolder::open(folder).partial_plan(&whole)?
+        {
+            description.file.repetitions = Some(plan.default_runs());
+            description.file.sample = plan.sample;
         }
 
         let file = &description.file;

@@ -19,6 +19,7 @@ use super::code::Code;
 use super::receipts::RECEIPTS_FILE;
 use super::versions::{IsReport, VERSION_FILE};
 use super::{SESSION_FILE, SweepFolder, add_recorded_figures, locality, removal, series_names};
+use crate::analysis::grid_plan::GridPlan;
 use crate::analysis::plan::SkipReason;
 use crate::analysis::runs::{Check, NodeVariant};
 use crate::analysis::{FitRange, SweepRuns};
@@ -36,7 +37,7 @@ use crate::spec::{SweepSpec, command};
 
 /// The file that records which build and shard produced a folder's runs.
 pub const ORIGIN_FILE: &str = "origin.toml";
-/// The file that records which runs were asked for when a sweep was extended.
+/// The file in which earlier releases recorded the last request of an extended sweep.
 pub(crate) const EXTENSION_FILE: &str = "extension.toml";
 /// The file that has a digest of each file of the node's source.
 pub(crate) const SOURCE_FILE: &str = "source.toml";
@@ -453,7 +454,8 @@ pub fn free_folder_beside(folder: &Path) -> PathBuf {
 }
 
 /// Reads the records in `folder`. A sweep that was stopped before its first run ended has none.
-pub(crate) fn records_in(folder: &Path) -> anyhow::Result<Vec<RunRecord>> {
+#[doc(hidden)]
+pub fn records_in(folder: &Path) -> anyhow::Result<Vec<RunRecord>> {
     Ok(if has_rows(folder) {
         StoredSweep::read(folder)?.records
     } else {
@@ -626,23 +628,21 @@ pub(crate) fn write_spec(
         SpecFile::from(spec).to_toml()?,
         build.to_toml()?
     );
-    replace_file(&path, &text)
+    replace_file(&path, &text)?;
+
+    // `sweep.toml` has the plan now.
+    removal::remove_entry(&folder.join(EXTENSION_FILE))
 }
 
-/// Replaces the grid in `sweep.toml`, and the extension, and keeps all else that the file stores.
-pub(crate) fn replace_plan(
-    folder: &Path,
-    whole: &SweepSpec,
-    asked: Option<&SweepSpec>,
-) -> anyhow::Result<()> {
+/// Replaces the grid and the plan in `sweep.toml`, and keeps all else that the file stores.
+pub(crate) fn replace_plan(folder: &Path, plan: &GridPlan) -> anyhow::Result<()> {
     let build = description_in(folder)?.unwrap_or_default().build;
-    let attempts_table = AttemptsTable::read(folder)?;
+    let attempts_table = AttemptsTable::with_plan(AttemptsTable::read(folder)?, Some(plan))?;
     let node_digest = super::origin::digest_in_spec(folder);
 
-    super::extension::replace(folder, asked)?;
     write_spec(
         folder,
-        whole,
+        plan.whole(),
         &build,
         fit_range_to_keep(folder),
         true,

@@ -12,11 +12,11 @@
 //!
 //! | on disk | owner |
 //! |---|---|
-//! | `sweep.toml` | `folder`; its table `[attempts]` belongs to `attempts_table`, and `[attempts.record]` to `index` |
+//! | `sweep.toml` | `folder`; its table `[attempts]` belongs to `attempts_table`, `[attempts.plan]` to `stored_plan`, and `[attempts.record]` to `index` |
 //! | `sweep.csv`, `latencies.csv`, `routes.csv`, `causes.csv`, `tallies.csv` | `folder`, in the formats of `crate::record` |
 //! | `all-runs.csv` | `record`; `own_columns` keeps what the user has added |
 //! | `attempts.csv` | `replaced` |
-//! | `extension.toml` | `extension` |
+//! | `extension.toml`, which only earlier releases write | `stored_plan` |
 //! | `origin.toml`, `source.toml` | `origin` |
 //! | `.measured` | `receipts` |
 //! | `.measuring`, `.leftovers/` | `session`; `.leftovers/removed/` belongs to `removal` |
@@ -38,7 +38,6 @@ pub(crate) mod code;
 pub(crate) mod copy;
 mod defaults;
 mod document;
-pub mod extension;
 pub mod folder;
 mod ignore;
 mod index;
@@ -57,6 +56,7 @@ pub(crate) mod series_names;
 mod session;
 #[doc(hidden)]
 pub mod shrink;
+pub(crate) mod stored_plan;
 mod sweep_folder;
 mod todays_code;
 #[doc(hidden)]
@@ -70,11 +70,13 @@ pub(crate) use self::record::add_recorded_figures;
 #[doc(hidden)]
 pub use self::removal::remove_entry;
 #[doc(hidden)]
-pub use self::resume::OtherSettings;
+pub use self::resume::{OtherSettings, extended};
 #[doc(hidden)]
 pub use self::session::Session;
 #[doc(hidden)]
 pub use self::sweep_folder::SweepFolder;
+#[doc(inline)]
+pub use crate::compat::extension;
 
 /// The version of bench-cli, recorded in each row of `sweep.csv`.
 pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");

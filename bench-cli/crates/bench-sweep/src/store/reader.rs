@@ -27,9 +27,10 @@ use super::folder::{self, CONFIRM_FOLDER, CSV_FILE, StoredSweep};
 use super::integrity::Flaw;
 use super::manifest::{self, Confirmed, Manifest};
 use super::origin::{self, Origin};
-use super::{SweepFolder, checks, extension};
+use super::{SweepFolder, checks};
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::is_tried_with_partitions;
+use crate::analysis::grid_plan::GridPlan;
 use crate::analysis::runs::{
     Check, Confirmation, Length, NodeVariant, PatchBase, Purpose, RunCount, Searcher, StoredAttempt,
 };
@@ -347,7 +348,7 @@ impl Reader<'_> {
     }
 
     fn unfinished_grid(&mut self, spec: &SweepSpec) -> Option<RunCount> {
-        let extension = self.or_note(self.folder.extension());
+        let plan = self.or_note(self.folder.partial_plan(spec));
         let runs = &self.runs;
         let is_shard = Origin::read(&self.folder.path())
             .ok()
@@ -364,7 +365,9 @@ impl Reader<'_> {
         if is_shard || is_search || runs.variant.tree4 || runs.missing_data.skip_reason.is_some() {
             return None;
         }
-        extension::unfinished(spec, extension.as_ref(), runs.grid()).ok()?
+        // If the plan cannot be read, all runs of `sweep.toml` are required.
+        let plan = plan.or_else(|| GridPlan::whole_grid(spec).ok())?;
+        plan.unfinished(runs.grid()).ok()?
     }
 
     /// Adds the checks of the search in the subfolder `search`.

@@ -67,17 +67,10 @@ pub(crate) fn recorded(records: &[RunRecord]) -> HashMap<RunSpec, &RunRecord> {
         .collect()
 }
 
-/// Returns whether resuming skips this run. A run in which the node failed is repeated only if `retry_failed`
-/// is set. A run that failed for another reason is always repeated.
-fn is_final(record: &RunRecord, retry_failed: bool) -> bool {
-    let is_storm = record.storm().is_some() && !record.was_cut_short();
-    record.is_ok() || (record.is_result() || is_storm) && !retry_failed
-}
-
 /// Returns the runs that resuming skips, with their records.
 pub fn ended_runs(records: &[RunRecord], retry_failed: bool) -> HashMap<RunSpec, &RunRecord> {
     let mut ended = recorded(records);
-    ended.retain(|_, record| is_final(record, retry_failed));
+    ended.retain(|_, record| record.is_final(retry_failed));
     ended
 }
 
@@ -145,7 +138,7 @@ pub(crate) fn ensure_records_match(
 ///
 /// # Errors
 /// If the two specs are incompatible. The message lists the differences.
-pub(crate) fn extended(existing: &SweepSpec, wanted: &SweepSpec) -> anyhow::Result<SweepSpec> {
+pub fn extended(existing: &SweepSpec, wanted: &SweepSpec) -> anyhow::Result<SweepSpec> {
     ensure_extends(existing, wanted)?;
     let mut spec = wanted.clone();
     for (parameter, values) in &mut spec.grid.axes {
@@ -222,7 +215,7 @@ fn modified_since<'a>(
     records: &'a [RunRecord],
     retry_failed: bool,
 ) -> anyhow::Result<Option<(&'a RunRecord, Timestamp)>> {
-    let is_final = |record: &&RunRecord| is_final(record, retry_failed);
+    let is_final = |record: &&RunRecord| record.is_final(retry_failed);
     let began = |record: &&RunRecord| record.measured.started_at;
     let Some(first) = records
         .iter()

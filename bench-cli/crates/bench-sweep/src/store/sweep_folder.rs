@@ -269,7 +269,7 @@ impl SweepFolder {
         self.spec_in(SPEC_FILE)
     }
 
-    /// Reads which runs were asked for when the sweep was extended.
+    /// Reads the last request, as earlier releases stored it.
     pub(crate) fn extension(&self) -> anyhow::Result<Option<SweepSpec>> {
         self.spec_in(EXTENSION_FILE)
     }

@@ -1,13 +1,13 @@
 //! Takes the steps in a real folder, and checks the laws after each command.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs;
 
 use bench_sweep::record::RunRecord;
-use bench_sweep::spec::{Parameter, SweepSpec};
-use bench_sweep::store::extension;
+use bench_sweep::spec::SweepSpec;
 use bench_sweep::store::folder::{has_rows, spec_in};
 
+use super::ledger::{Command, Ledger, Run, list, value_of, values};
 use super::steps::{Change, Step};
 use crate::common::{Place, called, program, records, stderr, stdout};
 
@@ -22,6 +22,8 @@ echo "{:net {:servers {:msgs-per-op 3.5}} :workload {:stable-latencies {0.5 $((T
 "#;
 
 const FOLDER: &str = "results/grid";
+/// Gets a copy of the files that users commit.
+const CLONE: &str = "clone/grid";
 const FIRST_TIMEOUTS: [u64; 3] = [100, 200, 300];
 const FIRST_RUNS: u32 = 2;
 /// Passes unless planned runs are missing.
@@ -49,6 +51,19 @@ impl Outcome {
         [0, UNDECIDED].contains(&self.status)
     }
 
+    /// Returns the `--sample` that the command has typed or kept.
+    fn sample(&self) -> Option<u32> {
+        let kept = self
+            .screen
+            .lines()
+            .filter(|line| line.starts_with("From results"));
+        let words = kept
+            .chain([self.command.as_str()])
+            .flat_map(str::split_whitespace);
+        value_of(&Vec::from_iter(words.map(str::to_owned)), "--sample")
+            .map(|size| size.parse().unwrap())
+    }
+
     /// Lists the arguments of each advised sweep, with the text before it.
     fn advice(&self) -> Vec<(String, String)> {
         let prefix = format!("{} sweep ", called());
@@ -70,10 +85,9 @@ pub struct Folder {
     place: Place,
     node: Node,
     last: Outcome,
-    /// The last `--runs` that the user has typed.
-    typed_runs: u32,
-    /// The runs that were planned before the last command that has cancelled any.
-    cancelled_plan: usize,
+    ledger: Ledger,
+    /// The runs that the last command has cancelled.
+    cancelled: BTreeSet<Run>,
     /// Counts the new timeouts, latencies and edits, so that each differs from all before it.
     new_values: u64,
 }
@@ -87,8 +101,8 @@ impl Folder {
             place,
             node,
             last: Outcome::default(),
-            typed_runs: FIRST_RUNS,
-            cancelled_plan: 0,
+            ledger: Ledger::default(),
+            cancelled: BTreeSet::new(),
             new_values: 0,
         }
     }
@@ -119,13 +133,11 @@ impl Folder {
             None => self.flags_of_first_sweep(change),
         };
         let gate = if has_gate { GATE } else { "" };
-        let was_finished = stored.is_some() && self.is_finished();
-        let before = self.runs_by_configuration();
+        let is_new_version = change == Change::Edit && self.node == Node::Program;
 
-        let outcome = self.run(&format!("{} {flags} {gate}", self.names()), stop_at);
-        if outcome.is_accepted() || outcome.status == INTERRUPTED {
-            self.note_typed_runs(&outcome.command);
-        } else {
+        let command = format!("{} {flags} {gate}", self.names());
+        let outcome = self.run_and_enter(&command, stop_at, is_new_version);
+        if !outcome.is_accepted() && outcome.status != INTERRUPTED {
             let may_be_refused = matches!(change, Change::Drop(_) | Change::OtherLatency);
             assert!(
                 may_be_refused && outcome.runs == 0,
@@ -137,24 +149,117 @@ impl Folder {
             Some(stored) => self.assert_stored_values_are_named(stored, &outcome),
             None => self.assert_only_listed_timeouts(),
         }
-        if stored.is_some() && outcome.is_accepted() {
-            self.assert_new_configurations_have_typed_runs(&before);
+        self.check_after(outcome);
+    }
+
+    /// Runs a command on the sweep's folder, enters it in the ledger, and compares the rows with the ledger.
+    fn run_and_enter(
+        &mut self,
+        flags: &str,
+        stop_at: Option<usize>,
+        is_new_version: bool,
+    ) -> Outcome {
+        let stored = self.stored().filter(|_| !is_new_version);
+        let mut kept = stored
+            .as_ref()
+            .map_or_else(BTreeSet::new, |_| self.runs_in(FOLDER));
+        let words = shlex::split(flags).unwrap();
+        let outcome = self.run(flags, stop_at);
+
+        let planned_before = self.ledger.runs.clone();
+        let mut asked = BTreeSet::new();
+        if outcome.is_accepted() || outcome.status == INTERRUPTED {
+            asked = match &stored {
+                Some(stored) => self.ledger.enter(&Command {
+                    words: &words,
+                    stored,
+                    sample: outcome.sample(),
+                    rows_before: &kept,
+                }),
+                None => {
+                    self.ledger = Ledger::new(&self.stored().unwrap());
+                    self.ledger.runs.clone()
+                }
+            };
+            if let Some(dropped) = value_of(&words, "--drop-timeout") {
+                kept.retain(|run| !run.has_timeout_among(&dropped));
+            }
         }
-        if was_finished
-            && outcome.is_accepted()
-            && matches!(
-                change,
-                Change::MoreRuns | Change::FewerRuns | Change::Drop(_)
-            )
-        {
-            let after = self.runs_by_configuration();
-            let is_known = |configuration| before.contains_key(configuration);
-            assert!(
-                after.keys().all(is_known),
-                "law 2: nobody has asked for these configurations"
+        self.cancelled = &planned_before - &self.ledger.runs;
+
+        let rows = self.runs_in(FOLDER);
+        assert!(
+            rows.is_superset(&kept),
+            "rows are lost: {:?}",
+            &kept - &rows
+        );
+        assert!(
+            rows.is_subset(&self.ledger.runs),
+            "law 2: nobody has asked for {:?}",
+            &rows - &self.ledger.runs
+        );
+        if outcome.is_accepted() {
+            assert_eq!(
+                &rows - &kept,
+                &asked - &kept,
+                "the command makes its own runs"
             );
         }
-        self.check_after(outcome);
+        outcome
+    }
+
+    /// Checks that the gate and a bare command know exactly the missing runs, in the folder and in a clone.
+    fn assert_missing_runs_are_known(&mut self) {
+        let rows = self.runs_in(FOLDER);
+        let missing = self.ledger.runs.difference(&rows).count();
+
+        let _ = fs::remove_dir_all(self.place.path(CLONE));
+        fs::create_dir_all(self.place.path(CLONE)).unwrap();
+        for name in ["sweep.toml", "sweep.csv", "all-runs.csv"] {
+            let file = self.place.path(FOLDER).join(name);
+            if file.exists() {
+                fs::copy(file, self.place.path(CLONE).join(name)).unwrap();
+            }
+        }
+
+        // Without a row, `plot` has nothing to judge.
+        for folder in [FOLDER, CLONE].iter().filter(|_| !rows.is_empty()) {
+            let gate = [
+                "plot",
+                folder,
+                "--format",
+                "markdown",
+                "-o",
+                "fit.svg",
+                "--fail-if",
+                "msgs_per_op>100",
+            ];
+            let output = self.place.bench(&gate).output().unwrap();
+            let expected = if missing > 0 { UNDECIDED } else { 0 };
+            assert_eq!(
+                output.status.code(),
+                Some(expected),
+                "the gate on {folder}: {}",
+                stderr(&output)
+            );
+        }
+
+        let variables: String = (self.stored().unwrap().env.iter())
+            .map(|variable| format!(" --node-env {variable}"))
+            .collect();
+        let in_clone = self
+            .names()
+            .replace("--name grid", &format!("--out {CLONE}"));
+        let bare = self.run(
+            &format!("{in_clone} --maelstrom ./maelstrom{variables}"),
+            None,
+        );
+        assert_eq!(
+            (bare.runs, bare.status),
+            (missing, 0),
+            "a bare command in a clone"
+        );
+        assert_eq!(self.runs_in(CLONE), self.ledger.runs);
     }
 
     /// Checks what holds after every command.
@@ -171,17 +276,14 @@ impl Folder {
             assert!(!again.screen.contains("Cancelled"), "law 1");
             let offers_drop = |outcome: &Outcome| outcome.screen.contains("To drop them");
             assert_eq!(offers_drop(&again), offers_drop(&outcome), "law 1");
-
-            if self.is_finished() {
-                let bare = self.run(&self.names(), None);
-                assert_eq!((bare.runs, bare.status), (0, 0), "law 2");
-            }
         }
+
+        self.assert_missing_runs_are_known();
         self.last = outcome;
     }
 
     fn resume(&mut self) {
-        let resumed = self.run(&self.last.command.clone(), None);
+        let resumed = self.run_and_enter(&self.last.command.clone(), None, false);
         assert!(
             resumed.is_accepted() && !resumed.screen.contains("Cancelled"),
             "law 1"
@@ -194,13 +296,19 @@ impl Folder {
         let Some((sentence, command)) = advice.get(index).or(advice.first()) else {
             return;
         };
-        let flags = format!("{command} --skip-preflight");
-        let outcome = self.run(&flags, None);
-        assert!(outcome.is_accepted(), "law 5: the advice was refused");
-
         let words = shlex::split(command).unwrap();
         let name = value_of(&words, "--name").map(|name| format!("results/{name}"));
         let folder = name.or(value_of(&words, "--out")).unwrap();
+
+        let cancelled = self.cancelled.clone();
+        let flags = format!("{command} --skip-preflight");
+        let mut outcome = if folder == FOLDER {
+            self.run_and_enter(&flags, None, false)
+        } else {
+            self.run(&flags, None)
+        };
+        assert!(outcome.is_accepted(), "law 5: the advice was refused");
+
         let rows = self.rows_in(&folder);
         if sentence.contains("To drop them") {
             let dropped = value_of(&words, "--drop-timeout").unwrap();
@@ -224,14 +332,22 @@ impl Folder {
                 "law 5"
             );
         } else if sentence.contains("after all") {
+            // Runs that differ in their number or in their values may take several commands.
+            let further = advice
+                .iter()
+                .skip_while(|(_, other)| other != command)
+                .skip(1);
+            for (_, command) in further.take_while(|(sentence, _)| sentence.is_empty()) {
+                outcome = self.run_and_enter(&format!("{command} --skip-preflight"), None, false);
+                assert!(outcome.is_accepted(), "law 5: the advice was refused");
+            }
             assert!(
-                rows.len() >= self.cancelled_plan,
+                self.runs_in(FOLDER).is_superset(&cancelled),
                 "law 5: cancelled runs are missing"
             );
         }
 
         if folder == FOLDER {
-            self.note_typed_runs(command);
             self.check_after(outcome);
         }
     }
@@ -278,7 +394,7 @@ impl Folder {
                 };
                 format!("{new_timeout} {strategy} --latency {}", latencies[0])
             }
-            Change::MoreRuns => format!("--runs {}", self.typed_runs + 1),
+            Change::MoreRuns => format!("--runs {}", self.ledger.typed_runs + 1),
             Change::FewerRuns => "--runs 1".to_owned(),
             Change::ListSome(bits) => {
                 let mut listed: Vec<u64> = (0..8)
@@ -294,6 +410,8 @@ impl Folder {
             Change::Sample => "--sample 3".to_owned(),
             Change::Drop(index) => format!("--drop-timeout {}", timeouts[index % timeouts.len()]),
             Change::AddSeries => format!("--latency {},{}", list(latencies), self.new_values),
+            Change::ListStrategies if self.node == Node::Program => String::new(),
+            Change::ListStrategies => "--strategy tree,hub".to_owned(),
             Change::OtherLatency => format!("--latency {}", self.new_values),
             Change::Edit if self.node == Node::Bundled => String::new(),
             Change::Edit => {
@@ -303,12 +421,6 @@ impl Folder {
                 );
                 format!("--node-env FANOUT={}", self.new_values)
             }
-        }
-    }
-
-    fn note_typed_runs(&mut self, command: &str) {
-        if let Some(runs) = value_of(&shlex::split(command).unwrap(), "--runs") {
-            self.typed_runs = runs.parse().unwrap();
         }
     }
 
@@ -323,18 +435,6 @@ impl Folder {
             timeouts.is_subset(&FIRST_TIMEOUTS.into()),
             "law 2: {timeouts:?}"
         );
-    }
-
-    /// Law 3.
-    fn assert_new_configurations_have_typed_runs(&self, before: &BTreeMap<String, u32>) {
-        for (configuration, runs) in self.runs_by_configuration() {
-            let has_enough = before.contains_key(&configuration) || runs >= self.typed_runs;
-            assert!(
-                has_enough,
-                "law 3: {configuration} has {runs} of {} runs",
-                self.typed_runs
-            );
-        }
     }
 
     /// Law 4.
@@ -380,7 +480,6 @@ impl Folder {
     fn run(&mut self, flags: &str, stop_at: Option<usize>) -> Outcome {
         let count = self.place.path("count");
         fs::write(&count, "").unwrap();
-        let rows_before = self.rows_in(FOLDER).len();
         let words = shlex::split(&format!("sweep {flags}")).unwrap();
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
 
@@ -399,22 +498,11 @@ impl Folder {
             "$ sweep {flags}\n{}[status {}, {} runs]",
             outcome.screen, outcome.status, outcome.runs
         );
-
-        if let Some((_, rest)) = outcome.screen.split_once("Cancelled ") {
-            let cancelled: usize = rest.split(' ').next().unwrap().parse().unwrap();
-            self.cancelled_plan = self.rows_in(FOLDER).len().min(rows_before) + cancelled;
-        }
         outcome
     }
 
     fn stored(&self) -> Option<SweepSpec> {
         spec_in(&self.place.path(FOLDER)).unwrap()
-    }
-
-    fn is_finished(&self) -> bool {
-        let folder = self.place.path(FOLDER);
-        let plan = extension::read(&folder).unwrap().or(self.stored());
-        plan.is_some_and(|plan| extension::missing_runs(&plan, &self.rows_in(FOLDER)).unwrap() == 0)
     }
 
     fn rows_in(&self, folder: &str) -> Vec<RunRecord> {
@@ -426,36 +514,8 @@ impl Folder {
         }
     }
 
-    fn runs_by_configuration(&self) -> BTreeMap<String, u32> {
-        let mut runs = BTreeMap::new();
-        for row in self.rows_in(FOLDER) {
-            let configuration = format!(
-                "{} {:?} {:?}",
-                row.series(),
-                row.run.batch_timeout,
-                row.settings().latency.mean
-            );
-            *runs.entry(configuration).or_default() += 1;
-        }
-        runs
+    fn runs_in(&self, folder: &str) -> BTreeSet<Run> {
+        let rows = self.rows_in(folder);
+        rows.iter().map(|row| Run::new(&row.run)).collect()
     }
-}
-
-/// Returns the stored values of a duration, in milliseconds.
-fn values(spec: &SweepSpec, parameter: &str) -> Vec<u64> {
-    let choices = spec.grid.values(&Parameter::named(parameter).unwrap());
-    choices
-        .iter()
-        .map(|choice| choice.value.size().unwrap() as u64)
-        .collect()
-}
-
-fn list(values: impl IntoIterator<Item = u64>) -> String {
-    let texts: Vec<String> = values.into_iter().map(|value| value.to_string()).collect();
-    texts.join(",")
-}
-
-fn value_of(words: &[String], flag: &str) -> Option<String> {
-    let index = words.iter().rposition(|word| word == flag)?;
-    words.get(index + 1).cloned()
 }

@@ -1,9 +1,10 @@
 //! The five laws of a sweep's folder, which `docs/operations.md` states, on random sequences of commands.
 //!
-//! A stand-in for Maelstrom makes the runs, so that a test can count them and press Ctrl-C in any of them. A failing
-//! test prints its commands with their screens.
+//! A stand-in for Maelstrom makes the runs, so that a test can count them and press Ctrl-C in any of them. The [`ledger`] knows
+//! what was asked for. A failing test prints its commands with their screens.
 
 mod folder;
+mod ledger;
 mod steps;
 
 use proptest::prelude::*;
@@ -54,6 +55,27 @@ fn a_timeout_that_is_added_to_a_sample_or_to_one_series_asks_for_nothing_else() 
         let steps = [first, Change::AddTimeoutToOneSeries, Change::MoreRuns].map(Step::whole);
         live(Node::Bundled, &steps);
     }
+}
+
+#[test]
+fn interrupted_runs_of_a_grid_with_a_gap_are_remembered() {
+    let steps = [
+        Step::whole(Change::Nothing),
+        Step::whole(Change::AddTimeoutToOneSeries),
+        Step::stopped(Change::MoreRuns, 2),
+        Step::whole(Change::Nothing),
+    ];
+    live(Node::Bundled, &steps);
+}
+
+#[test]
+fn an_addition_to_an_unfinished_sweep_multiplies_nothing() {
+    let steps = [
+        Step::stopped(Change::Nothing, 5),
+        Step::whole(Change::AddTimeoutWithRuns(3)),
+        Step::whole(Change::Nothing),
+    ];
+    live(Node::Bundled, &steps);
 }
 
 #[test]

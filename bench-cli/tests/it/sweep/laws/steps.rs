@@ -34,6 +34,8 @@ pub enum Change {
     /// Drops the stored timeout with this index.
     Drop(usize),
     AddSeries,
+    /// Lists the stored strategies, as `make sweep` does.
+    ListStrategies,
     /// Replaces the latency, which is refused.
     OtherLatency,
     /// Edits the node, and types one of its two variables.
@@ -92,6 +94,7 @@ fn change() -> impl Strategy<Value = Change> {
         1 => Just(Change::Sample),
         3 => (0..4_usize).prop_map(Change::Drop),
         1 => Just(Change::AddSeries),
+        1 => Just(Change::ListStrategies),
         1 => Just(Change::OtherLatency),
         1 => Just(Change::Edit),
     ]

@@ -1,7 +1,6 @@
 //! With `--answer-only` and further parameters: searches the timeout for each combination, and proves only the best.
 
 use super::line::{Aim, Line, Sample};
-use super::listed::missing_rows;
 use super::search::Search;
 use super::steps::Planner;
 use super::{Halt, Revision, SkipReason, SweepRequest, proposal, varies_only_timeout};
@@ -29,14 +28,14 @@ impl<'a> Planner<'a> {
         planning.answer_only && planning.may_choose_timeouts && *can_search && self.has_timeouts()
             && !varies_only_timeout(spec) && spec.grid.sample.is_none() && self.sweep.tuned.is_none()
             // A finished grid tells more than short runs would.
-            && missing_rows(self.sweep, spec).is_ok_and(|runs| !runs.is_empty())
+            && self.listed_without_rows().is_ok_and(|runs| !runs.is_empty())
             && self.one_run_of_each_line().is_ok_and(|runs| runs.iter().all(|run| self.can_probe(&self.line_of(run))))
     }
 
     pub(super) fn search_each_series(&mut self) -> Result<(), Halt> {
         self.skip_listed_runs(SkipReason::OnRequest);
         let mut runs = self.one_run_of_each_line()?;
-        let mut missing = missing_rows(self.sweep, &self.request.spec)?;
+        let mut missing = self.listed_without_rows()?;
         missing.retain(|run| runs.contains(run));
         if !missing.is_empty() {
             return Halt::run("Measuring each combination once", self.rows(missing));
@@ -64,7 +63,7 @@ impl<'a> Planner<'a> {
 
     /// Returns the first listed run of each series at the source's own timeout, or else at a middle one.
     fn one_run_of_each_line(&self) -> anyhow::Result<Vec<RunSpec>> {
-        let mut runs = self.request.spec.runs()?;
+        let mut runs = self.request.listed_runs()?;
         let mut timeouts: Vec<u64> = runs.iter().filter_map(RunSpec::batch_timeout_ms).collect();
         timeouts.sort_unstable();
         let middle = timeouts.get(timeouts.len() / 2).copied();

@@ -14,7 +14,7 @@ use crate::spec::{RunSpec, SweepSpec};
 impl<'a> Planner<'a> {
     /// Returns the first listed run of the node as it is written.
     pub(super) fn run_as_written(&self) -> anyhow::Result<Option<RunSpec>> {
-        let mut runs = self.request.spec.runs()?.into_iter();
+        let mut runs = self.request.listed_runs()?.into_iter();
         Ok(runs.find(|run| self.has_source_values(run)))
     }
 
@@ -51,15 +51,12 @@ impl<'a> Planner<'a> {
             return Ok(Vec::new());
         }
         match (self.skip_reason, self.row_as_written()) {
-            (None, _) => {
-                let listed = [self.request.spec.runs()?, self.request.other_rows.clone()].concat();
-                Ok(without_rows(self.sweep, listed))
-            }
+            (None, _) => self.listed_without_rows(),
             // A later comparison needs repetitions, however clear the verdict is.
             (Some(SkipReason::ClearMiss | SkipReason::NoBatchTimeout), _)
                 if !self.request.planning.answer_only && !self.is_storm_as_written() =>
             {
-                let mut runs = missing_rows(self.sweep, &self.request.spec)?;
+                let mut runs = self.listed_without_rows()?;
                 runs.retain(|run| self.has_source_values(run));
                 Ok(runs)
             }
@@ -68,6 +65,10 @@ impl<'a> Planner<'a> {
             }
             (Some(_), _) => Ok(Vec::new()),
         }
+    }
+
+    pub(super) fn listed_without_rows(&self) -> anyhow::Result<Vec<RunSpec>> {
+        Ok(without_rows(self.sweep, self.request.listed_runs()?))
     }
 
     pub(super) fn listed(&self) -> Result<(), Halt> {
@@ -105,7 +106,7 @@ impl<'a> Planner<'a> {
         }
         let is_slow = self.is_storm_as_written()
             || is_checking && self.skip_reason.is_none() && self.initial_run_exceeds(2.0);
-        let mut runs = self.request.spec.runs()?;
+        let mut runs = self.request.listed_runs()?;
         runs.retain(|run| run.repetition == 1);
         let as_written = if is_slow {
             None

@@ -66,6 +66,7 @@ use self::steps::Planner;
 pub use self::wave::{Batch, Wave};
 use super::SweepRuns;
 use super::conclusions::is_tried_with_partitions;
+use super::grid_plan::PlanChange;
 use super::runs::{Length, NodeVariant};
 use crate::spec::file::DEFAULT_BATCH_TIMEOUTS;
 use crate::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
@@ -77,8 +78,8 @@ pub struct SweepRequest {
     pub spec: SweepSpec,
     /// Whether all runs of `spec` are wanted. They are not after `tune`, which has chosen among them.
     pub wants_whole_grid: bool,
-    /// Further rows of the grid that are wanted, at configurations that earlier commands have measured.
-    pub other_rows: Vec<RunSpec>,
+    /// How the command changes the plan of a stored sweep. `None` if it asks for the runs of `spec`.
+    pub plan_change: Option<PlanChange>,
     pub limits: Vec<Limits>,
     pub planning: PlanningOptions,
     /// The values of the varied constants in the node's source.
@@ -254,6 +255,14 @@ pub fn varies_only_timeout(spec: &SweepSpec) -> bool {
 }
 
 impl SweepRequest {
+    /// Returns the rows of `sweep.csv` that the command asks for.
+    pub(crate) fn listed_runs(&self) -> anyhow::Result<Vec<RunSpec>> {
+        match &self.plan_change {
+            Some(change) => Ok(change.wanted.clone()),
+            None => self.spec.runs(),
+        }
+    }
+
     /// Returns whether the runs are of a user's node, and differ at most in their timeouts.
     pub fn is_one_series_of_users_node(&self) -> bool {
         self.spec.node != Node::Bundled && varies_only_timeout(&self.spec)
@@ -322,7 +331,7 @@ impl SweepRequest {
         };
         Some(SweepRequest {
             wants_whole_grid: attempts.missing_data.unfinished_grid.is_some(),
-            other_rows: Vec::new(),
+            plan_change: None,
             limits: limits.to_vec(),
             source_values: attempts.source_values.clone(),
             planning: attempts.planning.unwrap_or(PlanningOptions {

@@ -6,18 +6,19 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 
 use crate::analysis::SweepRuns;
-use crate::analysis::plan::{Batch, Wave};
+use crate::analysis::plan::{Batch, SweepRequest, Wave};
 use crate::analysis::runs::{NodeVariant, PartitionKind, Purpose};
 use crate::campaign::sweep::Event;
 use crate::campaign::sweep::wave_folders::{FolderRuns, Preflight, Role, WaveFolders};
 use crate::campaign::sweep::{Ended, Existing, Keep, Observer, Options, Runs};
-use crate::spec::{RunSpec, SweepSpec};
+use crate::spec::RunSpec;
 use crate::store::resume::runs_to_repeat;
 use crate::store::{SweepFolder, folder};
 
 /// A wave of a sweep. Every wave opens the sweep's top folder, even if it has no runs there, because opening that
 /// folder locks it and checks that the node has not changed.
 pub(super) struct SweepWave<'a> {
+    request: &'a SweepRequest,
     options: &'a Options,
     /// The rows of `sweep.csv`.
     grid: Batch,
@@ -25,13 +26,14 @@ pub(super) struct SweepWave<'a> {
 }
 
 impl<'a> SweepWave<'a> {
-    pub fn new(wave: &Wave, spec: &SweepSpec, options: &'a Options) -> SweepWave<'a> {
+    pub fn new(wave: &Wave, request: &'a SweepRequest, options: &'a Options) -> SweepWave<'a> {
         let mut sweep_wave = SweepWave {
+            request,
             options,
             grid: Batch::new(
                 NodeVariant::ORIGINAL,
                 Purpose::Grid,
-                spec.clone(),
+                request.spec.clone(),
                 Vec::new(),
             ),
             in_subfolders: Vec::new(),
@@ -48,12 +50,8 @@ impl<'a> SweepWave<'a> {
     }
 
     /// Adds the stored runs that must be retried when the sweep is resumed, such as those without a result. Only the
-    /// first wave of a command calls this. Of the grid's rows, it takes those of the spec and the `other_rows`.
-    pub fn add_retries(
-        &mut self,
-        attempts: &SweepRuns,
-        other_rows: &[RunSpec],
-    ) -> anyhow::Result<()> {
+    /// first wave of a command calls this. Of the grid's rows, it takes those that the command asks for.
+    pub fn add_retries(&mut self, attempts: &SweepRuns) -> anyhow::Result<()> {
         let Options {
             directory,
             existing,
@@ -66,7 +64,7 @@ impl<'a> SweepWave<'a> {
         let to_repeat = runs_to_repeat(attempts.grid(), retries_failed);
         if !to_repeat.is_empty() {
             let slots: HashSet<_> = to_repeat.iter().map(RunSpec::slot).collect();
-            let mut listed = [self.grid.spec.runs()?, other_rows.to_vec()].concat();
+            let mut listed = self.request.listed_runs()?;
             listed.retain(|run| slots.contains(&run.slot()));
             self.grid.runs.extend(listed);
         }
@@ -125,7 +123,7 @@ impl<'a> SweepWave<'a> {
 
     fn split_off_other_engine(&mut self) -> Option<SweepWave<'a>> {
         let spec = &self.grid.spec;
-        let mut other = SweepWave::new(&Wave::default(), spec, self.options);
+        let mut other = SweepWave::new(&Wave::default(), self.request, self.options);
         other.in_subfolders.extend(
             self.in_subfolders
                 .extract_if(.., |batch| batch.spec.engine != spec.engine),
@@ -134,18 +132,24 @@ impl<'a> SweepWave<'a> {
     }
 
     fn wave_folders(&self) -> anyhow::Result<WaveFolders> {
-        wave_folders(&self.grid, &self.in_subfolders, self.options)
+        let mut folders = wave_folders(&self.grid, &self.in_subfolders, self.options)?;
+        folders
+            .main
+            .plan_change
+            .clone_from(&self.request.plan_change);
+        Ok(folders)
     }
 }
 
-/// Creates or opens the output folder for a sweep of `spec`, without executing any run.
+/// Creates or opens the output folder for `request`, without executing any run.
 pub(super) fn open(
-    spec: &SweepSpec,
+    request: &SweepRequest,
     options: &Options,
     preflight: Preflight,
     observer: &mut dyn Observer,
 ) -> anyhow::Result<Ended> {
-    SweepWave::new(&Wave::default(), spec, options).execute(preflight, &mut OnlyWarnings(observer))
+    SweepWave::new(&Wave::default(), request, options)
+        .execute(preflight, &mut OnlyWarnings(observer))
 }
 
 struct OnlyWarnings<'a>(&'a mut dyn Observer);
@@ -229,6 +233,7 @@ fn folder_runs(batch: &Batch, of_sweep: &Options) -> anyhow::Result<FolderRuns> 
         } else {
             Runs::Chosen(runs)
         },
+        plan_change: None,
         role: role(batch),
         options,
         keeps_node_logs: !is_for_answer || of_sweep.kept_node.keeps_all_logs,

@@ -86,7 +86,7 @@ pub fn request(
     Ok(SweepRequest {
         spec: spec.clone(),
         wants_whole_grid: true,
-        other_rows: Vec::new(),
+        plan_change: None,
         limits,
         planning,
         source_values: options.kept_node.source_values(),

@@ -105,7 +105,7 @@ impl Simulation {
         } else {
             Preflight::Skip
         };
-        let mut opened = batches::open(&request.spec, options, preflight, narrator)?;
+        let mut opened = batches::open(request, options, preflight, narrator)?;
         if opened.sweep.stopped {
             return Ok((opened, NextSteps::default()));
         }
@@ -129,7 +129,7 @@ impl Simulation {
 
         // Only a check that can begin is announced.
         if options.preflight && !checks_first {
-            batches::open(&request.spec, options, Preflight::Check, narrator).context(UNCHECKED)?;
+            batches::open(request, options, Preflight::Check, narrator).context(UNCHECKED)?;
         }
         let (runs, duration) = cost_of_check(request, &attempts, options)?;
         narrator.begins(Stage::Check {

@@ -49,7 +49,7 @@ pub(super) fn run(
             return Ok((ended, next_steps));
         };
 
-        match SweepWave::new(wave, &request.spec, options).execute(Preflight::Skip, narrator) {
+        match SweepWave::new(wave, request, options).execute(Preflight::Skip, narrator) {
             // This wave was stopped before it returned any rows. Keep those of the earlier waves for the report.
             Ok(stopped) if stopped.sweep.stopped && stopped.sweep.records.is_empty() => {
                 ended = Ended {
@@ -92,8 +92,8 @@ fn run_first(
         narrator.planned(&next_steps, None)?;
 
         let wave = next_steps.wave.unwrap_or_default();
-        let mut first = SweepWave::new(&wave, &request.spec, options);
-        first.add_retries(&attempts, &request.other_rows)?;
+        let mut first = SweepWave::new(&wave, request, options);
+        first.add_retries(&attempts)?;
         // A finished sweep needs neither Maelstrom nor its tools.
         let preflight = if first.has_runs() {
             Preflight::from_options(options)

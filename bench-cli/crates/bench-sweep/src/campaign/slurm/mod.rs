@@ -35,7 +35,6 @@ use crate::spec::description::{Build, Description};
 use crate::spec::shard::Shard;
 use crate::spec::{Names, SweepSpec};
 use crate::store::attempts_table::AttemptsTable;
-use crate::store::extension;
 use crate::store::folder::{self, replace_file};
 use crate::store::origin::Origin;
 use crate::supervise::stop::Stop;
@@ -151,7 +150,7 @@ impl<'a> ClusterSweep<'a> {
         fs::create_dir_all(layout.slurm())
             .with_context(|| format!("cannot make the folder {}", layout.slurm().display()))?;
         let attempts_table = AttemptsTable::read(self.folder).ok().flatten();
-        extension::replace(self.folder, None)?;
+        let attempts_table = AttemptsTable::with_plan(attempts_table, None)?;
         folder::write_spec(
             self.folder,
             self.spec,

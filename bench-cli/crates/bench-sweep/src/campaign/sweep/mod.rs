@@ -32,6 +32,8 @@ pub use self::checks::ensure_runnable;
 pub(crate) use self::checks::{PreflightError, ensure_maelstrom_works};
 pub use self::kept_node::KeptNode;
 pub use self::options::{Existing, Keep, MeasuredJobs, Options};
+#[doc(hidden)]
+pub use self::pending_runs::pending_after;
 pub use self::pending_runs::pending_runs;
 use self::scheduler::Job;
 pub use self::scheduler::{Jobs, Pace};
@@ -39,6 +41,8 @@ pub use self::space::{disk_warning, size_note};
 pub use self::stopping::{EarlyStop, IgnoredParameter, Watch};
 use self::wave_folders::{FolderRuns, Preflight, Role, WaveFolders};
 use crate::analysis::SweepRuns;
+#[doc(inline)]
+pub use crate::compat::extension;
 use crate::engine::{Engine, Execute as _, Phase};
 use crate::record::RunRecord;
 use crate::spec::MAX_RUNS;
@@ -47,7 +51,7 @@ pub use crate::store::folder::{CSV_FILE, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep
 pub use crate::store::resume::ended_runs;
 use crate::store::{Session, SweepFolder, attempts_table, resume};
 #[doc(inline)]
-pub use crate::store::{extension, folder, origin};
+pub use crate::store::{folder, origin};
 
 /// The work that a sweep is about to do.
 #[derive(Clone, Copy, Debug)]
@@ -305,6 +309,7 @@ pub fn run_chosen(
     let folder_runs = FolderRuns {
         spec: spec.clone(),
         runs: chosen.map_or(Runs::All, Runs::Chosen),
+        plan_change: None,
         options: options.clone(),
         role: Role::Measurement,
         keeps_node_logs: true,

@@ -9,20 +9,20 @@ use bench_runner::process::orphans;
 
 use super::pending_runs::PendingRuns;
 use super::same_node::has_measured;
-use super::{CSV_FILE, Existing, Options, RUNS_FOLDER, SHARDS_FOLDER};
+use super::{CSV_FILE, Existing, Options, RUNS_FOLDER, Runs, SHARDS_FOLDER};
 use crate::analysis::FitRange;
+use crate::analysis::grid_plan::PlanChange;
 use crate::record::RunRecord;
 use crate::record::csv_file::CsvFile;
 use crate::record::distribution::LatencyFile;
 use crate::record::parameter_columns::ParameterColumns;
 use crate::spec::description::Build;
 use crate::spec::file::SPEC_FILE;
-use crate::spec::{Node, RunSpec, SweepSpec};
+use crate::spec::{Node, SweepSpec};
 use crate::store::attempts_table::AttemptsTable;
 use crate::store::origin::{Origin, store_provenance, stored_provenance};
 use crate::store::{
-    extension, folder, mark_as_begun_here, mark_as_measured_here, receipts, removal, replaced,
-    series_names,
+    folder, mark_as_begun_here, mark_as_measured_here, receipts, removal, replaced, series_names,
 };
 
 /// The folder of a sweep, locked against other writers and ready to take new rows.
@@ -39,7 +39,8 @@ impl OpenFolder {
     /// Creates the sweep's directory and files, or opens the existing ones to resume.
     pub fn open(
         spec: &SweepSpec,
-        chosen: Option<Vec<RunSpec>>,
+        runs: &Runs,
+        plan_change: Option<&PlanChange>,
         options: &Options,
     ) -> anyhow::Result<OpenFolder> {
         create_directory(options)?;
@@ -76,9 +77,9 @@ impl OpenFolder {
         }
 
         // Check that the spec and the node match the stored rows before `write_description` overwrites any file.
-        let is_whole_grid = chosen.is_none();
+        let is_whole_grid = !matches!(runs, Runs::Chosen(_));
         let pending = keep_node(spec, options)
-            .and_then(|()| PendingRuns::new(spec, chosen, &rows.records, options))
+            .and_then(|()| PendingRuns::new(spec, runs, plan_change, &rows.records, options))
             .inspect_err(|_| {
                 if is_new {
                     // Remove the CSV that was just created.
@@ -128,7 +129,6 @@ impl OpenFolder {
             mark_as_begun_here(directory);
         }
 
-        extension::replace(directory, self.pending.extension.as_ref())?;
         self.write_spec(is_whole_grid, options)?;
         if let Some(origin) = &self.pending.origin {
             origin.write(directory)?;
@@ -180,6 +180,7 @@ impl OpenFolder {
             let table = attempts_table.get_or_insert_default();
             table.former_timeouts_ms.insert(ms);
         }
+        let attempts_table = AttemptsTable::with_plan(attempts_table, self.pending.plan.as_ref())?;
 
         let node_digest = match &self.pending.origin {
             Some(origin) => origin.node_digest(),

@@ -7,21 +7,22 @@ use anyhow::{Context as _, bail};
 use super::open_folder::ensure_usable_folder;
 use super::same_node::{check_node, origin_of_source};
 use super::siblings::recorded_by_siblings;
-use super::{CSV_FILE, CannotResume, Existing, Options};
+use super::{CSV_FILE, CannotResume, Existing, Options, Runs};
+use crate::analysis::grid_plan::{GridCommand, GridPlan, PlanChange};
 use crate::record::RunRecord;
 use crate::record::csv_file::{self, Rows};
-use crate::spec::{RunSpec, SweepSpec, compatibility};
+use crate::spec::{MAX_RUNS, RunSpec, SweepSpec, compatibility};
 use crate::store::integrity::Flaw;
 use crate::store::origin::Origin;
 use crate::store::resume::{self, Remaining};
-use crate::store::{extension, folder};
+use crate::store::{SweepFolder, folder};
 
 /// The runs of a sweep that remain to be executed.
 pub(super) struct PendingRuns {
     /// The spec, extended to cover the runs already in the folder.
     pub spec: SweepSpec,
-    /// The part of `spec` that was asked for, unless all of it was.
-    pub extension: Option<SweepSpec>,
+    /// The part of `spec` that all commands have asked for. `None` stands for the whole grid.
+    pub plan: Option<GridPlan>,
     pub remaining: Remaining,
     /// How many runs were asked for.
     pub planned: usize,
@@ -32,7 +33,7 @@ pub(super) struct PendingRuns {
 /// The spec of a command, joined with the one that its folder has stored.
 struct ExtendedSpec {
     spec: SweepSpec,
-    extension: Option<SweepSpec>,
+    plan: Option<GridPlan>,
     /// The runs that the command asks for, including those that are done.
     wanted_runs: Vec<RunSpec>,
 }
@@ -43,6 +44,16 @@ struct ExtendedSpec {
 /// # Errors
 /// If the folder holds an incompatible sweep ([`CannotResume`]), or files that no sweep wrote.
 pub fn pending_runs(spec: &SweepSpec, options: &Options) -> anyhow::Result<Option<Vec<RunSpec>>> {
+    pending_after(spec, None, options)
+}
+
+/// Like [`pending_runs`], for a command that makes this `change` to the plan.
+#[doc(hidden)]
+pub fn pending_after(
+    spec: &SweepSpec,
+    change: Option<&PlanChange>,
+    options: &Options,
+) -> anyhow::Result<Option<Vec<RunSpec>>> {
     ensure_usable_folder(options)?;
     let path = options.directory.join(CSV_FILE);
     if options.existing == Existing::Replace
@@ -55,48 +66,28 @@ pub fn pending_runs(spec: &SweepSpec, options: &Options) -> anyhow::Result<Optio
     } else {
         Rows::default()
     };
-    PendingRuns::new(spec, None, &rows.records, options).map(|pending| Some(pending.remaining.runs))
+    let pending = PendingRuns::new(spec, &Runs::All, change, &rows.records, options)?;
+    Ok(Some(pending.remaining.runs))
 }
 
 impl PendingRuns {
-    /// Determines which runs are still pending, given the existing `records`. The planned runs are `chosen`
-    /// if it is given, and otherwise all runs of the spec.
+    /// Determines which of `runs` are still pending, given the existing `records`. Without a `change` of the plan, the
+    /// command asks for the whole grid of `spec`.
     pub(super) fn new(
         spec: &SweepSpec,
-        chosen: Option<Vec<RunSpec>>,
+        runs: &Runs,
+        change: Option<&PlanChange>,
         records: &[RunRecord],
         options: &Options,
     ) -> anyhow::Result<PendingRuns> {
-        PendingRuns::compare_with_folder(spec, chosen, records, options)
+        PendingRuns::compare_with_folder(spec, runs, change, records, options)
             .with_context(|| CannotResume(options.directory.join(CSV_FILE)))
-    }
-
-    /// Keeps only the `wanted` runs, and adds those of them that are beyond the command's spec.
-    pub(super) fn choose(
-        &mut self,
-        wanted: &[RunSpec],
-        records: &[RunRecord],
-        retries_failed: bool,
-    ) {
-        let mut slots: HashSet<_> = wanted.iter().map(RunSpec::slot).collect();
-        let mut runs = std::mem::take(&mut self.remaining.runs);
-        runs.retain(|run| slots.remove(&run.slot()));
-        let of_spec = runs.len();
-
-        runs.extend(
-            wanted
-                .iter()
-                .filter(|run| slots.remove(&run.slot()))
-                .cloned(),
-        );
-        let Remaining { runs, tried, .. } = resume::remaining(runs, records, retries_failed);
-        self.planned += runs.len() - of_spec;
-        (self.remaining.runs, self.remaining.tried) = (runs, tried);
     }
 
     fn compare_with_folder(
         spec: &SweepSpec,
-        chosen: Option<Vec<RunSpec>>,
+        runs: &Runs,
+        change: Option<&PlanChange>,
         records: &[RunRecord],
         options: &Options,
     ) -> anyhow::Result<PendingRuns> {
@@ -109,9 +100,9 @@ impl PendingRuns {
 
         let ExtendedSpec {
             spec,
-            extension,
+            plan,
             mut wanted_runs,
-        } = extend_spec(spec, stored_spec, chosen, records, options)?;
+        } = extend_spec(spec, stored_spec, runs, change, records, options)?;
 
         // Extending a sweep reassigns runs to shards, so another shard may already have executed some.
         let retries_failed = options.existing == Existing::RetryFailed;
@@ -121,11 +112,21 @@ impl PendingRuns {
 
         let origin = check_node(&spec, source_origin, records, options)?;
 
+        let planned = wanted_runs.len();
+        let done = resume::remaining(wanted_runs.clone(), records, retries_failed).done;
+        if let Runs::Among(wave) = runs {
+            let slots: HashSet<_> = wave.iter().map(RunSpec::slot).collect();
+            wanted_runs.retain(|run| slots.contains(&run.slot()));
+        }
+
         Ok(PendingRuns {
             spec,
-            extension,
-            planned: wanted_runs.len(),
-            remaining: resume::remaining(wanted_runs, records, retries_failed),
+            plan,
+            planned,
+            remaining: Remaining {
+                done,
+                ..resume::remaining(wanted_runs, records, retries_failed)
+            },
             origin,
         })
     }
@@ -148,7 +149,8 @@ fn spec_to_resume(options: &Options) -> anyhow::Result<Option<SweepSpec>> {
 fn extend_spec(
     spec: &SweepSpec,
     stored: Option<SweepSpec>,
-    chosen: Option<Vec<RunSpec>>,
+    runs: &Runs,
+    change: Option<&PlanChange>,
     records: &[RunRecord],
     options: &Options,
 ) -> anyhow::Result<ExtendedSpec> {
@@ -159,22 +161,26 @@ fn extend_spec(
             spec.clone()
         }
     };
-    let wants_whole_grid = chosen.is_none();
-    let mut wanted_runs = match chosen {
-        Some(runs) => runs,
-        None => spec.runs_of(options.shard)?,
+    let mut wanted_runs = match (runs, change) {
+        (Runs::Chosen(runs), _) => runs.clone(),
+        (_, Some(change)) => change.wanted.clone(),
+        (_, None) => spec.runs_of(options.shard)?,
     };
 
     // Add the stored spec's values to the grid, but only for an unsharded sweep. Changing a shard's
     // grid would change which runs belong to that shard.
-    let mut extension = None;
+    let mut plan = None;
     if let Some(stored) = stored
         && options.shard.is_none()
     {
-        let wanted = spec.clone();
+        plan = match (runs, change) {
+            (Runs::Chosen(_), _) => None,
+            (_, Some(change)) => Some(change.plan.clone()),
+            (_, None) => plan_with(&stored, &spec, records, options)?,
+        };
         spec = compatibility::covering(&stored, spec);
-        if wants_whole_grid {
-            extension = extension::after(&options.directory, (wanted, &spec), records)?;
+        if let Some(plan) = &plan {
+            spec.grid.clone_from(&plan.whole().grid);
         }
         for run in &mut wanted_runs {
             run.label = spec.label_of(run.strategy);
@@ -183,7 +189,23 @@ fn extend_spec(
 
     Ok(ExtendedSpec {
         spec,
-        extension,
+        plan,
         wanted_runs,
     })
+}
+
+/// Adds the whole grid of `spec` to the plan of the `stored` sweep, unless that is a space in which `tune` has searched.
+fn plan_with(
+    stored: &SweepSpec,
+    spec: &SweepSpec,
+    records: &[RunRecord],
+    options: &Options,
+) -> anyhow::Result<Option<GridPlan>> {
+    if stored.run_count() > MAX_RUNS {
+        return Ok(None);
+    }
+    let plan = SweepFolder::on_disk(&options.directory).plan(stored)?;
+    Ok(Some(
+        plan.after(&GridCommand::whole(spec.clone()), records)?.plan,
+    ))
 }

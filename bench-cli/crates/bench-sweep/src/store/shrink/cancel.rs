@@ -1,95 +1,35 @@
 //! Cancels the runs that were planned and never made, when a command asks for less.
 
-use std::collections::HashSet;
 use std::path::Path;
 
 use bench_runner::options::list::Choice;
 
-use super::{has_shards, is_measured, retain_timeouts, store_plan, timeouts};
+use super::{has_shards, is_measured, timeouts};
 use crate::analysis::SweepRuns;
-use crate::record::RunRecord;
-use crate::spec::{RunSpec, SweepSpec};
+use crate::analysis::grid_plan::GridPlan;
+use crate::spec::SweepSpec;
 use crate::store::attempts_table::{self, AttemptsTable};
-use crate::store::{Session, extension, folder, resume};
+use crate::store::{Session, folder};
 
-/// The smaller plan of an unfinished sweep.
-#[derive(Debug)]
-pub struct Cancellation {
-    /// How many planned runs will no longer be made.
-    pub runs: usize,
-    /// The plan that had them.
-    pub earlier_plan: SweepSpec,
-    whole: SweepSpec,
-    plan: SweepSpec,
-    rows: Vec<RunRecord>,
+/// Returns whether the sweep in `directory` has runs that a command may cancel. A search leaves out runs by design,
+/// and each shard has its own copy of the plan.
+///
+/// # Errors
+/// If the sweep cannot be read.
+pub fn may_cancel(directory: &Path) -> anyhow::Result<bool> {
+    let sweep = SweepRuns::read_so_far(directory)?;
+    Ok(sweep.missing_data.unfinished_grid.is_some() && !has_shards(directory)?)
 }
 
-impl Cancellation {
-    /// Compares the plan of the sweep in `directory` with the runs that a command wants. Only what the user has typed
-    /// cancels anything: a lower number of runs, or a list of timeouts that [`is_selection`].
-    ///
-    /// # Errors
-    /// If the sweep cannot be read.
-    pub fn find(
-        directory: &Path,
-        wanted: &SweepSpec,
-        has_typed_runs: bool,
-        selects_timeouts: bool,
-    ) -> anyhow::Result<Option<Cancellation>> {
-        let Some(whole) = folder::spec_in(directory)? else {
-            return Ok(None);
-        };
-        let planned = extension::read(directory)?.unwrap_or_else(|| whole.clone());
-
-        let mut plan = planned.clone();
-        if has_typed_runs {
-            plan.grid.repetitions = plan.grid.repetitions.min(wanted.grid.repetitions);
-        }
-        // Fewer values would give another sample.
-        if selects_timeouts && whole.grid.sample.is_none() {
-            retain_timeouts(&mut plan, |timeout| timeouts(wanted).contains(timeout));
-            if timeouts(&plan).is_empty() {
-                plan = resume::extended(&whole, wanted)?;
-            }
-        }
-        if plan == planned || has_shards(directory)? {
-            return Ok(None);
-        }
-
-        // A search leaves out runs by design, and those are not planned.
-        let sweep = SweepRuns::read_so_far(directory)?;
-        if sweep.missing_data.unfinished_grid.is_none() {
-            return Ok(None);
-        }
-
-        let rows = folder::records_in(directory)?;
-        let still_planned: HashSet<RunSpec> = plan.runs()?.iter().map(RunSpec::identity).collect();
-        let ended = resume::ended_runs(&rows, false);
-        let mut cancelled: Vec<RunSpec> = planned.runs()?.iter().map(RunSpec::identity).collect();
-        cancelled.retain(|run| !still_planned.contains(run) && !ended.contains_key(run));
-
-        if cancelled.is_empty() {
-            return Ok(None);
-        }
-        Ok(Some(Cancellation {
-            runs: cancelled.len(),
-            earlier_plan: planned,
-            whole,
-            plan,
-            rows,
-        }))
-    }
-
-    /// Stores the smaller plan. The caller holds the folder's lock.
-    ///
-    /// # Errors
-    /// If a file cannot be written.
-    pub fn execute(self, directory: &Path) -> anyhow::Result<()> {
-        // The record describes the parts by how they differ from `sweep.toml`, so that changes only in a session.
-        let session = Session::begin(directory)?;
-        store_plan(directory, self.whole, &self.plan, &self.rows, 1)?;
-        session.save()
-    }
+/// Stores a plan that has lost runs. The caller holds the folder's lock.
+///
+/// # Errors
+/// If a file cannot be written.
+pub fn store_smaller_plan(directory: &Path, plan: &GridPlan) -> anyhow::Result<()> {
+    // The record describes the parts by how they differ from `sweep.toml`, so that changes only in a session.
+    let session = Session::begin(directory)?;
+    folder::replace_plan(directory, plan)?;
+    session.save()
 }
 
 /// Returns whether the typed timeouts of `wanted` choose among those of the sweep in `directory`. A list of only new

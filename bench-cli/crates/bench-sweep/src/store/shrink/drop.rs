@@ -10,8 +10,9 @@ use bench_runner::options::list::Choice;
 use bench_runner::options::usage::UsageError;
 use bench_runner::options::value_list::ValueList;
 
-use super::{finished_part, has_shards, has_timeout, retain_timeouts, store_plan, timeouts};
+use super::{has_shards, has_timeout, retain_timeouts, store_smaller_plan, timeouts};
 use crate::analysis::conclusions::ChallengeOutcome;
+use crate::analysis::grid_plan::GridPlan;
 use crate::analysis::proof::Blame;
 use crate::analysis::runs::{Attempt, Purpose};
 use crate::analysis::{FitRange, SweepRuns, View, conclude};
@@ -27,7 +28,7 @@ use crate::spec::{Parameter, SweepSpec};
 use crate::store::folder::{self, CSV_FILE, RUNS_FOLDER};
 use crate::store::versions::relocation::ensure_movable;
 use crate::store::versions::{History, IsReport};
-use crate::store::{Session, SweepFolder, attempts_table, extension, receipts, removal};
+use crate::store::{Session, SweepFolder, attempts_table, receipts, removal};
 
 /// The value of `--drop-timeout`. Unlike in `--batch-timeout`, a range without a step stands for every timeout in it.
 #[derive(Clone, Debug, Default)]
@@ -227,47 +228,42 @@ impl DroppedTimeouts {
     }
 
     /// Copies the sweep to an archive, and then removes the timeouts from it. Returns the folder of the copy.
-    /// `default_runs` is the `--runs` that later commands get, and the caller holds the folder's lock.
+    /// The caller holds the folder's lock.
     ///
     /// # Errors
     /// If a file cannot be written. The same command can then be repeated.
-    pub fn execute(
-        &self,
-        history: &History,
-        default_runs: u32,
-        is_report: IsReport,
-    ) -> anyhow::Result<PathBuf> {
+    pub fn execute(&self, history: &History, is_report: IsReport) -> anyhow::Result<PathBuf> {
         let directory = &history.latest;
         ensure_movable(directory, is_report)?;
         let copy = ensure_archived(history, is_report)?;
 
         let session = Session::begin(directory)?;
         session.back_up_own_columns()?;
-        let rows = self.remove_runs(directory)?;
+        let plan = self.remaining_plan(directory)?;
+        self.remove_runs(directory)?;
         // A session that has lost a part does not outlast a kill, so the record must be saved before the plan changes.
         session.save()?;
-        let session = Session::begin(directory)?;
 
         // `sweep.toml` comes last, so that a command that was killed before this point still finds the timeouts.
-        let mut plan = extension::read(directory)?.unwrap_or_else(|| self.remaining.clone());
-        self.remove_from_spec(&mut plan);
-        if timeouts(&plan).is_empty() {
-            plan = finished_part(&self.remaining, &rows)?;
-        }
-        store_plan(
-            directory,
-            self.remaining.clone(),
-            &plan,
-            &rows,
-            default_runs,
-        )?;
-        session.save()?;
+        store_smaller_plan(directory, &plan)?;
         Ok(copy)
     }
 
-    /// Removes all runs at the timeouts, and returns the remaining rows of the grid. If a dropped run has failed, this
+    /// Returns the plan of the sweep in `directory` without the timeouts.
+    ///
+    /// # Errors
+    /// If the sweep cannot be read.
+    pub fn remaining_plan(&self, directory: &Path) -> anyhow::Result<GridPlan> {
+        let mut rows = folder::records_in(directory)?;
+        rows.retain(|row| !self.includes(row));
+        let mut plan = SweepFolder::open(directory).plan(&self.remaining)?;
+        plan.narrow_grid(&rows)?;
+        Ok(plan)
+    }
+
+    /// Removes all runs at the timeouts. If a dropped run has failed, this
     /// first removes the control runs, and the sweep repeats those that other failures need.
-    fn remove_runs(&self, directory: &Path) -> anyhow::Result<Vec<RunRecord>> {
+    fn remove_runs(&self, directory: &Path) -> anyhow::Result<()> {
         let removes_controls = self.failures > 0;
         for part in SweepFolder::on_disk(directory).parts_of_answer() {
             let is_emptied = match Purpose::of_folder(part.subfolder()) {
@@ -279,12 +275,11 @@ impl DroppedTimeouts {
             }
         }
 
-        let rows = self.remove_rows(directory)?;
+        self.remove_rows(directory)?;
         attempts_table::forget(directory, |attempt| match attempt.purpose {
             Purpose::Control => removes_controls,
             _ => self.includes(&attempt.record),
-        })?;
-        Ok(rows)
+        })
     }
 
     /// Removes the runs at the timeouts from the tables in `folder`, and their logs. Returns the remaining rows.

@@ -81,7 +81,7 @@ impl Sweep {
         }
         let request = SweepRequest {
             wants_whole_grid: true,
-            other_rows: Vec::new(),
+            plan_change: None,
             limits: vec![LIMITS],
             planning: PlanningOptions {
                 may_choose_timeouts: true,

@@ -4,6 +4,7 @@ use bench_harness::settings::node_names;
 use bench_runner::options::engine::ClockKind;
 use bench_runner::runner::probe;
 
+use crate::analysis::grid_plan::PlanChange;
 use crate::analysis::plan::Wave;
 use crate::analysis::runs::PartitionKind;
 use crate::campaign::sweep::open_folder::OpenFolder;
@@ -19,6 +20,8 @@ use crate::store::{folder, resume};
 pub(crate) struct FolderRuns {
     pub spec: SweepSpec,
     pub runs: Runs,
+    /// `None` if the command asks for the whole grid of `spec`.
+    pub plan_change: Option<PlanChange>,
     pub role: Role,
     pub options: Options,
     /// Whether a run that is ok keeps the logs of its nodes, which may be most of its files.
@@ -120,19 +123,12 @@ impl FolderRuns {
     }
 
     pub(super) fn open(&self) -> anyhow::Result<OpenFolder> {
-        let chosen = if let Runs::Chosen(runs) = &self.runs {
-            Some(runs.clone())
-        } else {
-            None
-        };
-        let mut open_folder = OpenFolder::open(&self.spec, chosen, &self.options)?;
-        if let Runs::Among(wanted) = &self.runs {
-            let retries_failed = self.options.existing == Existing::RetryFailed;
-            open_folder
-                .pending
-                .choose(wanted, &open_folder.records, retries_failed);
-        }
-        Ok(open_folder)
+        OpenFolder::open(
+            &self.spec,
+            &self.runs,
+            self.plan_change.as_ref(),
+            &self.options,
+        )
     }
 
     /// Turns the runs that remain of `pending` into jobs.

@@ -1,0 +1,109 @@
+//! The table `[attempts.plan]` of `sweep.toml`, which has the requests of a sweep that is only a part of its grid.
+
+use std::collections::BTreeMap;
+
+use anyhow::anyhow;
+use serde::{Deserialize, Serialize};
+
+use super::SweepFolder;
+use crate::analysis::grid_plan::GridPlan;
+use crate::spec::{Grid, SweepSpec};
+
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct StoredPlan {
+    /// The last `--runs` that the user has typed.
+    runs: u32,
+    sample: Option<u32>,
+    requests: Vec<StoredRequest>,
+}
+
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+struct StoredRequest {
+    runs: u32,
+    /// The values of the parameters that have several in the grid.
+    parameters: BTreeMap<String, Vec<String>>,
+}
+
+impl StoredPlan {
+    /// Returns `None` if the grid says it all.
+    pub fn new(plan: &GridPlan) -> anyhow::Result<Option<StoredPlan>> {
+        if plan.is_whole_grid() {
+            return Ok(None);
+        }
+        let requests = plan.requests()?;
+        Ok(Some(StoredPlan {
+            runs: plan.typed_runs,
+            sample: plan.sample,
+            requests: (requests.iter())
+                .map(|request| StoredRequest::new(request, &plan.whole().grid))
+                .collect(),
+        }))
+    }
+
+    fn plan(&self, whole: &SweepSpec) -> anyhow::Result<GridPlan> {
+        let requests = self
+            .requests
+            .iter()
+            .map(|request| request.grid(&whole.grid));
+        let mut plan = GridPlan::from_requests(whole, &Vec::from_iter(requests))?;
+        plan.typed_runs = self.runs;
+        plan.sample = self.sample;
+        Ok(plan)
+    }
+}
+
+impl StoredRequest {
+    fn new(request: &Grid, whole: &Grid) -> StoredRequest {
+        let mut parameters = BTreeMap::new();
+        for (parameter, values) in &request.axes {
+            if whole.values(parameter).len() > 1 {
+                let texts = values.iter().map(|choice| choice.value.to_string());
+                parameters.insert(parameter.name().to_owned(), texts.collect());
+            }
+        }
+        StoredRequest {
+            runs: request.repetitions,
+            parameters,
+        }
+    }
+
+    fn grid(&self, whole: &Grid) -> Grid {
+        let mut grid = whole.clone();
+        grid.repetitions = self.runs;
+        grid.sample = None;
+        for (parameter, values) in &mut grid.axes {
+            if let Some(listed) = self.parameters.get(parameter.name()) {
+                values.retain(|choice| listed.contains(&choice.value.to_string()));
+            }
+        }
+        grid
+    }
+}
+
+impl SweepFolder {
+    /// Reads the plan of this sweep, whose `sweep.toml` has the grid of `whole`.
+    ///
+    /// # Errors
+    /// If a file that describes the plan is damaged.
+    pub fn plan(&self, whole: &SweepSpec) -> anyhow::Result<GridPlan> {
+        self.partial_plan(whole)?
+            .map_or_else(|| GridPlan::whole_grid(whole), Ok)
+    }
+
+    /// Like [`SweepFolder::plan`], but returns `None` if the plan is the whole grid, which `tune` can make huge.
+    pub fn partial_plan(&self, whole: &SweepSpec) -> anyhow::Result<Option<GridPlan>> {
+        if let Some(stored) = self.attempts_table()?.and_then(|table| table.plan) {
+            return stored.plan(whole).map(Some);
+        }
+
+        let extension = self.extension().map_err(|error| {
+            anyhow!(
+                "{}\nRestore that file, or delete it to ask for all runs of sweep.toml",
+                format!("{error:#}").trim_end()
+            )
+        })?;
+        extension
+            .map(|extension| GridPlan::from_extension(whole, &extension.grid, &self.rows()?))
+            .transpose()
+    }
+}

@@ -1,0 +1,146 @@
+//! Enters a command in the plan of a stored sweep, and says which runs that cancels.
+
+use std::collections::HashSet;
+use std::path::Path;
+
+use bench_harness::plural::count;
+use bench_runner::errln;
+use bench_sweep::analysis::grid_plan::{GridCommand, GridPlan, PlanChange};
+use bench_sweep::campaign::sweep::{self, Existing, Options};
+use bench_sweep::spec::{Grid, MAX_RUNS, RunSpec, SweepSpec, command};
+use bench_sweep::store::shrink::{
+    DroppedTimeouts, is_selection, may_cancel, note_list, store_smaller_plan,
+};
+use bench_sweep::store::{SweepFolder, extended, folder};
+
+use super::{SweepArgs, shrink};
+use crate::cli::output::invocation;
+
+/// Drops the `dropped` timeouts, cancels what the command no longer asks for, and returns the new plan. Returns `None`
+/// if no stored plan is resumed.
+pub(super) fn update(
+    args: &SweepArgs,
+    dropped: Option<&DroppedTimeouts>,
+    spec: &SweepSpec,
+    options: &Options,
+) -> anyhow::Result<Option<PlanChange>> {
+    let directory = &options.directory;
+    let Some(stored) = resumed_spec(spec, options)? else {
+        return Ok(None);
+    };
+
+    let plan = match dropped {
+        Some(dropped) => {
+            let remaining = dropped.remaining_plan(directory)?;
+            shrink::drop_timeouts(args, dropped, directory)?;
+            remaining
+        }
+        None => SweepFolder::open(directory).plan(&stored)?,
+    };
+
+    let command = grid_command(args, extended(&stored, spec)?, directory)?;
+    let change = plan.after(&command, &folder::records_in(directory)?)?;
+    if args.description.has_timeouts() && !args.dry_run {
+        note_list(directory, spec)?;
+    }
+    if !change.cancelled.is_empty() {
+        cancel(args, &plan, &change, directory)?;
+    }
+    Ok(Some(change))
+}
+
+/// Reads the sweep whose plan the command changes. Shards share a fixed plan, and `tune` may have left a huge grid.
+fn resumed_spec(spec: &SweepSpec, options: &Options) -> anyhow::Result<Option<SweepSpec>> {
+    if options.shard.is_some() || options.existing == Existing::Replace {
+        return Ok(None);
+    }
+    let stored = folder::spec_in(&options.directory)?;
+
+    // A command that is about to be refused changes nothing.
+    Ok(stored.filter(|stored| {
+        stored.run_count() <= MAX_RUNS
+            && sweep::validate_without_engine(spec, options).is_ok()
+            && sweep::pending_runs(spec, options).is_ok()
+    }))
+}
+
+fn grid_command(
+    args: &SweepArgs,
+    spec: SweepSpec,
+    directory: &Path,
+) -> anyhow::Result<GridCommand> {
+    let description = &args.description;
+    let flags = description
+        .flags(&args.settings, &args.limits, &args.build)?
+        .file;
+    // A sweep's own `sweep.toml` only names its node.
+    let is_own_spec = description
+        .spec_folder()
+        .is_some_and(|named| named.canonicalize().ok() == directory.canonicalize().ok());
+    let brings_grid =
+        args.answer_only || flags.sample.is_some() || description.has_spec() && !is_own_spec;
+
+    let has_typed_runs = description.repetitions.is_some();
+    let selects_timeouts = description.has_timeouts() && is_selection(directory, &spec)?;
+    Ok(GridCommand {
+        listed: (!brings_grid).then(|| flags.parameters.into_keys().collect()),
+        has_typed_runs,
+        selects_timeouts,
+        may_cancel: (has_typed_runs || selects_timeouts) && may_cancel(directory)?,
+        spec,
+    })
+}
+
+fn cancel(
+    args: &SweepArgs,
+    earlier: &GridPlan,
+    change: &PlanChange,
+    directory: &Path,
+) -> anyhow::Result<()> {
+    let runs = count(change.cancelled.len(), "planned run");
+    if args.dry_run {
+        errln!("{runs} would be cancelled");
+        return Ok(());
+    }
+
+    let mut commands = String::new();
+    for request in restoring_requests(earlier, change)? {
+        let command = command::asking_for(&request, change.plan.whole(), directory);
+        commands += &format!("\n  {}", invocation::as_typed(&command, None));
+    }
+    store_smaller_plan(directory, &change.plan)?;
+    errln!(
+        "Cancelled {runs} that this command no longer asks for. The finished runs stay. To make the others after all:{commands}"
+    );
+    Ok(())
+}
+
+/// Returns the requests of the `earlier` plan that have lost runs.
+fn restoring_requests(earlier: &GridPlan, change: &PlanChange) -> anyhow::Result<Vec<Grid>> {
+    let whole = earlier.whole();
+    // A sample cannot be listed, but it can be drawn again.
+    if earlier.is_sampled() || change.plan.is_sampled() {
+        let configurations = whole.run_count() / whole.grid.repetitions as usize;
+        return Ok(vec![Grid {
+            sample: u32::try_from(configurations).ok(),
+            ..whole.grid.clone()
+        }]);
+    }
+
+    let cancelled: HashSet<RunSpec> = change.cancelled.iter().map(RunSpec::identity).collect();
+    let mut requests = Vec::new();
+    for grid in earlier.requests()? {
+        let request = SweepSpec {
+            grid,
+            ..whole.clone()
+        };
+        if request
+            .runs()?
+            .iter()
+            .any(|run| cancelled.contains(&run.identity()))
+        {
+            requests.push(request.grid);
+        }
+    }
+    Ok(requests)
+}
