@@ -174,6 +174,7 @@ impl Folder {
                     words: &words,
                     stored,
                     sample: outcome.sample(),
+                    remains_sample: self.stored().unwrap().grid.sample.is_some(),
                     rows_before: &kept,
                 }),
                 None => {

@@ -46,6 +46,8 @@ pub struct Command<'a> {
     pub stored: &'a SweepSpec,
     /// The `--sample` that the command has typed, or that its screen says it has kept.
     pub sample: Option<u32>,
+    /// Whether the sweep is a sample after the command. One that has come to include every configuration is none.
+    pub remains_sample: bool,
     pub rows_before: &'a BTreeSet<Run>,
 }
 
@@ -158,7 +160,7 @@ impl Ledger {
             left_out.retain(|run| !sampled.contains(&run.configuration));
         } else {
             let listed = command.typed("--batch-timeout").unwrap_or_default();
-            let may_cancel = is_selection && command.stored.grid.sample.is_none();
+            let may_cancel = is_selection && !command.remains_sample;
             left_out.retain(|run| {
                 may_cancel && !run.has_timeout_among(&listed) && !command.rows_before.contains(run)
             });

@@ -79,6 +79,17 @@ fn an_addition_to_an_unfinished_sweep_multiplies_nothing() {
 }
 
 #[test]
+fn a_shorter_list_cancels_runs_of_a_sample_that_is_the_whole_grid() {
+    let steps = [
+        Step::stopped(Change::MoreRuns, 3),
+        Step::stopped(Change::Sample, 3),
+        Step::whole(Change::ListSome(0b110)),
+        Step::whole(Change::Nothing),
+    ];
+    live(Node::Program, &steps);
+}
+
+#[test]
 fn neither_cancelling_nor_dropping_lowers_the_runs() {
     let steps = [
         Step::stopped(Change::MoreRuns, 8),
