@@ -177,8 +177,10 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
         .find(|result| result.outcome.grade() == Grade::Failed)
         .map(|result| Block::new(result).headline());
 
+    let suspicion = confirm::suspicion_of_script(&runs, &spec, &records, &args.engine.programs()?);
     let mut failed = sentences::failures::in_short("these runs", Path::new(""), &fresh);
     failed.extend(failure.clone());
+    failed.extend(suspicion.clone());
     let command = invocation::resume(&invocation::command_line(), &directory);
     artifacts::write(
         &directory,
@@ -191,6 +193,14 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
         "wrote {CSV_FILE} and {CONFIRMATION} into {}",
         directory.display()
     );
+
+    if let Some(suspicion) = suspicion.filter(|_| failure.is_none()) {
+        out!(
+            "\n{}",
+            wrap::wrapped(&format!("undecided: {suspicion}"), output::width())
+        );
+        return Ok(ExitCode::from(UNDECIDED));
+    }
 
     let are_within_limits = confirmations.iter().all(Confirmation::is_confirmed);
     let status = exit_status(

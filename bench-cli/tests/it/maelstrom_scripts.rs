@@ -4,9 +4,9 @@ use std::fs;
 use std::process::Command;
 use std::time::{Duration, SystemTime};
 
-use bench_sweep::record::Status;
+use bench_sweep::record::{RunRecord, Status};
 
-use crate::common::{Place, cat, fake, program, stderr, stdout};
+use crate::common::{Place, cat, fake, fixtures, program, stderr, stdout};
 
 const SWEEP: &str = "sweep --bin node --batch-timeout 50,100 --runs 1 --jobs 1 --out out";
 
@@ -201,6 +201,71 @@ fn a_node_that_crashes_in_another_way_still_counts_against_itself() {
     install_counting(&place, &report_of_exit(1));
     ends_with(1, &mut sweep(&place, "wrapper"));
     assert_eq!(statuses(&place), [Status::Crashed; 2]);
+
+    // The script has left no journal, so the other nodes may have answered.
+    let has_hint = |row: &RunRecord| {
+        row.measured
+            .reason
+            .contains("does start outside your script")
+    };
+    assert!(place.records().iter().all(has_hint));
+}
+
+/// Returns the commands of a script that leaves the files of a recorded crash, and prints its report.
+fn replay_of(crash: &str) -> String {
+    let recorded = fixtures().join("maelstrom-crashes").join(crash);
+    format!(
+        "mkdir -p store; cp -r {recorded:?} store/latest; cat store/latest/jepsen.log; exit 255"
+    )
+}
+
+#[test]
+fn nodes_that_all_exit_in_silence_only_behind_the_script_stop_the_sweep_until_it_is_repaired() {
+    let place = Place::new();
+    install_counting(&place, &replay_of("missing-library"));
+    let said = ends_with(1, &mut sweep(&place, "wrapper"));
+    assert!(
+        said.contains("printed: ModuleNotFoundError: No module named 'gossip'"),
+        "{said}"
+    );
+    assert_eq!(runs_made(&place), 1);
+
+    install_counting(&place, "exec \"$M\" \"$@\"");
+    ends_with(0, &mut sweep(&place, "wrapper"));
+    assert_eq!(statuses(&place), [Status::Ok; 2]);
+}
+
+#[test]
+fn a_crash_counts_if_a_node_has_answered_or_runs_have_worked_or_nothing_was_checked() {
+    let only_at = |ms: u64, crash: &str| {
+        format!(
+            "[ $BATCH_TIMEOUT_MS = {ms} ] || exec \"$M\" \"$@\"\n{}",
+            replay_of(crash)
+        )
+    };
+    let (ok, crashed) = (Status::Ok, Status::Crashed);
+    for (commands, flags, expected) in [
+        (replay_of("n2-dies-in-init"), &[][..], [crashed, crashed]),
+        (only_at(50, "n2-dies-in-init"), &[], [crashed, ok]),
+        (only_at(100, "missing-library"), &[], [ok, crashed]),
+        (
+            replay_of("missing-library"),
+            &["--skip-preflight"],
+            [crashed, crashed],
+        ),
+    ] {
+        let place = Place::new();
+        install_counting(&place, &commands);
+        ends_with(1, sweep(&place, "wrapper").args(flags));
+        assert_eq!(statuses(&place), expected, "{commands}");
+
+        install_counting(&place, "exec \"$M\" \"$@\"");
+        ends_with(1, &mut sweep(&place, "wrapper"));
+        assert_eq!(
+            (runs_made(&place), statuses(&place)),
+            (0, expected.to_vec())
+        );
+    }
 }
 
 #[test]

@@ -160,6 +160,33 @@ fn slow_if_maelstrom_is_slower_the_search_goes_on_without_short_runs() {
 }
 
 #[test]
+fn slow_far_other_messages_behind_a_script_confirm_nothing_until_they_agree() {
+    let place = place_with_node("${PERCENT:-15}");
+    let flags = "--vary BATCH_MS --node-count 3";
+    let (status, said) = sweep(&place, flags);
+    let stored = Stored::read(&place);
+    assert_eq!((status, stored.answer_ms), (Some(4), None), "{said}");
+    assert!(
+        stored.patch.is_empty() && !said.contains("Maelstrom confirms"),
+        "{said}"
+    );
+    assert!(
+        said.contains(" msgs/op, but simulated time ")
+            && said.contains("simulating-maelstrom does not pass the batch timeout")
+            && !said.contains("BENCH_CLI_SOURCE"),
+        "{said}"
+    );
+
+    // The repair is outside the script's own file.
+    let repaired = command(&place, flags)
+        .env("PERCENT", "100")
+        .output()
+        .unwrap();
+    assert!(repaired.status.success(), "{}", stderr(&repaired));
+    assert!(Stored::read(&place).answer_ms.is_some() && place.path("out.v1").exists());
+}
+
+#[test]
 fn slow_a_node_that_fails_only_under_maelstrom_keeps_no_patch() {
     // The second node fails only at long timeouts, where a longer recovery does not help it.
     for percent in ["10000000", "BATCH_MS > 1000 ? 100000 : 100"] {

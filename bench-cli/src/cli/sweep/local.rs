@@ -337,8 +337,10 @@ impl LocalSweep {
                 fallback: self.engine_reason.fallback(self.spec.engine),
                 ..args.reports(directory)
             };
-            if let End::StoppedEarly(EarlyStop::Ignored(_)) = end {
-                // The tables would show only noise, and push the cause off the screen.
+            // The tables of these two would show only noise, and push the cause off the screen.
+            if matches!(end, End::StoppedEarly(why) if why.blames_script()) {
+                reports.publish_without_tables(sweep)?;
+            } else if let End::StoppedEarly(EarlyStop::Ignored(_)) = end {
                 Reports {
                     limits: &LimitArgs::none(),
                     ..reports

@@ -224,6 +224,14 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
             );
             Ok(ExitCode::from(INTERRUPTED))
         }
+        End::StoppedEarly(why) if why.blames_script() => {
+            errln!("warning: {why}");
+            errln!(
+                "No run behind this script can pass. Repair the script, and repeat the command:\n  {}",
+                commands.resume
+            );
+            finish(args, ended.sweep, directory, None)
+        }
         // Stopping early is not a failure, but it leaves a gate undecided.
         End::StoppedEarly(why) => {
             let anyway = invocation::resume_with("--skip-preflight", directory);

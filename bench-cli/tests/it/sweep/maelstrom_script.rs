@@ -82,6 +82,22 @@ fn slow_rows_without_their_timeout_cannot_pass_and_become_a_version() {
         "{shown}"
     );
 
+    let forced = sweep(
+        &place,
+        "--skip-preflight --max-latency 600 --fail-if max>5000",
+    );
+    let shown = stdout(&forced) + &stderr(&forced);
+    assert_eq!(forced.status.code(), Some(4), "{shown}");
+    assert!(
+        shown.contains("repair the script") && !shown.contains('★'),
+        "{shown}"
+    );
+    assert!(
+        !shown.lines().any(|line| line.ends_with("passed")),
+        "{shown}"
+    );
+    let useless = place.records();
+
     // The first repair fails, and the second is in a file that the script uses.
     write_script(&place, "script", "env", "inner");
     assert_stops(&place, "--batch-timeout 200,700,1500");

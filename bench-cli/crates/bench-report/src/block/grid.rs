@@ -52,7 +52,11 @@ fn is_failure(answer: &ChallengeResult<'_, '_>) -> bool {
         ChallengeOutcome::Passed(_) | ChallengeOutcome::Missed(Miss::Limits) => false,
         ChallengeOutcome::Undecided(doubt) => !matches!(
             doubt,
-            Doubt::Unfinished | Doubt::Unproven(..) | Doubt::Unconfirmed | Doubt::NoEffect
+            Doubt::Unfinished
+                | Doubt::Unproven(..)
+                | Doubt::Unconfirmed
+                | Doubt::NoEffect
+                | Doubt::LostParameter
         ),
     }
 }

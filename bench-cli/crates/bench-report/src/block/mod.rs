@@ -327,15 +327,12 @@ fn caveats(answers: &[ChallengeResult<'_, '_>], conclusions: &Conclusions<'_>) -
 
     // More runs cannot help, whether the sweep is finished or not.
     if let Some(parameter) = conclusions.runs().ignored_parameter() {
-        let cause = if conclusions.runs().has_script_lost_parameter() {
-            "The script for Maelstrom has not passed on"
+        let words = parameter.words();
+        parts.push(Part::Text(if conclusions.runs().has_script_lost_parameter() {
+            format!("The script for Maelstrom has not passed on the {words}, so no row can pass. Repair the script, and repeat the sweep's command.")
         } else {
-            "The node ignores"
-        };
-        parts.push(Part::Text(format!(
-            "{cause} the {}, so the figures at its values differ only by chance. Repeat the sweep's command to see the remedies.",
-            parameter.words()
-        )));
+            format!("The node ignores the {words}, so the figures at its values differ only by chance. Repeat the sweep's command to see the remedies.")
+        }));
         return parts;
     }
 

@@ -92,6 +92,10 @@ pub(super) fn describe<'a>(
             ));
             "the batch timeout has no effect".to_owned()
         }
+        Doubt::LostParameter => {
+            parts.clear();
+            "the script for Maelstrom has lost a parameter".to_owned()
+        }
         Doubt::OnlyForecast | Doubt::NoForecast(_) => {
             parts.extend(forecast::describe(answer));
             "runs with --batcher are only a forecast".to_owned()

@@ -11,6 +11,8 @@ use super::sweep::{KeptNode, StoredSweep};
 use crate::analysis::advice::{AIMS, BestConfiguration};
 use crate::analysis::runs::{Purpose, StoredAttempt};
 use crate::analysis::{Conclusions, Metric, Series, SweepRuns, View, conclude};
+use crate::campaign::sweep::{Mismatch, Script};
+use crate::engine::programs::Programs;
 use crate::record::RunRecord;
 use crate::spec::{Limits, Node, RunSpec, SweepSpec};
 use crate::store::attempts_table;
@@ -171,6 +173,23 @@ pub fn ensure_no_older_runs(sweep: &StoredSweep, confirming: &StoredSweep) -> an
         sweep.csv.display()
     );
     Ok(())
+}
+
+/// Says why the `fresh` runs of `spec` confirm nothing, if a user's script has made them, and their messages are far from
+/// the simulated ones of `sweep`.
+#[doc(hidden)]
+pub fn suspicion_of_script(
+    sweep: &SweepRuns,
+    spec: &SweepSpec,
+    fresh: &[RunRecord],
+    programs: &Programs,
+) -> Option<String> {
+    let script = Script::find(spec, programs)?;
+    let mismatch = Mismatch::among(sweep.grid().iter().chain(sweep.further()).chain(fresh))?;
+    Some(format!(
+        "{mismatch}. The likely cause is that the script {} does not pass the batch timeout on to the node. Repair it, and add --force",
+        shell::path(&script.path)
+    ))
 }
 
 /// Stores the failures and the misses of the fresh runs in `directory` with `sweep`, where later commands count them.

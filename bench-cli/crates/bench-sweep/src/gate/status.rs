@@ -99,6 +99,9 @@ pub fn exit_status(task: Task<'_>, conclusions: &Conclusions<'_>) -> u8 {
         {
             UNDECIDED
         }
+        Task::Measure { .. } if runs.simulated.is_some() && runs.has_script_lost_parameter() => {
+            UNDECIDED
+        }
         Task::Measure { .. } => SUCCESS,
     }
 }

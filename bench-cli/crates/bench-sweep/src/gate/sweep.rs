@@ -226,6 +226,12 @@ impl<'a> GatedSweep<'a> {
             .filter(|record| !record.is_result())
             .count();
         match &self.progress {
+            _ if self.runs.has_script_lost_parameter() => checks.doubt(
+                format!(
+                    "the script for Maelstrom has not passed on the values of {name}; repair the script, and repeat the sweep"
+                ),
+                [],
+            ),
             _ if self.runs.missing_data.unfinished_search == Some(Searcher::Tune) => {
                 checks.doubt(
                     format!("the search of {name} is unfinished; resume it with tune"),

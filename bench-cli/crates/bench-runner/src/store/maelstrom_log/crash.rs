@@ -76,12 +76,20 @@ pub enum LaunchFailure {
     /// Maelstrom could not execute the program. This is Java's complaint.
     NotExecuted(String),
     /// The node exited with one of the statuses by which a shell, `env` or the loader says that something is missing or
-    /// cannot be executed, and has sent no message.
-    NotFound {
-        node: String,
-        status: i32,
-        stderr: String,
-    },
+    /// cannot be executed.
+    NotFound(SilentExit),
+}
+
+/// A node that has exited in a run in which no node is known to have sent a message.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct SilentExit {
+    pub node: String,
+    pub status: i32,
+    /// The last line that it has printed.
+    pub stderr: String,
+    /// Whether the run's files show that the other nodes have sent nothing either.
+    pub are_all_silent: bool,
 }
 
 /// Recognises a node that could not be launched. The run's files are in `directory`.
@@ -94,9 +102,15 @@ pub fn launch_failure(log: &str, directory: &Path) -> Option<LaunchFailure> {
         )));
     }
 
-    let (node, status @ (126 | 127), rest) = split_crash(report)? else {
-        return None;
-    };
+    silent_exit(log, directory)
+        .filter(|exit| matches!(exit.status, 126 | 127))
+        .map(LaunchFailure::NotFound)
+}
+
+/// Recognises a crash before any message. The run's files are in `directory`.
+#[doc(hidden)]
+pub fn silent_exit(log: &str, directory: &Path) -> Option<SilentExit> {
+    let (node, status, rest) = split_crash(without_class(log.rsplit_once(CRASHED)?.1))?;
     let (stdout, rest) = rest.split_once("And to STDERR:")?;
     if stdout
         .lines()
@@ -104,6 +118,13 @@ pub fn launch_failure(log: &str, directory: &Path) -> Option<LaunchFailure> {
     {
         return None;
     }
+
+    // The report is about one node. Only the journal tells of the others, unless none was launched.
+    let are_all_silent = match Recording::read(directory) {
+        Ok(recording) if recording.has_message_of_node() => return None,
+        Ok(_) => true,
+        Err(_) => node_logs::names(directory) == [node],
+    };
 
     let stored = stderr_of(node, Some(directory)).unwrap_or_default();
     let texts = [
@@ -113,9 +134,10 @@ pub fn launch_failure(log: &str, directory: &Path) -> Option<LaunchFailure> {
     let last_line = texts
         .iter()
         .find_map(|text| text.lines().rfind(|line| !line.trim().is_empty()));
-    Some(LaunchFailure::NotFound {
+    Some(SilentExit {
         node: node.to_owned(),
         status,
+        are_all_silent,
         stderr: on_one_line(last_line.unwrap_or("nothing")),
     })
 }

@@ -11,7 +11,7 @@ use std::path::Path;
 pub use crash::crash_in_text;
 pub(super) use crash::crash_status;
 #[doc(hidden)]
-pub use crash::{LaunchFailure, launch_failure};
+pub use crash::{LaunchFailure, SilentExit, launch_failure, silent_exit};
 pub use crash::{
     blames_node, crash_in, exception_in, is_slow_start, node_crash_in, reported_crash,
 };

@@ -110,6 +110,11 @@ impl Recording {
         Ok(recording)
     }
 
+    /// Returns whether anyone but Maelstrom's clients, whose names begin with `c`, has sent a message.
+    pub(super) fn has_message_of_node(&self) -> bool {
+        (self.messages.iter()).any(|message| !self.names[message.src].starts_with('c'))
+    }
+
     fn from_files<R: BufRead>(
         files: impl Iterator<Item = (String, io::Result<R>)>,
     ) -> Result<Recording, Error> {

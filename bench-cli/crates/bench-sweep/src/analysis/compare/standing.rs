@@ -60,7 +60,9 @@ impl Standing {
     #[doc(hidden)]
     pub fn use_answers(&mut self, sweeps: [&SweepRuns; 2]) {
         for (best, sweep) in self.best.iter_mut().zip(sweeps) {
-            if sweep.attempts().into_iter().all(Attempt::is_row) && sweep.source_values.is_empty() {
+            let has_only_rows = sweep.attempts().into_iter().all(Attempt::is_row);
+            if has_only_rows && sweep.source_values.is_empty() && !sweep.has_script_lost_parameter()
+            {
                 continue;
             }
             let conclusions = conclude(sweep, View::new(std::slice::from_ref(&self.limits)));

@@ -220,7 +220,8 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
                 ChallengeOutcome::Incorrect {
                     partition_kind: None,
                     ..
-                },
+                }
+                | ChallengeOutcome::Undecided(Doubt::LostParameter),
                 _,
             ) => true,
             (_, Some((variant, best))) => {

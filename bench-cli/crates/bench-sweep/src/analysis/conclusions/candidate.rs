@@ -54,7 +54,7 @@ impl<'a> Candidate<'a> {
             let proof = prove_among(&failures_and_hangs, sweep, &runs[0].run, limits);
             let has_bug = proof.shows_bug();
             let may_be_luck = has_bug || delays.iter().any(|delay| delay.rules_out(&runs[0].run));
-            let confirmation = if may_be_luck {
+            let mut confirmation = if may_be_luck {
                 None
             } else {
                 find_confirmation(sweep, limits, &runs[0].run)
@@ -92,6 +92,12 @@ impl<'a> Candidate<'a> {
             match judge.judge(limits, &refutation, NextRun::Unknown) {
                 elsewhere if elsewhere.is_ruled_out() => judgement = judgement.max(elsewhere),
                 _ => refutation.clear(),
+            }
+
+            // Such figures are those of other values, so only a failure counts.
+            if sweep.has_script_lost_parameter() && judgement != ConfigurationVerdict::Failed {
+                judgement = ConfigurationVerdict::NoEvidence;
+                confirmation = None;
             }
 
             assessed.verdict = judgement.verdict();

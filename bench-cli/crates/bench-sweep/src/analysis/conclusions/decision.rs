@@ -139,12 +139,14 @@ impl<'a> Decision<'a> {
         let recommended = decision
             .recommendation()
             .map(|recommendation| &recommendation.best);
-        decision.rejections = Rejection::all(sweep, &limits, &decision.candidates, recommended);
+        if !sweep.has_script_lost_parameter() {
+            decision.rejections = Rejection::all(sweep, &limits, &decision.candidates, recommended);
+        }
         let has_bug = decision
             .candidates
             .iter()
             .all(|candidate| candidate.proof.shows_bug());
-        if decision.is_settled() || has_bug {
+        if decision.is_settled() || has_bug || sweep.has_script_lost_parameter() {
             decision.advice.next.clear();
         }
         decision.drop_futile_repetitions();
@@ -269,6 +271,9 @@ impl<'a> Decision<'a> {
     pub fn subject(&self, sweep: &SweepRuns) -> Option<&Candidate<'a>> {
         if let Some(recommendation) = self.recommendation() {
             return Some(&recommendation.best);
+        }
+        if sweep.has_script_lost_parameter() {
+            return None;
         }
 
         let closest = self.candidates.iter().min_by(|a, b| {

@@ -59,6 +59,8 @@ pub enum Doubt<'a> {
     Unconfirmed,
     /// The runs meet the limits, but the batch timeout changes nothing.
     NoEffect,
+    /// The user's script for Maelstrom has not passed a parameter on to the node.
+    LostParameter,
     /// This run was stopped for its messages, before they had exceeded any limit.
     Storm(&'a RunRecord),
     /// All runs had a batcher, so the node itself was not measured.
@@ -241,6 +243,7 @@ impl<'a> Doubt<'a> {
             && sweep.forecasts.is_empty();
 
         match decision.choice() {
+            _ if sweep.has_script_lost_parameter() => Some(Doubt::LostParameter),
             Choice::Best(_) => Some(Doubt::Unconfirmed),
             Choice::Indifferent => Some(Doubt::NoEffect),
             _ if is_searching && has_other_values => Some(Doubt::of_unfinished(sweep, limits)),

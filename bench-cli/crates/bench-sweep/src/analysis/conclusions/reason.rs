@@ -86,7 +86,7 @@ impl Reason {
             Doubt::Unproven(_, Obstacle::Missing(_)) => Reason::MissingMetric,
             Doubt::Unproven(_, Obstacle::ServesLess) => Reason::ServesLess,
             Doubt::Unconfirmed => Reason::Unconfirmed,
-            Doubt::NoEffect => Reason::NoEffect,
+            Doubt::NoEffect | Doubt::LostParameter => Reason::NoEffect,
             Doubt::Storm(_) => Reason::Floods,
             Doubt::OnlyForecast | Doubt::NoForecast(_) => Reason::OnlyForecast,
         }

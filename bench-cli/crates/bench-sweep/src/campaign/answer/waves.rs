@@ -33,6 +33,11 @@ pub(super) fn run(
 
         let mut attempts = read(&ended.sweep, options);
         attempts.unbuildable_ms.clone_from(&unbuildable_ms);
+        if !ended.sweep.stopped
+            && let Some(stop) = EarlyStop::at_mismatch(&attempts, options)
+        {
+            ended.end = End::StoppedEarly(stop);
+        }
         update_ignored(&mut attempts, &ended);
         attempts.log_blames();
         let next_steps = plan(request, &attempts)?;

@@ -39,6 +39,7 @@ use self::scheduler::Job;
 pub use self::scheduler::{Jobs, Pace};
 pub use self::space::{disk_warning, size_note};
 pub use self::stopping::{EarlyStop, IgnoredParameter, Watch};
+pub(crate) use self::stopping::{Mismatch, Script};
 use self::wave_folders::{FolderRuns, Preflight, Role, WaveFolders};
 use crate::analysis::SweepRuns;
 #[doc(inline)]

@@ -358,7 +358,8 @@ impl WantedRuns<'_> {
             return false;
         };
 
-        stopping::Script::find(self.spec, self.options).is_none_or(|now| now.digest != *digest)
+        stopping::Script::find(self.spec, &self.options.programs)
+            .is_none_or(|now| now.digest != *digest)
             || !settings_that_differ(stored, self.spec).is_empty()
             || self.spec.grid.values(&parameter).is_empty()
     }

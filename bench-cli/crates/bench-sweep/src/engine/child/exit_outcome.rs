@@ -19,7 +19,9 @@ use bench_runner::judge::{Cause, Circumstance, Evidence, Finding, Findings, Poli
 use bench_runner::routes;
 use bench_runner::runner::{FAILED_STATUS, FALLBACK_FILE};
 use bench_runner::store::abort::{AbortReason, on_one_line};
-use bench_runner::store::maelstrom_log::{LaunchFailure, crash_in, exception_in, launch_failure};
+use bench_runner::store::maelstrom_log::{
+    LaunchFailure, SilentExit, crash_in, exception_in, launch_failure,
+};
 use bench_runner::store::{METRICS_FILE, maelstrom_log, termination};
 
 use super::messages::{MessageFigures, Recording};
@@ -340,17 +342,28 @@ fn classify_abort(code: i32, files: &RunFiles, log: &str) -> Outcome {
     }
 }
 
+/// Finds a node of the finished run in `directory` that has exited before any message.
+pub(crate) fn silent_exit_in(directory: &Path) -> Option<SilentExit> {
+    let files = RunFiles::new(super::latest_store(directory));
+    let logs = [
+        maelstrom_log::tail(&directory.join(super::LOG_FILE)).ok(),
+        files.stored_log(),
+    ];
+    (logs.iter().flatten()).find_map(|log| maelstrom_log::silent_exit(log, &files.store))
+}
+
 /// Blames the set-up, since bench-cli starts the same node itself before a sweep.
 fn describe_launch(failure: &LaunchFailure) -> String {
     match failure {
         LaunchFailure::NotExecuted(complaint) => format!(
             "Maelstrom cannot execute the node: {complaint}. The node's files must have the same paths where Maelstrom runs"
         ),
-        LaunchFailure::NotFound {
+        LaunchFailure::NotFound(SilentExit {
             node,
             status,
             stderr,
-        } => format!(
+            ..
+        }) => format!(
             "{node} exited with {status} before its first message, and printed: {stderr}. The node's interpreter and \
              libraries must exist where Maelstrom runs, and be on the PATH there"
         ),

@@ -24,6 +24,7 @@ mod without_results;
 
 use std::path::{Path, PathBuf};
 
+pub(crate) use self::exit_outcome::silent_exit_in;
 pub(super) use self::spawn_maelstrom::default_deadline;
 
 /// The file in a run's directory that captures the child's stdout and stderr.

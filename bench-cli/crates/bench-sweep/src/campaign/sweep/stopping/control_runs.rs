@@ -114,6 +114,23 @@ pub(super) fn pair(
     records.try_into().ok()
 }
 
+/// Makes `run` again, in a temporary folder below `parent`.
+pub(super) fn repeat(
+    spec: &SweepSpec,
+    run: &RunSpec,
+    options: &Options,
+    parent: &Path,
+) -> Option<RunRecord> {
+    let control = SweepSpec {
+        axis: None,
+        ..SweepSpec::like(Some(spec), &[run])?
+    };
+    execute_in(parent, &control, std::slice::from_ref(run), options)
+        .inspect_err(|error| log::warn!("cannot make a control run: {error:#}"))
+        .ok()?
+        .pop()
+}
+
 /// Executes `runs` with the seed of `spec`, in a temporary folder.
 fn execute(
     spec: &SweepSpec,

@@ -14,6 +14,7 @@ use bench_runner::options::usage::BATCH_TIMEOUT_VARIABLE;
 use bench_runner::runner::probe;
 
 use super::control_runs::{self, Effect};
+use super::mismatch::Mismatch;
 use super::script::{Examined, Loss, Script};
 use crate::analysis::Metric;
 use crate::analysis::runs::IgnoredFinding;
@@ -60,6 +61,22 @@ impl IgnoredParameter {
     pub(crate) fn finding(&self, spec: &SweepSpec) -> IgnoredFinding {
         let script = self.loss.as_ref().map(|loss| loss.digest.clone());
         IgnoredFinding::new(&self.parameter, spec, script)
+    }
+
+    /// Suspects `script` of losing the batch timeout.
+    pub(crate) fn from_mismatch(
+        spec: &SweepSpec,
+        script: &Script,
+        mismatch: Mismatch,
+    ) -> IgnoredParameter {
+        let example = &mismatch.example;
+        let ignored = IgnoredParameter::new(spec, &Parameter::BatchTimeout, example);
+        let loss = Loss::new(Some(script), &script.digest, &example.run);
+        ignored.with_loss(loss.with_mismatch(mismatch))
+    }
+
+    pub(super) fn is_lost_in_script(&self) -> bool {
+        self.loss.is_some()
     }
 
     /// Writes the cause and its remedies, as whole lines.
@@ -241,7 +258,11 @@ impl Suspect {
         };
 
         if let Some(digest) = &finding.script {
-            let loss = Loss::new(Script::find(spec, options).as_ref(), digest, &example.run);
+            let loss = Loss::new(
+                Script::find(spec, &options.programs).as_ref(),
+                digest,
+                &example.run,
+            );
             let ignored = IgnoredParameter::new(spec, &self.parameter, example);
             return Ok(Some(ignored.with_loss(loss)));
         }

@@ -5,6 +5,7 @@
 
 mod control_runs;
 mod ignored;
+mod mismatch;
 mod script;
 
 use std::fmt;
@@ -16,7 +17,9 @@ use bench_runner::judge::{Cause, Class};
 pub use self::ignored::IgnoredParameter;
 use self::ignored::Suspect;
 pub(super) use self::ignored::has_gained_effect;
-pub(super) use self::script::{Script, is_passed_on_now};
+pub(crate) use self::mismatch::Mismatch;
+pub(crate) use self::script::Script;
+pub(super) use self::script::is_passed_on_now;
 use super::{Event, Existing, Observer, Options};
 use crate::analysis::SweepRuns;
 use crate::record::RunRecord;
@@ -34,6 +37,21 @@ pub enum EarlyStop {
     Ignored(IgnoredParameter),
     /// Every configuration has failed, each by the same kind of cause.
     FailedAlike { runs: usize, reason: String },
+}
+
+impl EarlyStop {
+    /// Returns whether the user's script for Maelstrom has lost a parameter, so that no further run can tell anything.
+    pub fn blames_script(&self) -> bool {
+        matches!(self, EarlyStop::Ignored(ignored) if ignored.is_lost_in_script())
+    }
+
+    /// Stops a search whose runs behind a user's script have a [`Mismatch`] with the simulated ones.
+    pub(crate) fn at_mismatch(sweep: &SweepRuns, options: &Options) -> Option<EarlyStop> {
+        let spec = sweep.spec.as_ref()?;
+        let script = Script::find(spec, &options.programs)?;
+        let lost = IgnoredParameter::from_mismatch(spec, &script, Mismatch::in_sweep(sweep)?);
+        Some(EarlyStop::Ignored(lost))
+    }
 }
 
 impl fmt::Display for EarlyStop {
@@ -82,7 +100,9 @@ impl<'a> StoppingRule<'a> {
             spec,
             options,
             suspects,
-            script: applies.then(|| Script::find(spec, options)).flatten(),
+            script: applies
+                .then(|| Script::find(spec, &options.programs))
+                .flatten(),
             failures: applies.then(Vec::new),
         }
     }

@@ -6,14 +6,18 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+use bench_runner::options::batcher::BATCHER_VARIABLE;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::shell;
+use bench_runner::options::usage::SOURCE_VARIABLE;
 
 use super::control_runs;
 use super::ignored::{can_simulate, mean, tolerance, varying};
-use crate::analysis::Metric;
+use super::mismatch::Mismatch;
+use crate::analysis::{Metric, SweepRuns};
 use crate::campaign::sweep::Options;
 use crate::engine::jvm;
+use crate::engine::programs::Programs;
 use crate::record::RunRecord;
 use crate::spec::{Parameter, RunSpec, SweepSpec};
 use crate::store::origin;
@@ -43,19 +47,19 @@ const REPAIRED: f64 = 1.5;
 /// A script of the user's that starts Maelstrom.
 #[derive(Clone, Debug)]
 pub(crate) struct Script {
-    path: PathBuf,
+    pub path: PathBuf,
     /// Identifies the script's text.
     pub digest: String,
 }
 
 impl Script {
     /// Returns the script that makes the runs of `spec`, if there is one.
-    pub fn find(spec: &SweepSpec, options: &Options) -> Option<Script> {
+    pub fn find(spec: &SweepSpec, programs: &Programs) -> Option<Script> {
         if spec.engine != EngineKind::Maelstrom {
             return None;
         }
 
-        let launcher = options.programs.maelstrom().ok()?;
+        let launcher = programs.maelstrom().ok()?;
         jvm::is_users_script(&launcher).then(|| Script {
             digest: origin::digest(&[&launcher.program]).unwrap_or_default(),
             path: launcher.program,
@@ -71,16 +75,19 @@ pub(super) struct Loss {
     /// The digest of the script that has made the runs.
     pub digest: String,
     variables: Vec<String>,
+    /// Whether the arguments, or the choice of a build, may carry the parameter.
     has_arguments: bool,
+    /// Present if this is the evidence, which is weaker than that of control runs.
+    mismatch: Option<Box<Mismatch>>,
 }
 
 impl Loss {
     pub fn new(script: Option<&Script>, digest: &str, run: &RunSpec) -> Loss {
         let mut variables = Vec::new();
         for (name, _) in run.environment() {
-            if name != bench_runner::options::batcher::BATCHER_VARIABLE
-                && !variables.contains(&name)
-            {
+            // Only bench-cli reads these two.
+            let is_for_node = name != BATCHER_VARIABLE && name != SOURCE_VARIABLE;
+            if is_for_node && !variables.contains(&name) {
                 variables.push(name);
             }
         }
@@ -89,7 +96,15 @@ impl Loss {
             path: script.map(|script| script.path.clone()),
             digest: digest.to_owned(),
             variables,
-            has_arguments: !run.args.is_empty(),
+            has_arguments: !run.args.is_empty() || run.source_flags().is_some(),
+            mismatch: None,
+        }
+    }
+
+    pub fn with_mismatch(self, mismatch: Mismatch) -> Loss {
+        Loss {
+            mismatch: Some(Box::new(mismatch)),
+            ..self
         }
     }
 
@@ -99,15 +114,17 @@ impl Loss {
             Some(path) => format!("the script {}", shell::path(path)),
             None => "the script for Maelstrom".to_owned(),
         };
-        writeln!(
-            f,
+        let cause = format!(
             "{script} does not pass the {} on to the node",
             parameter.words()
-        )?;
-        writeln!(
-            f,
-            "  its runs are alike at two values whose runs differ widely without the script"
-        )?;
+        );
+        match &self.mismatch {
+            Some(mismatch) => writeln!(f, "{mismatch}\n  the likely cause is that {cause}")?,
+            None => writeln!(
+                f,
+                "{cause}\n  its runs are alike at two values whose runs differ widely without the script"
+            )?,
+        }
 
         if !self.variables.is_empty() {
             writeln!(
@@ -280,7 +297,7 @@ impl Examined {
     }
 }
 
-/// Returns whether two new runs behind the script show an effect of `parameter`, which it lost when it made `records`.
+/// Returns whether new runs show that the script passes on `parameter`, which it lost when it made `records`.
 /// The repair may be in a file that the script uses.
 pub(crate) fn is_passed_on_now(
     spec: &SweepSpec,
@@ -288,6 +305,14 @@ pub(crate) fn is_passed_on_now(
     options: &Options,
     records: &[RunRecord],
 ) -> bool {
+    // A container may see only the folders near the sweep's.
+    let folder = options.directory.parent().unwrap_or(Path::new("."));
+    let sweep = SweepRuns::read_so_far(&options.directory).unwrap_or_default();
+    if let Some(mismatch) = Mismatch::in_sweep(&sweep) {
+        let later = control_runs::repeat(spec, &mismatch.example.run, options, folder);
+        return later.is_some_and(|later| mismatch.is_gone_in(&later));
+    }
+
     let pairs = Pair::all(spec, parameter, records);
     let Some(pair) = pairs
         .iter()
@@ -296,8 +321,6 @@ pub(crate) fn is_passed_on_now(
         return false;
     };
 
-    // A container may see only the folders near the sweep's.
-    let folder = options.directory.parent().unwrap_or(Path::new("."));
     let runs = pair.runs(EngineKind::Maelstrom);
     control_runs::pair(spec, &runs, spec.seed, options, folder)
         .is_some_and(|[low, high]| are_apart(&pair.metrics(), &[low], &[high], REPAIRED))

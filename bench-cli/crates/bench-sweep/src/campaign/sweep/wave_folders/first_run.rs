@@ -1,12 +1,19 @@
 //! Ends a sweep whose first run under Maelstrom shows a broken set-up. It gets one message instead of a row for each run.
 
+use std::cell::OnceCell;
 use std::path::{Path, PathBuf};
 
+use bench_harness::settings::node_names;
+use bench_runner::runner::probe;
+use bench_runner::store::maelstrom_log::SilentExit;
 use jiff::Timestamp;
 
 use crate::analysis::SweepRuns;
 use crate::campaign::sweep::Options;
 use crate::campaign::sweep::checks::ensure_no_fault_of_maelstrom;
+use crate::campaign::sweep::scheduler::Job;
+use crate::engine::child::{LOG_FILE, silent_exit_in};
+use crate::engine::jvm;
 use crate::engine::locate::Launcher;
 use crate::preflight::Finding;
 use crate::preflight::start::StartCheck;
@@ -21,6 +28,10 @@ pub(super) struct FirstRun {
     directory: PathBuf,
     /// Present if the preflight checks have not waited for Maelstrom to load.
     unfinished: Option<StartCheck>,
+    /// Whether the set-up had given a result before this wave. It is read at the first failure.
+    had_worked: OnceCell<bool>,
+    /// Whether a run has shown if the set-up works.
+    pub is_decided: bool,
 }
 
 impl FirstRun {
@@ -29,28 +40,38 @@ impl FirstRun {
             launcher,
             directory: directory.to_owned(),
             unfinished,
+            had_worked: OnceCell::new(),
+            is_decided: false,
         }
     }
 
-    /// Fails if every run would end like this one, whose output is in `log`. Returns the check if the run has not
-    /// decided it.
+    /// Fails if every run would end like that of `job`. Otherwise returns its `outcome`, with what is known of the set-up.
     pub fn examine(
-        mut self,
-        outcome: &Outcome,
-        log: &Path,
+        &mut self,
+        job: &Job,
+        outcome: Outcome,
         options: &Options,
-    ) -> anyhow::Result<Option<FirstRun>> {
+    ) -> anyhow::Result<Outcome> {
+        let outcome = match self.exit_only_behind_script(job, &outcome) {
+            None => outcome,
+            Some(exit) if exit.are_all_silent => blame_script(&exit),
+            // Another node may have worked, so the crash counts, and the next one gets the same words.
+            Some(_) => {
+                return Ok(
+                    outcome.with_detail("the node does start outside your script for Maelstrom")
+                );
+            }
+        };
+
+        self.is_decided = !outcome.is_transient();
         if outcome.status() != Status::RunnerFailed {
-            return Ok(None);
+            return Ok(outcome);
         }
         if let Some(start) = self.unfinished.take() {
-            ensure_no_fault_of_maelstrom(vec![start.after_failure(outcome)], options)?;
-        }
-        if outcome.is_transient() {
-            return Ok(Some(self));
+            ensure_no_fault_of_maelstrom(vec![start.after_failure(&outcome)], options)?;
         }
 
-        if !self.has_worked() {
+        if !outcome.is_transient() && !self.had_worked() {
             let fault = Finding::fault(
                 "maelstrom",
                 format!(
@@ -60,12 +81,32 @@ impl FirstRun {
                 ),
                 format!(
                     "repair that set-up; the run's output is in {}",
-                    log.display()
+                    job.directory.join(LOG_FILE).display()
                 ),
             );
             ensure_no_fault_of_maelstrom(vec![fault], options)?;
         }
-        Ok(None)
+        Ok(outcome)
+    }
+
+    /// Finds a node that has exited before any message, behind a user's script that has never worked, although the
+    /// same command starts here.
+    fn exit_only_behind_script(&self, job: &Job, outcome: &Outcome) -> Option<SilentExit> {
+        if outcome.status() != Status::Crashed
+            || !jvm::is_users_script(&self.launcher)
+            || self.had_worked()
+        {
+            return None;
+        }
+
+        let exit = silent_exit_in(&job.directory)?;
+        // The preflight checks may have started the node with other values.
+        let names = node_names(job.run.settings.node_count);
+        probe::probe(&job.node, &names).is_ok().then_some(exit)
+    }
+
+    fn had_worked(&self) -> bool {
+        *self.had_worked.get_or_init(|| self.has_worked())
     }
 
     /// Returns whether Maelstrom has given a result in this folder since its script was last chosen or edited.
@@ -88,6 +129,21 @@ impl FirstRun {
                 && record.measured.started_at.map(Timestamp::as_second) >= since
         })
     }
+}
+
+fn blame_script(
+    SilentExit {
+        node,
+        status,
+        stderr,
+        ..
+    }: &SilentExit,
+) -> Outcome {
+    let reason = format!(
+        "{node} exited with {status} before any node had sent a message, and printed: {stderr}. The node does start \
+         outside the script, so its interpreter, its libraries or its files are missing where Maelstrom runs"
+    );
+    Outcome::failed(Status::RunnerFailed, reason)
 }
 
 fn second_of_last_change(file: &Path) -> Option<i64> {

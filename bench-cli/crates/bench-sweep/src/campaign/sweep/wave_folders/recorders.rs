@@ -1,5 +1,6 @@
 //! Hands each job's events to the recorder of its folder.
 
+use std::borrow::Cow;
 use std::cell::RefCell;
 
 use bench_harness::settings::NodeCommand;
@@ -10,7 +11,6 @@ use crate::analysis::plan::has_lost;
 use crate::campaign::sweep::recorder::Recorder;
 use crate::campaign::sweep::scheduler::{Completed, Events, Job};
 use crate::campaign::sweep::{EarlyStop, Event, Observer};
-use crate::engine::child::LOG_FILE;
 use crate::record::RunRecord;
 use crate::record::attempts::RetryReason;
 
@@ -39,7 +39,7 @@ pub(super) struct Recorders<'a, O> {
     pub main: FolderRecorder<'a, O>,
     pub others: Vec<FolderRecorder<'a, O>>,
     pub owners: Vec<Owner>,
-    /// Present until a run of Maelstrom has shown whether its set-up works.
+    /// Present if these are runs of Maelstrom, and its set-up is checked.
     pub first_run: Option<FirstRun>,
 }
 
@@ -63,16 +63,20 @@ impl<'a, O> Recorders<'a, O> {
         }
     }
 
-    fn check_first_run(&mut self, job: &Job, completed: &Completed) -> anyhow::Result<()> {
-        if let Some(check) = self.first_run.take() {
-            let log = job.directory.join(LOG_FILE);
-            self.first_run = check.examine(
-                &completed.finished.outcome,
-                &log,
-                self.main.recorder.options,
-            )?;
-        }
-        Ok(())
+    /// Lets the check of the set-up examine a run, until one has decided it.
+    fn check_first_run<'c>(
+        &mut self,
+        job: &Job,
+        completed: &'c Completed,
+    ) -> anyhow::Result<Cow<'c, Completed>> {
+        let Some(check) = self.first_run.as_mut().filter(|check| !check.is_decided) else {
+            return Ok(Cow::Borrowed(completed));
+        };
+
+        let mut examined = completed.clone();
+        examined.finished.outcome =
+            check.examine(job, examined.finished.outcome, self.main.recorder.options)?;
+        Ok(Cow::Owned(examined))
     }
 
     fn has_check_missed(&self) -> bool {
@@ -114,14 +118,14 @@ impl<O: Observer> Events for Recorders<'_, O> {
         completed: &Completed,
         reason: RetryReason,
     ) -> anyhow::Result<()> {
-        self.check_first_run(job, completed)?;
+        let completed = self.check_first_run(job, completed)?;
         self.recorder_of(index)
-            .discarded(index, job, completed, reason)
+            .discarded(index, job, &completed, reason)
     }
 
     fn completed(&mut self, index: usize, job: &Job, completed: &Completed) -> anyhow::Result<()> {
-        self.check_first_run(job, completed)?;
-        self.recorder_of(index).completed(index, job, completed)
+        let completed = self.check_first_run(job, completed)?;
+        self.recorder_of(index).completed(index, job, &completed)
     }
 
     fn should_stop_early(&self) -> bool {
