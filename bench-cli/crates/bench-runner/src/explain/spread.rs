@@ -27,6 +27,10 @@ pub(crate) struct LastMessage<'a> {
     has_arrived: bool,
     /// The time at which the message's sender first had the value.
     since: u64,
+    /// The times at which that sender has sent the value to the node, in their order.
+    tries: Vec<u64>,
+    /// The time of the node's last successful read.
+    last_read: u64,
 }
 
 /// Returns, for each node that lacks the value, the last message to that node that contained the value. If
@@ -40,56 +44,119 @@ pub(crate) fn last_messages<'a>(
     if !journal.is_complete() || counterexample.lacking.is_empty() {
         return Vec::new();
     }
-    let lacking: Vec<(NodeId, u64)> = counterexample.lacking_nodes(history).collect();
-    let add = counterexample.moments[0].operation;
-    let added = history.began(add);
-    // A node's last successful read may be long before the run ends, so search all messages that were sent
-    // after the value was added, not only those before that read.
-    let carriers: Vec<&Message> = journal
-        .about(&counterexample.subjects)
-        .filter(|it| it.sent >= added)
+
+    let trail = Trail::new(history, counterexample, journal);
+    let mut all: Vec<LastMessage<'_>> = (trail.lacking.iter())
+        .filter_map(|&(node, last_read)| trail.last_message(node, last_read))
         .collect();
-    let lacks = |node: NodeId| lacking.iter().any(|(other, _)| *other == node);
-    let has_arrived = |message: &Message, read: u64| message.delivered.is_some_and(|at| at < read);
-    let last = |&(node, read): &(NodeId, u64)| {
-        let is_to_node = |message: &&Message| message.dest == Address::Node(node);
-        let with = carriers.iter().copied().filter(is_to_node);
-        let with = with.max_by_key(|it| (has_arrived(it, read), it.delivered.is_some(), it.sent));
-        let is_other =
-            |message: &&Message| !message.is_answer() && !lacks(message.src) && message.sent < read;
-        let others = || {
-            journal
-                .messages()
-                .iter()
-                .filter(is_to_node)
-                .filter(is_other)
-        };
-        let src = with.or_else(|| others().next_back())?.src;
-        let received = carriers
-            .iter()
-            .filter(|it| it.dest == Address::Node(src))
-            .filter_map(|it| it.delivered);
-        let is_origin = history.node_named(&history.node_at(add)) == Some(src);
-        let since = received.min().filter(|_| !is_origin).unwrap_or(added);
-        // If no message contained the value, show where the sender probably dropped it: a request that was
-        // still awaiting its reply when the sender got the value, or else the sender's next message.
-        let before = others().rfind(|it| it.src == src && it.sent <= since);
-        let message = with
-            .or_else(|| before.filter(|before| is_answered_after(journal, before, since)))
-            .or_else(|| others().find(|it| it.src == src && it.sent > since))
-            .or(before)?;
-        let (has_value, has_arrived) = (with.is_some(), has_arrived(message, read));
-        Some(LastMessage {
-            message,
-            node: &history.nodes()[node.index()],
-            has_value,
-            has_arrived,
-            since,
-        })
-    };
-    let mut all: Vec<LastMessage<'_>> = lacking.iter().filter_map(last).collect();
     all.sort_by_key(|last| !last.has_value);
     all
+}
+
+/// Where a missing value has been sent.
+struct Trail<'a> {
+    history: &'a History,
+    journal: &'a Journal,
+    /// The operation that has added the value.
+    add: u32,
+    /// The nodes that lack the value, each with the time of its last successful read.
+    lacking: Vec<(NodeId, u64)>,
+    /// The messages that contain the value.
+    carriers: Vec<&'a Message>,
+}
+
+impl<'a> Trail<'a> {
+    fn new(
+        history: &'a History,
+        counterexample: &'a Counterexample,
+        journal: &'a Journal,
+    ) -> Trail<'a> {
+        let add = counterexample.moments[0].operation;
+        // A node's last successful read may be long before the run ends, so search all messages that were sent
+        // after the value was added, not only those before that read.
+        let carriers = journal
+            .about(&counterexample.subjects)
+            .filter(|message| message.sent >= history.began(add))
+            .collect();
+
+        Trail {
+            history,
+            journal,
+            add,
+            lacking: counterexample.lacking_nodes(history).collect(),
+            carriers,
+        }
+    }
+
+    fn last_message(&self, node: NodeId, last_read: u64) -> Option<LastMessage<'a>> {
+        let has_arrived = |message: &Message| message.delivered.is_some_and(|at| at < last_read);
+        // A message that has arrived says more than a later one that has not.
+        let carrier = self.carriers_to(node).max_by_key(|message| {
+            (
+                has_arrived(message),
+                message.delivered.is_some(),
+                message.sent,
+            )
+        });
+
+        let message = carrier.or_else(|| self.message_without_value(node, last_read))?;
+        let tries = self
+            .carriers_to(node)
+            .filter(|other| other.src == message.src);
+        Some(LastMessage {
+            message,
+            node: &self.history.nodes()[node.index()],
+            has_value: carrier.is_some(),
+            has_arrived: has_arrived(message),
+            since: self.has_value_since(message.src),
+            tries: tries.map(|other| other.sent).collect(),
+            last_read,
+        })
+    }
+
+    fn carriers_to(&self, node: NodeId) -> impl Iterator<Item = &'a Message> {
+        let carriers = self.carriers.iter().copied();
+        carriers.filter(move |message| message.dest == Address::Node(node))
+    }
+
+    /// Returns the time at which `node` first had the value.
+    fn has_value_since(&self, node: NodeId) -> u64 {
+        let origin = self.history.node_named(&self.history.node_at(self.add));
+        let received = self
+            .carriers_to(node)
+            .filter_map(|message| message.delivered)
+            .min();
+        received
+            .filter(|_| origin != Some(node))
+            .unwrap_or(self.history.began(self.add))
+    }
+
+    /// Finds the message that shows where the last sender to `node` probably dropped the value: a request that was still
+    /// awaiting its reply when the sender got the value, or else the sender's next message, or else its last.
+    fn message_without_value(&self, node: NodeId, last_read: u64) -> Option<&'a Message> {
+        let mut requests: Vec<&Message> = (self.journal.messages().iter())
+            .filter(|message| message.dest == Address::Node(node) && !message.is_answer())
+            .filter(|message| message.sent < last_read && !self.lacks_value(message.src))
+            .collect();
+        let sender = requests.last()?.src;
+        requests.retain(|request| request.src == sender);
+
+        let since = self.has_value_since(sender);
+        let before = requests
+            .iter()
+            .copied()
+            .rfind(|request| request.sent <= since);
+        let after = requests
+            .iter()
+            .copied()
+            .find(|request| request.sent > since);
+        let awaited = before.filter(|before| is_answered_after(self.journal, before, since));
+        awaited.or(after).or(before)
+    }
+
+    fn lacks_value(&self, node: NodeId) -> bool {
+        self.lacking.iter().any(|(other, _)| *other == node)
+    }
 }
 
 /// Returns whether the reply to `request` arrived at or after `time`.
@@ -200,6 +267,29 @@ fn collect_numbers(json: &Json, numbers: &mut Vec<String>) {
 }
 
 impl LastMessage<'_> {
+    /// Tells `src`, whose last message with `value` was lost for the reason `why`, to resend it, or to do so sooner.
+    fn failed_tries(&self, src: &str, value: &str, why: &str) -> String {
+        let node = self.node;
+        let sent = seconds(self.message.sent);
+        let mut tries = self.tries.clone();
+        tries.dedup();
+        let [.., last_but_one, last] = tries[..] else {
+            return format!(
+                "{src} last sent the value {value} to {node} at {sent}. That message did not arrive, because {why}. {src} must keep \
+                 the value {value} for {node}, and send it again until {node} has answered."
+            );
+        };
+
+        format!(
+            "{src} sent the value {value} to {node} {} times, last at {sent} after a pause of {}. That message did not arrive, because \
+             {why}. The next try came too late or never: there was none before the last read of {node} at {}. Limit the pause \
+             between tries, and do not give up.",
+            tries.len(),
+            seconds(last - last_but_one),
+            seconds(self.last_read)
+        )
+    }
+
     /// Returns the note shown beside the message in the timeline.
     pub(crate) fn remark(&self, counterexample: &Counterexample) -> String {
         let (LastMessage { node, message, .. }, value) = (self, &counterexample.subjects[0]);
@@ -259,13 +349,15 @@ pub(crate) fn in_words(
         return forgotten(&origin, added);
     }
     let all = last_messages(history, counterexample, journal);
+    let last = all.first()?;
     let LastMessage {
         message,
         node,
         has_value,
         has_arrived,
         since,
-    } = all.first()?;
+        ..
+    } = last;
     let src = &history.nodes()[message.src.index()];
     let sent = seconds(message.sent);
     Some(match message.lost {
@@ -281,10 +373,7 @@ pub(crate) fn in_words(
                 Loss::Chance => "the network dropped it at random".to_owned(),
                 Loss::Ended => return None,
             };
-            format!(
-                "{src} last sent the value {value} to {node} at {sent}. That message did not arrive, because {why}. {src} must keep \
-                 the value {value} for {node}, and send it again until {node} has answered."
-            )
+            last.failed_tries(src, &value.to_string(), &why)
         }
         _ if *has_value || is_working_off_backlog(history, journal, (add, *since), message) => return None,
         _ if message.sent > *since => format!(
@@ -307,7 +396,7 @@ mod tests {
     use bench_harness::settings::{Settings, WorkloadKind};
     use bench_harness::verdict;
 
-    use crate::explain::tests::{history, journal};
+    use crate::explain::tests::{history, journal, journal_across_cut};
     use crate::explain::text;
 
     /// n0 gets 7 at 10 ms, and n1 lacks it at 90 ms.
@@ -360,6 +449,38 @@ mod tests {
             assert!(told.contains(expected), "{expected}: {told}");
             assert!(!told.contains("0.080 s"), "{told}");
         }
+    }
+
+    #[test]
+    fn only_a_node_that_has_not_resent_a_value_is_told_to_resend_it() {
+        let history = history(
+            WorkloadKind::GSet,
+            &[
+                (10, 0, "invoke", "add", "7"),
+                (10, 0, "ok", "add", "7"),
+                (90, 0, "invoke", "read", "nil"),
+                (90, 0, "ok", "read", "[6 7 8]"),
+                (90, 1, "invoke", "read", "nil"),
+                (90, 1, "ok", "read", "[6]"),
+            ],
+        );
+        let counterexamples = verdict::check(&history, &Settings::default())
+            .workload
+            .stories;
+        let cause_after = |tries: &[u64]| {
+            let body = r#"{"type":"merge","value":[7]}"#;
+            let messages = tries.iter().map(|&sent| (0, 1, sent, body.to_owned()));
+            let journal = journal_across_cut(&Vec::from_iter(messages));
+            super::in_words(&history, &counterexamples[0], &journal).unwrap()
+        };
+
+        assert!(cause_after(&[20]).ends_with("send it again until n1 has answered."));
+        assert_eq!(
+            cause_after(&[20, 30, 50]),
+            "n0 sent the value 7 to n1 3 times, last at 0.050 s after a pause of 0.020 s. That message did not arrive, because \
+             the link was cut. The next try came too late or never: there was none before the last read of n1 at 0.090 s. Limit \
+             the pause between tries, and do not give up."
+        );
     }
 
     /// n0 gets 6, 7 and 8 in turn, and n1 lacks 7.

@@ -1,6 +1,7 @@
 //! Tests of the explanations of small histories, and helpers for building them.
 
 use bench_harness::address::{Address, NodeId};
+use bench_harness::network::{Loss, Lost};
 use bench_harness::settings::Settings;
 use bench_harness::{history, verdict};
 use node::Time;
@@ -33,6 +34,22 @@ pub fn journal(messages: &[(u32, u32, u64, String)]) -> Journal {
         let times = [*sent, sent + 1].map(|ms| Time::from_nanos(ms * 1_000_000));
         journal.deliver(link, times.into(), body.as_str().into(), None);
     }
+    journal
+}
+
+/// Like [`journal`], but a partition drops every message.
+pub fn journal_across_cut(messages: &[(u32, u32, u64, String)]) -> Journal {
+    let lost = messages.iter().map(|(src, dest, sent, body)| Lost {
+        src: Address::Node(NodeId(*src)),
+        dest: Address::Node(NodeId(*dest)),
+        payload: body.as_str(),
+        sent: Time::from_nanos(sent * 1_000_000),
+        at: Time::from_nanos(sent * 1_000_000),
+        why: Loss::Partition,
+    });
+    let mut journal = Journal::default();
+    journal.lose(lost, Into::into);
+    journal.add_lost();
     journal
 }
 

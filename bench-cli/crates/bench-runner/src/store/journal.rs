@@ -187,6 +187,13 @@ impl Journal {
         }
     }
 
+    /// Puts the messages that [`Journal::lose`] has recorded among the others.
+    pub(crate) fn add_lost(&mut self) {
+        for message in std::mem::take(&mut self.lost) {
+            self.add(message);
+        }
+    }
+
     /// Adds the size of a message to the journal's memory use, and returns whether that is still within the
     /// limit.
     fn reserve(&mut self, message: &Message<Address>) -> bool {
@@ -247,9 +254,7 @@ impl Journal {
         text: impl Fn(P) -> Arc<str>,
     ) {
         self.lose(run.lost(now), text);
-        std::mem::take(&mut self.lost)
-            .into_iter()
-            .for_each(|message| self.add(message));
+        self.add_lost();
         let thread = |address: &mut Address| match address {
             Address::Client(client) => run
                 .thread_of(*client)
