@@ -147,7 +147,7 @@ impl Design {
         let sends_new = self.content == Content::New;
         let is_prompt = self.sends == Sends::AtOnce;
         match defect {
-            Defect::Hangs | Defect::Crashes => false,
+            Defect::Hangs | Defect::Crashes | Defect::PrintsInvalidLine => false,
             Defect::ClientWaits => {
                 self.replies != Replies::None && self.content != Content::InReplies
             }

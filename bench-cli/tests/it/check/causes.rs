@@ -116,5 +116,12 @@ fn a_failure_under_maelstrom_has_the_cause_that_test_gives() {
             "{name}: {row}\n{}",
             stderr(&swept)
         );
+
+        let causes = fs::read_to_string(place.path("out/causes.csv")).unwrap_or_default();
+        assert_eq!(
+            causes.contains("prints-invalid-line"),
+            ["malformed-message", "stray-number"].contains(&name),
+            "{name}: {causes}"
+        );
     }
 }

@@ -9,7 +9,7 @@ use bench_sweep::record::{RunRecord, Validity};
 use super::figures::table;
 use super::{Part, Step, forecast, late, missed, sentence, the_node};
 use crate::sentences::answer::values;
-use crate::sentences::failures::{brief_reason, has_invalid_output};
+use crate::sentences::failures::brief_reason;
 
 pub(super) fn describe(
     failure: &RunRecord,
@@ -83,7 +83,7 @@ pub(super) fn symptom(failure: &RunRecord) -> &'static str {
     match Symptom::of(failure) {
         Symptom::Hang => "stops answering",
         Symptom::Crash => "crashes",
-        Symptom::Loss | Symptom::Refusal if has_invalid_output(failure) => {
+        Symptom::Loss | Symptom::Refusal if failure.has_invalid_output() => {
             "prints an invalid line to STDOUT"
         }
         Symptom::Loss => "loses values",
@@ -95,7 +95,7 @@ pub(super) fn symptom(failure: &RunRecord) -> &'static str {
 
 /// Like [`explain`], but says how late the missing values were if a control run has delivered them.
 pub(super) fn explain_with_controls(failure: &RunRecord, sweep: &SweepRuns) -> String {
-    if has_invalid_output(failure) {
+    if failure.has_invalid_output() {
         return explain(failure);
     }
 
@@ -113,7 +113,7 @@ pub(super) fn explain_with_controls(failure: &RunRecord, sweep: &SweepRuns) -> S
 
 /// Returns the cause that the run proves, or else what the checker has said.
 pub(super) fn explain(failure: &RunRecord) -> String {
-    if has_invalid_output(failure) && failure.causes().fatal().is_none() {
+    if failure.has_invalid_output() && failure.causes().fatal().is_none() {
         return format!(
             "{}. Maelstrom reads nothing more from a node after such a line. Print only messages to STDOUT, one on each \
              line, and everything else to STDERR.",

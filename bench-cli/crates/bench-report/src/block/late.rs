@@ -2,8 +2,6 @@
 
 use bench_runner::causes::{Defect, Explanation};
 use bench_sweep::analysis::SweepRuns;
-use bench_sweep::analysis::proof::Symptom;
-use bench_sweep::analysis::runs::Purpose;
 use bench_sweep::record::{Quantile, RunRecord};
 
 use crate::sentences::answer::values;
@@ -18,7 +16,7 @@ pub(super) fn refutes(cause: &Explanation) -> bool {
 
 /// Says how late the values were that `failure` has lost. No client reads during the recovery, so only bounds are known.
 pub(super) fn delay(failure: &RunRecord, sweep: &SweepRuns) -> Option<String> {
-    let control = delivering_control(failure, sweep)?;
+    let control = sweep.delivering_control(failure)?;
     Some(format!(
         "The missing values were sent, but arrived too late for the final reads. A control run with the same seed shows \
          that they arrive between {:.1} and {:.1} s after the last operation.",
@@ -41,7 +39,7 @@ pub(super) fn pause_elsewhere(failure: &RunRecord, sweep: &SweepRuns) -> Option<
             let timeout = other.run.batch_timeout;
             timeout.is_some_and(|timeout| MIN_TICKS_OF_PAUSE * timeout <= other.settings().recovery)
         })
-        .find_map(|other| Some((other, delivering_control(other, sweep)?)))?;
+        .find_map(|other| Some((other, sweep.delivering_control(other)?)))?;
     Some(format!(
         "The missing values may only be late. Another run, with {}, lacked values too, and its control run shows that \
          those arrive between {:.1} and {:.1} s after the last operation. Look for a rare pause or a slow retry.",
@@ -53,7 +51,7 @@ pub(super) fn pause_elsewhere(failure: &RunRecord, sweep: &SweepRuns) -> Option<
 
 /// Names the quickest whole run with at least the timeout of `failure`, if the values of `failure` were only late.
 pub(super) fn comparison(failure: &RunRecord, sweep: &SweepRuns) -> Option<String> {
-    delivering_control(failure, sweep)?;
+    sweep.delivering_control(failure)?;
 
     let (longest, quickest) = sweep
         .attempts()
@@ -77,33 +75,12 @@ pub(super) fn comparison(failure: &RunRecord, sweep: &SweepRuns) -> Option<Strin
     ))
 }
 
-/// Finds the correct run that has repeated `failure` with a longer recovery. Only simulated time repeats a run exactly.
-fn delivering_control<'a>(failure: &RunRecord, sweep: &'a SweepRuns) -> Option<&'a RunRecord> {
-    if Symptom::of(failure) != Symptom::Loss || !failure.is_simulated() {
-        return None;
-    }
-
-    sweep
-        .attempts()
-        .into_iter()
-        .filter(|attempt| attempt.purpose == Purpose::Control)
-        .map(|attempt| attempt.record)
-        .find(|control| {
-            control.is_ok()
-                && control.is_simulated()
-                && control.run.seed == failure.run.seed
-                && control.run.batch_timeout == failure.run.batch_timeout
-                && control.run.parameters == failure.run.parameters
-                && control.settings().nemesis == failure.settings().nemesis
-                && control.settings().recovery > failure.settings().recovery
-        })
-}
-
 #[cfg(test)]
 mod tests {
     use std::time::Duration;
 
     use bench_runner::options::engine::EngineKind;
+    use bench_sweep::analysis::runs::Purpose;
     use bench_sweep::examples::with_bytes;
     use bench_sweep::record::Status;
 

@@ -211,6 +211,12 @@ fn fault_of_own_value(
         return cause;
     };
 
+    // A value that is still in a queue looks as if it had been omitted.
+    let cause = if answer.conclusions.runs().is_overloaded(own.run()) {
+        Some("It cannot keep up with so short a timeout: its median latency is far higher than with a longer one.".to_owned())
+    } else {
+        cause
+    };
     let fault = format!(
         "With your {}, the node {}.",
         values(own.run()),

@@ -97,7 +97,7 @@ pub(super) fn delay_by_chance(answer: &ChallengeResult<'_, '_>) -> Option<String
 
     let run = answer.decision?.delay_by_chance()?.record;
     Some(format!(
-        "At {}, a value took {} on a healthy network. That delay comes by chance, so no longer timeout is recommended.",
+        "At {}, a value took {} on a healthy network. That delay comes by chance, so a longer timeout would pass only by luck.",
         values(&run.run),
         MetricDef::MAX.show(MetricDef::MAX.of(run)?)
     ))

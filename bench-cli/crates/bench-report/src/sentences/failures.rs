@@ -336,7 +336,7 @@ pub(crate) fn brief_reason(record: &RunRecord) -> &str {
         return reason;
     }
 
-    let end = if has_invalid_output(record) {
+    let end = if record.has_invalid_output() {
         // The quoted line may have semicolons of its own.
         reason.rfind(&format!("; {lost_count} of "))
     } else {
@@ -345,18 +345,9 @@ pub(crate) fn brief_reason(record: &RunRecord) -> &str {
     end.map_or(reason, |end| &reason[..end])
 }
 
-/// Returns whether the run's reason begins with a line on a node's stdout that is not a message. Nothing is read from
-/// the node after such a line, which explains lost values and unanswered requests.
-pub(crate) fn has_invalid_output(record: &RunRecord) -> bool {
-    // What follows a colon may be the node's own words.
-    let reason = &record.measured.reason;
-    let finding = reason.split([':', ';']).next().unwrap_or_default();
-    finding.contains(" printed ") && finding.contains(" to STDOUT")
-}
-
 /// Names invalid output or a loss, for a table or a legend. Invalid output comes first, since it also loses values.
 pub(crate) fn brief_defect(record: &RunRecord) -> Option<&'static str> {
-    if has_invalid_output(record) {
+    if record.has_invalid_output() {
         Some("invalid output")
     } else if record.has_lost_values() {
         Some("loses values")
@@ -439,7 +430,7 @@ mod tests {
         let finding =
             "n0 and n1 printed a line to STDOUT which was not well-formed JSON: flush; 5 values";
         let record = with_three_lost(&format!("{finding}; 3 of 9 values lost; Lost value: 7."));
-        assert!(has_invalid_output(&record));
+        assert!(record.has_invalid_output());
         assert_eq!(brief_reason(&record), finding);
     }
 
@@ -450,7 +441,7 @@ mod tests {
             "n0 reported an error on STDERR: I printed nothing to STDOUT",
         ] {
             let record = with_three_lost(&format!("{first}; Lost value: 7."));
-            assert!(!has_invalid_output(&record));
+            assert!(!record.has_invalid_output());
             assert_eq!(brief_reason(&record), first);
         }
     }

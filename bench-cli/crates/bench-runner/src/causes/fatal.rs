@@ -1,6 +1,8 @@
-//! Deadlocks and crashes, which no batch timeout cures.
+//! Deadlocks, crashes and invalid output, which no batch timeout cures.
 
 use std::path::Path;
+
+use bench_harness::history::History;
 
 use super::{Causes, Defect, Explanation};
 use crate::explain::{goroutines, silence};
@@ -12,9 +14,11 @@ const LOCK_ADVICE: &str =
     "Look for a lock that is never released, or a handler that holds a lock while it waits.";
 
 impl Causes {
-    /// Puts a deadlock or a crash first, if the run in `directory` had one. `log` is the end of the engine's output.
+    /// Puts a deadlock or a crash first, if the run in `directory` had one, and adds its invalid output. `log` is the end
+    /// of the engine's output.
     #[must_use]
     pub fn with_fatal(mut self, findings: &Findings, directory: &Path, log: &str) -> Causes {
+        self.0.extend(invalid_line(findings, directory));
         let Some(fatal) = crash(findings, directory, log).or_else(|| hang(findings, directory))
         else {
             return self;
@@ -59,6 +63,21 @@ fn crash(findings: &Findings, directory: &Path, log: &str) -> Option<Explanation
         defect: Defect::Crashes,
         percent: 0,
         text,
+    })
+}
+
+fn invalid_line(findings: &Findings, directory: &Path) -> Option<Explanation> {
+    if !findings.has(&Cause::StrayLine) {
+        return None;
+    }
+
+    let (node, error) = maelstrom_log::refusals(directory, &History::default())
+        .into_iter()
+        .find(|(_, error)| error.is_invalid_line())?;
+    Some(Explanation {
+        defect: Defect::PrintsInvalidLine,
+        percent: 0,
+        text: as_sentence(&format!("{node} {}", error.what())),
     })
 }
 

@@ -49,6 +49,8 @@ pub enum Defect {
     Hangs,
     /// A node's process ends, or its handler dies of an error.
     Crashes,
+    /// A node prints a line that is not a message, after which nothing more is read from it.
+    PrintsInvalidLine,
 }
 
 /// A defect that was found in a run's messages, with its cost and its description.

@@ -55,6 +55,19 @@ impl ProtocolError {
         }
     }
 
+    /// Returns whether the line is no message at all, as opposed to one that cannot be delivered.
+    pub(crate) fn is_invalid_line(&self) -> bool {
+        matches!(
+            self,
+            ProtocolError::Empty
+                | ProtocolError::ByteOrderMark
+                | ProtocolError::Unfinished(_)
+                | ProtocolError::NotJson(_)
+                | ProtocolError::Malformed(..)
+                | ProtocolError::NoMessage(_)
+        )
+    }
+
     /// Describes what the node did, as a phrase to follow its name, such as "printed an empty line to
     /// STDOUT".
     pub fn what(&self) -> String {

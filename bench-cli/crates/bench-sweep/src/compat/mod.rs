@@ -35,6 +35,13 @@ pub(crate) const EARLIER_IGNORE_FILES: [&str; 3] = [
 pub mod extension;
 pub(crate) mod versions;
 
+/// Returns whether `reason` begins with the words that earlier releases had for invalid output. They stored no cause for it.
+pub(crate) fn tells_of_invalid_output(reason: &str) -> bool {
+    // What follows a colon may be the node's own words.
+    let finding = reason.split([':', ';']).next().unwrap_or_default();
+    finding.contains(" printed ") && finding.contains(" to STDOUT")
+}
+
 /// Returns whether an earlier release has finished `sweep`, for which `plan` would only gather more evidence.
 pub(crate) fn has_ended_by_its_own_rules(
     sweep: &SweepRuns,

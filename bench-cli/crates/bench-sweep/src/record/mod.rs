@@ -249,6 +249,11 @@ impl RunRecord {
             .filter(|_| self.is_ok())
     }
 
+    /// Returns the median latency of the values that have reached all nodes, even if others are lost.
+    pub(crate) fn median_of_delivered(&self) -> Option<Duration> {
+        Quantile::P50.of(self.latencies()?).known()
+    }
+
     /// Returns the distribution of stable latencies, if its percentiles are known.
     #[doc(hidden)]
     pub fn stable_distribution(&self) -> Option<&Distribution> {
@@ -283,6 +288,14 @@ impl RunRecord {
     #[doc(hidden)]
     pub fn has_fallen_behind(&self) -> bool {
         self.causes().fatal().is_none() && self.causes().of(Defect::FallsBehind).is_some()
+    }
+
+    /// Returns whether a node has printed a line that is not a message. Nothing is read from the node after such a line,
+    /// which explains lost values and unanswered requests.
+    #[doc(hidden)]
+    pub fn has_invalid_output(&self) -> bool {
+        self.causes().of(Defect::PrintsInvalidLine).is_some()
+            || crate::compat::tells_of_invalid_output(&self.measured.reason)
     }
 
     /// Returns the share of the operations that did not succeed, if that is known.

@@ -63,7 +63,7 @@ impl NormalEquations {
             for (_, row) in rows
                 .iter_mut()
                 .enumerate()
-                .filter(|(index, _)| *index != pivot)
+                .filter(|(index, row)| *index != pivot && row[pivot] != 0.0)
             {
                 let factor = row[pivot];
                 row.iter_mut()

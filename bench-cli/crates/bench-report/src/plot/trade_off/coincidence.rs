@@ -9,31 +9,34 @@ const MIN_DISTANCE: f64 = 3.5;
 
 /// Returns the places at which each series must surround the markers of later ones. `medians` has the points of each series.
 pub(super) fn open_markers(medians: &[Vec<Point>], axes: &Axes) -> Vec<Vec<OpenMarker>> {
-    let distance = |a: Point, b: Point| {
-        let (a, b) = (axes.at(a.0, a.1), axes.at(b.0, b.1));
-        (a.0 - b.0).hypot(a.1 - b.1)
-    };
-
+    // The pixels and levels of the markers of later series, from left to right.
     let mut placed: Vec<(Point, u32)> = Vec::new();
     let mut of_series = Vec::new();
     for points in medians.iter().rev() {
-        let level_at = |point: Point| {
-            let inside = placed
-                .iter()
-                .filter(|(other, _)| distance(*other, point) < MIN_DISTANCE);
-            inside.map(|(_, level)| level + 1).max().unwrap_or(0)
-        };
-        let levels: Vec<(Point, u32)> = points.iter().map(|&at| (at, level_at(at))).collect();
+        let pixels = points.iter().map(|&(x, y)| axes.at(x, y));
+        let levels: Vec<(Point, u32)> = pixels.map(|at| (at, level_at(at, &placed))).collect();
 
-        let open = levels.iter().filter(|(_, level)| *level > 0);
-        of_series.push(
-            open.map(|&((x, _), level)| OpenMarker { x, level })
-                .collect(),
-        );
+        let markers = points.iter().zip(&levels);
+        let markers = markers.map(|(&(x, _), &(_, level))| OpenMarker { x, level });
+        of_series.push(markers.filter(|marker| marker.level > 0).collect());
+
         placed.extend(levels);
+        placed.sort_by(|((a, _), _), ((b, _), _)| a.total_cmp(b));
     }
     of_series.reverse();
     of_series
+}
+
+/// Returns how many markers among `placed` a marker at the pixel `(x, y)` must surround.
+fn level_at((x, y): Point, placed: &[(Point, u32)]) -> u32 {
+    let start = placed.partition_point(|((other_x, _), _)| *other_x <= x - MIN_DISTANCE);
+    placed[start..]
+        .iter()
+        .take_while(|((other_x, _), _)| *other_x < x + MIN_DISTANCE)
+        .filter(|((other_x, other_y), _)| (other_x - x).hypot(other_y - y) < MIN_DISTANCE)
+        .map(|(_, level)| level + 1)
+        .max()
+        .unwrap_or(0)
 }
 
 #[cfg(test)]

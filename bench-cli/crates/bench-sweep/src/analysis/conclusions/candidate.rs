@@ -1,11 +1,12 @@
 //! A configuration that a decision can recommend, with all its runs.
 
 use std::cmp::Ordering;
+use std::collections::HashSet;
 
 use super::Grade;
 use crate::analysis::advice::{Assessed, assess};
 use crate::analysis::passing::{ConfigurationVerdict, Judge, NextRun};
-use crate::analysis::proof::{Blame, Delay, Proof, prove_among};
+use crate::analysis::proof::{Blame, Delay, Proof, Prover};
 use crate::analysis::runs::{Confirmation, Failure};
 use crate::analysis::service::ServiceChange;
 use crate::analysis::{MetricDef, Series, SweepRuns};
@@ -26,6 +27,8 @@ pub struct Candidate<'a> {
     pub proof: Proof<'a>,
     /// Whether its own runs were correct, and its `failure` is that of a nearby timeout which breaks the node.
     pub is_near_failure: bool,
+    /// Whether a shorter timeout has had a [`Delay`], so that runs with this one can meet the limits only by luck.
+    pub is_beyond_delay: bool,
     /// The runs of `confirm` on another engine, if they speak against it. They are in none of its figures.
     pub refutation: Vec<&'a RunRecord>,
     /// The latest check that has confirmed it within these limits.
@@ -41,19 +44,26 @@ impl<'a> Candidate<'a> {
         limits: &Limits,
         sweep: &'a SweepRuns,
         failures: &[Failure<'a>],
+        prover: &Prover<'a>,
         delays: &[Delay<'a>],
     ) -> Vec<Candidate<'a>> {
-        let further = sweep.further();
-        let failures_and_hangs = sweep.failures_and_hangs();
+        let further: HashSet<*const RunRecord> = sweep
+            .further()
+            .into_iter()
+            .map(std::ptr::from_ref)
+            .collect();
         let judge = Judge::new(failures).with_baseline(sweep);
+        let first_delays = Delay::first_of_each_series(delays);
         let mut candidates = Vec::new();
         for mut assessed in assess(series, limits) {
             let runs: Vec<&RunRecord> = series.at(assessed.x).collect();
             let mut listed = runs.clone();
-            listed.retain(|run| !further.iter().any(|other| std::ptr::eq(*run, *other)));
-            let proof = prove_among(&failures_and_hangs, sweep, &runs[0].run, limits);
-            let has_bug = proof.shows_bug();
-            let may_be_luck = has_bug || delays.iter().any(|delay| delay.rules_out(&runs[0].run));
+            listed.retain(|run| !further.contains(&std::ptr::from_ref(*run)));
+            let proof = prover.prove(&runs[0].run, limits);
+            let is_beyond_delay = first_delays
+                .iter()
+                .any(|delay| delay.rules_out(&runs[0].run));
+            let may_be_luck = proof.shows_bug() || is_beyond_delay;
             let mut confirmation = if may_be_luck {
                 None
             } else {
@@ -77,11 +87,7 @@ impl<'a> Candidate<'a> {
             }
             let mut is_near_failure = false;
             if let Proof::Rejected(failed) = proof {
-                is_near_failure = failure.is_none()
-                    && failures.iter().any(|other| {
-                        std::ptr::eq(other.attempt.record, failed)
-                            && sweep.is_near_failure(&runs[0].run, other)
-                    });
+                is_near_failure = failure.is_none() && prover.is_too_near(&runs[0].run, failed);
                 judgement = ConfigurationVerdict::Failed;
                 failure.get_or_insert(failed);
             } else if may_be_luck {
@@ -110,6 +116,7 @@ impl<'a> Candidate<'a> {
                 failure,
                 proof,
                 is_near_failure,
+                is_beyond_delay,
                 refutation,
                 confirmation,
             });
@@ -147,7 +154,9 @@ impl<'a> Candidate<'a> {
     pub fn grade(&self) -> Grade {
         match (self.judgement, self.proof) {
             (ConfigurationVerdict::Failed, _) | (_, Proof::Faulty { .. }) => Grade::Failed,
-            (ConfigurationVerdict::Passed | ConfigurationVerdict::WithinSoFar, Proof::Proven) => {
+            (ConfigurationVerdict::Passed | ConfigurationVerdict::WithinSoFar, Proof::Proven)
+                if !self.is_beyond_delay =>
+            {
                 Grade::Passed
             }
             (ConfigurationVerdict::Missed | ConfigurationVerdict::Mixed, _) => Grade::Missed,

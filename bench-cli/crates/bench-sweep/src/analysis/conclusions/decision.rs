@@ -14,7 +14,7 @@ use crate::analysis::advice::{Assessed, Verdict, is_evidence, shorter_than};
 use crate::analysis::crossing::Crossing;
 use crate::analysis::passing::ConfigurationVerdict;
 use crate::analysis::plan::SkipReason;
-use crate::analysis::proof::Delay;
+use crate::analysis::proof::{Delay, Prover};
 use crate::analysis::runs::Failure;
 use crate::analysis::warning::ignores_timeout;
 use crate::analysis::{Advice, Conditions, Metric, MetricDef, Series, SweepRuns};
@@ -99,15 +99,11 @@ impl<'a> Decision<'a> {
             .map(|record| record.settings());
         let (title, other_settings) = title(limits, settings.clone().collect(), labels);
         let limits = limits.at(settings);
-        let has_searched = !sweep.checks.is_empty() && sweep.tuned.is_none();
-        let delays = if has_searched {
-            sweep.incurable_delays(sweep.variant, &limits)
-        } else {
-            Vec::new()
-        };
+        let delays = sweep.incurable_delays(sweep.variant, &limits);
+        let prover = Prover::new(sweep);
         let by_series: Vec<Vec<Candidate<'a>>> = series
             .iter()
-            .map(|series| Candidate::all(series, &limits, sweep, failures, &delays))
+            .map(|series| Candidate::all(series, &limits, sweep, failures, &prover, &delays))
             .collect();
         let candidates = by_series.concat();
         let assessed = candidates
@@ -201,6 +197,9 @@ impl<'a> Decision<'a> {
     /// Keeps the advice from asking for runs that cannot pass. If the shortest timeout of a series was too slow in some
     /// runs, asks for shorter ones instead.
     fn drop_futile_repetitions(&mut self) {
+        let delayed: HashSet<_> = (self.delays.iter())
+            .map(|delay| delay.record.run.configuration())
+            .collect();
         let mut sweeps = std::mem::take(&mut self.advice.next);
         for next in &mut sweeps {
             let series: Vec<&Candidate<'a>> = self
@@ -210,10 +209,10 @@ impl<'a> Decision<'a> {
                 .collect();
             for candidate in &series {
                 let ms = candidate.assessed.timeout_ms();
-                if candidate.judgement.is_ruled_out() || self.is_beyond_delay(candidate) {
+                if candidate.judgement.is_ruled_out() || candidate.is_beyond_delay {
                     next.timeouts_ms.retain(|other| *other != ms);
                 }
-                if self.has_delay(candidate) {
+                if delayed.contains(&candidate.run().configuration()) {
                     next.timeouts_ms.retain(|other| *other < ms);
                 }
             }
@@ -232,18 +231,6 @@ impl<'a> Decision<'a> {
     fn has_missed_only_latencies(&self, candidate: &Candidate<'_>) -> bool {
         let missed = candidate.missed(self.limits());
         !missed.is_empty() && missed.iter().all(|metric| metric.is_latency())
-    }
-
-    fn has_delay(&self, candidate: &Candidate<'_>) -> bool {
-        let configuration = candidate.run().configuration();
-        let mut delayed = self.delays.iter().map(|delay| &delay.record.run);
-        delayed.any(|run| run.configuration() == configuration)
-    }
-
-    /// Returns whether a shorter timeout than that of `candidate` has had a delay that no longer one can cure.
-    pub(super) fn is_beyond_delay(&self, candidate: &Candidate<'_>) -> bool {
-        let mut delays = self.delays.iter();
-        delays.any(|delay| delay.rules_out(candidate.run()))
     }
 
     /// Returns the delay by chance at the shortest timeout, if it explains why there is no recommendation, or no better one.
@@ -320,7 +307,7 @@ impl<'a> Decision<'a> {
     /// Returns the configuration that is [too close to a limit](Decision::too_close), if more runs could still pass it.
     pub fn worth_repeating(&self) -> Option<&Candidate<'a>> {
         self.too_close().filter(|candidate| {
-            candidate.judgement.is_within_limits() && !self.is_beyond_delay(candidate)
+            candidate.judgement.is_within_limits() && !candidate.is_beyond_delay
         })
     }
 
@@ -330,7 +317,7 @@ impl<'a> Decision<'a> {
             rejection.candidate.is(candidate)
                 && matches!(rejection.objection, Objection::Missed { .. })
         });
-        has_missed || self.is_beyond_delay(candidate)
+        has_missed || candidate.is_beyond_delay
     }
 
     /// Returns whether the row of `candidate` is undecided because it is near a limit. A row far within the limits can be
@@ -364,7 +351,7 @@ impl<'a> Decision<'a> {
                 .rejections()
                 .iter()
                 .any(|rejection| rejection.candidate.is(candidate));
-        let is_lucky = candidate.judgement.is_within_limits() && self.is_beyond_delay(candidate);
+        let is_lucky = candidate.judgement.is_within_limits() && candidate.is_beyond_delay;
         is_rejected_by_check || is_lucky || candidate.is_near_failure
     }
 

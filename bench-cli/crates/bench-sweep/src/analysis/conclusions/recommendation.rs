@@ -2,7 +2,7 @@
 
 use statrs::statistics::Statistics as _;
 
-use super::{Candidate, Choice, Decision};
+use super::{Candidate, Choice, Decision, Grade};
 
 use crate::analysis::SweepRuns;
 use crate::analysis::passing::ConfigurationVerdict;
@@ -112,20 +112,20 @@ fn latest_confirmed<'d, 'a>(
     })
 }
 
-/// Returns `winner`, unless the source's own value passes too, and the runs show no saving.
+/// Returns `winner`, unless the source's own value passes too, and the runs show no saving. No patch makes passing code worse.
 fn unless_as_good<'d, 'a>(
     winner: &'d Candidate<'a>,
     as_written: Option<&'d Candidate<'a>>,
 ) -> &'d Candidate<'a> {
-    match as_written {
-        Some(as_written)
-            if as_written.judgement == ConfigurationVerdict::Passed
-                && !shows_saving(&messages_of(as_written), &messages_of(winner)) =>
-        {
-            as_written
+    let is_as_good = |as_written: &&Candidate<'a>| {
+        if as_written.judgement == ConfigurationVerdict::Passed {
+            !shows_saving(&messages_of(as_written), &messages_of(winner))
+        } else {
+            // Its runs are too few to weigh a small saving.
+            as_written.grade() == Grade::Passed && as_written.messages() <= winner.messages()
         }
-        _ => winner,
-    }
+    };
+    as_written.filter(is_as_good).unwrap_or(winner)
 }
 
 /// Returns whether the answers of `spec` to 3d and 3e get a run with partitions, since both challenges build on 3c.

@@ -207,9 +207,10 @@ proptest! {
     }
 }
 
-#[test]
-fn a_single_run_of_the_source_does_not_displace_a_confirmed_value() {
-    let own = with_max(200, 1, 300).with(|record| record.metrics_mut().msgs_per_op = Some(4.7));
+/// Returns the timeout that passes, if the source's 200 ms have one run, and 210 ms are confirmed with 4.8 msgs/op.
+fn passed_beside_single_run(own_msgs_per_op: f64) -> Option<u64> {
+    let own = with_max(200, 1, 300)
+        .with(|record| record.metrics_mut().msgs_per_op = Some(own_msgs_per_op));
     let mut runs = SweepRuns::from_rows(std::slice::from_ref(&own));
     runs.source_values = own.run.values();
 
@@ -226,9 +227,12 @@ fn a_single_run_of_the_source_does_not_displace_a_confirmed_value() {
 
     let conclusions = conclude(&runs, View::new(&LIMITS));
     let answer = conclusions.answers().remove(0);
-    assert_eq!(
-        answer.outcome.passed().unwrap().run().batch_timeout_ms(),
-        Some(210)
-    );
     assert!(!answer.passes_with(&own.run));
+    answer.outcome.passed()?.run().batch_timeout_ms()
+}
+
+#[test]
+fn a_single_run_of_the_source_displaces_a_confirmed_value_only_if_that_needs_more_messages() {
+    assert_eq!(passed_beside_single_run(4.9), Some(210));
+    assert_eq!(passed_beside_single_run(4.7), Some(200));
 }

@@ -69,7 +69,7 @@ pub(super) struct Line {
     pub failed_ms: Vec<f64>,
     /// Those of them that are shown to have caused their failure.
     pub breaking_ms: Vec<f64>,
-    /// No longer timeout is tried, since one has [spoiled the forecast](Sample::spoils_forecast), lost values or served less.
+    /// Longer timeouts are not tried, since one has [spoiled the forecast](Sample::spoils_forecast), lost values or served less.
     pub ceiling_ms: f64,
     /// No shorter timeout is tried, since one has lost values or served less, unlike the source's own, longer one.
     pub floor_ms: f64,

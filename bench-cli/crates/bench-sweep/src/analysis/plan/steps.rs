@@ -1,14 +1,17 @@
 //! The order of a sweep's steps.
 
+use bench_runner::options::durations::milliseconds;
 use bench_runner::options::value::Value;
 
-use super::line::{Aim, Line, Sample};
+use super::line::{Aim, Line, Sample, rounded};
 use super::listed::missing_rows;
 use super::search::{Found, Search};
 use super::{Halt, SkipReason, SweepRequest, varies_only_timeout};
 use crate::analysis::conclusions::{self, Candidate, Decision};
+use crate::analysis::proof::Symptom;
 use crate::analysis::runs::{NodeVariant, Purpose};
 use crate::analysis::{Conclusions, SweepRuns, View, conclude};
+use crate::record::RunRecord;
 use crate::spec::parameter::BATCH_TIMEOUT;
 use crate::spec::{Limits, Parameter, RunSpec, SweepSpec};
 
@@ -62,6 +65,7 @@ impl<'a> Planner<'a> {
         let spec = &self.request.spec;
         self.blame()?;
         if self.has_fault() {
+            self.probe_for_overload()?;
             return self.end_at_fault();
         }
 
@@ -101,6 +105,35 @@ impl<'a> Planner<'a> {
         self.listed()?;
         self.forecast_line()?;
         self.forecast_tree()
+    }
+
+    /// Tries a clearly longer timeout if the code as it is written loses values, and is far too slow with the others. A queue
+    /// can outlast even the recovery of a control run, and only such a probe then shows the overload.
+    fn probe_for_overload(&self) -> Result<(), Halt> {
+        /// The probe's timeout and the least median of the failed run, as shares of the longest timeout that can pass.
+        const SHARE_FOR_PROBE: f64 = 0.25;
+        const SHARE_FOR_MEDIAN: f64 = 0.5;
+
+        let is_open = self.begins_with_answer() && !self.sweep.has_finished_search();
+        let Some(&limits) = self.request.limits.last().filter(|_| is_open) else {
+            return Ok(());
+        };
+        let bound_ms = limits.timeout_bound_ms().unwrap_or(0) as f64;
+        let probe_ms = rounded(SHARE_FOR_PROBE * bound_ms);
+
+        let may_be_overloaded = |failed: &&RunRecord| {
+            let median_ms = failed.median_of_delivered().map_or(0.0, milliseconds);
+            Symptom::of(failed) == Symptom::Loss
+                && self.request.has_source_values(&failed.run)
+                && median_ms > SHARE_FOR_MEDIAN * bound_ms
+        };
+        let is_short = self
+            .source_timeout_ms()
+            .is_some_and(|ms| 2 * ms <= probe_ms);
+        if is_short && self.sweep.faults().iter().all(may_be_overloaded) {
+            self.own_search(limits)?.probes_at(&[probe_ms])?;
+        }
+        Ok(())
     }
 
     /// Makes only the runs that the user has asked for, since no timeout cures the node.

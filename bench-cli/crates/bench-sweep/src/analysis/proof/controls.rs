@@ -144,8 +144,11 @@ impl SweepRuns {
 
     /// Returns whether `failure` may still get control runs. A finished sweep of an earlier release stays finished.
     fn may_examine(&self, failure: &Failure<'_>) -> bool {
-        let is_finished = self.planning.is_some() && self.missing_data.unfinished_search.is_none();
-        failure.blame == Blame::Unexplained || !is_finished
+        failure.blame == Blame::Unexplained || !self.has_finished_search()
+    }
+
+    pub(crate) fn has_finished_search(&self) -> bool {
+        self.planning.is_some() && self.missing_data.unfinished_search.is_none()
     }
 
     /// Finds a crash under partitions that lacks its control runs. Returns its run, and its record without the partitions.
@@ -272,15 +275,7 @@ impl SweepRuns {
     pub(super) fn blame_by_recovery(&self, attempt: Attempt<'_>) -> Option<Finding> {
         let failed = attempt.record;
         let timeout = failed.run.batch_timeout;
-        let controls: Vec<&RunRecord> = self
-            .controls()
-            .filter(|_| Symptom::of(failed) == Symptom::Loss)
-            .filter(|control| control.settings().recovery > failed.settings().recovery)
-            .filter(|control| is_variation_of(&control.run, &failed.run))
-            .filter(|control| {
-                !self.has_borrowed_seed(&control.run) && !self.has_new_seed(&control.run)
-            })
-            .collect();
+        let controls = self.recovery_controls(failed);
         let is_slow_at_shorter_timeout = controls
             .iter()
             .any(|control| control.run.batch_timeout < timeout && control.is_ok());
@@ -306,6 +301,30 @@ impl SweepRuns {
             }
             None => None,
         }
+    }
+
+    /// Finds the correct run that has repeated `failed` with a longer recovery. Only simulated time repeats a run exactly.
+    #[doc(hidden)]
+    pub fn delivering_control(&self, failed: &RunRecord) -> Option<&RunRecord> {
+        self.recovery_controls(failed).into_iter().find(|control| {
+            let is_replay = failed.is_simulated()
+                && control.is_simulated()
+                && control.run.seed == failed.run.seed
+                && control.run.batch_timeout == failed.run.batch_timeout;
+            is_replay && control.is_ok()
+        })
+    }
+
+    /// Lists the runs that have repeated a loss in the series of `failed` with a longer recovery.
+    fn recovery_controls(&self, failed: &RunRecord) -> Vec<&RunRecord> {
+        self.controls()
+            .filter(|_| Symptom::of(failed) == Symptom::Loss)
+            .filter(|control| control.settings().recovery > failed.settings().recovery)
+            .filter(|control| is_variation_of(&control.run, &failed.run))
+            .filter(|control| {
+                !self.has_borrowed_seed(&control.run) && !self.has_new_seed(&control.run)
+            })
+            .collect()
     }
 
     /// The runs that have confirmed a timeout are the control for a later failure.

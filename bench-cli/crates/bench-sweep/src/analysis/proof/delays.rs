@@ -1,9 +1,7 @@
-//! Finds the delays that no longer timeout can cure.
+//! Finds the delays that a longer timeout cannot cure.
 //!
 //! A node that now and then delivers a value seconds late does so at every timeout, and a few runs at a longer one meet
 //! the limit only by luck. But a short timeout can also overload a node. Then every run is slow, and a longer timeout helps.
-
-use std::collections::HashMap;
 
 use bench_runner::judge::has_healthy_network;
 
@@ -12,6 +10,7 @@ use crate::analysis::runs::{Attempt, NodeVariant};
 use crate::analysis::{MetricDef, SweepRuns};
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec};
+use crate::stats::median::Spread;
 
 /// A run of full length on a healthy network that has missed the limit on the max latency by far.
 #[doc(hidden)]
@@ -22,19 +21,62 @@ pub struct Delay<'a> {
     pub is_by_chance: bool,
 }
 
-impl Delay<'_> {
+impl<'a> Delay<'a> {
+    /// Keeps the delay at the shortest timeout of each series, which rules out all that the others do. `delays` ascend.
+    pub(crate) fn first_of_each_series(delays: &[Delay<'a>]) -> Vec<Delay<'a>> {
+        let mut first: Vec<Delay<'a>> = Vec::new();
+        for delay in delays {
+            if !first.iter().any(|other| other.rules_out(&delay.record.run)) {
+                first.push(*delay);
+            }
+        }
+        first
+    }
+
     /// Returns whether `run` differs from the delayed run only by a longer timeout.
     pub fn rules_out(&self, run: &RunSpec) -> bool {
         has_longer_timeout(run, &self.record.run)
     }
 }
 
-/// The usable runs of one configuration.
+/// The latencies of the usable runs of one configuration.
 struct Group<'a> {
-    /// Any of them.
-    run: &'a RunSpec,
-    full: Vec<&'a RunRecord>,
-    full_and_short: Vec<&'a RunRecord>,
+    /// The run of full length with the highest max.
+    worst: Option<&'a RunRecord>,
+    full: Option<Latencies>,
+    full_and_short: Option<Latencies>,
+}
+
+#[derive(Clone, Copy)]
+struct Latencies {
+    runs: usize,
+    max: Spread,
+    median: Option<Spread>,
+}
+
+impl<'a> Group<'a> {
+    fn new(attempts: &[Attempt<'a>]) -> Group<'a> {
+        let all = attempts.iter().map(|attempt| attempt.record);
+        let full = attempts
+            .iter()
+            .filter(|attempt| attempt.length.is_none())
+            .map(|attempt| attempt.record);
+        Group {
+            worst: full.clone().max_by(|a, b| max_ms(a).total_cmp(&max_ms(b))),
+            full: Latencies::of(&Vec::from_iter(full)),
+            full_and_short: Latencies::of(&Vec::from_iter(all)),
+        }
+    }
+}
+
+impl Latencies {
+    fn of(runs: &[&RunRecord]) -> Option<Latencies> {
+        Some(Latencies {
+            runs: runs.len(),
+            max: MetricDef::MAX.spread(runs.iter().copied())?,
+            median: MetricDef::MEDIAN.spread(runs.iter().copied()),
+        })
+    }
 }
 
 impl SweepRuns {
@@ -48,11 +90,13 @@ impl SweepRuns {
 
         let mut attempts = self.attempts();
         attempts.retain(|attempt| attempt.variant == variant && is_usable(attempt.record, limits));
-        let groups = by_configuration(&attempts);
-        let delays = groups
-            .iter()
-            .filter_map(|group| incurable_delay(group, &groups, limit_ms));
-        let mut delays: Vec<Delay<'_>> = delays.collect();
+
+        let mut delays = Vec::new();
+        for groups in by_series(&attempts) {
+            for (index, group) in groups.iter().enumerate() {
+                delays.extend(incurable_delay(group, &groups[index + 1..], limit_ms));
+            }
+        }
         delays.sort_by_key(|delay| delay.record.batch_timeout_ms());
         delays
     }
@@ -67,64 +111,64 @@ fn is_usable(record: &RunRecord, limits: &Limits) -> bool {
         && MetricDef::MAX.of(record).is_some()
 }
 
-fn by_configuration<'a>(attempts: &[Attempt<'a>]) -> Vec<Group<'a>> {
-    let mut groups: Vec<Group<'a>> = Vec::new();
-    let mut indices = HashMap::new();
-    for attempt in attempts {
+/// Returns the groups of each series, by ascending timeout.
+fn by_series<'a>(attempts: &[Attempt<'a>]) -> Vec<Vec<Group<'a>>> {
+    let mut all: Vec<Vec<Attempt<'a>>> = Vec::new();
+    for &attempt in attempts {
         let run = &attempt.record.run;
-        let index = *indices.entry(run.configuration()).or_insert(groups.len());
-        if index == groups.len() {
-            groups.push(Group {
-                run,
-                full: Vec::new(),
-                full_and_short: Vec::new(),
-            });
-        }
-
-        groups[index].full_and_short.push(attempt.record);
-        if attempt.length.is_none() {
-            groups[index].full.push(attempt.record);
+        let is_its_series =
+            |series: &&mut Vec<Attempt<'a>>| series[0].record.run.differs_only_in_timeout(run);
+        match all.iter_mut().rfind(is_its_series) {
+            Some(series) => series.push(attempt),
+            None => all.push(vec![attempt]),
         }
     }
-    groups
+
+    let timeout = |attempt: &Attempt<'_>| attempt.record.run.batch_timeout;
+    let by_timeout = |mut series: Vec<Attempt<'a>>| {
+        series.sort_by_key(timeout);
+        let groups = series.chunk_by(|a, b| timeout(a) == timeout(b));
+        groups.map(Group::new).collect()
+    };
+    all.into_iter().map(by_timeout).collect()
 }
 
-fn incurable_delay<'a>(group: &Group<'a>, all: &[Group<'a>], limit_ms: f64) -> Option<Delay<'a>> {
-    let full = group.full.iter().copied();
-    let worst = full.max_by(|a, b| max_ms(a).total_cmp(&max_ms(b)))?;
-    if max_ms(worst) < CLEAR_MISS * limit_ms {
+fn incurable_delay<'a>(
+    group: &Group<'a>,
+    longer: &[Group<'a>],
+    limit_ms: f64,
+) -> Option<Delay<'a>> {
+    let (worst, full) = group.worst.zip(group.full)?;
+    if full.max.max < CLEAR_MISS * limit_ms {
         return None;
     }
 
-    let longer: Vec<&Group<'a>> = all
-        .iter()
-        .filter(|other| has_longer_timeout(other.run, group.run))
-        .collect();
-    let is_systematic = group.full.iter().all(|run| max_ms(run) >= limit_ms);
+    let is_systematic = full.max.min >= limit_ms;
     if is_systematic && longer.iter().any(|other| is_faster(other, group)) {
         return None;
     }
 
-    let mut at_longer_timeouts = longer.iter().flat_map(|other| &other.full);
+    let mut at_longer_timeouts = longer.iter().filter_map(|other| other.full);
     Some(Delay {
         record: worst,
-        is_by_chance: !is_systematic || at_longer_timeouts.any(|run| max_ms(run) < limit_ms),
+        is_by_chance: !is_systematic || at_longer_timeouts.any(|full| full.max.min < limit_ms),
     })
 }
 
 /// Returns whether every run of `longer` is faster than the `slow` ones. A single slow run may be chance, unless its
 /// short run was slow too, or its median is higher, which a rare delay does not explain.
 fn is_faster(longer: &Group<'_>, slow: &Group<'_>) -> bool {
-    let is_lower = |metric: &MetricDef, slow: &[&RunRecord]| {
-        let fast = metric.spread(longer.full_and_short.iter().copied());
-        let both = fast.zip(metric.spread(slow.iter().copied()));
-        both.is_some_and(|(fast, slow)| fast.max < slow.min)
+    let (Some(fast), Some(slow_full), Some(slow_all)) =
+        (longer.full_and_short, slow.full, slow.full_and_short)
+    else {
+        return false;
     };
-    let is_repeated = |slow: &[&RunRecord]| slow.len() > 1 && is_lower(MetricDef::MAX, slow);
 
-    is_repeated(&slow.full)
-        || is_repeated(&slow.full_and_short)
-        || is_lower(MetricDef::MAX, &slow.full) && is_lower(MetricDef::MEDIAN, &slow.full)
+    let has_lower_max = |slow: Latencies| fast.max.max < slow.max.min;
+    let is_repeated = |slow: Latencies| slow.runs > 1 && has_lower_max(slow);
+    let medians = fast.median.zip(slow_full.median);
+    let has_lower_median = medians.is_some_and(|(fast, slow)| fast.max < slow.min);
+    is_repeated(slow_full) || is_repeated(slow_all) || has_lower_max(slow_full) && has_lower_median
 }
 
 fn has_longer_timeout(run: &RunSpec, other: &RunSpec) -> bool {
@@ -140,6 +184,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
+    use crate::analysis::{View, conclude};
     use crate::examples::example;
 
     /// Lists the timeouts with an incurable delay among `rows` of timeout, median and max, within the limits of 3e.
@@ -166,6 +211,29 @@ mod tests {
             [300]
         );
         assert_eq!(delayed_ms(&[(300, 150, 3000), longer]), [300]);
+    }
+
+    #[test]
+    fn a_listed_timeout_above_a_delay_does_not_pass() {
+        let rows = [300, 600].into_iter().flat_map(|ms| {
+            (1..=3).map(move |repetition| {
+                let max = if (ms, repetition) == (300, 2) {
+                    3000
+                } else {
+                    ms + 100
+                };
+                example(ms, repetition).with(|record| {
+                    record.stable_mut().p50 = Duration::from_millis(ms / 2);
+                    record.stable_mut().max = Duration::from_millis(max);
+                })
+            })
+        });
+        let sweep = SweepRuns::from_rows(&Vec::from_iter(rows));
+
+        let conclusions = conclude(&sweep, View::new(&Limits::CHALLENGES[1..]));
+        let answer = &conclusions.answers()[0];
+        assert!(answer.outcome.passed().is_none());
+        assert!(answer.decision.unwrap().delay_by_chance().is_some());
     }
 
     #[test]

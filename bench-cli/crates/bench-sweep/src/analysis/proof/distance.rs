@@ -7,6 +7,7 @@ use std::cmp::Ordering;
 
 use bench_runner::judge::has_healthy_network;
 
+use super::extremes::lies_on_side;
 use super::{Blame, Symptom};
 use crate::analysis::SweepRuns;
 use crate::analysis::runs::{Failure, PartitionKind};
@@ -22,40 +23,71 @@ pub(crate) fn is_too_near(ms: f64, breaking_ms: f64) -> bool {
     ms * SAFETY_FACTOR > breaking_ms && ms < breaking_ms * SAFETY_FACTOR
 }
 
+/// The timeouts that one failure shows to be unsafe, although their own runs may have been correct.
+pub(super) struct Exclusion<'a> {
+    pub failed: &'a RunRecord,
+    partition_kind: Option<PartitionKind>,
+    /// Whether its timeout is shown to break the node, so that others must keep their distance.
+    is_breaking: bool,
+    /// If more of its timeout makes the failure certain: the run on a healthy network, and on which side of the working
+    /// timeouts it lies.
+    certain: Option<(RunSpec, Ordering)>,
+}
+
+impl<'a> Exclusion<'a> {
+    /// Returns `None` unless the values of its configuration are to blame for `failure`.
+    pub(super) fn new(failure: &Failure<'a>, sweep: &SweepRuns) -> Option<Exclusion<'a>> {
+        if failure.blame != Blame::Configuration {
+            return None;
+        }
+
+        let failed = failure.attempt.record;
+        let partition_kind = failure.partition_kind();
+        let crash = partition_kind.and_then(|_| sweep.crash_without_partitions(failed));
+        let healthy = crash.as_ref().unwrap_or(failed);
+        let certain = sweep
+            .is_made_certain(healthy)
+            .then(|| Some((healthy.run.clone(), sweep.side_of(healthy)?)));
+        Some(Exclusion {
+            failed,
+            partition_kind,
+            is_breaking: sweep.is_breaking(failure),
+            certain: certain.flatten(),
+        })
+    }
+
+    pub(super) fn rules_out(&self, run: &RunSpec, sweep: &SweepRuns) -> bool {
+        let lies_beyond = self
+            .certain
+            .as_ref()
+            .is_some_and(|(failed, side)| lies_on_side(run, failed, *side));
+        lies_beyond || self.is_too_near(run, sweep)
+    }
+
+    /// Returns whether the failure has a breaking timeout, from which `run` does not keep its distance.
+    pub(super) fn is_too_near(&self, run: &RunSpec, sweep: &SweepRuns) -> bool {
+        // At the failed timeout itself, the failure counts among its runs.
+        let timeouts = run.batch_timeout_ms().zip(self.failed.batch_timeout_ms());
+        let is_near = timeouts.is_some_and(|(ms, failed_ms)| {
+            ms != failed_ms && is_too_near(ms as f64, failed_ms as f64)
+        });
+        self.is_breaking
+            && is_near
+            && is_in_series(&self.failed.run, self.partition_kind, run)
+            && !sweep.has_source_values(run)
+    }
+}
+
 impl SweepRuns {
     /// Lists the runs that show their timeout to break the node in the series of `run`, with or without partitions.
     #[doc(hidden)]
     pub fn breaking_runs(&self, run: &RunSpec) -> Vec<&RunRecord> {
         self.failures()
             .into_iter()
-            .filter(|failure| self.breaks_series(failure, run))
+            .filter(|failure| is_in_series(failure.run(), failure.partition_kind(), run))
+            .filter(|failure| self.is_breaking(failure))
             .map(|failure| failure.attempt.record)
             .collect()
-    }
-
-    /// Returns whether `failure` shows that the timeout of `run` is unsafe, although its own runs may have been correct.
-    pub(super) fn rules_out(&self, failure: &Failure<'_>, run: &RunSpec) -> bool {
-        let failed = failure.attempt.record;
-        if failure.blame != Blame::Configuration {
-            return false;
-        }
-
-        let crash = failure
-            .partition_kind()
-            .and_then(|_| self.crash_without_partitions(failed));
-        let failed = crash.as_ref().unwrap_or(failed);
-        let lies_beyond = self.lies_beyond(run, failed) && self.is_made_certain(failed);
-        lies_beyond || self.is_near_failure(run, failure)
-    }
-
-    /// Returns whether `failure` is that of a breaking timeout, from which `run` does not keep its distance.
-    pub(crate) fn is_near_failure(&self, run: &RunSpec, failure: &Failure<'_>) -> bool {
-        // At the failed timeout itself, the failure counts among its runs.
-        let timeouts = run.batch_timeout_ms().zip(failure.run().batch_timeout_ms());
-        let is_near = timeouts.is_some_and(|(ms, failed_ms)| {
-            ms != failed_ms && is_too_near(ms as f64, failed_ms as f64)
-        });
-        is_near && !self.has_source_values(run) && self.breaks_series(failure, run)
     }
 
     /// Returns on which side of the working timeouts a breaking run lies. Values that spread too slowly need no
@@ -64,7 +96,8 @@ impl SweepRuns {
         self.side_of(failed).unwrap_or(Ordering::Greater)
     }
 
-    fn breaks_series(&self, failure: &Failure<'_>, run: &RunSpec) -> bool {
+    /// Returns whether `failure` shows that its timeout breaks the node.
+    fn is_breaking(&self, failure: &Failure<'_>) -> bool {
         let failed = failure.attempt.record;
         // Without control runs, a failure is blamed on its configuration only because nothing else is known.
         let is_examined = self.has_control_runs()
@@ -77,11 +110,16 @@ impl SweepRuns {
             return false;
         }
 
-        if failure.partition_kind().is_some() {
-            return PartitionKind::tries_series(&failed.run, run);
-        }
-        failed.run.differs_only_in_timeout(run)
-            && has_healthy_network(failed.settings())
-            && (Symptom::of(failed) == Symptom::Loss || self.side_of(failed).is_some())
+        failure.partition_kind().is_some()
+            || has_healthy_network(failed.settings())
+                && (Symptom::of(failed) == Symptom::Loss || self.side_of(failed).is_some())
+    }
+}
+
+/// Returns whether `failed` belongs to the series of `run`, or tries that series with partitions.
+fn is_in_series(failed: &RunSpec, partition_kind: Option<PartitionKind>, run: &RunSpec) -> bool {
+    match partition_kind {
+        Some(_) => PartitionKind::tries_series(failed, run),
+        None => failed.differs_only_in_timeout(run),
     }
 }

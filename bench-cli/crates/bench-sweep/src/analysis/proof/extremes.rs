@@ -24,6 +24,7 @@ impl SweepRuns {
         let is_own = self.has_source_values(&failed.run);
         match Symptom::of(failed) {
             Symptom::Crash if is_own => return None,
+            Symptom::Loss if self.is_overloaded(&failed.run) => return Some(Ordering::Less),
             Symptom::Crash | Symptom::Loss | Symptom::Refusal => {}
             Symptom::Backlog if failed.is_simulated() => {}
             _ => return None,
@@ -121,7 +122,7 @@ impl SweepRuns {
 
     /// Returns whether both control runs for `failed` have failed in the same way.
     pub(crate) fn is_made_certain(&self, failed: &RunRecord) -> bool {
-        if self.side_of(failed).is_none() {
+        if self.controls().next().is_none() || self.side_of(failed).is_none() {
             return false;
         }
 
@@ -130,11 +131,9 @@ impl SweepRuns {
     }
 
     /// Returns whether the timeout of `run` is even further from those that work than that of `failed`.
-    pub(super) fn lies_beyond(&self, run: &RunSpec, failed: &RunRecord) -> bool {
-        let side = run.batch_timeout.cmp(&failed.run.batch_timeout);
-        side.is_ne()
-            && run.differs_only_in_timeout(&failed.run)
-            && self.side_of(failed) == Some(side)
+    fn lies_beyond(&self, run: &RunSpec, failed: &RunRecord) -> bool {
+        self.side_of(failed)
+            .is_some_and(|side| lies_on_side(run, &failed.run, side))
     }
 
     /// Lists the control runs that `failed` still lacks.
@@ -163,6 +162,13 @@ impl SweepRuns {
         }
         Ok(runs)
     }
+}
+
+/// Returns whether `run` differs from `other` only by a timeout that is shorter or longer, as `side` says.
+pub(super) fn lies_on_side(run: &RunSpec, other: &RunSpec, side: Ordering) -> bool {
+    side.is_ne()
+        && run.batch_timeout.cmp(&other.batch_timeout) == side
+        && run.differs_only_in_timeout(other)
 }
 
 /// More of a timeout may add a second symptom, as when a node that refuses its clients also loses values.

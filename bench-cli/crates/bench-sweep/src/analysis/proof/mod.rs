@@ -12,6 +12,7 @@
 //! | `controls` | what the control runs for a failure show |
 //! | `extremes` | whether more of a tried timeout makes its failure certain |
 //! | `late_values` | whether the timeout has made values late |
+//! | `overload` | whether a timeout is too short for the node to keep up |
 //! | `distance` | which timeouts are too near to one that breaks the node |
 //! | `delays` | which misses of the max latency rule out all longer timeouts |
 //! | `stored_controls` | what the control runs of earlier releases show |
@@ -28,6 +29,7 @@ pub(crate) mod distance;
 mod extremes;
 mod late_values;
 pub(crate) mod missing;
+mod overload;
 mod own_timeout;
 mod stored_controls;
 #[cfg(test)]
@@ -36,6 +38,7 @@ pub(crate) mod tests;
 pub use self::blame::{Blame, Symptom};
 #[doc(hidden)]
 pub use self::delays::Delay;
+use self::distance::Exclusion;
 #[doc(hidden)]
 pub use self::distance::SAFETY_FACTOR;
 use super::SweepRuns;
@@ -75,55 +78,75 @@ impl Proof<'_> {
 
 /// Says what `sweep` proves about the configuration of `run`. `limits` tell whether it needs runs with partitions.
 pub fn prove<'a>(sweep: &'a SweepRuns, run: &RunSpec, limits: &Limits) -> Proof<'a> {
-    prove_among(&sweep.failures_and_hangs(), sweep, run, limits)
+    Prover::new(sweep).prove(run, limits)
 }
 
-/// Like [`prove`], for a caller that proves many configurations with the same [`SweepRuns::failures_and_hangs`].
-pub(crate) fn prove_among<'a>(
-    failures: &[Failure<'a>],
-    sweep: &SweepRuns,
-    run: &RunSpec,
-    limits: &Limits,
-) -> Proof<'a> {
-    let mut relevant: Vec<&Failure<'a>> = failures
-        .iter()
-        .filter(|failure| failure.attempt.variant == sweep.variant && failure.concerns(run))
-        .collect();
-    relevant.sort_by_key(|failure| (failure.blame, sweep.precedence(failure)));
+/// Judges the failures of a sweep once, for a caller that proves many configurations.
+pub(crate) struct Prover<'a> {
+    sweep: &'a SweepRuns,
+    /// The failures and hangs of the sweep's own variant. Those that say most about the node come first.
+    failures: Vec<Failure<'a>>,
+    exclusions: Vec<Exclusion<'a>>,
+}
 
-    for failure in relevant {
-        let record = failure.attempt.record;
-        let partition_kind = failure.partition_kind();
-        match failure.blame {
-            Blame::Node => {
-                return Proof::Faulty {
-                    failure: record,
-                    partition_kind,
-                };
-            }
-            // The `Judge` counts such a failure among the runs of its configuration.
-            Blame::Configuration if partition_kind.is_none() => {}
-            Blame::Configuration | Blame::Parameters => return Proof::Rejected(record),
-            Blame::Unexplained => return Proof::Unexplained(record),
-            Blame::Machine => {}
+impl<'a> Prover<'a> {
+    pub(crate) fn new(sweep: &'a SweepRuns) -> Prover<'a> {
+        let mut failures = sweep.failures_and_hangs();
+        let exclusions = failures
+            .iter()
+            .filter_map(|failure| Exclusion::new(failure, sweep))
+            .collect();
+
+        failures.retain(|failure| failure.attempt.variant == sweep.variant);
+        failures.sort_by_key(|failure| (failure.blame, sweep.precedence(failure)));
+        Prover {
+            sweep,
+            failures,
+            exclusions,
         }
     }
 
-    if let Some(failure) = failures
-        .iter()
-        .find(|failure| sweep.rules_out(failure, run))
-    {
-        return Proof::Rejected(failure.attempt.record);
+    /// Does the same as [`prove`].
+    pub(crate) fn prove(&self, run: &RunSpec, limits: &Limits) -> Proof<'a> {
+        for failure in self.failures.iter().filter(|failure| failure.concerns(run)) {
+            let record = failure.attempt.record;
+            let partition_kind = failure.partition_kind();
+            match failure.blame {
+                Blame::Node => {
+                    return Proof::Faulty {
+                        failure: record,
+                        partition_kind,
+                    };
+                }
+                // The `Judge` counts such a failure among the runs of its configuration.
+                Blame::Configuration if partition_kind.is_none() => {}
+                Blame::Configuration | Blame::Parameters => return Proof::Rejected(record),
+                Blame::Unexplained => return Proof::Unexplained(record),
+                Blame::Machine => {}
+            }
+        }
+
+        let mut exclusions = self.exclusions.iter();
+        if let Some(exclusion) = exclusions.find(|exclusion| exclusion.rules_out(run, self.sweep)) {
+            return Proof::Rejected(exclusion.failed);
+        }
+
+        let has_passed = |run: &RunSpec| self.sweep.partitioned(run).is_some_and(RunRecord::is_ok);
+        if required_partitions(run, limits, self.sweep)
+            .iter()
+            .all(has_passed)
+        {
+            Proof::Proven
+        } else {
+            Proof::LacksPartitions
+        }
     }
 
-    let required = required_partitions(run, limits, sweep);
-    if required
-        .iter()
-        .all(|run| sweep.partitioned(run).is_some_and(RunRecord::is_ok))
-    {
-        Proof::Proven
-    } else {
-        Proof::LacksPartitions
+    /// Returns whether `failed` has a breaking timeout, from which `run` does not keep its distance.
+    pub(crate) fn is_too_near(&self, run: &RunSpec, failed: &RunRecord) -> bool {
+        self.exclusions.iter().any(|exclusion| {
+            std::ptr::eq(exclusion.failed, failed) && exclusion.is_too_near(run, self.sweep)
+        })
     }
 }
 

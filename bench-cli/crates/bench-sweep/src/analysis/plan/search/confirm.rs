@@ -102,6 +102,8 @@ impl<'a> Search<'a> {
             line.points,
             line.failed_ms
         );
+        // The last check may have confirmed a patch that is no better than the source's own timeout.
+        let may_go_on = may_go_on || best.is_some() && next == self.source_timeout_ms;
         match next {
             Some(ms) if may_go_on && checks.iter().all(|check| check.timeout_ms() != ms) => {
                 Err(Halt::Run(self.new_check(ms)?))

@@ -38,7 +38,7 @@ pub(super) struct Search<'a> {
     pub proposed_ms: Option<u64>,
     /// The listed timeouts, if the search must stay between them.
     pub range_ms: Option<(u64, u64)>,
-    /// The shortest timeout with a delay that no longer timeout can cure.
+    /// The shortest timeout with a delay that a longer timeout cannot cure.
     pub delayed_ms: Option<u64>,
 }
 

@@ -9,6 +9,7 @@ use crate::analysis::plan::short_runs::{FAR_OFF, ShortRun, max_messages, saves_t
 use crate::analysis::plan::wave::at_timeouts;
 use crate::analysis::plan::{Batch, Halt};
 use crate::analysis::runs::{NodeVariant, Purpose};
+use crate::record::RunRecord;
 use crate::spec::RunSpec;
 
 const MAX_PROBE_WAVES: usize = 3;
@@ -23,7 +24,8 @@ impl<'a> Search<'a> {
         const WIDE: f64 = 1.33;
         const NARROW: f64 = 1.1;
         let mut next = (center_ms, WIDE);
-        for _ in 0..MAX_PROBE_WAVES {
+        let mut waves = 0;
+        while waves < MAX_PROBE_WAVES {
             if loses_at_any_timeout(&self.samples(&[Purpose::Probe])) {
                 break;
             }
@@ -50,10 +52,18 @@ impl<'a> Search<'a> {
             known.extend(self.probes_at(&timeouts)?);
             let mut line = Line::new(&known, &self.limits);
             self.stay_on_correct_side(&mut line, &known);
-            next = match (
-                self.aim(&line).timeout_ms(),
-                line.failed_ms.iter().copied().reduce(f64::min),
-            ) {
+            let aimed_ms = self.aim(&line).timeout_ms();
+            // Such a wave says little about where the best timeout lies, and so does not count.
+            if aimed_ms.is_none()
+                && let Some(ms) = self.beyond_overload(&known)
+                && ms > center
+            {
+                next = (ms, WIDE);
+                continue;
+            }
+
+            waves += 1;
+            next = match (aimed_ms, line.failed_ms.iter().copied().reduce(f64::min)) {
                 (Some(ms), _) if line.covers(ms) || !self.is_worth_a_probe(ms) => break,
                 (Some(ms), _) => (ms as f64, NARROW),
                 // A shorter timeout may bring in the values that were missing.
@@ -67,6 +77,32 @@ impl<'a> Search<'a> {
             };
         }
         Ok(known)
+    }
+
+    /// Returns a clearly longer timeout than all of `known`, if the shorter probes are slower than the longest, or fail
+    /// where it does not. The node may then be overloaded.
+    fn beyond_overload(&self, known: &[Sample<'_>]) -> Option<f64> {
+        const CLEARLY_LONGER: f64 = 3.0;
+        /// The medians of two short runs differ by less if the timeout has no effect.
+        const CLEARLY_SLOWER: f64 = 1.1;
+
+        let mut runs: Vec<&RunRecord> = known.iter().map(|sample| sample.record).collect();
+        runs.retain(|run| run.is_result() && !run.is_late());
+        runs.sort_by_key(|run| run.run.batch_timeout);
+        let [shortest, .., longest] = runs[..] else {
+            return None;
+        };
+
+        let medians = shortest
+            .median_of_delivered()
+            .zip(longest.median_of_delivered());
+        let is_slower =
+            medians.is_some_and(|(shorter, longer)| shorter > longer.mul_f64(CLEARLY_SLOWER));
+        let fails_alone = shortest.has_failed() && longest.is_ok();
+        let longer_ms = CLEARLY_LONGER * longest.batch_timeout_ms()? as f64;
+        let is_within_bound = longer_ms <= self.limits.timeout_bound_ms()? as f64;
+        ((is_slower || fails_alone) && is_within_bound && !self.variant.batcher)
+            .then_some(longer_ms)
     }
 
     fn is_worth_a_probe(&self, ms: u64) -> bool {

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use super::models::{go_node, measure, normal};
+use super::models::{go_node, measure, normal, with_lost_values};
 use super::rows::Sweep;
-use crate::analysis::MetricDef;
+use crate::analysis::conclusions::Grade;
+use crate::analysis::{MetricDef, View, conclude};
 use crate::record::RunRecord;
 use crate::spec::RunSpec;
 
@@ -84,4 +85,77 @@ fn gossip_with_messages_to_spare_gets_a_timeout_that_is_short_enough() {
         })
         .collect();
     assert_eq!(without_answer, [0_u64; 0]);
+}
+
+#[test]
+fn no_patch_needs_more_messages_than_code_that_passes() {
+    let mut kept = 0;
+    for seed in 0..SEEDS {
+        let sweep = Sweep::with_timer(400, 1000 * seed).answer_only();
+        let sweep = sweep.finished(&gossip);
+        let conclusions = conclude(&sweep.attempts, View::new(&sweep.request.limits));
+        let answer = &conclusions.answers()[0];
+
+        if answer.current_grade() == Grade::Passed {
+            assert!(sweep.answer_ms() >= Some(400), "seed {seed}");
+            kept += u64::from(sweep.answer_ms() == Some(400));
+        }
+    }
+    assert!(kept > 0);
+}
+
+/// Loses values unless the run has a longer recovery, as a control run does.
+fn with_late_values(record: RunRecord) -> RunRecord {
+    if record.settings().recovery > Duration::from_secs(10) {
+        record
+    } else {
+        with_lost_values(record)
+    }
+}
+
+/// Measures a node with a queue that it empties every 200 ms, and that grows throughout a run if the timer is shorter.
+fn queued(run: RunSpec) -> RunRecord {
+    let ms = run.batch_timeout_ms().unwrap_or(0) as f64;
+    let backlog_ms = (200.0 / ms - 1.0).max(0.0) * run.settings.time_limit.as_millis() as f64;
+    let record = measure(run, |ms| (300.0 / ms, 200.0 + ms), 0.003).with(|record| {
+        record.stable_mut().p50 += Duration::from_millis(backlog_ms as u64 / 2);
+        record.stable_mut().max += Duration::from_millis(backlog_ms as u64);
+    });
+    if backlog_ms > record.settings().recovery.as_millis() as f64 {
+        with_lost_values(record)
+    } else {
+        record
+    }
+}
+
+#[test]
+fn an_overloaded_node_gets_a_longer_timeout() {
+    for own_ms in [10, 25, 50, 75, 100, 125, 150, 175] {
+        let sweep = Sweep::with_timer(own_ms, 1).answer_only().finished(&queued);
+        let conclusions = conclude(&sweep.attempts, View::new(&sweep.request.limits));
+        let answer = &conclusions.answers()[0];
+
+        assert_eq!(answer.outcome.grade(), Grade::Passed, "{:#?}", sweep.waves);
+        assert!(sweep.answer_ms() > Some(500), "{own_ms} ms");
+        assert_ne!(answer.current_grade(), Grade::Passed, "{own_ms} ms");
+    }
+}
+
+#[test]
+fn a_rare_pause_that_only_a_short_timeout_meets_is_no_overload() {
+    let holds_rarely = |run: RunSpec| {
+        let is_held = run.batch_timeout_ms() == Some(50) && run.settings.time_limit.as_secs() >= 20;
+        let record = measure(run, |ms| (300.0 / ms, ms / 2.0), 0.003);
+        if is_held {
+            with_late_values(with_max(record, 17_000.0))
+        } else {
+            record
+        }
+    };
+
+    let sweep = Sweep::with_timer(50, 1)
+        .answer_only()
+        .finished(&holds_rarely);
+    let conclusions = conclude(&sweep.attempts, View::new(&sweep.request.limits));
+    assert_eq!(conclusions.answers()[0].outcome.grade(), Grade::Failed);
 }
