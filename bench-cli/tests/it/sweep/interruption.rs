@@ -195,6 +195,33 @@ fn nodes_that_do_not_end_at_the_first_signal_are_killed_later() {
     assert!(is_gone_soon(&node));
 }
 
+#[test]
+fn a_second_signal_ends_a_simulated_run_of_the_bundled_node_and_keeps_the_rows() {
+    let place = Place::new();
+    // The second run would take minutes.
+    let flags = "sweep --engine simulated --batch-timeout 100 --time-limit 1,20000 --runs 1 --jobs 1 --out out";
+    let mut sweep = place.bench(&Vec::from_iter(flags.split(' ')));
+    let mut sweep = sweep
+        .stdout(Stdio::null())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let mut screen = BufReader::new(sweep.stderr.take().unwrap()).lines();
+
+    for awaited in ["[1/2]", "press Ctrl-C again"] {
+        assert!(
+            screen.any(|line| line.unwrap().contains(awaited)),
+            "{awaited}"
+        );
+        // Only a run that has begun can ignore a signal.
+        std::thread::sleep(Duration::from_millis(200));
+        kill("INT", &sweep.id().to_string());
+    }
+
+    assert_eq!(sweep.wait().unwrap().code(), Some(130));
+    assert_eq!(statuses(&place), [Status::Ok]);
+}
+
 /// Lists the ids of the child processes of `pid`.
 #[cfg(linux)]
 fn children(pid: u32) -> Vec<String> {

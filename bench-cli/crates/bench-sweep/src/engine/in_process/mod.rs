@@ -2,8 +2,13 @@
 
 mod simulation;
 
+use std::any::Any;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::thread;
+
 use bench_harness::checker;
 use bench_runner::judge::Findings;
+use tokio::sync::oneshot;
 
 pub use self::simulation::{SimulatedRun, Simulation, Storage, run};
 use super::{EngineResult, Interrupted, Phase, Progress, RunRequest};
@@ -11,14 +16,14 @@ use crate::record::{Distribution, Outcome, Status};
 use crate::spec::RunSpec;
 use crate::supervise::stop::{Stop, StopSignal};
 
-/// Executes a run of the bundled node on a blocking thread.
+/// Executes a run of the bundled node on a thread of its own.
 ///
 /// # Errors
-/// If a stop was requested before the run began.
+/// If a stop was requested before the run began, or [`Stop::Now`] before it ended.
 pub(super) async fn execute(
     request: RunRequest,
     progress: Progress,
-    stop: StopSignal,
+    mut stop: StopSignal,
 ) -> Result<EngineResult, Interrupted> {
     if stop.current() != Stop::No {
         return Err(Interrupted);
@@ -28,11 +33,34 @@ pub(super) async fn execute(
         return Ok(Outcome::failed(Status::BadArguments, reason).into());
     };
     progress.enter(Phase::Operations);
-    // Summarise on the same thread, because memory is cheapest to free on the thread that allocated it.
-    let simulation = tokio::task::spawn_blocking(move || record(&request.run, config));
-    Ok(simulation.await.unwrap_or_else(|panic| {
-        Outcome::failed(Status::Crashed, format!("the simulation failed: {panic}")).into()
-    }))
+
+    // A simulation cannot be stopped halfway. A runtime waits for its blocking tasks, but a plain thread can be abandoned.
+    let (sender, receiver) = oneshot::channel();
+    let spawned = thread::Builder::new().spawn(move || {
+        // Summarise on the same thread, because memory is cheapest to free on the thread that allocated it.
+        let simulated = catch_unwind(AssertUnwindSafe(|| record(&request.run, config)));
+        let _ = sender.send(simulated.unwrap_or_else(|panic| crashed(panic.as_ref())));
+    });
+    if let Err(error) = spawned {
+        let reason = format!("cannot start a thread for the simulation: {error}");
+        return Ok(Outcome::failed(Status::RunnerFailed, reason).into());
+    }
+
+    tokio::select! {
+        biased;
+        result = receiver => result.map_err(|_| Interrupted),
+        () = stop.at_least(Stop::Now) => Err(Interrupted),
+    }
+}
+
+fn crashed(panic: &(dyn Any + Send)) -> EngineResult {
+    let formatted = panic.downcast_ref::<String>().map(String::as_str);
+    let message = formatted.or_else(|| panic.downcast_ref::<&str>().copied());
+    let reason = format!(
+        "the simulation failed: {}",
+        message.unwrap_or("it panicked")
+    );
+    Outcome::failed(Status::Crashed, reason).into()
 }
 
 /// Simulates one run and reduces it to the result that a sweep records.
