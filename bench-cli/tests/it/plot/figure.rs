@@ -247,6 +247,28 @@ fn a_height_is_exact_or_refused_with_the_smallest_that_fits() {
 }
 
 #[test]
+fn a_limit_above_the_chart_is_named_only_if_there_is_room() {
+    let place = Place::new();
+    let sweep = [
+        "sweep",
+        "--engine",
+        "simulated",
+        "--seed",
+        "1",
+        "--no-plots",
+        "--out",
+        "bare",
+    ];
+    assert!(place.bench(&sweep).output().unwrap().status.success());
+
+    for (height, is_named) in [("120mm", true), ("85mm", false)] {
+        let flags = format!("bare --plot trade-off --y median --width 84mm --height {height}");
+        let figure = svg(&place, &Vec::from_iter(flags.split(' ')));
+        assert_eq!(figure.contains("above the chart"), is_named, "{height}");
+    }
+}
+
+#[test]
 fn a_latency_of_zero_is_reported_on_a_logarithmic_axis() {
     let place = Place::new();
     let mut records = [50, 200, 800].map(|ms| of_strategy(StrategyKind::Hub, ms));

@@ -40,6 +40,12 @@ pub fn fitted(page: Page, draw: impl Fn(Page) -> anyhow::Result<String>) -> anyh
         }
     }
 
+    if filling.chart_height.is_none() {
+        // Of all that the legend says, a limit outside the chart matters least.
+        page = page.without_lines_above();
+        filling = Filling::measure(page, wanted, &draw)?;
+    }
+
     let Some(chart_height) = filling.chart_height else {
         bail!(too_small(page, wanted, &filling));
     };

@@ -42,6 +42,8 @@ pub struct Page {
     pub(super) has_all_quantiles: bool,
     /// Whether to draw limits, and the stars of the configurations that meet them.
     pub(super) has_limits: bool,
+    /// Whether the legend names the limits and levels that are too high to draw.
+    pub(super) names_lines_above: bool,
     /// The user's title, which replaces that of the plot.
     pub(super) title: Option<&'static str>,
     /// The exact width of a figure for a screen.
@@ -77,6 +79,7 @@ impl Page {
             has_log_x: false,
             has_all_quantiles: false,
             has_limits: true,
+            names_lines_above: true,
             title: None,
             pixel_width: None,
             height: None,
@@ -142,6 +145,13 @@ impl Page {
     pub(super) const fn with_chart_height(self, pixels: i32) -> Page {
         Page {
             chart_height: Some(pixels),
+            ..self
+        }
+    }
+
+    pub(super) const fn without_lines_above(self) -> Page {
+        Page {
+            names_lines_above: false,
             ..self
         }
     }

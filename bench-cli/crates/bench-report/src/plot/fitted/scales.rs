@@ -39,6 +39,7 @@ pub(in crate::plot) struct Scales {
     pub lines: Vec<LimitLine>,
     /// Those that are too high to draw.
     above: Vec<LimitLine>,
+    names_lines_above: bool,
     /// The most points to draw for one metric of one panel.
     pub max_points: usize,
     /// Whether the user wants every metric on a logarithmic axis.
@@ -111,6 +112,7 @@ impl Scales {
             limits,
             lines,
             above,
+            names_lines_above: content.page.names_lines_above,
             max_points: runs::points_per_group(panels.len() * Quantile::ALL.len()),
         }
     }
@@ -124,7 +126,7 @@ impl Scales {
     pub fn remarks(&self) -> Vec<String> {
         let labels: Vec<&str> = self.above.iter().map(|line| line.label.as_str()).collect();
         let mut remarks = Vec::new();
-        if !labels.is_empty() {
+        if self.names_lines_above && !labels.is_empty() {
             remarks.push(format!("above the chart: {}", labels.join("; ")));
         }
         if self.has_zero_on_edge {
