@@ -101,23 +101,35 @@ pub(crate) fn is_link_of_tool(path: &Path, roots: &BTreeSet<PathBuf>) -> bool {
 
 /// Returns whether `folder` holds what tools have written: builds, environments, runs or sweeps.
 pub(crate) fn is_generated(folder: &Path) -> bool {
+    const FOLDERS_OF_TOOLS: [&str; 5] = [".git", ".hg", ".jj", "node_modules", "__pycache__"];
+    const FILES_OF_TOOLS: [&str; 3] = ["CACHEDIR.TAG", "pyvenv.cfg", "lib/maelstrom.jar"];
+
     let name = folder.file_name().unwrap_or_default().to_string_lossy();
-    let has = |file: &str| folder.join(file).symlink_metadata().is_ok();
-    [".git", ".hg", ".jj", "node_modules", "__pycache__"].contains(&&*name)
-        // Git may have removed the `sweep.csv` and `sweep.toml` of a sweep.
-|| has(".measured")
-|| has_only_working_material(folder) || has("origin.toml") && has("latencies.csv")
-|| name == "store" && (has("latest") || has("current"))
-        || name == "target" && folder.with_file_name("Cargo.toml").exists()
-        || [
-            "CACHEDIR.TAG",
-            "pyvenv.cfg",
-            "sweep.csv",
-            "sweep.toml",
-            "lib/maelstrom.jar",
-        ]
-        .into_iter()
-        .any(has)
+    let has = |file: &str| has_entry(folder, file);
+    let is_maelstrom_store = name == "store" && (has("latest") || has("current"));
+    let is_cargo_target = name == "target" && folder.with_file_name("Cargo.toml").exists();
+
+    FOLDERS_OF_TOOLS.contains(&&*name)
+        || FILES_OF_TOOLS.into_iter().any(has)
+        || is_maelstrom_store
+        || is_cargo_target
+        || is_folder_of_sweep(folder)
+}
+
+fn is_folder_of_sweep(folder: &Path) -> bool {
+    let has = |file: &str| has_entry(folder, file);
+    if has("sweep.csv") || has("sweep.toml") {
+        return true;
+    }
+
+    // Git may have removed those two, and left the files that it ignores.
+    has(".measured")
+        || has_only_working_material(folder)
+        || has("origin.toml") && has("latencies.csv")
+}
+
+fn has_entry(folder: &Path, name: &str) -> bool {
+    folder.join(name).symlink_metadata().is_ok()
 }
 
 /// Returns whether `folder` has the `.gitignore` that a sweep writes, in whichever release.

@@ -41,23 +41,31 @@ impl Hub {
 
     /// Returns the regular flush for values that arrive at `now`.
     fn next_flush(&mut self, now: Time, from: PeerId) -> Time {
-        let in_a_period = now + self.period;
+        // With so short a period, the leaves do not aim, and need no schedule.
         if self.period < MIN_PERIOD {
+            return now + self.period;
+        }
+
+        match self.grid {
+            Some(grid) => next_point(grid, self.period, now),
+            None => self.first_flush(now, from),
+        }
+    }
+
+    /// Returns the flush for values that arrive before there is a schedule, and begins that schedule if it can.
+    fn first_flush(&mut self, now: Time, from: PeerId) -> Time {
+        let in_a_period = now + self.period;
+        if self.period < LONG_PERIOD {
+            self.grid = Some(in_a_period);
             return in_a_period;
         }
-        let Some(grid) = self.grid else {
-            return match self.period >= LONG_PERIOD {
-                false => *self.grid.insert(in_a_period),
-                // Let the leaves' first batches, which arrive together, fix the flush schedule. The hub's own
-                // value waits for them.
-                true if from == HUB => in_a_period + SPREAD * 2,
-                true => {
-                    self.grid = Some(in_a_period);
-                    now + SPREAD
-                }
-            };
-        };
-        next_point(grid, self.period, now)
+
+        // The leaves' first batches arrive together, and fix the schedule. The hub's own value waits for them.
+        if from == HUB {
+            return in_a_period + SPREAD * 2;
+        }
+        self.grid = Some(in_a_period);
+        now + SPREAD
     }
 
     /// Returns whether a batch that arrives at `now` has missed the flush for which its leaf timed it.
@@ -65,6 +73,7 @@ impl Hub {
         let Some(grid) = self.grid else {
             return false;
         };
+
         let is_nearer_to_last_flush = next_point(grid, self.period, now) > now + self.period / 2;
         if now >= grid {
             return batch.aimed && is_nearer_to_last_flush;
@@ -81,6 +90,7 @@ impl Hub {
         for leaf in others(HUB, self.nodes).filter(|leaf| *leaf != from) {
             self.links.push(leaf, new.clone());
         }
+
         // If a flush is already overdue because the process was busy, keep it: it will include these values.
         if self.flush_at.is_none_or(|at| at > now) {
             let at = self.next_flush(now, from);
@@ -128,9 +138,12 @@ impl Strategy for Hub {
         let PeerMessage::Link(message) = message else {
             return;
         };
+
+        // A leaf that has restarted may have forgotten everything.
         if self.links.on_message(cx.now, from, &message).restarted {
             self.links.resync(from, cx.values.len());
         }
+
         if !message.values.is_empty() {
             let new = cx.values.insert_all(&message.values);
             let flush_is_overdue = self.flush_at.is_some_and(|at| at <= cx.now);
@@ -139,13 +152,16 @@ impl Strategy for Hub {
             }
             self.spread(cx.now, new, from);
         }
+
+        // The link may owe the leaf an answer that cannot wait for the flush.
         while let Some(message) = self.links.poll(cx.now, from, cx.values, cx.rng) {
             self.send(cx, from, message);
         }
     }
 
     fn on_timeout(&mut self, cx: &mut Context<'_>) {
-        if Time::earliest([self.flush_at, self.extra_flush_at]).is_some_and(|at| at <= cx.now) {
+        let next_flush = Time::earliest([self.flush_at, self.extra_flush_at]);
+        if next_flush.is_some_and(|at| at <= cx.now) {
             self.flush_at = None;
             self.extra_flush_at = None;
             for leaf in others(HUB, self.nodes) {
@@ -155,6 +171,8 @@ impl Strategy for Hub {
                 }
             }
         }
+
+        // The links have their own timers, for acknowledgements and resends.
         while let Some((leaf, message)) = self.links.poll_due(cx.now, cx.values, cx.rng) {
             self.send(cx, leaf, message);
         }

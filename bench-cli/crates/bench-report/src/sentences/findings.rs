@@ -163,26 +163,26 @@ impl fmt::Display for Answer {
     }
 }
 
+const PASSED: &str = "passed";
+const UNDECIDED: &str = "undecided";
+const MISSED: &str = "misses the limits";
+const FAILED: &str = "failed";
+const REJECTED: &str = "rejected";
+
 /// The words for the judgements, in the order in which they are listed.
-const VERDICTS: [&str; 5] = [
-    "passed",
-    "undecided",
-    "misses the limits",
-    "failed",
-    "rejected",
-];
+const VERDICTS: [&str; 5] = [PASSED, UNDECIDED, MISSED, FAILED, REJECTED];
 
 fn in_words(candidate: &Candidate<'_>, decision: &Decision<'_>) -> &'static str {
     match candidate.judgement {
-        _ if decision.has_only_rejected(candidate) => VERDICTS[4],
-        ConfigurationVerdict::Passed => VERDICTS[0],
+        _ if decision.has_only_rejected(candidate) => REJECTED,
+        ConfigurationVerdict::Passed => PASSED,
         ConfigurationVerdict::WithinSoFar
         | ConfigurationVerdict::NoEvidence
         | ConfigurationVerdict::Mixed
-        | ConfigurationVerdict::Flaky => VERDICTS[1],
-        ConfigurationVerdict::ServesLess => VERDICTS[4],
-        ConfigurationVerdict::Missed => VERDICTS[2],
-        ConfigurationVerdict::Failed => VERDICTS[3],
+        | ConfigurationVerdict::Flaky => UNDECIDED,
+        ConfigurationVerdict::ServesLess => REJECTED,
+        ConfigurationVerdict::Missed => MISSED,
+        ConfigurationVerdict::Failed => FAILED,
     }
 }
 

@@ -88,6 +88,7 @@ impl Metrics {
             });
         }
         parts.extend(self.complaints.iter().cloned());
+
         if parts.is_empty() {
             "no checker says why".to_owned()
         } else {
@@ -117,6 +118,7 @@ pub(super) fn read_bytes(path: &Path) -> anyhow::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     let read = File::open(path).and_then(|file| file.take(MAX_BYTES + 1).read_to_end(&mut bytes));
     read.map_err(|error| anyhow!("cannot read {shown}: {error}"))?;
+
     ensure!(
         bytes.len() as u64 <= MAX_BYTES,
         "{shown} is larger than {} MiB; no results.edn is. If it is a log, import its store instead, such as \
@@ -170,21 +172,7 @@ pub fn metrics(results: &Value, workload: WorkloadKind) -> Result<Metrics, Strin
     if results.get(":workload").is_none()
         && let Some(error) = results.get(":error")
     {
-        // A failed assertion in one checker aborts all checkers.
-        let reason = match error.get(":cause") {
-            // Keep the message only; the second line is the failed Clojure expression.
-            Some(Value::Str(cause)) => shortened(cause.lines().next().unwrap_or_default()),
-            _ => first_message(error).unwrap_or_else(|| shortened(&error.to_string())),
-        };
-        let reason = reason.trim_start_matches("Assert failed: ");
-        let complaints = vec![format!("Maelstrom cannot check this run: {reason}")];
-        let counts = if workload.is_set() { u64::MISSING } else { 0 };
-        return Ok(Metrics {
-            validity,
-            complaints,
-            ..Metrics::default()
-        }
-        .with_value_counts(counts));
+        return Ok(aborted_check(error, validity, workload));
     }
 
     let mut metrics = Metrics {
@@ -220,6 +208,24 @@ pub fn metrics(results: &Value, workload: WorkloadKind) -> Result<Metrics, Strin
         );
     }
     Ok(metrics)
+}
+
+/// Returns the metrics of a run in which one checker has thrown `error`, which aborts all checkers.
+fn aborted_check(error: &Value, validity: Validity, workload: WorkloadKind) -> Metrics {
+    let reason = match error.get(":cause") {
+        // Keep the message only; the second line is the failed Clojure expression.
+        Some(Value::Str(cause)) => shortened(cause.lines().next().unwrap_or_default()),
+        _ => first_message(error).unwrap_or_else(|| shortened(&error.to_string())),
+    };
+    let reason = reason.trim_start_matches("Assert failed: ");
+
+    let metrics = Metrics {
+        validity,
+        complaints: vec![format!("Maelstrom cannot check this run: {reason}")],
+        ..Metrics::default()
+    };
+    let counts = if workload.is_set() { u64::MISSING } else { 0 };
+    metrics.with_value_counts(counts)
 }
 
 /// Adds the counts of values and their stable latencies, which only `broadcast` and `g-set` have.
@@ -269,10 +275,12 @@ impl<'a> ResultField<'a> {
     }
 
     fn mismatch(&self, expected: &str) -> String {
+        const MAX_SHOWN_CHARS: usize = 40;
+
         match self.value {
             None => format!("{} is missing", self.path),
             Some(value) => {
-                let shown: String = value.to_string().chars().take(40).collect();
+                let shown: String = value.to_string().chars().take(MAX_SHOWN_CHARS).collect();
                 format!("{} should be {expected}, not {shown}", self.path)
             }
         }

@@ -33,6 +33,9 @@ const MAX_DEPTH: usize = 1_020;
 /// Stack size for the recursion of `edn-rs`: enough for [`MAX_DEPTH`] levels in an unoptimized build.
 const STACK_BYTES: usize = 32 << 20;
 
+/// An error quotes at most this much of a token.
+const MAX_SHOWN_CHARS: usize = 40;
+
 /// The guard's replacement for the opening brace of a map.
 const MAP: &str = "#map [";
 
@@ -42,6 +45,8 @@ const MAP: &str = "#map [";
 /// If the guard refuses the text. The error is then a [`ReadError`], with line and column.
 pub(crate) fn parse(text: &str) -> anyhow::Result<Value> {
     let guarded = Guard::new(text).rewrite()?;
+
+    // A thread of its own has a stack of known size, and contains a panic.
     let parser = thread::Builder::new()
         .stack_size(STACK_BYTES)
         .spawn(move || to_value(guarded.parse::<Edn>().map_err(anyhow::Error::msg)?))?;
@@ -141,7 +146,9 @@ impl<'a> Guard<'a> {
 
             let source = &self.text[start..self.position];
             parent.len += 1;
-            if parent.len % 2 == 1
+            // In a map, keys and values take turns.
+            let is_key = parent.len % 2 == 1;
+            if is_key
                 && let Some(keys) = &mut parent.keys
                 && !keys.insert(source)
             {
@@ -155,6 +162,7 @@ impl<'a> Guard<'a> {
 
     /// Rewrites the next bracket or scalar. If that completes a value, returns the value's start position.
     fn step(&mut self) -> Result<Option<usize>, ReadError> {
+        // The value starts after the blanks, and before its tags.
         self.peek();
         let start = self.position;
         self.skip_tags()?;
@@ -287,9 +295,7 @@ impl<'a> Guard<'a> {
                 }
                 'b' => Some('\u{8}'),
                 'f' => Some('\u{c}'),
-                'u' => (0..4)
-                    .try_fold(0, |code, _| Some(code * 16 + chars.next()?.to_digit(16)?))
-                    .and_then(char::from_u32),
+                'u' => unicode_escape(&mut chars),
                 _ => None,
             };
             match decoded {
@@ -327,7 +333,7 @@ impl<'a> Guard<'a> {
             }
             _ if !is_number && is_keyword_or_symbol(token) => self.output.push_str(token),
             _ => {
-                let shown: String = token.chars().take(40).collect();
+                let shown: String = token.chars().take(MAX_SHOWN_CHARS).collect();
                 return Err(self.error(start, format!("{shown:?} is not an EDN value")));
             }
         }
@@ -353,6 +359,18 @@ impl<'a> Guard<'a> {
             problem: problem.into(),
         }
     }
+}
+
+/// Reads the four hexadecimal digits that follow `\u`.
+fn unicode_escape(chars: &mut impl Iterator<Item = char>) -> Option<char> {
+    const DIGITS: usize = 4;
+    const RADIX: u32 = 16;
+
+    let mut code = 0;
+    for _ in 0..DIGITS {
+        code = code * RADIX + chars.next()?.to_digit(RADIX)?;
+    }
+    char::from_u32(code)
 }
 
 fn is_delimiter(byte: u8) -> bool {

@@ -9,6 +9,9 @@ use super::distribution::t_quantile;
 /// The confidence level of every interval and band.
 pub const CONFIDENCE: f64 = 0.95;
 
+/// The slope and the intercept each use up one degree of freedom.
+const FITTED_VALUES: usize = 2;
+
 /// The reason why a line cannot be fitted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FitError {
@@ -43,8 +46,15 @@ pub struct Line {
     mean_x: f64,
     /// The sum of the squared deviations of x from `mean_x`.
     sum_xx: f64,
-    /// The variance of the line at `mean_x`, its covariance with the slope, and the variance of the slope.
-    covariance: [f64; 3],
+    uncertainty: Uncertainty,
+}
+
+/// How uncertain the height of a line at the mean of x and its slope are.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+struct Uncertainty {
+    height_variance: f64,
+    slope_variance: f64,
+    covariance: f64,
 }
 
 impl Line {
@@ -53,16 +63,17 @@ impl Line {
     /// # Errors
     /// If there are fewer than three points, or all x or all y are equal.
     pub fn fit(points: &[(f64, f64)]) -> Result<Line, FitError> {
-        if points.len() < 3 {
+        if points.len() <= FITTED_VALUES {
             return Err(FitError::TooFew(points.len()));
         }
 
         let count = points.len() as f64;
-        let mean_x = points.iter().map(|p| p.0).sum::<f64>() / count;
-        let mean_y = points.iter().map(|p| p.1).sum::<f64>() / count;
-        let sum_xx: f64 = points.iter().map(|p| (p.0 - mean_x).powi(2)).sum();
-        let sum_yy: f64 = points.iter().map(|p| (p.1 - mean_y).powi(2)).sum();
-        let sum_xy: f64 = points.iter().map(|p| (p.0 - mean_x) * (p.1 - mean_y)).sum();
+        let mean_x = sum_over(points, |x, _| x) / count;
+        let mean_y = sum_over(points, |_, y| y) / count;
+        let sum_xx = sum_over(points, |x, _| (x - mean_x).powi(2));
+        let sum_yy = sum_over(points, |_, y| (y - mean_y).powi(2));
+        let sum_xy = sum_over(points, |x, y| (x - mean_x) * (y - mean_y));
+
         if sum_xx == 0.0 {
             return Err(FitError::OneX);
         }
@@ -75,11 +86,8 @@ impl Line {
 
         // Sum the squared residuals directly. The shortcut `sum_yy − slope·sum_xy` loses precision to
         // cancellation.
-        let residuals: f64 = points
-            .iter()
-            .map(|p| (p.1 - intercept - slope * p.0).powi(2))
-            .sum();
-        let variance = residuals / (count - 2.0);
+        let residuals = sum_over(points, |x, y| (y - intercept - slope * x).powi(2));
+        let variance = residuals / (count - FITTED_VALUES as f64);
 
         Ok(Line {
             slope,
@@ -91,7 +99,11 @@ impl Line {
             count: points.len(),
             mean_x,
             sum_xx,
-            covariance: [variance / count, 0.0, variance / sum_xx],
+            uncertainty: Uncertainty {
+                height_variance: variance / count,
+                slope_variance: variance / sum_xx,
+                covariance: 0.0,
+            },
         })
     }
 
@@ -100,25 +112,29 @@ impl Line {
     /// HC3 is undefined if a point has a leverage of 1, which happens if there are only two distinct x values and one
     /// of them has a single point. The ordinary standard errors are then used instead.
     pub(crate) fn fit_hc3(points: &[(f64, f64)]) -> Result<Line, FitError> {
-        let line = Line::fit(points)?;
+        /// Less than this is zero, but for rounding errors.
+        const MIN_REMAINDER: f64 = 1e-12;
 
-        let mut covariance = [0.0; 3];
+        let line = Line::fit(points)?;
+        let mut uncertainty = Uncertainty::default();
         for &(x, y) in points {
+            // A point pulls the line towards itself by its leverage, so only this share of its error is left to see.
             let remainder = 1.0 - line.weight(x, x);
-            if remainder < 1e-12 {
+            if remainder < MIN_REMAINDER {
                 return Ok(line);
             }
+
             let variance = ((y - line.at(x)) / remainder).powi(2);
             let mean_weight = 1.0 / line.count as f64;
             let slope_weight = line.slope_weight(x);
-            covariance[0] += variance * mean_weight * mean_weight;
-            covariance[1] += variance * mean_weight * slope_weight;
-            covariance[2] += variance * slope_weight * slope_weight;
+            uncertainty.height_variance += variance * mean_weight * mean_weight;
+            uncertainty.covariance += variance * mean_weight * slope_weight;
+            uncertainty.slope_variance += variance * slope_weight * slope_weight;
         }
 
         let line = Line {
-            covariance,
-            slope_error: covariance[2].sqrt(),
+            uncertainty,
+            slope_error: uncertainty.slope_variance.sqrt(),
             ..line
         };
         Ok(Line {
@@ -159,17 +175,26 @@ impl Line {
 
     /// Returns the standard error of the line at `x`.
     fn error_at(&self, x: f64) -> f64 {
-        let [centre, mixed, slope] = self.covariance;
+        let Uncertainty {
+            height_variance,
+            slope_variance,
+            covariance,
+        } = self.uncertainty;
         let offset = x - self.mean_x;
-        (centre + 2.0 * offset * mixed + offset.powi(2) * slope)
-            .max(0.0)
-            .sqrt()
+        let variance =
+            height_variance + 2.0 * offset * covariance + offset.powi(2) * slope_variance;
+        // Rounding can take a variance of zero below it.
+        variance.max(0.0).sqrt()
     }
 
     /// Returns the two-sided critical value of Student's t.
     fn critical_t(&self) -> f64 {
-        t_quantile(0.5 + CONFIDENCE / 2.0, self.count as f64 - 2.0)
+        t_quantile(0.5 + CONFIDENCE / 2.0, (self.count - FITTED_VALUES) as f64)
     }
+}
+
+fn sum_over(points: &[(f64, f64)], term: impl Fn(f64, f64) -> f64) -> f64 {
+    points.iter().map(|&(x, y)| term(x, y)).sum()
 }
 
 #[cfg(test)]

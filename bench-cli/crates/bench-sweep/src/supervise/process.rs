@@ -62,18 +62,22 @@ pub(crate) async fn supervise_until(
     tick: Duration,
     mut is_hung: impl FnMut(u32) -> bool + Send,
 ) -> io::Result<Exit> {
+    // A node that runs as root could otherwise set the machine's clock.
     capabilities::drop_sys_time()?;
     log_command(command.as_std());
     let mut child = command.process_group(0).kill_on_drop(true).spawn()?;
-    // Dropping `group` kills the group on every exit path, including a panic.
     let leader = child.id().expect("nobody has waited for it");
+    // Dropping `group` kills the group on every exit path, including a panic.
     let group = ProcessGroup::led_by(leader);
+
     let mut ticks = interval(tick);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let deadline = sleep_while_awake(deadline);
     tokio::pin!(deadline);
+
     loop {
         tokio::select! {
+            // The branches are tried in order, so that a child that has finished keeps its result.
             biased;
             status = child.wait() => return Ok(Exit::Ended(status?)),
             () = stop.at_least(Stop::Soon) => {
@@ -84,10 +88,12 @@ pub(crate) async fn supervise_until(
             _ = ticks.tick() => if is_hung(leader) { break },
         }
     }
+
     // After a suspension, timers fire before the runtime has noticed that the child is gone.
     if let Some(status) = child.try_wait()? {
         return Ok(Exit::Ended(status));
     }
+
     log::info!("{group} has reached its deadline");
     terminate(&group, &mut child, &mut stop).await;
     Ok(Exit::TimedOut)
@@ -120,11 +126,13 @@ async fn sleep_while_awake(duration: Duration) {
 
 /// Gives the group of `leader` a tenth of the usual share of a busy core. With less, it would starve.
 pub(crate) fn deprioritise(leader: u32) {
+    const NICENESS: i32 = 10;
+
     if let Some(group) = i32::try_from(leader)
         .ok()
         .and_then(rustix::process::Pid::from_raw)
     {
-        let _ = rustix::process::setpriority_pgrp(Some(group), 10);
+        let _ = rustix::process::setpriority_pgrp(Some(group), NICENESS);
     }
 }
 
@@ -145,6 +153,8 @@ async fn terminate(group: &ProcessGroup, leader: &mut Child, stop: &mut StopSign
             _ = timeout(GRACE, wait_until_empty(group, leader)) => {}
         }
     }
+
+    // Both fail only if nothing is left to end.
     let _ = group.signal(Signal::KILL);
     let _ = leader.wait().await;
 }

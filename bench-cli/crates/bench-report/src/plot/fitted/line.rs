@@ -14,6 +14,9 @@ use crate::plot::style::Look;
 /// The least width of a band in pixels. A narrower one would vanish behind its line.
 const MIN_BAND_WIDTH: f64 = 3.0;
 
+/// The width of the line in pixels.
+const LINE_WIDTH: f64 = 2.0;
+
 /// Draws the line over the range on which it was fitted.
 pub(super) fn draw(chart: &mut Chart<'_>, fit: &Fit, look: Look) {
     if has_band(fit, &chart.axes) {
@@ -21,7 +24,7 @@ pub(super) fn draw(chart: &mut Chart<'_>, fit: &Fit, look: Look) {
     }
 
     let points = corners(fit, &chart.axes);
-    chart.curve(&points, look, 2.0);
+    chart.curve(&points, look, LINE_WIDTH);
 }
 
 /// The band of an uncertain line would fill the chart, and that of a bent one would not contain the true latency.
@@ -35,8 +38,7 @@ pub(super) fn has_band(fit: &Fit, axes: &Axes) -> bool {
 /// Returns the largest vertical extent of the band in pixels, which it has at one of its ends.
 fn band_width(fit: &Fit, axes: &Axes) -> f64 {
     let ends = [*fit.range().start(), *fit.range().end()];
-    let upper = band_edge(&fit.line, &ends, 1.0);
-    let lower = band_edge(&fit.line, &ends, -1.0);
+    let (upper, lower) = band_edges(&fit.line, &ends);
     let edges = upper.into_iter().zip(lower);
     edges
         .map(|((x, high), (_, low))| axes.at(x, low).1 - axes.at(x, high).1)
@@ -50,6 +52,7 @@ pub(in crate::plot) fn corners(fit: &Fit, axes: &Axes) -> Vec<Point> {
         return Vec::new();
     }
 
+    // On a logarithmic axis, a straight line is a curve.
     let xs = if axes.x.is_logarithmic() || axes.y.is_logarithmic() {
         steps(range, &axes.x)
     } else {
@@ -60,16 +63,17 @@ pub(in crate::plot) fn corners(fit: &Fit, axes: &Axes) -> Vec<Point> {
 
 fn draw_band(chart: &mut Chart<'_>, fit: &Fit, look: Look) {
     let xs = steps(*fit.range().start()..*fit.range().end(), &chart.axes.x);
-    let upper = band_edge(&fit.line, &xs, 1.0);
-    let lower = band_edge(&fit.line, &xs, -1.0);
+    let (upper, lower) = band_edges(&fit.line, &xs);
     chart.band([&upper, &lower], look.colour, BAND_OPACITY);
 }
 
-/// Returns the upper edge of the confidence band if `sign` is 1, and the lower edge if it is -1.
-fn band_edge(line: &Line, xs: &[f64], sign: f64) -> Vec<Point> {
-    xs.iter()
-        .map(|&x| (x, line.at(x) + sign * line.band_margin(x)))
-        .collect()
+/// Returns the upper and the lower edge of the confidence band at `xs`.
+fn band_edges(line: &Line, xs: &[f64]) -> (Vec<Point>, Vec<Point>) {
+    let edges_at = |&x: &f64| {
+        let margin = line.band_margin(x);
+        ((x, line.at(x) + margin), (x, line.at(x) - margin))
+    };
+    xs.iter().map(edges_at).unzip()
 }
 
 /// Returns the ends of `range`, and between them enough x for a smooth curve on `axis`.
@@ -90,11 +94,13 @@ fn visible(range: Range<f64>, line: &Line, axes: &Axes) -> Range<f64> {
     if line.slope == 0.0 && axes.contains(axes.x.start, line.intercept) {
         return range;
     }
-    let crossings = [axes.y.start, axes.y.end].map(|y| (y - line.intercept) / line.slope);
-    let [low, high] = if line.slope > 0.0 {
-        crossings
+
+    let at_bottom = (axes.y.start - line.intercept) / line.slope;
+    let at_top = (axes.y.end - line.intercept) / line.slope;
+    let (low, high) = if line.slope > 0.0 {
+        (at_bottom, at_top)
     } else {
-        [crossings[1], crossings[0]]
+        (at_top, at_bottom)
     };
     range.start.max(low)..range.end.min(high)
 }

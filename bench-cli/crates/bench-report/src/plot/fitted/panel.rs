@@ -24,6 +24,9 @@ use crate::sentences::equation;
 /// Pixels by which an open marker is larger than the one inside it.
 const OPEN_MARKER_STEP: f64 = 2.4;
 
+/// Labels stay this many pixels away from the centre of the cross for a failed run.
+const CROSS_CLEARANCE: f64 = 7.0;
+
 /// How the runs of a series are drawn.
 #[derive(Clone, Copy)]
 pub(in crate::plot) struct Markers<'m> {
@@ -183,6 +186,7 @@ impl<'a> LatencyPanel<'a> {
 
     /// Draws the limits, the fitted lines, the runs, and the stars that mark recommended values.
     pub fn draw(&self, chart: &mut Chart<'_>, scales: &Scales) {
+        // Each layer covers those before it: lines, then runs, then labels.
         for limit in &scales.lines {
             limit.draw(chart);
         }
@@ -296,7 +300,7 @@ impl<'a> LatencyPanel<'a> {
         for row in self.failed_rows() {
             let at = (row.point.x, chart.axes.y.start);
             chart.draw([shapes::failure(at)]);
-            chart.avoid(at, 7.0);
+            chart.avoid(at, CROSS_CLEARANCE);
         }
     }
 
@@ -330,6 +334,7 @@ impl<'a> LatencyPanel<'a> {
                 .find(|at| own_x == Some(at.0))
         {
             let value = self.series.axis.label(&record.run);
+            // A label that finds no room in the chart goes into the legend.
             if !chart.label(
                 median,
                 f64::INFINITY,
@@ -358,6 +363,7 @@ impl<'a> LatencyPanel<'a> {
         let Ok(fit) = self.curve.fit(quantile) else {
             return Vec::new();
         };
+
         let mut unfitted = self.points(self.series.records.iter().copied(), latency(quantile));
         unfitted.retain(|run| !fit.range().contains(&run.at.0));
         unfitted.extend(self.points(self.curve.further().iter().copied(), latency(quantile)));
@@ -371,6 +377,7 @@ impl<'a> LatencyPanel<'a> {
             text,
             quality: String::new(),
         };
+
         match self.curve.fit(quantile) {
             Ok(fit) if Rounded::shows_margins(fit) => Equation {
                 text: equation::equation(self.series, quantile, fit),
@@ -419,6 +426,7 @@ impl<'a> LatencyPanel<'a> {
             {
                 continue;
             }
+
             let mut meaning = "95 % confidence band".to_owned();
             if self.quantiles.len() > 1 {
                 meaning += &format!(" of the {}", quantile.label());
@@ -445,6 +453,7 @@ impl<'a> LatencyPanel<'a> {
         } else if has_hollow_markers {
             entries.push((KeySymbol::Hollow, "not fitted".to_owned()));
         }
+
         if self
             .records()
             .any(|record| record.is_ok() && record.is_late())

@@ -69,6 +69,7 @@ impl Engine {
                 request.directory.join(PLAN_FILE).exists(),
             ))
             .envs(variables(&request.run, &request.node, &request.directory))
+            // The mark lets a later sweep find processes that have outlived this run.
             .envs(orphans::mark(&request.directory))
             .current_dir(&request.directory)
             .stdin(Stdio::null())
@@ -194,15 +195,13 @@ impl Engine {
         }
 
         let findings = files.findings(&run.settings);
+        let add_fatal = |causes: Causes| causes.with_fatal(&findings, &store, &output);
         let mut outcome = outcome.judged(findings.clone(), &run.settings);
-        if findings.prove_silence()
-            && Causes::default()
-                .with_fatal(&findings, &store, &output)
-                .fatal()
-                .is_some()
-        {
+        // Maelstrom's checker accepts a run in which a node has stopped answering.
+        if findings.prove_silence() && add_fatal(Causes::default()).fatal().is_some() {
             outcome = outcome.with_silent_node();
         }
+
         let outcome = self.blame_maelstrom(outcome, &files, run);
         if outcome.status() != Status::Ok {
             exit_outcome::prepend_reason(&log, &outcome)?;
@@ -216,7 +215,7 @@ impl Engine {
         };
         let causes = match outcome.status() {
             Status::RunnerFailed => figures.causes,
-            _ => figures.causes.with_fatal(&findings, &store, &output),
+            _ => add_fatal(figures.causes),
         };
 
         let result = EngineResult {
@@ -279,9 +278,12 @@ pub(in crate::engine) fn default_deadline(settings: &Settings) -> Duration {
     const CHECK: Duration = Duration::from_secs(60);
     // Final reads time out after 5 s.
     const FINAL_READS: Duration = Duration::from_secs(10);
+    // Only a very slow checker needs this long.
+    const CHECKED_PER_SECOND: f64 = 100.0;
+    const MAX_OPERATIONS: f64 = 1e6;
 
     let operations = settings.rate * settings.time_limit.as_secs_f64();
-    // Allow 10 ms per operation, which only a very slow checker needs.
-    let checks = CHECK + Duration::from_secs_f64(operations.min(1e6) / 100.0);
+    let checks =
+        CHECK + Duration::from_secs_f64(operations.min(MAX_OPERATIONS) / CHECKED_PER_SECOND);
     START + settings.time_limit + settings.recovery + FINAL_READS + checks
 }

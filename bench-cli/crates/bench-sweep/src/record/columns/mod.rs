@@ -54,6 +54,7 @@ impl Column {
     pub fn cell(&self, record: &RunRecord) -> Cell {
         match self.access {
             Access::Field { write, .. } => write(record),
+            // Of an imported run, only the workload may be known.
             Access::Setting(setting)
                 if setting.name != "workload" && !record.run.has_settings() =>
             {
@@ -87,6 +88,7 @@ impl Column {
         } else {
             text.into()
         };
+
         match self.access {
             Access::Field { read, .. } if self.is_number() => read(record, text)
                 .map_err(|_| format!("{text:?} is too large or not a whole number")),
@@ -117,15 +119,16 @@ fn setting_cell(setting: &SettingDef, settings: &Settings) -> Cell {
     if setting.left_empty == Some(setting.text(&value).as_str()) {
         return Cell::Text(String::new());
     }
+
     match value {
-        Value::Number(number) => match setting.kind == ValueKind::Count {
-            true => Cell::Count(number.get() as u64),
-            false => Cell::Number(number.get()),
-        },
-        Value::Duration(duration) => match setting.kind == ValueKind::Seconds {
-            true => Cell::Number(duration.as_secs_f64()),
-            false => Cell::Count(duration.as_millis() as u64),
-        },
+        Value::Number(number) if setting.kind == ValueKind::Count => {
+            Cell::Count(number.get() as u64)
+        }
+        Value::Number(number) => Cell::Number(number.get()),
+        Value::Duration(duration) if setting.kind == ValueKind::Seconds => {
+            Cell::Number(duration.as_secs_f64())
+        }
+        Value::Duration(duration) => Cell::Count(duration.as_millis() as u64),
         Value::Word(word) => Cell::Text(word),
     }
 }
@@ -136,32 +139,72 @@ pub fn all() -> &'static [Column] {
     &ALL
 }
 
+/// The settings whose columns follow the metrics.
+const NETWORK_SETTINGS: [&str; 12] = [
+    "node_count",
+    "concurrency",
+    "rate",
+    "time_limit",
+    "latency",
+    "latency_dist",
+    "topology",
+    "nemesis",
+    "nemesis_interval",
+    "loss",
+    "duplication",
+    "availability",
+];
+
+/// The settings whose columns follow the host.
+const WORKLOAD_SETTINGS: [&str; 6] = [
+    "workload",
+    "key_count",
+    "max_txn_length",
+    "max_writes_per_key",
+    "consistency_models",
+    "recovery",
+];
+
 /// Returns the columns of `settings` and the other fixed columns, in the order in which they were added to
 /// the file format. The column of a new setting therefore comes last.
 fn in_order(settings: &'static [SettingDef]) -> Vec<Column> {
-    let column = |setting: &'static SettingDef| Column {
+    let mut unplaced: Vec<&SettingDef> = settings.iter().collect();
+
+    let mut columns = fields::outcome();
+    columns.extend(take_settings(&mut unplaced, &NETWORK_SETTINGS));
+    columns.extend(fields::provenance());
+    columns.extend(take_settings(&mut unplaced, &["noise"]));
+    columns.extend(fields::series_and_host());
+    columns.extend(take_settings(&mut unplaced, &WORKLOAD_SETTINGS));
+    columns.extend(fields::operation_latencies());
+    columns.extend([fields::clock(), fields::warning()]);
+    columns.extend(fields::load());
+    columns.extend(unplaced.into_iter().map(setting_column));
+
+    for column in &mut columns[BEFORE_PARAMETERS..] {
+        column.follows_parameters = true;
+    }
+    columns
+}
+
+/// Takes the settings with these `names` out of `unplaced`, and returns their columns in that order.
+fn take_settings(unplaced: &mut Vec<&'static SettingDef>, names: &[&str]) -> Vec<Column> {
+    let mut columns = Vec::new();
+    for name in names {
+        let index = unplaced.iter().position(|setting| setting.name == *name);
+        let setting = unplaced.remove(index.expect("a column keeps its setting"));
+        columns.push(setting_column(setting));
+    }
+    columns
+}
+
+fn setting_column(setting: &'static SettingDef) -> Column {
+    Column {
         name: setting.column,
         unit: setting.unit,
         access: Access::Setting(setting),
         follows_parameters: false,
-    };
-    let mut settings = settings.iter().map(column);
-    let mut columns = fields::outcome();
-    columns.extend(settings.by_ref().take(12));
-    columns.sort_by_key(|column| column.name == "availability");
-    columns.extend(fields::provenance());
-    columns.extend(settings.next());
-    columns.extend(fields::series_and_host());
-    columns.extend(settings.by_ref().take(6));
-    columns.extend(fields::operation_latencies());
-    columns.extend([fields::clock(), fields::warning()]);
-    columns.extend(fields::load());
-    columns.extend(settings);
-    columns
-        .iter_mut()
-        .skip(BEFORE_PARAMETERS)
-        .for_each(|column| column.follows_parameters = true);
-    columns
+    }
 }
 
 /// Builds a CSV row: maps each fixed column with `field`, and inserts `inner` where the `param_` columns go. All CSV
@@ -193,10 +236,11 @@ pub(super) fn identity() -> impl Iterator<Item = &'static Column> {
         "node_args",
         "node_env",
     ];
-    let is_one = |column: &&Column| {
+
+    let is_identifying = |column: &&Column| {
         matches!(column.access, Access::Setting(_)) || FIELDS.contains(&column.name)
     };
-    all().iter().filter(is_one)
+    all().iter().filter(is_identifying)
 }
 
 /// Returns the names of the fixed columns and the parameter columns, in file order.
@@ -229,9 +273,11 @@ pub fn header(parameters: &ParameterColumns) -> String {
 
 /// Encodes `fields` as a CSV line, including the newline.
 pub(super) fn encoded(fields: impl IntoIterator<Item = String>) -> Vec<u8> {
-    // The buffer is small because it is zeroed for every line.
+    /// The buffer is small because it is zeroed for every line.
+    const BUFFER_BYTES: usize = 1024;
+
     let mut writer = csv::WriterBuilder::new()
-        .buffer_capacity(1 << 10)
+        .buffer_capacity(BUFFER_BYTES)
         .from_writer(Vec::new());
     writer
         .write_record(fields)
