@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bench_runner::options::engine::EngineKind;
-use bench_sweep::analysis::bend::{Bend, straight_range};
+use bench_sweep::analysis::bend::{Bend, median_within, straight_range};
 use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::analysis::cut_off::{self, CutOff};
 use bench_sweep::analysis::{Conclusions, FitRange, MetricDef};
@@ -147,8 +147,8 @@ impl SlopeRemark {
 
         let series = first.curve.series();
         let is_alone = first.name.is_none();
-        let within_range = match range.fit(series, Quantile::P50) {
-            Ok(fit) if is_alone => format!("its slope is {}", equation::slope(&fit)),
+        let within_range = match median_within(first.curve, range) {
+            Some(fit) if is_alone => format!("its slope is {}", equation::slope(&fit)),
             _ => "it is straight".to_owned(),
         };
         let finding = format!(

@@ -65,10 +65,15 @@ pub fn straight_range(curves: &[&Curve<'_>], fitted: FitRange) -> Option<FitRang
         .find(|range| curves.iter().all(|curve| suits(curve, *range)))
 }
 
+/// Returns the line that the median of `curve` would have if only `range` were fitted.
+pub fn median_within(curve: &Curve<'_>, range: FitRange) -> Option<Fit> {
+    range.fit(curve.series(), Quantile::P50).ok()
+}
+
 /// Returns whether `range` mends the bend of `curve`, or else leaves it a line that does not bend.
 fn suits(curve: &Curve<'_>, range: FitRange) -> bool {
     let series = curve.series();
-    let Ok(fit) = range.fit(series, Quantile::P50) else {
+    let Some(fit) = median_within(curve, range) else {
         return curve.fit(Quantile::P50).is_err();
     };
     if Bend::find(curve).is_none() {

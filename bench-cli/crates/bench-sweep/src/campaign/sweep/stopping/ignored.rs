@@ -36,7 +36,7 @@ pub struct IgnoredParameter {
     /// The flags with which `--source` has built the node, if they vary a constant.
     built_with: Option<String>,
     /// Present if the node reads the parameter, but does not get it.
-    loss: Option<Loss>,
+    loss: Option<Box<Loss>>,
 }
 
 impl std::error::Error for IgnoredParameter {}
@@ -145,7 +145,7 @@ impl IgnoredParameter {
 
     fn with_loss(self, loss: Loss) -> IgnoredParameter {
         IgnoredParameter {
-            loss: Some(loss),
+            loss: Some(Box::new(loss)),
             ..self
         }
     }
