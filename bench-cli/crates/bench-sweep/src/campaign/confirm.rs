@@ -185,7 +185,10 @@ pub fn suspicion_of_script(
     programs: &Programs,
 ) -> Option<String> {
     let script = Script::find(spec, programs)?;
-    let mismatch = Mismatch::among(sweep.grid().iter().chain(sweep.further()).chain(fresh))?;
+    let mismatch = Mismatch::among(
+        sweep.grid().iter().chain(sweep.further()).chain(fresh),
+        sweep.own_limits(),
+    )?;
     Some(format!(
         "{mismatch}. The likely cause is that the script {} does not pass the batch timeout on to the node. Repair it, and add --force",
         shell::path(&script.path)

@@ -495,7 +495,7 @@ impl SweepRuns {
     }
 
     /// Returns the limits that the sweep was made for, which by default are those of the challenges.
-    fn own_limits(&self) -> &[Limits] {
+    pub(crate) fn own_limits(&self) -> &[Limits] {
         match &self.spec {
             Some(spec) if !spec.limits.is_empty() => &spec.limits,
             _ => &Limits::CHALLENGES,

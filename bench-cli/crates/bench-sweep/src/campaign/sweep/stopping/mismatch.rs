@@ -10,7 +10,7 @@ use bench_runner::options::engine::EngineKind;
 
 use crate::analysis::{MetricDef, SweepRuns};
 use crate::record::RunRecord;
-use crate::spec::RunSpec;
+use crate::spec::{Limits, RunSpec};
 
 /// Maelstrom confirms nothing if its msgs/op differ from the simulated ones by more than this factor.
 const MAX_RATIO: f64 = 2.0;
@@ -31,12 +31,25 @@ impl Mismatch {
         attempts.extend(sweep.attempts());
         // A short run has other messages per operation.
         attempts.retain(|attempt| attempt.length.is_none());
-        Mismatch::among(attempts.iter().map(|attempt| attempt.record))
+        Mismatch::among(
+            attempts.iter().map(|attempt| attempt.record),
+            sweep.own_limits(),
+        )
     }
 
     /// Compares the whole runs of both engines among `records`.
-    pub fn among<'a>(records: impl Iterator<Item = &'a RunRecord> + Clone) -> Option<Mismatch> {
-        let records = records.filter(|record| record.is_ok() && record.run.batch_timeout.is_some());
+    pub fn among<'a>(
+        records: impl Iterator<Item = &'a RunRecord> + Clone,
+        limits: &[Limits],
+    ) -> Option<Mismatch> {
+        // A busy machine makes a node resend, so a late run counts only if it could confirm its timeout.
+        let counts = |record: &RunRecord| {
+            !record.is_late() || limits.iter().any(|limits| limits.are_met_by(record))
+        };
+        let records = records.filter(|record| {
+            record.is_ok() && record.run.batch_timeout.is_some() && counts(record)
+        });
+
         let mut groups: HashMap<_, Vec<&RunRecord>> = HashMap::new();
         let key = |run: &RunSpec, engine| (run.configuration(), engine);
         for record in records.clone() {
@@ -104,7 +117,7 @@ mod tests {
                 record.metrics_mut().msgs_per_op = Some(messages);
             })
         });
-        Mismatch::among(records.iter()).map(|mismatch| mismatch.to_string())
+        Mismatch::among(records.iter(), &Limits::CHALLENGES).map(|mismatch| mismatch.to_string())
     }
 
     #[test]
