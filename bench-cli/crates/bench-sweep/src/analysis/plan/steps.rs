@@ -130,7 +130,9 @@ impl<'a> Planner<'a> {
         let is_short = self
             .source_timeout_ms()
             .is_some_and(|ms| 2 * ms <= probe_ms);
-        if is_short && self.sweep.faults().iter().all(may_be_overloaded) {
+        // The list is empty if only the search in simulated time has failed, which has had its own probe.
+        let faults = self.sweep.faults();
+        if is_short && !faults.is_empty() && faults.iter().all(may_be_overloaded) {
             self.own_search(limits)?.probes_at(&[probe_ms])?;
         }
         Ok(())
