@@ -393,6 +393,7 @@ pub(crate) fn in_words(
 
 #[cfg(test)]
 mod tests {
+    use bench_harness::history::History;
     use bench_harness::settings::{Settings, WorkloadKind};
     use bench_harness::verdict;
 
@@ -400,9 +401,8 @@ mod tests {
     use crate::explain::text;
 
     /// n0 gets 7 at 10 ms, and n1 lacks it at 90 ms.
-    #[test]
-    fn the_last_message_to_a_node_tells_why_it_lacks_a_value() {
-        let history = history(
+    fn history_without_7_at_n1() -> History {
+        history(
             WorkloadKind::GSet,
             &[
                 (10, 0, "invoke", "add", "7"),
@@ -412,7 +412,12 @@ mod tests {
                 (90, 1, "invoke", "read", "nil"),
                 (90, 1, "ok", "read", "[6]"),
             ],
-        );
+        )
+    }
+
+    #[test]
+    fn the_last_message_to_a_node_tells_why_it_lacks_a_value() {
+        let history = history_without_7_at_n1();
         let counterexamples = verdict::check(&history, &Settings::default())
             .workload
             .stories;
@@ -453,17 +458,7 @@ mod tests {
 
     #[test]
     fn only_a_node_that_has_not_resent_a_value_is_told_to_resend_it() {
-        let history = history(
-            WorkloadKind::GSet,
-            &[
-                (10, 0, "invoke", "add", "7"),
-                (10, 0, "ok", "add", "7"),
-                (90, 0, "invoke", "read", "nil"),
-                (90, 0, "ok", "read", "[6 7 8]"),
-                (90, 1, "invoke", "read", "nil"),
-                (90, 1, "ok", "read", "[6]"),
-            ],
-        );
+        let history = history_without_7_at_n1();
         let counterexamples = verdict::check(&history, &Settings::default())
             .workload
             .stories;

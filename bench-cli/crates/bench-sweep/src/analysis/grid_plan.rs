@@ -26,7 +26,7 @@ pub struct GridPlan {
     pub(crate) sample: Option<u32>,
 }
 
-/// What a command says about the grid.
+/// The grid flags of one `sweep` command.
 #[derive(Clone, Debug)]
 pub struct GridCommand {
     /// The typed values, and the stored ones where nothing is typed.

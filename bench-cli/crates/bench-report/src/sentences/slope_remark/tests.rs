@@ -15,7 +15,7 @@ const BENDS_EARLY: [(u64, u64); 5] = [
     (2000, 8000),
 ];
 
-/// Gives commands that show what they were asked for.
+/// A stub whose commands only echo their arguments.
 struct Echo;
 
 impl SweepFolders for Echo {

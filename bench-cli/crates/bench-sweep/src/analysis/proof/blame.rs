@@ -202,7 +202,7 @@ impl SweepRuns {
 
             // In real time, the machine shares the load, and a control run in simulated time would not feel it.
             Symptom::Backlog | Symptom::Overrun
-                if !record.is_simulated() && self.is_overload(record) =>
+                if !record.is_simulated() && self.works_only_at_longer_timeouts(record) =>
             {
                 (
                     Blame::Configuration,
@@ -225,7 +225,7 @@ impl SweepRuns {
     }
 
     /// Returns whether the node has worked at a longer timeout than that of `failed`, but at none that is as short.
-    pub(super) fn is_overload(&self, failed: &RunRecord) -> bool {
+    pub(super) fn works_only_at_longer_timeouts(&self, failed: &RunRecord) -> bool {
         let correct = self.correct_in_series(&failed.run);
         let shortest = correct.filter_map(|run| run.batch_timeout).min();
         shortest > failed.run.batch_timeout

@@ -62,7 +62,7 @@ impl SweepRuns {
         match Symptom::of(failed) {
             _ if self.missing_data.unfinished_search.is_some() => None,
             Symptom::Loss => Some((Blame::Node, "a longer recovery has not repaired the loss")),
-            Symptom::Backlog if self.is_overload(failed) => {
+            Symptom::Backlog if self.works_only_at_longer_timeouts(failed) => {
                 Some((Blame::Configuration, "only longer timeouts were correct"))
             }
             _ => None,

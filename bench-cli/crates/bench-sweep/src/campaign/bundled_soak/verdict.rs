@@ -10,6 +10,7 @@ use node::{StrategyKind, Value};
 use rustc_hash::FxHashSet;
 
 use super::Case;
+use crate::engine::in_process::panic_message;
 use crate::engine::in_process::{SimulatedRun, Simulation};
 
 /// How long nodes may keep sending after the last final read, in simulated time. Standalone acknowledgements
@@ -74,9 +75,7 @@ impl Case {
     /// Runs and checks the case. A panic is caught and returned as [`CaseFailure::Panicked`].
     pub fn check(&self) -> Result<Passed, CaseFailure> {
         catch_unwind(AssertUnwindSafe(|| self.run_and_check())).unwrap_or_else(|panic| {
-            let message = panic.downcast_ref::<String>().cloned();
-            let message =
-                message.or_else(|| panic.downcast_ref::<&str>().map(|text| (*text).to_owned()));
+            let message = panic_message(panic.as_ref()).map(str::to_owned);
             Err(CaseFailure::Panicked(
                 message.unwrap_or_else(|| "no message".to_owned()),
             ))

@@ -54,13 +54,15 @@ pub(super) async fn execute(
 }
 
 fn crashed(panic: &(dyn Any + Send)) -> EngineResult {
-    let formatted = panic.downcast_ref::<String>().map(String::as_str);
-    let message = formatted.or_else(|| panic.downcast_ref::<&str>().copied());
-    let reason = format!(
-        "the simulation failed: {}",
-        message.unwrap_or("it panicked")
-    );
+    let message = panic_message(panic).unwrap_or("it panicked");
+    let reason = format!("the simulation failed: {message}");
     Outcome::failed(Status::Crashed, reason).into()
+}
+
+/// Returns the text with which a simulation has panicked.
+pub(crate) fn panic_message(panic: &(dyn Any + Send)) -> Option<&str> {
+    let formatted = panic.downcast_ref::<String>().map(String::as_str);
+    formatted.or_else(|| panic.downcast_ref::<&str>().copied())
 }
 
 /// Simulates one run and reduces it to the result that a sweep records.

@@ -305,7 +305,7 @@ pub(crate) fn is_passed_on_now(
     options: &Options,
     records: &[RunRecord],
 ) -> bool {
-    // A container may see only the folders near the sweep's.
+    // The control run is made beside the sweep's folder, since a container may not have mounted the temporary directory.
     let folder = options.directory.parent().unwrap_or(Path::new("."));
     let sweep = SweepRuns::read_so_far(&options.directory).unwrap_or_default();
     if let Some(mismatch) = Mismatch::in_sweep(&sweep) {
