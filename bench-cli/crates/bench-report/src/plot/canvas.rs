@@ -70,6 +70,8 @@ pub struct Canvas {
     pub(super) plotted: Plotted,
     /// The labels that had no room in their charts.
     displaced: Vec<KeyEntry>,
+    /// Whether the page has no room for a longer legend.
+    pub(super) is_cramped: bool,
     /// Where the page ends on the right, if that is known.
     right_edge: Option<f64>,
 }
@@ -85,6 +87,7 @@ impl Canvas {
     /// Starts a plot whose height depends on what is drawn.
     pub(super) fn new(page: Page, width: i32) -> Canvas {
         Canvas {
+            is_cramped: page.is_cramped,
             right_edge: Some((width - page.crop()).into()),
             ..Canvas::default()
         }

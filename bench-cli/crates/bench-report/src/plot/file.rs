@@ -137,14 +137,18 @@ impl Format {
 
 /// PNG pixels per SVG pixel in a plot for a screen.
 const SCREEN_SCALE: f32 = 2.0;
-/// PNG pixels per SVG pixel in a plot for a paper: 600 dpi, where SVG has 96.
-const PRINT_SCALE: f32 = 600.0 / 96.0;
+/// The resolution of a plot for a paper.
+const PRINT_DPI: f32 = 600.0;
+/// PNG pixels per SVG pixel in such a plot. SVG has 96 dpi.
+const PRINT_SCALE: f32 = PRINT_DPI / 96.0;
+const METRES_PER_INCH: f32 = 0.0254;
 
 /// Rasterises the plot, at print resolution if its size is in millimetres, and unscaled if it has the unit `px`.
 fn png(svg: &str) -> anyhow::Result<Vec<u8>> {
     let tree = parse(svg)?;
     let root = svg.split('>').next().unwrap_or_default();
-    let scale = if root.contains("mm\"") {
+    let is_for_print = root.contains("mm\"");
+    let scale = if is_for_print {
         PRINT_SCALE
     } else if root.contains("px\"") {
         1.0
@@ -159,7 +163,8 @@ fn png(svg: &str) -> anyhow::Result<Vec<u8>> {
         Transform::from_scale(scale, scale),
         &mut pixels.as_mut(),
     );
-    encode_opaque(&pixels).context("the plot cannot be written as PNG")
+    encode_opaque(&pixels, is_for_print.then_some(PRINT_DPI))
+        .context("the plot cannot be written as PNG")
 }
 
 fn white_pixels(width: u32, height: u32) -> Option<Pixmap> {
@@ -169,11 +174,20 @@ fn white_pixels(width: u32, height: u32) -> Option<Pixmap> {
     Some(pixels)
 }
 
-/// Unlike [`Pixmap::encode_png`], neither demultiplies a copy nor tries every filter on each row.
-fn encode_opaque(pixels: &Pixmap) -> Result<Vec<u8>, png::EncodingError> {
+/// Unlike [`Pixmap::encode_png`], neither demultiplies a copy nor tries every filter on each row. With `dpi`, a word
+/// processor or LaTeX shows the picture at its intended size.
+fn encode_opaque(pixels: &Pixmap, dpi: Option<f32>) -> Result<Vec<u8>, png::EncodingError> {
     let mut bytes = Vec::new();
     let mut encoder = png::Encoder::new(&mut bytes, pixels.width(), pixels.height());
     encoder.set_color(png::ColorType::Rgba);
+    if let Some(dpi) = dpi {
+        let per_metre = (dpi / METRES_PER_INCH).round() as u32;
+        encoder.set_pixel_dims(Some(png::PixelDimensions {
+            xppu: per_metre,
+            yppu: per_metre,
+            unit: png::Unit::Meter,
+        }));
+    }
     // Filters do not pay on areas of one colour.
     encoder.set_filter(png::Filter::NoFilter);
     let mut writer = encoder.write_header()?;
@@ -257,6 +271,23 @@ mod tests {
         ]
         .concat();
         assert_eq!(pixels.data(), row.repeat(2));
+    }
+
+    #[test]
+    fn only_a_png_for_print_stores_its_resolution() {
+        let width_in_mm = |width: &str| {
+            let svg = format!(
+                "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{width}\" height=\"1\"/>"
+            );
+            let bytes = png(&svg).unwrap();
+            let reader = png::Decoder::new(io::Cursor::new(bytes))
+                .read_info()
+                .unwrap();
+            let per_metre = reader.info().pixel_dims?.xppu;
+            Some(1000 * reader.info().width / per_metre)
+        };
+        assert_eq!(width_in_mm("84mm"), Some(84));
+        assert_eq!(width_in_mm("840px"), None);
     }
 
     #[test]

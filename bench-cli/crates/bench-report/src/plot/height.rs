@@ -41,8 +41,8 @@ pub fn fitted(page: Page, draw: impl Fn(Page) -> anyhow::Result<String>) -> anyh
     }
 
     if filling.chart_height.is_none() {
-        // Of all that the legend says, a limit outside the chart matters least.
-        page = page.without_lines_above();
+        // The legend and the footer then leave out what matters least, such as a limit outside the chart.
+        page = page.cramped();
         filling = Filling::measure(page, wanted, &draw)?;
     }
 

@@ -10,8 +10,8 @@ use bench_sweep::spec::Limits;
 
 const FONT_SIZE: i32 = 15;
 const DOTS: (i32, i32) = (2, 3);
-/// A label's distances from its line, in pixels. Beyond the first, a leader line shows where it belongs.
-const REACHES: [f64; 4] = [7.0, 26.0, 62.0, f64::INFINITY];
+/// The most pixels between a label and its line. Any farther, it would need a leader, which looks like a series.
+const REACH: f64 = 7.0;
 
 /// Chooses the limits for a chart that has room for one set. Among those with a star, if any has one, these are the
 /// last whose `metrics` are all below `ceiling`, or else the first, which are the strictest.
@@ -57,6 +57,8 @@ pub(super) struct LimitLine {
     pub(super) value: f64,
     /// The text next to the line, such as `3e: median < 1000 ms`.
     pub(super) label: String,
+    /// The text for a crowded chart, such as `3e: < 1000`. The axis already shows the metric and its unit.
+    short_label: Option<String>,
     look: Look,
     is_quiet: bool,
 }
@@ -82,6 +84,7 @@ impl LimitLine {
             Some(LimitLine {
                 value,
                 label: label.trim_end().to_owned(),
+                short_label: Some(format!("{name}: < {value}")),
                 is_quiet: false,
                 look: Look {
                     dash: Some(DOTS),
@@ -96,6 +99,7 @@ impl LimitLine {
         LimitLine {
             value,
             label,
+            short_label: None,
             look,
             is_quiet: false,
         }
@@ -116,27 +120,30 @@ impl LimitLine {
         chart.avoid_line(&ends);
     }
 
-    /// Labels all `lines` of a chart. Those with room beside them come first, so that no other label takes it. A label
-    /// without any room moves to the legend.
+    /// Labels all `lines` of a chart. Those with room for their whole label come first, so that no other label takes it.
+    /// A label without any room beside its line moves to the legend.
     pub(super) fn label_all(lines: &[LimitLine], chart: &mut Chart<'_>) {
         let mut crowded = Vec::new();
         for line in lines {
-            if !line.write_label(chart, REACHES[0]) {
+            if !line.write_label(chart, &line.label, REACH) {
                 crowded.push(line);
             }
         }
 
         for line in crowded {
-            let mut farther = REACHES[1..].iter();
-            if !farther.any(|&reach| line.write_label(chart, reach)) {
+            let short_label = line.short_label.as_ref();
+            let is_labelled = short_label.is_some_and(|text| line.write_label(chart, text, REACH))
+                // A leader is better than refusing the height that the user has asked for.
+                || chart.canvas.is_cramped && line.write_label(chart, &line.label, f64::INFINITY);
+            if !is_labelled {
                 let entry = KeyEntry::new(KeySymbol::Level(line.look), &line.label);
                 chart.canvas.move_to_legend(entry);
             }
         }
     }
 
-    /// Writes the label at most `reach` pixels from the line. Returns `false` if there is no room.
-    fn write_label(&self, chart: &mut Chart<'_>, reach: f64) -> bool {
+    /// Writes `text` at most `reach` pixels from the line. Returns `false` if there is no room.
+    fn write_label(&self, chart: &mut Chart<'_>, text: &str, reach: f64) -> bool {
         const STEPS: u32 = 24;
         let mut places: Vec<Point> = chart.axes.x.steps(STEPS).map(|x| (x, self.value)).collect();
         if self.is_quiet {
@@ -146,7 +153,7 @@ impl LimitLine {
         let colour = style::darker(self.look.colour);
         places
             .into_iter()
-            .any(|at| chart.label(at, reach, &self.label, FONT_SIZE, colour))
+            .any(|at| chart.label(at, reach, text, FONT_SIZE, colour))
     }
 }
 
@@ -159,7 +166,7 @@ mod tests {
     use crate::plot::page::Page;
 
     #[test]
-    fn crowded_limits_are_labelled_off_all_runs_and_lines() {
+    fn crowded_limits_are_labelled_beside_their_lines_and_off_all_runs() {
         let runs = [
             (50.0, 300.0),
             (100.0, 450.0),
@@ -191,13 +198,17 @@ mod tests {
             lines.iter().for_each(|line| line.draw(&mut chart));
             runs.iter().for_each(|run| chart.avoid(*run, 4.0));
             LimitLine::label_all(&lines, &mut chart);
-            assert_eq!(chart.labels.places().len(), lines.len());
+            assert_eq!(chart.labels.places().len(), lines.len() - 1);
+            assert_eq!(chart.canvas.displaced_labels().len(), 1);
             for place in chart.labels.places() {
                 assert!(
                     runs.iter()
                         .all(|run| !place.overlaps(&Rect::around(chart.position(*run), 4.0)))
                 );
                 let heights = lines.iter().map(|line| chart.position((0.0, line.value)).1);
+                let middle = place.top + place.height / 2.0;
+                let is_beside = |y: f64| (y - middle).abs() <= REACH + place.height / 2.0 + 0.01;
+                assert!(heights.clone().any(is_beside), "{place:?}");
                 assert!(
                     heights
                         .into_iter()

@@ -42,8 +42,8 @@ pub struct Page {
     pub(super) has_all_quantiles: bool,
     /// Whether to draw limits, and the stars of the configurations that meet them.
     pub(super) has_limits: bool,
-    /// Whether the legend names the limits and levels that are too high to draw.
-    pub(super) names_lines_above: bool,
+    /// Whether the figure would not fit its height with the usual legend and footer.
+    pub(super) is_cramped: bool,
     /// The user's title, which replaces that of the plot.
     pub(super) title: Option<&'static str>,
     /// The exact width of a figure for a screen.
@@ -79,7 +79,7 @@ impl Page {
             has_log_x: false,
             has_all_quantiles: false,
             has_limits: true,
-            names_lines_above: true,
+            is_cramped: false,
             title: None,
             pixel_width: None,
             height: None,
@@ -149,9 +149,9 @@ impl Page {
         }
     }
 
-    pub(super) const fn without_lines_above(self) -> Page {
+    pub(super) const fn cramped(self) -> Page {
         Page {
-            names_lines_above: false,
+            is_cramped: true,
             ..self
         }
     }

@@ -112,7 +112,7 @@ impl Scales {
             limits,
             lines,
             above,
-            names_lines_above: content.page.names_lines_above,
+            names_lines_above: !content.page.is_cramped,
             max_points: runs::points_per_group(panels.len() * Quantile::ALL.len()),
         }
     }

@@ -224,7 +224,7 @@ fn the_figure_of_designs_has_the_names_of_the_table_and_the_limits_of_its_stars(
 }
 
 #[test]
-fn a_limit_without_room_for_its_label_is_named_below_the_charts() {
+fn a_limit_without_room_for_its_label_gets_a_short_one_or_is_named_below_the_charts() {
     let design = |name: &str, base_ms, slope| Design {
         name: name.to_owned(),
         timeouts_ms: vec![10, 20, 50, 100, 200, 500, 1000, 2000],
@@ -235,6 +235,12 @@ fn a_limit_without_room_for_its_label_is_named_below_the_charts() {
     let designs = [design("tree", 400, 8), design("hub", 180, 1)];
     let svg = draw(&designs, &Limits::CHALLENGES[1..], Page::SCREEN);
 
+    assert_eq!(svg.matches(">3e: &lt; 1000<").count(), 1);
+
+    let designs = [(400, 8), (180, 1), (500, 0), (1700, 0), (2400, 0)];
+    let designs =
+        designs.map(|(base_ms, slope)| design(&format!("from {base_ms}"), base_ms, slope));
+    let svg = draw(&designs, &Limits::CHALLENGES[1..], Page::SCREEN);
     let label = ">3e: median &lt; 1000 ms<";
     assert_eq!(svg.matches(label).count(), 1);
     assert!(svg.find(label) > svg.rfind(">batch timeout (ms)<"), "{svg}");
