@@ -10,6 +10,7 @@ use bench_report::sentences::slope_remark::{LongerRuns, SlopeRemark, SweepFolder
 use bench_runner::errln;
 use bench_runner::output::terminal;
 use bench_runner::output::wrap::wrapped;
+use bench_sweep::analysis::short_grid::LongerTimeouts;
 use bench_sweep::analysis::{Conclusions, FitRange};
 use bench_sweep::spec::Limits;
 use bench_sweep::store::origin::is_same_node;
@@ -89,10 +90,7 @@ pub(crate) fn overlong_timeouts(sweep: &InFolder<'_, '_>) -> String {
 }
 
 /// Returns the remark on the median's slope, unless all of `selection` can be quoted.
-pub(crate) fn slope_remark(
-    selection: &Selection<'_>,
-    sweeps: &[InFolder<'_, '_>],
-) -> Option<SlopeRemark> {
+fn slope_remark(selection: &Selection<'_>, sweeps: &[InFolder<'_, '_>]) -> Option<SlopeRemark> {
     let fitted = sweeps.first()?.conclusions.fit_range();
     SlopeRemark::new(selection, fitted, &ShownSweeps(sweeps))
 }
@@ -144,7 +142,18 @@ impl SweepFolders for ShownSweeps<'_, '_, '_> {
             .is_some_and(|(first, second)| is_same_node(first, second))
     }
 
-    fn repeating(&self, sweep: usize, runs: LongerRuns) -> Option<String> {
+    fn extending(&self, sweep: usize, longer: &LongerTimeouts) -> Option<String> {
+        // New rows could change the result of the gate.
+        if invocation::has_gate() {
+            return None;
+        }
+        self.0[sweep].command(
+            |conclusions, sweep| next_steps::longer_timeouts(conclusions, sweep, longer),
+            invocation::as_typed,
+        )
+    }
+
+    fn repeating(&self, sweep: usize, runs: LongerRuns<'_>) -> Option<String> {
         self.0[sweep].command(
             |conclusions, sweep| longer_runs(conclusions, sweep, runs),
             invocation::as_typed_for_any_engine,
@@ -165,7 +174,7 @@ impl SweepFolders for ShownSweeps<'_, '_, '_> {
 fn longer_runs(
     conclusions: &Conclusions<'_>,
     sweep: Described<'_>,
-    runs: LongerRuns,
+    runs: LongerRuns<'_>,
 ) -> Option<String> {
     let mut command = next_steps::longer_runs(conclusions, sweep, runs)?;
     // The limits of the challenges apply unasked only to runs of their length, and a gate may need them.
@@ -175,14 +184,6 @@ fn longer_runs(
         }
     }
     Some(command)
-}
-
-/// Formats the command that adds longer timeouts to a grid without a trend. Empty if that would not help.
-pub(crate) fn longer_timeouts(sweep: &InFolder<'_, '_>) -> String {
-    let command = sweep.command(next_steps::longer_timeouts, invocation::as_typed);
-    command
-        .map(|command| format!("To add longer timeouts:\n  {command}\n"))
-        .unwrap_or_default()
 }
 
 /// Names the sweeps that have no line because of `--answer-only`, each with the command that adds its grid.

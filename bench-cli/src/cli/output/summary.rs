@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use bench_report::block::{Ending, MAX_BLOCKS, Part, Step, grid};
+use bench_report::formats::terminal::full;
 use bench_report::formats::terminal::short::{self, Content};
-use bench_report::formats::terminal::{fits, full};
 use bench_report::plot::Selection;
 use bench_report::sentences::next_steps::{self, Described};
 use bench_report::sentences::{findings, heading};
@@ -91,14 +91,7 @@ impl<'c, 'a> Summary<'c, 'a> {
 
         let sweep = InFolder::new(self.folder, self.conclusions);
         out!("{}", fit_notes::overlong_timeouts(&sweep));
-        let remark = fit_notes::slope_remark(selection, std::slice::from_ref(&sweep));
-        if let Some(remark) = &remark {
-            out!("{}", fits::slope_remark(remark, width()));
-        }
-        // The lines get one command at a time.
-        if remark.is_none_or(|remark| remark.command.is_none()) {
-            out!("{}", fit_notes::longer_timeouts(&sweep));
-        }
+        out!("{}", fit_notes::slope_remark_as_text(selection, &[sweep]));
     }
 
     /// Returns the blocks of this layout, to which a command may add its own remarks.

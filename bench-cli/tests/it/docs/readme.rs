@@ -175,7 +175,7 @@ fn the_first_page_leads_from_a_grid_to_a_csv_and_a_figure() {
         return;
     }
     let folder = tempfile::tempdir().unwrap();
-    for timeout_ms in [100, 200, 400] {
+    for timeout_ms in [300, 500, 800] {
         save_output_of_a_run(timeout_ms, folder.path());
     }
 
@@ -210,7 +210,7 @@ fn the_first_page_leads_from_a_grid_to_a_csv_and_a_figure() {
     }
 }
 
-/// Writes a file such as `100.log` into `folder`. `bench-cli test` prints its results as Maelstrom does.
+/// Writes a file such as `300.log` into `folder`. `bench-cli test` prints its results as Maelstrom does.
 #[cfg(simulated)]
 fn save_output_of_a_run(timeout_ms: u64, folder: &std::path::Path) {
     let output = Command::new(called())

@@ -47,7 +47,7 @@ fits = pandas.read_csv('fits.csv').query('quantile == \"max\"')
 keys = list(fits.loc[:, 'runs_left_out':].columns[1:])
 joined = pandas.read_csv('sweep.csv').merge(fits, on=keys, suffixes=('_of_run', ''))
 assert joined.series.nunique() == len(fits) > 1
-for _, rows in joined.groupby('series'):
+for _, rows in joined[joined[x].between(joined.x_from, joined.x_to)].groupby('series'):
     assert numpy.isclose(numpy.polyfit(rows[x], rows.stable_max_ms, 1)[0], rows.slope.iloc[0])
 ";
 
@@ -95,6 +95,18 @@ fn slow_the_recipes_keep_strategies_and_latencies_apart() {
         &Place::new(),
         "--strategy tree,hub --latency 10,100 --batch-timeout 100,200,400",
         "strategy,latency_ms",
+    );
+}
+
+#[test]
+fn slow_the_recipes_fit_the_stored_range() {
+    if !has(Tool::Statsmodels) {
+        return;
+    }
+    assert_recipes_agree(
+        &Place::new(),
+        "--strategy tree,hub --batch-timeout 20,100,250,300,400,600 --fit-range 250..400",
+        "strategy",
     );
 }
 

@@ -7,4 +7,5 @@ mod fit;
 mod report;
 mod shape;
 mod slope;
+mod slope_advice;
 mod tutorial;

@@ -3,12 +3,12 @@
 use std::fs;
 
 use super::advice::{advised, run};
-use crate::common::{Place, bench, fake, program, records, stderr, stdout, tools};
+use crate::common::{Place, bench, fake, program, stderr, stdout, tools};
 
 const REMARK: &str = "The runs are too short at ";
 const SMALL: &str = "sweep --engine simulated --seed 1 --node-count 3 --rate 20 --runs 2";
 
-fn slope_of_median(place: &Place, name: &str) -> f64 {
+pub(super) fn slope_of_median(place: &Place, name: &str) -> f64 {
     let mut fits = csv::Reader::from_path(place.path(&format!("results/{name}/fits.csv"))).unwrap();
     let slope = fits
         .headers()
@@ -70,73 +70,6 @@ fn slow_the_advised_runs_give_the_true_slope_and_keep_the_verdicts() {
     );
 }
 
-/// Follows the remark on each of many sweeps. Prints how many of them are left with a bend.
-#[test]
-fn slow_the_advised_command_changes_no_row_and_no_verdict_and_ends_the_remark_on_short_runs() {
-    const GRIDS: [&str; 6] = [
-        "10,20,50,100,200,500,1000,2000",
-        "50,100,150,300,500,800",
-        "300,600,900,1200",
-        "25,50,100,250,500,1000",
-        "1000,2000,2500",
-        "100,1000,3000,6000",
-    ];
-    let mut cases = Vec::new();
-    for strategy in ["tree", "hub", "direct"] {
-        for (nodes, latency) in [(5, 10), (5, 100), (25, 10), (25, 100)] {
-            cases.extend(GRIDS.map(|grid| {
-                format!("--strategy {strategy} --node-count {nodes} --latency {latency} --batch-timeout {grid}")
-            }));
-        }
-    }
-
-    let screens: Vec<String> = cases
-        .iter()
-        .filter_map(|case| follow_remark(case))
-        .collect();
-    let has_bend = |screen: &&String| screen.contains(" bends") || screen.contains(" its line.");
-    let bends = screens.iter().filter(has_bend).count();
-    println!(
-        "{} of {} sweeps got a command, and {bends} are left with a bend",
-        screens.len(),
-        cases.len()
-    );
-    assert!(
-        screens.len() >= cases.len() / 3,
-        "the grids no longer test the remark"
-    );
-}
-
-/// Returns the screen after the command that a sweep with these `flags` advises, if it advises one.
-fn follow_remark(flags: &str) -> Option<String> {
-    let place = Place::new();
-    let folder = place.path("results/first");
-    let result = || (records(&folder), fs::read(folder.join("answer.json")).ok());
-
-    let sweep = format!("sweep --engine simulated --seed 1 --name first {flags}");
-    let first = stdout(&bench(&place.path(""), &sweep));
-    let flag = if first.contains(REMARK) {
-        "--time-limit"
-    } else {
-        "--fit-range"
-    };
-    if !first.contains(flag) {
-        return None;
-    }
-
-    let before = result();
-    let output = bench(&place.path(""), &advised(&first, flag));
-    let screen = stderr(&output) + &stdout(&output);
-    let has_failed_before = flag == "--fit-range" && first.contains("did not pass");
-    assert!(
-        output.status.success() || has_failed_before,
-        "{flags}\n{first}\n{screen}"
-    );
-    assert!(!screen.contains(REMARK), "{flags}\n{first}\n{screen}");
-    assert_eq!(result(), before, "{flags}");
-    Some(screen)
-}
-
 #[test]
 fn longer_runs_always_get_a_new_folder() {
     let place = Place::new();
@@ -181,9 +114,11 @@ fn a_bend_gets_the_typed_plot_with_its_range() {
     );
 
     let printed = run(&place, "plot results/hub --fit-range 100.. -o fit.svg");
+    let figure = || fs::read_to_string(place.path("fit.svg")).unwrap();
+    assert!(figure().contains("the median bends"));
     let command = advised(&printed, "--fit-range");
     assert_eq!(command, "plot results/hub -o fit.svg --fit-range 300..");
-    assert!(!run(&place, &command).contains("bends"));
+    assert!(!run(&place, &command).contains("bends") && !figure().contains("bends"));
 }
 
 #[cfg(simulated)]
@@ -241,7 +176,7 @@ fn the_advised_runs_can_move_from_maelstrom_to_simulated_time() {
     let place = Place::new();
     let sweep = [
         "--batch-timeout",
-        "200,400,800",
+        "400,600,800",
         "--runs",
         "1",
         "--time-limit",
@@ -308,7 +243,7 @@ fn only_longer_runs_of_the_same_code_settle_a_slope_and_they_are_no_version() {
             "./node",
             "--skip-preflight",
             "--batch-timeout",
-            "200,400,800",
+            "400,600,800",
             "--runs",
             "1",
         ];
@@ -333,5 +268,64 @@ fn only_longer_runs_of_the_same_code_settle_a_slope_and_they_are_no_version() {
     assert!(
         !longer.contains("comparison") && !longer.contains("--versions"),
         "{longer}"
+    );
+}
+
+#[test]
+fn a_short_grid_gets_one_remark_on_the_screen_in_the_reports_and_in_the_figure() {
+    const SHORT_GRID: &str = "No fitted timeout is above one round trip of the network";
+    let place = Place::new();
+    let sweep = format!("{SMALL} --time-limit 8 --batch-timeout 50,100,200 --name short");
+    let read = |name: &str| fs::read_to_string(place.path("results/short").join(name)).unwrap();
+
+    let printed = run(&place, &sweep);
+    for text in [&printed, &read("summary.md"), &read("report.html")] {
+        assert_eq!(text.matches(SHORT_GRID).count(), 1, "{text}");
+        assert_eq!(
+            text.matches("--batch-timeout 300,450,600 --fit-range 300..")
+                .count(),
+            1,
+            "{text}"
+        );
+    }
+    assert!(read("trade-off.svg").contains("round trip"));
+
+    for flags in ["--fail-if msgs_per_op>100", "--fit-range 100.."] {
+        let printed = run(&place, &format!("{sweep} --no-plots {flags}"));
+        assert!(
+            printed.contains(SHORT_GRID) && !printed.contains("300,450,600"),
+            "{printed}"
+        );
+    }
+}
+
+#[test]
+fn longer_runs_repeat_only_what_was_measured() {
+    let place = Place::new();
+    let sweep = format!("{SMALL} --no-plots --time-limit 3 --name uneven");
+    run(
+        &place,
+        &format!("{sweep} --strategy tree,hub --batch-timeout 300,600,900"),
+    );
+    let narrowing = |addition: &str| {
+        let printed = run(
+            &place,
+            &format!("sweep --no-plots --name uneven {addition}"),
+        );
+        let command = advised(&printed, "--time-limit");
+        let flags = command.split(" --").skip(3);
+        let flags =
+            flags.filter(|flag| !flag.starts_with("name") && !flag.starts_with("fit-range"));
+        flags.collect::<Vec<_>>().join("; ")
+    };
+
+    assert_eq!(narrowing("--batch-timeout 300 --runs 4"), "runs 2");
+    assert_eq!(
+        narrowing("--strategy hub --batch-timeout 400"),
+        "batch-timeout 300,600,900; runs 2"
+    );
+    assert_eq!(
+        narrowing("--strategy tree --batch-timeout 1500"),
+        "strategy tree; batch-timeout 300,600,900,1500; runs 2"
     );
 }

@@ -1,11 +1,11 @@
 //! What a reader must know beside the equations of a series: whether there is a trend, and how well its slope is known.
 
 use bench_sweep::analysis::Series;
-use bench_sweep::analysis::bend::Bend;
 use bench_sweep::analysis::caveat::Caveat;
 use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::analysis::rounding::Rounded;
-use bench_sweep::analysis::trend::{self, ShortGrid};
+use bench_sweep::analysis::slope_doubt::SlopeDoubt;
+use bench_sweep::analysis::trend;
 use bench_sweep::record::Quantile;
 
 /// Returns the sentences about the lines of `quantiles`.
@@ -22,8 +22,7 @@ pub(crate) fn all(curve: &Curve<'_>, quantiles: &[Quantile]) -> Vec<String> {
         match Caveat::of(series, quantile, fit) {
             _ if trend::is_absent(fit) => without_trend.push(label),
             // The lines of a series usually bend together, and the median has a remark of its own.
-            Some(Caveat::Off { .. })
-                if Bend::find(curve).is_some() || curve.cut_off().is_some() => {}
+            Some(Caveat::Off { .. }) if SlopeDoubt::find(curve).is_some() => {}
             Some(bend @ Caveat::Off { .. }) => doubts.push(format!("The {label} is {bend}.")),
             Some(trend @ Caveat::FewRuns { trend_ms: Some(_) }) => {
                 doubts.push(format!("The {label} {}.", trend.with_advice(series)));
@@ -42,14 +41,10 @@ pub(crate) fn all(curve: &Curve<'_>, quantiles: &[Quantile]) -> Vec<String> {
 
     let mut remarks = Vec::new();
     if !without_trend.is_empty() {
-        let mut sentence = format!(
+        remarks.push(format!(
             "This grid shows no trend in the {}.",
             without_trend.join(" or the ")
-        );
-        if let Some(grid) = ShortGrid::find(series) {
-            sentence = format!("{sentence} {}", describe_short_grid(&grid));
-        }
-        remarks.push(sentence);
+        ));
     }
     remarks.extend(doubts);
     remarks
@@ -57,18 +52,6 @@ pub(crate) fn all(curve: &Curve<'_>, quantiles: &[Quantile]) -> Vec<String> {
 
 fn uncertain_slope(label: &str, doubt: &Caveat, series: &Series<'_>) -> String {
     format!("The slope of the {label} is {}.", doubt.with_advice(series))
-}
-
-fn describe_short_grid(grid: &ShortGrid) -> String {
-    let subject = match grid.long_timeouts {
-        0 => "None of its timeouts is",
-        1 => "Only one of its timeouts is",
-        _ => "Only two of its timeouts are",
-    };
-    format!(
-        "{subject} above one round trip of the network ({} ms).",
-        grid.round_trip_ms
-    )
 }
 
 #[cfg(test)]
@@ -90,14 +73,9 @@ mod tests {
     }
 
     #[test]
-    fn a_grid_without_a_trend_says_so_and_counts_its_long_timeouts() {
+    fn a_grid_without_a_trend_says_so() {
         let no_trend = "This grid shows no trend in the max.";
-        assert_eq!(
-            remarks(&[(50, 400), (100, 500), (200, 390)], 2),
-            [format!(
-                "{no_trend} None of its timeouts is above one round trip of the network (200 ms)."
-            )]
-        );
+        assert_eq!(remarks(&[(50, 400), (100, 500), (200, 390)], 2), [no_trend]);
         assert_eq!(
             remarks(&[(300, 400), (400, 500), (500, 400)], 2),
             [no_trend]

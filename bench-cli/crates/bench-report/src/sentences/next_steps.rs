@@ -11,15 +11,14 @@ use bench_sweep::analysis::advice::{NextSweep, PROOF};
 use bench_sweep::analysis::conclusions::{Candidate, ChallengeOutcome, Decision, Doubt, Scenario};
 use bench_sweep::analysis::cut_off::advised_recovery;
 use bench_sweep::analysis::runs::Searcher;
-use bench_sweep::analysis::trend::{self, ShortGrid};
+use bench_sweep::analysis::short_grid::LongerTimeouts;
 use bench_sweep::analysis::warning::has_overlong_timeout;
-use bench_sweep::analysis::{Conclusions, FitRange, Series};
+use bench_sweep::analysis::{Conclusions, FitRange, Series, measured_grid};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::names::distinct;
 use bench_sweep::spec::{Limits, Parameter, RunSpec, SweepSpec, command};
 use bench_sweep::store::folder::free_folder_beside;
 
-use super::equation;
 use super::fitted_lines::has_skipped_lines;
 use super::slope_remark::LongerRuns;
 
@@ -193,52 +192,42 @@ pub fn most_useful(
         .last()
 }
 
-/// Returns the command that adds longer timeouts to a grid that shows no trend, if it has too few of those.
+/// Returns the command that adds the `longer` timeouts to a finished sweep, and stores their range.
 #[doc(hidden)]
-pub fn longer_timeouts(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> Option<String> {
+pub fn longer_timeouts(
+    conclusions: &Conclusions<'_>,
+    sweep: Described<'_>,
+    longer: &LongerTimeouts,
+) -> Option<String> {
     let runs = conclusions.runs();
-    let can_grow = conclusions.scenarios().iter().all(is_repeatable)
-        && runs.changed_files.is_empty()
-        && runs.ignored_parameter().is_none();
-    if !can_grow {
+    // The command would replace a range that the user has chosen.
+    let has_own_range = runs.fit_range != FitRange::ALL;
+    // The missing runs may be those at longer timeouts.
+    let is_unfinished = runs.missing_data.unfinished_grid.is_some();
+    if has_own_range
+        || is_unfinished
+        || runs.ignored_parameter().is_some()
+        || !can_store_range(conclusions)
+    {
         return None;
     }
 
-    let mut timeouts = BTreeSet::new();
-    for curve in conclusions.with_lines().curves() {
-        let quantiles = equation::main_quantiles(curve.series());
-        let lacks_trend = curve
-            .lines()
-            .any(|(quantile, fit)| quantiles.contains(&quantile) && trend::is_absent(fit));
-        if lacks_trend && let Some(grid) = ShortGrid::find(curve.series()) {
-            timeouts.extend(grid.missing_ms);
-        }
-    }
-    // The stored grid may have longer timeouts than its rows, if the sweep is unfinished.
-    let stored = sweep.spec.grid.values(&Parameter::BatchTimeout);
-    timeouts.retain(|&ms| {
-        stored
-            .iter()
-            .all(|timeout| timeout.value.size() < Some(ms as f64))
-    });
-    // A timeout outside the fitted range cannot change the line.
-    timeouts.retain(|&ms| conclusions.fit_range().contains(ms as f64));
-    if timeouts.is_empty() {
-        return None;
-    }
-
-    let list: Vec<String> = timeouts.iter().map(u64::to_string).collect();
-    let resume = command::resume(Some(sweep.spec), Path::new(sweep.folder?));
-    Some(format!("{resume} --batch-timeout {}", list.join(",")))
+    let list: Vec<String> = longer.missing_ms.iter().map(u64::to_string).collect();
+    Some(format!(
+        "{} --batch-timeout {} --fit-range {}",
+        resume_command(conclusions, sweep)?,
+        list.join(","),
+        longer.range
+    ))
 }
 
-/// Returns the command that repeats the grid in `runs`, or `None` if the sweep cannot be repeated. It names a new
-/// folder, because verdicts and patches hold for only one length of run.
+/// Returns the command that repeats measured configurations in longer `runs`, or `None` if the sweep cannot be
+/// repeated. It names a new folder, because verdicts and patches hold for only one length of run.
 #[doc(hidden)]
 pub fn longer_runs(
     conclusions: &Conclusions<'_>,
     sweep: Described<'_>,
-    runs: LongerRuns,
+    runs: LongerRuns<'_>,
 ) -> Option<String> {
     if !is_plain_sweep(conclusions) {
         return None;
@@ -250,6 +239,14 @@ pub fn longer_runs(
         "{PROGRAM} sweep --spec {} --time-limit {seconds}s",
         shell::path(folder)
     );
+
+    // A forecast chooses its own runs.
+    if conclusions.with_batcher().is_none() {
+        let measured = measured_grid::around(runs.series, conclusions.records(), sweep.spec);
+        for word in command::narrowing_flags(&measured, &sweep.spec.grid) {
+            command += &format!(" {}", shell::quote(&word));
+        }
+    }
 
     let curves = conclusions.with_lines().curves();
     // Maelstrom's recovery is fixed.

@@ -1,12 +1,14 @@
-//! The one remark on whether the median's slope can be quoted. It cannot if the runs are too short, or if the line bends.
+//! The one remark on whether the median's slope can be quoted. It asks three questions, in this order: whether the grid
+//! is too short, whether the runs are too short, and whether the line bends.
 
 use std::time::Duration;
 
 use bench_runner::options::engine::EngineKind;
-use bench_sweep::analysis::bend::{Bend, median_within, straight_range};
+use bench_sweep::analysis::bend::{Bend, is_straight_within, median_within, range_to_quote};
 use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::analysis::cut_off::{self, CutOff};
-use bench_sweep::analysis::{Conclusions, FitRange, MetricDef};
+use bench_sweep::analysis::short_grid::{LongerTimeouts, ShortGrid};
+use bench_sweep::analysis::{Conclusions, FitRange, MetricDef, Series};
 use bench_sweep::record::Quantile;
 use bench_sweep::spec::Parameter;
 use bench_sweep::spec::names::distinct;
@@ -30,8 +32,10 @@ pub struct SlopeRemark {
 }
 
 /// The runs that would settle a slope.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub struct LongerRuns {
+#[derive(Clone, Copy, Debug)]
+pub struct LongerRuns<'s> {
+    /// The series that needs them most.
+    pub series: &'s Series<'s>,
     pub time_limit: Duration,
     /// The range to fit them on.
     pub range: FitRange,
@@ -42,8 +46,11 @@ pub trait SweepFolders {
     /// Returns whether two sweeps have measured the same code, with the same arguments and variables.
     fn have_same_node(&self, first: usize, second: usize) -> bool;
 
+    /// Returns the command that adds the `longer` timeouts to a sweep, if one can.
+    fn extending(&self, sweep: usize, longer: &LongerTimeouts) -> Option<String>;
+
     /// Returns the command that repeats a sweep, if one can.
-    fn repeating(&self, sweep: usize, runs: LongerRuns) -> Option<String>;
+    fn repeating(&self, sweep: usize, runs: LongerRuns<'_>) -> Option<String>;
 
     /// Returns the command that fits all sweeps on `range`, if there is one.
     fn fitting(&self, range: FitRange) -> Option<String>;
@@ -55,7 +62,11 @@ impl SweepFolders for Conclusions<'_> {
         true
     }
 
-    fn repeating(&self, _: usize, runs: LongerRuns) -> Option<String> {
+    fn extending(&self, _: usize, longer: &LongerTimeouts) -> Option<String> {
+        next_steps::longer_timeouts(self, Described::in_report(self)?, longer)
+    }
+
+    fn repeating(&self, _: usize, runs: LongerRuns<'_>) -> Option<String> {
         next_steps::longer_runs(self, Described::in_report(self)?, runs)
     }
 
@@ -70,7 +81,14 @@ struct MedianLine<'s> {
     name: Option<String>,
     curve: &'s Curve<'s>,
     sweep: usize,
+    short_grid: Option<ShortGrid>,
     cut_off: Option<CutOff>,
+}
+
+impl MedianLine<'_> {
+    fn advised_time_limit(&self) -> Duration {
+        (self.cut_off.as_ref()).map_or(Duration::ZERO, |cut_off| cut_off.advised_time_limit)
+    }
 }
 
 impl SlopeRemark {
@@ -81,31 +99,10 @@ impl SlopeRemark {
         sweeps: &dyn SweepFolders,
     ) -> Option<SlopeRemark> {
         let lines = median_lines(selection);
-        let (short, long): (Vec<_>, Vec<_>) = lines.iter().partition(|line| line.cut_off.is_some());
-        if short.is_empty() {
-            return SlopeRemark::on_bends(&long, fitted, sweeps);
-        }
-
-        let finding = describe_short_runs(&short);
-        let mut unsettled = short;
-        unsettled.retain(|line| !is_settled(line, &long, sweeps));
-        if !unsettled.is_empty() {
-            let (advice, command) = advise_longer_runs(&unsettled, &lines, fitted, sweeps);
-            return Some(SlopeRemark {
-                finding,
-                advice: Some(advice),
-                command,
-            });
-        }
-
-        let finding = format!("{finding} Quote the slope of the longer runs instead.");
-        Some(match SlopeRemark::on_bends(&long, fitted, sweeps) {
-            Some(on_bends) => SlopeRemark {
-                finding: format!("{finding} {}", on_bends.finding),
-                ..on_bends
-            },
-            None => SlopeRemark::without_advice(finding),
-        })
+        let lines: Vec<&MedianLine<'_>> = lines.iter().collect();
+        SlopeRemark::on_short_grids(&lines, fitted, sweeps)
+            .or_else(|| SlopeRemark::on_short_runs(&lines, fitted, sweeps))
+            .or_else(|| SlopeRemark::on_bends(&lines, fitted, sweeps))
     }
 
     /// Returns the remark on a whole sweep, for a reader in the node's folder.
@@ -130,6 +127,55 @@ impl SlopeRemark {
         }
     }
 
+    fn on_short_grids(
+        lines: &[&MedianLine<'_>],
+        fitted: FitRange,
+        sweeps: &dyn SweepFolders,
+    ) -> Option<SlopeRemark> {
+        let mut short = lines.to_vec();
+        short.retain(|line| line.short_grid.is_some());
+        let finding = describe_short_grids(&short, lines.len())?;
+
+        let (advice, command) = advise_longer_timeouts(&short, lines, fitted, sweeps);
+        Some(SlopeRemark {
+            finding,
+            advice: Some(advice),
+            command,
+        })
+    }
+
+    fn on_short_runs(
+        lines: &[&MedianLine<'_>],
+        fitted: FitRange,
+        sweeps: &dyn SweepFolders,
+    ) -> Option<SlopeRemark> {
+        let (short, long): (Vec<_>, Vec<_>) = lines.iter().partition(|line| line.cut_off.is_some());
+        if short.is_empty() {
+            return None;
+        }
+
+        let finding = describe_short_runs(&short);
+        let mut unsettled = short;
+        unsettled.retain(|line| !is_settled(line, &long, sweeps));
+        if !unsettled.is_empty() {
+            let (advice, command) = advise_longer_runs(&unsettled, lines, fitted, sweeps);
+            return Some(SlopeRemark {
+                finding,
+                advice: Some(advice),
+                command,
+            });
+        }
+
+        let finding = format!("{finding} Quote the slope of the longer runs instead.");
+        Some(match SlopeRemark::on_bends(&long, fitted, sweeps) {
+            Some(on_bends) => SlopeRemark {
+                finding: format!("{finding} {}", on_bends.finding),
+                ..on_bends
+            },
+            None => SlopeRemark::without_advice(finding),
+        })
+    }
+
     fn on_bends(
         lines: &[&MedianLine<'_>],
         fitted: FitRange,
@@ -141,15 +187,18 @@ impl SlopeRemark {
         let (first, _) = bends.first()?;
 
         let curves: Vec<&Curve<'_>> = lines.iter().map(|line| line.curve).collect();
-        let Some(range) = straight_range(&curves, fitted) else {
-            return Some(SlopeRemark::without_advice(describe_misses(&bends)));
+        let Some(range) = range_to_quote(&curves, fitted) else {
+            return Some(SlopeRemark::without_advice(describe_bends(&bends)));
         };
 
         let series = first.curve.series();
         let is_alone = first.name.is_none();
         let within_range = match median_within(first.curve, range) {
             Some(fit) if is_alone => format!("its slope is {}", equation::slope(&fit)),
-            _ => "it is straight".to_owned(),
+            _ if curves.iter().all(|curve| is_straight_within(curve, range)) => {
+                "it is straight".to_owned()
+            }
+            _ => "it bends less".to_owned(),
         };
         let finding = format!(
             "The median bends{}. {}, {within_range}.",
@@ -183,6 +232,7 @@ fn median_lines<'s>(selection: &'s Selection<'_>) -> Vec<MedianLine<'s>> {
                 name: has_several.then_some(named.name),
                 curve: &shown.curve,
                 sweep: shown.sweep,
+                short_grid: ShortGrid::find(&shown.curve),
                 cut_off: shown.curve.cut_off(),
             });
         }
@@ -203,24 +253,57 @@ fn is_settled(short: &MedianLine<'_>, long: &[&MedianLine<'_>], sweeps: &dyn Swe
     })
 }
 
+fn curves_of_sweep<'s>(sweep: usize, lines: &[&MedianLine<'s>]) -> Vec<&'s Curve<'s>> {
+    let of_sweep = lines.iter().filter(|line| line.sweep == sweep);
+    of_sweep.map(|line| line.curve).collect()
+}
+
+/// Returns the advice, and the command for the last sweep that has one.
+fn advise_longer_timeouts(
+    short: &[&MedianLine<'_>],
+    all: &[&MedianLine<'_>],
+    fitted: FitRange,
+    sweeps: &dyn SweepFolders,
+) -> (String, Option<String>) {
+    if fitted != FitRange::ALL {
+        let advice = "For the slope to quote, fit only longer timeouts, and at least three.";
+        return (advice.to_owned(), None);
+    }
+
+    let mut advice = "The slope to quote needs correct runs at three longer timeouts.".to_owned();
+    for sweep in distinct(short.iter().rev().map(|line| line.sweep)) {
+        let Some(longer) = LongerTimeouts::choose(&curves_of_sweep(sweep, all)) else {
+            continue;
+        };
+        if let Some(command) = sweeps.extending(sweep, &longer) {
+            let advice = "For the slope to quote, add longer timeouts:";
+            return (advice.to_owned(), Some(command));
+        }
+
+        let timeouts = short_list(longer.missing_ms.iter().map(u64::to_string).collect());
+        advice = format!("For the slope to quote, measure {timeouts} ms too.");
+    }
+    (advice, None)
+}
+
 /// Returns the advice, and the command for the last sweep that has one. Once that sweep is settled, the remark turns
 /// to the one before.
 fn advise_longer_runs(
     unsettled: &[&MedianLine<'_>],
-    all: &[MedianLine<'_>],
+    all: &[&MedianLine<'_>],
     fitted: FitRange,
     sweeps: &dyn SweepFolders,
 ) -> (String, Option<String>) {
     for sweep in distinct(unsettled.iter().rev().map(|line| line.sweep)) {
-        let mut short = unsettled.to_vec();
-        short.retain(|line| line.sweep == sweep);
-        let curves: Vec<&Curve<'_>> = (all.iter())
-            .filter(|line| line.sweep == sweep)
-            .map(|line| line.curve)
-            .collect();
+        let of_sweep = unsettled.iter().filter(|line| line.sweep == sweep);
+        let Some(slowest) = of_sweep.max_by_key(|line| line.advised_time_limit()) else {
+            continue;
+        };
+        let curves = curves_of_sweep(sweep, all);
         let runs = LongerRuns {
-            time_limit: advised_time_limit(&short),
-            range: straight_range(&curves, fitted).unwrap_or(fitted),
+            series: slowest.curve.series(),
+            time_limit: slowest.advised_time_limit(),
+            range: range_to_quote(&curves, fitted).unwrap_or(fitted),
         };
 
         if let Some(command) = sweeps.repeating(sweep, runs) {
@@ -233,15 +316,42 @@ fn advise_longer_runs(
         }
     }
 
-    let seconds = advised_time_limit(unsettled).as_secs();
+    let time_limits = unsettled.iter().map(|line| line.advised_time_limit());
+    let seconds = time_limits.max().unwrap_or_default().as_secs();
     let advice = format!("For the slope to quote, repeat the runs with --time-limit {seconds}.");
     (advice, None)
 }
 
-fn advised_time_limit(short: &[&MedianLine<'_>]) -> Duration {
-    let cut_offs = short.iter().filter_map(|line| line.cut_off.as_ref());
-    let time_limits = cut_offs.map(|cut_off| cut_off.advised_time_limit);
-    time_limits.max().unwrap_or_default()
+/// Describes the `short` ones among that many lines. Returns `None` if there are none.
+fn describe_short_grids(short: &[&MedianLine<'_>], lines: usize) -> Option<String> {
+    let mut grids: Vec<ShortGrid> = short.iter().filter_map(|line| line.short_grid).collect();
+    grids.dedup();
+    let subject = match grids[..] {
+        [] => return None,
+        [
+            ShortGrid {
+                long_timeouts: 0, ..
+            },
+        ] => "No fitted timeout is",
+        [
+            ShortGrid {
+                long_timeouts: 1, ..
+            },
+        ] => "Only one fitted timeout is",
+        [_] => "Only two fitted timeouts are",
+        _ => "Too few fitted timeouts are",
+    };
+    let round_trips = distinct(grids.iter().map(|grid| grid.round_trip_ms.to_string()));
+    let concerned = if short.len() < lines {
+        for_series(short.iter().copied())
+    } else {
+        String::new()
+    };
+
+    Some(format!(
+        "{subject} above one round trip of the network ({} ms){concerned}, so the median's slope may be far off.",
+        short_list(round_trips)
+    ))
 }
 
 fn describe_short_runs(short: &[&MedianLine<'_>]) -> String {
@@ -284,21 +394,29 @@ fn describe_rows(line: &MedianLine<'_>) -> Option<String> {
     })
 }
 
-/// Says where each line is furthest from its runs, as in `At 250 ms, the measured median is 41 ms below its line.`
-fn describe_misses(bends: &[(&MedianLine<'_>, Bend)]) -> String {
+/// Says what shows each bend, as in `At 250 ms, the measured median is 41 ms below its line.`
+fn describe_bends(bends: &[(&MedianLine<'_>, Bend)]) -> String {
     let mut sentences = Vec::new();
     for (line, bend) in bends.iter().take(MAX_LISTED) {
-        let side = if bend.runs_ms < bend.line_ms {
-            "below"
-        } else {
-            "above"
-        };
-        sentences.push(format!(
-            "At {}, the measured median{} is {:.0} ms {side} its line.",
-            bend.at,
-            for_series([*line]),
-            (bend.runs_ms - bend.line_ms).abs()
-        ));
+        let series = for_series([*line]);
+        sentences.push(match bend {
+            Bend::Miss {
+                at,
+                line_ms,
+                runs_ms,
+            } => {
+                let side = if runs_ms < line_ms { "below" } else { "above" };
+                let distance_ms = (runs_ms - line_ms).abs();
+                format!(
+                    "At {at}, the measured median{series} is {distance_ms:.0} ms {side} its line."
+                )
+            }
+            Bend::Tilt {
+                slope_above_round_trip,
+            } => format!(
+                "Above one round trip, the median's slope{series} is {slope_above_round_trip:.2}."
+            ),
+        });
     }
     if bends.len() > MAX_LISTED {
         sentences.push(format!("{} lines bend in all.", bends.len()));

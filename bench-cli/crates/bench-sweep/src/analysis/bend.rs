@@ -6,6 +6,7 @@ use super::caveat::Caveat;
 use super::conclusions::Curve;
 use super::cut_off::is_cut_off;
 use super::fit::{Fit, FitRange};
+use super::short_grid::{above_round_trip, longest_round_trip_ms};
 use super::{Series, trend};
 use crate::record::Quantile;
 use crate::stats::groups::Groups;
@@ -15,30 +16,38 @@ use crate::stats::misses::Misses;
 const MIN_XS: usize = 3;
 /// The most beginnings of a range that are tried.
 const MAX_TRIES: usize = 12;
+/// The share by which a slope may differ from the slope above one round trip.
+const SLOPE_TOLERANCE: f64 = 0.1;
 
-/// The configuration at which the median is furthest from its line.
+/// What shows that a median is no straight line.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Bend {
-    /// Its value on the horizontal axis, with the unit.
-    pub at: String,
-    pub line_ms: f64,
-    pub runs_ms: f64,
+pub enum Bend {
+    /// The line is far from the runs of a configuration.
+    Miss {
+        /// The value on the horizontal axis, with its unit, at which the line is furthest from the runs.
+        at: String,
+        line_ms: f64,
+        runs_ms: f64,
+    },
+    /// The line is close to all runs, but its short timeouts tilt it.
+    Tilt { slope_above_round_trip: f64 },
 }
 
 impl Bend {
-    /// Returns `None` if the median has no line, no trend, or a line that is close to all runs.
+    /// Returns `None` if the median has no line, no trend, or a line that holds for all runs.
     pub fn find(curve: &Curve<'_>) -> Option<Bend> {
-        Bend::from_fit(curve.series(), curve.fit(Quantile::P50).ok()?)
+        let fit = curve.fit(Quantile::P50).ok()?;
+        Bend::miss(curve.series(), fit).or_else(|| Bend::tilt(curve, fit))
     }
 
-    fn from_fit(series: &Series<'_>, fit: &Fit) -> Option<Bend> {
+    fn miss(series: &Series<'_>, fit: &Fit) -> Option<Bend> {
         match Caveat::of(series, Quantile::P50, fit)? {
             Caveat::Off {
                 at,
                 line_ms,
                 runs_ms,
                 ..
-            } if !trend::is_absent(fit) => Some(Bend {
+            } if !trend::is_absent(fit) => Some(Bend::Miss {
                 at,
                 line_ms,
                 runs_ms,
@@ -46,28 +55,57 @@ impl Bend {
             _ => None,
         }
     }
+
+    fn tilt(curve: &Curve<'_>, fit: &Fit) -> Option<Bend> {
+        let above = median_within(curve, above_round_trip(&[curve], FitRange::of(fit))?)?;
+        // Two slopes that may both be 0 can differ by any share.
+        if trend::may_have_no_slope(fit) && trend::may_have_no_slope(&above) {
+            return None;
+        }
+
+        let slope_above_round_trip = above.line.slope;
+        let difference = (fit.line.slope - slope_above_round_trip).abs();
+        (difference > SLOPE_TOLERANCE * slope_above_round_trip.abs()).then_some(Bend::Tilt {
+            slope_above_round_trip,
+        })
+    }
 }
 
-/// Finds the widest part of the `fitted` range in which the medians of all `curves` are straight. Returns `None` if
-/// none of them bends.
+/// Finds the widest part of the `fitted` range that lies above one round trip, and in which the medians of all `curves`
+/// are straight. If there is no such part, all timeouts above the round trip still give a better line than `fitted`.
+/// Returns `None` if no part does.
+pub fn range_to_quote(curves: &[&Curve<'_>], fitted: FitRange) -> Option<FitRange> {
+    straight_range(curves, fitted).or_else(|| above_round_trip(curves, fitted))
+}
+
+/// Returns `None` if none of the `curves` bends.
 ///
 /// Only the beginning of the range moves. At short timeouts, the network sets the latency, so a line through those
 /// alone may be straight, but does not tell what the timeout costs.
-pub fn straight_range(curves: &[&Curve<'_>], fitted: FitRange) -> Option<FitRange> {
+fn straight_range(curves: &[&Curve<'_>], fitted: FitRange) -> Option<FitRange> {
     let bent = curves.iter().find(|curve| Bend::find(curve).is_some())?;
     let groups = fitted_medians(bent.series(), fitted);
     let groups = groups.as_slice();
-    let starts = groups.get(1..=groups.len().checked_sub(MIN_XS)?)?;
+    let candidates = groups.get(1..=groups.len().checked_sub(MIN_XS)?)?;
 
+    let mut starts: Vec<f64> = candidates.iter().map(|group| group.x).collect();
+    if let Some(round_trip_ms) = longest_round_trip_ms(curves) {
+        starts.retain(|ms| *ms > round_trip_ms);
+    }
     evenly_spaced(starts.len(), MAX_TRIES)
         .into_iter()
-        .map(|index| fitted.starting_at(starts[index].x))
+        .map(|index| fitted.starting_at(starts[index]))
         .find(|range| curves.iter().all(|curve| suits(curve, *range)))
 }
 
 /// Returns the line that the median of `curve` would have if only `range` were fitted.
 pub fn median_within(curve: &Curve<'_>, range: FitRange) -> Option<Fit> {
     range.fit(curve.series(), Quantile::P50).ok()
+}
+
+/// Returns whether a line through `range` alone would be close to all its runs.
+pub fn is_straight_within(curve: &Curve<'_>, range: FitRange) -> bool {
+    median_within(curve, range).is_some_and(|fit| Bend::miss(curve.series(), &fit).is_none())
 }
 
 /// Returns whether `range` mends the bend of `curve`, or else leaves it a line that does not bend.
@@ -77,7 +115,7 @@ fn suits(curve: &Curve<'_>, range: FitRange) -> bool {
         return curve.fit(Quantile::P50).is_err();
     };
     if Bend::find(curve).is_none() {
-        return Bend::from_fit(series, &fit).is_none();
+        return is_straight_within(curve, range);
     }
 
     let groups = fitted_medians(series, range);

@@ -42,6 +42,14 @@ impl FitRange {
         (self.from..=self.to).contains(&x)
     }
 
+    /// Returns the range from the first to the last run of `fit`.
+    pub(super) fn of(fit: &Fit) -> FitRange {
+        FitRange {
+            from: *fit.range.start(),
+            to: *fit.range.end(),
+        }
+    }
+
     pub(super) fn starting_at(self, from: f64) -> FitRange {
         FitRange { from, ..self }
     }

@@ -83,7 +83,7 @@ impl GridPlan {
             sample: whole.grid.sample,
         };
         for request in requests {
-            for run in first_runs(whole, request)? {
+            for run in whole.configurations_in(request)? {
                 plan.raise(&run, request.repetitions);
             }
         }
@@ -115,7 +115,7 @@ impl GridPlan {
 
         let asked = match listed {
             Some(listed) => plan.known_configurations(listed, command.has_typed_runs, rows)?,
-            None => first_runs(spec, &spec.grid)?,
+            None => spec.configurations_in(&spec.grid)?,
         };
         let mut wanted_runs = HashMap::new();
         for run in &asked {
@@ -186,7 +186,7 @@ impl GridPlan {
     /// Divides the plan into a few rectangles, those with the fewest runs first.
     pub fn requests(&self) -> anyhow::Result<Vec<Grid>> {
         let mut requests = Vec::new();
-        for run in first_runs(&self.whole, &self.whole.grid)? {
+        for run in self.whole.configurations_in(&self.whole.grid)? {
             if let Some(&repetitions) = self.runs.get(&run.configuration()) {
                 requests.push(Grid {
                     repetitions,
@@ -255,7 +255,7 @@ impl GridPlan {
         let line_of =
             |run: &RunSpec| Vec::from_iter(fixed.iter().map(|parameter| parameter.of(run)));
 
-        let mut configurations = first_runs(&self.whole, grid)?;
+        let mut configurations = self.whole.configurations_in(grid)?;
         let planned = (configurations.iter()).filter(|run| has_run(&self.runs, run));
         let mut known_lines: HashSet<_> = planned.map(line_of).collect();
         if includes_measured {
@@ -267,7 +267,7 @@ impl GridPlan {
 
     /// Forgets the configurations that the grid no longer has.
     pub(crate) fn keep_to_grid(&mut self) -> anyhow::Result<()> {
-        let runs = first_runs(&self.whole, &self.whole.grid)?;
+        let runs = self.whole.configurations_in(&self.whole.grid)?;
         let in_grid: HashSet<_> = runs.iter().map(RunSpec::configuration).collect();
         self.runs
             .retain(|configuration, _| in_grid.contains(configuration));
@@ -281,7 +281,7 @@ impl GridPlan {
         // Only the user lowers the number of runs that new timeouts get.
         let repetitions = planned.chain(made).fold(self.typed_runs, u32::max);
 
-        let mut runs = first_runs(&self.whole, &self.whole.grid)?;
+        let mut runs = self.whole.configurations_in(&self.whole.grid)?;
         runs.retain(|run| has_run(&self.runs, run));
         let in_use: HashSet<_> = (runs.iter().chain(rows.iter().map(|row| &row.run)))
             .filter_map(|run| Parameter::BatchTimeout.of(run))
@@ -306,16 +306,6 @@ fn has_run(runs: &HashMap<ConfigurationId, u32>, run: &RunSpec) -> bool {
 fn ended(rows: &[RunRecord]) -> HashSet<RunSpec> {
     let ended = rows.iter().filter(|row| row.is_final(false));
     ended.map(|row| row.run.identity()).collect()
-}
-
-/// Returns the first run of each configuration of `grid`, for the node of `spec`.
-fn first_runs(spec: &SweepSpec, grid: &Grid) -> anyhow::Result<Vec<RunSpec>> {
-    let mut once = spec.clone();
-    once.grid = Grid {
-        repetitions: 1,
-        ..grid.clone()
-    };
-    once.runs()
 }
 
 /// Joins the requests that differ only in their values of `parameter`.

@@ -18,7 +18,10 @@
 //! | [`fit`] | how a series' latency grows with the batch timeout |
 //! | [`breakdown`] | where that latency comes from |
 //! | [`caveat`] | where a line holds, and why its slope is uncertain |
+//! | [`slope_doubt`] | why a median's slope cannot be quoted: one of the next three |
+//! | [`short_grid`] | whether too few timeouts are above a round trip of the network |
 //! | [`cut_off`] | whether the runs are too short for their latencies |
+//! | [`bend`] | whether the median bends, and where it is straight |
 //! | [`rounding`] | which digits of a line are printed |
 //! | [`crossing`] | where a line meets a limit |
 //! | [`advice`] | which timeouts reliably meet limits, and what to measure next |
@@ -53,6 +56,8 @@ mod goal;
 #[doc(hidden)]
 pub mod grid_plan;
 pub(crate) mod lateness;
+#[doc(hidden)]
+pub mod measured_grid;
 pub mod metric;
 mod metric_table;
 pub mod names;
@@ -72,6 +77,10 @@ pub mod runs;
 pub mod series;
 #[doc(hidden)]
 pub mod service;
+#[doc(hidden)]
+pub mod short_grid;
+#[doc(hidden)]
+pub mod slope_doubt;
 pub mod threshold;
 #[doc(hidden)]
 pub mod trend;

@@ -180,6 +180,16 @@ impl SweepSpec {
         Backend::new(self.engine, &self.node)
     }
 
+    /// Returns the first run of each configuration of `grid`, for the node of this sweep.
+    pub(crate) fn configurations_in(&self, grid: &Grid) -> anyhow::Result<Vec<RunSpec>> {
+        let mut once = self.clone();
+        once.grid = Grid {
+            repetitions: 1,
+            ..grid.clone()
+        };
+        once.runs()
+    }
+
     /// Fails if the sweep uses a setting that its engine or node does not support.
     pub fn ensure_settings_exist(&self) -> anyhow::Result<()> {
         self.ensure_runnable(&self.outline()?)

@@ -1,6 +1,7 @@
 //! The title and the footer of a figure with fitted lines. It has no subtitle, so that the charts get the room.
 
 use bench_sweep::analysis::rounding::Rounded;
+use bench_sweep::analysis::slope_doubt::SlopeDoubt;
 use bench_sweep::analysis::{MetricDef, Series};
 
 use super::{LatencyPanel, Scales};
@@ -29,12 +30,14 @@ impl Frame {
         let sizes = panels.iter().map(|panel| panel.records().count());
         let thinning = runs::thinning_notice(sizes, scales.max_points).trim_end_matches('.');
 
-        let mut parts = vec![
-            layout::settings(series).trim_end_matches('.').to_owned(),
-            method(panels, page).to_owned(),
-            cut_off(panels, page).to_owned(),
-            thinning.to_lowercase(),
-        ];
+        let mut parts = vec![layout::settings(series).trim_end_matches('.').to_owned()];
+        match slope_doubt(panels, page) {
+            // The warning matters more than the method, and so takes its place.
+            Some(_) if page.is_cramped => parts.push("do not quote the slope".to_owned()),
+            Some(doubt) => parts.extend([method(panels, page), doubt].map(str::to_owned)),
+            None => parts.push(method(panels, page).to_owned()),
+        }
+        parts.push(thinning.to_lowercase());
         parts.retain(|part| !part.is_empty());
         Frame {
             page,
@@ -69,12 +72,20 @@ fn method(panels: &[LatencyPanel<'_>], page: Page) -> &'static str {
     }
 }
 
-/// Warns in a few words if the runs are too short for the line of a median that is drawn.
-fn cut_off(panels: &[LatencyPanel<'_>], page: Page) -> &'static str {
-    let is_cut_off = panels.iter().any(|panel| panel.curve.cut_off().is_some());
-    if is_cut_off && page.metrics.allows(MetricDef::MEDIAN) {
-        "the end of the run cuts off long latencies"
-    } else {
-        ""
+/// Says in a few words why the slope of a median that is drawn cannot be quoted, as the screen does.
+fn slope_doubt(panels: &[LatencyPanel<'_>], page: Page) -> Option<&'static str> {
+    if !page.metrics.allows(MetricDef::MEDIAN) {
+        return None;
     }
+
+    let doubts = panels
+        .iter()
+        .filter_map(|panel| SlopeDoubt::find(panel.curve));
+    Some(match doubts.min()? {
+        SlopeDoubt::ShortGrid => {
+            "too few timeouts above one round trip to quote the median's slope"
+        }
+        SlopeDoubt::ShortRuns => "the end of the run cuts off long latencies",
+        SlopeDoubt::Bend => "the median bends, so its slope cannot be quoted",
+    })
 }

@@ -23,7 +23,11 @@ impl SweepFolders for Echo {
         true
     }
 
-    fn repeating(&self, _: usize, runs: LongerRuns) -> Option<String> {
+    fn extending(&self, _: usize, longer: &LongerTimeouts) -> Option<String> {
+        Some(format!("add {:?} {}", longer.missing_ms, longer.range))
+    }
+
+    fn repeating(&self, _: usize, runs: LongerRuns<'_>) -> Option<String> {
         Some(format!("{:?} {}", runs.time_limit, runs.range))
     }
 
@@ -151,11 +155,11 @@ fn a_bend_gets_its_range_and_only_a_single_series_its_slope() {
 fn no_range_leaves_out_long_timeouts() {
     let (finding, command) = said(&runs(
         Hub,
-        &[(100, 400), (200, 500), (300, 600), (400, 3000)],
+        &[(300, 400), (400, 500), (500, 600), (600, 3000)],
         200,
     ));
     assert!(
-        finding.starts_with("At 300 ms, the measured median is ")
+        finding.starts_with("At 500 ms, the measured median is ")
             && finding.ends_with(" ms below its line."),
         "{finding}"
     );
@@ -164,18 +168,96 @@ fn no_range_leaves_out_long_timeouts() {
 
 #[test]
 fn no_range_has_only_rows_that_are_cut_off() {
-    let levels_out = [(200, 900), (1000, 3600), (1500, 4200), (2000, 4800)];
+    let levels_out = [(250, 900), (1000, 3600), (1500, 4200), (2000, 4800)];
     assert_eq!(said(&runs(Tree, &levels_out, 200)).1, "fit 1000..");
     assert_eq!(said(&runs(Tree, &levels_out, 10)).1, "60s ..");
 }
 
 #[test]
 fn no_range_takes_the_line_of_another_series() {
-    let hub = runs(Hub, &[(10, 110), (50, 150), (100, 200)], 200);
-    let (finding, command) = said(&[runs(Tree, &BENDS_EARLY, 200), hub].concat());
+    let tree = [
+        (300, 3000),
+        (400, 3000),
+        (1000, 4000),
+        (1500, 6000),
+        (2000, 8000),
+    ];
+    let hub = [(250, 350), (300, 400), (350, 450)];
+    let (finding, command) = said(&[runs(Tree, &tree, 200), runs(Hub, &hub, 200)].concat());
     assert!(
         finding.contains("the measured median for tree is"),
         "{finding}"
     );
     assert_eq!(command, "");
+}
+
+#[test]
+fn a_short_grid_comes_before_short_runs_even_if_its_line_is_straight() {
+    let finding = "Only two fitted timeouts are above one round trip of the network (200 ms), so the median's slope may be far off.";
+    assert_eq!(
+        said(&runs(Tree, &[(100, 400), (1000, 4000), (2000, 8000)], 20)),
+        (finding.into(), "add [300] 300..".into())
+    );
+}
+
+#[test]
+fn a_short_grid_names_its_series_only_if_another_is_long_enough() {
+    let short = [(50, 200), (100, 400), (200, 800)];
+    let (finding, _) = said(&[runs(Tree, &short, 200), runs(Hub, &short, 200)].concat());
+    assert!(
+        finding.starts_with("No fitted timeout is") && !finding.contains("tree"),
+        "{finding}"
+    );
+
+    let (finding, command) = said(&[runs(Tree, &short, 200), runs(Hub, &STRAIGHT, 200)].concat());
+    assert!(finding.contains("(200 ms) for tree, so"), "{finding}");
+    assert_eq!(command, "add [300, 450, 600] 300..");
+}
+
+#[test]
+fn a_range_of_the_user_gets_no_command_for_more_timeouts() {
+    let runs = SweepRuns::from_rows(&runs(Tree, &BENDS_EARLY, 200));
+    let range = "..500".parse().unwrap();
+    let view = View {
+        fit_range: Some(range),
+        ..View::new(&[])
+    };
+    let conclusions = conclude(&runs, view);
+
+    let remark = SlopeRemark::new(&Selection::whole(&conclusions), range, &Echo).unwrap();
+    assert!(remark.finding.starts_with("Only one fitted"), "{remark:?}");
+    assert_eq!(remark.command, None);
+}
+
+#[test]
+fn a_line_that_is_close_to_all_runs_bends_if_a_short_timeout_tilts_it() {
+    let long = [(250, 1000), (300, 1200), (350, 1400)];
+    let tilted = [&[(100, 560)], &long[..]].concat();
+    let (finding, command) = said(&runs(Tree, &tilted, 200));
+    assert!(
+        finding.starts_with("The median bends. From 250 ms on"),
+        "{finding}"
+    );
+    assert_eq!(command, "fit 250..");
+
+    let straight = [&[(100, 420)], &long[..]].concat();
+    assert_eq!(remark_with(&runs(Tree, &straight, 200), Choices::ALL), None);
+}
+
+#[test]
+fn no_advised_range_begins_within_a_round_trip() {
+    let straight_from_100 = [
+        (10, 900),
+        (100, 400),
+        (200, 800),
+        (500, 2000),
+        (1000, 4000),
+        (2000, 8000),
+    ];
+    assert_eq!(said(&runs(Tree, &straight_from_100, 200)).1, "fit 500..");
+    assert_eq!(said(&runs(Tree, &straight_from_100, 20)).1, "100s 500..");
+    assert_eq!(
+        said(&runs(Tree, &straight_from_100[1..], 20)).1,
+        "100s 500.."
+    );
 }

@@ -1,0 +1,171 @@
+//! Follows the commands of the remark on the slope, as a user would, and asserts where they lead.
+
+use std::fs;
+
+use super::advice::{advised, run};
+use super::slope::slope_of_median;
+use crate::common::{Place, bench, records, stderr, stdout};
+
+const SWEEP: &str = "sweep --engine simulated --seed 1 --no-plots";
+const MAX_COMMANDS: usize = 3;
+
+/// Words of which every form of the remark has one.
+const REMARKS: [&str; 4] = [
+    "one round trip",
+    "runs are too short",
+    " bends",
+    " its line.",
+];
+
+/// The last screen of a sweep and the commands that followed it.
+struct Ending {
+    screen: String,
+    commands: usize,
+    has_passed: bool,
+    /// The name of the last sweep.
+    name: String,
+}
+
+impl Ending {
+    fn has_remark(&self) -> bool {
+        REMARKS.iter().any(|remark| self.screen.contains(remark))
+    }
+}
+
+/// Runs a sweep with `flags`, and then each advised command. Asserts that none of them changes a row of the first sweep,
+/// and that only a command which adds timeouts changes its result.
+fn follow_remark(place: &Place, flags: &str) -> Ending {
+    let folder = place.path("results/first");
+    let answer = || fs::read(folder.join("answer.json")).ok();
+    let mut command = format!("{SWEEP} --name first {flags}");
+    let mut output = bench(&place.path(""), &command);
+
+    let mut commands = 0;
+    while let Some(advice) = advice_in(&stdout(&output)) {
+        commands += 1;
+        assert!(commands <= MAX_COMMANDS, "{flags}\n{}", stdout(&output));
+
+        let rows_before = records(&folder);
+        let answer_before = answer();
+        command = format!("{advice} --no-plots");
+        output = bench(&place.path(""), &command);
+
+        let rows = records(&folder);
+        if command.contains("--batch-timeout") {
+            assert!(rows_before.iter().all(|row| rows.contains(row)), "{flags}");
+        } else {
+            assert_eq!((rows, answer()), (rows_before, answer_before), "{flags}");
+        }
+    }
+
+    let mut from_name = command.split(' ').skip_while(|word| *word != "--name");
+    Ending {
+        screen: stderr(&output) + &stdout(&output),
+        commands,
+        has_passed: output.status.success(),
+        name: from_name.nth(1).unwrap().to_owned(),
+    }
+}
+
+fn advice_in(screen: &str) -> Option<String> {
+    let (_, rest) = [
+        "add longer timeouts:",
+        "make longer runs:",
+        "To fit that range:",
+    ]
+    .iter()
+    .find_map(|advice| screen.split_once(advice))?;
+    Some(advised(rest, "sweep"))
+}
+
+#[test]
+fn slow_a_short_grid_leads_to_the_slope_of_long_runs_on_a_long_grid() {
+    const GRIDS: [&str; 8] = [
+        "100,200",
+        "10,100,1000",
+        "100,200,400",
+        "100,300,500",
+        "100,500,1000",
+        "25,50,100,200",
+        "100,250,300,350",
+        "100,200,300,400,500",
+    ];
+    const LONG: &str =
+        "--strategy tree --batch-timeout 600,1000,1400,1800 --time-limit 100 --name long";
+
+    for latency in [50, 100, 250] {
+        let place = Place::new();
+        run(&place, &format!("{SWEEP} {LONG} --latency {latency}"));
+        let true_slope = slope_of_median(&place, "long");
+
+        for (strategy, grid) in ["tree", "hub"]
+            .iter()
+            .flat_map(|name| GRIDS.map(|grid| (*name, grid)))
+        {
+            let place = Place::new();
+            let flags = format!("--strategy {strategy} --latency {latency} --batch-timeout {grid}");
+            let ending = follow_remark(&place, &flags);
+            assert!(
+                ending.has_passed && !ending.has_remark(),
+                "{flags}\n{}",
+                ending.screen
+            );
+
+            // The hub has no one slope: it falls as the timeouts grow.
+            if strategy == "tree" {
+                let slope = slope_of_median(&place, &ending.name);
+                assert!(
+                    (slope / true_slope - 1.0).abs() <= 0.1,
+                    "{flags}: {slope} for {true_slope}"
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn slow_the_advice_on_a_long_grid_ends_without_a_remark_or_a_failed_run() {
+    const GRIDS: [&str; 6] = [
+        "10,20,50,100,200,500,1000,2000",
+        "50,100,150,300,500,800",
+        "300,600,900,1200",
+        "25,50,100,250,500,1000",
+        "1000,2000,2500",
+        "100,1000,3000,6000",
+    ];
+    let mut cases = Vec::new();
+    for strategy in ["tree", "hub", "direct"] {
+        for (nodes, latency) in [(5, 10), (5, 100), (25, 10), (25, 100)] {
+            cases.extend(GRIDS.map(|grid| {
+                format!("--strategy {strategy} --node-count {nodes} --latency {latency} --batch-timeout {grid}")
+            }));
+        }
+    }
+
+    let mut advised_sweeps = 0;
+    let mut unsettled = Vec::new();
+    for flags in &cases {
+        let ending = follow_remark(&Place::new(), flags);
+        advised_sweeps += usize::from(ending.commands > 0);
+        if ending.has_remark() || !ending.has_passed {
+            println!("{flags}\n{}", ending.screen);
+            unsettled.push(flags.as_str());
+        }
+    }
+    assert!(
+        advised_sweeps >= cases.len() / 3,
+        "the grids no longer test the remark"
+    );
+    assert_eq!(unsettled, EXCEPTIONS);
+}
+
+/// The long grids that end with a remark or a failed run.
+const EXCEPTIONS: [&str; 4] = [
+    // The user's own runs at 3000 and 6000 ms fail, since their values are late. A warning names `--recovery`.
+    "--strategy tree --node-count 25 --latency 10 --batch-timeout 100,1000,3000,6000",
+    // 250 ms is close to the hub's drop, and without it only two long timeouts are left.
+    "--strategy hub --node-count 25 --latency 100 --batch-timeout 25,50,100,250,500,1000",
+    // This median really levels out at the longest timeouts, which no advised range leaves out.
+    "--strategy direct --node-count 25 --latency 10 --batch-timeout 50,100,150,300,500,800",
+    "--strategy direct --node-count 25 --latency 10 --batch-timeout 25,50,100,250,500,1000",
+];
