@@ -20,7 +20,7 @@ use bench_runner::output::wrap::wrapped;
 use bench_runner::{errln, out, outln};
 use bench_sweep::analysis::compare::answers::{changes, has_searched, have_comparable_rows};
 use bench_sweep::analysis::compare::{
-    CompareOptions, NEGLIGIBLE, compare, compare_bytes, new_failures, standings,
+    CompareOptions, NEGLIGIBLE, compare, compare_bytes, new_failures, standings_of_sweeps,
 };
 use bench_sweep::analysis::conclusions::ChallengeOutcome;
 use bench_sweep::analysis::conclusions::combined::Combined;
@@ -417,11 +417,11 @@ pub(super) fn report(
     let comparisons: Vec<Comparison<'_>> = reported().map(comparison).collect();
     let standings: Vec<_> = reported()
         .map(|index| {
-            let mut standings = standings(&limits, &groups[0], &others[index]);
-            for standing in &mut standings {
-                standing.use_answers([&runs[0], &runs[index + 1]]);
-            }
-            standings
+            standings_of_sweeps(
+                &limits,
+                [&groups[0], &others[index]],
+                [&runs[0], &runs[index + 1]],
+            )
         })
         .collect();
     let unfinished: Vec<_> = gated

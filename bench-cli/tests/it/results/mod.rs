@@ -12,6 +12,8 @@ mod timers;
 mod truth;
 mod unsafe_timeouts;
 mod users_files;
+#[cfg(simulated)]
+mod verdicts;
 
 use std::process::Command;
 

@@ -54,6 +54,7 @@ fn is_failure(answer: &ChallengeResult<'_, '_>) -> bool {
             doubt,
             Doubt::Unfinished
                 | Doubt::Unproven(..)
+                | Doubt::Delay(_)
                 | Doubt::Unconfirmed
                 | Doubt::NoEffect
                 | Doubt::LostParameter

@@ -232,6 +232,9 @@ pub fn withdrawal(run: &RunSpec, answer: &ChallengeResult<'_, '_>) -> String {
         (Some(candidate), _) if candidate.judgement == ConfigurationVerdict::ServesLess => {
             "it serves clients less than your current code".to_owned()
         }
+        (Some(candidate), _) if candidate.judgement == ConfigurationVerdict::BeyondDelay => {
+            "a value was far too late at a shorter timeout".to_owned()
+        }
         (Some(candidate), _) if candidate.judgement.is_ruled_out() => {
             "a later run missed a limit".to_owned()
         }

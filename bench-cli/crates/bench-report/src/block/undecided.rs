@@ -77,6 +77,18 @@ pub(super) fn describe<'a>(
                 obstacle(candidate, *why)
             )
         }
+        Doubt::Delay(delay) => {
+            parts.extend(
+                answer
+                    .decision
+                    .and_then(rejections::near_misses)
+                    .map(Part::Text),
+            );
+            format!(
+                "a delay at {} rules out longer timeouts",
+                values(&delay.record.run)
+            )
+        }
         Doubt::Unconfirmed => {
             parts.extend(
                 answer

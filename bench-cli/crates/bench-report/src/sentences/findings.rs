@@ -178,9 +178,10 @@ fn in_words(candidate: &Candidate<'_>, decision: &Decision<'_>) -> &'static str 
         ConfigurationVerdict::Passed => PASSED,
         ConfigurationVerdict::WithinSoFar
         | ConfigurationVerdict::NoEvidence
+        | ConfigurationVerdict::LostParameter
         | ConfigurationVerdict::Mixed
         | ConfigurationVerdict::Flaky => UNDECIDED,
-        ConfigurationVerdict::ServesLess => REJECTED,
+        ConfigurationVerdict::BeyondDelay | ConfigurationVerdict::ServesLess => REJECTED,
         ConfigurationVerdict::Missed => MISSED,
         ConfigurationVerdict::Failed => FAILED,
     }

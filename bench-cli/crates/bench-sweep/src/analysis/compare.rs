@@ -29,6 +29,8 @@ pub use self::bytes::{BytesChange, compare_bytes};
 pub(crate) use self::pairing::Pair;
 #[doc(hidden)]
 pub use self::pairing::{Configuration, Counts, configurations, name, pairs};
+#[doc(hidden)]
+pub use self::standing::standings_of_sweeps;
 pub use self::standing::{Standing, VerdictChange, standings};
 use self::t_test::TTest;
 use super::lateness::lowest_if_punctual;

@@ -36,6 +36,10 @@ pub enum ConfigurationVerdict {
     WithinSoFar,
     /// No run counts: there is none, or the runner failed, or a busy machine can explain each miss.
     NoEvidence,
+    /// The user's script for Maelstrom has not passed a parameter on, so the figures are those of other values.
+    LostParameter,
+    /// The runs are within the limits only by luck, since a shorter timeout has had a [`Delay`](super::proof::Delay).
+    BeyondDelay,
     /// The runs are within the limits, but serve clients clearly less than the code as it is written.
     ServesLess,
     /// Some runs missed a limit, or lack a limited metric.
@@ -166,11 +170,20 @@ impl ConfigurationVerdict {
         )
     }
 
+    /// Returns whether the figures say nothing about the configuration.
+    pub fn lacks_evidence(self) -> bool {
+        matches!(
+            self,
+            ConfigurationVerdict::NoEvidence | ConfigurationVerdict::LostParameter
+        )
+    }
+
     /// Returns whether a run speaks against the configuration, so that further runs cannot make it pass.
     pub fn is_ruled_out(self) -> bool {
         matches!(
             self,
-            ConfigurationVerdict::ServesLess
+            ConfigurationVerdict::BeyondDelay
+                | ConfigurationVerdict::ServesLess
                 | ConfigurationVerdict::Mixed
                 | ConfigurationVerdict::Flaky
                 | ConfigurationVerdict::Missed
@@ -184,6 +197,8 @@ impl ConfigurationVerdict {
             ConfigurationVerdict::Passed => Verdict::Pass,
             ConfigurationVerdict::WithinSoFar
             | ConfigurationVerdict::NoEvidence
+            | ConfigurationVerdict::LostParameter
+            | ConfigurationVerdict::BeyondDelay
             | ConfigurationVerdict::ServesLess
             | ConfigurationVerdict::Mixed
             | ConfigurationVerdict::Flaky => Verdict::Unclear,

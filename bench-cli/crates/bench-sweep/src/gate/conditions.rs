@@ -261,10 +261,12 @@ fn is_met(decision: &Decision<'_>) -> bool {
     match decision.outcome() {
         ChallengeOutcome::Passed(_) => true,
         ChallengeOutcome::Missed(_) => false,
-        ChallengeOutcome::Incorrect { .. } | ChallengeOutcome::Undecided(_) => decision
-            .candidates()
-            .iter()
-            .any(|candidate| candidate.judgement.is_within_limits()),
+        ChallengeOutcome::Incorrect { .. } | ChallengeOutcome::Undecided(_) => {
+            decision.candidates().iter().any(|candidate| {
+                candidate.judgement.is_within_limits()
+                    || candidate.judgement == ConfigurationVerdict::BeyondDelay
+            })
+        }
     }
 }
 
@@ -276,16 +278,34 @@ fn is_proven(decision: &Decision<'_>) -> bool {
         .any(|candidate| candidate.grade() == Grade::Passed)
 }
 
+/// Says why the configuration that meets the limits is not proven.
 fn doubt_proof(decision: &Decision<'_>, sweep: &GatedSweep<'_>, checks: &mut Checks) {
-    match decision.subject(sweep.runs).map(|subject| subject.proof) {
-        Some(Proof::Unexplained(failure)) => sweep.doubt_unexplained(failure, checks),
-        _ => checks.doubt(
+    let subject = decision.subject(sweep.runs);
+    if let Some(delay) = subject.and_then(|subject| decision.delay_below(subject)) {
+        return sweep.doubt_delay(delay, decision, checks);
+    }
+
+    match subject.map(|subject| subject.proof) {
+        Some(
+            Proof::Unexplained(failure) | Proof::Rejected(failure) | Proof::Faulty { failure, .. },
+        ) => {
+            sweep.doubt_unexplained(failure, checks);
+        }
+        Some(Proof::LacksPartitions) => checks.doubt(
             format!(
                 "{} lacks the runs with partitions that {} requires",
                 sweep.name,
                 decision.title()
             ),
             [sweep.with_flags("")],
+        ),
+        Some(Proof::Proven) | None => checks.doubt(
+            format!(
+                "{} has proven no configuration within {}",
+                sweep.name,
+                decision.title()
+            ),
+            sweep.repeated(),
         ),
     }
 }

@@ -4,9 +4,12 @@ use bench_harness::settings::WorkloadKind;
 use bench_runner::judge::has_healthy_network;
 
 use super::{Checks, GatedSweep};
-use crate::analysis::conclusions::{ChallengeOutcome, ChallengeResult, Doubt, Grade, Miss};
+use crate::analysis::conclusions::{
+    ChallengeOutcome, ChallengeResult, Decision, Doubt, Grade, Miss,
+};
+use crate::analysis::proof::Delay;
 use crate::analysis::service::MAX_RISE_OF_FAILURES;
-use crate::analysis::{View, conclude};
+use crate::analysis::{MetricDef, View, conclude};
 use crate::record::RunRecord;
 use crate::spec::Limits;
 use crate::stats::median::Spread;
@@ -97,16 +100,40 @@ impl GatedSweep<'_> {
                 {
                     checks.doubt("it is unknown which of these configurations your code has; vary its constants with --source, or measure only one".to_owned(), []);
                 }
-                Grade::Undecided => {
-                    let command = self.with_flags(&format!(" --fail-if {UNMET_WITHOUT_PATCH}"));
-                    checks.doubt(
-                        format!("your unmodified code lacks runs that {title} requires"),
-                        [command],
-                    );
-                }
+                Grade::Undecided => self.doubt_unpatched(result, checks),
             }
         }
         "your unmodified code meets the limits in every run".to_owned()
+    }
+
+    /// Says why the code as it is written has not passed.
+    fn doubt_unpatched(&self, result: &ChallengeResult<'_, '_>, checks: &mut Checks) {
+        if let Some((decision, current)) = result.decision.zip(result.current())
+            && let Some(delay) = decision.delay_below(current)
+        {
+            // No run at another timeout can clear this code.
+            return checks.doubt(describe_delay(delay), []);
+        }
+
+        let command = self.with_flags(&format!(" --fail-if {UNMET_WITHOUT_PATCH}"));
+        checks.doubt(
+            format!(
+                "your unmodified code lacks runs that {} requires",
+                result.title()
+            ),
+            [command],
+        );
+    }
+
+    /// Names the delay above which a configuration has met the limits, and the command that measures below it.
+    pub(super) fn doubt_delay(
+        &self,
+        delay: Delay<'_>,
+        decision: &Decision<'_>,
+        checks: &mut Checks,
+    ) {
+        let shorter = self.with_shorter_timeouts(&delay.record.run, decision.limits());
+        checks.doubt(describe_delay(delay), shorter);
     }
 
     /// Fails if the node has a bug on a healthy network, or floods it, unless it does so in `baseline` too.
@@ -179,6 +206,14 @@ impl GatedSweep<'_> {
             [self.with_flags("")],
         );
     }
+}
+
+fn describe_delay(Delay { record, .. }: Delay<'_>) -> String {
+    format!(
+        "a value was delayed by {} at a timeout of {} ms, so longer timeouts meet the limits only by luck",
+        MetricDef::MAX.show(MetricDef::MAX.of(record).unwrap_or_default()),
+        record.batch_timeout_ms().unwrap_or_default()
+    )
 }
 
 pub(super) fn is_flood(result: &ChallengeResult<'_, '_>) -> bool {

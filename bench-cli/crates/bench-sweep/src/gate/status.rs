@@ -99,7 +99,9 @@ pub fn exit_status(task: Task<'_>, conclusions: &Conclusions<'_>) -> u8 {
         {
             UNDECIDED
         }
-        Task::Measure { .. } if runs.simulated.is_some() && runs.has_script_lost_parameter() => {
+        Task::Measure { .. }
+            if runs.simulated.is_some() && results.iter().any(has_lost_parameter) =>
+        {
             UNDECIDED
         }
         Task::Measure { .. } => SUCCESS,
@@ -119,6 +121,13 @@ fn is_blocked(result: &ChallengeResult<'_, '_>) -> bool {
     matches!(
         result.outcome,
         ChallengeOutcome::Undecided(Doubt::Machine(_) | Doubt::FarTooSlow(_))
+    )
+}
+
+fn has_lost_parameter(result: &ChallengeResult<'_, '_>) -> bool {
+    matches!(
+        result.outcome,
+        ChallengeOutcome::Undecided(Doubt::LostParameter)
     )
 }
 

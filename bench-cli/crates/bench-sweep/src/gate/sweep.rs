@@ -9,6 +9,7 @@ use bench_runner::options::usage::PROGRAM;
 
 use super::{Checks, Command, MAX_NAMED};
 use crate::analysis::SweepRuns;
+use crate::analysis::advice::shorter_than;
 use crate::analysis::grid_plan::GridPlan;
 use crate::analysis::plan::SkipReason;
 use crate::analysis::runs::{RunCount, Searcher};
@@ -19,7 +20,7 @@ use crate::record::RunRecord;
 use crate::spec::description::Build;
 use crate::spec::names::first_names;
 use crate::spec::shard::Shard;
-use crate::spec::{Parameter, RunSpec, SweepSpec, command};
+use crate::spec::{Limits, Parameter, RunSpec, SweepSpec, command};
 use crate::store::SweepFolder;
 use crate::store::folder::{SHARDS_FOLDER, StoredSweep, build_in, free_folder_beside};
 use crate::store::origin::Origin;
@@ -355,6 +356,31 @@ impl<'a> GatedSweep<'a> {
         let mut plan = self.plan().filter(|plan| plan.grid.repetitions < runs)?;
         plan.grid.repetitions = runs;
         Some(self.command(&plan))
+    }
+
+    /// Returns the command that adds shorter timeouts than any that the series of `run` has, unless `sweep` cannot add
+    /// runs to this folder.
+    pub(super) fn with_shorter_timeouts(&self, run: &RunSpec, limits: &Limits) -> Option<Command> {
+        let is_measured_here = |record: &RunRecord| !record.measured.bench_version.is_empty();
+        if self.spec.is_none()
+            || self.runs.tuned.is_some()
+            || !self.records.iter().all(is_measured_here)
+        {
+            return None;
+        }
+
+        let in_series = (self.records.iter().map(|record| &record.run))
+            .filter(|other| other.differs_only_in_timeout(run));
+        let shortest_ms = in_series
+            .chain([run])
+            .filter_map(RunSpec::batch_timeout_ms)
+            .min()?;
+        let timeouts: Vec<String> = shorter_than(shortest_ms, limits)
+            .iter()
+            .map(u64::to_string)
+            .collect();
+        (!timeouts.is_empty())
+            .then(|| self.with_flags(&format!(" --batch-timeout {}", timeouts.join(","))))
     }
 
     /// Returns the number of runs of the configuration that is planned to have most.

@@ -1,11 +1,12 @@
 //! Compares two sweeps against limits: finds the best passing configuration of each, and the configurations
 //! whose verdict changed.
 
+use std::collections::HashMap;
+
 use super::{name, pairs};
 use crate::analysis::advice::{Assessed, Verdict, assess};
-use crate::analysis::runs::Attempt;
-use crate::analysis::{Advice, Metric, Series};
-use crate::analysis::{SweepRuns, View, conclude};
+use crate::analysis::conclusions::Decision;
+use crate::analysis::{Advice, Conclusions, Metric, Series, SweepRuns, View, conclude};
 use crate::spec::Limits;
 
 /// The results of two sweeps against one set of limits, for one combination of settings.
@@ -36,59 +37,105 @@ pub fn standings(
     baseline: &[Series<'_>],
     other: &[Series<'_>],
 ) -> Vec<Standing> {
-    let combinations = [baseline, other].map(Series::by_settings);
-    if combinations.iter().all(|of_sweep| of_sweep.len() <= 1) {
-        return limits
-            .iter()
-            .map(|limits| Standing::new(*limits, "", baseline, other))
-            .collect();
-    }
-    let [before, after] = &combinations;
+    all(limits, [baseline, other], [None, None])
+}
+
+/// Like [`standings`], for series of these `sweeps`. Their results overrule what the rows alone suggest.
+#[doc(hidden)]
+pub fn standings_of_sweeps(
+    limits: &[Limits],
+    series: [&[Series<'_>]; 2],
+    sweeps: [&SweepRuns; 2],
+) -> Vec<Standing> {
+    let conclusions = sweeps.map(|sweep| conclude(sweep, View::new(limits)));
+    all(limits, series, conclusions.each_ref().map(Some))
+}
+
+fn all(
+    limits: &[Limits],
+    series: [&[Series<'_>]; 2],
+    conclusions: [Option<&Conclusions<'_>>; 2],
+) -> Vec<Standing> {
+    let [before, after] = series.map(Series::by_settings);
     let mut standings = Vec::new();
-    for limits in limits {
-        for before in before {
+    for (index, limits) in limits.iter().enumerate() {
+        let mut add = |settings: &str, series: [&[Series<'_>]; 2]| {
+            let sides = [0, 1].map(|side| Side::new(series[side], conclusions[side], index));
+            standings.push(Standing::new(*limits, settings, &sides));
+        };
+
+        if before.len() <= 1 && after.len() <= 1 {
+            add("", series);
+            continue;
+        }
+        for before in &before {
             let settings = &before[0].settings;
-            let after = after.iter().find(|after| after[0].settings == *settings);
-            standings.extend(after.map(|after| Standing::new(*limits, settings, before, after)));
+            if let Some(after) = after.iter().find(|after| after[0].settings == *settings) {
+                add(settings, [before, after]);
+            }
         }
     }
     standings
 }
 
-impl Standing {
-    /// Replaces the best configuration of each of the two `sweeps` that went on after its grid with its recommendation.
-    #[doc(hidden)]
-    pub fn use_answers(&mut self, sweeps: [&SweepRuns; 2]) {
-        for (best, sweep) in self.best.iter_mut().zip(sweeps) {
-            let has_only_rows = sweep.attempts().into_iter().all(Attempt::is_row);
-            if has_only_rows && sweep.source_values.is_empty() && !sweep.has_script_lost_parameter()
-            {
-                continue;
-            }
-            let conclusions = conclude(sweep, View::new(std::slice::from_ref(&self.limits)));
-            let is_only = conclusions.scenarios().len() == 1;
-            let mut decisions = conclusions.decisions();
-            if let Some((_, decision)) =
-                decisions.find(|(scenario, _)| is_only || scenario.name() == self.settings)
-            {
-                *best = decision
-                    .outcome()
-                    .passed()
-                    .map(|answer| answer.best.assessed.clone());
-            }
+/// The series of one sweep at one combination of settings, and the sweep's decision on them.
+struct Side<'s, 'a> {
+    series: &'s [Series<'s>],
+    decision: Option<&'s Decision<'a>>,
+}
+
+impl<'s, 'a> Side<'s, 'a> {
+    /// Finds the decision on the limits at `index`. There is none for series that cross settings, as with `--x node_count`.
+    fn new(
+        series: &'s [Series<'s>],
+        conclusions: Option<&'s Conclusions<'a>>,
+        index: usize,
+    ) -> Side<'s, 'a> {
+        let mut decisions = conclusions
+            .into_iter()
+            .flat_map(|conclusions| conclusions.decisions_on(index));
+        let decision = decisions.find_map(|(scenario, decision)| {
+            let mut runs = series.iter().flat_map(|series| &series.records);
+            runs.all(|record| record.run.settings == scenario.run().settings)
+                .then_some(decision)
+        });
+        Side { series, decision }
+    }
+
+    fn best(&self, limits: Limits) -> Option<Assessed> {
+        match self.decision {
+            Some(decision) => Some(decision.outcome().passed()?.best.assessed.clone()),
+            None => Advice::on(self.series, limits)
+                .best(Metric::MsgsPerOp)
+                .cloned(),
         }
     }
 
-    fn new(
-        limits: Limits,
-        settings: &str,
-        baseline: &[Series<'_>],
-        other: &[Series<'_>],
-    ) -> Standing {
+    /// Assesses the rows of `series`. None passes unless its configuration does.
+    fn assess(&self, series: &Series<'_>, limits: &Limits) -> Vec<Assessed> {
+        let candidates = self.decision.into_iter().flat_map(Decision::candidates);
+        let verdicts: HashMap<_, _> = candidates
+            .map(|candidate| (candidate.run().configuration(), candidate.assessed.verdict))
+            .collect();
+
+        let mut rows = assess(series, limits);
+        for row in rows.iter_mut().filter(|row| row.verdict == Verdict::Pass) {
+            let run = series.at(row.x).next();
+            if let Some(verdict) = run.and_then(|record| verdicts.get(&record.run.configuration()))
+            {
+                row.verdict = *verdict;
+            }
+        }
+        rows
+    }
+}
+
+impl Standing {
+    fn new(limits: Limits, settings: &str, [baseline, other]: &[Side<'_, '_>; 2]) -> Standing {
         let mut changes = Vec::new();
-        for (before, after) in pairs(baseline, other) {
-            let later = assess(after, &limits);
-            for earlier in assess(before, &limits) {
+        for (before, after) in pairs(baseline.series, other.series) {
+            let later = other.assess(after, &limits);
+            for earlier in baseline.assess(before, &limits) {
                 let changed = later
                     .iter()
                     .find(|later| later.x == earlier.x && later.verdict != earlier.verdict);
@@ -99,8 +146,7 @@ impl Standing {
                 }));
             }
         }
-        let best = [baseline, other]
-            .map(|series| Advice::on(series, limits).best(Metric::MsgsPerOp).cloned());
+        let best = [baseline, other].map(|side| side.best(limits));
         Standing {
             limits,
             settings: settings.to_owned(),

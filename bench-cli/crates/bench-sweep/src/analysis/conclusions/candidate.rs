@@ -27,8 +27,6 @@ pub struct Candidate<'a> {
     pub proof: Proof<'a>,
     /// Whether its own runs were correct, and its `failure` is that of a nearby timeout which breaks the node.
     pub is_near_failure: bool,
-    /// Whether a shorter timeout has had a [`Delay`], so that runs with this one can meet the limits only by luck.
-    pub is_beyond_delay: bool,
     /// The runs of `confirm` on another engine, if they speak against it. They are in none of its figures.
     pub refutation: Vec<&'a RunRecord>,
     /// The latest check that has confirmed it within these limits.
@@ -63,8 +61,7 @@ impl<'a> Candidate<'a> {
             let is_beyond_delay = first_delays
                 .iter()
                 .any(|delay| delay.rules_out(&runs[0].run));
-            let may_be_luck = proof.shows_bug() || is_beyond_delay;
-            let mut confirmation = if may_be_luck {
+            let mut confirmation = if proof.shows_bug() || is_beyond_delay {
                 None
             } else {
                 find_confirmation(sweep, limits, &runs[0].run)
@@ -90,7 +87,7 @@ impl<'a> Candidate<'a> {
                 is_near_failure = failure.is_none() && prover.is_too_near(&runs[0].run, failed);
                 judgement = ConfigurationVerdict::Failed;
                 failure.get_or_insert(failed);
-            } else if may_be_luck {
+            } else if proof.shows_bug() {
                 judgement = judgement.max(ConfigurationVerdict::WithinSoFar);
             }
 
@@ -100,9 +97,12 @@ impl<'a> Candidate<'a> {
                 _ => refutation.clear(),
             }
 
+            if is_beyond_delay && judgement.is_within_limits() {
+                judgement = ConfigurationVerdict::BeyondDelay;
+            }
             // Such figures are those of other values, so only a failure counts.
             if sweep.has_script_lost_parameter() && judgement != ConfigurationVerdict::Failed {
-                judgement = ConfigurationVerdict::NoEvidence;
+                judgement = ConfigurationVerdict::LostParameter;
                 confirmation = None;
             }
 
@@ -116,7 +116,6 @@ impl<'a> Candidate<'a> {
                 failure,
                 proof,
                 is_near_failure,
-                is_beyond_delay,
                 refutation,
                 confirmation,
             });
@@ -154,9 +153,7 @@ impl<'a> Candidate<'a> {
     pub fn grade(&self) -> Grade {
         match (self.judgement, self.proof) {
             (ConfigurationVerdict::Failed, _) | (_, Proof::Faulty { .. }) => Grade::Failed,
-            (ConfigurationVerdict::Passed | ConfigurationVerdict::WithinSoFar, Proof::Proven)
-                if !self.is_beyond_delay =>
-            {
+            (ConfigurationVerdict::Passed | ConfigurationVerdict::WithinSoFar, Proof::Proven) => {
                 Grade::Passed
             }
             (ConfigurationVerdict::Missed | ConfigurationVerdict::Mixed, _) => Grade::Missed,
@@ -179,13 +176,16 @@ impl<'a> Candidate<'a> {
         self.median(MetricDef::MSGS_PER_OP).unwrap_or(f64::INFINITY)
     }
 
-    /// Orders those whose runs are all within the limits first, and then by messages.
+    /// Orders those whose runs are all within the limits first, then those that were so by luck, and each by messages.
     pub fn cmp_cost_within_limits(&self, other: &Candidate<'_>) -> Ordering {
-        let by_limits = other
-            .judgement
-            .is_within_limits()
-            .cmp(&self.judgement.is_within_limits());
-        by_limits.then(self.messages().total_cmp(&other.messages()))
+        let rank = |candidate: &Candidate<'_>| match candidate.judgement {
+            verdict if verdict.is_within_limits() => 0,
+            ConfigurationVerdict::BeyondDelay => 1,
+            _ => 2,
+        };
+        rank(self)
+            .cmp(&rank(other))
+            .then(self.messages().total_cmp(&other.messages()))
     }
 
     /// Returns whether both are the same configuration of one decision.

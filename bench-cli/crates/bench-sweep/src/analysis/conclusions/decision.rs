@@ -135,14 +135,14 @@ impl<'a> Decision<'a> {
         let recommended = decision
             .recommendation()
             .map(|recommendation| &recommendation.best);
-        if !sweep.has_script_lost_parameter() {
+        if !decision.has_lost_parameter() {
             decision.rejections = Rejection::all(sweep, &limits, &decision.candidates, recommended);
         }
         let has_bug = decision
             .candidates
             .iter()
             .all(|candidate| candidate.proof.shows_bug());
-        if decision.is_settled() || has_bug || sweep.has_script_lost_parameter() {
+        if decision.is_settled() || has_bug || decision.has_lost_parameter() {
             decision.advice.next.clear();
         }
         decision.drop_futile_repetitions();
@@ -209,7 +209,7 @@ impl<'a> Decision<'a> {
                 .collect();
             for candidate in &series {
                 let ms = candidate.assessed.timeout_ms();
-                if candidate.judgement.is_ruled_out() || candidate.is_beyond_delay {
+                if candidate.judgement.is_ruled_out() {
                     next.timeouts_ms.retain(|other| *other != ms);
                 }
                 if delayed.contains(&candidate.run().configuration()) {
@@ -236,13 +236,23 @@ impl<'a> Decision<'a> {
     /// Returns the delay by chance at the shortest timeout, if it explains why there is no recommendation, or no better one.
     pub fn delay_by_chance(&self) -> Option<Delay<'a>> {
         let delay = self.delays.iter().find(|delay| delay.is_by_chance)?;
-        let mut lucky = self
-            .candidates
-            .iter()
-            .filter(|candidate| candidate.judgement.is_within_limits());
-        let matters = self.recommendation.is_none()
-            || lucky.any(|candidate| delay.rules_out(candidate.run()));
+        let matters =
+            self.recommendation.is_none() || self.has_verdict(ConfigurationVerdict::BeyondDelay);
         matters.then_some(*delay)
+    }
+
+    /// Returns the delay at a shorter timeout that keeps `candidate` from passing, if there is one.
+    pub fn delay_below(&self, candidate: &Candidate<'_>) -> Option<Delay<'a>> {
+        let mut delays = self.delays.iter().copied();
+        delays.find(|delay| delay.rules_out(candidate.run()))
+    }
+
+    pub(super) fn has_lost_parameter(&self) -> bool {
+        self.has_verdict(ConfigurationVerdict::LostParameter)
+    }
+
+    fn has_verdict(&self, verdict: ConfigurationVerdict) -> bool {
+        (self.candidates.iter()).any(|candidate| candidate.judgement == verdict)
     }
 
     /// Returns the best configuration by its figures, which the planner then tries with partitions.
@@ -259,7 +269,7 @@ impl<'a> Decision<'a> {
         if let Some(recommendation) = self.recommendation() {
             return Some(&recommendation.best);
         }
-        if sweep.has_script_lost_parameter() {
+        if self.has_lost_parameter() {
             return None;
         }
 
@@ -270,7 +280,9 @@ impl<'a> Decision<'a> {
                 .then(by_miss)
                 .then(a.messages().total_cmp(&b.messages()))
         })?;
-        if closest.judgement.is_within_limits() {
+        if closest.judgement.is_within_limits()
+            || closest.judgement == ConfigurationVerdict::BeyondDelay
+        {
             return Some(closest);
         }
         self.candidates
@@ -296,6 +308,7 @@ impl<'a> Decision<'a> {
         match self.choice() {
             Choice::Undecided(candidate)
                 if self.obstacle(candidate) == Obstacle::TooClose
+                    && candidate.judgement != ConfigurationVerdict::BeyondDelay
                     && !candidate.proof.shows_bug() =>
             {
                 Some(candidate)
@@ -306,18 +319,16 @@ impl<'a> Decision<'a> {
 
     /// Returns the configuration that is [too close to a limit](Decision::too_close), if more runs could still pass it.
     pub fn worth_repeating(&self) -> Option<&Candidate<'a>> {
-        self.too_close().filter(|candidate| {
-            candidate.judgement.is_within_limits() && !candidate.is_beyond_delay
-        })
+        self.too_close()
+            .filter(|candidate| candidate.judgement.is_within_limits())
     }
 
     /// Returns whether no further runs can pass `candidate`, since the search has rejected it for a missed limit.
     pub(super) fn is_rejected_for_good(&self, candidate: &Candidate<'_>) -> bool {
-        let has_missed = self.rejections.iter().any(|rejection| {
+        self.rejections.iter().any(|rejection| {
             rejection.candidate.is(candidate)
                 && matches!(rejection.objection, Objection::Missed { .. })
-        });
-        has_missed || candidate.is_beyond_delay
+        })
     }
 
     /// Returns whether the row of `candidate` is undecided because it is near a limit. A row far within the limits can be
@@ -351,7 +362,7 @@ impl<'a> Decision<'a> {
                 .rejections()
                 .iter()
                 .any(|rejection| rejection.candidate.is(candidate));
-        let is_lucky = candidate.judgement.is_within_limits() && candidate.is_beyond_delay;
+        let is_lucky = candidate.judgement == ConfigurationVerdict::BeyondDelay;
         is_rejected_by_check || is_lucky || candidate.is_near_failure
     }
 

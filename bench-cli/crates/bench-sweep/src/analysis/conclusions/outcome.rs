@@ -8,7 +8,7 @@ use crate::analysis::SweepRuns;
 use crate::analysis::lateness::Trouble;
 use crate::analysis::passing::ConfigurationVerdict;
 use crate::analysis::plan::SkipReason;
-use crate::analysis::proof::Proof;
+use crate::analysis::proof::{Delay, Proof};
 use crate::analysis::runs::{NodeVariant, PartitionKind};
 use crate::record::RunRecord;
 use crate::spec::Limits;
@@ -55,6 +55,8 @@ pub enum Doubt<'a> {
     Machine(Trouble<'a>),
     /// The most promising configuration, and what keeps it from passing.
     Unproven(Box<Candidate<'a>>, Obstacle),
+    /// The most promising configuration could meet the limits only by luck, because of this delay at a shorter timeout.
+    Delay(Delay<'a>),
     /// `tune` has confirmed no configuration of this scenario.
     Unconfirmed,
     /// The runs meet the limits, but the batch timeout changes nothing.
@@ -243,21 +245,34 @@ impl<'a> Doubt<'a> {
             && sweep.forecasts.is_empty();
 
         match decision.choice() {
-            _ if sweep.has_script_lost_parameter() => Some(Doubt::LostParameter),
+            _ if decision.has_lost_parameter() => Some(Doubt::LostParameter),
             Choice::Best(_) => Some(Doubt::Unconfirmed),
             Choice::Indifferent => Some(Doubt::NoEffect),
             _ if is_searching && has_other_values => Some(Doubt::of_unfinished(sweep, limits)),
-            Choice::Undecided(candidate) => Some(match sweep.trouble(limits) {
-                Some(trouble) if candidate.judgement == ConfigurationVerdict::NoEvidence => {
-                    Doubt::Machine(trouble)
-                }
-                _ if decision.is_rejected_for_good(candidate) => Doubt::Unconfirmed,
-                _ => Doubt::Unproven(Box::new(candidate.clone()), decision.obstacle(candidate)),
-            }),
+            Choice::Undecided(candidate) => Some(Doubt::about(candidate, decision, sweep)),
             Choice::None if has_other_values && lacks_rows && lacks_listed_timeouts(sweep) => {
                 Some(Doubt::Unfinished)
             }
             Choice::None => None,
+        }
+    }
+
+    /// Says what keeps the most promising `candidate` from passing.
+    fn about(
+        candidate: &Candidate<'a>,
+        decision: &Decision<'a>,
+        sweep: &'a SweepRuns,
+    ) -> Doubt<'a> {
+        if candidate.judgement == ConfigurationVerdict::NoEvidence
+            && let Some(trouble) = sweep.trouble(decision.limits())
+        {
+            Doubt::Machine(trouble)
+        } else if let Some(delay) = decision.delay_below(candidate) {
+            Doubt::Delay(delay)
+        } else if decision.is_rejected_for_good(candidate) {
+            Doubt::Unconfirmed
+        } else {
+            Doubt::Unproven(Box::new(candidate.clone()), decision.obstacle(candidate))
         }
     }
 

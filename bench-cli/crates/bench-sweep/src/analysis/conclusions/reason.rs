@@ -85,7 +85,7 @@ impl Reason {
             Doubt::Unproven(_, Obstacle::TooClose) => Reason::TooClose,
             Doubt::Unproven(_, Obstacle::Missing(_)) => Reason::MissingMetric,
             Doubt::Unproven(_, Obstacle::ServesLess) => Reason::ServesLess,
-            Doubt::Unconfirmed => Reason::Unconfirmed,
+            Doubt::Unconfirmed | Doubt::Delay(_) => Reason::Unconfirmed,
             Doubt::NoEffect | Doubt::LostParameter => Reason::NoEffect,
             Doubt::Storm(_) => Reason::Floods,
             Doubt::OnlyForecast | Doubt::NoForecast(_) => Reason::OnlyForecast,

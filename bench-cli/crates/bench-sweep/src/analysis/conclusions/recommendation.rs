@@ -78,7 +78,7 @@ impl<'a> Recommendation<'a> {
             return false;
         };
         match as_written.judgement {
-            ConfigurationVerdict::NoEvidence => false,
+            verdict if verdict.lacks_evidence() => false,
             ConfigurationVerdict::WithinSoFar => {
                 self.best.messages() <= as_written.messages() * (1.0 - CLEAR_GAIN)
             }

@@ -5,7 +5,6 @@ use bench_harness::workload::topology::neighbours;
 use bench_runner::routes::{Cost, Routes};
 
 use super::Candidate;
-use crate::analysis::passing::ConfigurationVerdict;
 use crate::analysis::{Goal, MetricDef};
 use crate::record::RunRecord;
 
@@ -44,8 +43,7 @@ impl<'a> Remedy<'a> {
         // Lateness can explain a latency, but never too many messages.
         let is_late = shortest.runs.iter().any(|run| run.is_late());
         if correct.iter().any(|candidate| {
-            goal.missed_by(&candidate.runs).is_empty()
-                || candidate.judgement == ConfigurationVerdict::NoEvidence
+            goal.missed_by(&candidate.runs).is_empty() || candidate.judgement.lacks_evidence()
         }) || is_late && !shortest.runs.iter().all(|run| is_costly(run, goal))
         {
             return None;

@@ -99,6 +99,10 @@ impl<'a> Sample<'a> {
         }
     }
 
+    pub(super) fn timeout_ms(&self) -> f64 {
+        self.record.batch_timeout_ms().unwrap_or(0) as f64
+    }
+
     pub(super) fn is_storm(&self) -> bool {
         self.record.storm().is_some()
     }
@@ -275,11 +279,11 @@ impl Line {
 
     /// Finds the best timeout from `shortest_ms` to `longest_ms`.
     pub(super) fn aim(&self, shortest_ms: u64, longest_ms: u64) -> Aim {
-        let Some(fastest) = self
-            .points
-            .iter()
-            .min_by(|a, b| a.latency.total_cmp(&b.latency))
-        else {
+        // A short run can be fast at a timeout that overloads the node, since its queues have had no time to grow.
+        let is_below_floor = |point: &Point| point.ms <= self.floor_ms;
+        let Some(fastest) = self.points.iter().min_by(|a, b| {
+            (is_below_floor(a).cmp(&is_below_floor(b))).then(a.latency.total_cmp(&b.latency))
+        }) else {
             return Aim::TooSlow;
         };
         if self.ceiling_ms <= self.points[0].ms / MIN_BASE {

@@ -1,9 +1,8 @@
 //! The order of a sweep's steps.
 
-use bench_runner::options::durations::milliseconds;
 use bench_runner::options::value::Value;
 
-use super::line::{Aim, Line, Sample, rounded};
+use super::line::{Aim, Line, Sample};
 use super::listed::missing_rows;
 use super::search::{Found, Search};
 use super::{Halt, SkipReason, SweepRequest, varies_only_timeout};
@@ -11,7 +10,6 @@ use crate::analysis::conclusions::{self, Candidate, Decision};
 use crate::analysis::proof::Symptom;
 use crate::analysis::runs::{NodeVariant, Purpose};
 use crate::analysis::{Conclusions, SweepRuns, View, conclude};
-use crate::record::RunRecord;
 use crate::spec::parameter::BATCH_TIMEOUT;
 use crate::spec::{Limits, Parameter, RunSpec, SweepSpec};
 
@@ -65,7 +63,7 @@ impl<'a> Planner<'a> {
         let spec = &self.request.spec;
         self.blame()?;
         if self.has_fault() {
-            self.probe_for_overload()?;
+            self.ensure_no_overload()?;
             return self.end_at_fault();
         }
 
@@ -107,33 +105,25 @@ impl<'a> Planner<'a> {
         self.forecast_tree()
     }
 
-    /// Tries a clearly longer timeout if the code as it is written loses values, and is far too slow with the others. A queue
-    /// can outlast even the recovery of a control run, and only such a probe then shows the overload.
-    fn probe_for_overload(&self) -> Result<(), Halt> {
-        /// The probe's timeout and the least median of the failed run, as shares of the longest timeout that can pass.
-        const SHARE_FOR_PROBE: f64 = 0.25;
-        const SHARE_FOR_MEDIAN: f64 = 0.5;
-
+    /// Halts to try a longer timeout, if the node is blamed only for lost values. A queue can outlast even the recovery of
+    /// a control run. If the probe shows an overload, the next walk finds no fault, and goes on to the search.
+    fn ensure_no_overload(&self) -> Result<(), Halt> {
         let is_open = self.begins_with_answer() && !self.sweep.has_finished_search();
-        let Some(&limits) = self.request.limits.last().filter(|_| is_open) else {
-            return Ok(());
-        };
-        let bound_ms = limits.timeout_bound_ms().unwrap_or(0) as f64;
-        let probe_ms = rounded(SHARE_FOR_PROBE * bound_ms);
-
-        let may_be_overloaded = |failed: &&RunRecord| {
-            let median_ms = failed.median_of_delivered().map_or(0.0, milliseconds);
-            Symptom::of(failed) == Symptom::Loss
-                && self.request.has_source_values(&failed.run)
-                && median_ms > SHARE_FOR_MEDIAN * bound_ms
-        };
-        let is_short = self
-            .source_timeout_ms()
-            .is_some_and(|ms| 2 * ms <= probe_ms);
-        // The list is empty if only the search in simulated time has failed, which has had its own probe.
         let faults = self.sweep.faults();
-        if is_short && !faults.is_empty() && faults.iter().all(may_be_overloaded) {
-            self.own_search(limits)?.probes_at(&[probe_ms])?;
+        let has_only_losses = faults
+            .iter()
+            .all(|fault| Symptom::of(fault) == Symptom::Loss);
+
+        if is_open
+            && has_only_losses
+            && let Some(&limits) = self.request.limits.last()
+        {
+            let search = self.own_search(limits)?;
+            search.try_longer_timeout(&search.samples(&[
+                Purpose::Probe,
+                Purpose::Grid,
+                Purpose::AsWritten,
+            ]))?;
         }
         Ok(())
     }
@@ -349,7 +339,7 @@ impl<'a> Planner<'a> {
             });
             known.extend(search.second_opinion(&known)?);
         }
-        search.confirm(known).map(Some)
+        search.confirm_or_go_longer(known).map(Some)
     }
 
     /// Returns whether a finished command has made this search, and nothing has contradicted its answer since.

@@ -1,5 +1,7 @@
 //! Decides what has caused a failure. It is the node, unless the runs show that a tried value or the machine explains it.
 
+use std::borrow::Cow;
+
 use bench_runner::causes::Defect;
 use bench_runner::judge::has_healthy_network;
 
@@ -99,7 +101,15 @@ impl Failure<'_> {
         let partitioned = self
             .partition_kind()
             .and_then(|partition_kind| partition_kind.apply(run));
-        let run = partitioned.as_ref().unwrap_or(run);
+        let mut run = Cow::Borrowed(partitioned.as_ref().unwrap_or(run));
+        // A control run stands for the runs of its series, although it is longer.
+        if self.attempt.purpose == Purpose::Control {
+            let settings = &mut run.to_mut().settings;
+            settings.time_limit = failed.settings.time_limit;
+            settings.recovery = failed.settings.recovery;
+        }
+        let run = &*run;
+
         // All values meet the same partitions, so other parameters can prove that they survive them.
         let may_be_cured =
             self.partition_kind().is_some() && !no_survivor_excuses(self.attempt.record);
@@ -150,6 +160,11 @@ impl SweepRuns {
     fn finding(&self, attempt: Attempt<'_>, deciding: Attempt<'_>) -> Finding {
         const MISSING: Finding = (Blame::Unexplained, "a control run is missing");
 
+        let record = self.with_usual_length(deciding.record);
+        let deciding = Attempt {
+            record: &record,
+            ..deciding
+        };
         self.blame_without_controls(attempt, deciding)
             .unwrap_or_else(|| match self.blame_by_controls(deciding) {
                 Ok(finding) => finding,
@@ -176,6 +191,10 @@ impl SweepRuns {
             _ if attempt.purpose == Purpose::Partitions => (
                 self.blame_with_partitions(attempt),
                 "of the other runs with the same partitions",
+            ),
+            _ if attempt.has_added_partitions() => (
+                Blame::Node,
+                "a control run with partitions has no reference",
             ),
             _ if !self.can_blame_node(record) => (
                 Blame::Configuration,
@@ -312,12 +331,18 @@ impl SweepRuns {
             return None;
         }
 
+        self.without_partitions(failed)
+            .filter(|crash| self.side_of(crash).is_some())
+    }
+
+    /// Returns `failed` with the settings of its series on a healthy network, if it is a run with partitions.
+    pub(super) fn without_partitions(&self, failed: &RunRecord) -> Option<RunRecord> {
         let healthy = self
             .correct_runs()
-            .find(|correct| PartitionKind::tries_series(run, correct))?;
-        let mut crash = failed.clone();
-        crash.run.settings = healthy.settings.clone();
-        self.side_of(&crash).is_some().then_some(crash)
+            .find(|correct| PartitionKind::tries_series(&failed.run, correct))?;
+        let mut record = failed.clone();
+        record.run.settings = healthy.settings.clone();
+        Some(record)
     }
 
     /// Lists the failures that are blamed on the node: those on a healthy network first, and of these the unmodified code's.
@@ -360,7 +385,7 @@ impl SweepRuns {
         self.failures()
             .into_iter()
             .filter(|failure| {
-                failure.partition_kind().is_some()
+                failure.attempt.purpose == Purpose::Partitions
                     && matches!(failure.blame, Blame::Node | Blame::Unexplained)
             })
             .map(|failure| failure.attempt)

@@ -69,9 +69,10 @@ impl SweepRuns {
 
         for failure in &failures {
             let failed = &failure.attempt.record.run;
+            let usual = self.with_usual_length(failure.attempt.record);
             let is_settled = failures.iter().any(|other| {
                 other.blame == Blame::Node
-                    && other.concerns(failed)
+                    && other.concerns(&usual.run)
                     && !self.awaits(other, Lacking::Extremes)
             });
             if is_settled {
@@ -98,8 +99,12 @@ impl SweepRuns {
         failures: &[Failure<'_>],
         spec: &SweepSpec,
     ) -> anyhow::Result<Vec<RunSpec>> {
-        let attempt = failure.attempt;
-        let failed = &attempt.record.run;
+        let record = self.with_usual_length(failure.attempt.record);
+        let attempt = Attempt {
+            record: &record,
+            ..failure.attempt
+        };
+        let failed = &record.run;
         if self.awaits(failure, Lacking::Comparison) {
             return Ok(vec![self.run_to_compare(attempt.record, spec)]);
         }
@@ -135,11 +140,14 @@ impl SweepRuns {
 
     /// Returns whether the `lacking` runs are the next step for `failure`.
     fn awaits(&self, failure: &Failure<'_>, lacking: Lacking) -> bool {
+        let record = self.with_usual_length(failure.attempt.record);
+        let attempt = Attempt {
+            record: &record,
+            ..failure.attempt
+        };
         self.may_examine(failure)
-            && self
-                .blame_without_controls(failure.attempt, failure.attempt)
-                .is_none()
-            && self.blame_by_controls(failure.attempt) == Err(lacking)
+            && self.blame_without_controls(attempt, attempt).is_none()
+            && self.blame_by_controls(attempt) == Err(lacking)
     }
 
     /// Returns whether `failure` may still get control runs. A finished sweep of an earlier release stays finished.
@@ -510,7 +518,7 @@ pub(super) fn lengthen_recovery(run: &mut RunSpec) {
         + Duration::from_secs(1);
 }
 
-fn seed_for_control(failed: &RunSpec) -> u64 {
+pub(super) fn seed_for_control(failed: &RunSpec) -> u64 {
     failed.seed.unwrap_or_else(|| failed.seed_from(0))
 }
 

@@ -1,10 +1,12 @@
 //! Finds the delays that a longer timeout cannot cure.
 //!
 //! A node that now and then delivers a value seconds late does so at every timeout, and a few runs at a longer one meet
-//! the limit only by luck. But a short timeout can also overload a node. Then every run is slow, and a longer timeout helps.
+//! the limit only by luck. But a short timeout can also overload a node. Then every run is slow, and a longer timeout
+//! helps. Only [the median](super::overload) tells the two apart.
 
 use bench_runner::judge::has_healthy_network;
 
+use super::overload::slower_runs;
 use crate::analysis::passing::CLEAR_MISS;
 use crate::analysis::runs::{Attempt, NodeVariant};
 use crate::analysis::{MetricDef, SweepRuns};
@@ -39,66 +41,87 @@ impl<'a> Delay<'a> {
     }
 }
 
-/// The latencies of the usable runs of one configuration.
+/// The usable runs of one configuration, full and short.
 struct Group<'a> {
-    /// The run of full length with the highest max.
-    worst: Option<&'a RunRecord>,
-    full: Option<Latencies>,
-    full_and_short: Option<Latencies>,
-}
-
-#[derive(Clone, Copy)]
-struct Latencies {
-    runs: usize,
-    max: Spread,
-    median: Option<Spread>,
+    attempts: Vec<Attempt<'a>>,
+    /// The max latencies of its runs of full length.
+    max: Option<Spread>,
 }
 
 impl<'a> Group<'a> {
     fn new(attempts: &[Attempt<'a>]) -> Group<'a> {
-        let all = attempts.iter().map(|attempt| attempt.record);
-        let full = attempts
+        let mut group = Group {
+            attempts: attempts.to_vec(),
+            max: None,
+        };
+        group.max = MetricDef::MAX.spread(group.full_runs());
+        group
+    }
+
+    fn full_runs(&self) -> impl Iterator<Item = &'a RunRecord> {
+        let full = self
+            .attempts
             .iter()
-            .filter(|attempt| attempt.length.is_none())
-            .map(|attempt| attempt.record);
-        Group {
-            worst: full.clone().max_by(|a, b| max_ms(a).total_cmp(&max_ms(b))),
-            full: Latencies::of(&Vec::from_iter(full)),
-            full_and_short: Latencies::of(&Vec::from_iter(all)),
-        }
+            .filter(|attempt| attempt.length.is_none());
+        full.map(|attempt| attempt.record)
     }
 }
 
-impl Latencies {
-    fn of(runs: &[&RunRecord]) -> Option<Latencies> {
-        Some(Latencies {
-            runs: runs.len(),
-            max: MetricDef::MAX.spread(runs.iter().copied())?,
-            median: MetricDef::MEDIAN.spread(runs.iter().copied()),
-        })
-    }
+/// The worst delay of a configuration.
+struct FarMiss<'a> {
+    delay: Delay<'a>,
+    /// The number of its runs which show that the timeout overloads the node, so that a longer one cures the delay.
+    overloaded_runs: usize,
 }
 
 impl SweepRuns {
     /// Lists the worst delay of each configuration of `variant`, by ascending timeout, unless a longer timeout cures it.
     pub(crate) fn incurable_delays(&self, variant: NodeVariant, limits: &Limits) -> Vec<Delay<'_>> {
-        let bounds = limits.goal().bounds;
-        let Some(&(_, limit_ms)) = bounds.iter().find(|(metric, _)| *metric == MetricDef::MAX)
-        else {
+        let misses = self.far_misses(variant, limits).into_iter();
+        let incurable = misses.filter(|miss| miss.overloaded_runs == 0);
+        incurable.map(|miss| miss.delay).collect()
+    }
+
+    /// Lists the delayed runs that are the only evidence of their overload, here and in simulated time.
+    pub(crate) fn overloads_in_one_run(
+        &self,
+        variant: NodeVariant,
+        limits: &Limits,
+    ) -> Vec<&RunRecord> {
+        let in_simulated_time: Vec<FarMiss<'_>> = (self.simulated.iter())
+            .flat_map(|simulated| simulated.far_misses(variant, limits))
+            .collect();
+        let is_repeated_there = |record: &RunRecord| {
+            in_simulated_time.iter().any(|miss| {
+                miss.overloaded_runs > 0
+                    && miss.delay.record.run.configuration() == record.run.configuration()
+            })
+        };
+
+        let misses = self.far_misses(variant, limits).into_iter();
+        misses
+            .filter(|miss| miss.overloaded_runs == 1)
+            .map(|miss| miss.delay.record)
+            .filter(|record| !is_repeated_there(record))
+            .collect()
+    }
+
+    fn far_misses(&self, variant: NodeVariant, limits: &Limits) -> Vec<FarMiss<'_>> {
+        let Some(limit_ms) = limits.goal().bound(MetricDef::MAX) else {
             return Vec::new();
         };
 
         let mut attempts = self.attempts();
         attempts.retain(|attempt| attempt.variant == variant && is_usable(attempt.record, limits));
 
-        let mut delays = Vec::new();
+        let mut misses = Vec::new();
         for groups in by_series(&attempts) {
             for (index, group) in groups.iter().enumerate() {
-                delays.extend(incurable_delay(group, &groups[index + 1..], limit_ms));
+                misses.extend(far_miss(group, &groups[index + 1..], limit_ms));
             }
         }
-        delays.sort_by_key(|delay| delay.record.batch_timeout_ms());
-        delays
+        misses.sort_by_key(|miss| miss.delay.record.batch_timeout_ms());
+        misses
     }
 }
 
@@ -133,42 +156,31 @@ fn by_series<'a>(attempts: &[Attempt<'a>]) -> Vec<Vec<Group<'a>>> {
     all.into_iter().map(by_timeout).collect()
 }
 
-fn incurable_delay<'a>(
-    group: &Group<'a>,
-    longer: &[Group<'a>],
-    limit_ms: f64,
-) -> Option<Delay<'a>> {
-    let (worst, full) = group.worst.zip(group.full)?;
-    if full.max.max < CLEAR_MISS * limit_ms {
-        return None;
-    }
+fn far_miss<'a>(group: &Group<'a>, longer: &[Group<'a>], limit_ms: f64) -> Option<FarMiss<'a>> {
+    let max = group.max.filter(|max| max.max >= CLEAR_MISS * limit_ms)?;
+    let worst = group
+        .full_runs()
+        .max_by(|a, b| max_ms(a).total_cmp(&max_ms(b)))?;
 
-    let is_systematic = full.max.min >= limit_ms;
-    if is_systematic && longer.iter().any(|other| is_faster(other, group)) {
-        return None;
-    }
-
-    let mut at_longer_timeouts = longer.iter().filter_map(|other| other.full);
-    Some(Delay {
-        record: worst,
-        is_by_chance: !is_systematic || at_longer_timeouts.any(|full| full.max.min < limit_ms),
-    })
-}
-
-/// Returns whether every run of `longer` is faster than the `slow` ones. A single slow run may be chance, unless its
-/// short run was slow too, or its median is higher, which a rare delay does not explain.
-fn is_faster(longer: &Group<'_>, slow: &Group<'_>) -> bool {
-    let (Some(fast), Some(slow_full), Some(slow_all)) =
-        (longer.full_and_short, slow.full, slow.full_and_short)
-    else {
-        return false;
+    let is_systematic = max.min >= limit_ms;
+    let overloaded_runs = if is_systematic {
+        slower_runs(
+            &group.attempts,
+            longer.iter().map(|other| &other.attempts[..]),
+        )
+    } else {
+        0
     };
 
-    let has_lower_max = |slow: Latencies| fast.max.max < slow.max.min;
-    let is_repeated = |slow: Latencies| slow.runs > 1 && has_lower_max(slow);
-    let medians = fast.median.zip(slow_full.median);
-    let has_lower_median = medians.is_some_and(|(fast, slow)| fast.max < slow.min);
-    is_repeated(slow_full) || is_repeated(slow_all) || has_lower_max(slow_full) && has_lower_median
+    let mut at_longer_timeouts = longer.iter().filter_map(|other| other.max);
+    let is_by_chance = !is_systematic || at_longer_timeouts.any(|max| max.min < limit_ms);
+    Some(FarMiss {
+        delay: Delay {
+            record: worst,
+            is_by_chance,
+        },
+        overloaded_runs,
+    })
 }
 
 fn has_longer_timeout(run: &RunSpec, other: &RunSpec) -> bool {
@@ -240,7 +252,20 @@ mod tests {
     fn a_near_miss_and_an_overload_rule_out_nothing() {
         let longer = (340, 700, 1876);
         assert!(delayed_ms(&[(260, 600, 2399), (260, 600, 1900), longer]).is_empty());
-        assert!(delayed_ms(&[(10, 300, 5000), (10, 300, 4000), longer]).is_empty());
+        assert!(delayed_ms(&[(10, 800, 5000), (10, 750, 4000), longer]).is_empty());
         assert!(delayed_ms(&[(10, 2500, 5000), longer]).is_empty());
+    }
+
+    #[test]
+    fn a_high_max_in_every_run_is_no_overload_unless_every_median_is_higher_too() {
+        let longer = (340, 700, 1876);
+        assert_eq!(
+            delayed_ms(&[(10, 300, 5000), (10, 300, 4000), longer]),
+            [10]
+        );
+        assert_eq!(
+            delayed_ms(&[(10, 2500, 5000), (10, 300, 4000), longer]),
+            [10]
+        );
     }
 }

@@ -26,6 +26,8 @@ pub(crate) fn is_too_near(ms: f64, breaking_ms: f64) -> bool {
 /// The timeouts that one failure shows to be unsafe, although their own runs may have been correct.
 pub(super) struct Exclusion<'a> {
     pub failed: &'a RunRecord,
+    /// That run, with the length of the others in its series.
+    run: RunSpec,
     partition_kind: Option<PartitionKind>,
     /// Whether its timeout is shown to break the node, so that others must keep their distance.
     is_breaking: bool,
@@ -44,12 +46,14 @@ impl<'a> Exclusion<'a> {
         let failed = failure.attempt.record;
         let partition_kind = failure.partition_kind();
         let crash = partition_kind.and_then(|_| sweep.crash_without_partitions(failed));
-        let healthy = crash.as_ref().unwrap_or(failed);
+        let usual = sweep.with_usual_length(failed);
+        let healthy = crash.as_ref().unwrap_or(&usual);
         let certain = sweep
             .is_made_certain(healthy)
             .then(|| Some((healthy.run.clone(), sweep.side_of(healthy)?)));
         Some(Exclusion {
             failed,
+            run: usual.run.clone(),
             partition_kind,
             is_breaking: sweep.is_breaking(failure),
             certain: certain.flatten(),
@@ -66,14 +70,15 @@ impl<'a> Exclusion<'a> {
 
     /// Returns whether the failure has a breaking timeout, from which `run` does not keep its distance.
     pub(super) fn is_too_near(&self, run: &RunSpec, sweep: &SweepRuns) -> bool {
-        // At the failed timeout itself, the failure counts among its runs.
+        // At the failed timeout itself, the failure counts among its runs, unless it is that of a control run.
         let timeouts = run.batch_timeout_ms().zip(self.failed.batch_timeout_ms());
         let is_near = timeouts.is_some_and(|(ms, failed_ms)| {
-            ms != failed_ms && is_too_near(ms as f64, failed_ms as f64)
+            (ms != failed_ms || self.run != self.failed.run)
+                && is_too_near(ms as f64, failed_ms as f64)
         });
         self.is_breaking
             && is_near
-            && is_in_series(&self.failed.run, self.partition_kind, run)
+            && is_in_series(&self.run, self.partition_kind, run)
             && !sweep.has_source_values(run)
     }
 }
@@ -84,7 +89,10 @@ impl SweepRuns {
     pub fn breaking_runs(&self, run: &RunSpec) -> Vec<&RunRecord> {
         self.failures()
             .into_iter()
-            .filter(|failure| is_in_series(failure.run(), failure.partition_kind(), run))
+            .filter(|failure| {
+                let failed = self.with_usual_length(failure.attempt.record);
+                is_in_series(&failed.run, failure.partition_kind(), run)
+            })
             .filter(|failure| self.is_breaking(failure))
             .map(|failure| failure.attempt.record)
             .collect()

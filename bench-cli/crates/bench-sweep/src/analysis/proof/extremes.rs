@@ -20,6 +20,7 @@ impl SweepRuns {
     /// Returns how the timeout of `failed` compares with those that work, or `None` if it cannot explain the failure.
     /// It is `Equal` if it lies between them.
     pub(crate) fn side_of(&self, failed: &RunRecord) -> Option<Ordering> {
+        let failed = &*self.with_usual_length(failed);
         let timeout = failed.run.batch_timeout?;
         let is_own = self.has_source_values(&failed.run);
         match Symptom::of(failed) {
@@ -30,21 +31,42 @@ impl SweepRuns {
             _ => return None,
         }
 
-        let correct: Vec<&RunSpec> = self.correct_in_series(&failed.run).collect();
+        let mut correct: Vec<&RunSpec> = self.correct_in_series(&failed.run).collect();
         if let Some(own) = correct.iter().find(|run| self.has_source_values(run)) {
             return (!is_own).then(|| Some(timeout).cmp(&own.batch_timeout));
         }
-        correct
+        // A short run at a longer timeout has few batches, so only an overload makes its success more than luck.
+        if is_own && Symptom::of(failed) == Symptom::Loss {
+            correct.retain(|run| run.batch_timeout < Some(timeout) || !self.is_short_run(run));
+        }
+
+        let sides = correct
             .iter()
-            .map(|run| Some(timeout).cmp(&run.batch_timeout))
-            .filter(|side| side.is_ne())
-            .reduce(|first, second| {
-                if first == second {
-                    first
-                } else {
-                    Ordering::Equal
-                }
-            })
+            .map(|run| Some(timeout).cmp(&run.batch_timeout));
+        let side = (sides.filter(|side| side.is_ne())).reduce(|first, second| {
+            if first == second {
+                first
+            } else {
+                Ordering::Equal
+            }
+        })?;
+        // If the code's own timeout is more extreme, then the code either crashes too, or shows that it was chance.
+        let is_crash_of_own_code =
+            Symptom::of(failed) == Symptom::Crash && self.has_own_timeout_beyond(&failed.run, side);
+        (!is_crash_of_own_code).then_some(side)
+    }
+
+    fn is_short_run(&self, run: &RunSpec) -> bool {
+        let mut attempts = self.attempts().into_iter();
+        attempts.any(|attempt| attempt.length.is_some() && std::ptr::eq(&attempt.record.run, run))
+    }
+
+    fn has_own_timeout_beyond(&self, run: &RunSpec, side: Ordering) -> bool {
+        let mut runs = self
+            .attempts()
+            .into_iter()
+            .map(|attempt| &attempt.record.run);
+        runs.any(|other| self.has_source_values(other) && lies_on_side(other, run, side))
     }
 
     /// Returns the timeout of the control runs for `failed`.
@@ -64,18 +86,21 @@ impl SweepRuns {
     }
 
     /// Lists the control runs that have been made for `failed`.
-    fn extreme_controls(&self, failed: &RunRecord) -> Vec<&RunRecord> {
+    pub(super) fn extreme_controls(&self, failed: &RunRecord) -> Vec<&RunRecord> {
         let at = |timeout: Option<Duration>| -> Vec<&RunRecord> {
             self.controls()
                 .filter(|control| control.run.batch_timeout == timeout)
                 .filter(|control| control.settings().recovery > failed.settings().recovery)
                 .filter(|control| is_variation_of(&control.run, &failed.run))
                 .filter(|control| self.has_new_seed(&control.run))
+                .filter(|control| control.run.seed != failed.run.seed)
                 .collect()
         };
 
         let at_extreme = at(self.extreme_timeout(failed));
-        if at_extreme.is_empty() {
+        // Beside a control run with a new seed stands its twin, which is no more extreme.
+        let has_twin = failed.run.seed.is_some() && self.has_new_seed(&failed.run);
+        if at_extreme.is_empty() && !has_twin {
             // Which timeouts do not build is not stored.
             at(failed.run.batch_timeout)
         } else {

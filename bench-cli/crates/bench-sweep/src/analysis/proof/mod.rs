@@ -10,6 +10,7 @@
 //! |---|---|
 //! | `blame` | whether the node, a tried value or the machine has caused a failure |
 //! | `controls` | what the control runs for a failure show |
+//! | `control_failures` | which crashes and hangs of control runs are failures of their own |
 //! | `extremes` | whether more of a tried timeout makes its failure certain |
 //! | `late_values` | whether the timeout has made values late |
 //! | `overload` | whether a timeout is too short for the node to keep up |
@@ -23,6 +24,7 @@
 mod blame;
 #[cfg(test)]
 mod chance_tests;
+mod control_failures;
 mod controls;
 mod delays;
 pub(crate) mod distance;

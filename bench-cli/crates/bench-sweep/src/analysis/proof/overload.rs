@@ -2,12 +2,17 @@
 //!
 //! A timer that feeds a queue faster than the queue is emptied delays most values, and so raises the median. The max is no
 //! such evidence: a short timeout has more batches, and so meets a rare pause more often.
+//!
+//! | the values are | the node is overloaded if the median of each run is |
+//! |---|---|
+//! | late | higher than at a longer timeout; a search makes sure that it is so in two runs |
+//! | lost | more than twice as high |
 
 use std::time::Duration;
 
 use super::controls::is_variation_of;
 use crate::analysis::SweepRuns;
-use crate::analysis::runs::Purpose;
+use crate::analysis::runs::{Attempt, Purpose};
 use crate::record::RunRecord;
 use crate::spec::RunSpec;
 
@@ -23,6 +28,27 @@ impl SweepRuns {
             return false;
         };
 
+        let (here, longer) = self.here_and_longer(run);
+        // A median near zero is noise, so it counts as no lower than the timeout.
+        let lowest_longer = medians(&longer).min().map(|median| median.max(timeout));
+        (medians(&longest_runs(&here)).min())
+            .zip(lowest_longer)
+            .is_some_and(|(here, longer)| here > FAR_HIGHER * longer)
+    }
+
+    /// Returns whether the runs at the timeout of `run` are slower than those at some longer one.
+    pub(crate) fn is_slower_than_longer_timeout(&self, run: &RunSpec) -> bool {
+        let (mut here, mut longer) = self.here_and_longer(run);
+        here.retain(|attempt| attempt.purpose != Purpose::Control);
+        longer.sort_by_key(|attempt| attempt.record.run.batch_timeout);
+
+        let by_timeout =
+            longer.chunk_by(|a, b| a.record.run.batch_timeout == b.record.run.batch_timeout);
+        slower_runs(&here, by_timeout) > 0
+    }
+
+    /// Returns the attempts in the series of `run` at its timeout, and the correct ones at longer timeouts.
+    fn here_and_longer(&self, run: &RunSpec) -> (Vec<Attempt<'_>>, Vec<Attempt<'_>>) {
         let mut attempts = self.attempts();
         attempts.retain(|attempt| {
             attempt.variant == self.variant
@@ -30,26 +56,46 @@ impl SweepRuns {
                 && !attempt.record.is_late()
                 && is_variation_of(&attempt.record.run, run)
         });
-        let (mut here, mut longer): (Vec<_>, Vec<_>) = attempts
+
+        let (here, mut longer): (Vec<_>, Vec<_>) = attempts
             .into_iter()
             .partition(|attempt| attempt.record.run.batch_timeout == run.batch_timeout);
-
-        // A short run ends before a queue has grown.
-        if here.iter().any(|attempt| attempt.length.is_none()) {
-            here.retain(|attempt| attempt.length.is_none());
-        }
         longer.retain(|attempt| attempt.record.is_ok() && attempt.purpose != Purpose::Control);
-
-        let lowest_here = lowest_median(here.iter().map(|attempt| attempt.record));
-        let lowest_longer = lowest_median(longer.iter().map(|attempt| attempt.record));
-        // A median near zero is noise, so it counts as no lower than the timeout.
-        let lowest_longer = lowest_longer.map(|median| median.max(timeout));
-        lowest_here
-            .zip(lowest_longer)
-            .is_some_and(|(here, longer)| here > FAR_HIGHER * longer)
+        (here, longer)
     }
 }
 
-fn lowest_median<'a>(runs: impl Iterator<Item = &'a RunRecord>) -> Option<Duration> {
-    runs.filter_map(RunRecord::median_of_delivered).min()
+/// Counts the runs of one timeout whose median is higher than in every run at one of the `longer` timeouts. Returns 0
+/// unless all of its longest runs are among them.
+pub(super) fn slower_runs<'a>(
+    here: &[Attempt<'_>],
+    longer: impl Iterator<Item = &'a [Attempt<'a>]>,
+) -> usize {
+    let Some(fastest) = longer.filter_map(|runs| medians(runs).max()).min() else {
+        return 0;
+    };
+
+    if medians(&longest_runs(here)).min() > Some(fastest) {
+        medians(here).filter(|median| *median > fastest).count()
+    } else {
+        0
+    }
+}
+
+/// Keeps the runs with the most operations. A short run, or its control run, ends before a queue has grown.
+fn longest_runs<'a>(attempts: &[Attempt<'a>]) -> Vec<Attempt<'a>> {
+    let operations = |attempt: &Attempt<'_>| match attempt.length {
+        Some(short) => short.operations,
+        None => attempt.record.settings().time_limit,
+    };
+    let most = attempts.iter().map(operations).max();
+
+    let mut longest = attempts.to_vec();
+    longest.retain(|attempt| Some(operations(attempt)) == most);
+    longest
+}
+
+fn medians<'a>(attempts: &'a [Attempt<'_>]) -> impl Iterator<Item = Duration> + 'a {
+    let records = attempts.iter().map(|attempt| attempt.record);
+    records.filter_map(RunRecord::median_of_delivered)
 }

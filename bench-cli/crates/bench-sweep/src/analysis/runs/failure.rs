@@ -4,6 +4,7 @@ use std::collections::HashSet;
 
 use super::{Attempt, PartitionKind, Purpose, SweepRuns};
 use crate::analysis::proof::Blame;
+use crate::record::RunRecord;
 use crate::spec::RunSpec;
 use crate::spec::run::ConfigurationId;
 
@@ -49,7 +50,9 @@ impl Failure<'_> {
 
     /// Returns the partitions that the sweep has added to the run.
     pub(crate) fn partition_kind(&self) -> Option<PartitionKind> {
-        (self.attempt.purpose == Purpose::Partitions).then(|| PartitionKind::of(self.run()))
+        self.attempt
+            .has_added_partitions()
+            .then(|| PartitionKind::of(self.run()))
     }
 
     pub(crate) fn run(&self) -> &RunSpec {
@@ -68,7 +71,8 @@ impl SweepRuns {
     /// Lists the failures, and the runs that have the status `ok` although a node may have hung.
     pub(crate) fn failures_and_hangs(&self) -> Vec<Failure<'_>> {
         let mut attempts = self.attempts();
-        attempts.retain(|attempt| attempt.has_failed_or_hung());
+        let controls = self.failed_controls();
+        attempts.retain(|attempt| attempt.has_failed_or_hung(&controls));
         if attempts.is_empty() {
             return Vec::new();
         }
@@ -112,7 +116,7 @@ impl SweepRuns {
 
     fn chooser(&self, attempt: Attempt<'_>, listed: &HashSet<ConfigurationId>) -> Chooser {
         let run = &attempt.record.run;
-        if attempt.variant != self.variant || attempt.purpose == Purpose::Partitions {
+        if attempt.variant != self.variant || attempt.has_added_partitions() {
             Chooser::Sweep
         } else if attempt.purpose == Purpose::AsWritten || self.has_source_values(run) {
             Chooser::Source
@@ -130,9 +134,17 @@ impl SweepRuns {
 }
 
 impl Attempt<'_> {
-    fn has_failed_or_hung(self) -> bool {
+    /// Returns whether the sweep has added partitions to the run. Only such runs have control runs with faults.
+    pub(crate) fn has_added_partitions(self) -> bool {
+        let has_faults = !self.record.settings().nemesis.faults.is_empty();
+        self.purpose == Purpose::Partitions || self.purpose == Purpose::Control && has_faults
+    }
+
+    fn has_failed_or_hung(self, failed_controls: &[&RunRecord]) -> bool {
         match self.purpose {
-            Purpose::Control => false,
+            Purpose::Control => {
+                (failed_controls.iter()).any(|control| std::ptr::eq(*control, self.record))
+            }
             // A short run that was stopped for its messages has checked nothing.
             _ if self.length.is_some() && self.record.storm().is_some() => false,
             Purpose::Partitions => !self.record.is_ok(),

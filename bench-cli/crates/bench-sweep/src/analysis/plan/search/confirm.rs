@@ -102,6 +102,9 @@ impl<'a> Search<'a> {
             line.points,
             line.failed_ms
         );
+        if let Some(ms) = best.max(next) {
+            self.repeat_single_slow_runs(ms)?;
+        }
         // The last check may have confirmed a patch that is no better than the source's own timeout.
         let may_go_on = may_go_on || best.is_some() && next == self.source_timeout_ms;
         match next {

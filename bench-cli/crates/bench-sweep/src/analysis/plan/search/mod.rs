@@ -3,11 +3,13 @@
 //! | module | job |
 //! |---|---|
 //! | `probes` | makes the short runs |
+//! | `longer_timeout` | finds out whether the node is overloaded, before the search gives up |
 //! | `safe_range` | excludes the timeouts at which the node fails |
 //! | `next_timeout` | chooses the timeout of the next check |
 //! | `confirm` | makes the checks, and decides which of them confirm their timeout |
 
 mod confirm;
+mod longer_timeout;
 mod next_timeout;
 mod probes;
 mod safe_range;

@@ -9,7 +9,6 @@ use crate::analysis::plan::short_runs::{FAR_OFF, ShortRun, max_messages, saves_t
 use crate::analysis::plan::wave::at_timeouts;
 use crate::analysis::plan::{Batch, Halt};
 use crate::analysis::runs::{NodeVariant, Purpose};
-use crate::record::RunRecord;
 use crate::spec::RunSpec;
 
 const MAX_PROBE_WAVES: usize = 3;
@@ -55,10 +54,10 @@ impl<'a> Search<'a> {
             let aimed_ms = self.aim(&line).timeout_ms();
             // Such a wave says little about where the best timeout lies, and so does not count.
             if aimed_ms.is_none()
-                && let Some(ms) = self.beyond_overload(&known)
-                && ms > center
+                && let Some(longer) = self.try_longer_timeout(&known)?
             {
-                next = (ms, WIDE);
+                known.push(longer);
+                next = (longer.timeout_ms(), WIDE);
                 continue;
             }
 
@@ -77,32 +76,6 @@ impl<'a> Search<'a> {
             };
         }
         Ok(known)
-    }
-
-    /// Returns a clearly longer timeout than all of `known`, if the shorter probes are slower than the longest, or fail
-    /// where it does not. The node may then be overloaded.
-    fn beyond_overload(&self, known: &[Sample<'_>]) -> Option<f64> {
-        const CLEARLY_LONGER: f64 = 3.0;
-        /// The medians of two short runs differ by less if the timeout has no effect.
-        const CLEARLY_SLOWER: f64 = 1.1;
-
-        let mut runs: Vec<&RunRecord> = known.iter().map(|sample| sample.record).collect();
-        runs.retain(|run| run.is_result() && !run.is_late());
-        runs.sort_by_key(|run| run.run.batch_timeout);
-        let [shortest, .., longest] = runs[..] else {
-            return None;
-        };
-
-        let medians = shortest
-            .median_of_delivered()
-            .zip(longest.median_of_delivered());
-        let is_slower =
-            medians.is_some_and(|(shorter, longer)| shorter > longer.mul_f64(CLEARLY_SLOWER));
-        let fails_alone = shortest.has_failed() && longest.is_ok();
-        let longer_ms = CLEARLY_LONGER * longest.batch_timeout_ms()? as f64;
-        let is_within_bound = longer_ms <= self.limits.timeout_bound_ms()? as f64;
-        ((is_slower || fails_alone) && is_within_bound && !self.variant.batcher)
-            .then_some(longer_ms)
     }
 
     fn is_worth_a_probe(&self, ms: u64) -> bool {

@@ -5,8 +5,11 @@ use std::time::Duration;
 use super::models::{go_node, measure, normal, with_lost_values};
 use super::rows::Sweep;
 use crate::analysis::conclusions::Grade;
+use crate::analysis::proof::Blame;
+use crate::analysis::runs::Purpose;
 use crate::analysis::{MetricDef, View, conclude};
-use crate::record::RunRecord;
+use crate::examples::failed;
+use crate::record::{RunRecord, Status};
 use crate::spec::RunSpec;
 
 const SEEDS: u64 = 40;
@@ -52,7 +55,7 @@ fn shortest_delayed_ms(sweep: &Sweep) -> Option<u64> {
 }
 
 #[test]
-fn a_rare_delay_is_seldom_taken_for_one_that_a_longer_timeout_cures() {
+fn a_rare_delay_is_not_taken_for_one_that_a_longer_timeout_cures() {
     let mut delayed = 0;
     let mut passed_above = 0;
     for seed in 0..SEEDS {
@@ -66,8 +69,7 @@ fn a_rare_delay_is_seldom_taken_for_one_that_a_longer_timeout_cures() {
 
     println!("{passed_above} of {delayed} sweeps have passed above a delay");
     assert!(delayed >= SEEDS / 2);
-    // Every run at one timeout can be late by chance, and then looks like an overload.
-    assert!(passed_above <= delayed / 10);
+    assert_eq!(passed_above, 0);
 }
 
 #[test]
@@ -113,10 +115,10 @@ fn with_late_values(record: RunRecord) -> RunRecord {
     }
 }
 
-/// Measures a node with a queue that it empties every 200 ms, and that grows throughout a run if the timer is shorter.
-fn queued(run: RunSpec) -> RunRecord {
+/// Measures a node with a queue that it empties every `period_ms`, and that grows throughout a run if the timer is shorter.
+fn queued(run: RunSpec, period_ms: f64) -> RunRecord {
     let ms = run.batch_timeout_ms().unwrap_or(0) as f64;
-    let backlog_ms = (200.0 / ms - 1.0).max(0.0) * run.settings.time_limit.as_millis() as f64;
+    let backlog_ms = (period_ms / ms - 1.0).max(0.0) * run.settings.time_limit.as_millis() as f64;
     let record = measure(run, |ms| (300.0 / ms, 200.0 + ms), 0.003).with(|record| {
         record.stable_mut().p50 += Duration::from_millis(backlog_ms as u64 / 2);
         record.stable_mut().max += Duration::from_millis(backlog_ms as u64);
@@ -128,17 +130,112 @@ fn queued(run: RunSpec) -> RunRecord {
     }
 }
 
+fn grade(sweep: &Sweep) -> Grade {
+    let conclusions = conclude(&sweep.attempts, View::new(&sweep.request.limits));
+    conclusions.answers()[0].outcome.grade()
+}
+
 #[test]
 fn an_overloaded_node_gets_a_longer_timeout() {
-    for own_ms in [10, 25, 50, 75, 100, 125, 150, 175] {
-        let sweep = Sweep::with_timer(own_ms, 1).answer_only().finished(&queued);
-        let conclusions = conclude(&sweep.attempts, View::new(&sweep.request.limits));
-        let answer = &conclusions.answers()[0];
+    for (period_ms, seed) in [(200, 1), (400, 2), (500, 3)] {
+        for own_ms in [
+            10,
+            25,
+            50,
+            100,
+            period_ms / 2,
+            period_ms * 5 / 8,
+            period_ms * 7 / 8,
+        ] {
+            let sweep = Sweep::with_timer(own_ms, seed).answer_only();
+            let sweep = sweep.finished(&|run| queued(run, period_ms as f64));
+            let conclusions = conclude(&sweep.attempts, View::new(&sweep.request.limits));
+            let answer = &conclusions.answers()[0];
 
-        assert_eq!(answer.outcome.grade(), Grade::Passed, "{:#?}", sweep.waves);
-        assert!(sweep.answer_ms() > Some(500), "{own_ms} ms");
-        assert_ne!(answer.current_grade(), Grade::Passed, "{own_ms} ms");
+            let case = format!("{own_ms} ms of {period_ms}: {:#?}", sweep.waves);
+            assert_eq!(answer.outcome.grade(), Grade::Passed, "{case}");
+            assert!(sweep.answer_ms() > Some(period_ms), "{case}");
+            assert_ne!(answer.current_grade(), Grade::Passed, "{case}");
+        }
     }
+}
+
+#[test]
+fn a_high_median_in_one_run_gets_a_second_run_before_it_counts_as_an_overload() {
+    for (slow_runs, expected) in [(1, Grade::Undecided), (2, Grade::Passed)] {
+        let pauses = |run: RunSpec| {
+            let is_whole = run.settings.time_limit.as_secs() >= 20;
+            let is_paused =
+                run.batch_timeout_ms() == Some(50) && is_whole && run.repetition <= slow_runs;
+            let record = measure(run, |ms| (1100.0 / ms, ms / 2.0), 0.003);
+            if is_paused {
+                with_max(record, 9000.0)
+                    .with(|record| record.stable_mut().p50 = Duration::from_secs(2))
+            } else {
+                record
+            }
+        };
+        let sweep = Sweep::with_timer(50, 1).answer_only().finished(&pauses);
+        assert_eq!(grade(&sweep), expected, "{:#?}", sweep.waves);
+    }
+}
+
+#[test]
+fn a_longer_timeout_that_is_only_lucky_does_not_clear_a_slow_node_that_loses_values() {
+    let loses_per_tick = |run: RunSpec| {
+        let has_many_ticks = run.batch_timeout_ms() < Some(400);
+        let record = measure(run, |ms| (300.0 / ms, 600.0 + ms / 10.0), 0.003);
+        if has_many_ticks {
+            with_lost_values(record)
+        } else {
+            record
+        }
+    };
+
+    let sweep = Sweep::with_timer(50, 1)
+        .answer_only()
+        .finished(&loses_per_tick);
+    let attempts = sweep.attempts.attempts();
+    assert!(
+        attempts.iter().any(|attempt| attempt.record.is_ok()),
+        "no longer timeout was tried"
+    );
+    assert_eq!(grade(&sweep), Grade::Failed);
+}
+
+#[test]
+fn a_crash_in_a_control_run_for_a_loss_is_judged_like_any_other() {
+    let sweep_crashing = |crashes: &dyn Fn(u64) -> bool| {
+        let node = |run: RunSpec| {
+            let is_control = run.settings.recovery > Duration::from_secs(10);
+            let is_crash = is_control && crashes(run.batch_timeout_ms().unwrap_or(0));
+            let record = queued(run, 200.0);
+            if is_crash { crashed(record) } else { record }
+        };
+        Sweep::with_timer(50, 1).answer_only().finished(&node)
+    };
+
+    assert_eq!(grade(&sweep_crashing(&|_| false)), Grade::Passed);
+    assert_eq!(grade(&sweep_crashing(&|ms| ms == 50)), Grade::Failed);
+
+    // At a tried timeout, the crash gets control runs of its own, and these do not count in turn.
+    let sweep = sweep_crashing(&|ms| ms < 50);
+    let failures = sweep.attempts.failures();
+    let mut crashes = failures
+        .iter()
+        .filter(|failure| failure.attempt.purpose == Purpose::Control);
+    assert!(crashes.clone().count() > 0, "{:#?}", sweep.waves);
+    assert!(
+        crashes.all(|crash| crash.blame == Blame::Configuration),
+        "{:#?}",
+        sweep.waves
+    );
+}
+
+fn crashed(record: RunRecord) -> RunRecord {
+    let mut crash = failed(0, 1, Status::Crashed);
+    crash.run = record.run;
+    crash
 }
 
 #[test]
