@@ -194,10 +194,11 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
         directory.display()
     );
 
-    if let Some(suspicion) = suspicion.filter(|_| failure.is_none()) {
+    let doubt = suspicion.or_else(|| doubt_of_busy_machine(&confirmations));
+    if let Some(doubt) = doubt.filter(|_| failure.is_none()) {
         out!(
             "\n{}",
-            wrap::wrapped(&format!("undecided: {suspicion}"), output::width())
+            wrap::wrapped(&format!("undecided: {doubt}"), output::width())
         );
         return Ok(ExitCode::from(UNDECIDED));
     }
@@ -230,4 +231,16 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     };
     outln!("\n{verdict}");
     Ok(ExitCode::from(status))
+}
+
+/// Returns why the runs confirm nothing, if only a busy machine keeps them from doing so.
+fn doubt_of_busy_machine(confirmations: &[Confirmation<'_>]) -> Option<String> {
+    let mut open = confirmations
+        .iter()
+        .filter(|confirmation| !confirmation.is_confirmed())
+        .peekable();
+    (open.peek().is_some() && open.all(Confirmation::awaits_idle_machine)).then(|| {
+        "the machine was too busy for these runs to count. Repeat the command when it is idle"
+            .to_owned()
+    })
 }

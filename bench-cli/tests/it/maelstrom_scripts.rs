@@ -313,3 +313,60 @@ fn a_random_latency_needs_a_mean_above_0() {
         assert!(said.contains("give a latency above 0"), "{said}");
     }
 }
+
+/// Makes the fake Maelstrom's log show `arguments`, as the real one does.
+fn logging(arguments: &str) -> String {
+    format!(
+        "\"$M\" \"$@\"; printf 'jepsen.core: Command line:\\nlein run %s\\n' \"{arguments}\" >store/latest/jepsen.log"
+    )
+}
+
+#[test]
+fn a_script_with_its_own_settings_stops_the_sweep_until_it_passes_them_on() {
+    let place = Place::new();
+    install_counting(
+        &place,
+        &logging("test -w broadcast --bin /node --node-count 5"),
+    );
+    let said = ends_with(1, &mut sweep(&place, "wrapper"));
+    assert!(
+        said.contains("--node-count 5 instead of 25") && said.contains("\"$@\""),
+        "{said}"
+    );
+    assert_eq!(runs_made(&place), 1);
+
+    ends_with(1, sweep(&place, "wrapper").arg("--skip-preflight"));
+    assert_eq!(statuses(&place), [Status::RunnerFailed; 2]);
+
+    install(&place, &logging("$* --log-stderr"));
+    ends_with(0, &mut sweep(&place, "wrapper"));
+    assert_eq!(statuses(&place), [Status::Ok; 2]);
+}
+
+#[test]
+fn a_script_that_waits_for_the_terminal_or_hangs_in_silence_does_not_blame_the_node() {
+    // The kernel sends this signal to a process group that reads the terminal from the background.
+    for (commands, flags, cause, runs) in [
+        (
+            "kill -TTIN 0",
+            &[][..],
+            "wants to read from the terminal",
+            1,
+        ),
+        (
+            "sleep 1000",
+            &["--run-timeout", "1s"],
+            "launched no node",
+            2,
+        ),
+    ] {
+        let place = Place::new();
+        install_counting(&place, commands);
+        let said = ends_with(1, sweep(&place, "wrapper").args(flags));
+        assert!(
+            said.contains(cause) && !said.contains("does not work correctly"),
+            "{said}"
+        );
+        assert_eq!(runs_made(&place), runs);
+    }
+}

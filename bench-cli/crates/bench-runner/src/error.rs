@@ -171,8 +171,7 @@ impl RunError {
                 )
             }
             RunError::SetUp { tail, .. } => {
-                let stderr = tail.last_error().unwrap_or_else(|| tail.last_words());
-                format!("{}. It wrote to stderr: {stderr}", self.headline())
+                format!("{}. It wrote to stderr: {}", self.headline(), tail.cause())
             }
             _ => self.to_string(),
         }

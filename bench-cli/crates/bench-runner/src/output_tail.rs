@@ -109,6 +109,11 @@ impl OutputTail {
             .then(|| error_line::find(&self.stderr))?
     }
 
+    /// Returns what stderr says about why the node has ended.
+    pub(crate) fn cause(&self) -> String {
+        self.last_error().unwrap_or_else(|| self.last_words())
+    }
+
     /// Returns the end of stderr on one line: its error, or else as many last lines as a table has room for.
     pub(crate) fn last_words(&self) -> String {
         const MAX_CHARS: usize = 80;

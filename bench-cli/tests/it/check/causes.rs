@@ -100,7 +100,10 @@ fn a_failure_under_maelstrom_has_the_cause_that_test_gives() {
         let _ = fs::remove_dir_all(place.path("out"));
         let flags = "sweep --engine maelstrom --maelstrom ./replay --out out --node-count 3 --batch-timeout 100";
         let mut sweep = place.bench(&flags.split(' ').collect::<Vec<_>>());
+        // A run counts only if its log has the settings of its row.
+        let time_limit = if name == "late-reply" { "9" } else { "3" };
         sweep
+            .args(["--rate", "10", "--latency", "0", "--time-limit", time_limit])
             .args(["--skip-preflight", "--repetitions", "1", "--bin"])
             .arg(common::cat())
             .env("RECORDING", place.path(name));

@@ -55,9 +55,18 @@ impl<'a> Confirmation<'a> {
             .count()
     }
 
-    /// Returns whether there is at least one run, and all runs meet every limit.
+    /// Returns whether all runs meet every limit, and a busy machine has left at least one of them meaningful.
     pub fn is_confirmed(&self) -> bool {
-        !self.runs.is_empty() && self.runs_within_limits() == self.runs.len()
+        self.runs.iter().any(|run| !run.was_overloaded())
+            && self.runs_within_limits() == self.runs.len()
+    }
+
+    /// Returns whether all runs meet every limit, but a busy machine has spoiled each of them.
+    #[doc(hidden)]
+    pub fn awaits_idle_machine(&self) -> bool {
+        !self.runs.is_empty()
+            && self.runs_within_limits() == self.runs.len()
+            && !self.is_confirmed()
     }
 
     /// Returns whether a run failed or exceeded a limit, and the machine cannot be the cause.

@@ -51,8 +51,14 @@ impl Invocation {
             }),
             settings,
             logged_nodes: node_logs::names(folder).len(),
-            ..Invocation::from_log(&start_of_log(&folder.join(maelstrom_log::FILE)))
+            ..Invocation::read_log(folder)
         }
+    }
+
+    /// Reads only what Maelstrom's log in `folder` says.
+    #[doc(hidden)]
+    pub fn read_log(folder: &Path) -> Invocation {
+        Invocation::from_log(&start_of_log(&folder.join(maelstrom_log::FILE)))
     }
 
     /// Reads the words of `maelstrom test` from the text of a run's log.

@@ -111,7 +111,8 @@ impl RunRecord {
     }
 
     /// Returns whether the run was correct, but so late that its latencies and its number of operations mean nothing.
-    pub(crate) fn was_overloaded(&self) -> bool {
+    #[doc(hidden)]
+    pub fn was_overloaded(&self) -> bool {
         let (Some(p99), Some(metrics)) = (self.measured.timer_p99, self.metrics()) else {
             return false;
         };

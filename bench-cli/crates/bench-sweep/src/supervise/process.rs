@@ -12,7 +12,7 @@ use bench_runner::process::capabilities;
 use bench_runner::process::group::ProcessGroup;
 use nix::sys::resource::{UsageWho, getrusage};
 use nix::sys::time::{TimeVal, TimeValLike as _};
-use rustix::process::Signal;
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, waitid};
 use tokio::process::{Child, Command};
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 
@@ -128,12 +128,23 @@ async fn sleep_while_awake(duration: Duration) {
 pub(crate) fn deprioritise(leader: u32) {
     const NICENESS: i32 = 10;
 
-    if let Some(group) = i32::try_from(leader)
-        .ok()
-        .and_then(rustix::process::Pid::from_raw)
-    {
+    if let Some(group) = to_pid(leader) {
         let _ = rustix::process::setpriority_pgrp(Some(group), NICENESS);
     }
+}
+
+/// Returns whether the kernel has stopped the group of `leader`, a child, for using the terminal from the background.
+///
+/// A session of its own would make that fail at once, but would also hide the password that sudo keeps for the terminal.
+pub(crate) fn waits_for_terminal(leader: u32) -> bool {
+    let options = WaitIdOptions::STOPPED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
+    let status = to_pid(leader).and_then(|pid| waitid(WaitId::Pid(pid), options).ok()?);
+    let signal = status.and_then(|status| Signal::from_named_raw(status.stopping_signal()?));
+    matches!(signal, Some(Signal::TTIN | Signal::TTOU))
+}
+
+pub(crate) fn to_pid(id: u32) -> Option<Pid> {
+    Pid::from_raw(i32::try_from(id).ok()?)
 }
 
 /// Returns the CPU time (user and system) of all reaped descendants of this process.
@@ -148,6 +159,8 @@ pub fn children_cpu() -> Duration {
 /// Sends SIGTERM to a group, then SIGKILL after [`GRACE`] or on [`Stop::Now`].
 async fn terminate(group: &ProcessGroup, leader: &mut Child, stop: &mut StopSignal) {
     if stop.current() < Stop::Now && group.signal(Signal::TERM).is_ok() {
+        // A stopped process does not act on the signal until it continues.
+        let _ = group.signal(Signal::CONT);
         tokio::select! {
             () = stop.at_least(Stop::Now) => {}
             _ = timeout(GRACE, wait_until_empty(group, leader)) => {}

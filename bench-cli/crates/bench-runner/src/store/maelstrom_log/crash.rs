@@ -86,7 +86,7 @@ pub enum LaunchFailure {
 pub struct SilentExit {
     pub node: String,
     pub status: i32,
-    /// The last line that it has printed.
+    /// What it has printed about the cause, on one line.
     pub stderr: String,
     /// Whether the run's files show that the other nodes have sent nothing either.
     pub are_all_silent: bool,
@@ -110,8 +110,8 @@ pub fn launch_failure(log: &str, directory: &Path) -> Option<LaunchFailure> {
 /// Recognises a crash before any message. The run's files are in `directory`.
 #[doc(hidden)]
 pub fn silent_exit(log: &str, directory: &Path) -> Option<SilentExit> {
-    let (node, status, rest) = split_crash(without_class(log.rsplit_once(CRASHED)?.1))?;
-    let (stdout, rest) = rest.split_once("And to STDERR:")?;
+    let (node, status, report) = split_crash(without_class(log.rsplit_once(CRASHED)?.1))?;
+    let (stdout, _) = report.split_once("And to STDERR:")?;
     if stdout
         .lines()
         .any(|line| line.trim_start().starts_with('{'))
@@ -126,19 +126,12 @@ pub fn silent_exit(log: &str, directory: &Path) -> Option<SilentExit> {
         Err(_) => node_logs::names(directory) == [node],
     };
 
-    let stored = stderr_of(node, Some(directory)).unwrap_or_default();
-    let texts = [
-        &String::from_utf8_lossy(&stored),
-        rest.split("Full STDERR").next()?,
-    ];
-    let last_line = texts
-        .iter()
-        .find_map(|text| text.lines().rfind(|line| !line.trim().is_empty()));
+    let tail = stderr_of_crashed(node, report, Some(directory));
     Some(SilentExit {
         node: node.to_owned(),
         status,
         are_all_silent,
-        stderr: on_one_line(last_line.unwrap_or("nothing")),
+        stderr: on_one_line(&tail.cause()),
     })
 }
 
@@ -197,6 +190,19 @@ fn stderr_of(node: &str, directory: Option<&Path>) -> Option<Vec<u8>> {
     fs::read(node_logs::path(directory?, node)).ok()
 }
 
+/// Returns the stderr of `node`, whose crash has this `report`. The report has only the last lines, which may lack the
+/// start of a long stack trace, so the node's own log comes first.
+fn stderr_of_crashed(node: &str, report: &str, directory: Option<&Path>) -> OutputTail {
+    let quoted = || {
+        let (_, stderr) = report.split_once("And to STDERR:")?;
+        Some(stderr.split("Full STDERR").next()?.trim().into())
+    };
+    let log = stderr_of(node, directory)
+        .filter(|log| !log.is_empty())
+        .or_else(quoted);
+    OutputTail::from_stderr(&log.unwrap_or_default())
+}
+
 fn node_crash(report: &str, directory: Option<&Path>) -> Option<RunError> {
     let (node, status, rest) = split_crash(report)?;
     // Java reports signal N as 128 + N, and cannot tell it from an exit with that status.
@@ -206,21 +212,7 @@ fn node_crash(report: &str, directory: Option<&Path>) -> Option<RunError> {
         }
         _ => format!("crashed with exit status {status}"),
     };
-    // The report has only the last lines, which may lack the start of a long stack trace.
-    let quoted = || {
-        Some(
-            rest.split_once("And to STDERR:")?
-                .1
-                .split("Full STDERR")
-                .next()?
-                .trim()
-                .into(),
-        )
-    };
-    let log = stderr_of(node, directory)
-        .filter(|log| !log.is_empty())
-        .or_else(quoted);
-    let tail = Box::new(OutputTail::from_stderr(&log.unwrap_or_default()));
+    let tail = Box::new(stderr_of_crashed(node, rest, directory));
     Some(RunError::Node {
         node: node.to_owned(),
         what,

@@ -4,8 +4,10 @@
 
 use std::time::Duration;
 
-use rustix::process::{Pid, getpgid};
+use rustix::process::getpgid;
 use sysinfo::{ProcessRefreshKind, ProcessesToUpdate, System};
+
+use crate::supervise::process::to_pid;
 
 /// By how much the limit on loading exceeds the run's deadline.
 const LOADING_ALLOWANCE: Duration = Duration::from_secs(60);
@@ -64,6 +66,10 @@ impl Deadline {
         }
     }
 
+    pub fn has_launched(&self) -> bool {
+        self.stage == Stage::Launched
+    }
+
     pub fn is_loading(&self) -> bool {
         self.stage == Stage::Loading
     }
@@ -71,7 +77,6 @@ impl Deadline {
 
 /// Returns whether a JVM runs in the process group of `leader`, which may be the user's own script.
 pub(super) fn has_jvm_in_group(leader: u32) -> bool {
-    let to_pid = |id: u32| Pid::from_raw(i32::try_from(id).ok()?);
     let mut system = System::new();
     system.refresh_processes_specifics(ProcessesToUpdate::All, true, ProcessRefreshKind::nothing());
 

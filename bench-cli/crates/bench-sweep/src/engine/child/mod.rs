@@ -6,6 +6,7 @@
 //! | `monitor` | watches the running child: its `phases`, its `heartbeat` and its `deadline` |
 //! | `footprint`, `fixed_resource` | measure its cores and memory, and find a port or a file that two runs could not share |
 //! | `exit_outcome`, `messages`, `lost_replies` | read the files that it leaves |
+//! | `logged_settings` | checks that a user's script has passed the settings on |
 //! | `without_results` | decides who is to blame if it leaves no readable results |
 
 mod arguments;
@@ -14,6 +15,7 @@ mod exit_outcome;
 mod fixed_resource;
 pub(crate) mod footprint;
 mod heartbeat;
+mod logged_settings;
 mod lost_replies;
 mod messages;
 mod monitor;

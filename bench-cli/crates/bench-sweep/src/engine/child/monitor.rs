@@ -17,7 +17,9 @@ use super::phases::PhaseReader;
 use super::{LOG_FILE, current_store, default_deadline, latest_store};
 use crate::engine::{Backend, Engine, EngineResult, Phase, Progress, RunRequest, StopSignal};
 use crate::record::{Outcome, Status};
-use crate::supervise::process::{Exit, TICK, children_cpu, deprioritise, supervise_until};
+use crate::supervise::process::{
+    Exit, TICK, children_cpu, deprioritise, supervise_until, waits_for_terminal,
+};
 
 pub(super) struct Monitor<'a> {
     engine: &'a Engine,
@@ -33,6 +35,7 @@ pub(super) struct Monitor<'a> {
     heartbeat: Heartbeat,
     /// For a run without a deadline: how long its log may stay unchanged before it counts as hung.
     max_silence: Option<Duration>,
+    waits_for_terminal: bool,
 }
 
 impl<'a> Monitor<'a> {
@@ -59,6 +62,7 @@ impl<'a> Monitor<'a> {
             deadline: Deadline::new(request.deadline),
             heartbeat: Heartbeat::new(jepsen_log, Instant::now()),
             max_silence: (!has_deadline).then(|| default_deadline(settings)),
+            waits_for_terminal: false,
         })
     }
 
@@ -116,7 +120,8 @@ impl<'a> Monitor<'a> {
             let directory = &self.request.directory;
             let has_launched = self.last_phase.is_some() || has_node_logs(directory);
             let is_jvm = || is_jvm(self.engine, child, directory);
-            if self.deadline.poll(TICK, has_launched, is_jvm) {
+            self.waits_for_terminal = waits_for_terminal(child);
+            if self.waits_for_terminal || self.deadline.poll(TICK, has_launched, is_jvm) {
                 return true;
             }
         }
@@ -125,9 +130,14 @@ impl<'a> Monitor<'a> {
             .is_some_and(|max| self.heartbeat.silence(Instant::now()) > max)
     }
 
-    /// Returns the result of a run that was killed for taking too long. The result's reason says whether a busy
-    /// machine is the likely cause.
-    pub fn explain_timeout(&self) -> EngineResult {
+    /// Returns the result of a run that was killed, since it would not have ended in time. The result's reason says
+    /// whether a script or a busy machine is the likely cause.
+    pub fn explain_kill(&self) -> EngineResult {
+        if self.waits_for_terminal {
+            let reason = "it wants to read from the terminal, as for a password, which a run in the background cannot. \
+                          If it calls sudo, run sudo -v in this terminal first";
+            return Outcome::failed(Status::RunnerFailed, reason).into();
+        }
         if self.deadline.is_loading() {
             return timeout_on_busy_machine(
                 self.deadline.limit(),
@@ -147,9 +157,13 @@ impl<'a> Monitor<'a> {
             limit.as_secs()
         );
         let files = RunFiles::new(latest_store(&self.request.directory));
+        let mut outcome = Outcome::failed(Status::TimedOut, reason);
+        if self.backend == Backend::Maelstrom && !self.deadline.has_launched() {
+            outcome = outcome.before_start();
+        }
         EngineResult {
             fallback: files.fallback(),
-            ..Outcome::failed(Status::TimedOut, reason).into()
+            ..outcome.into()
         }
     }
 

@@ -18,13 +18,14 @@ use bench_runner::process::orphans;
 use bench_runner::program::PATH_WITHOUT_PYENV;
 use bench_runner::runner::PLAN_FILE;
 use bench_runner::runner::budget::MessageCount;
+use bench_runner::store::invocation::Invocation;
 use bench_runner::store::maelstrom_log;
 use tokio::process::Command;
 
 use super::arguments::{node_arguments, test_arguments};
 use super::exit_outcome::{self, RunFiles};
 use super::monitor::Monitor;
-use super::{DATA_FOLDER, LOG_FILE, latest_store, lost_replies};
+use super::{DATA_FOLDER, LOG_FILE, current_store, latest_store, logged_settings, lost_replies};
 use crate::engine::environment::Environment;
 use crate::engine::locate::Launcher;
 use crate::engine::{
@@ -167,7 +168,7 @@ impl Engine {
 
         match monitor.supervise(command, stop.clone()).await? {
             Exit::Ended(status) => self.read_result(request, status, stop).await,
-            Exit::TimedOut => Ok(monitor.explain_timeout()),
+            Exit::TimedOut => Ok(monitor.explain_kill()),
             Exit::Interrupted => Err(NoResult::Interrupted),
         }
     }
@@ -184,6 +185,11 @@ impl Engine {
         let store = latest_store(directory);
         let files = RunFiles::new(store.clone());
         let output = maelstrom_log::tail(&log)?;
+
+        if let Some(outcome) = self.mismatch_of_script(request) {
+            exit_outcome::prepend_reason(&log, &outcome)?;
+            return Ok(outcome.into());
+        }
 
         let outcome = exit_outcome::classify(status, &files, &output, &run.settings);
         // A batch system that cancels a job may signal the nodes before this process, which looks like a crash.
@@ -230,6 +236,21 @@ impl Engine {
             .with_traffic(figures.traffic)
             .with_causes(causes)
             .with_message_count(MessageCount::read(directory)))
+    }
+
+    /// Returns the outcome of a run that a user's script has made with other settings, whatever its results are.
+    fn mismatch_of_script(
+        &self,
+        RunRequest { run, directory, .. }: &RunRequest,
+    ) -> Option<Outcome> {
+        if self.backend(run) != Backend::Maelstrom || !jvm::is_users_script(&self.launcher) {
+            return None;
+        }
+
+        let stores = [latest_store(directory), current_store(directory)];
+        (stores.iter()).find_map(|store| {
+            logged_settings::mismatch(&Invocation::read_log(store), &run.settings)
+        })
     }
 
     /// Attributes a failed run to Maelstrom if Maelstrom lost the nodes' replies.

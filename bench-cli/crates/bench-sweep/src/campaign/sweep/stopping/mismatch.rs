@@ -9,8 +9,9 @@ use std::fmt;
 use bench_runner::options::engine::EngineKind;
 
 use crate::analysis::{MetricDef, SweepRuns};
-use crate::record::RunRecord;
+use crate::record::{MaybeMissing as _, RunRecord};
 use crate::spec::{Limits, RunSpec};
+use crate::stats::median::Spread;
 
 /// Maelstrom confirms nothing if its msgs/op differ from the simulated ones by more than this factor.
 const MAX_RATIO: f64 = 2.0;
@@ -20,8 +21,34 @@ const MAX_RATIO: f64 = 2.0;
 pub(crate) struct Mismatch {
     /// A run of Maelstrom.
     pub example: RunRecord,
-    under_maelstrom: f64,
-    simulated: f64,
+    under_maelstrom: Count,
+    simulated: Count,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Count {
+    msgs_per_op: f64,
+    /// `None` if the results do not say.
+    operations: Option<f64>,
+}
+
+impl Count {
+    fn median(runs: &[&RunRecord]) -> Option<Count> {
+        let operations = (runs.iter()).filter_map(|run| run.metrics()?.operations.known());
+        Some(Count {
+            msgs_per_op: MetricDef::MSGS_PER_OP.spread(runs.iter().copied())?.median,
+            operations: Spread::of(operations.map(|count| count as f64))
+                .map(|spread| spread.median),
+        })
+    }
+
+    /// A timer sends as many messages however few operations a slow machine makes, so only those beyond that count.
+    fn is_far_from(self, simulated: Count) -> bool {
+        let operations = self.operations.zip(simulated.operations);
+        let share = operations.map_or(1.0, |(made, usual)| (made / usual).min(1.0));
+        self.msgs_per_op * share > MAX_RATIO * simulated.msgs_per_op
+            || self.msgs_per_op * MAX_RATIO < simulated.msgs_per_op
+    }
 }
 
 impl Mismatch {
@@ -42,9 +69,11 @@ impl Mismatch {
         records: impl Iterator<Item = &'a RunRecord> + Clone,
         limits: &[Limits],
     ) -> Option<Mismatch> {
-        // A busy machine makes a node resend, so a late run counts only if it could confirm its timeout.
+        // A busy machine makes a node resend, so a late run counts only if it could confirm its timeout. An overloaded
+        // run cannot, and its few operations raise its msgs/op.
         let counts = |record: &RunRecord| {
-            !record.is_late() || limits.iter().any(|limits| limits.are_met_by(record))
+            let meets_limits = limits.iter().any(|limits| limits.are_met_by(record));
+            !record.is_late() || meets_limits && !record.was_overloaded()
         };
         let records = records.filter(|record| {
             record.is_ok() && record.run.batch_timeout.is_some() && counts(record)
@@ -60,12 +89,10 @@ impl Mismatch {
         }
 
         for record in records.filter(|record| record.run.engine == EngineKind::Maelstrom) {
-            let medians = [EngineKind::Maelstrom, EngineKind::Simulated].map(|engine| {
-                let runs = groups.get(&key(&record.run, engine))?;
-                Some(MetricDef::MSGS_PER_OP.spread(runs.iter().copied())?.median)
-            });
-            if let [Some(under_maelstrom), Some(simulated)] = medians
-                && are_far_apart(under_maelstrom, simulated)
+            let counts = [EngineKind::Maelstrom, EngineKind::Simulated]
+                .map(|engine| Count::median(groups.get(&key(&record.run, engine))?));
+            if let [Some(under_maelstrom), Some(simulated)] = counts
+                && under_maelstrom.is_far_from(simulated)
             {
                 return Some(Mismatch {
                     example: record.clone(),
@@ -79,8 +106,8 @@ impl Mismatch {
 
     /// Returns whether `later`, another run of Maelstrom with the same values, agrees with simulated time.
     pub fn is_gone_in(&self, later: &RunRecord) -> bool {
-        let messages = later.msgs_per_op().filter(|_| later.is_ok());
-        messages.is_some_and(|messages| !are_far_apart(messages, self.simulated))
+        later.is_ok()
+            && Count::median(&[later]).is_some_and(|count| !count.is_far_from(self.simulated))
     }
 }
 
@@ -90,18 +117,16 @@ impl fmt::Display for Mismatch {
             f,
             "at {} ms, Maelstrom has measured {:.2} msgs/op, but simulated time {:.2}",
             self.example.batch_timeout_ms().unwrap_or(0),
-            self.under_maelstrom,
-            self.simulated
+            self.under_maelstrom.msgs_per_op,
+            self.simulated.msgs_per_op
         )
     }
 }
 
-fn are_far_apart(first: f64, second: f64) -> bool {
-    first.max(second) > MAX_RATIO * first.min(second)
-}
-
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
     use crate::examples::with_max;
 
@@ -118,6 +143,36 @@ mod tests {
             })
         });
         Mismatch::among(records.iter(), &Limits::CHALLENGES).map(|mismatch| mismatch.to_string())
+    }
+
+    #[test]
+    fn a_run_that_a_busy_machine_has_spoiled_accuses_no_script() {
+        let mismatch_after = |lateness_ms| {
+            let simulated = with_max(200, 1, 500).with(|record| {
+                record.run.engine = EngineKind::Simulated;
+                record.metrics_mut().msgs_per_op = Some(1.0);
+            });
+            let late = simulated.clone().with(|record| {
+                record.run.engine = EngineKind::Maelstrom;
+                record.measured.late = Some(true);
+                record.measured.timer_p99 = Some(Duration::from_millis(lateness_ms));
+                record.metrics_mut().msgs_per_op = Some(3.0);
+            });
+            Mismatch::among([simulated, late].iter(), &Limits::CHALLENGES).is_some()
+        };
+        assert!(mismatch_after(30));
+        assert!(!mismatch_after(150));
+    }
+
+    #[test]
+    fn few_operations_explain_more_messages_for_each_but_no_more_in_all() {
+        let count = |msgs_per_op, operations| Count {
+            msgs_per_op,
+            operations: Some(operations),
+        };
+        assert!(!count(3.0, 100.0).is_far_from(count(1.0, 300.0)));
+        assert!(count(7.0, 100.0).is_far_from(count(1.0, 300.0)));
+        assert!(!count(1.0, 100.0).is_far_from(count(1.0, 300.0)));
     }
 
     #[test]

@@ -160,7 +160,8 @@ impl<'r> Pair<'r> {
         let others: Vec<&Parameter> = varying(spec).filter(|axis| *axis != parameter).collect();
         let mut groups: Vec<Vec<&RunRecord>> = Vec::new();
         for record in records {
-            if !record.is_ok() || record.run.engine != EngineKind::Maelstrom {
+            let is_usable = record.is_ok() && !record.was_overloaded();
+            if !is_usable || record.run.engine != EngineKind::Maelstrom {
                 continue;
             }
             let group = groups.iter_mut().find(|group| {

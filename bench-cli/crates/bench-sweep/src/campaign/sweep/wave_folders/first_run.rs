@@ -30,6 +30,7 @@ pub(super) struct FirstRun {
     unfinished: Option<StartCheck>,
     /// Whether the set-up had given a result before this wave. It is read at the first failure.
     had_worked: OnceCell<bool>,
+    has_hung: bool,
     /// Whether a run has shown if the set-up works.
     pub is_decided: bool,
 }
@@ -41,6 +42,7 @@ impl FirstRun {
             directory: directory.to_owned(),
             unfinished,
             had_worked: OnceCell::new(),
+            has_hung: false,
             is_decided: false,
         }
     }
@@ -53,6 +55,7 @@ impl FirstRun {
         options: &Options,
     ) -> anyhow::Result<Outcome> {
         let outcome = match self.exit_only_behind_script(job, &outcome) {
+            None if self.hangs_before_any_node(&outcome) => self.blame_script_for_hang(&outcome),
             None => outcome,
             Some(exit) if exit.are_all_silent => blame_script(&exit),
             // Another node may have worked, so the crash counts, and the next one gets the same words.
@@ -105,6 +108,28 @@ impl FirstRun {
         probe::probe(&job.node, &names).is_ok().then_some(exit)
     }
 
+    /// Returns whether a user's script that has never worked was killed without any sign of a node.
+    fn hangs_before_any_node(&self, outcome: &Outcome) -> bool {
+        outcome.status() == Status::TimedOut
+            && outcome.is_before_start()
+            && jvm::is_users_script(&self.launcher)
+            && !self.had_worked()
+    }
+
+    /// A script may be slow only at its first start, so it takes a second hang to end the sweep.
+    fn blame_script_for_hang(&mut self, killed: &Outcome) -> Outcome {
+        let reason = format!(
+            "it printed nothing, launched no node, and was {}",
+            killed.reason()
+        );
+        let outcome = Outcome::failed(Status::RunnerFailed, reason);
+        if std::mem::replace(&mut self.has_hung, true) {
+            outcome
+        } else {
+            outcome.transient()
+        }
+    }
+
     fn had_worked(&self) -> bool {
         *self.had_worked.get_or_init(|| self.has_worked())
     }
@@ -139,9 +164,10 @@ fn blame_script(
         ..
     }: &SilentExit,
 ) -> Outcome {
+    let stderr = stderr.trim_end_matches('.');
     let reason = format!(
         "{node} exited with {status} before any node had sent a message, and printed: {stderr}. The node does start \
-         outside the script, so its interpreter, its libraries or its files are missing where Maelstrom runs"
+         outside the script, so compare its variables, arguments, interpreter, libraries and files where Maelstrom runs"
     );
     Outcome::failed(Status::RunnerFailed, reason)
 }
