@@ -360,6 +360,18 @@ impl Source {
             .collect()
     }
 
+    /// Returns the name of the first constant that is named like `parameter`, and the `--vary` that selects it.
+    #[doc(hidden)]
+    pub fn namesake(&self, parameter: &str) -> Option<(String, Vary)> {
+        let namesakes = self.namesakes(parameter);
+        let name = namesakes.first()?.name.clone()?;
+        let mut vary = self.vary(&Varied::new(parameter, namesakes[0], None));
+        if namesakes.len() == 1 {
+            vary.place = Place::Name(name.clone());
+        }
+        Some((name, vary))
+    }
+
     /// Varies the constant that is named like `parameter`, in any letter case.
     pub fn vary_namesake(&mut self, parameter: &str) -> anyhow::Result<()> {
         let named = self.namesakes(parameter);

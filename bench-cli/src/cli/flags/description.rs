@@ -228,6 +228,7 @@ impl DescriptionArgs {
     pub(crate) fn about_source<'a>(&'a self, build: &BuildArgs) -> source::Given<'a> {
         source::Given {
             vary: &self.node.program.source.vary,
+            parameters: &self.parameters,
             challenges: self.challenges(),
             has_command: build.command.is_some(),
             is_resumed: false,

@@ -11,3 +11,4 @@ pub mod resolve;
 pub mod resumed;
 pub mod runs;
 pub(super) mod source;
+mod taken_names;

@@ -186,7 +186,7 @@ impl Resolver<'_> {
             }
         }
 
-        self.resumed.announce(&inheritance);
+        self.resumed.announce(inheritance);
     }
 
     fn choose_engine(

@@ -26,6 +26,8 @@ pub(crate) struct Resumed {
     challenge: Option<String>,
     /// Whether the screen says what the command takes from the sweep.
     pub is_announced: bool,
+    /// Whether the stored plan gives the command's lists fewer runs than the stored `--runs`, which is then not named.
+    pub withholds_runs: bool,
 }
 
 impl Resumed {
@@ -94,7 +96,21 @@ impl Resumed {
         }
     }
 
-    pub(super) fn announce(&self, inheritance: &Inheritance) {
+    pub(super) fn announce(&self, mut inheritance: Inheritance) {
+        if self.withholds_runs {
+            inheritance.split_off("--runs");
+        }
+        self.print(&inheritance);
+    }
+
+    /// Names a withheld `--runs` after all, for a command that does not go on with the stored plan.
+    pub(crate) fn announce_withheld_runs(&self, mut inheritance: Inheritance) {
+        if self.withholds_runs {
+            self.print(&inheritance.split_off("--runs"));
+        }
+    }
+
+    fn print(&self, inheritance: &Inheritance) {
         if self.is_announced {
             for line in inheritance.lines(&self.folder) {
                 errln!("{line}");

@@ -23,6 +23,7 @@ use bench_sweep::spec::{Parameter, SweepSpec};
 use bench_sweep::store::versions::History;
 
 use super::limits::LimitArgs;
+use super::taken_names;
 use crate::cli::output::{invocation, provisional};
 
 /// How a command prepares its node.
@@ -40,6 +41,8 @@ pub(crate) struct Mode {
 /// What the command line says about the source, beyond the description.
 pub(crate) struct Given<'a> {
     pub vary: &'a [Vary],
+    /// The lists of `--param`.
+    pub parameters: &'a [(String, ValueList)],
     /// The sweep measures the program of the last one.
     pub challenges: &'a [String],
     pub has_command: bool,
@@ -106,6 +109,7 @@ pub(crate) fn prepare(
     file.node
         .env
         .retain(|variable| variable.name() != SOURCE_VARIABLE);
+    taken_names::check(file, given.parameters, given.vary, source.as_ref())?;
     let mut lacked_timeout = restore_timeouts(file, build, given);
 
     if let Some(chosen) = source.as_ref().and_then(Source::chosen) {
@@ -339,9 +343,7 @@ fn match_parameters(
         .keys()
         .filter(|name| matches!(Parameter::named(name), Ok(Parameter::User(_))))
     {
-        let is_passed = node.args.iter().any(|args| args.uses(name))
-            || node.env.iter().any(|variable| variable.uses(name));
-        if !is_passed && !source.varies(name) {
+        if !node.uses(name) && !source.varies(name) {
             source.vary_namesake(name)?;
         }
     }

@@ -7,6 +7,7 @@ use bench_harness::plural::count;
 use bench_runner::errln;
 use bench_sweep::analysis::grid_plan::{GridCommand, GridPlan, PlanChange};
 use bench_sweep::campaign::sweep::{self, Existing, Options};
+use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Grid, MAX_RUNS, RunSpec, SweepSpec, command};
 use bench_sweep::store::shrink::{
     DroppedTimeouts, is_selection, may_cancel, note_list, store_smaller_plan,
@@ -39,14 +40,29 @@ pub(super) fn update(
     };
 
     let command = grid_command(args, extended(&stored, spec)?, directory)?;
-    let change = plan.after(&command, &folder::records_in(directory)?)?;
+    let rows = folder::records_in(directory)?;
+    let change = plan.after(&command, &rows)?;
     if args.description.has_timeouts() && !args.dry_run {
         note_list(directory, spec)?;
     }
     if !change.cancelled.is_empty() {
-        cancel(args, &plan, &change, directory)?;
+        cancel(args, &plan, &change, &rows, directory)?;
     }
     Ok(Some(change))
+}
+
+/// Returns whether the plan in `directory` gives the typed lists fewer runs than the stored `--runs`.
+pub(super) fn withholds_runs(args: &SweepArgs, directory: &Path) -> anyhow::Result<bool> {
+    let Some(stored) = folder::spec_in(directory)? else {
+        return Ok(false);
+    };
+    let Some(plan) = SweepFolder::open(directory).partial_plan(&stored)? else {
+        return Ok(false);
+    };
+    let flags = args
+        .description
+        .flags(&args.settings, &args.limits, &args.build)?;
+    Ok(flags.file.sample.is_none() && plan.withholds_default_runs(&flags.file.parameters))
 }
 
 /// Reads the sweep whose plan the command changes. Shards share a fixed plan, and `tune` may have left a huge grid.
@@ -95,6 +111,7 @@ fn cancel(
     args: &SweepArgs,
     earlier: &GridPlan,
     change: &PlanChange,
+    rows: &[RunRecord],
     directory: &Path,
 ) -> anyhow::Result<()> {
     let runs = count(change.cancelled.len(), "planned run");
@@ -103,11 +120,19 @@ fn cancel(
         return Ok(());
     }
 
-    let mut commands = String::new();
+    let whole = change.plan.whole();
+    // An earlier request would in turn cancel what is missing by then, unless the sweep is finished first.
+    let is_unfinished = !change.plan.pending(rows)?.is_empty();
+    let mut commands =
+        Vec::from_iter(is_unfinished.then(|| command::resume(Some(whole), directory)));
     for request in restoring_requests(earlier, change)? {
-        let command = command::asking_for(&request, change.plan.whole(), directory);
-        commands += &format!("\n  {}", invocation::as_typed(&command, None));
+        commands.push(command::asking_for(&request, whole, directory));
     }
+    let commands: String = commands
+        .iter()
+        .map(|command| format!("\n  {}", invocation::as_typed(command, None)))
+        .collect();
+
     store_smaller_plan(directory, &change.plan)?;
     errln!(
         "Cancelled {runs} that this command no longer asks for. The finished runs stay. To make the others after all:{commands}"
@@ -118,13 +143,18 @@ fn cancel(
 /// Returns the requests of the `earlier` plan that have lost runs.
 fn restoring_requests(earlier: &GridPlan, change: &PlanChange) -> anyhow::Result<Vec<Grid>> {
     let whole = earlier.whole();
-    // A sample cannot be listed, but it can be drawn again.
-    if earlier.is_sampled() || change.plan.is_sampled() {
-        let configurations = whole.run_count() / whole.grid.repetitions as usize;
-        return Ok(vec![Grid {
-            sample: u32::try_from(configurations).ok(),
-            ..whole.grid.clone()
-        }]);
+    let is_sampled = earlier.is_sampled() || change.plan.is_sampled();
+    // A sample that takes every configuration of a request replaces the stored one.
+    let with_sample = |request: SweepSpec| {
+        let configurations = request.run_count() / request.grid.repetitions as usize;
+        Grid {
+            sample: u32::try_from(configurations).ok().filter(|_| is_sampled),
+            ..request.grid
+        }
+    };
+    // One sample can be drawn again, which takes fewer commands than a list of its parts.
+    if is_sampled && earlier.is_whole_grid() {
+        return Ok(vec![with_sample(whole.clone())]);
     }
 
     let cancelled: HashSet<RunSpec> = change.cancelled.iter().map(RunSpec::identity).collect();
@@ -139,7 +169,7 @@ fn restoring_requests(earlier: &GridPlan, change: &PlanChange) -> anyhow::Result
             .iter()
             .any(|run| cancelled.contains(&run.identity()))
         {
-            requests.push(request.grid);
+            requests.push(with_sample(request));
         }
     }
     Ok(requests)

@@ -119,6 +119,8 @@ impl OutputFolder {
         if let (Some(dropped), Some(defaults)) = (dropped, &mut resumed.defaults) {
             dropped.remove_from_defaults(defaults);
         }
+        resumed.withholds_runs =
+            resumed.defaults.is_some() && grid_plan::withholds_runs(args, &self.directory)?;
         Ok(resumed)
     }
 
@@ -173,6 +175,9 @@ impl LocalSweep {
         let commands = output.commands(args, &spec, &inheritance);
         options.shard = output.shard;
         let plan_change = grid_plan::update(args, dropped.as_ref(), &spec, &options)?;
+        if plan_change.is_none() {
+            resumed.announce_withheld_runs(inheritance);
+        }
 
         let (version, earlier) = read_versions(args, &spec, &options, &output).unzip();
         Ok(LocalSweep {

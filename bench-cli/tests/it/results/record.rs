@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::truth::{CORRECT, FLAGS, NEVER_RESENDS, answer, status, status_and_screen};
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, fixtures, records};
+use crate::common::{Place, fixtures, records, stderr};
 
 const RECORD: [&str; 3] = ["sweep.toml", "sweep.csv", "all-runs.csv"];
 
@@ -246,6 +246,40 @@ fn assert_resumes_unchanged(place: &Place, record: &[String; 3]) {
     assert_eq!(read_record(place, "out"), *record);
     let copy = assert_copy_agrees(place, "out");
     assert_copy_resumes(place, "out", &copy);
+}
+
+/// The sweep has 200, 400 and 800 ms with one run, and then 600 ms with five, of which two are missing.
+#[test]
+fn the_plan_of_b8d9cf7a_is_read_as_it_is_and_resumes_and_a_list_gets_its_runs() {
+    let place = &unpack("plan-b8d9cf7a.tar.gz");
+    let record = read_record(place, "out");
+    let gate = "plot out --fail-if msgs_per_op>100";
+    let (gate_status, screen) = status_and_screen(place, gate);
+    assert!(
+        gate_status == 4 && screen.contains("6 of 8 runs"),
+        "{screen}"
+    );
+    assert_eq!(read_record(place, "out"), record);
+
+    for (list, rows, names_runs) in [
+        ("", 8, true),
+        ("--batch-timeout 200,400,600,800", 20, true),
+        ("--batch-timeout 900 --runs 6", 26, false),
+        ("--batch-timeout 200,400", 26, false),
+    ] {
+        let mut sweep = place.bench(&["sweep", "--out", "out", "--no-plots"]);
+        let output = sweep.args(list.split_whitespace()).output().unwrap();
+        let screen = stderr(&output);
+        assert!(output.status.success(), "{screen}");
+        assert_eq!(records(&place.path("out")).len(), rows, "{list}");
+        let inherited = screen.lines().find(|line| line.starts_with("From "));
+        assert_eq!(
+            inherited.unwrap().contains("--runs"),
+            names_runs,
+            "{screen}"
+        );
+    }
+    assert_eq!(status(place, gate), 0);
 }
 
 #[test]

@@ -39,5 +39,6 @@ mod simulated_time;
 #[cfg(linux)]
 mod slurm;
 mod stored_description;
+mod taken_names;
 mod thresholds;
 mod usage;

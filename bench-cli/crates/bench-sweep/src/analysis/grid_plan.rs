@@ -3,7 +3,10 @@
 //! Each command asks for a rectangle of values and repetitions, and the plan is the union of these *requests*. The grid
 //! of `sweep.toml` is the smallest rectangle around all of them, so it can have runs that nobody wants.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
+
+use bench_runner::options::list::Choice;
+use bench_runner::options::value_list::ValueList;
 
 use super::runs::RunCount;
 use crate::record::RunRecord;
@@ -20,6 +23,8 @@ pub struct GridPlan {
     whole: SweepSpec,
     /// The number of runs of each configuration that is asked for.
     runs: HashMap<ConfigurationId, u32>,
+    /// The request of the last command that had one, as long as any of its values is left. All its runs are planned.
+    last_request: Option<Grid>,
     /// The last `--runs` that the user has typed.
     pub(crate) typed_runs: u32,
     /// The `--sample` of the last command. That of `whole` has grown to include the samples of all commands.
@@ -74,11 +79,12 @@ impl GridPlan {
         GridPlan::from_requests(spec, std::slice::from_ref(&spec.grid))
     }
 
-    /// Plans the union of `requests`, as far as they lie in the grid of `whole`.
+    /// Plans the union of `requests`, as far as they lie in the grid of `whole`. The latest request comes last.
     pub(crate) fn from_requests(whole: &SweepSpec, requests: &[Grid]) -> anyhow::Result<GridPlan> {
         let mut plan = GridPlan {
             whole: whole.clone(),
             runs: HashMap::new(),
+            last_request: requests.last().cloned(),
             typed_runs: whole.grid.repetitions,
             sample: whole.grid.sample,
         };
@@ -113,20 +119,10 @@ impl GridPlan {
             plan.cancel(command, &pending);
         }
 
-        let asked = match listed {
-            Some(listed) => plan.known_configurations(listed, command.has_typed_runs, rows)?,
-            None => spec.configurations_in(&spec.grid)?,
+        let wanted_runs = match listed.filter(|listed| self.is_repeated_by(listed)) {
+            Some(listed) => plan.enter_again(listed, command, rows)?,
+            None => plan.enter_request(command)?,
         };
-        let mut wanted_runs = HashMap::new();
-        for run in &asked {
-            // The `--runs` that was typed for other configurations is not meant for one that is planned.
-            let runs = match plan.runs.get(&run.configuration()) {
-                Some(&planned) if !command.sets_runs() => planned,
-                _ => spec.grid.repetitions,
-            };
-            plan.raise(run, runs);
-            wanted_runs.insert(run.configuration(), runs);
-        }
 
         let mut wanted = plan.whole.runs()?;
         // A row of a cancelled configuration may have to be repeated.
@@ -144,6 +140,28 @@ impl GridPlan {
             wanted,
             cancelled,
         })
+    }
+
+    /// Returns whether a command with these typed `lists` and no `--runs` leaves a configuration of its own with fewer
+    /// runs than [`GridPlan::default_runs`], and adds that many to none. Invalid lists are reported elsewhere.
+    pub fn withholds_default_runs(&self, lists: &BTreeMap<String, ValueList>) -> bool {
+        let default_runs = self.default_runs();
+        let mut spec = self.whole.clone();
+        spec.grid.repetitions = default_runs;
+        spec.grid.sample = self.sample;
+        let are_valid = (lists.iter()).all(|(name, list)| spec.grid.give(name, &list.0).is_ok());
+        let command = GridCommand {
+            listed: Some(lists.keys().cloned().collect()),
+            ..GridCommand::whole(spec)
+        };
+        let (true, Ok(change)) = (are_valid && !lists.is_empty(), self.after(&command, &[])) else {
+            return false;
+        };
+
+        let planned = |plan: &GridPlan, run: &RunSpec| plan.planned_runs(run).unwrap_or(0);
+        let has_fewer = |run: &RunSpec| planned(&change.plan, run) < default_runs;
+        let gains_them = |run: &RunSpec| !has_fewer(run) && planned(self, run) < default_runs;
+        change.wanted.iter().any(has_fewer) && !change.wanted.iter().any(gains_them)
     }
 
     pub fn whole(&self) -> &SweepSpec {
@@ -170,15 +188,22 @@ impl GridPlan {
 
     /// Returns the `--runs` of a command that has none: the last that was typed, or more if every configuration has more.
     pub(crate) fn default_runs(&self) -> u32 {
-        let fewest = self.runs.values().copied().min().unwrap_or(0);
-        self.typed_runs.max(fewest)
+        self.typed_runs.max(self.fewest_runs())
+    }
+
+    fn fewest_runs(&self) -> u32 {
+        self.runs.values().copied().min().unwrap_or(0)
+    }
+
+    fn planned_runs(&self, run: &RunSpec) -> Option<u32> {
+        self.runs.get(&run.configuration()).copied()
     }
 
     pub fn is_sampled(&self) -> bool {
         self.sample.is_some()
     }
 
-    pub(crate) fn is_whole_grid(&self) -> bool {
+    pub fn is_whole_grid(&self) -> bool {
         let planned: usize = self.runs.values().map(|&runs| runs as usize).sum();
         planned == self.whole.run_count()
     }
@@ -207,6 +232,97 @@ impl GridPlan {
         }
         requests.sort_by_key(|request| request.repetitions);
         Ok(requests)
+    }
+
+    /// Like [`GridPlan::requests`], but ends with the last request, as [`GridPlan::from_requests`] expects. A sample
+    /// is no rectangle, and so is left out.
+    pub(crate) fn requests_to_store(&self) -> anyhow::Result<Vec<Grid>> {
+        let mut requests = self.requests()?;
+        if let Some(last) = &self.last_request
+            && last.sample.is_none()
+        {
+            requests.retain(|request| request != last);
+            requests.push(last.clone());
+        }
+        Ok(requests)
+    }
+
+    /// Returns whether a command that types the stored values of the `listed` parameters repeats what was asked for.
+    fn is_repeated_by(&self, listed: &[String]) -> bool {
+        let last = self.last_request.as_ref().unwrap_or(&self.whole.grid);
+        let lists_more = |(parameter, values): &(Parameter, Vec<Choice>)| {
+            listed.iter().any(|name| name == parameter.name())
+                && values.len() > last.values(parameter).len()
+        };
+        // A sample has its gaps by design.
+        self.is_sampled() || !self.whole.grid.axes.iter().any(lists_more)
+    }
+
+    /// Enters a command that lists nothing beyond the last request, and returns the runs that it wants of each
+    /// configuration. Without `--runs`, the planned ones keep their number.
+    fn enter_again(
+        &mut self,
+        listed: &[String],
+        command: &GridCommand,
+        rows: &[RunRecord],
+    ) -> anyhow::Result<HashMap<ConfigurationId, u32>> {
+        let runs = command.spec.grid.repetitions;
+        let asked = self.known_configurations(listed, command.has_typed_runs, rows)?;
+        if command.has_typed_runs
+            && let Some(last) = &mut self.last_request
+        {
+            last.repetitions = runs;
+        }
+        Ok(self.enter(&asked, command, 0))
+    }
+
+    /// Enters the rectangle of a command, and returns the runs that it wants of each configuration.
+    fn enter_request(
+        &mut self,
+        command: &GridCommand,
+    ) -> anyhow::Result<HashMap<ConfigurationId, u32>> {
+        let mut request = command.spec.grid.clone();
+        let asked = command.spec.configurations_in(&request)?;
+        if !command.sets_runs() {
+            request.repetitions = self.runs_of_list(&asked).min(request.repetitions);
+        }
+
+        let wanted_runs = self.enter(&asked, command, request.repetitions);
+        self.last_request = Some(request);
+        Ok(wanted_runs)
+    }
+
+    /// Returns the runs that a list without `--runs` gives to those of the `asked` configurations that are planned:
+    /// the number of the last request. That number is not meant for a list of earlier configurations alone.
+    fn runs_of_list(&self, asked: &[RunSpec]) -> u32 {
+        let Some(last) = &self.last_request else {
+            return self.default_runs();
+        };
+        let runs = last.repetitions.max(self.fewest_runs());
+        let earlier_runs = |run| self.planned_runs(run).filter(|_| !includes(last, run));
+        // `None` is less than any number.
+        let fewest = asked.iter().map(earlier_runs).min().flatten();
+        fewest.map_or(runs, |fewest| fewest.min(runs))
+    }
+
+    /// Plans the runs of `command` for the `asked` configurations. Unless it sets a number, a configuration that is
+    /// planned already keeps its own, but gets `at_least` runs.
+    fn enter(
+        &mut self,
+        asked: &[RunSpec],
+        command: &GridCommand,
+        at_least: u32,
+    ) -> HashMap<ConfigurationId, u32> {
+        let mut wanted_runs = HashMap::new();
+        for run in asked {
+            let runs = match self.planned_runs(run) {
+                Some(planned) if !command.sets_runs() => planned.max(at_least),
+                _ => command.spec.grid.repetitions,
+            };
+            self.raise(run, runs);
+            wanted_runs.insert(run.configuration(), runs);
+        }
+        wanted_runs
     }
 
     /// Plans at least this many runs of the configuration of `run`.
@@ -271,6 +387,8 @@ impl GridPlan {
         let in_grid: HashSet<_> = runs.iter().map(RunSpec::configuration).collect();
         self.runs
             .retain(|configuration, _| in_grid.contains(configuration));
+        self.last_request =
+            (self.last_request.take()).and_then(|last| within(last, &self.whole.grid));
         Ok(())
     }
 
@@ -301,6 +419,24 @@ impl GridPlan {
 fn has_run(runs: &HashMap<ConfigurationId, u32>, run: &RunSpec) -> bool {
     runs.get(&run.configuration())
         .is_some_and(|&count| run.repetition <= count)
+}
+
+/// Returns the part of `request` that lies in `grid`, if any does.
+fn within(mut request: Grid, grid: &Grid) -> Option<Grid> {
+    for (parameter, values) in &mut request.axes {
+        values.retain(|value| grid.values(parameter).contains(value));
+        if values.is_empty() {
+            return None;
+        }
+    }
+    Some(request)
+}
+
+fn includes(grid: &Grid, run: &RunSpec) -> bool {
+    grid.axes.iter().all(|(parameter, values)| {
+        let value = parameter.of(run);
+        (values.iter()).any(|choice| Some(&choice.value) == value.as_ref())
+    })
 }
 
 fn ended(rows: &[RunRecord]) -> HashSet<RunSpec> {

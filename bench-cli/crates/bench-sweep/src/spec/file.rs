@@ -132,6 +132,13 @@ pub struct NodeTable {
 }
 
 impl NodeTable {
+    /// Returns whether an argument or a variable has a placeholder for `parameter`.
+    #[doc(hidden)]
+    pub fn uses(&self, parameter: &str) -> bool {
+        self.args.iter().any(|args| args.uses(parameter))
+            || self.env.iter().any(|variable| variable.uses(parameter))
+    }
+
     /// Returns whether the table is empty, which selects the bundled node.
     fn is_bundled(&self) -> bool {
         *self == NodeTable::default()
@@ -244,12 +251,7 @@ impl SpecFile {
             ![BATCH_TIMEOUT, STRATEGY].contains(&name.as_str()) && SettingDef::named(name).is_none()
         };
         self.node.bin.is_none()
-            || self.node.args.iter().any(|args| args.uses(BATCH_TIMEOUT))
-            || self
-                .node
-                .env
-                .iter()
-                .any(|variable| variable.uses(BATCH_TIMEOUT))
+            || self.node.uses(BATCH_TIMEOUT)
             || !self.parameters.keys().any(is_users)
     }
 

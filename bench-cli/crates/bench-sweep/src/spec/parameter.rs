@@ -1,6 +1,7 @@
 //! The parameters of a run: the batch timeout, the strategy, each setting, and those that a user adds.
 
 use std::hash::{Hash, Hasher};
+use std::mem::discriminant;
 
 use anyhow::{Context as _, Error, bail, ensure};
 use bench_runner::options::durations::{DefaultUnit, milliseconds};
@@ -54,9 +55,10 @@ pub enum Parameter {
     User(String),
 }
 
+/// A column of a user's table may have one of our names, such as `strategy`, and is still another parameter.
 impl PartialEq for Parameter {
     fn eq(&self, other: &Parameter) -> bool {
-        self.name() == other.name()
+        discriminant(self) == discriminant(other) && self.name() == other.name()
     }
 }
 

@@ -14,6 +14,7 @@ pub(crate) struct StoredPlan {
     /// The last `--runs` that the user has typed.
     runs: u32,
     sample: Option<u32>,
+    /// The latest request comes last.
     requests: Vec<StoredRequest>,
 }
 
@@ -30,7 +31,7 @@ impl StoredPlan {
         if plan.is_whole_grid() {
             return Ok(None);
         }
-        let requests = plan.requests()?;
+        let requests = plan.requests_to_store()?;
         Ok(Some(StoredPlan {
             runs: plan.typed_runs,
             sample: plan.sample,

@@ -301,7 +301,7 @@ impl Folder {
         let name = value_of(&words, "--name").map(|name| format!("results/{name}"));
         let folder = name.or(value_of(&words, "--out")).unwrap();
 
-        let cancelled = self.cancelled.clone();
+        let restored = &self.ledger.runs | &self.cancelled;
         let flags = format!("{command} --skip-preflight");
         let mut outcome = if folder == FOLDER {
             self.run_and_enter(&flags, None, false)
@@ -342,9 +342,10 @@ impl Folder {
                 outcome = self.run_and_enter(&format!("{command} --skip-preflight"), None, false);
                 assert!(outcome.is_accepted(), "law 5: the advice was refused");
             }
-            assert!(
-                self.runs_in(FOLDER).is_superset(&cancelled),
-                "law 5: cancelled runs are missing"
+            assert_eq!(
+                self.runs_in(FOLDER),
+                restored,
+                "law 5: the cancelled runs come back, and no others come or go"
             );
         }
 

@@ -91,6 +91,9 @@ pub struct Ledger {
     abandoned: BTreeSet<Configuration>,
     /// The last `--runs` that the user has typed.
     pub typed_runs: u32,
+    /// The configurations of the last command that asked for others than the one before it, and their number of runs.
+    last_request: BTreeSet<Configuration>,
+    last_runs: u32,
     /// The last typed list of timeouts, if all of them were new.
     last_addition: Option<String>,
 }
@@ -101,6 +104,8 @@ impl Ledger {
         Ledger {
             runs: spec.runs().unwrap().iter().map(Run::new).collect(),
             typed_runs: spec.grid.repetitions,
+            last_request: configurations(spec),
+            last_runs: spec.grid.repetitions,
             ..Ledger::default()
         }
     }
@@ -113,6 +118,8 @@ impl Ledger {
 
         if let Some(dropped) = command.typed("--drop-timeout") {
             self.runs.retain(|run| !run.has_timeout_among(&dropped));
+            self.last_request
+                .retain(|[_, _, timeout]| dropped.split(',').all(|ms| ms != timeout));
         }
         if let Some(runs) = typed_runs {
             self.typed_runs = runs;
@@ -123,10 +130,25 @@ impl Ledger {
 
         let has_typed_sample = command.typed("--sample").is_some();
         let planned = self.planned();
+        let sets_runs = typed_runs.is_some() || has_typed_sample;
+        let (configurations, at_least) = if self.is_new_request(command) {
+            let configurations = configurations(&command.grid());
+            self.last_runs = if sets_runs {
+                new_runs
+            } else {
+                self.runs_of_list(&configurations).min(new_runs)
+            };
+            self.last_request.clone_from(&configurations);
+            (configurations, self.last_runs)
+        } else {
+            self.last_runs = typed_runs.unwrap_or(self.last_runs);
+            (self.known_configurations(command), 0)
+        };
+
         let mut asked = BTreeSet::new();
-        for configuration in self.configurations_of(command) {
+        for configuration in configurations {
             let runs = match planned.get(&configuration) {
-                Some(&runs) if typed_runs.is_none() && !has_typed_sample => runs,
+                Some(&runs) if !sets_runs => runs.max(at_least),
                 _ => new_runs,
             };
             self.abandoned.remove(&configuration);
@@ -188,11 +210,36 @@ impl Ledger {
         is_selection
     }
 
-    fn configurations_of(&self, command: &Command<'_>) -> BTreeSet<Configuration> {
-        if !command.has_stored_lists() || command.typed("--sample").is_some() {
-            return configurations(&command.grid());
-        }
+    /// Returns whether the command has a list other than the stored one, or one with more than the last request.
+    fn is_new_request(&self, command: &Command<'_>) -> bool {
+        let lists_more = |(axis, (flag, _)): (usize, &(&str, &str))| {
+            let is_in_last = |value: &str| self.last_request.iter().any(|last| last[axis] == value);
+            command
+                .typed(flag)
+                .is_some_and(|list| !list.split(',').all(is_in_last))
+        };
+        !command.has_stored_lists()
+            || command.typed("--sample").is_some()
+            || command.sample.is_none() && LISTS.iter().enumerate().any(lists_more)
+    }
 
+    /// Returns the runs that a list without `--runs` gives to the planned ones among its `configurations`.
+    fn runs_of_list(&self, configurations: &BTreeSet<Configuration>) -> u32 {
+        let planned = self.planned();
+        let runs = self.last_runs.max(*planned.values().min().unwrap_or(&0));
+        let are_earlier = configurations.is_disjoint(&self.last_request)
+            && configurations.iter().all(|one| planned.contains_key(one));
+        if are_earlier {
+            configurations
+                .iter()
+                .map(|one| planned[one])
+                .fold(runs, u32::min)
+        } else {
+            runs
+        }
+    }
+
+    fn known_configurations(&self, command: &Command<'_>) -> BTreeSet<Configuration> {
         let mut known: BTreeSet<Configuration> = self.planned().into_keys().collect();
         if command.typed("--runs").is_some() {
             known.extend(self.runs.iter().map(|run| run.configuration.clone()));

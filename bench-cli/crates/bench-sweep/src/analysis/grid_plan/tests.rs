@@ -65,6 +65,11 @@ impl Sweep {
         self.make(&wanted);
     }
 
+    fn withholds_runs(&self, (name, list): (&str, &str)) -> bool {
+        let lists = BTreeMap::from([(name.to_owned(), ValueList(list.to_owned()))]);
+        self.plan.withholds_default_runs(&lists)
+    }
+
     fn pending(&self) -> usize {
         self.plan.pending(&self.rows).unwrap().len()
     }
@@ -98,11 +103,40 @@ fn more_runs_fill_no_gap_but_a_list_fills_those_of_its_parameter() {
 }
 
 #[test]
-fn a_list_adds_no_runs_to_planned_timeouts_but_gives_new_ones_the_last_typed_number() {
+fn a_list_gets_the_runs_of_the_last_request() {
+    for (lists, pending) in [
+        (("batch_timeout", "100,200"), 2 * 8),
+        (("batch_timeout", "100,200,300"), 2 * 8 + 2 * 10),
+        (("batch_timeout", "300"), 2 * 10),
+        // The last request had both strategies, so this list asks for nothing new.
+        (("strategy", "tree,hub"), 0),
+    ] {
+        let mut sweep = Sweep::new(8);
+        sweep.measure(&[("batch_timeout", "200")], Some(10));
+        assert_eq!(sweep.withholds_runs(lists), pending == 0, "{lists:?}");
+        sweep.ask(&[lists], None);
+        assert_eq!(sweep.pending(), pending, "{lists:?}");
+    }
+
     let mut sweep = Sweep::new(8);
-    sweep.measure(&[("batch_timeout", "200")], Some(10));
-    sweep.ask(&[("batch_timeout", "100,200,300")], None);
-    assert_eq!(sweep.pending(), 2 * 10);
+    sweep.measure(&[("strategy", "hub")], Some(5));
+    sweep.ask(&[("strategy", "tree,hub")], None);
+    assert_eq!(sweep.pending(), 2 * 3);
+}
+
+#[test]
+fn a_list_of_earlier_configurations_makes_no_runs_and_becomes_the_last_request() {
+    let mut sweep = Sweep::new(8);
+    sweep.measure(&[("batch_timeout", "400")], Some(5));
+    for list in ["100", "100", "100,200,400"] {
+        assert!(sweep.withholds_runs(("batch_timeout", list)), "{list}");
+        sweep.ask(&[("batch_timeout", list)], None);
+        assert_eq!(sweep.pending(), 0, "{list}");
+    }
+
+    assert!(!sweep.withholds_runs(("batch_timeout", "800")));
+    sweep.ask(&[("batch_timeout", "800")], None);
+    assert_eq!(sweep.pending(), 2 * 5);
 }
 
 #[test]
@@ -147,7 +181,7 @@ fn the_requests_give_the_same_plan_again() {
     sweep.ask(&HUB_AT_400, Some(5));
     sweep.ask(&[("latency", "100,50"), ("batch_timeout", "800")], Some(7));
 
-    let requests = sweep.plan.requests().unwrap();
+    let requests = sweep.plan.requests_to_store().unwrap();
     let runs: Vec<u32> = requests.iter().map(|request| request.repetitions).collect();
     assert_eq!(runs, [2, 5, 7]);
     assert_eq!(

@@ -2,11 +2,11 @@
 
 use std::collections::HashMap;
 
-use super::MAX_LISTED;
 use super::grid::Row;
 use super::heading::{Heading, Role};
 use super::number::{Quantity, is_missing};
 use super::values::is_verdict_of_failure;
+use super::{MAX_LISTED, designs};
 use crate::spec::names::first_names;
 
 #[derive(Clone, Debug)]
@@ -67,6 +67,10 @@ impl Column {
             .all(|(cell, count)| *count > 1 && !cell.is_empty())
     }
 
+    pub(super) fn differs_in_every_row(&self, rows: &[Row]) -> bool {
+        self.counts(rows).len() == rows.len()
+    }
+
     /// Returns whether each row has a name here, such as `grid` or `tree4`. The corner of a table may lack a heading.
     fn has_names(&self, rows: &[Row]) -> bool {
         (self.role == Role::Other || self.heading.text.is_empty())
@@ -79,7 +83,7 @@ impl Column {
                 < rows.len()
     }
 
-    fn can_be_axis(&self, rows: &[Row]) -> bool {
+    pub(super) fn can_be_axis(&self, rows: &[Row]) -> bool {
         (self.is_timer() || self.role == Role::Other && self.is_numeric(rows)) && self.varies(rows)
     }
 
@@ -120,6 +124,7 @@ pub(super) struct Chosen {
 
 /// Keeps the metrics and the parameters among `all`. Adds to `problems` what is missing or ambiguous.
 pub(super) fn choose(mut all: Vec<Column>, rows: &[Row], problems: &mut Vec<String>) -> Chosen {
+    designs::mark(&mut all, rows);
     if all
         .iter()
         .any(|column| column.is_timer() && column.heading.has("batch"))

@@ -1,5 +1,7 @@
 //! Recognises what a column holds from the words of its heading.
 
+use bench_runner::options::setting_table::SettingDef;
+
 use super::number::unit_in_ms;
 use crate::record::Quantile;
 
@@ -17,7 +19,7 @@ pub(super) enum Role {
     Losses,
     /// Neither a parameter nor a metric that is plotted: a run's number, a remark, another measurement.
     Aside,
-    /// The name of the row, in a table that has no numeric parameter.
+    /// A part of the name of the row's series.
     Design,
     /// Possibly a parameter.
     Other,
@@ -202,9 +204,7 @@ impl Heading {
                 && (self.unit.is_some() || self.has("time every duration"))
             || self.words == ["t"];
         match () {
-            () if self.has("network net link retry rpc size") || self.name() == "node_count" => {
-                Role::Other
-            }
+            () if self.has("network net link retry rpc size") || self.is_setting() => Role::Other,
             () if is_timer => Role::BatchTimeout,
             () if self.has("lost missing") => Role::Losses,
             () if self.has("status valid validity verdict ok correct") && self.words.len() == 1 => {
@@ -217,6 +217,13 @@ impl Heading {
             }
             () => Role::Other,
         }
+    }
+
+    /// Returns whether this is a setting, by its name or its column in `sweep.csv`. A plain `latency` may be a metric.
+    fn is_setting(&self) -> bool {
+        let name = self.name();
+        let is_named = |setting: &SettingDef| setting.name == name || setting.column == name;
+        name != "latency" && SettingDef::ALL.iter().any(is_named)
     }
 
     fn quantile(&self) -> Option<Quantile> {

@@ -8,6 +8,7 @@
 
 mod columns;
 mod comparison;
+mod designs;
 mod escapes;
 mod grid;
 mod heading;
@@ -64,7 +65,10 @@ pub fn read(path: &Path) -> anyhow::Result<Option<TypedTable>> {
         return Ok(None);
     };
     let is_sweep = |columns: &[&'static str]| super::table::Table::find(&text, columns).is_ok();
-    if is_sweep(&layout::REQUIRED) || is_sweep(&["bench_version"]) || lines::is_torn_header(&text) {
+    if is_sweep(&layout::REQUIRED)
+        || is_sweep(&["engine_version", "bench_version"])
+        || lines::is_torn_header(&text)
+    {
         return Ok(None);
     }
     let table = parse(&text, Path::new(path.file_name().unwrap_or_default()));
@@ -139,16 +143,17 @@ pub fn parse(text: &str, name: &Path) -> anyhow::Result<TypedTable> {
         ("left out:", reader.left_out),
     ];
     let lists = lists.into_iter().filter(|(_, list)| !list.is_empty());
-    let axis = used
-        .iter()
-        .find(|column| Some(column.index) == axis && column.role == Role::Other);
+    let axis = used.iter().find(|column| Some(column.index) == axis);
     let mut notes: Vec<String> = lists
         .map(|(title, list)| format!("{title} {}", first_names(&list, MAX_LISTED)))
         .collect();
+    notes.extend(axis.and_then(|axis| note_on_single_rows(axis, &used, &reader.rows)));
     notes.extend(note_on_unknown_words(&records));
     Ok(TypedTable {
         records,
-        axis: axis.map(|column| Parameter::User(column.heading.name())),
+        axis: axis
+            .filter(|column| column.role == Role::Other)
+            .map(|column| Parameter::User(column.heading.name())),
         notes,
     })
 }
@@ -200,6 +205,20 @@ fn halfwidth(letter: char) -> char {
         '！'..='～' => char::from(b'!' + (u32::from(letter) - u32::from('！')) as u8),
         _ => letter,
     }
+}
+
+/// Names a column that leaves no two rows in one series. Its values may be designs, so only the user can pool them.
+fn note_on_single_rows(axis: &Column, used: &[Column], rows: &[Row]) -> Option<String> {
+    let column = used.iter().find(|column| {
+        column.role == Role::Other
+            && column.index != axis.index
+            && column.differs_in_every_row(rows)
+    })?;
+    Some(format!(
+        "the column {:?} makes each row a series of its own. If it only tells the runs apart, rename it to \"run\" or \
+         delete it to get one line through them",
+        column.heading.text
+    ))
 }
 
 /// Says which rows cannot be recommended, and what to write instead.

@@ -416,3 +416,64 @@ fn the_beginning_of_a_large_file_tells_a_table_from_other_text() {
     assert!(begins_a_table(&format!("My results\n\n{table}")));
     assert!(!begins_a_table(&"hello, world\n".repeat(5000)));
 }
+
+/// Counts the series of a table that has these two `cells` under `heading`, at each of two timeouts.
+fn series_count(heading: &str, cells: [&str; 2]) -> usize {
+    let mut text = format!("{heading},timeout,median\n");
+    for timeout in [100, 200] {
+        for cell in cells {
+            text += &format!("{cell},{timeout},{timeout}\n");
+        }
+    }
+    crate::analysis::Series::group(&table(&text).records).len()
+}
+
+#[test]
+fn settings_and_names_set_series_apart_but_repetitions_and_verdicts_do_not() {
+    for (heading, cells, expected) in [
+        ("Strategy", ["tree", "hub"], 2),
+        ("time_limit_s", ["20", "60"], 2),
+        ("nemesis_interval_s", ["2", "10"], 2),
+        ("message_loss", ["0", "0.1"], 2),
+        ("latency_dist", ["constant", "uniform"], 2),
+        ("run", ["plain", "batched"], 2),
+        ("run", ["1", "2"], 1),
+        ("run", ["r1", "r2"], 1),
+        ("trial", ["A", "B"], 1),
+        ("repetition", ["first", "second"], 1),
+        ("date", ["Jan 4", "Jan 5"], 1),
+        ("status", ["ok", "done"], 1),
+        ("result", ["pass", "fail"], 1),
+    ] {
+        assert_eq!(
+            series_count(heading, cells),
+            expected,
+            "{heading} {cells:?}"
+        );
+    }
+}
+
+#[test]
+fn unknown_verdicts_that_may_be_designs_are_still_not_recommended() {
+    let text = "status,timeout,median\nfine,100,1\npoor,100,2\nfine,200,3\npoor,200,4";
+    assert!(
+        table(text)
+            .records
+            .iter()
+            .all(RunRecord::has_unknown_verdict)
+    );
+}
+
+#[test]
+fn a_column_that_leaves_one_row_in_each_series_is_named_with_the_way_to_one_line() {
+    let rows = "\nrun-1,100,50\nrun-2,100,52\nrun-3,200,99\nrun-4,200,101";
+    let named = table(&format!("Name,timeout,median{rows}"));
+    let notes = named.notes.join("\n");
+    assert!(notes.contains("\"Name\" makes each row a series of its own"));
+    assert!(notes.contains("rename it to \"run\""), "{notes}");
+    assert_eq!(crate::analysis::Series::group(&named.records).len(), 4);
+
+    let renamed = table(&format!("run,timeout,median{rows}"));
+    assert!(!renamed.notes.join("\n").contains("of its own"));
+    assert_eq!(crate::analysis::Series::group(&renamed.records).len(), 1);
+}

@@ -34,6 +34,15 @@ impl Inheritance {
         self.taken.retain(|taken| taken.words != [flag, default]);
     }
 
+    /// Moves the taken value of `flag` into an inheritance of its own.
+    pub fn split_off(&mut self, flag: &str) -> Inheritance {
+        let is_named = |taken: &mut Flag| taken.words[0] == flag;
+        Inheritance {
+            taken: self.taken.extract_if(.., is_named).collect(),
+            dropped: Vec::new(),
+        }
+    }
+
     /// Returns whether the stored value of `flag` was taken.
     pub fn has_taken(&self, flag: &str) -> bool {
         self.taken.iter().any(|taken| taken.words[0] == flag)
