@@ -124,7 +124,7 @@ impl Earlier {
     }
 
     /// Says in the last block what the edit has changed.
-    pub(super) fn add_change(&self, ending: &mut Ending, now: &Conclusions<'_>, directory: &Path) {
+    pub fn add_change(&self, ending: &mut Ending, now: &Conclusions<'_>, directory: &Path) {
         if self.versions.iter().all(|version| version.is_repeated) {
             return;
         }

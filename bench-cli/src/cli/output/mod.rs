@@ -13,7 +13,7 @@ pub mod live;
 pub mod progress;
 pub(crate) mod provisional;
 pub(crate) mod results;
-mod second_constant;
+pub(crate) mod second_constant;
 pub(crate) mod status_area;
 pub(crate) mod summary;
 mod ticker;
@@ -29,12 +29,12 @@ use bench_report::sentences::findings::Answer;
 use bench_runner::options::shell;
 use bench_runner::output::{terminal, wrap};
 use bench_runner::{out, outln};
-use bench_sweep::analysis::{Conclusions, SweepRuns, View, conclude};
+
+use bench_sweep::analysis::{Conclusions, FitRange, SweepRuns, View, conclude};
 use bench_sweep::campaign::sweep::{Options, SweepResult, size_note};
 use bench_sweep::record::RunRecord;
-use bench_sweep::spec::SweepSpec;
+use bench_sweep::spec::{Limits, SweepSpec};
 
-use self::earlier::Earlier;
 use self::files::{Outputs, Written, write_all};
 use self::summary::Summary;
 use super::flags::display::{Extent, FormatArgs};
@@ -64,92 +64,101 @@ pub(crate) struct Reports<'a> {
     pub fallback: Option<&'a str>,
 }
 
-impl Reports<'_> {
-    /// Writes the plots, the report and the patches of a sweep, and prints its tables and its answer.
-    pub fn publish(&self, ended: &SweepResult) -> anyhow::Result<()> {
-        self.publish_with_size(ended, None, None)
+/// The runs of a sweep with the limits that apply to them. [`Conclusions`] borrow from this.
+pub(crate) struct Rows<'a> {
+    ended: &'a SweepResult,
+    runs: SweepRuns,
+    limits: Vec<Limits>,
+    fit_range: Option<FitRange>,
+}
+
+impl Rows<'_> {
+    /// Fits a line to each series, and judges each configuration by the limits.
+    pub fn fit_and_judge(&self) -> Conclusions<'_> {
+        conclude(&self.runs, self.sweep().view(self.fit_range))
     }
 
-    /// Like [`Reports::publish`]. With the sweep's `options`, it also says how large the folder is, and with an
-    /// `earlier` version what has changed.
-    pub fn publish_with_size(
-        &self,
-        ended: &SweepResult,
-        options: Option<&Options>,
-        earlier: Option<&Earlier>,
-    ) -> anyhow::Result<()> {
-        signals::mark_runs_finished();
-        self.conclude(ended, |conclusions, write| {
-            let asks_for_result =
-                self.gate.is_some_and(FailIfArgs::given) || !self.limits.given().is_empty();
-            let summary = Summary::new(conclusions, self.directory, self.extent, asks_for_result);
-            summary.print_tables(&Selection::whole(conclusions), self.fallback);
-            let written = write();
-            options
-                .iter()
-                .for_each(|options| print_size(&ended.records, options));
-            // The result comes last, and even if a file could not be written.
-            let mut ending = summary.ending();
-            if self.gate.is_some_and(FailIfArgs::judges_unpatched) && !ended.stopped {
-                ending.judge_unpatched(conclusions);
-            }
-            if ended.stopped && options.is_some() {
-                ending = without_resume(ending);
-            }
-            if let Some(earlier) = earlier
-                && !ended.stopped
-            {
-                earlier.add_change(&mut ending, conclusions, self.directory);
-            }
-            if let Some(source) = options.and_then(|options| options.kept_node.source())
-                && !ended.stopped
-            {
-                ending
-                    .closing
-                    .extend(second_constant::advice(conclusions, source));
-                ending
-                    .closing
-                    .extend(second_constant::runs_for_plots(conclusions, self.directory));
-            }
-            summary.print_ending(ending, written.as_ref().ok());
-            written.map(drop)
-        })
-    }
-
-    /// Writes the files of a sweep, and prints only its failed runs.
-    pub fn publish_without_tables(&self, ended: &SweepResult) -> anyhow::Result<()> {
-        signals::mark_runs_finished();
-        self.conclude(ended, |conclusions, write| {
-            print_failures(conclusions, self.directory, self.extent);
-            write().map(drop)
-        })
-    }
-
-    /// Concludes from a sweep that has any runs. `show` gets its conclusions, and a function that writes its
-    /// files, which takes long for a large sweep.
-    pub fn conclude(
-        &self,
-        SweepResult { records, spec, .. }: &SweepResult,
-        show: impl FnOnce(&Conclusions<'_>, &dyn Fn() -> anyhow::Result<Written>) -> anyhow::Result<()>,
-    ) -> anyhow::Result<()> {
-        if records.is_empty() {
-            return Ok(());
-        }
-        let limits = self.limits.for_runs(records, Some(spec));
-        let runs = SweepRuns::read_folder(self.directory, Some(spec), records)
-            .with_changed_files(self.directory);
-        let sweep = Sweep {
+    fn sweep(&self) -> Sweep<'_> {
+        let SweepResult { records, spec, .. } = self.ended;
+        Sweep {
             records,
             spec: Some(spec),
             axis: spec.axis.as_ref(),
-            limits: &limits,
-        };
-        let conclusions = conclude(&runs, sweep.view(self.formats.fit_range()));
-        let outputs = Outputs::in_folder(self.directory);
+            limits: &self.limits,
+        }
+    }
+}
 
-        show(&conclusions, &|| {
-            write_all(sweep, &conclusions, &outputs, self.formats, self.plots)
+impl Reports<'_> {
+    /// Prints the tables and the result of a sweep that other processes have measured, and writes its files.
+    pub fn publish(&self, ended: &SweepResult) -> anyhow::Result<()> {
+        let Some(rows) = self.read_rows(ended) else {
+            return Ok(());
+        };
+        let conclusions = rows.fit_and_judge();
+        self.print_tables(&conclusions);
+        let written = self.write_plots_and_files(&rows, &conclusions);
+        let ending = self.ending(&conclusions, ended);
+        self.print_ending(&conclusions, ending, written.as_ref().ok());
+        written.map(drop)
+    }
+
+    /// Reads all runs of a sweep that has made its last one. Returns `None` if it has no rows.
+    pub fn read_rows<'r>(&self, ended: &'r SweepResult) -> Option<Rows<'r>> {
+        signals::mark_runs_finished();
+        let SweepResult { records, spec, .. } = ended;
+        (!records.is_empty()).then(|| Rows {
+            ended,
+            limits: self.limits.for_runs(records, Some(spec)),
+            runs: SweepRuns::read_folder(self.directory, Some(spec), records)
+                .with_changed_files(self.directory),
+            fit_range: self.formats.fit_range(),
         })
+    }
+
+    pub fn print_tables(&self, conclusions: &Conclusions<'_>) {
+        self.summary(conclusions)
+            .print_tables(&Selection::whole(conclusions), self.fallback);
+    }
+
+    /// Writes the plots, the report and the patches, which takes long for a large sweep.
+    pub fn write_plots_and_files(
+        &self,
+        rows: &Rows<'_>,
+        conclusions: &Conclusions<'_>,
+    ) -> anyhow::Result<Written> {
+        let outputs = Outputs::in_folder(self.directory);
+        write_all(
+            rows.sweep(),
+            conclusions,
+            &outputs,
+            self.formats,
+            self.plots,
+        )
+    }
+
+    /// Returns the results, to which a command may add its own remarks.
+    pub fn ending(&self, conclusions: &Conclusions<'_>, ended: &SweepResult) -> Ending {
+        let mut ending = self.summary(conclusions).ending();
+        if self.gate.is_some_and(FailIfArgs::judges_unpatched) && !ended.stopped {
+            ending.judge_unpatched(conclusions);
+        }
+        ending
+    }
+
+    pub fn print_ending(
+        &self,
+        conclusions: &Conclusions<'_>,
+        ending: Ending,
+        written: Option<&Written>,
+    ) {
+        self.summary(conclusions).print_ending(ending, written);
+    }
+
+    fn summary<'c, 'r>(&'c self, conclusions: &'c Conclusions<'r>) -> Summary<'c, 'r> {
+        let asks_for_result =
+            self.gate.is_some_and(FailIfArgs::given) || !self.limits.given().is_empty();
+        Summary::new(conclusions, self.directory, self.extent, asks_for_result)
     }
 }
 
@@ -171,7 +180,7 @@ pub(crate) fn publish_answer(directory: &Path, limits: &LimitArgs) -> anyhow::Re
 }
 
 /// Returns the ending of a sweep that was stopped. The command goes on to print how to resume, with all the user's flags.
-fn without_resume(mut ending: Ending) -> Ending {
+pub(crate) fn without_resume(mut ending: Ending) -> Ending {
     ending
         .closing
         .retain(|part| !matches!(part, Part::Step(Step::Resume(_))));

@@ -17,7 +17,7 @@ use super::invocation;
 const MAX_CANDIDATES: usize = 5;
 
 /// Returns nothing unless the runs have shown a [`TuningHint`].
-pub(super) fn advice(conclusions: &Conclusions<'_>, source: &Source) -> Vec<Part> {
+pub(crate) fn advice(conclusions: &Conclusions<'_>, source: &Source) -> Vec<Part> {
     let answers = conclusions.answers();
     let Some((tuning_hint, answer)) = answers
         .iter()
@@ -64,7 +64,7 @@ pub(super) fn advice(conclusions: &Conclusions<'_>, source: &Source) -> Vec<Part
 }
 
 /// Returns the command that adds the runs for the plots after `--param … --answer-only`.
-pub(super) fn runs_for_plots(conclusions: &Conclusions<'_>, folder: &Path) -> Option<Part> {
+pub(crate) fn runs_for_plots(conclusions: &Conclusions<'_>, folder: &Path) -> Option<Part> {
     let sweep = conclusions.runs();
     let has_pass = conclusions
         .answers()

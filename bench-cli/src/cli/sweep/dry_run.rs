@@ -13,15 +13,35 @@ use bench_sweep::campaign::answer::simulation::Simulation;
 use bench_sweep::campaign::sweep::{Existing, Jobs, Options, StoredSweep};
 use bench_sweep::campaign::{answer, sweep};
 use bench_sweep::engine::{Backend, Engine};
+use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{RunSpec, SweepSpec};
 
 use super::local::LocalSweep;
-use super::{SweepArgs, with_restart};
+use super::{SweepArgs, shrink, with_restart};
 use crate::cli::output::artifacts;
 use crate::cli::output::progress::{describe_parallelism, rounded};
 
+/// The maximum number of runs to list, which keeps the output of a huge sweep readable.
+const MAX_LISTED_RUNS: usize = 1000;
+
+/// The runs that a sweep has yet to make.
+struct RemainingRuns {
+    /// The first of those whose values are known in advance.
+    listed: Vec<RunSpec>,
+    /// The number of those whose values are known in advance.
+    known: usize,
+    /// Also counts those of a search, whose values depend on the results.
+    total: usize,
+}
+
 /// Prints what the sweep would execute, and fails where the sweep would refuse to start.
 pub(super) fn run(sweep: &LocalSweep, args: &SweepArgs) -> anyhow::Result<ExitCode> {
+    print_remaining_runs(sweep, args)?;
+    shrink::offer_to_drop(args, &sweep.spec, &sweep.options)?;
+    Ok(ExitCode::SUCCESS)
+}
+
+fn print_remaining_runs(sweep: &LocalSweep, args: &SweepArgs) -> anyhow::Result<()> {
     let LocalSweep {
         spec,
         options,
@@ -59,79 +79,23 @@ fn print_plan(
     left: Option<Vec<RunSpec>>,
     plan: Option<&NextSteps>,
     options: &Options,
-) -> anyhow::Result<ExitCode> {
-    /// The maximum number of runs to list, which keeps the output of a huge sweep readable.
-    const MAX_LISTED_RUNS: usize = 1000;
-    let planned = plan.map_or(0, NextSteps::runs_left);
-    if left.as_ref().is_some_and(Vec::is_empty) && planned == 0 {
+) -> anyhow::Result<()> {
+    let runs_of_plan = plan.map_or(0, NextSteps::runs_left);
+    if left.as_ref().is_some_and(Vec::is_empty) && runs_of_plan == 0 {
         errln!("all runs are done already; nothing was done");
-        return Ok(ExitCode::SUCCESS);
+        return Ok(());
     }
-    let (runs, listed) = match (left, options.shard) {
-        (Some(left), _) => (
-            left.iter().take(MAX_LISTED_RUNS).cloned().collect(),
-            left.len(),
-        ),
-        (None, None) => (spec.first_runs(MAX_LISTED_RUNS)?, spec.run_count()),
-        (None, shard) => spec.runs_of(shard).map(|runs| (runs.clone(), runs.len()))?,
-    };
-    let all = planned.max(listed);
-    runs.iter()
-        .try_for_each(|run| ensure_valid_settings(&run.settings))?;
-    let commands = sweep::commands(spec, &runs, options)?;
-    let engine = Engine::new(spec.engine, &options.programs)?;
-    let jobs = options.jobs_of(&engine, &spec.node);
-    let stored =
-        (options.existing != Existing::Replace).then(|| StoredSweep::read(&options.directory).ok());
-    let records = stored
-        .flatten()
-        .map(|sweep| sweep.records)
-        .unwrap_or_default();
-    let each = if runs.len() < all {
-        // The first runs cover only the first parameter values, so estimate from an even sample instead.
-        let mut some = spec.clone();
-        some.grid.sample = Some(MAX_LISTED_RUNS as u32);
-        sweep::measured_duration(&engine, &some.first_runs(MAX_LISTED_RUNS)?, &records)
-    } else {
-        sweep::measured_duration(&engine, &runs, &records)
-    };
-    // Until a run has been measured, assume that a core takes two.
-    let most = jobs
-        .now
-        .unwrap_or(jobs.most.min(cores().saturating_add(cores().get())));
-    let duration = Jobs { most, ..jobs }.duration(all, options.interval(&engine, &runs, each));
-    if let Some(warning) = sweep::disk_warning(&runs, options) {
-        errln!("{warning}");
+
+    // Whatever can fail comes before the first line.
+    let remaining = remaining_runs(spec, left, runs_of_plan, options)?;
+    for run in &remaining.listed {
+        ensure_valid_settings(&run.settings)?;
     }
-    if let Some(sampled) = spec.sampled() {
-        errln!("sample: {sampled}");
-    }
-    if runs.len() < listed {
-        errln!("these are the first {} runs", runs.len());
-    }
-    // In simulated time, programs differ in speed by a factor of ten.
-    let is_measured = records
-        .iter()
-        .any(|record| record.is_ok() && record.run.engine == spec.engine);
-    let time = match spec.backend() {
-        Backend::Runner(ClockKind::Simulated) if !is_measured => {
-            "; the time depends on the node's speed".to_owned()
-        }
-        _ => format!(", would take about {}", rounded(duration)),
-    };
-    let about = if all > listed { "about " } else { "" };
-    errln!(
-        "{about}{}, {}{time}; nothing was done",
-        count(all, "run"),
-        describe_parallelism(jobs, all)
-    );
-    if all > listed {
-        errln!(
-            "{} of them find and confirm the best timeout; their values depend on the results",
-            all - listed
-        );
-    }
-    for ((name, command), run) in commands.iter().zip(&runs) {
+    let commands = sweep::commands(spec, &remaining.listed, options)?;
+    let cost = describe_cost(spec, &remaining, options)?;
+
+    print_summary(spec, &remaining, &cost, options);
+    for ((name, command), run) in commands.iter().zip(&remaining.listed) {
         match command {
             Some(command) => outln!("{command}"),
             None => outln!(
@@ -140,5 +104,98 @@ fn print_plan(
             ),
         }
     }
-    Ok(ExitCode::SUCCESS)
+    Ok(())
+}
+
+fn remaining_runs(
+    spec: &SweepSpec,
+    left: Option<Vec<RunSpec>>,
+    runs_of_plan: usize,
+    options: &Options,
+) -> anyhow::Result<RemainingRuns> {
+    let (known, listed) = match (left, options.shard) {
+        (Some(left), _) => (left.len(), left.into_iter().take(MAX_LISTED_RUNS).collect()),
+        (None, None) => (spec.run_count(), spec.first_runs(MAX_LISTED_RUNS)?),
+        (None, shard) => spec.runs_of(shard).map(|runs| (runs.len(), runs))?,
+    };
+    Ok(RemainingRuns {
+        listed,
+        known,
+        total: runs_of_plan.max(known),
+    })
+}
+
+/// Says how many runs would be made at a time, and how long they would take.
+fn describe_cost(
+    spec: &SweepSpec,
+    remaining: &RemainingRuns,
+    options: &Options,
+) -> anyhow::Result<String> {
+    let RemainingRuns { listed, total, .. } = remaining;
+    let engine = Engine::new(spec.engine, &options.programs)?;
+    let jobs = options.jobs_of(&engine, &spec.node);
+    let records = stored_records(options);
+
+    let one_run = if listed.len() < *total {
+        // The first runs cover only the first parameter values, so estimate from an even sample instead.
+        let mut sample = spec.clone();
+        sample.grid.sample = Some(MAX_LISTED_RUNS as u32);
+        sweep::measured_duration(&engine, &sample.first_runs(MAX_LISTED_RUNS)?, &records)
+    } else {
+        sweep::measured_duration(&engine, listed, &records)
+    };
+    // Until a run has been measured, assume that a core takes two.
+    let most = jobs
+        .now
+        .unwrap_or(jobs.most.min(cores().saturating_add(cores().get())));
+    let interval = options.interval(&engine, listed, one_run);
+    let duration = Jobs { most, ..jobs }.duration(*total, interval);
+
+    // In simulated time, programs differ in speed by a factor of ten.
+    let is_measured = records
+        .iter()
+        .any(|record| record.is_ok() && record.run.engine == spec.engine);
+    let parallelism = describe_parallelism(jobs, *total);
+    Ok(match spec.backend() {
+        Backend::Runner(ClockKind::Simulated) if !is_measured => {
+            format!("{parallelism}; the time depends on the node's speed")
+        }
+        _ => format!("{parallelism}, would take about {}", rounded(duration)),
+    })
+}
+
+/// Reads the rows that the sweep would keep.
+fn stored_records(options: &Options) -> Vec<RunRecord> {
+    if options.existing == Existing::Replace {
+        return Vec::new();
+    }
+    StoredSweep::read(&options.directory).map_or_else(|_| Vec::new(), |sweep| sweep.records)
+}
+
+fn print_summary(spec: &SweepSpec, remaining: &RemainingRuns, cost: &str, options: &Options) {
+    let RemainingRuns {
+        listed,
+        known,
+        total,
+    } = remaining;
+    if let Some(warning) = sweep::disk_warning(listed, options) {
+        errln!("{warning}");
+    }
+    if let Some(sampled) = spec.sampled() {
+        errln!("sample: {sampled}");
+    }
+    if listed.len() < *known {
+        errln!("these are the first {} runs", listed.len());
+    }
+
+    let runs = count(*total, "run");
+    if total == known {
+        errln!("{runs}, {cost}; nothing was done");
+    } else {
+        errln!("about {runs}, {cost}; nothing was done");
+        errln!(
+            "{} of them find and confirm the best timeout; their values depend on the results",
+            total - known
+        );
+    }
 }

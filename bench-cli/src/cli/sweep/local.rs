@@ -8,18 +8,15 @@ use bench_runner::options::shell;
 use bench_runner::options::usage::random_seed;
 use bench_runner::output::terminal;
 use bench_sweep::analysis::grid_plan::PlanChange;
-use bench_sweep::campaign::sweep::{self, End, Ended, Existing, Options, SweepResult};
+use bench_sweep::campaign::sweep::{self, Ended, Existing, Options, SweepResult};
 use bench_sweep::spec::description::Description;
 use bench_sweep::spec::parameter::BATCH_TIMEOUT;
 use bench_sweep::store::shrink::DroppedTimeouts;
 use bench_sweep::store::versions::{History, Lock, Version};
 use bench_sweep::store::{SweepFolder, folder};
 
-use bench_sweep::analysis::Series;
-use bench_sweep::analysis::plan::{NextSteps, SweepRequest};
-use bench_sweep::analysis::warning::Warning;
+use bench_sweep::analysis::plan::{NextSteps, SkipReason, SweepRequest};
 use bench_sweep::campaign::answer;
-use bench_sweep::campaign::sweep::EarlyStop;
 use bench_sweep::campaign::sweep::succession::ignored_parameter;
 
 use bench_sweep::spec::defaults::{Inheritance, includes_default_timeouts};
@@ -29,9 +26,8 @@ use bench_sweep::supervise::stop::Stop;
 
 use super::narration::Narration;
 use super::shard::ShardChoice;
-use super::{SweepArgs, done, grid_plan, shrink, versions};
+use super::{SweepArgs, grid_plan, measure, shrink, versions};
 use crate::cli::flags::engine::EngineReason;
-use crate::cli::flags::limits::LimitArgs;
 use crate::cli::flags::resolve::{ResolvedFlags, Resolver};
 use crate::cli::flags::resumed::Resumed;
 use crate::cli::flags::source::Mode;
@@ -40,8 +36,7 @@ use crate::cli::output::earlier::Earlier;
 use crate::cli::output::invocation::Commands;
 use crate::cli::output::live::LiveReport;
 use crate::cli::output::progress::Screen;
-use crate::cli::output::{self, Reports};
-use crate::cli::{container, signals};
+use crate::cli::{container, output, signals};
 
 /// The default seed of a sharded sweep. All shards need the same seed, but cannot communicate.
 const SHARD_SEED: u64 = 1;
@@ -54,9 +49,9 @@ pub(super) struct LocalSweep {
     pub options: Options,
     pub commands: Commands,
     /// The folder of the whole sweep, of which a shard has a subfolder.
-    whole: PathBuf,
+    pub whole: PathBuf,
     /// Why the engine was chosen.
-    engine_reason: EngineReason,
+    pub engine_reason: EngineReason,
     is_resumed: bool,
     /// Describes this version of the user's node. `None` for a shard and for the bundled node.
     pub version: Option<Version>,
@@ -272,21 +267,26 @@ impl LocalSweep {
     }
 
     /// Makes the runs. Also returns the planner's last decision.
-    pub fn execute(
+    pub fn measure_grid(
         &self,
         args: &SweepArgs,
         screen: &mut Screen,
     ) -> anyhow::Result<(Ended, NextSteps)> {
-        let LocalSweep { spec, options, .. } = self;
-        if options.shard.is_some() {
-            let sweep = sweep::run(spec, options, screen)?;
-            let end = if sweep.stopped {
-                End::Interrupted
-            } else {
-                End::Finished
-            };
-            return Ok((Ended { sweep, end }, NextSteps::default()));
+        let (ended, next_steps) = measure(
+            &self.spec,
+            &self.options,
+            screen,
+            &self.commands,
+            |screen| self.execute(args, screen),
+        )?;
+        if next_steps.skip_reason == Some(SkipReason::Fails) {
+            screen.note("The sweep has stopped, because your node fails. To make all runs anyway, add --skip-preflight.");
         }
+        Ok((ended, next_steps))
+    }
+
+    fn execute(&self, args: &SweepArgs, screen: &mut Screen) -> anyhow::Result<(Ended, NextSteps)> {
+        let LocalSweep { spec, options, .. } = self;
         sweep::validate_without_engine(spec, options)?;
         let request = self.request(args)?;
         if args.answer_only && !request.supports_answer_only() {
@@ -314,48 +314,8 @@ impl LocalSweep {
         result
     }
 
-    fn gets_report(&self, sweep: &SweepResult) -> bool {
+    pub fn gets_report(&self, sweep: &SweepResult) -> bool {
         self.options.stop.current() != Stop::Now && !sweep.records.is_empty()
-    }
-
-    /// Prints the tables, and writes the plots and reports, however the sweep has ended.
-    pub fn report(
-        &self,
-        args: &SweepArgs,
-        Ended { sweep, end }: &Ended,
-        screen: &Screen,
-    ) -> anyhow::Result<()> {
-        let directory = &self.options.directory;
-        if let Some(shard) = self.options.shard {
-            if let Some(warning) = Warning::mixed_revisions(&Series::group(&sweep.records)) {
-                errln!("warning: {warning}");
-            }
-            // A shard has too few runs for plots, and many shards would be drawing at once.
-            screen.note(&format!(
-                "shard {shard}: {} in {}; bench-cli merge {} puts the shards together",
-                done(sweep),
-                directory.display(),
-                shell::path(&self.whole)
-            ));
-        } else if self.gets_report(sweep) {
-            let reports = Reports {
-                fallback: self.engine_reason.fallback(self.spec.engine),
-                ..args.reports(directory)
-            };
-            // The tables of these two would show only noise, and push the cause off the screen.
-            if matches!(end, End::StoppedEarly(why) if why.blames_script()) {
-                reports.publish_without_tables(sweep)?;
-            } else if let End::StoppedEarly(EarlyStop::Ignored(_)) = end {
-                Reports {
-                    limits: &LimitArgs::none(),
-                    ..reports
-                }
-                .publish_without_tables(sweep)?;
-            } else {
-                reports.publish_with_size(sweep, Some(&self.options), self.earlier.as_ref())?;
-            }
-        }
-        Ok(())
     }
 }
 

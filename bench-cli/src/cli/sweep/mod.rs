@@ -1,11 +1,14 @@
-//! `bench-cli sweep`: builds a spec from the flags, executes it, and writes the tables and plots.
+//! `bench-cli sweep`: builds a spec from the flags, executes it, and writes the tables and plots. To follow a sweep,
+//! begin with `measure_fit_and_plot`.
 
 pub(super) mod derived;
 mod dry_run;
+mod ending;
 mod grid_plan;
 mod help;
 mod local;
 mod narration;
+mod report;
 mod shard;
 mod shrink;
 mod slurm;
@@ -15,24 +18,10 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{anyhow, bail};
-use bench_harness::plural::{are, count};
-use bench_runner::error::RunError;
-use bench_runner::options::usage::UsageError;
-use bench_sweep::analysis::conclusions::ChallengeOutcome;
-
-use bench_runner::options::engine::ClockKind;
-
 use bench_runner::errln;
-use bench_sweep::analysis::plan::{NextSteps, SkipReason};
-use bench_sweep::analysis::runs::NodeVariant;
-use bench_sweep::analysis::{SweepRuns, View, conclude};
-
-use bench_sweep::campaign::sweep::{
-    CSV_FILE, CannotResume, End, Existing, Options, StoredSweep, SweepResult,
-};
+use bench_runner::options::engine::ClockKind;
+use bench_sweep::campaign::sweep::{CannotResume, Existing, Options, StoredSweep};
 use bench_sweep::engine::Backend;
-use bench_sweep::gate::unmet;
-
 use bench_sweep::spec::defaults::TypedCommand;
 use bench_sweep::spec::{Parameter, SweepSpec};
 use bench_sweep::store::OtherSettings;
@@ -44,6 +33,7 @@ use bench_test::flags::shared::BuildArgs;
 use clap::Args;
 
 use self::local::LocalSweep;
+use self::report::SweepReport;
 use self::shard::ShardChoice;
 use self::slurm::ClusterArgs;
 use super::flags::description::DescriptionArgs;
@@ -52,11 +42,10 @@ use super::flags::limits::LimitArgs;
 use super::flags::resolve::Resolver;
 use super::flags::resumed::Resumed;
 use super::flags::runs::{OutputDirArgs, RunArgs};
-use super::gate::{self, FailIfArgs};
+use super::gate::FailIfArgs;
 use super::output::invocation::Commands;
 use super::output::progress::Screen;
-use super::output::{Reports, answer_files, artifacts, invocation, provisional, status_area};
-use super::signals::INTERRUPTED;
+use super::output::{Reports, artifacts, status_area};
 
 /// Measure a grid of batch timeouts, write a CSV, and fit a line
 #[derive(Clone, Debug, Args)]
@@ -166,166 +155,36 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     if let Some(shards) = args.cluster.shards {
         return slurm::run(args, shards);
     }
-    let is_drawn_in_place =
-        args.runs.detail() == Detail::Runs && !args.dry_run && args.shard.is_none();
-    let _status_area = is_drawn_in_place.then(status_area::open);
-    let sweep = LocalSweep::new(args).inspect_err(|error| {
-        if let Some(RunError::Interrupted(_)) = error.downcast_ref() {
-            provisional::repeat();
-        }
-        if args.place.given()
-            && !args.dry_run
-            && !error.is::<UsageError>()
-            && let Ok(folder) = args.directory()
-        {
-            answer_files::withdraw_if_outdated(&folder);
-        }
-    })?;
+    let _status_area = args.has_status_area().then(status_area::open);
+    let sweep = LocalSweep::new(args).inspect_err(|error| ending::before_runs(error, args))?;
+
     if args.dry_run {
-        let status = dry_run::run(&sweep, args)?;
-        shrink::offer_to_drop(args, &sweep.spec, &sweep.options)?;
-        return Ok(status);
-    }
-
-    let LocalSweep {
-        spec,
-        options,
-        commands,
-        ..
-    } = &sweep;
-    let directory = &options.directory;
-    let mut screen = sweep.announce(args);
-    if options.shard.is_some()
-        && !shard::wait_for_predecessor(&directory.join(CSV_FILE), &options.stop, &screen)
-    {
-        return Ok(ExitCode::from(INTERRUPTED));
-    }
-
-    let (ended, next_steps) = measure(spec, options, &mut screen, commands, |screen| {
-        sweep.execute(args, screen)
-    })?;
-
-    if next_steps.skip_reason == Some(SkipReason::Fails) {
-        screen.note("The sweep has stopped, because your node fails. To make all runs anyway, add --skip-preflight.");
-    }
-    sweep.report(args, &ended, &screen)?;
-    shrink::offer_to_drop(args, &sweep.spec, &sweep.options)?;
-
-    match ended.end {
-        End::Finished => finish(args, ended.sweep, directory, None),
-        End::Interrupted => {
-            if !next_steps.is_answered && !has_result(directory, args) {
-                provisional::repeat();
-            }
-            errln!(
-                "{}; to resume:\n  {}",
-                interruption(&ended.sweep, &next_steps, directory),
-                commands.resume
-            );
-            Ok(ExitCode::from(INTERRUPTED))
-        }
-        End::StoppedEarly(why) if why.blames_script() => {
-            errln!("warning: {why}");
-            errln!(
-                "No run behind this script can pass. Repair the script, and repeat the command:\n  {}",
-                commands.resume
-            );
-            finish(args, ended.sweep, directory, None)
-        }
-        // Stopping early is not a failure, but it leaves a gate undecided.
-        End::StoppedEarly(why) => {
-            let anyway = invocation::resume_with("--skip-preflight", directory);
-            let runs = count(ended.sweep.records.len(), "run");
-            errln!("warning: {why}");
-            errln!(
-                "stopped after {runs}, with no recommendation; to measure all runs anyway:\n  {anyway}"
-            );
-            finish(args, ended.sweep, directory, Some(anyway))
-        }
-    }
-}
-
-/// Returns whether the runs in `directory` have decided any challenge.
-fn has_result(directory: &Path, args: &SweepArgs) -> bool {
-    let runs = SweepRuns::read_so_far(directory).unwrap_or_default();
-    let limits = runs
-        .spec
-        .as_ref()
-        .and_then(|spec| args.limits.for_spec(spec).ok())
-        .unwrap_or_default();
-    conclude(&runs, View::new(&limits))
-        .answers()
-        .iter()
-        .any(|answer| !matches!(answer.outcome, ChallengeOutcome::Undecided(_)))
-}
-
-/// Describes the progress of an interrupted sweep. The rows of `sweep.csv` measure progress only if the sweep has no
-/// runs outside its grid.
-fn interruption(sweep: &SweepResult, next_steps: &NextSteps, directory: &Path) -> String {
-    let left = next_steps.runs_left();
-    if next_steps.has_runs_beyond_grid && left > 0 {
-        format!("interrupted, with about {} left", count(left, "run"))
-    } else if next_steps.has_runs_beyond_grid || sweep.records.len() >= sweep.planned {
-        "interrupted; finished runs are saved".to_owned()
+        dry_run::run(&sweep, args)
+    } else if let Some(shard) = sweep.options.shard {
+        shard::run(&sweep, shard, args)
     } else {
-        format!(
-            "interrupted: {} in {}",
-            done(sweep),
-            directory.join(CSV_FILE).display()
-        )
+        measure_fit_and_plot(&sweep, args)
     }
 }
 
-/// Formats progress as the start of a sentence: `1 of 3 runs is`.
-fn done(
-    SweepResult {
-        records, planned, ..
-    }: &SweepResult,
-) -> String {
-    format!(
-        "{} of {} {}",
-        records.len(),
-        count(*planned, "run"),
-        are(records.len())
-    )
-}
+/// The main job of bench-cli, which every sweep on this machine does.
+fn measure_fit_and_plot(sweep: &LocalSweep, args: &SweepArgs) -> anyhow::Result<ExitCode> {
+    let mut screen = sweep.announce(args);
+    // The runs are parallel. Each spawns Maelstrom (`spawn_maelstrom.rs`), and as soon as it ends, its `results.edn`
+    // (`results::read`) becomes a row of `sweep.csv` (`Recorder::completed`), so that an interruption loses none.
+    let (ended, next_steps) = sweep.measure_grid(args, &mut screen)?;
 
-/// Reports the `--fail-if` conditions, and returns the exit status of a sweep that was not interrupted. `resume` is the
-/// command that finishes a sweep which ended early.
-fn finish(
-    args: &SweepArgs,
-    ended: SweepResult,
-    directory: &Path,
-    resume: Option<String>,
-) -> anyhow::Result<ExitCode> {
-    let limits = args.limits.for_spec(&ended.spec)?;
-    let has_named_limits = !ended.spec.limits.is_empty();
-    let lacks_runs = ended.stopped;
-    let stored = gate::stored(ended, directory);
-    let runs = SweepRuns::read(&stored);
-    let conclusions = conclude(&runs, View::new(&limits));
-
-    let gate = args
-        .fail_if
-        .evaluate(&stored, &conclusions, |sweep| match resume {
-            Some(resume) => sweep.finished_by(resume),
-            None if args.shard.is_some() && args.fail_if.are_per_run() => sweep.as_whole(),
-            None => sweep,
-        });
-    let status = gate::finish(&stored, &conclusions, gate, lacks_runs);
-
-    let could_be_gated = has_named_limits && !args.fail_if.given() && args.shard.is_none();
-    if could_be_gated
-        && status == ExitCode::SUCCESS
-        && runs.missing_data.unfinished_search.is_none()
-        && runs.of_variant(NodeVariant::BATCHER).is_none()
-        && let Some(condition) = unmet(&conclusions)
-    {
-        Screen::new(args.runs.detail()).note(&format!(
-            "\nIn a script, add --fail-if {condition} to get exit status 3 for a missed limit."
-        ));
+    let report = SweepReport::new(sweep, args, &ended);
+    if let Some(rows) = report.read_rows() {
+        let conclusions = rows.fit_and_judge();
+        report.print_tables(&conclusions);
+        let written = report.write_plots_and_files(&rows, &conclusions);
+        // The result comes last, and even if a file could not be written.
+        report.print_result(&conclusions, written.as_ref().ok());
+        written?;
     }
-    Ok(status)
+
+    ending::exit_status(sweep, args, ended, &next_steps)
 }
 
 /// Executes a sweep into `options.directory`. Errors include the command that resumes or restarts it.
@@ -431,6 +290,11 @@ impl SweepArgs {
             gate: Some(&self.fail_if),
             fallback: None,
         }
+    }
+
+    /// Returns whether the progress is drawn in place.
+    fn has_status_area(&self) -> bool {
+        self.runs.detail() == Detail::Runs && !self.dry_run && self.shard.is_none()
     }
 
     pub(super) fn existing(&self) -> Existing {

@@ -1,16 +1,27 @@
 //! `--shard`: the part of a sweep's runs that this process executes.
 
 use std::path::Path;
+use std::process::ExitCode;
 use std::str::FromStr;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use bench_harness::plural;
+use bench_runner::errln;
+use bench_runner::options::shell;
+use bench_sweep::analysis::Series;
+use bench_sweep::analysis::plan::NextSteps;
+use bench_sweep::analysis::warning::Warning;
+use bench_sweep::campaign;
+use bench_sweep::campaign::sweep::{CSV_FILE, End, Ended};
 use bench_sweep::record::csv_file;
 use bench_sweep::spec::shard::Shard;
 use bench_sweep::supervise::stop::{Stop, StopSignal};
 
+use super::local::LocalSweep;
+use super::{SweepArgs, ending, measure};
 use crate::cli::output::progress::Screen;
+use crate::cli::signals::INTERRUPTED;
 
 /// The value of `--shard`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -98,12 +109,47 @@ impl ShardChoice {
     }
 }
 
+/// Makes the runs of one `shard`. It has too few for plots, and many shards would be drawing at once.
+pub(super) fn run(sweep: &LocalSweep, shard: Shard, args: &SweepArgs) -> anyhow::Result<ExitCode> {
+    let LocalSweep {
+        spec,
+        options,
+        commands,
+        ..
+    } = sweep;
+    let mut screen = sweep.announce(args);
+    if !wait_for_predecessor(&options.directory.join(CSV_FILE), &options.stop, &screen) {
+        return Ok(ExitCode::from(INTERRUPTED));
+    }
+
+    let result = measure(spec, options, &mut screen, commands, |screen| {
+        campaign::sweep::run(spec, options, screen)
+    })?;
+    if let Some(warning) = Warning::mixed_revisions(&Series::group(&result.records)) {
+        errln!("warning: {warning}");
+    }
+    screen.note(&format!(
+        "shard {shard}: {} in {}; bench-cli merge {} puts the shards together",
+        ending::done(&result),
+        options.directory.display(),
+        shell::path(&sweep.whole)
+    ));
+
+    let end = if result.stopped {
+        End::Interrupted
+    } else {
+        End::Finished
+    };
+    let ended = Ended { sweep: result, end };
+    ending::exit_status(sweep, args, ended, &NextSteps::default())
+}
+
 /// In a Slurm job, waits while another process is writing this shard's CSV. Returns false if `stop` ended the
 /// wait.
 ///
 /// Slurm requeues a task when it loses contact with the task's machine, but the old task may still be running
 /// there. The new task must wait instead of failing, because Slurm would not requeue it again.
-pub(super) fn wait_for_predecessor(csv: &Path, stop: &StopSignal, screen: &Screen) -> bool {
+fn wait_for_predecessor(csv: &Path, stop: &StopSignal, screen: &Screen) -> bool {
     const PAUSE: Duration = Duration::from_secs(1);
     if std::env::var_os("SLURM_JOB_ID").is_none() || !csv_file::is_being_written(csv) {
         return true;

@@ -20,7 +20,8 @@ use bench_sweep::store::folder::{self, ORIGIN_FILE};
 use bench_sweep::store::{Session, remove_entry};
 use clap::Args;
 
-use super::{SweepArgs, finish};
+use super::SweepArgs;
+use super::ending::finish;
 use crate::cli::flags::resolve::ResolvedFlags;
 use crate::cli::output::artifacts;
 use crate::cli::output::invocation::Commands;

@@ -45,6 +45,14 @@ pub(super) fn wanted_runs<'a>(
 
 /// Moves a sweep of other code aside, and brings back one of the node as it is now. `spec` gets the seed of that one.
 /// Returns whether the folder now holds another sweep, or would after a dry run.
+///
+/// The order of the steps matters:
+///
+/// 1. What is to move is decided first, from the folders as they are and the `spec` as it was typed.
+/// 2. `spec` then takes the seed and label of the returning sweep, also in a dry run, or that sweep could not be resumed.
+/// 3. Maelstrom is found and the node is built before anything moves, so that a command which cannot start leaves
+///    the last version in its place.
+/// 4. Reports are rewritten after the move, because they name their folder.
 pub(super) fn make_way(
     history: &History,
     args: &SweepArgs,

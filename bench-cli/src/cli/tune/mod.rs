@@ -229,7 +229,6 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         );
         return Ok(ExitCode::from(INTERRUPTED));
     }
-    super::signals::mark_runs_finished();
     let reports = Reports {
         directory: &directory,
         extent: Extent::Files,
@@ -239,8 +238,11 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         gate: None,
         fallback: None,
     };
-    reports.conclude(searched, |conclusions, write| {
-        write()?.print_all();
+    if let Some(rows) = reports.read_rows(searched) {
+        let conclusions = &rows.fit_and_judge();
+        reports
+            .write_plots_and_files(&rows, conclusions)?
+            .print_all();
         output::print_size(&searched.records, &options);
         output::print_failures(conclusions, &directory, args.runs.extent());
         for (scenario, found) in found {
@@ -257,8 +259,7 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
                 args.runs.extent(),
             );
         }
-        Ok(())
-    })?;
+    }
 
     let runs = SweepRuns::read_folder(&directory, Some(&searched.spec), &searched.records);
     let task = Task::Tune {
