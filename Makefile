@@ -47,8 +47,10 @@ TUTORIAL := $(or $(OUT),results/tutorial-$(shell date +%Y%m%d-%H%M%S)/ours)
 .PHONY: tutorial
 tutorial: ## Sweep the tutorial's timeouts, and compare our figures with its published table
 	$(QUICK) sweep --out $(TUTORIAL) --strategy tree --batch-timeout 10,20,50,100,200,500,1000,2000 --challenge 3e --seed 1 $(SWEEP_FLAGS)
-	$(QUICK) plot results/tutorial/between-servers/table.csv $(TUTORIAL) --plot trade-off -o $(TUTORIAL)/tutorial.png \
-		--rename "table, unknown settings (between-servers)=the tutorial's figures (Maelstrom)"
+	@# The sweep has printed the remark on its slope, so only the two fits and the figure's path are shown here.
+	@said=$$($(QUICK) plot results/tutorial/between-servers/table.csv $(TUTORIAL) --plot trade-off -o $(TUTORIAL)/tutorial.png \
+		--rename "table, unknown settings (between-servers)=the tutorial's figures (Maelstrom)" 2>&1) || { echo "$$said" >&2; exit 1; }; \
+		echo; echo "$$said" | sed -n '/^ fit /,/^Latency in ms/p; /^warning/p; /^drew /p'
 
 .PHONY: plot
 plot: ## Redraw plots and report: make plot OUT=results/NAME

@@ -90,7 +90,10 @@ pub(crate) fn overlong_timeouts(sweep: &InFolder<'_, '_>) -> String {
 }
 
 /// Returns the remark on the median's slope, unless all of `selection` can be quoted.
-fn slope_remark(selection: &Selection<'_>, sweeps: &[InFolder<'_, '_>]) -> Option<SlopeRemark> {
+pub(super) fn slope_remark(
+    selection: &Selection<'_>,
+    sweeps: &[InFolder<'_, '_>],
+) -> Option<SlopeRemark> {
     let fitted = sweeps.first()?.conclusions.fit_range();
     SlopeRemark::new(selection, fitted, &ShownSweeps(sweeps))
 }

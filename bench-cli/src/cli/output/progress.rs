@@ -54,6 +54,8 @@ pub struct Screen {
     end: Arc<Mutex<Option<Instant>>>,
     /// Whether the cost of a run has been printed. Later launch groups adapt their size silently.
     has_shown_cost: bool,
+    /// Whether the command has `--fit-range`, and so has a purpose even if it makes no run.
+    refits: bool,
 }
 
 impl Screen {
@@ -77,7 +79,13 @@ impl Screen {
             wave_size: 0,
             end: Arc::default(),
             has_shown_cost: false,
+            refits: false,
         }
+    }
+
+    /// Reports a sweep without missing runs as a new fit, if the command `refits`.
+    pub(crate) fn refitting(self, refits: bool) -> Screen {
+        Screen { refits, ..self }
     }
 
     /// Also keeps `report.html` up to date as runs finish.
@@ -219,6 +227,12 @@ impl Screen {
             runs, done, jobs, ..
         } = *plan;
         let directory = plan.directory.display();
+        if runs == 0 && self.refits {
+            let stored = count(done, "stored run");
+            return self.note(&format!(
+                "fitted the {stored} in {directory} again, with your --fit-range"
+            ));
+        }
         if runs == 0 {
             let all = if done == 1 {
                 "the runs are".to_owned()

@@ -172,6 +172,12 @@ impl<'c, 'a> Summary<'c, 'a> {
             .is_some_and(|answer| answer.outcome.grade() == Grade::Undecided)
     }
 
+    fn has_command_for_slope(&self) -> bool {
+        let sweep = InFolder::new(self.folder, self.conclusions);
+        fit_notes::slope_remark(&Selection::whole(self.conclusions), &[sweep])
+            .is_some_and(|remark| remark.command.is_some())
+    }
+
     fn has_rows_of_challenge(&self) -> bool {
         let mut rows = self.conclusions.records().iter();
         rows.any(|row| Conditions::of(row.settings()) == Conditions::Challenge)
@@ -191,7 +197,10 @@ impl<'c, 'a> Summary<'c, 'a> {
         described: Option<Described<'_>>,
         start: Option<&Path>,
     ) {
-        if let Some(next) = next_steps::most_useful(self.conclusions, described) {
+        // A grid is made for its slope, so no optional command follows the one that leads there.
+        let next = next_steps::most_useful(self.conclusions, described)
+            .filter(|next| !(next.only_tunes() && self.has_command_for_slope()));
+        if let Some(next) = next {
             let command = invocation::as_typed(&next.command, start);
             let advice = [
                 Part::Text(format!("{}:", next.purpose)),

@@ -191,7 +191,7 @@ impl LocalSweep {
 
     /// Prints the engine and the sample, and returns the screen for the sweep's progress.
     pub fn announce(&self, args: &SweepArgs) -> Screen {
-        let screen = Screen::new(args.runs.detail());
+        let screen = Screen::new(args.runs.detail()).refitting(args.formats.fit_range().is_some());
         match &self.spec.node {
             Node::Bundled
                 if self.is_resumed

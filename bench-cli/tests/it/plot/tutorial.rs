@@ -31,6 +31,11 @@ fn the_plotted_table_differs_from_the_published_one_in_one_cell() {
 fn simulated_medians_and_messages_are_within_a_tenth_of_the_published_ones() {
     let place = Place::new();
     let screen = stdout(&bench(&place.path(""), &format!("{SWEEP} --limit 3e")));
+    let last_command = screen.lines().rfind(|line| line.contains("bench-cli "));
+    assert!(
+        last_command.is_some_and(|line| line.contains("--time-limit 100s --fit-range 500..")),
+        "{screen}"
+    );
     let records = place.records();
 
     let mut table = csv::Reader::from_path(table_between_servers()).unwrap();

@@ -159,6 +159,13 @@ fn the_range_of_the_fit_stays_until_it_is_cleared() {
     sweep(&place, "--name grid --runs 2");
     assert_eq!(fitted_from(), 300.0);
 
+    let refit = ["sweep", "--name", "grid", "--fit-range", "300.."];
+    let screen = stderr(&place.bench(&refit).output().unwrap());
+    assert!(
+        screen.contains("fitted the 6 stored runs") && !screen.contains("nothing to measure"),
+        "{screen}"
+    );
+
     let plot = place
         .bench(&["plot", "results/grid", "-o", "fit.svg"])
         .output()

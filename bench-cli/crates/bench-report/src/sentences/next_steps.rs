@@ -120,6 +120,14 @@ pub struct NextStep {
     pub command: String,
 }
 
+impl NextStep {
+    /// Returns whether the step would only refine a result that stands without it.
+    #[doc(hidden)]
+    pub fn only_tunes(&self) -> bool {
+        self.purpose == TO_TUNE
+    }
+}
+
 /// Returns the one command that a short summary suggests: to meet any limits at all, to decide a cheaper
 /// configuration, or to find the best value. An unfinished answer has named its own.
 pub fn most_useful(
