@@ -90,6 +90,21 @@ fn a_shorter_list_cancels_runs_of_a_sample_that_is_the_whole_grid() {
 }
 
 #[test]
+fn slow_the_commands_that_undo_a_cancellation_leave_the_rest_of_the_plan_alone() {
+    for first in [Change::Nothing, Change::Sample] {
+        for cancelling in [Change::ListSome(0b1), Change::AddTimeoutWithRuns(1)] {
+            let steps = [
+                Step::whole(first),
+                Step::stopped(Change::MoreRuns, 1),
+                Step::stopped(cancelling, 1),
+                Step::Paste(0),
+            ];
+            live(Node::Bundled, &steps);
+        }
+    }
+}
+
+#[test]
 fn neither_cancelling_nor_dropping_lowers_the_runs() {
     let steps = [
         Step::stopped(Change::MoreRuns, 8),

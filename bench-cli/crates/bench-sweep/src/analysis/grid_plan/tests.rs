@@ -1,4 +1,7 @@
+use std::collections::BTreeMap;
+
 use bench_runner::options::engine::EngineKind;
+use bench_runner::options::value_list::ValueList;
 use node::StrategyKind;
 
 use super::*;
