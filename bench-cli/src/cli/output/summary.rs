@@ -197,9 +197,10 @@ impl<'c, 'a> Summary<'c, 'a> {
         described: Option<Described<'_>>,
         start: Option<&Path>,
     ) {
-        // A grid is made for its slope, so no optional command follows the one that leads there.
+        // No optional command follows the one that leads to the slope, unless the sweep is made to tune a source.
+        let tunes_source = described.is_some_and(|sweep| sweep.spec.has_source());
         let next = next_steps::most_useful(self.conclusions, described)
-            .filter(|next| !(next.only_tunes() && self.has_command_for_slope()));
+            .filter(|next| tunes_source || !next.only_tunes() || !self.has_command_for_slope());
         if let Some(next) = next {
             let command = invocation::as_typed(&next.command, start);
             let advice = [
