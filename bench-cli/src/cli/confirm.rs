@@ -195,7 +195,9 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     );
 
     let doubt = suspicion.or_else(|| doubt_of_busy_machine(&confirmations));
-    if let Some(doubt) = doubt.filter(|_| failure.is_none()) {
+    if failure.is_none()
+        && let Some(doubt) = doubt
+    {
         out!(
             "\n{}",
             wrap::wrapped(&format!("undecided: {doubt}"), output::width())

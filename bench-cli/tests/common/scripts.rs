@@ -23,6 +23,12 @@ pub fn write_shell_node(path: &Path, lines: &str, node: &Path, arguments: &str) 
     );
 }
 
+/// Writes a script that runs `lines`, and then the bundled node with the sweep's batch timeout.
+pub fn write_node_with_timeout(path: &Path, lines: &str) {
+    let arguments = "--batch-timeout ${BATCH_TIMEOUT_MS}ms";
+    write_shell_node(path, lines, &super::built_node(), arguments);
+}
+
 /// Copies `node.py`, which misbehaves as the name of its file says.
 pub fn copy_misbehaving_node(path: &Path) {
     copy_program(&fixture_node("node.py"), path);

@@ -53,16 +53,19 @@ pub(super) fn update(
 
 /// Returns whether the plan in `directory` gives the typed lists fewer runs than the stored `--runs`.
 pub(super) fn withholds_runs(args: &SweepArgs, directory: &Path) -> anyhow::Result<bool> {
+    let typed = args
+        .description
+        .flags(&args.settings, &args.limits, &args.build)?
+        .file;
+    if typed.parameters.is_empty() || typed.sample.is_some() {
+        return Ok(false);
+    }
+
     let Some(stored) = folder::spec_in(directory)? else {
         return Ok(false);
     };
-    let Some(plan) = SweepFolder::open(directory).partial_plan(&stored)? else {
-        return Ok(false);
-    };
-    let flags = args
-        .description
-        .flags(&args.settings, &args.limits, &args.build)?;
-    Ok(flags.file.sample.is_none() && plan.withholds_default_runs(&flags.file.parameters))
+    let plan = SweepFolder::open(directory).partial_plan(&stored)?;
+    Ok(plan.is_some_and(|plan| plan.withholds_default_runs(&typed.parameters)))
 }
 
 /// Reads the sweep whose plan the command changes. Shards share a fixed plan, and `tune` may have left a huge grid.
@@ -121,10 +124,11 @@ fn cancel(
     }
 
     let whole = change.plan.whole();
-    // An earlier request would in turn cancel what is missing by then, unless the sweep is finished first.
-    let is_unfinished = !change.plan.pending(rows)?.is_empty();
-    let mut commands =
-        Vec::from_iter(is_unfinished.then(|| command::resume(Some(whole), directory)));
+    let mut commands = Vec::new();
+    // An earlier request would cancel the runs that are still missing, so the sweep must be finished first.
+    if !change.plan.pending(rows)?.is_empty() {
+        commands.push(command::resume(Some(whole), directory));
+    }
     for request in restoring_requests(earlier, change)? {
         commands.push(command::asking_for(&request, whole, directory));
     }

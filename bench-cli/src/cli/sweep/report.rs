@@ -91,8 +91,9 @@ impl<'a> SweepReport<'a> {
         self.reports.print_ending(conclusions, ending, written);
     }
 
-    /// Returns whether the tables would only push the cause of an early stop off the screen.
+    /// Returns whether the sweep has stopped because the node or its script ignores a parameter. The tables would then
+    /// show only noise, and push the cause off the screen.
     fn has_only_noise(&self) -> bool {
-        matches!(&self.ended.end, End::StoppedEarly(why) if why.blames_script() || matches!(why, EarlyStop::Ignored(_)))
+        matches!(self.ended.end, End::StoppedEarly(EarlyStop::Ignored(_)))
     }
 }

@@ -1,8 +1,8 @@
 //! What a sweep says of a correct timeout that is near one which breaks the node.
 
 use super::truth::{answer, status_and_screen};
-use crate::common::scripts::write_shell_node;
-use crate::common::{Place, built_node};
+use crate::common::Place;
+use crate::common::scripts::write_node_with_timeout;
 
 const EXPLANATION: &str = "500 ms meets the limits, but is not recommended, because it is within a factor of 2 of 800 ms, \
                            where your node crashes.";
@@ -10,11 +10,9 @@ const EXPLANATION: &str = "500 ms meets the limits, but is not recommended, beca
 /// Sweeps a node that crashes above 700 ms. Returns its folder, and the screen on one line.
 fn sweep(timeouts: &str) -> (Place, String) {
     let place = Place::new();
-    write_shell_node(
+    write_node_with_timeout(
         &place.path("node"),
         "[ $BATCH_TIMEOUT_MS -le 700 ] || exit 3",
-        &built_node(),
-        "--batch-timeout ${BATCH_TIMEOUT_MS}ms",
     );
 
     let command = format!(

@@ -7,9 +7,9 @@ use bench_sweep::analysis::{SweepRuns, View, conclude};
 use serde_json::Value;
 
 use super::truth::answer;
-use crate::common::scripts::write_shell_node;
+use crate::common::scripts::write_node_with_timeout;
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, bench, built_node, called, fixture_node, program, stderr, stdout};
+use crate::common::{Place, bench, called, fixture_node, program, stderr, stdout};
 
 /// A sweep in which the configuration at 600 ms has a given verdict, and no other passes.
 struct Case {
@@ -163,12 +163,7 @@ fn assert_no_output_passes(verdict: ConfigurationVerdict) {
 
 fn set_up(case: &Case) -> Place {
     let place = Place::new();
-    write_shell_node(
-        &place.path("node"),
-        "",
-        &built_node(),
-        "--batch-timeout ${BATCH_TIMEOUT_MS}ms",
-    );
+    write_node_with_timeout(&place.path("node"), "");
     fs::copy(
         fixture_node("source/refuses_until_tick.py"),
         place.path("refuses.py"),

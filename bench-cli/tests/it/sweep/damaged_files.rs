@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use crate::common::scripts::write_shell_node;
-use crate::common::{Place, bench, built_node, copy_folder, stderr, stdout};
+use crate::common::scripts::write_node_with_timeout;
+use crate::common::{Place, bench, copy_folder, stderr, stdout};
 
 const CONFLICT: &str = "\n<<<<<<< HEAD\n=======\n>>>>>>> other\n";
 
@@ -39,12 +39,7 @@ fn an_empty_spec_is_not_taken_for_the_default_sweep() {
 #[test]
 fn slow_a_conflict_marker_in_any_file_is_named_or_changes_nothing() {
     let place = Place::new();
-    write_shell_node(
-        &place.path("node"),
-        "",
-        &built_node(),
-        "--batch-timeout ${BATCH_TIMEOUT_MS}ms",
-    );
+    write_node_with_timeout(&place.path("node"), "");
     for flags in [
         "--engine simulated --seed 1 --node-count 3 --rate 20 --time-limit 2 --batch-timeout 100,200 --runs 2",
         "--batch-timeout 300 --runs 3",

@@ -188,17 +188,11 @@ fn a_timeout_that_cannot_be_dropped_is_refused_with_the_reason() {
 #[cfg(simulated)]
 #[test]
 fn slow_a_failed_run_is_dropped_with_a_warning_unless_it_has_failed_a_challenge() {
-    use crate::common::built_node;
-    use crate::common::scripts::write_shell_node;
+    use crate::common::scripts::write_node_with_timeout;
 
     let place = Place::new();
     let crash = "[ $BATCH_TIMEOUT_MS != 300 ] || exit 3";
-    write_shell_node(
-        &place.path("node"),
-        crash,
-        &built_node(),
-        "--batch-timeout ${BATCH_TIMEOUT_MS}ms",
-    );
+    write_node_with_timeout(&place.path("node"), crash);
     let grid = format!("{SMALL} --bin ./node --runs 1 --batch-timeout 100,200,300");
 
     sweep(&place, &format!("{grid} --name plain"), 1);

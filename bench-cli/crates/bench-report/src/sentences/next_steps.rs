@@ -248,7 +248,7 @@ pub fn longer_runs(
         shell::path(folder)
     );
 
-    // A forecast chooses its own runs.
+    // A forecast picks its timeouts itself, so its grid is not narrowed.
     if conclusions.with_batcher().is_none() {
         let measured = measured_grid::around(runs.series, conclusions.records(), sweep.spec);
         for word in command::narrowing_flags(&measured, &sweep.spec.grid) {

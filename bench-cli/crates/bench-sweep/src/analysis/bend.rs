@@ -78,7 +78,7 @@ pub fn range_to_quote(curves: &[&Curve<'_>], fitted: FitRange) -> Option<FitRang
     straight_range(curves, fitted).or_else(|| above_round_trip(curves, fitted))
 }
 
-/// Returns `None` if none of the `curves` bends.
+/// Finds the widest range above one round trip in which all `curves` are straight. Returns `None` if none bends.
 ///
 /// Only the beginning of the range moves. At short timeouts, the network sets the latency, so a line through those
 /// alone may be straight, but does not tell what the timeout costs.

@@ -170,6 +170,11 @@ impl ConfigurationVerdict {
         )
     }
 
+    /// Like [`ConfigurationVerdict::is_within_limits`], but also true if a delay shows that this was luck.
+    pub(crate) fn has_figures_within_limits(self) -> bool {
+        self.is_within_limits() || self == ConfigurationVerdict::BeyondDelay
+    }
+
     /// Returns whether the figures say nothing about the configuration.
     pub fn lacks_evidence(self) -> bool {
         matches!(

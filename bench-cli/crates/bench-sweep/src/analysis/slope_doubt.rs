@@ -1,4 +1,4 @@
-//! The reasons for which the slope of a median cannot be quoted. The screen, the reports and the figures all ask here.
+//! The reasons for which the slope of a median cannot be quoted. The remark on the screen checks them in the same order.
 
 use super::bend::Bend;
 use super::conclusions::Curve;

@@ -261,12 +261,10 @@ fn is_met(decision: &Decision<'_>) -> bool {
     match decision.outcome() {
         ChallengeOutcome::Passed(_) => true,
         ChallengeOutcome::Missed(_) => false,
-        ChallengeOutcome::Incorrect { .. } | ChallengeOutcome::Undecided(_) => {
-            decision.candidates().iter().any(|candidate| {
-                candidate.judgement.is_within_limits()
-                    || candidate.judgement == ConfigurationVerdict::BeyondDelay
-            })
-        }
+        ChallengeOutcome::Incorrect { .. } | ChallengeOutcome::Undecided(_) => decision
+            .candidates()
+            .iter()
+            .any(|candidate| candidate.judgement.has_figures_within_limits()),
     }
 }
 

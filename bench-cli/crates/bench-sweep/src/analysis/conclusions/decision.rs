@@ -280,9 +280,7 @@ impl<'a> Decision<'a> {
                 .then(by_miss)
                 .then(a.messages().total_cmp(&b.messages()))
         })?;
-        if closest.judgement.is_within_limits()
-            || closest.judgement == ConfigurationVerdict::BeyondDelay
-        {
+        if closest.judgement.has_figures_within_limits() {
             return Some(closest);
         }
         self.candidates

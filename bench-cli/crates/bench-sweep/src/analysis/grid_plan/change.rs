@@ -106,12 +106,16 @@ impl GridPlan {
         let mut spec = self.whole.clone();
         spec.grid.repetitions = default_runs;
         spec.grid.sample = self.sample;
-        let are_valid = (lists.iter()).all(|(name, list)| spec.grid.give(name, &list.0).is_ok());
+        for (name, ValueList(list)) in lists {
+            if spec.grid.give(name, list).is_err() {
+                return false;
+            }
+        }
         let command = GridCommand {
             listed: Some(lists.keys().cloned().collect()),
             ..GridCommand::whole(spec)
         };
-        let (true, Ok(change)) = (are_valid && !lists.is_empty(), self.after(&command, &[])) else {
+        let Ok(change) = self.after(&command, &[]) else {
             return false;
         };
 
@@ -202,16 +206,11 @@ impl GridPlan {
     /// Takes out the `pending` runs that `command` no longer asks for. Finished configurations stay as they are.
     fn cancel(&mut self, command: &GridCommand, pending: &[RunSpec]) {
         let grid = &command.spec.grid;
-        let timeouts = grid.values(&Parameter::BatchTimeout);
         // Fewer values would give another sample.
         let selects_timeouts = command.selects_timeouts && self.whole.grid.sample.is_none();
 
         for run in pending {
-            let timeout = Parameter::BatchTimeout.of(run);
-            let is_listed = timeouts
-                .iter()
-                .any(|listed| Some(&listed.value) == timeout.as_ref());
-            if selects_timeouts && !is_listed {
+            if selects_timeouts && !lists_value(grid, &Parameter::BatchTimeout, run) {
                 self.runs.remove(&run.configuration());
             } else if command.has_typed_runs
                 && run.repetition > grid.repetitions
@@ -251,8 +250,13 @@ impl GridPlan {
 }
 
 fn includes(grid: &Grid, run: &RunSpec) -> bool {
-    grid.axes.iter().all(|(parameter, values)| {
-        let value = parameter.of(run);
-        (values.iter()).any(|choice| Some(&choice.value) == value.as_ref())
-    })
+    let mut parameters = grid.axes.iter().map(|(parameter, _)| parameter);
+    parameters.all(|parameter| lists_value(grid, parameter, run))
+}
+
+/// Returns whether `grid` has the value that `parameter` has in `run`.
+fn lists_value(grid: &Grid, parameter: &Parameter, run: &RunSpec) -> bool {
+    let value = parameter.of(run);
+    let mut choices = grid.values(parameter).iter();
+    choices.any(|choice| Some(&choice.value) == value.as_ref())
 }

@@ -44,7 +44,7 @@ impl<'a> Delay<'a> {
 /// The usable runs of one configuration, full and short.
 struct Group<'a> {
     attempts: Vec<Attempt<'a>>,
-    /// The max latencies of its runs of full length.
+    /// The spread of the max latency over the full-length runs.
     max: Option<Spread>,
 }
 

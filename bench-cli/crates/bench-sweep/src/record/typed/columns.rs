@@ -249,7 +249,7 @@ pub(super) fn choose(mut all: Vec<Column>, rows: &[Row], problems: &mut Vec<Stri
     }
 }
 
-fn is_word(cell: &str) -> bool {
+pub(super) fn is_word(cell: &str) -> bool {
     cell.starts_with(char::is_alphabetic) && Quantity::parse(cell).is_none()
 }
 

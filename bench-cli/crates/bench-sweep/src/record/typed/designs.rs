@@ -2,10 +2,10 @@
 
 use std::collections::HashSet;
 
-use super::columns::Column;
+use super::columns::{Column, is_word};
 use super::grid::Row;
 use super::heading::{Heading, Role};
-use super::number::{Quantity, is_missing};
+use super::number::is_missing;
 use super::values::{Correctness, correctness};
 
 /// Gives [`Role::Design`] to each column of names that were all measured at every value of the table's main parameter.
@@ -35,8 +35,7 @@ pub(super) fn mark(columns: &mut Vec<Column>, rows: &[Row]) {
 
 fn is_name(column: &Column, row: &Row) -> bool {
     let cell = row.cell(column.index);
-    cell.starts_with(char::is_alphabetic)
-        && Quantity::parse(cell).is_none()
+    is_word(cell)
         && !is_missing(cell)
         && correctness(Role::Verdict, cell) == Correctness::UnknownWord
         && !counts_runs(&column.heading, cell)

@@ -19,7 +19,7 @@ pub(super) enum Role {
     Losses,
     /// Neither a parameter nor a metric that is plotted: a run's number, a remark, another measurement.
     Aside,
-    /// A part of the name of the row's series.
+    /// The name of a design. Rows with different names are different series.
     Design,
     /// Possibly a parameter.
     Other,

@@ -108,7 +108,7 @@ impl FirstRun {
         probe::probe(&job.node, &names).is_ok().then_some(exit)
     }
 
-    /// Returns whether a user's script that has never worked was killed without any sign of a node.
+    /// Returns whether a user's script has timed out before launching a node, and has never produced a result.
     fn hangs_before_any_node(&self, outcome: &Outcome) -> bool {
         outcome.status() == Status::TimedOut
             && outcome.is_before_start()
