@@ -162,7 +162,11 @@ pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
         &FormatArgs::default(),
         Plots::Drawn,
     )?;
-    summary.print_ending(summary.ending(), Some(&written));
+    summary.print_ending(
+        &Selection::whole(&conclusions),
+        summary.ending(),
+        Some(&written),
+    );
     if let Some(offer) = offer_challenge(args, &records) {
         errln!("note: {offer}");
     }

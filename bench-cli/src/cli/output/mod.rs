@@ -152,7 +152,8 @@ impl Reports<'_> {
         ending: Ending,
         written: Option<&Written>,
     ) {
-        self.summary(conclusions).print_ending(ending, written);
+        self.summary(conclusions)
+            .print_ending(&Selection::whole(conclusions), ending, written);
     }
 
     fn summary<'c, 'r>(&'c self, conclusions: &'c Conclusions<'r>) -> Summary<'c, 'r> {

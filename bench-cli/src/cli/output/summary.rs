@@ -102,8 +102,13 @@ impl<'c, 'a> Summary<'c, 'a> {
         }
     }
 
-    /// Prints the results, what to do next, and the files that were `written`.
-    pub fn print_ending(&self, mut ending: Ending, written: Option<&Written>) {
+    /// Prints the results, what to do next, and the files that were `written`. `selection` is that of the tables.
+    pub fn print_ending(
+        &self,
+        selection: &Selection<'_>,
+        mut ending: Ending,
+        written: Option<&Written>,
+    ) {
         let spec = self.conclusions.runs().spec.as_ref();
         let (folder, start) = as_argument(self.folder, spec);
         let start = start.as_deref();
@@ -121,12 +126,12 @@ impl<'c, 'a> Summary<'c, 'a> {
                     self.explain_missing_limits(&mut ending);
                 }
                 if self.is_undecided() {
-                    self.add_next_step(&mut ending, described, start);
+                    self.add_next_step(&mut ending, selection, described, start);
                 }
             }
             Layout::Results => {
                 self.explain_missing_limits(&mut ending);
-                self.add_next_step(&mut ending, described, start);
+                self.add_next_step(&mut ending, selection, described, start);
             }
             Layout::Full => {
                 self.print_findings(described, start);
@@ -172,10 +177,9 @@ impl<'c, 'a> Summary<'c, 'a> {
             .is_some_and(|answer| answer.outcome.grade() == Grade::Undecided)
     }
 
-    fn has_command_for_slope(&self) -> bool {
+    fn has_command_for_slope(&self, selection: &Selection<'_>) -> bool {
         let sweep = InFolder::new(self.folder, self.conclusions);
-        fit_notes::slope_remark(&Selection::whole(self.conclusions), &[sweep])
-            .is_some_and(|remark| remark.command.is_some())
+        fit_notes::slope_remark(selection, &[sweep]).is_some_and(|remark| remark.command.is_some())
     }
 
     fn has_rows_of_challenge(&self) -> bool {
@@ -194,13 +198,15 @@ impl<'c, 'a> Summary<'c, 'a> {
     fn add_next_step(
         &self,
         ending: &mut Ending,
+        selection: &Selection<'_>,
         described: Option<Described<'_>>,
         start: Option<&Path>,
     ) {
         // No optional command follows the one that leads to the slope, unless the sweep is made to tune a source.
         let tunes_source = described.is_some_and(|sweep| sweep.spec.has_source());
-        let next = next_steps::most_useful(self.conclusions, described)
-            .filter(|next| tunes_source || !next.only_tunes() || !self.has_command_for_slope());
+        let next = next_steps::most_useful(self.conclusions, described).filter(|next| {
+            tunes_source || !next.only_tunes() || !self.has_command_for_slope(selection)
+        });
         if let Some(next) = next {
             let command = invocation::as_typed(&next.command, start);
             let advice = [

@@ -357,7 +357,11 @@ fn redraw(
         if args.fail_if.judges_unpatched() {
             ending.judge_unpatched(&conclusions);
         }
-        summary.print_ending(ending, written.as_ref().ok().and_then(Option::as_ref));
+        summary.print_ending(
+            &selection,
+            ending,
+            written.as_ref().ok().and_then(Option::as_ref),
+        );
     }
     written?;
     ensure!(

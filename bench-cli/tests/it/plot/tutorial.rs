@@ -36,6 +36,14 @@ fn simulated_medians_and_messages_are_within_a_tenth_of_the_published_ones() {
         last_command.is_some_and(|line| line.contains("--time-limit 100s --fit-range 500..")),
         "{screen}"
     );
+    let without_median = stdout(&bench(
+        &place.path(""),
+        "plot out --y max -o fit.svg --limit 3e",
+    ));
+    assert!(
+        without_median.contains("bench-cli tune"),
+        "{without_median}"
+    );
     let records = place.records();
 
     let mut table = csv::Reader::from_path(table_between_servers()).unwrap();
