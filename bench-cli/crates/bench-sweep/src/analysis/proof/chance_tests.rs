@@ -9,7 +9,7 @@ use bench_runner::causes::{Causes, Defect, Explanation};
 use super::Symptom;
 use crate::analysis::plan::tests::models::{go_node, measure, normal, with_lost_values};
 use crate::analysis::plan::tests::rows::{Measure, Sweep};
-use crate::analysis::runs::{Purpose, Searcher};
+use crate::analysis::runs::Purpose;
 use crate::record::{Distribution, RunRecord, Status};
 use crate::spec::RunSpec;
 
@@ -90,10 +90,7 @@ fn sweep_with_timer(own_ms: u64, seed: u64, node: Measure<'_>) -> Sweep {
     let mut sweep = Sweep::with_timer(own_ms, 1000 * seed);
     // One sweep in four also measures the listed timeouts.
     sweep.request.planning.answer_only = !seed.is_multiple_of(4);
-    sweep.attempts.missing_data.unfinished_search = Some(Searcher::Sweep);
-    let mut sweep = sweep.finished(node);
-    sweep.attempts.missing_data.unfinished_search = None;
-    sweep
+    sweep.searched(node)
 }
 
 fn has_passed(sweep: &Sweep) -> bool {

@@ -60,7 +60,7 @@ fn a_rare_delay_is_not_taken_for_one_that_a_longer_timeout_cures() {
     let mut passed_above = 0;
     for seed in 0..SEEDS {
         let sweep = Sweep::with_timer(200, 1000 * seed).answer_only();
-        let sweep = sweep.finished(&rarely_late);
+        let sweep = sweep.searched(&rarely_late);
         if let Some(delayed_ms) = shortest_delayed_ms(&sweep) {
             delayed += 1;
             passed_above += u64::from(sweep.answer_ms().is_some_and(|ms| ms >= delayed_ms));
@@ -74,7 +74,7 @@ fn a_rare_delay_is_not_taken_for_one_that_a_longer_timeout_cures() {
 
 #[test]
 fn a_node_whose_own_timer_is_10_ms_gets_a_longer_one() {
-    let sweep = Sweep::with_timer(10, 1).finished(&|run| measure(run, go_node, 0.003));
+    let sweep = Sweep::with_timer(10, 1).searched(&|run| measure(run, go_node, 0.003));
     assert!(sweep.answer_ms().is_some_and(|ms| ms > 500));
 }
 
@@ -83,7 +83,7 @@ fn gossip_with_messages_to_spare_gets_a_timeout_that_is_short_enough() {
     let without_answer: Vec<u64> = (0..SEEDS)
         .filter(|seed| {
             let sweep = Sweep::with_timer(1000, 1000 * seed).answer_only();
-            sweep.finished(&gossip).answer_ms().is_none()
+            sweep.searched(&gossip).answer_ms().is_none()
         })
         .collect();
     assert_eq!(without_answer, [0_u64; 0]);
@@ -94,7 +94,7 @@ fn no_patch_needs_more_messages_than_code_that_passes() {
     let mut kept = 0;
     for seed in 0..SEEDS {
         let sweep = Sweep::with_timer(400, 1000 * seed).answer_only();
-        let sweep = sweep.finished(&gossip);
+        let sweep = sweep.searched(&gossip);
         let conclusions = conclude(&sweep.attempts, View::new(&sweep.request.limits));
         let answer = &conclusions.answers()[0];
 
@@ -148,7 +148,7 @@ fn an_overloaded_node_gets_a_longer_timeout() {
             period_ms * 7 / 8,
         ] {
             let sweep = Sweep::with_timer(own_ms, seed).answer_only();
-            let sweep = sweep.finished(&|run| queued(run, period_ms as f64));
+            let sweep = sweep.searched(&|run| queued(run, period_ms as f64));
             let conclusions = conclude(&sweep.attempts, View::new(&sweep.request.limits));
             let answer = &conclusions.answers()[0];
 
@@ -157,6 +157,30 @@ fn an_overloaded_node_gets_a_longer_timeout() {
             assert!(sweep.answer_ms() > Some(period_ms), "{case}");
             assert_ne!(answer.current_grade(), Grade::Passed, "{case}");
         }
+    }
+}
+
+#[test]
+fn a_replay_that_is_overloaded_too_does_not_blame_the_node() {
+    for (has_bug, expected) in [(false, Grade::Passed), (true, Grade::Failed)] {
+        // The first short run passes, so a loss at 60 ms is replayed at the code's own 50 ms.
+        let keeps_up_at_first = |run: RunSpec| {
+            if run.settings.time_limit <= Duration::from_secs(3) {
+                return with_max(measure(run, |ms| (300.0 / ms, 550.0), 0.003), 2000.0);
+            }
+            let is_struck = has_bug && run.settings.time_limit >= Duration::from_secs(20);
+            let record = queued(run, 400.0);
+            if is_struck {
+                with_lost_values(record)
+            } else {
+                record
+            }
+        };
+        let sweep = Sweep::with_timer(50, 1).answer_only();
+        let sweep = sweep.searched(&keeps_up_at_first);
+
+        assert_eq!(grade(&sweep), expected, "{:#?}", sweep.waves);
+        assert!(has_bug || sweep.answer_ms() > Some(400));
     }
 }
 
@@ -175,7 +199,7 @@ fn a_high_median_in_one_run_gets_a_second_run_before_it_counts_as_an_overload() 
                 record
             }
         };
-        let sweep = Sweep::with_timer(50, 1).answer_only().finished(&pauses);
+        let sweep = Sweep::with_timer(50, 1).answer_only().searched(&pauses);
         assert_eq!(grade(&sweep), expected, "{:#?}", sweep.waves);
     }
 }
@@ -194,7 +218,7 @@ fn a_longer_timeout_that_is_only_lucky_does_not_clear_a_slow_node_that_loses_val
 
     let sweep = Sweep::with_timer(50, 1)
         .answer_only()
-        .finished(&loses_per_tick);
+        .searched(&loses_per_tick);
     let attempts = sweep.attempts.attempts();
     assert!(
         attempts.iter().any(|attempt| attempt.record.is_ok()),
@@ -212,7 +236,7 @@ fn a_crash_in_a_control_run_for_a_loss_is_judged_like_any_other() {
             let record = queued(run, 200.0);
             if is_crash { crashed(record) } else { record }
         };
-        Sweep::with_timer(50, 1).answer_only().finished(&node)
+        Sweep::with_timer(50, 1).answer_only().searched(&node)
     };
 
     assert_eq!(grade(&sweep_crashing(&|_| false)), Grade::Passed);
@@ -252,7 +276,7 @@ fn a_rare_pause_that_only_a_short_timeout_meets_is_no_overload() {
 
     let sweep = Sweep::with_timer(50, 1)
         .answer_only()
-        .finished(&holds_rarely);
+        .searched(&holds_rarely);
     let conclusions = conclude(&sweep.attempts, View::new(&sweep.request.limits));
     assert_eq!(conclusions.answers()[0].outcome.grade(), Grade::Failed);
 }

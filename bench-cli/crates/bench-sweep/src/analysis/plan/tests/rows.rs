@@ -8,7 +8,7 @@ use bench_runner::options::value_list::ValueList;
 
 use super::models::LIMITS;
 use crate::analysis::plan::{Batch, NextSteps, PlanningOptions, SkipReason, SweepRequest, plan};
-use crate::analysis::runs::{Check, Length, NodeVariant, PatchBase, Purpose};
+use crate::analysis::runs::{Check, Length, NodeVariant, PatchBase, Purpose, Searcher};
 use crate::analysis::{SweepRuns, View, conclude};
 use crate::record::RunRecord;
 use crate::spec::RunSpec;
@@ -118,6 +118,14 @@ impl Sweep {
             assert!(self.waves.len() < 200, "{:#?}", self.waves);
         }
         self
+    }
+
+    /// Finishes the sweep as a search, which also makes the control runs that finished folders are spared.
+    pub fn searched(mut self, measure: Measure<'_>) -> Sweep {
+        self.attempts.missing_data.unfinished_search = Some(Searcher::Sweep);
+        let mut sweep = self.finished(measure);
+        sweep.attempts.missing_data.unfinished_search = None;
+        sweep
     }
 
     /// Makes at most `max_runs` of the next wave. Returns whether there was one.
