@@ -153,12 +153,17 @@ impl GridPlan {
         Ok(())
     }
 
-    /// Removes the timeouts and repetitions from the grid that are neither planned nor among the `rows`.
-    pub(crate) fn narrow_grid(&mut self, rows: &[RunRecord]) -> anyhow::Result<()> {
+    /// Removes the repetitions from the grid that are neither planned nor among the `rows`.
+    pub(crate) fn narrow_repetitions(&mut self, rows: &[RunRecord]) {
         let planned = self.runs.values().copied();
         let made = rows.iter().map(|row| row.run.repetition);
         // Only the user lowers the number of runs that new timeouts get.
-        let repetitions = planned.chain(made).fold(self.typed_runs, u32::max);
+        self.whole.grid.repetitions = planned.chain(made).fold(self.typed_runs, u32::max);
+    }
+
+    /// Like [`GridPlan::narrow_repetitions`], but also removes such timeouts.
+    pub(crate) fn narrow_grid(&mut self, rows: &[RunRecord]) -> anyhow::Result<()> {
+        self.narrow_repetitions(rows);
 
         let mut runs = self.whole.configurations_in(&self.whole.grid)?;
         runs.retain(|run| has_run(&self.runs, run));
@@ -167,7 +172,6 @@ impl GridPlan {
             .collect();
 
         let grid = &mut self.whole.grid;
-        grid.repetitions = repetitions;
         if grid.sample.is_none() && !in_use.is_empty() {
             let mut timeouts = grid.values(&Parameter::BatchTimeout).to_vec();
             timeouts.retain(|timeout| in_use.contains(&timeout.value));

@@ -84,6 +84,7 @@ impl Outcome {
 pub struct Folder {
     place: Place,
     node: Node,
+    seed: u32,
     last: Outcome,
     ledger: Ledger,
     /// The runs that the last command has cancelled.
@@ -93,13 +94,14 @@ pub struct Folder {
 }
 
 impl Folder {
-    pub fn new(node: Node) -> Folder {
+    pub fn new(node: Node, seed: u32) -> Folder {
         let place = Place::new();
         program(&place.path("maelstrom"), MAELSTROM);
         program(&place.path("node"), "#!/bin/sh\nexec cat\n");
         Folder {
             place,
             node,
+            seed,
             last: Outcome::default(),
             ledger: Ledger::default(),
             cancelled: BTreeSet::new(),
@@ -373,8 +375,9 @@ impl Folder {
             _ => (FIRST_RUNS, ""),
         };
         let timeouts = list(FIRST_TIMEOUTS);
+        let seed = self.seed;
         format!(
-            "--maelstrom ./maelstrom --node-count 3 {node} --batch-timeout {timeouts} --runs {runs} {sample}"
+            "--maelstrom ./maelstrom --node-count 3 --seed {seed} {node} --batch-timeout {timeouts} --runs {runs} {sample}"
         )
     }
 

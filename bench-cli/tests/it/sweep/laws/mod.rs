@@ -13,7 +13,12 @@ use self::folder::{Folder, Node};
 use self::steps::{Change, Step};
 
 fn live(node: Node, steps: &[Step]) {
-    let mut folder = Folder::new(node);
+    live_with_seed(node, steps, 1);
+}
+
+/// The `seed` decides which configurations a sample has.
+fn live_with_seed(node: Node, steps: &[Step], seed: u32) {
+    let mut folder = Folder::new(node, seed);
     for step in steps {
         folder.take(*step);
     }
@@ -23,8 +28,8 @@ proptest! {
     #![proptest_config(ProptestConfig { max_shrink_iters: 0, ..crate::props::config(12) })]
 
     #[test]
-    fn slow_every_sequence_of_commands_obeys_the_laws(node in steps::node(), steps in steps::sequence()) {
-        live(node, &steps);
+    fn slow_every_sequence_of_commands_obeys_the_laws(node in steps::node(), steps in steps::sequence(), seed in any::<u32>()) {
+        live_with_seed(node, &steps, seed);
     }
 }
 
@@ -33,8 +38,8 @@ proptest! {
 
     #[test]
     #[ignore = "statistical"]
-    fn statistical_many_more_sequences_obey_the_laws(node in steps::node(), steps in steps::sequence()) {
-        live(node, &steps);
+    fn statistical_many_more_sequences_obey_the_laws(node in steps::node(), steps in steps::sequence(), seed in any::<u32>()) {
+        live_with_seed(node, &steps, seed);
     }
 }
 
@@ -102,6 +107,18 @@ fn slow_the_commands_that_undo_a_cancellation_leave_the_rest_of_the_plan_alone()
             live(Node::Bundled, &steps);
         }
     }
+}
+
+#[test]
+fn a_drop_does_not_draw_a_sample_again() {
+    let steps = [
+        Change::Sample,
+        Change::AddTimeout,
+        Change::AddTimeout,
+        Change::Drop(1),
+    ];
+    // With this seed, the sample grows to the whole grid, although 300 ms is never asked for.
+    live_with_seed(Node::Program, &steps.map(Step::whole), 3_673_738_393);
 }
 
 #[test]

@@ -257,7 +257,8 @@ impl DroppedTimeouts {
         let mut rows = folder::records_in(directory)?;
         rows.retain(|row| !self.includes(row));
         let mut plan = SweepFolder::open(directory).plan(&self.remaining)?;
-        plan.narrow_grid(&rows)?;
+        // The other timeouts all stay, or the command's stored list would look like a new request.
+        plan.narrow_repetitions(&rows);
         Ok(plan)
     }
 
