@@ -82,6 +82,15 @@ impl Command<'_> {
     fn has_stored_lists(&self) -> bool {
         self.grid().grid.axes == self.stored_grid().grid.axes
     }
+
+    fn covers_stored_lists(&self) -> bool {
+        let typed = self.grid().grid;
+        let stored = self.stored_grid().grid;
+        stored.axes.iter().all(|(parameter, values)| {
+            let listed = typed.values(parameter);
+            values.iter().all(|value| listed.contains(value))
+        })
+    }
 }
 
 #[derive(Debug, Default)]
@@ -156,6 +165,10 @@ impl Ledger {
                 configuration: configuration.clone(),
                 repetition,
             }));
+        }
+        if command.sample.is_some() && !sets_runs && command.covers_stored_lists() {
+            let is_wanted = |run: &&Run| !self.abandoned.contains(&run.configuration);
+            asked.extend(self.runs.iter().filter(is_wanted).cloned());
         }
         self.runs.extend(asked.iter().cloned());
         asked

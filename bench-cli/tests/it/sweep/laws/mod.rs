@@ -110,6 +110,16 @@ fn slow_the_commands_that_undo_a_cancellation_leave_the_rest_of_the_plan_alone()
 }
 
 #[test]
+fn a_further_series_of_an_unfinished_sample_leaves_nothing_to_its_repetition() {
+    let steps = [
+        Step::whole(Change::Sample),
+        Step::stopped(Change::AddTimeout, 1),
+        Step::whole(Change::AddSeries),
+    ];
+    live(Node::Bundled, &steps);
+}
+
+#[test]
 fn a_drop_does_not_draw_a_sample_again() {
     let steps = [
         Change::Sample,

@@ -76,10 +76,14 @@ impl GridPlan {
             plan.cancel(command, &pending);
         }
 
-        let wanted_runs = match listed.filter(|listed| self.is_repeated_by(listed)) {
+        let mut wanted_runs = match listed.filter(|listed| self.is_repeated_by(listed)) {
             Some(listed) => plan.enter_again(listed, command, rows)?,
             None => plan.enter_request(command)?,
         };
+        // Lists that cover a sample finish its plan at once, or they would do so when the command is repeated.
+        if plan.is_sampled() && !command.sets_runs() && spec.grid.axes == plan.whole.grid.axes {
+            wanted_runs.clone_from(&plan.runs);
+        }
 
         let mut wanted = plan.whole.runs()?;
         // A row of a cancelled configuration may have to be repeated.
