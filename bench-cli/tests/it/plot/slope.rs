@@ -300,6 +300,23 @@ fn a_short_grid_gets_one_remark_on_the_screen_in_the_reports_and_in_the_figure()
 }
 
 #[test]
+fn a_sample_gets_no_command_of_which_it_would_measure_only_a_part() {
+    let place = Place::new();
+    let sweep = format!("{SMALL} --time-limit 8 --name sample --no-plots");
+
+    for flags in [
+        "--batch-timeout 50,100,200 --sample 2",
+        "--batch-timeout 150",
+    ] {
+        let printed = run(&place, &format!("{sweep} {flags}"));
+        assert!(
+            printed.contains("measure 300, 450 and 600 ms") && !printed.contains("300,450,600"),
+            "{printed}"
+        );
+    }
+}
+
+#[test]
 fn longer_runs_repeat_only_what_was_measured() {
     let place = Place::new();
     let sweep = format!("{SMALL} --no-plots --time-limit 3 --name uneven");

@@ -214,6 +214,7 @@ pub fn longer_timeouts(
     let is_unfinished = runs.missing_data.unfinished_grid.is_some();
     if has_own_range
         || is_unfinished
+        || runs.is_sampled
         || runs.ignored_parameter().is_some()
         || !can_store_range(conclusions)
     {

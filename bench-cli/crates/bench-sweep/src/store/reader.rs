@@ -154,7 +154,12 @@ impl Reader<'_> {
                 reader.runs.folder = relative(&absolute, &start);
             }
             reader.add_manifest(spec);
-            reader.runs.missing_data.unfinished_grid = reader.unfinished_grid(spec);
+
+            let plan = reader.or_note(reader.folder.partial_plan(spec));
+            reader.runs.is_sampled = plan
+                .as_ref()
+                .map_or(spec.grid.sample.is_some(), GridPlan::is_sampled);
+            reader.runs.missing_data.unfinished_grid = reader.unfinished_grid(spec, plan);
         }
         reader.runs
     }
@@ -347,8 +352,7 @@ impl Reader<'_> {
             attempts::replaced_count(self.runs.grid()).saturating_sub(known);
     }
 
-    fn unfinished_grid(&mut self, spec: &SweepSpec) -> Option<RunCount> {
-        let plan = self.or_note(self.folder.partial_plan(spec));
+    fn unfinished_grid(&self, spec: &SweepSpec, plan: Option<GridPlan>) -> Option<RunCount> {
         let runs = &self.runs;
         let is_shard = Origin::read(&self.folder.path())
             .ok()

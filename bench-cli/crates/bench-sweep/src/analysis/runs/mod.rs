@@ -176,6 +176,9 @@ pub struct SweepRuns {
     pub spec: Option<SweepSpec>,
     /// The stored `--fit-range`, which lies on the sweep's own axis.
     pub fit_range: FitRange,
+    /// Whether the next command would keep a `--sample`, and so measure only a part of what it lists.
+    #[doc(hidden)]
+    pub is_sampled: bool,
     /// The sweep's folder, as seen from the directory in which its node is.
     pub folder: PathBuf,
     pub checks: Vec<Check>,
