@@ -123,7 +123,11 @@ impl Ledger {
     pub fn enter(&mut self, command: &Command<'_>) -> BTreeSet<Run> {
         let typed_runs: Option<u32> = command.typed("--runs").map(|runs| runs.parse().unwrap());
         let fewest = self.planned().into_values().min().unwrap_or(0);
-        let new_runs = typed_runs.unwrap_or(self.typed_runs.max(fewest));
+        let default_runs = match command.typed("--spec") {
+            Some(_) => command.stored.grid.repetitions,
+            None => self.typed_runs.max(fewest),
+        };
+        let new_runs = typed_runs.unwrap_or(default_runs);
 
         if let Some(dropped) = command.typed("--drop-timeout") {
             self.runs.retain(|run| !run.has_timeout_among(&dropped));

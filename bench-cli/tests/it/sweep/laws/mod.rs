@@ -120,6 +120,19 @@ fn a_further_series_of_an_unfinished_sample_leaves_nothing_to_its_repetition() {
 }
 
 #[test]
+fn the_timeouts_that_are_advised_with_a_spec_get_its_runs() {
+    let fewer_runs = Step::Sweep {
+        change: Change::FewerRuns,
+        has_gate: false,
+        stop_at: None,
+    };
+    live(
+        Node::Program,
+        &[Step::whole(Change::Nothing), fewer_runs, Step::Paste(0)],
+    );
+}
+
+#[test]
 fn a_drop_does_not_draw_a_sample_again() {
     let steps = [
         Change::Sample,
