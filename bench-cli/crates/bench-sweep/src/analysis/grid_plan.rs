@@ -161,10 +161,8 @@ impl GridPlan {
         self.whole.grid.repetitions = planned.chain(made).fold(self.typed_runs, u32::max);
     }
 
-    /// Like [`GridPlan::narrow_repetitions`], but also removes such timeouts.
-    pub(crate) fn narrow_grid(&mut self, rows: &[RunRecord]) -> anyhow::Result<()> {
-        self.narrow_repetitions(rows);
-
+    /// Removes the timeouts from the grid that are neither planned nor among the `rows`.
+    fn narrow_timeouts(&mut self, rows: &[RunRecord]) -> anyhow::Result<()> {
         let mut runs = self.whole.configurations_in(&self.whole.grid)?;
         runs.retain(|run| has_run(&self.runs, run));
         let in_use: HashSet<_> = (runs.iter().chain(rows.iter().map(|row| &row.run)))

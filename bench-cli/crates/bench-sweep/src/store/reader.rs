@@ -154,12 +154,7 @@ impl Reader<'_> {
                 reader.runs.folder = relative(&absolute, &start);
             }
             reader.add_manifest(spec);
-
-            let plan = reader.or_note(reader.folder.partial_plan(spec));
-            reader.runs.is_sampled = plan
-                .as_ref()
-                .map_or(spec.grid.sample.is_some(), GridPlan::is_sampled);
-            reader.runs.missing_data.unfinished_grid = reader.unfinished_grid(spec, plan);
+            reader.add_plan(spec);
         }
         reader.runs
     }
@@ -350,6 +345,15 @@ impl Reader<'_> {
         }
         self.runs.missing_data.unknown_attempts =
             attempts::replaced_count(self.runs.grid()).saturating_sub(known);
+    }
+
+    fn add_plan(&mut self, spec: &SweepSpec) {
+        let plan = self.or_note(self.folder.partial_plan(spec));
+        self.runs.is_sampled = match &plan {
+            Some(plan) => plan.is_sampled(),
+            None => spec.grid.sample.is_some(),
+        };
+        self.runs.missing_data.unfinished_grid = self.unfinished_grid(spec, plan);
     }
 
     fn unfinished_grid(&self, spec: &SweepSpec, plan: Option<GridPlan>) -> Option<RunCount> {

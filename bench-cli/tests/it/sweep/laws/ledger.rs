@@ -171,21 +171,22 @@ impl Ledger {
             }));
         }
         if command.sample.is_some() && !sets_runs && command.covers_stored_lists() {
-            let is_wanted = |run: &&Run| !self.abandoned.contains(&run.configuration);
-            asked.extend(self.runs.iter().filter(is_wanted).cloned());
+            asked.extend(self.wanted_runs().cloned());
         }
         self.runs.extend(asked.iter().cloned());
         asked
     }
 
+    fn wanted_runs(&self) -> impl Iterator<Item = &Run> {
+        self.runs
+            .iter()
+            .filter(|run| !self.abandoned.contains(&run.configuration))
+    }
+
     /// Returns the number of runs of each configuration that is still wanted.
     fn planned(&self) -> BTreeMap<Configuration, u32> {
         let mut planned = BTreeMap::new();
-        for run in self
-            .runs
-            .iter()
-            .filter(|run| !self.abandoned.contains(&run.configuration))
-        {
+        for run in self.wanted_runs() {
             planned.insert(run.configuration.clone(), run.repetition);
         }
         planned

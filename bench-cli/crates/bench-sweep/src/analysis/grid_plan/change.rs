@@ -80,7 +80,8 @@ impl GridPlan {
             Some(listed) => plan.enter_again(listed, command, rows)?,
             None => plan.enter_request(command)?,
         };
-        // Lists that cover a sample finish its plan at once, or they would do so when the command is repeated.
+        // If the command lists every value of a sampled grid, repeating it would make all planned runs. A repeated
+        // command must do nothing new, so it makes them now.
         if plan.is_sampled() && !command.sets_runs() && spec.grid.axes == plan.whole.grid.axes {
             wanted_runs.clone_from(&plan.runs);
         }
@@ -94,7 +95,8 @@ impl GridPlan {
         let mut cancelled = pending;
         cancelled.retain(|run| !has_run(&plan.runs, run));
         if !cancelled.is_empty() {
-            plan.narrow_grid(rows)?;
+            plan.narrow_repetitions(rows);
+            plan.narrow_timeouts(rows)?;
         }
         Ok(PlanChange {
             plan,

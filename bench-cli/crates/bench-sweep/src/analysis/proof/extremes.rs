@@ -25,7 +25,7 @@ impl SweepRuns {
         let is_own = self.has_source_values(&failed.run);
         match Symptom::of(failed) {
             Symptom::Crash if is_own => return None,
-            Symptom::Loss if self.is_overloaded(&failed.run) => return Some(Ordering::Less),
+            _ if self.is_loss_by_overload(failed) => return Some(Ordering::Less),
             Symptom::Crash | Symptom::Loss | Symptom::Refusal => {}
             Symptom::Backlog if failed.is_simulated() => {}
             _ => return None,

@@ -10,6 +10,7 @@
 
 use std::time::Duration;
 
+use super::Symptom;
 use super::controls::is_variation_of;
 use crate::analysis::SweepRuns;
 use crate::analysis::runs::{Attempt, Purpose};
@@ -34,6 +35,11 @@ impl SweepRuns {
         (medians(&longest_runs(&here)).min())
             .zip(lowest_longer)
             .is_some_and(|(here, longer)| here > FAR_HIGHER * longer)
+    }
+
+    /// Returns whether `failed` has lost values at a timeout that overloads the node.
+    pub(super) fn is_loss_by_overload(&self, failed: &RunRecord) -> bool {
+        Symptom::of(failed) == Symptom::Loss && self.is_overloaded(&failed.run)
     }
 
     /// Returns whether the runs at the timeout of `run` are slower than those at some longer one.

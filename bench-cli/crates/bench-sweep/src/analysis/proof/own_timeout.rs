@@ -3,11 +3,11 @@
 //! That is the only timeout which may pass without [its distance](super::distance), so it must survive the seed of the
 //! failure. This run can only blame the node. If it is correct, the other control runs decide as they would without it.
 
+use super::Blame;
 use super::blame::Finding;
 use super::controls::{Lacking, is_variation_of, repetition_with};
 use super::distance::is_too_near;
 use super::extremes::fails_alike;
-use super::{Blame, Symptom};
 use crate::analysis::SweepRuns;
 use crate::analysis::runs::{Attempt, Purpose};
 use crate::record::RunRecord;
@@ -20,9 +20,8 @@ impl SweepRuns {
         failed: &RunRecord,
         finding: Finding,
     ) -> Result<Finding, Lacking> {
-        // An overload rules out all shorter timeouts, so a loss at the code's own is no surprise, and it cannot pass.
-        let is_overload = Symptom::of(failed) == Symptom::Loss && self.is_overloaded(&failed.run);
-        if finding.0 != Blame::Configuration || is_overload {
+        // The replay has a shorter timeout, so an overload explains its loss too, and already rules that timeout out.
+        if finding.0 != Blame::Configuration || self.is_loss_by_overload(failed) {
             return Ok(finding);
         }
 

@@ -257,7 +257,7 @@ impl DroppedTimeouts {
         let mut rows = folder::records_in(directory)?;
         rows.retain(|row| !self.includes(row));
         let mut plan = SweepFolder::open(directory).plan(&self.remaining)?;
-        // The other timeouts all stay, or the command's stored list would look like a new request.
+        // Unplanned timeouts stay in the grid. The command inherits them, and would otherwise seem to ask for them.
         plan.narrow_repetitions(&rows);
         Ok(plan)
     }

@@ -160,24 +160,24 @@ fn an_overloaded_node_gets_a_longer_timeout() {
     }
 }
 
+/// Measures an overloaded node whose first short run passes. With `has_bug`, its full runs lose values at any timeout.
+fn keeps_up_at_first(run: RunSpec, has_bug: bool) -> RunRecord {
+    let time_limit = run.settings.time_limit;
+    if time_limit <= Duration::from_secs(3) {
+        with_max(measure(run, |ms| (300.0 / ms, 550.0), 0.003), 2000.0)
+    } else if has_bug && time_limit >= Duration::from_secs(20) {
+        with_lost_values(queued(run, 400.0))
+    } else {
+        queued(run, 400.0)
+    }
+}
+
 #[test]
 fn a_replay_that_is_overloaded_too_does_not_blame_the_node() {
     for (has_bug, expected) in [(false, Grade::Passed), (true, Grade::Failed)] {
         // The first short run passes, so a loss at 60 ms is replayed at the code's own 50 ms.
-        let keeps_up_at_first = |run: RunSpec| {
-            if run.settings.time_limit <= Duration::from_secs(3) {
-                return with_max(measure(run, |ms| (300.0 / ms, 550.0), 0.003), 2000.0);
-            }
-            let is_struck = has_bug && run.settings.time_limit >= Duration::from_secs(20);
-            let record = queued(run, 400.0);
-            if is_struck {
-                with_lost_values(record)
-            } else {
-                record
-            }
-        };
         let sweep = Sweep::with_timer(50, 1).answer_only();
-        let sweep = sweep.searched(&keeps_up_at_first);
+        let sweep = sweep.searched(&|run| keeps_up_at_first(run, has_bug));
 
         assert_eq!(grade(&sweep), expected, "{:#?}", sweep.waves);
         assert!(has_bug || sweep.answer_ms() > Some(400));

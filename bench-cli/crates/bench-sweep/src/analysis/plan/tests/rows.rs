@@ -120,7 +120,7 @@ impl Sweep {
         self
     }
 
-    /// Finishes the sweep as a search, which also makes the control runs that finished folders are spared.
+    /// Like [`Sweep::finished`], but marks the search as running, since only a running search gets all its control runs.
     pub fn searched(mut self, measure: Measure<'_>) -> Sweep {
         self.attempts.missing_data.unfinished_search = Some(Searcher::Sweep);
         let mut sweep = self.finished(measure);
