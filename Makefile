@@ -129,7 +129,7 @@ PORTABLE := $(CARGO) test --locked --workspace --features bench-cli/portable --n
 test-portable: ## Run the tests with the code for macOS, on Linux
 	$(PORTABLE) --no-run
 	work=$$(mktemp -d) && trap 'rm -rf $$work' EXIT && mkdir $$work/private && ln -s private $$work/tmp && \
-		ulimit -Sn 256 && export TMPDIR=$$work/tmp && $(PORTABLE) --lib --examples --test api --test it -- --test-threads=4 && \
+		ulimit -Sn 256 && export TMPDIR=$$work/tmp && $(PORTABLE) --lib --examples --test it -- --test-threads=4 && \
 		$(PORTABLE) --test real_time
 
 .PHONY: check-portable
@@ -188,13 +188,6 @@ doc: ## Build the documentation, private items included; a warning is an error
 lint: ## Check formatting and lints as CI does
 	$(CARGO) fmt --all --check
 	$(CARGO) clippy --locked --workspace --all-targets -- -D warnings
-
-# The latest release.
-RELEASED ?= b8d9cf7a
-
-.PHONY: api
-api: ## Fail if a public Rust item of RELEASED has changed (needs cargo-public-api and jq)
-	.ci/api $(RELEASED)
 
 .PHONY: lint-scripts
 lint-scripts: ## Lint Python, Go, JavaScript and shell (needs ruff, mypy, shellcheck and Go)

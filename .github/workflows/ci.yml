@@ -25,8 +25,7 @@ jobs:
           rustup toolchain install "$RUSTUP_TOOLCHAIN" --no-self-update --profile minimal --component clippy,rustfmt
           --target aarch64-unknown-linux-gnu
       - run: python3 -m venv ~/linters && ~/linters/bin/pip install -r .ci/linters.txt && echo ~/linters/bin >> "$GITHUB_PATH"
-      - run: git fetch --unshallow && cargo install --locked cargo-public-api@0.52.0
-      - run: make lint lint-scripts doc api check-fuzz check-portable check-aarch64
+      - run: make lint lint-scripts doc check-fuzz check-portable check-aarch64
 
   # A job of its own, since a new advisory can fail it without a change here.
   deny:

@@ -58,13 +58,9 @@
 #![warn(missing_docs)]
 
 pub mod cli;
-#[allow(missing_docs)]
-mod compat;
 mod logging;
 
 pub use bench_test::{NodeFailure, search_node, test_node};
-#[doc(hidden)]
-pub use compat::*;
 
 /// Sweeps from a program of your own.
 ///
@@ -96,6 +92,7 @@ pub mod sweep {
     pub use bench_runner::options::engine::EngineKind;
     pub use bench_sweep::analysis::{Fit, Series};
     pub use bench_sweep::campaign::sweep::{Event, Observer, Options, SweepResult, run};
+    pub use bench_sweep::engine::programs::Programs;
     pub use bench_sweep::record::{Quantile, RunRecord};
     pub use bench_sweep::spec::{Node, SweepSpec};
     pub use node::StrategyKind;

@@ -98,7 +98,6 @@
 #[doc(hidden)]
 pub mod batcher;
 pub mod command;
-mod compat;
 mod config;
 mod link;
 mod links;

@@ -3,7 +3,8 @@
 
 use std::path::Path;
 
-use bench_report::{Sweep, summary};
+use bench_report::formats::terminal;
+use bench_sweep::analysis::{SweepRuns, View, conclude};
 use bench_sweep::record::columns;
 use bench_sweep::record::csv_file::parse;
 use bench_sweep::record::parameter_columns::ParameterColumns;
@@ -14,12 +15,8 @@ fuzz_target!(|text: &str| {
         for record in &read.records {
             assert!(!columns::line(record, &ParameterColumns::default()).is_empty());
         }
-        let sweep = Sweep {
-            records: &read.records,
-            spec: None,
-            axis: None,
-            limits: &[],
-        };
-        drop(summary::text(sweep, Path::new(""), 80));
+        let runs = SweepRuns::from_rows(&read.records);
+        let conclusions = conclude(&runs, View::new(&[]));
+        drop(terminal::full::render(&conclusions, Path::new(""), 80));
     }
 });

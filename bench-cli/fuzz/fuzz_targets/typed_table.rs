@@ -3,7 +3,8 @@
 
 use std::path::Path;
 
-use bench_report::{Sweep, summary};
+use bench_report::formats::terminal;
+use bench_sweep::analysis::{SweepRuns, View, conclude};
 use bench_sweep::record::{Quantile, typed};
 use libfuzzer_sys::fuzz_target;
 
@@ -15,12 +16,8 @@ fuzz_target!(|text: &str| {
                 .zip(record.latency(Quantile::Max));
             assert!(both.is_none_or(|(median, max)| median <= max));
         }
-        let sweep = Sweep {
-            records: &table.records,
-            spec: None,
-            axis: table.axis.as_ref(),
-            limits: &[],
-        };
-        drop(summary::text(sweep, Path::new(""), 80));
+        let runs = SweepRuns::from_rows(&table.records);
+        let conclusions = conclude(&runs, View { axis: table.axis.as_ref(), ..View::new(&[]) });
+        drop(terminal::full::render(&conclusions, Path::new(""), 80));
     }
 });

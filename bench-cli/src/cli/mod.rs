@@ -10,34 +10,29 @@
 //! | `container` | the command that gives simulated time to a Mac |
 //! | `usage`, `signals` | errors in a command line; Ctrl-C |
 
-pub mod check;
-pub mod compare;
-#[doc(hidden)]
-#[path = "../compat/completions.rs"]
-pub mod completions;
-pub mod confirm;
+mod check;
+mod compare;
+mod confirm;
 mod container;
-pub mod doctor;
+mod doctor;
 mod flags;
 mod gate;
 mod import;
 mod input_files;
 mod latest;
-#[path = "../compat/limit_args.rs"]
-mod limit_args;
 mod manual;
-pub mod merge;
+mod merge;
 mod output;
-pub mod parity;
-pub mod plot;
-pub mod serve;
+mod parity;
+mod plot;
+mod serve;
 mod signals;
-pub mod simulate;
-pub mod soak;
-pub mod sweep;
+mod simulate;
+mod soak;
+mod sweep;
 mod sweeps;
-pub mod test;
-pub mod tune;
+mod test;
+mod tune;
 mod usage;
 
 use std::io;
@@ -49,13 +44,10 @@ use bench_runner::process::guard::Guard;
 use bench_runner::process::{guard, init, traced};
 use bench_sweep::engine::programs;
 use bench_sweep::engine::programs::NODE_COMMAND;
-#[doc(hidden)]
-pub use bench_test::flags::settings_args as settings;
 use bench_test::flags::test_args::{BAD_ARGUMENTS_STATUS, HELP_WIDTH};
 use bench_test::suite::CRASHED_STATUS;
 use clap::{Parser, Subcommand};
 
-pub use self::flags::limits;
 use self::output::invocation;
 
 /// Sweep the batch timeout of a Maelstrom node, write a CSV, and plot a linear fit of its latency

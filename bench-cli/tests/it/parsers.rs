@@ -6,10 +6,11 @@ use std::time::Duration;
 use ::bench_harness;
 use bench_harness::edn;
 use bench_harness::settings::Settings;
-use bench_report::Sweep;
+use bench_report::formats::terminal;
 use bench_runner::options::durations::{DefaultUnit, parse_duration};
 use bench_runner::options::list;
 use bench_runner::options::value::Value;
+use bench_sweep::analysis::{SweepRuns, View, conclude};
 use bench_sweep::record::csv_file;
 use bench_sweep::spec::names::plain_name;
 use bench_sweep::spec::template::ArgsTemplate;
@@ -64,8 +65,8 @@ proptest! {
     #[test]
     fn the_csv_parser_and_the_summary_never_panic(text in "(batch_timeout_ms|status|stable_p50_ms|[a-z0-9,\"\n.é-]){0,80}") {
         if let Ok(read) = csv_file::parse(&text) {
-            let sweep = Sweep { records: &read.records, spec: None, axis: None, limits: &[] };
-            bench_report::summary::text(sweep, Path::new(""), 80);
+            let runs = SweepRuns::from_rows(&read.records);
+            terminal::full::render(&conclude(&runs, View::new(&[])), Path::new(""), 80);
         }
     }
 

@@ -7,8 +7,6 @@
 //! {"type":"batch","seq":[12,40,1764230000123,-3,10500,485000],"values":[7,8]}
 //! {"type":"batch","seq":[12,40,1764230000123,-3,null],"header":{"ack_requested":true}}
 //! ```
-//!
-//! A body without `seq`, as earlier releases wrote it, has those numbers in `header` and `announcement`.
 
 use std::mem::take;
 use std::time::Duration;
@@ -18,20 +16,19 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::link::{Header, Incarnation, is_default};
 use crate::message::{Announcement, Batch, LinkMessage};
 
-#[derive(Default, Deserialize, Serialize)]
-#[serde(default)]
+#[derive(Deserialize, Serialize)]
 struct Body {
     /// Named after its first element. bench-cli does not search a field of this name for broadcast values.
-    seq: Option<Counters>,
-    #[serde(skip_serializing_if = "is_default")]
+    seq: Counters,
+    #[serde(default, skip_serializing_if = "is_default")]
     header: Header,
-    #[serde(skip_serializing_if = "is_default")]
+    #[serde(default, skip_serializing_if = "is_default")]
     values: Batch,
-    #[serde(skip_serializing_if = "is_default")]
+    #[serde(default, skip_serializing_if = "is_default")]
     aimed: bool,
-    #[serde(skip_serializing_if = "is_default")]
+    #[serde(default, skip_serializing_if = "is_default")]
     hub_unreachable: bool,
-    #[serde(skip_serializing_if = "is_default")]
+    #[serde(default, skip_serializing_if = "is_default")]
     announcement: Announcement,
 }
 
@@ -69,7 +66,7 @@ impl From<&LinkMessage> for Body {
             announcement.next_flush.take().map(micros),
         );
         Body {
-            seq: Some(counters),
+            seq: counters,
             header,
             values: message.values.clone(),
             aimed: message.aimed,
@@ -82,24 +79,22 @@ impl From<&LinkMessage> for Body {
 impl From<Body> for LinkMessage {
     fn from(body: Body) -> LinkMessage {
         let Body {
-            seq,
-            mut header,
+            seq: Counters(seq, ack, from, to, ack_delay, next_flush),
+            header,
             values,
             aimed,
             hub_unreachable,
             mut announcement,
         } = body;
-        if let Some(Counters(seq, ack, from, to, ack_delay, next_flush)) = seq {
-            header = Header {
-                seq,
-                ack,
-                from: Incarnation(from),
-                to: to.map(|difference| Incarnation(from.wrapping_add_signed(difference))),
-                ack_delay: ack_delay.map(Duration::from_micros),
-                ..header
-            };
-            announcement.next_flush = next_flush.map(Duration::from_micros);
-        }
+        let header = Header {
+            seq,
+            ack,
+            from: Incarnation(from),
+            to: to.map(|difference| Incarnation(from.wrapping_add_signed(difference))),
+            ack_delay: ack_delay.map(Duration::from_micros),
+            ..header
+        };
+        announcement.next_flush = next_flush.map(Duration::from_micros);
         let announcement = (!is_default(&announcement)).then(|| Box::new(announcement));
         LinkMessage {
             header,
@@ -138,17 +133,23 @@ mod tests {
     }
 
     #[test]
-    fn a_batch_of_an_earlier_release_means_the_same_as_its_short_form() {
-        let earlier = parse(
-            r#"{"type":"batch","values":[7,8],
-                "header":{"from":1764230000123,"to":1764230000120,"seq":12,"ack":40,
-                          "ack_delay":{"secs":0,"nanos":10500000}},
-                "announcement":{"next_flush":{"secs":0,"nanos":485000000},"plan":null}}"#,
+    fn the_usual_numbers_travel_in_one_array() {
+        let body = r#"{"type":"batch","seq":[12,40,1764230000123,-3,10500,485000],"values":[7,8]}"#;
+        let message = parse(body);
+        let header = Header {
+            seq: 12,
+            ack: 40,
+            from: Incarnation(1_764_230_000_123),
+            to: Some(Incarnation(1_764_230_000_120)),
+            ack_delay: Some(Duration::from_micros(10_500)),
+            ..Header::default()
+        };
+        assert_eq!(message.header, header);
+        assert_eq!(
+            message.announcement().next_flush,
+            Some(Duration::from_millis(485))
         );
-        let short =
-            r#"{"type":"batch","seq":[12,40,1764230000123,-3,10500,485000],"values":[7,8]}"#;
-        assert_eq!(encode(&earlier), short);
-        assert_eq!(parse(short), earlier);
+        assert_eq!(encode(&message), body);
     }
 
     #[test]

@@ -1,8 +1,7 @@
 //! The harness: what happens in a run, as Maelstrom conducts it, without I/O or a clock. It has the network, clients,
 //! nemesis, services, workloads and checkers.
 //!
-//! This crate is internal to bench-cli; depend on `bench-cli` or `bench-test` instead. Its present public items
-//! keep working. New items are private or `#[doc(hidden)]`, and may change in any release.
+//! This crate is internal to bench-cli, and has no stable interface.
 //!
 //! [`run::Run`] is the whole run as one state machine. Its *driver* passes in the time and the nodes'
 //! messages, and polls for deliveries and the next deadline. `bench-test` drives it with child processes, in
@@ -25,11 +24,9 @@
 //! 7. [`workload`] (each workload's clients and checker)
 //! 8. [`schedule`] (plans: the operations, faults and stalls of a run, written out)
 //! 9. [`run`] (the state machine), [`verdict`] (runs all checkers)
-//! 10. [`plan`] (plans in the types of earlier releases)
 
 pub mod address;
 pub mod checker;
-mod compat;
 pub mod edn;
 pub mod function;
 pub mod generator;
@@ -50,10 +47,6 @@ pub mod services;
 pub mod settings;
 pub mod verdict;
 pub mod workload;
-
-pub use compat::plan;
-#[doc(hidden)]
-pub use compat::scenario;
 
 #[cfg(test)]
 #[path = "../../../../node/tests/it/props.rs"]

@@ -1,7 +1,6 @@
 //! Reports and plots of a sweep.
 //!
-//! This crate is internal to bench-cli; depend on `bench-cli` or `bench-test` instead. Its present public items
-//! keep working. New items are private or `#[doc(hidden)]`, and may change in any release.
+//! This crate is internal to bench-cli, and has no stable interface.
 //!
 //! A sweep's [`Conclusions`](bench_sweep::analysis::Conclusions) go in and text comes out. This crate only formats: clippy forbids it to group runs,
 //! assess limits or fit lines. Only [`plot`] reads or writes files.
@@ -16,37 +15,19 @@
 
 #[doc(hidden)]
 pub mod block;
-mod compat;
+pub mod formats;
 pub mod plot;
 #[cfg(test)]
 #[path = "../../../../node/tests/it/props.rs"]
 mod props;
-
-// Only `bench-cli` may use these. To rustdoc they are private, since it would leave out the released items of a hidden
-// module even where `compat` exports them.
-#[cfg(doc)]
-mod formats;
-#[cfg(not(doc))]
-#[doc(hidden)]
-pub mod formats;
-#[cfg(doc)]
-mod sentences;
-#[cfg(not(doc))]
-#[doc(hidden)]
 pub mod sentences;
-#[cfg(doc)]
-mod tables;
-#[cfg(not(doc))]
-#[doc(hidden)]
 pub mod tables;
+#[cfg(test)]
+mod testing;
 
 use bench_sweep::analysis::{FitRange, View};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Limits, Parameter, SweepSpec};
-
-pub use self::compat::{
-    advice, brief, comparison, confirm, data, index, markdown, overview, page, parity, summary,
-};
 
 /// The runs of a sweep, and the options for reporting on them.
 #[derive(Clone, Copy, Debug)]

@@ -1,5 +1,7 @@
 //! The runner: one run of real programs, from starting their processes to storing, judging and explaining it.
 //!
+//! This crate is internal to bench-cli, and has no stable interface.
+//!
 //! What happens in a run is decided by `bench-harness`. Which runs to make is decided by `bench-test` and `bench-sweep`.
 //!
 //! ```text
@@ -29,7 +31,6 @@
 #[doc(hidden)]
 pub mod causes;
 pub mod challenge;
-mod compat;
 pub mod config;
 #[doc(hidden)]
 pub mod copies;

@@ -1,6 +1,6 @@
 //! Implements `--source`: builds a user's node for each value of its constants, and computes the edits for a patch.
 //!
-//! Its items are public for the other crates of bench-cli, and may change in any release.
+//! This crate is internal to bench-cli, and has no stable interface.
 //!
 //! ```text
 //! folder ─► project ─► snapshot ─► constants ─► --vary or the experiment ─► edits ─► copy ─► toolchain ─► program
@@ -15,7 +15,6 @@ mod blobs;
 mod builds;
 mod cache;
 mod commit;
-mod compat;
 mod constant;
 mod copy;
 mod experiment;

@@ -1,7 +1,6 @@
 //! Sweeps: many runs of a node over a grid of parameters, recorded and analysed.
 //!
-//! This crate is internal to bench-cli; depend on `bench-cli` or `bench-test` instead. Its present public items
-//! keep working. New items are private or `#[doc(hidden)]`, and may change in any release.
+//! This crate is internal to bench-cli, and has no stable interface.
 //!
 //! - [`spec`] describes a sweep and expands it into runs.
 //! - [`preflight`] checks the node, Maelstrom and the machine before a sweep starts.
@@ -16,7 +15,6 @@
 
 pub mod analysis;
 pub mod campaign;
-mod compat;
 pub mod engine;
 #[cfg(any(test, feature = "test-support"))]
 pub mod examples;

@@ -24,11 +24,9 @@
 
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 
-mod compat;
 pub mod flags;
 mod library;
 pub mod search;
 pub mod suite;
 
-pub use compat::*;
 pub use library::{NodeFailure, search_node, test_node};

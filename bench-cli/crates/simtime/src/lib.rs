@@ -1,6 +1,6 @@
 //! Runs unmodified programs under a simulated clock: whatever they wait for takes no real time.
 //!
-//! This crate is internal to `bench-cli`. Its present public items keep working; new ones are private or hidden.
+//! This crate is internal to bench-cli, and has no stable interface.
 //!
 //! A [`Program`] is a process with all its threads and descendants. The caller sets the time, the program
 //! handles everything that is due, and reports its next deadline. With the same seed, and the same input at

@@ -16,7 +16,6 @@ use bench_sweep::spec::parameter::strategy;
 use bench_sweep::stats::median::Spread;
 use bench_test::flags::search_args::SearchArgs;
 #[doc(hidden)]
-pub use bench_test::search_node;
 use clap::{ArgAction, Args};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use node::StrategyKind;

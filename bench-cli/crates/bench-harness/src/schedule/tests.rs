@@ -298,7 +298,6 @@ proptest! {
     ) {
         let (settings, names) = (settings(workload), ["n0", "N0", "it", "my node"].map(str::to_owned));
         let mut plan = Plan { operations: Plan::generate_operations(&settings, seed), faults, stalls, ..Plan::default() };
-        prop_assert_eq!(&Plan::from(crate::plan::Plan::from(plan.clone())), &plan);
         plan.options = options.into_iter().collect();
         let text = plan.to_text(&names);
         plan.sort();

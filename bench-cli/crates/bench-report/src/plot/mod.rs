@@ -89,7 +89,6 @@ pub use self::recommended::Recommended;
 #[doc(hidden)]
 pub use self::selection::{Choices, Selection};
 use crate::Picture;
-pub use crate::compat::overlay;
 use crate::sentences::fitted_lines::has_skipped_lines;
 use bench_sweep::analysis::{Conclusions, FitRange, Series};
 use bench_sweep::spec::Limits;

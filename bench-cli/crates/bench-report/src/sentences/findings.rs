@@ -227,7 +227,7 @@ mod tests {
     use bench_sweep::record::RunRecord;
 
     use super::*;
-    use crate::advice::answers;
+    use crate::testing::answers;
     use std::time::Duration;
 
     /// Adds the arguments that the bundled node gets for the hub strategy and the record's timeout.
@@ -275,7 +275,7 @@ mod tests {
             max: Some(Duration::from_millis(600)),
             ..Limits::default()
         }];
-        let table = crate::summary::points(&series, &limits, crate::summary::spread);
+        let table = crate::testing::points(&series, &limits, crate::tables::cells::spread);
         assert_eq!(
             table.header.last().map(String::as_str),
             Some("max < 600 ms")

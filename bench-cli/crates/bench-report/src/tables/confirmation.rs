@@ -162,7 +162,7 @@ mod tests {
     use bench_sweep::spec::Limits;
 
     use super::*;
-    use crate::confirm::markdown;
+    use crate::formats::markdown::confirmation::markdown;
 
     fn recommended() -> Vec<BestConfiguration> {
         let records =

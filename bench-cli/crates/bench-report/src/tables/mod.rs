@@ -122,7 +122,8 @@ mod tests {
 
     use super::*;
     use crate::Sweep;
-    use crate::summary::{points, spread, text};
+    use crate::tables::cells::spread;
+    use crate::testing::{points, summary_text as text};
 
     #[test]
     fn a_summary_shows_points_fits_and_failures() {

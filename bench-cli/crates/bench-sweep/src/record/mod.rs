@@ -11,6 +11,7 @@ mod causes;
 mod cell;
 pub mod columns;
 pub mod csv_file;
+mod cut_short;
 pub mod distribution;
 mod layout;
 mod lines;
@@ -295,7 +296,7 @@ impl RunRecord {
     #[doc(hidden)]
     pub fn has_invalid_output(&self) -> bool {
         self.causes().of(Defect::PrintsInvalidLine).is_some()
-            || crate::compat::tells_of_invalid_output(&self.measured.reason)
+            || tells_of_invalid_output(&self.measured.reason)
     }
 
     /// Returns the share of the operations that did not succeed, if that is known.
@@ -729,3 +730,10 @@ fn lost_values(slowest: Duration, missed: Option<usize>) -> String {
 
 #[cfg(test)]
 pub(crate) mod tests;
+
+/// Returns whether `reason` begins with the words that earlier releases had for invalid output. They stored no cause for it.
+fn tells_of_invalid_output(reason: &str) -> bool {
+    // What follows a colon may be the node's own words.
+    let finding = reason.split([':', ';']).next().unwrap_or_default();
+    finding.contains(" printed ") && finding.contains(" to STDOUT")
+}

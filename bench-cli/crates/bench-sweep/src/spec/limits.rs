@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::str::FromStr;
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use bench_harness::settings::Settings;
@@ -284,6 +285,87 @@ impl FromStr for Limits {
 impl fmt::Display for Limits {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.goal().fmt(f)
+    }
+}
+
+/// [`Limits`] can get no field for bytes, so its released `name` ends with this and the bound.
+const BYTES_IN_NAME: &str = "max-bytes-per-op=";
+
+impl From<Limits> for Goal {
+    fn from(limits: Limits) -> Goal {
+        let (label, bytes) = limits
+            .name
+            .split_once(BYTES_IN_NAME)
+            .unwrap_or((limits.name, ""));
+        let (name, deviations) = label.split_once(" at ").unwrap_or((label, ""));
+        let goal = Goal {
+            challenge: Some(name.trim_end()).filter(|name| !name.is_empty()),
+            deviations: deviations.trim_end().to_owned(),
+            bounds: limits
+                .bounds()
+                .into_iter()
+                .map(|(metric, limit)| (metric.def(), limit))
+                .collect(),
+        };
+        goal.with(MetricDef::BYTES_PER_OP, bytes.parse().ok())
+    }
+}
+
+impl From<Goal> for Limits {
+    fn from(goal: Goal) -> Limits {
+        let bytes = goal
+            .bound(MetricDef::BYTES_PER_OP)
+            .map(|limit| format!("{BYTES_IN_NAME}{limit}"));
+        let time = |metric| {
+            goal.bound(metric)
+                .map(|ms| Duration::from_nanos((ms * 1e6).round() as u64))
+        };
+        Limits {
+            name: interned(
+                format!("{} {}", released_label(&goal), bytes.unwrap_or_default()).trim(),
+            ),
+            msgs_per_op: goal.bound(MetricDef::MSGS_PER_OP),
+            median: time(MetricDef::MEDIAN),
+            max: time(MetricDef::MAX),
+        }
+    }
+}
+
+/// Names the challenge as `Limits::name` and the JSON of `compare` do: `3d at 5 nodes`.
+fn released_label(
+    Goal {
+        challenge,
+        deviations,
+        ..
+    }: &Goal,
+) -> String {
+    let name = challenge.unwrap_or_default();
+    if name.is_empty() || deviations.is_empty() {
+        name.to_owned()
+    } else {
+        format!("{name} at {deviations}")
+    }
+}
+
+/// Returns a text that lives for ever, as the name of [`Limits`] must. A process has only a few of them.
+fn interned(text: &str) -> &'static str {
+    static TEXTS: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
+    let mut texts = TEXTS.lock().unwrap_or_else(PoisonError::into_inner);
+    let text = texts
+        .get(text)
+        .copied()
+        .unwrap_or_else(|| text.to_owned().leak());
+    texts.insert(text);
+    text
+}
+
+impl Limits {
+    /// Like [`Limits::short`], in the words that files have.
+    #[doc(hidden)]
+    pub fn stored_label(&self) -> String {
+        let goal = self.goal();
+        goal.title()
+            .replacen(&goal.label(), &released_label(&goal), 1)
     }
 }
 

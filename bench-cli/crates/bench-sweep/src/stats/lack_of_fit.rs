@@ -93,8 +93,5 @@ impl LackOfFit {
     }
 }
 
-#[doc(hidden)]
-pub use crate::compat::longest_fit;
-
 #[cfg(test)]
 pub(super) mod tests;

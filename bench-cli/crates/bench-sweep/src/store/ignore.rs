@@ -6,7 +6,15 @@ use bench_runner::text;
 use bench_source::TrackedFiles;
 
 use super::folder::{IGNORE_FILE, RUNS_FOLDER, replace_file};
-use crate::compat::EARLIER_IGNORE_FILES;
+
+/// The contents that earlier releases gave the `.gitignore` of a sweep.
+const EARLIER_IGNORE_FILES: [&str; 3] = [
+    "/runs/\n",
+    "/runs/\n/answer/\n/check-[0-9]*/\n/confirm/\n/.measuring\n",
+    "# The working material and the reports of a sweep of bench-cli.\n\
+     /runs/\n/answer/\n/check-[0-9]*/\n/confirm/\n/.measuring\n\
+     /.gitignore\n/.written\n/report.html\n/summary.md\n/summary.csv\n/fits.csv\n/*.svg\n/*.png\n",
+];
 
 const HEADING: &str = "# The working material of a sweep of bench-cli.";
 

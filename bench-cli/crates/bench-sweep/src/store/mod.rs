@@ -75,8 +75,6 @@ pub use self::resume::{OtherSettings, extended};
 pub use self::session::Session;
 #[doc(hidden)]
 pub use self::sweep_folder::SweepFolder;
-#[doc(inline)]
-pub use crate::compat::extension;
 
 /// The version of bench-cli, recorded in each row of `sweep.csv`.
 pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");

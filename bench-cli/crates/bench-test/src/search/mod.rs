@@ -48,7 +48,6 @@ pub use self::failure::Failure;
 pub use self::ledger::{Ledger, SearchAnswer, Tally};
 pub use self::tactics::tactic_named;
 pub use self::trial::Trial;
-pub use crate::compat::of_search::*;
 use crate::suite::{Keep, TestCase, TestSuite};
 
 /// The configuration of a search for a failing run.

@@ -11,7 +11,7 @@ use crate::sentences::differences::{conclusion_in_words, verdict};
 use crate::sentences::standings::{Overview, Unfinished};
 use crate::tables::comparison::Comparison;
 
-/// Formats the comparisons as a JSON array. Latencies are in milliseconds; `change`, `margin` and `interval` are
+/// Formats the comparisons as a JSON array. Latencies are in milliseconds; `change` and `interval` are
 /// fractions of the baseline. In a difference pooled over all x values, `x` is `null`, and `first` and `other`
 /// are geometric means.
 pub fn json(comparisons: &[Comparison<'_>]) -> anyhow::Result<String> {
@@ -31,7 +31,6 @@ pub(crate) fn json_value(comparison: &Comparison<'_>) -> serde_json::Value {
             "first": difference.means.map(|(first, _)| first),
             "other": difference.means.map(|(_, other)| other),
             "change": difference.relative,
-            "margin": difference.margin,
             "interval": difference.interval(),
             "p": difference.p,
             "verdict": verdict(difference),

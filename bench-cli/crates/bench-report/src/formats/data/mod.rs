@@ -166,7 +166,7 @@ mod tests {
     use bench_sweep::record::Status;
 
     use super::*;
-    use crate::data::summary;
+    use crate::testing::summary_csv as summary;
 
     #[test]
     fn every_field_has_the_value_of_its_column() {

@@ -138,7 +138,7 @@ mod tests {
 
     use super::plots::MAX_PLOT_BYTES;
     use super::*;
-    use crate::page::page;
+    use crate::testing::page;
     use crate::{Picture, RunsDone, Sweep};
 
     fn report<'a>(records: &'a [RunRecord]) -> SweepReport<'a> {
@@ -281,7 +281,7 @@ mod tests {
         });
         let limits = [Limits::CHALLENGES[0]];
         let page = page(&report_with_limits(&records, &limits));
-        let answer = crate::advice::answers(&Series::group(&records), &limits, None).remove(0);
+        let answer = crate::testing::answers(&Series::group(&records), &limits, None).remove(0);
         assert!(!answer.findings.is_empty() && !answer.next.is_empty());
         let commands = answer.next.iter().map(|(_, command)| command);
         // The page has the verdict of the headline in an element of its own.
@@ -296,7 +296,7 @@ mod tests {
             assert!(page.contains(&words), "{words}\n{page}");
         }
         assert!(page.contains("<h3>What meets 3d"), "{page}");
-        assert!(!crate::page::page(&report(&records)).contains("Further advice"));
+        assert!(!crate::testing::page(&report(&records)).contains("Further advice"));
     }
 
     #[test]

@@ -112,7 +112,7 @@ mod tests {
     use bench_sweep::spec::Limits;
 
     use crate::Sweep;
-    use crate::markdown::summary;
+    use crate::testing::summary;
 
     #[test]
     fn a_summary_is_tables_that_a_readme_can_show() {

@@ -89,7 +89,7 @@ mod tests {
     use bench_sweep::stats::median::Spread;
 
     use super::*;
-    use crate::parity::csv;
+    use crate::formats::data::parity::csv;
 
     fn ratio(configuration: &RunRecord, measured: f64) -> MedianRatio<'_> {
         let spread = |median| Spread {

@@ -245,7 +245,7 @@ mod tests {
 
     use super::*;
     use crate::Sweep;
-    use crate::brief::text;
+    use crate::testing::brief_text as text;
 
     fn shown(records: &[RunRecord]) -> String {
         shown_in(records, WIDEST)

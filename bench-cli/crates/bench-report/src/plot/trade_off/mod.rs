@@ -61,22 +61,6 @@ pub(super) fn draw(content: Content<'_>) -> anyhow::Result<String> {
     render(content, lines, WIDE)
 }
 
-/// Draws all series on shared axes. Unlike [`draw`], accepts series that have only one value of the parameter.
-pub(crate) fn draw_together(content: Content<'_>) -> anyhow::Result<String> {
-    let (levels, series) = Levels::split(content.series);
-    let content = Content {
-        series: &series,
-        ..content
-    };
-    let conclusions = content.conclusions();
-    let lines = Lines {
-        curves: conclusions.curves(),
-        levels: &levels,
-        palette: &Palette::default(),
-    };
-    several::render(content, lines, Charts::All, WIDE)
-}
-
 /// Draws the plot as SVG.
 ///
 /// # Errors

@@ -4,7 +4,9 @@ use bench_sweep::analysis::Metric;
 use bench_sweep::analysis::compare::Conclusion;
 
 use super::*;
-use crate::comparison::{json, markdown, text};
+use crate::formats::data::comparison::json;
+use crate::formats::markdown::comparison::markdown;
+use crate::formats::terminal::comparison::text;
 use crate::formats::terminal::comparison::{is_whole, table};
 use crate::sentences::differences::ratio;
 

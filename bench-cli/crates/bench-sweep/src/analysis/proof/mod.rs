@@ -45,7 +45,6 @@ use self::distance::Exclusion;
 pub use self::distance::SAFETY_FACTOR;
 use super::SweepRuns;
 use super::runs::{Failure, PartitionKind};
-use crate::compat::has_ended_before_long_partitions;
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec};
 
@@ -168,4 +167,9 @@ fn required_partitions(run: &RunSpec, limits: &Limits, sweep: &SweepRuns) -> Vec
         .iter()
         .filter_map(|partition_kind| partition_kind.apply(run))
         .collect()
+}
+
+/// Returns whether `sweep` was finished by a release whose challenges required no run with a long partition.
+fn has_ended_before_long_partitions(sweep: &SweepRuns) -> bool {
+    sweep.missing_data.unfinished_search.is_none() && !sweep.has_tried(PartitionKind::Long)
 }

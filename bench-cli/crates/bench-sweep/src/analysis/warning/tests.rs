@@ -1,13 +1,16 @@
 use std::time::Duration;
 
 use super::*;
+use crate::analysis::{Conclusions, FitRange};
 use crate::examples::{example, failed, late, of_program, with_max};
 use crate::record::Status;
 use crate::record::{Quantile, RunRecord};
 use crate::spec::Node;
 
 fn messages(records: &[RunRecord]) -> Vec<String> {
-    Warning::on(&Series::group(records))
+    Conclusions::from_series(Series::group(records), FitRange::ALL, &[])
+        .warnings()
+        .to_vec()
         .iter()
         .map(Warning::to_string)
         .collect()

@@ -42,8 +42,6 @@ pub use self::stopping::{EarlyStop, IgnoredParameter, Watch};
 pub(crate) use self::stopping::{Mismatch, Script};
 use self::wave_folders::{FolderRuns, Preflight, Role, WaveFolders};
 use crate::analysis::SweepRuns;
-#[doc(inline)]
-pub use crate::compat::extension;
 use crate::engine::{Engine, Execute as _, Phase};
 use crate::record::RunRecord;
 use crate::spec::MAX_RUNS;

@@ -53,19 +53,6 @@ fn the_test_matches_r() {
 }
 
 #[test]
-fn a_bend_ends_the_range_in_which_the_line_fits() {
-    assert_eq!(
-        longest_fit(&SWEEP),
-        Some((50.0..=800.0, Line::fit(&SWEEP).unwrap()))
-    );
-    let (range, line) = longest_fit(&bent()).unwrap();
-    assert_eq!(
-        (range, line),
-        (50.0..=600.0, Line::fit(&SWEEP[..15]).unwrap())
-    );
-}
-
-#[test]
 fn a_bend_too_small_to_matter_is_none() {
     // With noise of only 0.01, even a bend of 0.3 % is significant.
     let points: Vec<(f64, f64)> = (1..=4)
@@ -80,7 +67,6 @@ fn a_bend_too_small_to_matter_is_none() {
 fn without_repetitions_there_is_no_test() {
     let single: Vec<(f64, f64)> = SWEEP.into_iter().step_by(3).collect();
     assert_eq!(LackOfFit::test(&single, &Line::fit(&single).unwrap()), None);
-    assert_eq!(longest_fit(&single), None);
     let equal = [(1.0, 1.0), (1.0, 1.0), (2.0, 2.5), (3.0, 3.0)];
     assert_eq!(LackOfFit::test(&equal, &Line::fit(&equal).unwrap()), None);
 }
@@ -112,21 +98,4 @@ fn a_large_bend_is_not_excused_by_noise_but_noise_alone_is_no_bend() {
     assert!(test.p > SIGNIFICANCE && !test.is_linear(&line), "{test:?}");
     let (line, test) = judged(0.0, 70.0);
     assert!(line.r_squared < 0.91 && test.is_linear(&line), "{test:?}");
-}
-
-#[test]
-fn the_range_begins_after_a_knee() {
-    let means = [
-        (50, 187),
-        (100, 208),
-        (150, 212),
-        (300, 413),
-        (500, 711),
-        (800, 1155),
-    ];
-    let points: Vec<(f64, f64)> = means
-        .into_iter()
-        .flat_map(|(x, y)| [y - 12, y, y + 12].map(|y| (f64::from(x), f64::from(y))))
-        .collect();
-    assert_eq!(longest_fit(&points).unwrap().0, 150.0..=800.0);
 }

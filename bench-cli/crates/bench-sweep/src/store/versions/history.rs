@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use bench_runner::options::usage::SOURCE_VARIABLE;
 use bench_source::Source;
 
+use super::unmarked;
 use super::{Flaw, IsReport, Relocation, Version};
-use crate::compat::versions as released;
 use crate::spec::SweepSpec;
 use crate::spec::compatibility::differences;
 use crate::spec::description::SourceTable;
@@ -60,7 +60,7 @@ impl History {
             {
                 series.clone()
             }
-            None if released::is_generated_name(&name) => None,
+            None if unmarked::is_generated_name(&name) => None,
             _ => Some(name),
         };
         let spec = folder::spec_in(&latest).ok().flatten().or(wanted.cloned());
@@ -168,7 +168,7 @@ impl History {
     fn released_member(&self, sibling: &Path, latest: Option<&SweepSpec>) -> Option<Member> {
         let number = self.number_of(sibling);
         let has_fitting_name = number.is_some()
-            || self.series.is_none() && released::is_generated_name(&file_name(sibling));
+            || self.series.is_none() && unmarked::is_generated_name(&file_name(sibling));
         if !has_fitting_name || Version::read(sibling).is_some() {
             return None;
         }
@@ -180,7 +180,7 @@ impl History {
         let is_alone = later.peek().is_none();
         let successor = later.find(|later| settings_that_differ(&spec, later).is_empty());
         let is_moved_aside = number.is_some()
-            && released::was_moved_from(sibling, &file_name(&self.latest)).unwrap_or_else(|| {
+            && unmarked::was_moved_from(sibling, &file_name(&self.latest)).unwrap_or_else(|| {
                 successor.is_some_and(|later| later.seed == spec.seed && later.label == spec.label)
             });
         let version = Version {

@@ -1,4 +1,4 @@
-//! Functions of earlier releases, which take only rows. They draw their own conclusions, with lines through all runs.
+//! Renders rows in one step, for the unit tests. All lines are fitted to all runs.
 
 use std::path::Path;
 
@@ -13,7 +13,7 @@ use crate::formats::{data, html, markdown, terminal};
 use crate::plot::Recommended;
 use crate::sentences::findings::{self, Answer};
 use crate::sentences::next_steps::Described;
-use crate::tables::{self, Part};
+use crate::tables::{self};
 use crate::{Sweep, SweepReport};
 
 fn of_series<'a>(series: &[Series<'a>], limits: &[Limits]) -> Conclusions<'a> {
@@ -28,26 +28,21 @@ fn of_rows(sweep: Sweep<'_>, render: impl FnOnce(&Conclusions<'_>) -> String) ->
 }
 
 /// Formats the short summary for a terminal of `width` columns.
-pub fn brief_text(sweep: Sweep<'_>, directory: &Path, width: usize) -> String {
+pub(crate) fn brief_text(sweep: Sweep<'_>, directory: &Path, width: usize) -> String {
     of_rows(sweep, |conclusions| {
         terminal::short::render(conclusions, directory, width)
     })
 }
 
 /// Formats the tables of a sweep for a terminal of `width` columns.
-pub fn summary_text(sweep: Sweep<'_>, directory: &Path, width: usize) -> String {
+pub(crate) fn summary_text(sweep: Sweep<'_>, directory: &Path, width: usize) -> String {
     of_rows(sweep, |conclusions| {
         terminal::full::render(conclusions, directory, width)
     })
 }
 
-/// Builds the tables of a sweep.
-pub fn parts(series: &[Series<'_>], limits: &[Limits]) -> Vec<Part> {
-    tables::all(&of_series(series, limits))
-}
-
 /// Builds a row for each series and x value.
-pub fn points(
+pub(crate) fn points(
     series: &[Series<'_>],
     limits: &[Limits],
     format_metric: fn(Option<Spread>, usize) -> String,
@@ -55,28 +50,13 @@ pub fn points(
     tables::medians::medians(&of_series(series, limits), format_metric)
 }
 
-/// Builds the table of the share of the variance that each parameter explains.
-pub fn effects(series: &[Series<'_>]) -> Option<Sheet> {
-    tables::effects::effects_table(&of_series(series, &[]))
-}
-
-/// Builds the table of linear fits, one row per series and quantile.
-pub fn fits_sheet(series: &[Series<'_>]) -> Sheet {
-    tables::fits::fit_table(&of_series(series, &[]))
-}
-
-/// Renders `fits.csv`. Returns `None` if there are no lines.
-pub fn fits_csv(series: &[Series<'_>]) -> anyhow::Result<Option<String>> {
-    data::fitted_lines(&of_series(series, &[]))
-}
-
 /// Renders `summary.csv`: the medians of each configuration, and the Pareto fronts that it is on.
-pub fn summary_csv(records: &[RunRecord]) -> anyhow::Result<String> {
+pub(crate) fn summary_csv(records: &[RunRecord]) -> anyhow::Result<String> {
     data::configurations(&conclude(&SweepRuns::from_rows(records), View::new(&[])))
 }
 
 /// Returns an answer for each of `limits` and each combination of settings.
-pub fn answers(
+pub(crate) fn answers(
     series: &[Series<'_>],
     limits: &[Limits],
     sweep: Option<Described<'_>>,
@@ -90,24 +70,24 @@ pub fn answers(
 }
 
 /// Renders `summary.md`.
-pub fn summary(sweep: Sweep<'_>) -> String {
+pub(crate) fn summary(sweep: Sweep<'_>) -> String {
     summary_with(sweep, None)
 }
 
 /// Renders `summary.md`, with `first` before the other recommendations.
-pub fn summary_with(sweep: Sweep<'_>, first: Option<&Answer>) -> String {
+pub(crate) fn summary_with(sweep: Sweep<'_>, first: Option<&Answer>) -> String {
     of_rows(sweep, |conclusions| {
         markdown::summary::render(conclusions, first)
     })
 }
 
 /// Renders `report.html`.
-pub fn page(report: &SweepReport<'_>) -> String {
+pub(crate) fn page(report: &SweepReport<'_>) -> String {
     page_with(report, None)
 }
 
 /// Renders `report.html`, with `answer` before the other recommendations.
-pub fn page_with(report: &SweepReport<'_>, answer: Option<&Answer>) -> String {
+pub(crate) fn page_with(report: &SweepReport<'_>, answer: Option<&Answer>) -> String {
     of_rows(report.sweep, |conclusions| {
         html::report::render(report, conclusions, answer)
     })
@@ -115,7 +95,7 @@ pub fn page_with(report: &SweepReport<'_>, answer: Option<&Answer>) -> String {
 
 impl Recommended {
     /// Returns the same recommendations as the report: one per set of limits and combination of settings.
-    pub fn all(series: &[Series<'_>], limits: &[Limits]) -> Vec<Recommended> {
+    pub(crate) fn all(series: &[Series<'_>], limits: &[Limits]) -> Vec<Recommended> {
         Recommended::from_conclusions(&of_series(series, limits), series)
     }
 }

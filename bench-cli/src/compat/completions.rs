@@ -1,3 +1,0 @@
-//! `bench_cli::cli::completions` of earlier releases.
-
-pub use super::manual::{CompletionsArgs, completions as run, man};
