@@ -51,8 +51,8 @@ fn main() -> Result<()> {
         let flags = [
             "--strategy",
             strategy,
-            "--batch-timeouts=200",
-            "--repetitions=400",
+            "--batch-timeout=200",
+            "--runs=400",
             "--jobs=1",
         ];
         print_row(
@@ -62,8 +62,8 @@ fn main() -> Result<()> {
     }
     let mixed = [
         "--strategy=hub,tree,direct",
-        "--batch-timeouts=0..=1800:200",
-        "--repetitions=100",
+        "--batch-timeout=0..=1800:200",
+        "--runs=100",
     ];
     print_row(
         "sweep of 3,000 runs, all strategies: s",

@@ -15,7 +15,7 @@ export PATH=$work/venv/bin:/usr/bin:/bin
 bench-cli --version
 bench-cli test --challenge 1 --time-limit 2 --bin ./echo.py -q
 # The wheel has no glomers-node, so this sweep must find the node inside bench-cli.
-bench-cli sweep --engine embedded --node-count 2 --time-limit 2 --recovery 2 --batch-timeout 50 --repetitions 1 --out out -q
+bench-cli sweep --engine embedded --node-count 2 --time-limit 2 --recovery 2 --batch-timeout 50 --runs 1 --out out -q
 test -s out/report.html
 # With a constant in place of the variable, the sweep must rewrite the source.
 mkdir own

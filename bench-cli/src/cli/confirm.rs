@@ -50,12 +50,7 @@ pub struct ConfirmArgs {
     #[arg(value_name = "SWEEP")]
     csv: PathBuf,
     /// Number of runs of each configuration
-    #[arg(
-        long = "runs",
-        alias = "repetitions",
-        value_name = "N",
-        default_value_t = 5
-    )]
+    #[arg(long = "runs", value_name = "N", default_value_t = 5)]
     #[arg(value_parser = clap::value_parser!(u32).range(1..))]
     repetitions: u32,
     #[command(flatten)]

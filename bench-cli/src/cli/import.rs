@@ -49,7 +49,7 @@ pub(super) struct ImportArgs {
     runs: Vec<PathBuf>,
     /// The batch timeout of each run, in the order of the runs; without a unit, in ms; or `none` [default: from the logged
     /// arguments of the node]
-    #[arg(long, alias = "batch-timeouts", value_name = "LIST")]
+    #[arg(long, value_name = "LIST")]
     batch_timeout: Option<String>,
     /// Take only the runs with the settings of a challenge, such as 3e, and hold them to its limits
     #[arg(long, value_name = "NAME", value_parser = Challenge::from_name)]
@@ -61,7 +61,7 @@ pub(super) struct ImportArgs {
     #[arg(long, value_name = "NAME", conflicts_with = "out")]
     name: Option<String>,
     /// The folder for the sweep. An earlier import in it is kept as a version [default: results/imported]
-    #[arg(short, long, alias = "output", value_name = "DIR")]
+    #[arg(short, long, value_name = "DIR")]
     out: Option<PathBuf>,
     #[command(flatten)]
     limits: LimitArgs,

@@ -267,7 +267,7 @@ mod tests {
 
     /// The flags that each of the five commands accepts, besides the settings.
     const SHARED: &str = "--bin --node-args --node-env --batch-timeout --param --build --challenge --runs --seed \
-                          --engine --real-time -q -v --node-count --nemesis -w --duration";
+                          --engine --real-time -q -v --node-count --nemesis -w --time-limit";
 
     #[test]
     fn a_flag_of_one_command_is_accepted_by_its_siblings_or_refused_with_a_reason() {

@@ -71,7 +71,7 @@ pub struct ParityArgs {
     #[arg(long, value_name = "SWEEP", conflicts_with = "reference")]
     recorded: Option<PathBuf>,
     /// Number of runs of each configuration [default: 7; with --recorded, the same as in that sweep]
-    #[arg(long = "runs", alias = "repetitions", value_name = "N")]
+    #[arg(long = "runs", value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u32).range(1..))]
     repetitions: Option<u32>,
     #[command(flatten)]

@@ -45,7 +45,7 @@ pub struct SimulateArgs {
     #[arg(long, value_name = "NAME", default_value = "hub", value_parser = strategy)]
     strategy: StrategyKind,
     /// The node's batch timeout
-    #[arg(long, aliases = ["batch-timeouts", "timeout"], value_name = "TIME", default_value = "300ms")]
+    #[arg(long, value_name = "TIME", default_value = "300ms")]
     #[arg(value_parser = |text: &str| parse_duration(text, DefaultUnit::Milliseconds))]
     batch_timeout: Duration,
     /// Seed of all random choices; equal seeds give equal histories
@@ -65,7 +65,7 @@ pub struct SimulateArgs {
     force: bool,
     /// Also check that every final read has every value, that nodes fall silent, and that messages are few
     /// (as soak does)
-    #[arg(long, alias = "judge")]
+    #[arg(long)]
     check: bool,
     #[command(flatten)]
     settings: SettingsArgs,

@@ -323,9 +323,9 @@ pub fn small_sweep(place: &Place, out: &str, flags: &[&str]) -> std::process::Ou
         "5",
     ];
     let points = [
-        "--batch-timeouts",
+        "--batch-timeout",
         "50,400",
-        "--repetitions",
+        "--runs",
         "2",
         "-q",
         "--out",
@@ -349,7 +349,7 @@ pub fn start_stuck_sweep(place: &Place, kind: &str, args: &[&str]) -> (Child, St
             .success()
     );
     let sweep = place
-        .sweep(&["--batch-timeouts", "50,100,200", "--repetitions", "1"])
+        .sweep(&["--batch-timeout", "50,100,200", "--runs", "1"])
         .args(args)
         .env("FAKE_100", kind)
         .env("FAKE_STARTED", &started)
@@ -445,14 +445,7 @@ pub fn tune_relay(place: &Path, engine: &str, args: &[&str]) -> Command {
     tune.args(
         "--node-count 2 --rate 10 --time-limit 1s --latency 10ms --seed 1".split_whitespace(),
     );
-    tune.args([
-        "--max-latency",
-        "2s",
-        "--repetitions",
-        "2",
-        "--keep",
-        "failed",
-    ])
-    .args(args);
+    tune.args(["--max-latency", "2s", "--runs", "2", "--keep", "failed"])
+        .args(args);
     tune
 }

@@ -16,7 +16,7 @@ use crate::common::{Place, called, copy_program, fixture_node, program, stderr, 
 const RUN: &str = "-w broadcast --node-count 1 --rate 10 --time-limit 12 --latency 0 --seed 1";
 /// A few runs of shrinking suffice to turn the failing run into a plan.
 const SOAK: &str = "soak -w broadcast --nemesis none --latency 0 --runs 1 --shrink-runs 8";
-const ONE_RUN: &str = "--batch-timeout none --repetitions 1 --skip-preflight --force";
+const ONE_RUN: &str = "--batch-timeout none --runs 1 --skip-preflight --force";
 
 static NODE: LazyLock<PathBuf> = LazyLock::new(|| go_program(&fixture_node("workloads/faulty.go")));
 
@@ -140,7 +140,8 @@ fn row(
         &format!("sweep --engine simulated {RUN} {ONE_RUN} --out simulated"),
         sweep,
     );
-    let tune = "--param k=1,2 --node-env K={k} --batch-timeout none --max-latency 9s --repetitions 2 --budget 6";
+    let tune =
+        "--param k=1,2 --node-env K={k} --batch-timeout none --max-latency 9s --runs 2 --budget 6";
     command(
         &format!("tune --engine simulated {RUN} {tune} --skip-preflight --out tuned"),
         sweep,
@@ -344,7 +345,7 @@ fn a_warning_of_soak_comes_with_its_command() {
 fn a_sweep_stops_once_its_first_runs_fail_alike_and_then_resumes() {
     let Some(place) = place() else { return };
     let sweep = format!(
-        "sweep --engine simulated {RUN} --batch-timeout 1,2,3,4 --repetitions 2 --jobs 1 --out out"
+        "sweep --engine simulated {RUN} --batch-timeout 1,2,3,4 --runs 2 --jobs 1 --out out"
     );
     for fault in ["loses", "crash"] {
         let (status, text) = run(&place, &format!("{sweep} --force"), fault);

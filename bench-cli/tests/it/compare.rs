@@ -11,7 +11,8 @@ use crate::common::{Place, assert_cli, bench, records, small_sweep, stderr, stdo
 #[test]
 fn each_sweep_is_compared_with_the_first() {
     let place = tempfile::tempdir().unwrap();
-    let args = "--engine simulated --node-count 5 --time-limit 3s --batch-timeouts 50,100 --repetitions 2 -q";
+    let args =
+        "--engine simulated --node-count 5 --time-limit 3s --batch-timeout 50,100 --runs 2 -q";
     for (seed, (name, strategy)) in (1..).zip([("a", "hub"), ("b", "hub"), ("c", "direct")]) {
         let flags = format!("--strategy {strategy} --seed {seed} --out {name}");
         let output = bench(place.path(), &format!("sweep {args} {flags}"));
@@ -44,8 +45,8 @@ fn each_sweep_is_compared_with_the_first() {
     assert!(place.path().join("all.png").is_file());
     let other = bench(
         place.path(),
-        &format!("sweep {args} --strategy hub --latency 50ms --batch-timeouts 200 --out d")
-            .replacen("--batch-timeouts 50,100 ", "", 1),
+        &format!("sweep {args} --strategy hub --latency 50ms --batch-timeout 200 --out d")
+            .replacen("--batch-timeout 50,100 ", "", 1),
     );
     assert!(
         other.status.success(),
@@ -73,17 +74,10 @@ fn swept(folder: &Path, name: &str, seed: u64, latency: &str) -> std::path::Path
             "simulated",
             "--strategy",
             "direct",
-            "--batch-timeouts",
+            "--batch-timeout",
             "100,200,400",
         ])
-        .args([
-            "--repetitions",
-            "5",
-            "--time-limit",
-            "5s",
-            "--latency",
-            latency,
-        ])
+        .args(["--runs", "5", "--time-limit", "5s", "--latency", latency])
         .args(["--seed", &seed.to_string(), "--out"])
         .arg(&out)
         .assert()
@@ -138,12 +132,12 @@ fn differences_are_printed_as_json_markdown_and_text() {
             "simulated",
             "--time-limit",
             "2s",
-            "--batch-timeouts",
+            "--batch-timeout",
             "50,400",
             "-q",
         ];
         let output = place
-            .bench(&[&args[..], &["--repetitions", "3", "--out", out], flags].concat())
+            .bench(&[&args[..], &["--runs", "3", "--out", out], flags].concat())
             .output();
         assert!(output.unwrap().status.success());
     }

@@ -6,9 +6,9 @@ use crate::common::{self, Place, bench, stderr, stdout};
 fn recommended_configurations_are_run_again() {
     let place = tempfile::tempdir().unwrap();
     let sweep = "sweep --engine simulated --strategy hub,direct --node-count 5 --time-limit 5s --latency 20ms \
-                 --batch-timeouts 0,100,400 --repetitions 5 --seed 1 --out out -q";
+                 --batch-timeout 0,100,400 --runs 5 --seed 1 --out out -q";
     assert!(bench(place.path(), sweep).status.success());
-    let confirm = "confirm out/sweep.csv --max-latency 300ms --repetitions 4";
+    let confirm = "confirm out/sweep.csv --max-latency 300ms --runs 4";
     let output = bench(place.path(), confirm);
     let said = stdout(&output);
     assert!(
@@ -69,7 +69,7 @@ fn recommended_configurations_are_run_again() {
     std::fs::write(place.path().join("worse.csv"), worse).unwrap();
     let output = bench(
         place.path(),
-        "confirm worse.csv --max-latency 300ms --repetitions 2 --out worse",
+        "confirm worse.csv --max-latency 300ms --runs 2 --out worse",
     );
     assert_eq!(output.status.code(), Some(1), "{}", stdout(&output));
     assert!(
@@ -84,12 +84,12 @@ fn recommended_configurations_are_run_again() {
 fn a_sweep_is_confirmed_by_newer_runs_alone() {
     let place = tempfile::tempdir().unwrap();
     let sweep = "sweep --engine simulated --strategy hub --node-count 5 --time-limit 5s --latency 20ms \
-                 --batch-timeouts 0,100,400 --repetitions 5 --seed 1 --out out -q";
+                 --batch-timeout 0,100,400 --runs 5 --seed 1 --out out -q";
     assert!(bench(place.path(), sweep).status.success());
     let said = |args: &str| {
         let output = bench(
             place.path(),
-            &format!("confirm out --max-latency 300ms --repetitions 2 {args}"),
+            &format!("confirm out --max-latency 300ms --runs 2 {args}"),
         );
         (
             output.status.success(),
@@ -147,7 +147,7 @@ fn confirm_needs_the_directory_of_the_node_and_warns_if_the_node_changed() {
     let warns = || {
         let output = common::bench(
             place.0.path(),
-            "confirm out --max-latency 5s --repetitions 2 --force",
+            "confirm out --max-latency 5s --runs 2 --force",
         );
         (common::stdout(&output) + &stderr(&output))
             .contains("the node has changed since the sweep")

@@ -55,9 +55,7 @@ fn the_command_of_an_undecided_gate_decides_it() {
         "",
     );
     assert_ends(
-        &run(&format!(
-            "{sweep} --batch-timeout 200 --repetitions 1 --out new"
-        )),
+        &run(&format!("{sweep} --batch-timeout 200 --runs 1 --out new")),
         0,
         "",
     );
@@ -168,7 +166,7 @@ fn workflow_steps() -> Vec<String> {
 #[test]
 fn slow_the_workflow_of_the_manual_passes_a_harmless_commit_and_stops_bad_ones() {
     const SMALL: &str = "--engine simulated --seed 1 --node-count 2 --time-limit 4s --recovery 2s --rate 40 \
-        --label my-node --batch-timeout 200,400 --repetitions 3 --jobs 1 --keep none --no-plots";
+        --label my-node --batch-timeout 200,400 --runs 3 --jobs 1 --keep none --no-plots";
     if !has(Tool::Go) {
         return;
     }

@@ -201,7 +201,7 @@ fn a_sweep_under_maelstrom_has_routes_and_lateness() {
     let sweep = |flags: &str| {
         let args = format!(
             "sweep --engine maelstrom --maelstrom ./replay --node-count 7 --rate 20 --time-limit 15 --latency 50 \
-             --batch-timeout 100 --repetitions 1 --keep none --force --out out -v {flags} --bin"
+             --batch-timeout 100 --runs 1 --keep none --force --out out -v {flags} --bin"
         );
         let args: Vec<&str> = args.split_whitespace().collect();
         let output = place

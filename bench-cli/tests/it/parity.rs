@@ -21,11 +21,11 @@ fn parity_compares_every_strategy_of_two_sweeps() {
                 "simulated",
                 "--strategy",
                 "hub,direct",
-                "--batch-timeouts",
+                "--batch-timeout",
                 "100,200",
             ])
             .args([
-                "--repetitions",
+                "--runs",
                 "5",
                 "--time-limit",
                 "5s",
@@ -83,8 +83,7 @@ fn parity_replaces_a_sweep_only_by_force() {
             .current_dir(place.path())
             .assert()
     };
-    let sweep =
-        "sweep --engine simulated --strategy hub --batch-timeouts 100,200 --seed 1 -q --out";
+    let sweep = "sweep --engine simulated --strategy hub --batch-timeout 100,200 --seed 1 -q --out";
     run(&format!("{sweep} one")).success();
     let rows = |name: &str| fs::read(place.path().join(name).join("sweep.csv")).unwrap();
     let before = rows("one");
@@ -124,7 +123,7 @@ fn parity_compares_the_simulated_tree_with_recorded_runs() {
             "parity",
             "--engine",
             "simulated",
-            "--repetitions",
+            "--runs",
             "3",
             "--reference",
             "tree",
@@ -143,7 +142,7 @@ fn medians_of_hub() -> BTreeMap<u64, [f64; 2]> {
         "parity",
         "--engine",
         "simulated",
-        "--repetitions",
+        "--runs",
         "10",
         "--seed",
         "1",

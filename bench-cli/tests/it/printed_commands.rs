@@ -85,7 +85,7 @@ fn slow_the_commands_of_tune_give_the_node_the_recommended_value() {
     ] {
         let place = place_with_node(timeout);
         let tune = format!(
-            "tune {SMALL} --bin './my node' {flags} --max-latency 9s --repetitions 2 --out best --no-plots"
+            "tune {SMALL} --bin './my node' {flags} --max-latency 9s --runs 2 --out best --no-plots"
         );
         let commands = printed_by(&place, &tune);
         let [sweep, test, further] = &commands[..] else {
@@ -107,9 +107,8 @@ fn slow_the_commands_of_tune_give_the_node_the_recommended_value() {
 fn slow_the_commands_of_the_other_subcommands_run_as_printed() {
     let place = place_with_node("$1");
     let node = "--bin './my node' --node-args '{batch_timeout_ms}'";
-    let sweep = format!(
-        "sweep {SMALL} {node} --batch-timeout 400 --repetitions 1 --max-latency 3ms --out 'v 1'"
-    );
+    let sweep =
+        format!("sweep {SMALL} {node} --batch-timeout 400 --runs 1 --max-latency 3ms --out 'v 1'");
     let next = printed_by(&place, &sweep);
 
     for command in printed_by(&place, "confirm 'v 1' --max-latency 2ms") {

@@ -72,7 +72,7 @@ fn encoded_values_are_never_guessed() {
     let Some(place) = chain() else { return };
     for encoding in ["bits", "range"] {
         let sweep = format!(
-            "sweep --engine simulated {CHAIN} --batch-timeout none --repetitions 1 --out o --force -v -- {encoding}"
+            "sweep --engine simulated {CHAIN} --batch-timeout none --runs 1 --out o --force -v -- {encoding}"
         );
         for text in [said(&place, &sweep), said(&place, "plot o -o o.svg -v")] {
             assert!(
@@ -86,7 +86,7 @@ fn encoded_values_are_never_guessed() {
 #[test]
 fn the_bundled_node_has_the_same_routes_in_process_and_as_a_program() {
     let place = Place::new();
-    let sweep = "sweep --engine simulated --node-count 9 --rate 50 --time-limit 4 --batch-timeout 200 --repetitions 1 --seed 1 --force";
+    let sweep = "sweep --engine simulated --node-count 9 --rate 50 --time-limit 4 --batch-timeout 200 --runs 1 --seed 1 --force";
     let program = format!(
         "--bin {} -- --strategy tree --batch-timeout {{batch_timeout}}",
         built_node().display()

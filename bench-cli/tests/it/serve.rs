@@ -105,19 +105,19 @@ fn served() -> Place {
         "simulated",
         "--out",
         "all/virtual",
-        "--batch-timeouts",
+        "--batch-timeout",
         "50,100,200",
     ];
     let output = place
         .bench(&simulated)
-        .args(["--repetitions", "2", "--time-limit", "2s", "-q"])
+        .args(["--runs", "2", "--time-limit", "2s", "-q"])
         .output()
         .unwrap();
     assert!(output.status.success(), "{}", stderr(&output));
     let mut real = place.sweep(&[
-        "--batch-timeouts",
+        "--batch-timeout",
         "50,200",
-        "--repetitions",
+        "--runs",
         "1",
         "--out",
         "all/deep/real",
@@ -275,9 +275,9 @@ fn a_running_sweep_shows_its_progress() {
     let server = Server::start(&place.path("all"));
     assert!(server.get("/").contains("There is no sweep here yet"));
     let mut sweep = place.sweep(&[
-        "--batch-timeouts",
+        "--batch-timeout",
         "50,100",
-        "--repetitions",
+        "--runs",
         "1",
         "--out",
         "all/live",

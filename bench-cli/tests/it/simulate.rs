@@ -239,14 +239,3 @@ fn simulate_check_finds_a_missing_value_that_maelstroms_checker_accepts() {
         .code(1)
         .stderr(predicate::str::contains(late));
 }
-
-#[test]
-fn judge_is_a_hidden_alias_of_check() {
-    let place = Place::new();
-    assert!(
-        bench(place.0.path(), "simulate --time-limit 1s --judge")
-            .status
-            .success()
-    );
-    assert!(!stdout(&bench(place.0.path(), "simulate --help")).contains("--judge"));
-}

@@ -160,9 +160,8 @@ fn slow_a_budget_ends_the_search_and_a_larger_one_resumes_it() {
     let place = tempfile::tempdir().unwrap();
     let within = |args: &str, out: &str| {
         let settings = "--engine simulated --strategy hub --node-count 5 --rate 50 --time-limit 5s --latency 20ms";
-        let command = format!(
-            "tune {settings} --max-latency 500ms --seed 7 --repetitions 4 --out {out} {args}"
-        );
+        let command =
+            format!("tune {settings} --max-latency 500ms --seed 7 --runs 4 --out {out} {args}");
         let output = bench(place.path(), &command);
         assert!(
             output.status.code().is_some_and(|code| code < 2),
@@ -188,7 +187,7 @@ fn slow_an_earlier_search_is_replaced_only_by_force() {
     let within = |limit: &str, args: &[&str]| {
         let output = tune(
             place.path(),
-            &[&["--max-latency", limit, "--repetitions", "4"], args].concat(),
+            &[&["--max-latency", limit, "--runs", "4"], args].concat(),
         );
         assert!(
             output.status.success(),
@@ -291,10 +290,10 @@ fn a_dry_run_prints_its_plan_and_does_nothing() {
         "{said}"
     );
     assert!(!place.path().join("out").exists());
-    // The limits of --preset set the range of batch timeouts, as those of --limit do.
+    // The limits of --challenge set the range of batch timeouts, as those of --limit do.
     let grid = |args: &[&str]| stdout(&tune(place.path(), &[&["--dry-run"], args].concat()));
-    assert_eq!(grid(&["--preset", "3d"]), grid(&["--limit", "3d"]));
-    assert_ne!(grid(&["--preset", "3d"]), grid(&["--preset", "3e"]));
+    assert_eq!(grid(&["--challenge", "3d"]), grid(&["--limit", "3d"]));
+    assert_ne!(grid(&["--challenge", "3d"]), grid(&["--challenge", "3e"]));
     let refused = tune(place.path(), &["--budget", "0"]);
     assert_eq!(refused.status.code(), Some(2));
     assert!(String::from_utf8_lossy(&refused.stderr).contains("at least 1 run"));
@@ -353,12 +352,12 @@ fn limits_that_cannot_be_met_are_reported() {
 /// The grid has 10¹² configurations.
 #[test]
 fn a_grid_too_large_for_memory_is_searched_and_sampled() {
-    const GRID: &str = "--engine simulated --strategy hub --batch-timeouts 1..=100:1 --node-count 3..=102 --rate 1..=100 \
+    const GRID: &str = "--engine simulated --strategy hub --batch-timeout 1..=100:1 --node-count 3..=102 --rate 1..=100 \
                         --latency 1..=100:1 --loss 0..=0.099:0.001 --duplication 0..=0.099:0.001 --time-limit 1s --seed 1";
     let place = tempfile::tempdir().unwrap();
     let sampled = bench(
         place.path(),
-        &format!("sweep {GRID} --sample 5 --repetitions 1 --out sample -q"),
+        &format!("sweep {GRID} --sample 5 --runs 1 --out sample -q"),
     );
     assert!(sampled.status.success(), "{}", common::stderr(&sampled));
     assert_eq!(common::records(&place.path().join("sample")).len(), 5);
@@ -374,7 +373,7 @@ fn a_grid_too_large_for_memory_is_searched_and_sampled() {
     );
     let tuned = bench(
         place.path(),
-        &format!("tune {GRID} --limit 3e --budget 60 --repetitions 4 --out tuned -q"),
+        &format!("tune {GRID} --limit 3e --budget 60 --runs 4 --out tuned -q"),
     );
     assert!(
         matches!(tuned.status.code(), Some(0 | 1)),
@@ -426,14 +425,7 @@ fn the_reports_lead_with_the_metrics_of_the_terminal() {
     let place = tempfile::tempdir().unwrap();
     let said = stdout(&tune(
         place.path(),
-        &[
-            "--max-latency",
-            "500ms",
-            "--seed",
-            "1",
-            "--repetitions",
-            "4",
-        ],
+        &["--max-latency", "500ms", "--seed", "1", "--runs", "4"],
     ));
     let (_, block) = said.split_once("(max < 500 ms): passed").unwrap();
     let answer = block.lines().next().unwrap();

@@ -114,7 +114,7 @@ fn slow_a_batch_timeout_of_any_node_is_tuned() {
             "simulated",
             "--out",
             "out",
-            "--repetitions",
+            "--runs",
             "2",
         ])
         .args([

@@ -49,7 +49,7 @@ fn start_sweep(bin: &Path) -> Started {
 fn start_sweep_for(bin: &Path, time_limit: &str) -> Started {
     let bin = bin.display().to_string();
     // The seed is fixed because one run in a thousand has no broadcast among its ten operations.
-    let flags = "--engine embedded --batch-timeouts 50 --repetitions 1 --node-count 1 --rate 10 \
+    let flags = "--engine embedded --batch-timeout 50 --runs 1 --node-count 1 --rate 10 \
                  --latency 5ms --recovery 1s --seed 1 --out out";
     start(
         &[
@@ -191,7 +191,7 @@ fn paces(size: &str) -> [(f64, usize); 2] {
     [format!("#!/bin/sh\nexec {batching:?}\n"), busy].map(|text| {
         let place = Place::new();
         program(&place.path("node"), &text);
-        let flags = "sweep --engine embedded --out out --batch-timeouts 50,100 --repetitions 1 --rate 5 --recovery 1s --bin node";
+        let flags = "sweep --engine embedded --out out --batch-timeout 50,100 --runs 1 --rate 5 --recovery 1s --bin node";
         let mut sweep = place.bench(&flags.split_whitespace().collect::<Vec<_>>());
         let shown = stderr(&sweep.args(size.split(' ')).output().unwrap());
         assert!(shown.contains("2 runs, the first one alone, to see how many"), "{shown}");

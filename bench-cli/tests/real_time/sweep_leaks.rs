@@ -78,17 +78,12 @@ fn many_runs_leave_nothing_behind() {
         .args([
             "--time-limit",
             "1s",
-            "--batch-timeouts",
+            "--batch-timeout",
             "50",
             "--rate",
             "50",
         ])
-        .args([
-            "--repetitions",
-            &runs.to_string(),
-            "--jobs",
-            &jobs.to_string(),
-        ])
+        .args(["--runs", &runs.to_string(), "--jobs", &jobs.to_string()])
         .env("TMPDIR", &temporary)
         .current_dir(place.path())
         .stdin(Stdio::null())

@@ -233,15 +233,15 @@ fn a_peers_batch_is_taken_and_a_strangers_is_not() {
     let mut input = init(&["n0", "n1"]);
     input.extend(line(
         "n1",
-        json!({"type": "batch", "header": {"seq": 0}, "values": [1, "two", 3]}),
+        json!({"type": "batch", "seq": [0, 0, 0, null, null], "values": [1, "two", 3]}),
     ));
     input.extend(line(
         "n7",
-        json!({"type": "batch", "header": {"seq": 0}, "values": [4]}),
+        json!({"type": "batch", "seq": [0, 0, 0, null, null], "values": [4]}),
     ));
     input.extend(line(
         "n1",
-        json!({"type": "batch", "header": {"seq": "x"}, "values": [5]}),
+        json!({"type": "batch", "seq": "x", "values": [5]}),
     ));
     input.extend(read(2));
     let output = feed(command(&[]), input);

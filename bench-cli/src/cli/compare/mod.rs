@@ -68,7 +68,7 @@ pub struct CompareArgs {
     #[arg(long, value_enum, default_value_t = DifferencesFormat::Text)]
     pub(super) format: DifferencesFormat,
     /// Draw all sweeps into this file, .svg, .png or .pdf
-    #[arg(short, long, alias = "out", value_name = "FILE")]
+    #[arg(short, long, value_name = "FILE")]
     pub(super) output: Option<PathBuf>,
     /// Exit with status 3 if a later sweep is significantly worse than the first, and with 4 if the runs cannot tell
     #[arg(long)]

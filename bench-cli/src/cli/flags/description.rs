@@ -44,10 +44,10 @@ pub struct DescriptionArgs {
     ///
     /// A challenge sets the number of nodes, the workload and the faults. These settings override --spec, and other
     /// flags override them. `sweep` also accepts 3d,3e, and then reports a result for each challenge.
-    #[arg(long, alias = "preset", value_name = "NAME", value_parser = |name: &str| challenges::description(name).map(|file| (challenges::sorted(name), file)))]
+    #[arg(long, value_name = "NAME", value_parser = |name: &str| challenges::description(name).map(|file| (challenges::sorted(name), file)))]
     challenge: Option<(Vec<String>, SpecFile)>,
     /// Batch timeouts, such as 50,100..=400:50 or 0.5s
-    #[arg(long, aliases = ["batch-timeouts", "timeouts"], value_name = "LIST", value_parser = timeouts)]
+    #[arg(long, value_name = "LIST", value_parser = timeouts)]
     #[arg(long_help = timeouts_help(DEFAULT_BATCH_TIMEOUTS))]
     batch_timeout: Option<ValueList>,
     /// Another parameter, such as fanout=1..=5
@@ -56,7 +56,7 @@ pub struct DescriptionArgs {
     #[arg(long = "param", value_name = "NAME=LIST", value_parser = parameter)]
     parameters: Vec<(String, ValueList)>,
     /// Number of runs of each configuration [default: 3]
-    #[arg(long = "runs", aliases = ["repetitions", "repeat", "test-count"], value_name = "N")]
+    #[arg(long = "runs", alias = "test-count", value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) repetitions: Option<u32>,
     /// Number of configurations to measure, spread evenly over all combinations (Sobol sequence) [default:

@@ -94,7 +94,6 @@ impl PlotsArgs {
 /// The values of `--format`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum ResultFormat {
-    #[value(alias = "text")]
     Csv,
     Json,
     Markdown,

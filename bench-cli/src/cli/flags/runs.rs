@@ -36,7 +36,7 @@ pub struct RunArgs {
     /// [default: 1 per core in simulated time and 4 per core in real time, or fewer if the first run of --bin needs a
     /// lot of CPU. Under Maelstrom, the first run is alone, and then as many run as the cores and the free memory
     /// allow. With --jobs 1, runs never overlap]
-    #[arg(long, alias = "parallel", value_name = "N")]
+    #[arg(long, value_name = "N")]
     pub(crate) jobs: Option<NonZeroUsize>,
     /// Kill a run after this much wall-clock time
     ///
@@ -68,13 +68,7 @@ pub struct OutputDirArgs {
     #[arg(long, value_name = "NAME", conflicts_with = "out")]
     name: Option<String>,
     /// Save the results in this folder instead of one in results
-    #[arg(
-        short,
-        long,
-        alias = "output",
-        value_name = "DIR",
-        hide_short_help = true
-    )]
+    #[arg(short, long, value_name = "DIR", hide_short_help = true)]
     out: Option<PathBuf>,
     #[arg(skip)]
     unnamed: Arc<OnceLock<NewFolder>>,

@@ -15,7 +15,7 @@ use bench_sweep::spec::{Parameter, SweepSpec, command};
 use bench_sweep::store::folder::free_folder_beside;
 
 /// The flags that name the output folder.
-pub(super) const FOLDER_FLAGS: [&str; 4] = ["--out", "--output", "-o", "--name"];
+pub(super) const FOLDER_FLAGS: [&str; 3] = ["--out", "-o", "--name"];
 
 const GATE_FLAG: &str = "--fail-if";
 

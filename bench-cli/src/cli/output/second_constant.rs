@@ -106,10 +106,7 @@ fn rank(name: &str, tuning_hint: TuningHint) -> usize {
 
 /// Adds the parameter to the user's command. The result becomes the next version of the sweep, if that can have versions.
 fn command(name: &str, values: &BTreeSet<u64>, conclusions: &Conclusions<'_>) -> String {
-    let mut words = without_options(
-        invocation::command_line(),
-        &["--batch-timeout", "--batch-timeouts", "--timeouts"],
-    );
+    let mut words = without_options(invocation::command_line(), &["--batch-timeout"]);
     let has_own_folder = conclusions
         .runs()
         .patch_base

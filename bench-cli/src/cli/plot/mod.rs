@@ -90,10 +90,10 @@ pub struct PlotArgs {
     /// Without -o, the figures and report.html are written beside the sweep's CSV file. If a flag changes what the
     /// figures show, they go into the subfolder figures instead, and the report stays as it is. A comparison of several
     /// sweeps goes into the last one's folder, as comparison.svg and the subfolder comparison.
-    #[arg(short, long, alias = "out", value_name = "FILE")]
+    #[arg(short, long, value_name = "FILE")]
     output: Option<PathBuf>,
     /// The plot that -o writes [default: latency-fit, or the comparison of several sweeps]
-    #[arg(long, alias = "picture", value_name = "NAME", requires = "output")]
+    #[arg(long, value_name = "NAME", requires = "output")]
     #[arg(value_parser = PossibleValuesParser::new(plot::PLOTS.iter().map(|(name, ..)| *name)))]
     plot: Option<String>,
     /// Compare all versions of your node, each at its best timeout

@@ -55,7 +55,7 @@ pub struct ServeArgs {
     #[arg(value_name = "DIR")]
     folder: Option<PathBuf>,
     /// Address and port, or a port of this machine; port 0 takes a free one
-    #[arg(long, alias = "port", value_name = "ADDRESS", value_parser = address, default_value = "127.0.0.1:8080")]
+    #[arg(long, value_name = "ADDRESS", value_parser = address, default_value = "127.0.0.1:8080")]
     bind: SocketAddr,
 }
 

@@ -80,7 +80,7 @@ pub struct TuneArgs {
     /// Minimize msgs, median or max
     ///
     /// These are msgs/op, the median latency and the max latency.
-    #[arg(long, alias = "prefer", value_name = "WHAT", value_parser = one_of(&MINIMIZE), default_value = "msgs")]
+    #[arg(long, value_name = "WHAT", value_parser = one_of(&MINIMIZE), default_value = "msgs")]
     #[arg(hide_possible_values = true)]
     minimize: Metric,
     /// How long to search, such as 30m

@@ -8,11 +8,10 @@ const KEYED: [&str; 2] = ["param", "node-env"];
 /// therefore not expanded in their values.
 const LITERAL: [&str; 6] = ["name", "out", "label", "build", "bin", "sbatch"];
 /// Flags that a node is unlikely to have. After `--`, they were probably meant for bench-cli.
-const OWN: [&str; 9] = [
+const OWN: [&str; 8] = [
     "--name",
     "--out",
     "--runs",
-    "--repetitions",
     "--force",
     "--dry-run",
     "--challenge",
@@ -159,10 +158,7 @@ mod tests {
                 "test -w echo --workload=kafka",
                 "--workload echo has no effect, since it is followed by --workload kafka",
             ),
-            (
-                "sweep --runs 2 -q --repetitions 3",
-                "--runs 2 has no effect",
-            ),
+            ("sweep --runs 2 -q --test-count 3", "--runs 2 has no effect"),
             ("tune --param k=1 --param k=2", "--param k=1 has no effect"),
             (
                 "sweep --node-env A=1 --node-env A=2",

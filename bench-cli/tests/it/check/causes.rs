@@ -104,7 +104,7 @@ fn a_failure_under_maelstrom_has_the_cause_that_test_gives() {
         let time_limit = if name == "late-reply" { "9" } else { "3" };
         sweep
             .args(["--rate", "10", "--latency", "0", "--time-limit", time_limit])
-            .args(["--skip-preflight", "--repetitions", "1", "--bin"])
+            .args(["--skip-preflight", "--runs", "1", "--bin"])
             .arg(common::cat())
             .env("RECORDING", place.path(name));
         let swept = sweep.output().unwrap();

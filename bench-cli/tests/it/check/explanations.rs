@@ -190,9 +190,9 @@ fn failed_runs_of_maelstrom_in_a_sweep_are_explained() {
         "kafka",
         "--concurrency",
         "10",
-        "--batch-timeouts",
+        "--batch-timeout",
         "50",
-        "--repetitions",
+        "--runs",
         "1",
     ];
     let output = place

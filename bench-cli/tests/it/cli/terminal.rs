@@ -49,7 +49,7 @@ fn nothing_that_a_node_writes_reaches_the_terminal_raw() {
         "--log-stderr",
         "--bin",
     ];
-    let sweep = ["sweep", "--repetitions", "1", "--batch-timeouts", "50"];
+    let sweep = ["sweep", "--runs", "1", "--batch-timeout", "50"];
     let embedded = [
         "--engine",
         "embedded",
@@ -89,14 +89,7 @@ fn nothing_that_a_node_writes_reaches_the_terminal_raw() {
     );
     // Maelstrom's output is escaped, too.
     let output = place
-        .sweep(&[
-            "--batch-timeouts",
-            "50",
-            "--repetitions",
-            "1",
-            "--force",
-            "-v",
-        ])
+        .sweep(&["--batch-timeout", "50", "--runs", "1", "--force", "-v"])
         .env("FAKE_50", "escapes")
         .env("RUST_LOG", "info")
         .output()
@@ -178,7 +171,7 @@ pub(crate) fn terminal_command(place: &Place, columns: u32, args: &[&str]) -> Co
         .arg(place.bench(&[]).get_program())
         .args(args)
         .env("TERM", "xterm")
-        .env("RUST_LOG", "bench_cli=info")
+        .env("RUST_LOG", "info")
         .env_remove("NO_COLOR")
         .current_dir(place.0.path())
         .stdin(Stdio::null());
@@ -207,7 +200,7 @@ fn slow_progress_bars_work_on_a_narrow_terminal_and_next_to_log_lines() {
         let said = on_terminal(
             &place,
             columns,
-            &[&sweep[..], &["--batch-timeouts", "50,100,200"]].concat(),
+            &[&sweep[..], &["--batch-timeout", "50,100,200"]].concat(),
         );
         assert!(!said.contains("panicked"), "{said}");
         assert!(said.matches(" 3/3").count() >= 3, "{said}");
@@ -226,7 +219,7 @@ fn slow_progress_bars_work_on_a_narrow_terminal_and_next_to_log_lines() {
             let record = record.trim_start_matches('\r');
             assert_eq!(record.get(4..5), Some("-"), "{line:?}");
             assert!(
-                record.contains("INFO  bench_cli::campaign::sweep::scheduler: run hub "),
+                record.contains("INFO  bench_sweep::campaign::sweep::scheduler: run hub "),
                 "{line:?}"
             );
         }
@@ -256,7 +249,7 @@ fn slow_lines_fit_a_terminal_of_80_columns() {
     }
     let place = Place::new();
     let sweep = |out, strategy| {
-        let sweep = "sweep --no-plots --engine simulated --seed 1 --time-limit 5s --batch-timeouts 50,200,400,800 --repetitions 3 --out";
+        let sweep = "sweep --no-plots --engine simulated --seed 1 --time-limit 5s --batch-timeout 50,200,400,800 --runs 3 --out";
         on_terminal(
             &place,
             80,
@@ -274,7 +267,7 @@ fn slow_lines_fit_a_terminal_of_80_columns() {
     for args in [
         "plot the-strategy-of-the-last-version -v",
         "compare the-strategy-of-the-last-version hub --all",
-        "confirm hub --limit 3d --repetitions 2 --out confirm",
+        "confirm hub --limit 3d --runs 2 --out confirm",
         "tune --engine simulated --limit 3d --seed 2 --time-limit 5s --budget 60 --no-plots --out tune",
         "parity --from hub --recorded hub",
     ] {

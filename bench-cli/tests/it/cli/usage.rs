@@ -292,7 +292,7 @@ fn slow_closing_stdout_early_keeps_the_exit_status() {
         "simulated",
         "--time-limit",
         "1s",
-        "--batch-timeouts",
+        "--batch-timeout",
         "50,100,200",
     ];
     let (first, second) = ("one/sweep.csv", "two/sweep.csv");
@@ -364,9 +364,9 @@ fn no_home_and_no_terminal_are_needed() {
         "sweep",
         "--engine",
         "simulated",
-        "--repetitions",
+        "--runs",
         "1",
-        "--batch-timeouts",
+        "--batch-timeout",
         "100,200,300",
     ];
     let output = cli_with(&args)
@@ -389,7 +389,7 @@ fn wrong_flags_exit_with_status_2_in_every_command() {
     fs::write(place.path().join("sweep.csv"), "").unwrap();
     for args in [
         "sweep --no-such-flag",
-        "sweep --batch-timeouts 50-200",
+        "sweep --batch-timeout 50-200",
         "sweep --engine simulated --node-args x",
         "sweep --engine embedded --maelstrom x",
         "sweep --engine embedded --noise busy",
@@ -425,7 +425,7 @@ fn wrong_flags_exit_with_status_2_in_every_command() {
 }
 
 #[test]
-fn aliases_are_understood_and_the_last_of_repeated_flags_counts() {
+fn the_last_of_repeated_flags_counts() {
     let place = tempfile::tempdir().unwrap();
     let plan = |args: &str| {
         let common = ["sweep", "--engine", "simulated", "--dry-run", "--seed", "1"];
@@ -441,21 +441,12 @@ fn aliases_are_understood_and_the_last_of_repeated_flags_counts() {
         );
         stdout(&output)
     };
-    let plain = plan(
-        "--batch-timeouts 50,100 --node-count 5 --time-limit 2s --repetitions 2 --strategy tree",
-    );
+    let plain =
+        plan("--batch-timeout 50,100 --node-count 5 --time-limit 2s --runs 2 --strategy tree");
     assert_eq!(plain.lines().count(), 4, "{plain}");
-    assert_eq!(
-        plan("--batch-timeout 50,100 --nodes 5 --duration 2s --runs 2 --strategy tree"),
-        plain
-    );
-    assert_eq!(
-        plan("--timeouts 50,100 --nodes 5 --duration 2 --runs 2 --strategy tree"),
-        plain
-    );
-    let twice = "--strategy hub --batch-timeouts 800 --nodes 9 --seed 7 --repetitions 5";
+    let twice = "--strategy hub --batch-timeout 800 --node-count 9 --seed 7 --runs 5";
     let rest =
-        "--batch-timeouts 50,100 --nodes 5 --duration 2s --repetitions 2 --strategy tree --seed 1";
+        "--batch-timeout 50,100 --node-count 5 --time-limit 2s --runs 2 --strategy tree --seed 1";
     assert_eq!(plan(&format!("{twice} {rest}")), plain);
     // --param and --node-env accumulate when they are repeated.
     let both = [
@@ -475,7 +466,7 @@ fn aliases_are_understood_and_the_last_of_repeated_flags_counts() {
         "a=1,2",
         "--param",
         "b=3",
-        "--repetitions",
+        "--runs",
         "1",
     ];
     let output = cli_with(&[&params[..], &both].concat())
@@ -483,13 +474,7 @@ fn aliases_are_understood_and_the_last_of_repeated_flags_counts() {
         .output()
         .unwrap();
     assert_eq!(stdout(&output).lines().count(), 2, "{output:?}");
-    assert_eq!(
-        plan(
-            "--batch-timeout 50,100 --nodes 5 --duration 2s --runs 2 --strategy tree --parallel 1"
-        ),
-        plain
-    );
-    let spaced = cli_with(&["sweep", "--batch-timeouts", "5", "min"])
+    let spaced = cli_with(&["sweep", "--batch-timeout", "5", "min"])
         .output()
         .unwrap();
     let said = String::from_utf8_lossy(&spaced.stderr).into_owned();
@@ -503,7 +488,7 @@ fn aliases_are_understood_and_the_last_of_repeated_flags_counts() {
         said.contains("tip: to name a challenge, write --challenge 3e"),
         "{said}"
     );
-    let ranged = cli_with(&["sweep", "--batch-timeouts", "50-200"])
+    let ranged = cli_with(&["sweep", "--batch-timeout", "50-200"])
         .output()
         .unwrap();
     let said = String::from_utf8_lossy(&ranged.stderr).into_owned();

@@ -397,7 +397,7 @@ fn make_sweep_leaves_a_sweep_that_the_same_command_resumes() {
             &format!("CARGO={}", place.path("cargo").display()),
             &format!("OUT={out}"),
         ]);
-        make.arg("SWEEP_FLAGS=--engine simulated --strategy hub --batch-timeouts 100,200 --repetitions 1 --time-limit 3s --recovery 1s");
+        make.arg("SWEEP_FLAGS=--engine simulated --strategy hub --batch-timeout 100,200 --runs 1 --time-limit 3s --recovery 1s");
         let output = make.current_dir(repository()).output().unwrap();
         assert!(output.status.success(), "{}", stderr(&output));
         fs::read_to_string(place.path("out/sweep.csv")).unwrap()

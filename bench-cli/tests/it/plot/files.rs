@@ -10,7 +10,7 @@ fn plotting_another_csv_keeps_the_files_of_the_sweep() {
     let place = Place::with_plots();
     assert!(
         place
-            .sweep(&["--batch-timeouts", "50,200", "--repetitions", "2"])
+            .sweep(&["--batch-timeout", "50,200", "--runs", "2"])
             .status()
             .unwrap()
             .success()
@@ -77,7 +77,7 @@ fn a_plot_overwrites_only_plots_and_checks_that_first() {
     let place = Place::with_plots();
     assert!(
         place
-            .sweep(&["--batch-timeouts", "50,200", "--repetitions", "2"])
+            .sweep(&["--batch-timeout", "50,200", "--runs", "2"])
             .status()
             .unwrap()
             .success()
@@ -132,7 +132,7 @@ fn plot_reproduces_the_plots_of_the_sweep() {
     let place = Place::with_plots();
     assert!(
         place
-            .sweep(&["--batch-timeouts", "50,200,800", "--repetitions", "2"])
+            .sweep(&["--batch-timeout", "50,200,800", "--runs", "2"])
             .status()
             .unwrap()
             .success()
@@ -169,7 +169,7 @@ fn slow_figures_for_a_paper_have_their_width_and_legible_text() {
     let place = Place::with_plots();
     assert!(
         place
-            .sweep(&["--batch-timeouts", "50,200,800", "--repetitions", "2"])
+            .sweep(&["--batch-timeout", "50,200,800", "--runs", "2"])
             .status()
             .unwrap()
             .success()
@@ -251,19 +251,13 @@ fn plot_draws_a_single_named_plot_and_refuses_flags_that_do_not_apply() {
     let place = Place::with_plots();
     assert!(
         place
-            .sweep(&["--batch-timeouts", "50,200", "--repetitions", "2"])
+            .sweep(&["--batch-timeout", "50,200", "--runs", "2"])
             .status()
             .unwrap()
             .success()
     );
     for name in ["latency-fit", "msgs-per-op", "frontier"] {
-        // --picture is the former name of --plot.
-        let flag = if name == "frontier" {
-            "--picture"
-        } else {
-            "--plot"
-        };
-        let plot = ["plot", "out", flag, name, "-o", "one.svg"];
+        let plot = ["plot", "out", "--plot", name, "-o", "one.svg"];
         assert!(place.bench(&plot).status().unwrap().success(), "{name}");
         let drawn = |path: &str| fs::read(place.path(path)).unwrap();
         assert!(
@@ -304,7 +298,7 @@ fn a_torn_last_row_is_left_out_with_a_warning() {
     let place = Place::with_plots();
     assert!(
         place
-            .sweep(&["--batch-timeouts", "50,200,800", "--repetitions", "2"])
+            .sweep(&["--batch-timeout", "50,200,800", "--runs", "2"])
             .status()
             .unwrap()
             .success()

@@ -24,7 +24,7 @@ fn bench(args: &[&str], folder: &Path) -> Output {
 
 /// Runs a small simulated sweep with non-default settings into `folder/out`.
 fn sweep(folder: &Path, strategies: &str) {
-    let args = "sweep --engine simulated --batch-timeouts 200,50,100 --repetitions 2 --seed 11 \
+    let args = "sweep --engine simulated --batch-timeout 200,50,100 --runs 2 --seed 11 \
                 --node-count 5 --time-limit 3s --latency 20ms --latency-dist exponential --loss 0.01 --out out";
     let args = format!("{args} --strategy {strategies}");
     bench(&args.split_whitespace().collect::<Vec<_>>(), folder);
@@ -199,7 +199,7 @@ fn slow_a_report_suits_a_narrow_window_a_dark_screen_and_paper() {
     let Some(chromium) = chromium() else { return };
     let place = tempfile::tempdir().unwrap();
     let sweep =
-        "sweep --engine simulated --batch-timeouts 50,100,200,300,500,800 --seed 1 --out out";
+        "sweep --engine simulated --batch-timeout 50,100,200,300,500,800 --seed 1 --out out";
     bench(&sweep.split(' ').collect::<Vec<_>>(), place.path());
     let report = fs::read_to_string(place.path().join("out/report.html")).unwrap();
     let columns = r##"<script>
@@ -245,7 +245,7 @@ fn slow_a_report_suits_a_narrow_window_a_dark_screen_and_paper() {
 fn the_verdicts_are_on_the_screen_of_a_phone() {
     let Some(chromium) = chromium() else { return };
     let place = tempfile::tempdir().unwrap();
-    let sweep = "sweep --engine simulated --batch-timeouts 50,800 --seed 1 --no-plots --out out";
+    let sweep = "sweep --engine simulated --batch-timeout 50,800 --seed 1 --no-plots --out out";
     bench(&sweep.split(' ').collect::<Vec<_>>(), place.path());
     let report = fs::read_to_string(place.path().join("out/report.html")).unwrap();
     // Chromium has no window as narrow as a phone.

@@ -24,8 +24,8 @@ fn measure(folder: &Path, name: &str, seed: u32, percent: u64) -> Vec<RunRecord>
     let timeouts = TIMEOUTS.map(stretched).join(",");
     let (latency, repetitions) = (stretched(LATENCY), REPETITIONS * SWEEPS);
     let args = format!(
-        "sweep --engine simulated --strategy hub,direct --batch-timeouts {timeouts} --latency {latency} \
-         --node-count 10 --time-limit 10s --repetitions {repetitions} --seed {seed} --out {name} -q"
+        "sweep --engine simulated --strategy hub,direct --batch-timeout {timeouts} --latency {latency} \
+         --node-count 10 --time-limit 10s --runs {repetitions} --seed {seed} --out {name} -q"
     );
     let output = bench(folder, &args);
     assert!(

@@ -42,7 +42,7 @@ fn runs(name: &str, flags: &str, count: usize) -> Vec<RunRecord> {
     }
     let output = bench(
         &place,
-        &format!("sweep --engine simulated {flags} --repetitions {count} --seed 1 --out {name} -q"),
+        &format!("sweep --engine simulated {flags} --runs {count} --seed 1 --out {name} -q"),
     );
     assert!(output.status.success(), "{}", stderr(&output));
     common::records(&place.join(name))

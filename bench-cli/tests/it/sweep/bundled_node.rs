@@ -27,9 +27,9 @@ fn sweeps(engine: &[&str]) {
         "--no-plots",
         "--out",
         "out",
-        "--batch-timeouts",
+        "--batch-timeout",
         "50",
-        "--repetitions",
+        "--runs",
         "1",
     ]);
     command
@@ -69,7 +69,7 @@ fn real_maelstrom_gets_bench_cli_as_the_node_s_program() {
         .args(["sweep", "--engine", "maelstrom", "--maelstrom"])
         .arg(crate::common::fake());
     let output = command
-        .args(["--batch-timeouts", "50", "--dry-run"])
+        .args(["--batch-timeout", "50", "--dry-run"])
         .current_dir(folder.path())
         .output();
     let shown = stdout(&output.unwrap());

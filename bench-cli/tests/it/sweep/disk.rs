@@ -13,14 +13,7 @@ use crate::common::{self, Place, stderr, tools};
 fn keep_selects_which_runs_keep_their_files() {
     for (keep, kept) in [("all", &[50, 200][..]), ("failed", &[50]), ("none", &[])] {
         let place = Place::new();
-        let args = [
-            "--batch-timeouts",
-            "50,200",
-            "--repetitions",
-            "1",
-            "--keep",
-            keep,
-        ];
+        let args = ["--batch-timeout", "50,200", "--runs", "1", "--keep", keep];
         assert_eq!(
             place
                 .sweep(&args)
@@ -75,7 +68,7 @@ fn an_unwritable_output_folder_is_named() {
 #[test]
 fn a_file_size_limit_ends_a_sweep_and_keeps_its_rows() {
     let place = Place::new();
-    let args = ["--batch-timeouts", "50,200", "--repetitions", "2"];
+    let args = ["--batch-timeout", "50,200", "--runs", "2"];
     assert!(place.sweep(&args).status().unwrap().success());
     let csv = place.path("out/sweep.csv");
     let text = fs::read_to_string(&csv).unwrap();
@@ -129,14 +122,7 @@ fn a_full_disk_is_reported_and_leaves_no_partial_row() {
         "--node-count",
         "3",
     ];
-    let many = [
-        "--repetitions",
-        "100",
-        "--batch-timeouts",
-        "50",
-        "--seed",
-        "1",
-    ];
+    let many = ["--runs", "100", "--batch-timeout", "50", "--seed", "1"];
     let output = Command::new("unshare")
         .args(["-rm", "sh", "-c", script])
         .arg(place.bench(&[]).get_program())
@@ -208,7 +194,7 @@ fn slow_runs_that_a_full_disk_broke_are_executed_when_there_is_space_again() {
             "1",
         ])
         .args(
-            "--time-limit 1s --recovery 1s --batch-timeouts 20,50,80,110 --repetitions 2 --seed 1"
+            "--time-limit 1s --recovery 1s --batch-timeout 20,50,80,110 --runs 2 --seed 1"
                 .split(' '),
         )
         .current_dir(place.0.path())
@@ -254,9 +240,7 @@ fn nothing_is_written_outside_the_output_directory() {
             "--time-limit",
             "1s",
         ])
-        .args(
-            "--recovery 1s --repetitions 1 --batch-timeouts 50 --run-timeout 20s --bin".split(' '),
-        )
+        .args("--recovery 1s --runs 1 --batch-timeout 50 --run-timeout 20s --bin".split(' '))
         .arg(bin)
         .env("HOME", place.path("home"))
         .env("TMPDIR", place.path("tmp"))

@@ -17,18 +17,10 @@ fn an_in_process_sweep_writes_rows_and_plots_but_no_run_folders() {
             "simulated",
             "--strategy",
             "hub",
-            "--batch-timeouts",
+            "--batch-timeout",
             "100,200,400",
         ])
-        .args([
-            "--repetitions",
-            "3",
-            "--seed",
-            "1",
-            "--time-limit",
-            "5s",
-            "--out",
-        ])
+        .args(["--runs", "3", "--seed", "1", "--time-limit", "5s", "--out"])
         .arg(&out)
         .assert()
         .success();
@@ -83,7 +75,7 @@ fn auto_chooses_an_engine_that_accepts_the_sweep() {
             "--dry-run",
             "--batch-timeout",
             "100",
-            "--repetitions",
+            "--runs",
             "1",
         ]);
         command
@@ -112,7 +104,7 @@ fn the_estimate_of_a_run_in_real_time_includes_its_recovery() {
         ("echo", "about 21s"),
     ] {
         let flags =
-            "sweep --engine embedded --bin /bin/cat --batch-timeout 1 --repetitions 1 --dry-run -w";
+            "sweep --engine embedded --bin /bin/cat --batch-timeout 1 --runs 1 --dry-run -w";
         assert_cli()
             .args(flags.split(' '))
             .arg(workload)

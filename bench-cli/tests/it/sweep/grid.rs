@@ -8,7 +8,7 @@ use crate::common::bench_with_plots;
 use crate::common::{bench, timeless};
 use bench_sweep::analysis::Series;
 
-const GRID: &str = "sweep --engine simulated --strategy hub --batch-timeouts 50,100,200 --repetitions 2 \
+const GRID: &str = "sweep --engine simulated --strategy hub --batch-timeout 50,100,200 --runs 2 \
                     --node-count 5,3 --latency 20ms,10ms --loss 0,0.01 --time-limit 2s -q";
 /// Two node counts, two latencies and two loss rates.
 const SERIES: usize = 8;
@@ -153,10 +153,10 @@ fn a_sample_of_a_grid_names_its_size_and_can_be_resumed_and_enlarged() {
 fn a_preset_sets_the_settings_and_limits_of_a_challenge_and_flags_override_it() {
     let place = tempfile::tempdir().unwrap();
     let place = place.path();
-    let sweep = "sweep --engine simulated --batch-timeouts 400 --repetitions 1 --seed 1 -q";
+    let sweep = "sweep --engine simulated --batch-timeout 400 --runs 1 --seed 1 -q";
     let said = done(
         place,
-        &format!("{sweep} --preset 3e --time-limit 2s --out out"),
+        &format!("{sweep} --challenge 3e --time-limit 2s --out out"),
     );
     assert!(said.contains("3e: ") && !said.contains("3d: "), "{said}");
     let spec = fs::read_to_string(place.join("out/sweep.toml")).unwrap();
@@ -168,7 +168,7 @@ fn a_preset_sets_the_settings_and_limits_of_a_challenge_and_flags_override_it() 
     ] {
         assert!(spec.contains(line), "{line}\n{spec}");
     }
-    let output = bench(place, &format!("{sweep} --preset 3f --out none"));
+    let output = bench(place, &format!("{sweep} --challenge 3f --out none"));
     let said = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(
         output.status.code() == Some(2) && said.contains("there is no challenge"),

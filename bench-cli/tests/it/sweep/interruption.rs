@@ -72,7 +72,7 @@ fn lose_a_node_in_a_job(place: &Place) -> Child {
             .success()
     );
     let sweep = place
-        .sweep(&["--batch-timeouts", "50,100", "--repetitions", "1"])
+        .sweep(&["--batch-timeout", "50,100", "--runs", "1"])
         .envs([("FAKE_100", "terminated"), ("SLURM_JOB_ID", "7")])
         .env("FAKE_STARTED", &started)
         .stderr(Stdio::null())
@@ -120,7 +120,7 @@ fn an_inherited_ignore_of_sighup_is_respected() {
             .unwrap()
             .success()
     );
-    let sweep = place.sweep(&["--batch-timeouts", "50,100", "--repetitions", "1"]);
+    let sweep = place.sweep(&["--batch-timeout", "50,100", "--runs", "1"]);
     let mut sweep = Command::new("sh")
         .args(["-c", "trap '' HUP; exec \"$0\" \"$@\""])
         .arg(sweep.get_program())
@@ -268,12 +268,12 @@ fn nodes_that_outlive_a_sweep_and_its_guard_are_ended_by_the_next_start() {
     kill_with_guards(&mut sweep);
     assert!(is_running(&node), "somebody else has cleaned up");
     // A sweep into another folder leaves the node alone.
-    let args = ["--batch-timeouts", "50,100,200", "--repetitions", "1"];
+    let args = ["--batch-timeout", "50,100,200", "--runs", "1"];
     let elsewhere = [
         "sweep",
         "--engine",
         "simulated",
-        "--batch-timeouts",
+        "--batch-timeout",
         "50",
         "--out",
         "elsewhere",
@@ -310,9 +310,9 @@ fn nodes_that_outlive_an_embedded_run_and_all_guards_are_ended_by_the_next_start
         sweep.args([
             "--bin",
             "node.sh",
-            "--repetitions",
+            "--runs",
             "1",
-            "--batch-timeouts",
+            "--batch-timeout",
             "50",
             "--skip-preflight",
             "--run-timeout",
@@ -362,7 +362,7 @@ fn a_process_that_leaves_its_group_does_not_outlive_its_run() {
     let place = Place::new();
     let started = place.path("started");
     let output = place
-        .sweep(&["--batch-timeouts", "50", "--repetitions", "1"])
+        .sweep(&["--batch-timeout", "50", "--runs", "1"])
         .env("FAKE_50", "stray")
         .env("FAKE_STARTED", &started)
         .env("RUST_LOG", "warn")
@@ -385,9 +385,9 @@ fn a_run_is_retried_if_maelstrom_lost_replies_but_not_if_nodes_were_silent() {
         let place = Place::new();
         let output = place
             .sweep(&[
-                "--batch-timeouts",
+                "--batch-timeout",
                 "50",
-                "--repetitions",
+                "--runs",
                 "1",
                 "--node-count",
                 "3",
@@ -417,7 +417,7 @@ fn a_run_is_retried_if_maelstrom_lost_replies_but_not_if_nodes_were_silent() {
 fn rust_log_shows_runs_and_processes() {
     let run = |level: Option<&str>, args: &[&str]| {
         let place = Place::new();
-        let mut sweep = place.sweep(&["--batch-timeouts", "50,200", "--repetitions", "1"]);
+        let mut sweep = place.sweep(&["--batch-timeout", "50,200", "--runs", "1"]);
         sweep
             .args(args)
             .env("FAKE_50", "hang")
@@ -429,10 +429,10 @@ fn rust_log_shows_runs_and_processes() {
         stderr(&sweep.args(["--run-timeout", "500ms"]).output().unwrap())
     };
     let silent = run(None, &["-q"]);
-    assert!(!silent.contains("bench_cli::"), "{silent}");
+    assert!(!silent.contains("bench_sweep::"), "{silent}");
     let info = run(Some("info"), &["-q"]);
     for part in [
-        "INFO  bench_cli::campaign::sweep::scheduler: run cat 50 ms #1 starts\n",
+        "INFO  bench_sweep::campaign::sweep::scheduler: run cat 50 ms #1 starts\n",
         "has reached its deadline\n",
         "run cat 50 ms #1 has ended, attempts: 1, timed-out killed after 0 s",
         "run cat 200 ms #1 has ended, attempts: 1, ok",
@@ -440,13 +440,13 @@ fn rust_log_shows_runs_and_processes() {
         assert!(info.contains(part), "{part}: {info}");
     }
     assert!(!info.contains("DEBUG"), "{info}");
-    let debug = run(Some("bench_cli::supervise=debug"), &[]);
+    let debug = run(Some("bench_runner::process=debug"), &[]);
     assert!(
-        debug.contains("DEBUG bench_cli::supervise::group: started process group "),
+        debug.contains("DEBUG bench_runner::process::group: started process group "),
         "{debug}"
     );
     assert!(
-        debug.contains("DEBUG bench_cli::supervise::group: ending process group "),
+        debug.contains("DEBUG bench_runner::process::group: ending process group "),
         "{debug}"
     );
     assert!(!debug.contains("scheduler"), "{debug}");

@@ -81,11 +81,11 @@ fn sweep(place: &Place) -> Command {
         &NODES.to_string(),
         "--time-limit",
         "1s",
-        "--repetitions",
+        "--runs",
         "1",
     ]);
     sweep
-        .args(["--batch-timeouts", "50,100"])
+        .args(["--batch-timeout", "50,100"])
         .stdout(Stdio::null())
         .stderr(Stdio::piped());
     sweep

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use crate::common::bench_cli;
 
 fn sweep(folder: &Path, args: &str) -> Command {
-    let args = format!("sweep --engine simulated --repetitions 1 --seed 1 --time-limit 1s {args}");
+    let args = format!("sweep --engine simulated --runs 1 --seed 1 --time-limit 1s {args}");
     let mut command = bench_cli();
     command.args(args.split_whitespace()).current_dir(folder);
     command
@@ -17,7 +17,7 @@ fn sweep(folder: &Path, args: &str) -> Command {
 #[test]
 fn a_second_signal_interrupts_the_drawing_of_plots() {
     let place = tempfile::tempdir().unwrap();
-    let args = "--batch-timeouts 50,100,200 --out out";
+    let args = "--batch-timeout 50,100,200 --out out";
     assert!(sweep(place.path(), args).output().unwrap().status.success());
     // Writing the plot to a FIFO without a reader blocks forever.
     let plot = place.path().join("out/frontier.svg");
@@ -53,7 +53,7 @@ fn a_second_signal_interrupts_the_drawing_of_plots() {
 fn a_dry_run_lists_the_first_of_many_runs() {
     let place = tempfile::tempdir().unwrap();
     let run = |args: &str| sweep(place.path(), args).arg("--dry-run").output().unwrap();
-    let output = run("--batch-timeouts 1..=1000:1 --latency 1..=1000:1 --out out");
+    let output = run("--batch-timeout 1..=1000:1 --latency 1..=1000:1 --out out");
     let (listed, said) = (
         String::from_utf8(output.stdout).unwrap(),
         String::from_utf8(output.stderr).unwrap(),
@@ -65,7 +65,7 @@ fn a_dry_run_lists_the_first_of_many_runs() {
     );
     // The listed runs have the same seeds as in a grid that is listed in full.
     let all =
-        String::from_utf8(run("--batch-timeouts 1..=1000:1 --latency 1 --out out").stdout).unwrap();
+        String::from_utf8(run("--batch-timeout 1..=1000:1 --latency 1 --out out").stdout).unwrap();
     let seeds = |text: &str| {
         text.lines()
             .map(|line| line.rsplit(' ').next().unwrap().to_owned())
@@ -80,7 +80,7 @@ fn a_page_of_20000_runs_stays_small() {
     let place = tempfile::tempdir().unwrap();
     let small = sweep(
         place.path(),
-        "--batch-timeouts 50,100,200 --strategy tree,hub --out out",
+        "--batch-timeout 50,100,200 --strategy tree,hub --out out",
     )
     .output()
     .unwrap();

@@ -57,7 +57,7 @@ fn a_shard_without_locks_keeps_its_rows_when_it_is_started_twice() {
     if !has(Tool::CCompiler) {
         return;
     }
-    const SHARD: &str = "sweep --engine simulated --strategy hub --batch-timeouts 100,200 --repetitions 2 --node-count 3 \
+    const SHARD: &str = "sweep --engine simulated --strategy hub --batch-timeout 100,200 --runs 2 --node-count 3 \
                          --time-limit 1s --seed 7 --out out --shard 1/1 -q";
     let place = tempfile::tempdir().unwrap();
     assert!(bench(place.path(), SHARD).status.success());

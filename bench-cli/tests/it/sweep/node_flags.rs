@@ -8,7 +8,7 @@ use crate::common::{Place, bench, example_node, program, stderr, stdout};
 /// Runs a short sweep of `batching.py`.
 fn sweep(place: &Place, flags: &str) -> Output {
     let short = "sweep --engine simulated --seed 1 --node-count 2 --time-limit 3 --recovery 2 --rate 100 --jobs 1 \
-                 --repetitions 1 --out out --bin";
+                 --runs 1 --out out --bin";
     bench(
         place.0.path(),
         &format!("{short} {} {flags}", example_node("batching.py").display()),

@@ -30,10 +30,7 @@ fn slow_a_node_without_a_batch_timeout_is_swept_by_its_own_parameters() {
     let place = Place::new();
     let sweep = |fanout: &str, period: &str| {
         // The runs are too short to show that each parameter has an effect.
-        let mut sweep = gossip(
-            &place,
-            &["--repetitions", "2", "--jobs", "8", "--skip-preflight"],
-        );
+        let mut sweep = gossip(&place, &["--runs", "2", "--jobs", "8", "--skip-preflight"]);
         sweep.args([
             "--param",
             fanout,
@@ -176,9 +173,9 @@ fn a_node_that_reads_its_batch_timeout_as_seconds_gets_a_hint() {
         "sweep", "--out", "out", "--engine", "embedded", "--bin", "slow",
     ]);
     sweep.args([
-        "--batch-timeouts",
+        "--batch-timeout",
         "50,100",
-        "--repetitions",
+        "--runs",
         "1",
         "--jobs",
         "2",
@@ -231,7 +228,7 @@ fn pandas_reads_every_type_and_groups_the_rows_of_a_foreign_node() {
     let mut sweep = gossip(
         &place,
         &[
-            "--repetitions",
+            "--runs",
             "1",
             "--jobs",
             "8",
@@ -297,7 +294,7 @@ fn durations_in_a_list_with_words_are_treated_as_words_with_a_note() {
         "flush=never,50ms",
         "--node-args",
         "{flush}",
-        "--repetitions",
+        "--runs",
         "1",
     ];
     let output = place.sweep(&list).output().unwrap();
@@ -311,7 +308,7 @@ fn durations_in_a_list_with_words_are_treated_as_words_with_a_note() {
         "flush=10ms,50ms",
         "--node-args",
         "{flush}",
-        "--repetitions",
+        "--runs",
         "1",
         "--force",
     ];
@@ -328,9 +325,7 @@ fn slow_values_that_look_alike_in_file_names_keep_their_own_logs_and_plots() {
     let long = "x".repeat(60);
     let mut sweep = place.bench(&["sweep", "--out", "out", "-w", "echo", "--bin"]);
     sweep.arg(fixtures().join("nodes/workloads/echo.py"));
-    sweep.args(
-        "--node-count 1 --time-limit 1 --batch-timeout 1,2 --repetitions 1 --keep all".split(' '),
-    );
+    sweep.args("--node-count 1 --time-limit 1 --batch-timeout 1,2 --runs 1 --keep all".split(' '));
     // The node ignores both parameters.
     sweep.args([
         "--skip-preflight",

@@ -22,11 +22,11 @@ fn sweep(place: &Place, change: &str, more: &[&str]) -> std::process::Output {
             "out",
             "--bin",
             "./node",
-            "--batch-timeouts",
+            "--batch-timeout",
             "50,100,200",
         ])
         .args([
-            "--repetitions",
+            "--runs",
             "1",
             "--skip-preflight",
             "--maelstrom",

@@ -10,7 +10,7 @@ use crate::common::{self, Place, bench, cat, fake, stderr, stdout};
 #[test]
 fn an_earlier_sweep_is_replaced_only_by_force() {
     let place = Place::new();
-    let args = ["--batch-timeouts", "50", "--repetitions", "3"];
+    let args = ["--batch-timeout", "50", "--runs", "3"];
     assert!(place.sweep(&args).status().unwrap().success());
     let before = fs::read(place.path("out/sweep.csv")).unwrap();
     let again = place.sweep(&args).output().unwrap();
@@ -30,7 +30,7 @@ fn an_earlier_sweep_is_replaced_only_by_force() {
     assert_eq!(fs::read(place.path("out/sweep.csv")).unwrap(), before);
     assert!(
         place
-            .sweep(&["--batch-timeouts", "100", "--repetitions", "1", "--force"])
+            .sweep(&["--batch-timeout", "100", "--runs", "1", "--force"])
             .status()
             .unwrap()
             .success()
@@ -51,8 +51,7 @@ fn files_of_file_managers_do_not_keep_a_sweep_from_being_replaced() {
     ] {
         fs::write(place.path("out").join(name), "").unwrap();
     }
-    let flags =
-        "--engine simulated --batch-timeouts 50 --repetitions 1 --node-count 3 --time-limit 1s";
+    let flags = "--engine simulated --batch-timeout 50 --runs 1 --node-count 3 --time-limit 1s";
     let output = bench(place.0.path(), &format!("sweep {flags} --out out --force"));
     assert!(output.status.success(), "{}", stderr(&output));
 }
@@ -60,7 +59,7 @@ fn files_of_file_managers_do_not_keep_a_sweep_from_being_replaced() {
 #[test]
 fn a_stopped_sweep_is_resumed() {
     let place = Place::new();
-    let args = ["--batch-timeouts", "50,200", "--repetitions", "2"];
+    let args = ["--batch-timeout", "50,200", "--runs", "2"];
     let failed = place
         .sweep(&args)
         .env("FAKE_200", "crash")
@@ -135,11 +134,11 @@ fn slow_a_sweep_is_not_resumed_with_another_build_of_the_node() {
             "out",
             "--bin",
             "./node",
-            "--batch-timeouts",
+            "--batch-timeout",
             "50,200",
         ]);
         command
-            .args(["--repetitions", "1", "--maelstrom"])
+            .args(["--runs", "1", "--maelstrom"])
             .arg(fake())
             .args(more)
             .env("PATH", common::tools());
@@ -214,11 +213,11 @@ fn a_resumed_grid_is_the_same_as_one_that_never_stopped() {
         "out",
         "--time-limit",
         "1s",
-        "--repetitions",
+        "--runs",
         "2",
     ];
     let settings = [
-        "--batch-timeouts",
+        "--batch-timeout",
         "50,200",
         "--node-count",
         "3,5",
@@ -291,7 +290,7 @@ fn a_resumed_grid_is_the_same_as_one_that_never_stopped() {
 #[test]
 fn a_refused_resume_leaves_the_folder_as_it_was() {
     let place = Place::new();
-    let sweep = "sweep --engine simulated --batch-timeouts 50 --node-count 3 --time-limit 1s --repetitions 1 --out out";
+    let sweep = "sweep --engine simulated --batch-timeout 50 --node-count 3 --time-limit 1s --runs 1 --out out";
     assert!(
         bench(place.0.path(), &format!("{sweep} --seed 1"))
             .status
@@ -320,7 +319,7 @@ fn a_refused_resume_leaves_the_folder_as_it_was() {
 fn slow_a_suggested_sweep_extends_the_folder_that_is_there() {
     let place = tempfile::tempdir().unwrap();
     let sweep = "sweep --engine simulated --strategy hub,direct --node-count 5 --time-limit 5s --latency 20ms \
-                 --batch-timeouts 100,400 --repetitions 3 --seed 1 --max-latency 300ms --out out -q";
+                 --batch-timeout 100,400 --runs 3 --seed 1 --max-latency 300ms --out out -q";
     assert!(bench(place.path(), sweep).status.success());
     let said = stdout(&bench(place.path(), "plot out -v"));
     let command = said

@@ -14,9 +14,9 @@ fn a_sweep_writes_rows_plots_and_a_summary() {
     let place = Place::with_plots();
     let output = place
         .sweep(&[
-            "--batch-timeouts",
+            "--batch-timeout",
             "50,100,200..=800:200",
-            "--repetitions",
+            "--runs",
             "2",
             "--jobs",
             "2",
@@ -129,9 +129,9 @@ fn runs_that_fail_are_recorded_and_left_out() {
     let place = Place::with_plots();
     let output = place
         .sweep(&[
-            "--batch-timeouts",
+            "--batch-timeout",
             "25,50,100,200,300,350,400,600,800",
-            "--repetitions",
+            "--runs",
             "1",
         ])
         .env("FAKE_25", "crash")
@@ -192,7 +192,7 @@ fn runs_that_fail_are_recorded_and_left_out() {
 fn a_sweep_without_any_ok_run_fails_but_keeps_its_rows() {
     let place = Place::new();
     let output = place
-        .sweep(&["--batch-timeouts", "50", "--repetitions", "1"])
+        .sweep(&["--batch-timeout", "50", "--runs", "1"])
         .env("FAKE_50", "crash")
         .output()
         .unwrap();
@@ -213,7 +213,7 @@ fn a_plot_without_data_is_left_out_and_the_others_are_drawn() {
         "out",
         "--node-count",
         "1",
-        "--batch-timeouts",
+        "--batch-timeout",
         "50",
     ];
     let output = place
@@ -235,7 +235,7 @@ fn slow_outdated_plots_and_summaries_are_removed_or_rewritten() {
     let place = Place::with_plots();
     let sweep = |args: &str| {
         let args = format!(
-            "sweep --engine simulated --time-limit 1s --repetitions 1 --seed 1 --out out --batch-timeouts {args}"
+            "sweep --engine simulated --time-limit 1s --runs 1 --seed 1 --out out --batch-timeout {args}"
         );
         let output = place
             .bench(&args.split_whitespace().collect::<Vec<_>>())
@@ -273,7 +273,7 @@ fn wrong_usage_is_refused_before_anything_runs() {
     let place = Place::new();
     for (args, hint) in [
         (
-            vec!["--batch-timeouts", "50,abc"],
+            vec!["--batch-timeout", "50,abc"],
             "\"abc\" is not a duration",
         ),
         (
@@ -351,9 +351,9 @@ fn problems_that_would_fail_every_run_are_found_before_the_first() {
 fn a_dry_run_prints_working_commands_and_writes_nothing() {
     let place = Place::new();
     let args = [
-        "--batch-timeouts",
+        "--batch-timeout",
         "50,200",
-        "--repetitions",
+        "--runs",
         "1",
         "--node-args",
         "'two words'",
@@ -371,7 +371,7 @@ fn a_dry_run_prints_working_commands_and_writes_nothing() {
         .sweep(
             &[
                 &args[..],
-                &["--time-limit", "9s,149s", "--batch-timeouts", "50"],
+                &["--time-limit", "9s,149s", "--batch-timeout", "50"],
             ]
             .concat(),
         )
@@ -401,7 +401,7 @@ fn quiet_shows_nothing_and_verbose_shows_phases() {
         let place = Place::new();
         stderr(
             &place
-                .sweep(&["--batch-timeouts", "50", "--repetitions", "1", flag])
+                .sweep(&["--batch-timeout", "50", "--runs", "1", flag])
                 .output()
                 .unwrap(),
         )
@@ -421,9 +421,9 @@ fn names_and_arguments_are_not_shell_expanded_and_cannot_escape_the_folder() {
             "sweep",
             "--out",
             "out",
-            "--repetitions",
+            "--runs",
             "1",
-            "--batch-timeouts",
+            "--batch-timeout",
             "50",
             "--maelstrom",
         ])
@@ -485,7 +485,7 @@ fn files_that_no_sweep_wrote_are_never_replaced() {
     let place = Place::new();
     fs::create_dir(place.path("out")).unwrap();
     fs::write(place.path("out/report.html"), "mine").unwrap();
-    let args = ["--batch-timeouts", "50", "--repetitions", "1"];
+    let args = ["--batch-timeout", "50", "--runs", "1"];
     for more in [&[][..], &["--force"]] {
         let refused = place.sweep(&args).args(more).output().unwrap();
         let said = stderr(&refused);
@@ -505,9 +505,9 @@ fn files_that_no_sweep_wrote_are_never_replaced() {
 fn slow_a_label_names_the_series_everywhere() {
     let place = Place::with_plots();
     let args = [
-        "--batch-timeouts",
+        "--batch-timeout",
         "50,200",
-        "--repetitions",
+        "--runs",
         "2",
         "--label",
         "my node, v2",
@@ -565,9 +565,9 @@ fn a_node_is_built_before_it_is_measured() {
         sweep.arg(fake()).args([
             "--bin",
             "built",
-            "--batch-timeouts",
+            "--batch-timeout",
             "50",
-            "--repetitions",
+            "--runs",
             "1",
             "--build",
             build,
@@ -612,8 +612,7 @@ fn a_node_is_built_before_it_is_measured() {
 #[test]
 fn a_dry_run_refuses_what_the_sweep_refuses() {
     let place = Place::new();
-    let sweep =
-        "sweep --engine simulated --batch-timeouts 50 --time-limit 1s --repetitions 1 --seed 1";
+    let sweep = "sweep --engine simulated --batch-timeout 50 --time-limit 1s --runs 1 --seed 1";
     assert!(
         bench(place.0.path(), &format!("{sweep} --out out"))
             .status
@@ -653,7 +652,7 @@ fn a_dry_run_refuses_what_the_sweep_refuses() {
     );
     let more = bench(
         place.0.path(),
-        &format!("{sweep} --out out --batch-timeouts 50,70,90 --dry-run"),
+        &format!("{sweep} --out out --batch-timeout 50,70,90 --dry-run"),
     );
     assert!(
         stderr(&more).contains("2 runs, 2 at a time, would take"),
@@ -673,7 +672,7 @@ fn no_plots_leaves_the_tables_and_removes_the_plots_that_would_be_stale() {
             && exists("latency-fit.png")
     );
     assert!(
-        crate::common::small_sweep(&place, "out", &["--repetitions", "3", "--no-plots"])
+        crate::common::small_sweep(&place, "out", &["--runs", "3", "--no-plots"])
             .status
             .success()
     );

@@ -56,10 +56,10 @@ fn a_sweep_without_sweep_toml_opens_and_resumes() {
                 "simulated",
                 "--out",
                 "out",
-                "--repetitions",
+                "--runs",
                 "1",
             ])
-            .args(["--strategy", "tree", "--batch-timeouts", TIMEOUTS])
+            .args(["--strategy", "tree", "--batch-timeout", TIMEOUTS])
             .args(more)
             .current_dir(place.0.path())
             .output()
@@ -105,7 +105,7 @@ fn a_sweep_with_an_older_sweep_toml_opens_and_resumes() {
     assert!(done(&bench(place.0.path(), "compare out out/sweep.csv --all")).contains("hub"));
     done(&bench(place.0.path(), "plot out"));
     assert!(place.path("out/latency-distribution.svg").exists());
-    let confirm = "confirm out --max-latency 5s --repetitions 1 --engine simulated";
+    let confirm = "confirm out --max-latency 5s --runs 1 --engine simulated";
     assert!(done(&bench(place.0.path(), confirm)).contains("confirmed"));
     let resumed = bench_cli()
         .args([
@@ -115,7 +115,7 @@ fn a_sweep_with_an_older_sweep_toml_opens_and_resumes() {
             "out",
             "--out",
             "out",
-            "--batch-timeouts",
+            "--batch-timeout",
             "100,200,300,400,800",
         ])
         .current_dir(place.0.path())
@@ -139,7 +139,7 @@ fn shards_of_an_earlier_version_are_merged() {
     .unwrap();
     assert!(done(&bench(place.0.path(), "merge out")).contains("4 of 4 runs"));
     // Extending a shard after an upgrade warns.
-    let args = "sweep --spec out --out out --shard 1/2 --repetitions 3";
+    let args = "sweep --spec out --out out --shard 1/2 --runs 3";
     let said = stderr(&bench(place.0.path(), args));
     assert!(
         said.contains("mix revisions of the bundled node (2 runs of an unknown one, 1 run of "),
@@ -160,7 +160,7 @@ fn a_sweep_of_the_first_release_opens_and_resumes() {
     assert!(done(&bench(place.0.path(), "plot out -v")).contains("2 of 2 runs correct"));
     done(&bench(
         place.0.path(),
-        "sweep --spec out --out out --batch-timeouts 50,100,200",
+        "sweep --spec out --out out --batch-timeout 50,100,200",
     ));
     let after = records(&place.path("out"));
     assert_eq!(
@@ -381,11 +381,12 @@ fn parts_of_a_sweep_without_sweep_toml_are_merged() {
 #[test]
 fn a_sweep_without_sweep_toml_is_confirmed() {
     let place = sweep_of("45-columns");
-    let again = "sweep --engine simulated --out out --repetitions 3 --strategy tree --batch-timeouts 50,100";
+    let again =
+        "sweep --engine simulated --out out --runs 3 --strategy tree --batch-timeout 50,100";
     done(&bench(place.0.path(), again));
     let said = done(&bench(
         place.0.path(),
-        "confirm out --max-latency 5s --repetitions 1",
+        "confirm out --max-latency 5s --runs 1",
     ));
     assert!(said.contains("confirmed"), "{said}");
 }
@@ -450,7 +451,7 @@ fn a_sweep_saved_by_a_spreadsheet_is_resumed() {
             "out",
             "--out",
             "out",
-            "--repetitions",
+            "--runs",
             "3",
         ])
         .current_dir(place.0.path())
@@ -500,7 +501,7 @@ fn force_removes_only_what_a_sweep_wrote() {
         fs::write(place.path(name), "mine").unwrap();
     };
     let sweep = || {
-        let args = "sweep --engine simulated --time-limit 1s --batch-timeouts 50 --repetitions 1 --out out --force";
+        let args = "sweep --engine simulated --time-limit 1s --batch-timeout 50 --runs 1 --out out --force";
         bench(place.0.path(), args)
     };
     for name in [

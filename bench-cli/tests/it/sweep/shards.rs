@@ -17,7 +17,7 @@ use crate::common::tool::{Tool, has};
 use crate::common::{bench, bench_cli, called, program, records, stderr, stdout, timeless};
 
 /// Two batch timeouts, three repetitions.
-const SWEEP: &str = "sweep --engine simulated --strategy hub --batch-timeouts 100,200 --repetitions 3 \
+const SWEEP: &str = "sweep --engine simulated --strategy hub --batch-timeout 100,200 --runs 3 \
                      --node-count 3 --time-limit 1s -q";
 
 fn done(folder: &Path, args: &str) -> Output {
@@ -132,7 +132,7 @@ fn extending_shards_gives_the_same_rows_as_extending_the_whole_sweep() {
     let folder = place.path();
     let more = SWEEP
         .replace("100,200", "100,150,200")
-        .replace("--repetitions 3", "--repetitions 4");
+        .replace("--runs 3", "--runs 4");
     for sweep in [SWEEP, &more] {
         done(folder, &format!("{sweep} --seed 7 --out whole"));
     }
@@ -505,7 +505,7 @@ fn a_task_that_is_started_twice_waits_for_the_first_and_repeats_nothing() {
 #[test]
 fn gnu_parallel_executes_the_documented_line() {
     const LINE: &str = "parallel -j1 bench-cli sweep --name mine --shard {}/4 ::: 1 2 3 4; bench-cli merge results/mine";
-    const SHORT: &str = "sweep --engine simulated --batch-timeouts 50,100 --repetitions 2 --node-count 3 --time-limit 1s -q";
+    const SHORT: &str = "sweep --engine simulated --batch-timeout 50,100 --runs 2 --node-count 3 --time-limit 1s -q";
     assert!(include_str!("../../../docs/clusters.md").contains(LINE));
     if !has(Tool::GnuParallel) {
         return;
@@ -533,7 +533,7 @@ fn the_sweep_toml_of_an_extended_sweep_repeats_all_its_runs() {
     done(folder, &format!("{SWEEP} --seed 7 --out out"));
     done(
         folder,
-        "sweep --spec out --batch-timeout 150 --repetitions 4 --out out -q",
+        "sweep --spec out --batch-timeout 150 --runs 4 --out out -q",
     );
     done(folder, "sweep --spec out --out again -q");
     let (rows, again) = (

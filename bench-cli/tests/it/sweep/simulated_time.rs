@@ -14,7 +14,7 @@ fn slow_a_simulated_sweep_of_any_node_repeats_with_its_seed() {
     let sweep = |out: &str| {
         let mut command = bench_cli();
         let flags = "sweep --no-plots --engine simulated -w pn-counter --node-count 2 --rate 20 --time-limit 2s --recovery 1s \
-                     --param step=1,2 --node-args none --node-env STEP={step} --repetitions 2 --seed 3 \
+                     --param step=1,2 --node-args none --node-env STEP={step} --runs 2 --seed 3 \
                      --skip-preflight --out";
         command
             .args(flags.split_whitespace())
@@ -40,7 +40,7 @@ fn the_nodes_of_a_sweep_with_kills_have_a_folder_for_their_data() {
     }
     let folder = tempfile::tempdir().expect("a folder");
     let flags = "sweep --no-plots --engine simulated -w g-set --node-count 1 --rate 20 --time-limit 20s --latency 0ms \
-                 --nemesis kill --batch-timeout 50 --node-args first --repetitions 1 --seed 3 --out out --bin";
+                 --nemesis kill --batch-timeout 50 --node-args first --runs 1 --seed 3 --out out --bin";
     let mut command = bench_cli();
     command
         .args(flags.split_whitespace())

@@ -24,7 +24,7 @@ fn sweep(flags: &str) -> Vec<String> {
         .join("nodes/workloads/relay.py")
         .display()
         .to_string();
-    let line = "sweep --no-plots --engine embedded -w echo --batch-timeouts 50,100 --repetitions 2 --node-count 3 \
+    let line = "sweep --no-plots --engine embedded -w echo --batch-timeout 50,100 --runs 2 --node-count 3 \
                 --time-limit 4s --latency 20 --jobs 1 --out out --on slurm --shards 2 --bin";
     let line = line.split_whitespace().map(str::to_owned);
     line.chain([node])
@@ -553,7 +553,7 @@ fn without_slurm_a_dry_run_prints_the_scripts_and_a_sweep_suggests_shards() {
 #[test]
 fn force_removes_no_files_of_others() {
     let place = tempfile::tempdir().unwrap();
-    let shard = "sweep --engine simulated --batch-timeouts 50 --repetitions 1 --node-count 3 --time-limit 1s --out out \
+    let shard = "sweep --engine simulated --batch-timeout 50 --runs 1 --node-count 3 --time-limit 1s --out out \
                  --shard 1/1";
     let shard = bench_cli()
         .args(shard.split_whitespace())
@@ -587,7 +587,7 @@ fn force_removes_no_files_of_others() {
 #[test]
 fn a_sweep_that_cannot_be_submitted_keeps_the_earlier_one() {
     let place = tempfile::tempdir().unwrap();
-    let earlier = "sweep --engine simulated --batch-timeouts 50 --repetitions 1 --node-count 3 --time-limit 1s --out out";
+    let earlier = "sweep --engine simulated --batch-timeout 50 --runs 1 --node-count 3 --time-limit 1s --out out";
     let earlier = bench_cli()
         .args(earlier.split_whitespace())
         .current_dir(place.path())

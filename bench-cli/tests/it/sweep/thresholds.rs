@@ -90,9 +90,9 @@ fn thresholds_decide_the_exit_status() {
 fn a_failed_run_takes_precedence_over_a_threshold() {
     let place = Place::new();
     let args = [
-        "--batch-timeouts",
+        "--batch-timeout",
         "50,200",
-        "--repetitions",
+        "--runs",
         "1",
         "--fail-if",
         "msgs_per_op > 0.001",

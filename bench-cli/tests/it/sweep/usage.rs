@@ -33,7 +33,7 @@ fn a_program_is_swept_over_the_default_timeouts() {
         "{all}"
     );
     for flags in [
-        &["--batch-timeouts", "none"][..],
+        &["--batch-timeout", "none"][..],
         &["--param", "k=5", "--node-args", "{k}"],
     ] {
         let without = planned(flags);
@@ -128,7 +128,7 @@ fn common_mistakes_get_a_hint() {
 #[test]
 fn a_verbose_sweep_without_a_verdict_says_why() {
     let place = Place::new();
-    let args = "sweep --engine simulated --seed 1 --time-limit 3s --batch-timeouts 50,100 --repetitions 1 --out x -v";
+    let args = "sweep --engine simulated --seed 1 --time-limit 3s --batch-timeout 50,100 --runs 1 --out x -v";
     let args: Vec<&str> = args.split(' ').collect();
     let output = place.bench(&args).output().unwrap();
     assert!(
@@ -164,9 +164,9 @@ fn skip_preflight_starts_runs_that_would_fail() {
             "out",
             "--engine",
             "embedded",
-            "--batch-timeouts",
+            "--batch-timeout",
             "50",
-            "--repetitions",
+            "--runs",
             "1",
         ];
         let mut command = place.bench(&[&args[..], &["--node-count", "2", "--bin"]].concat());
@@ -193,7 +193,7 @@ fn skip_preflight_starts_runs_that_would_fail() {
 fn guessed_flags_work_and_a_folder_named_like_a_file_is_pointed_out() {
     let place = Place::new();
     let args =
-        "sweep --engine simulated --time-limit 1 --batch-timeout 50..500 --repeat 2 -o res.csv";
+        "sweep --engine simulated --time-limit 1 --batch-timeout 50..500 --runs 2 -o res.csv";
     let output = crate::common::bench(place.0.path(), args);
 
     assert_eq!(stderr(&output).matches("--out takes a folder").count(), 1);

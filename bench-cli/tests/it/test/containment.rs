@@ -117,7 +117,7 @@ fn neither_nodes_nor_maelstrom_have_the_capability_to_set_the_clock() {
     for line in [
         "test -w echo --node-count 1 --bin spy",
         "test -w echo --node-count 1 --bin spy --real-time",
-        "sweep --maelstrom spy --skip-preflight --batch-timeout 1 --repetitions 1 --out out",
+        "sweep --maelstrom spy --skip-preflight --batch-timeout 1 --runs 1 --out out",
     ] {
         let output = place
             .bench(&line.split(' ').collect::<Vec<_>>())

@@ -308,7 +308,7 @@ fn a_sweep_records_each_clock_and_warns_of_a_mixed_series() {
         return;
     };
     let sweep = "sweep -w echo --bin node.py --out out --node-count 1 --time-limit 1s --rate 20 --latency 0 \
-                 --batch-timeout 1,2 --repetitions 1 --seed 1 --jobs 1";
+                 --batch-timeout 1,2 --runs 1 --seed 1 --jobs 1";
     let output = run(&place, &format!("{sweep} --engine simulated"));
     assert!(output.status.success(), "{}", stderr(&output));
     assert!(

@@ -608,7 +608,7 @@ fn each_run_of_a_sweep_has_its_own_traces() {
     let folder = tempfile::tempdir().expect("a folder");
     let traces = folder.path().join("traces");
     let flags =
-        "--node-count 1 --time-limit 1 --recovery 1 --timeouts 50ms --repetitions 2 --out out";
+        "--node-count 1 --time-limit 1 --recovery 1 --batch-timeout 50ms --runs 2 --out out";
     let mut command = bench_cli();
     command
         .args(["sweep", "--bin"])

@@ -29,7 +29,7 @@ pub struct NodeArgs {
     /// The node's batch timeout, such as 200 or 0.5s
     ///
     /// As in a sweep, the node finds it in BATCH_TIMEOUT_MS and in placeholders. A number is in milliseconds.
-    #[arg(long, aliases = ["batch-timeouts", "timeouts"], value_name = "TIME", requires = "program")]
+    #[arg(long, value_name = "TIME", requires = "program")]
     batch_timeout: Option<String>,
     /// Another parameter for placeholders, such as fanout=3; repeatable
     #[arg(long, value_name = "NAME=VALUE", value_parser = variable, requires = "program", hide_short_help = true)]

@@ -29,11 +29,9 @@ const REASONS: &[(&str, &str, &str)] = &[
         "changes no stored grid; leave it out, or use sweep",
     ),
     ("plot compare", "--challenge", "calls it --limit"),
-    ("test soak", "--preset", "calls it --challenge"),
-    ("test soak", "--repeat", "calls it --runs"),
     (
         "test",
-        "--jobs --parallel",
+        "--jobs",
         "executes one run at a time; leave it out, or use soak for parallel runs",
     ),
     (
@@ -43,7 +41,7 @@ const REASONS: &[(&str, &str, &str)] = &[
     ),
     (
         "test soak",
-        "-o --out --output --name",
+        "-o --out --name",
         "always stores its runs in ./store, as Maelstrom does; leave it out",
     ),
     (
@@ -150,7 +148,7 @@ const REASONS: &[(&str, &str, &str)] = &[
     ),
     (
         "soak doctor sweep tune",
-        "-n --node --nodes-file",
+        "-n --node --nodes --nodes-file",
         "names the nodes itself; use --node-count",
     ),
     (
@@ -165,7 +163,7 @@ const REASONS: &[(&str, &str, &str)] = &[
     ),
     (
         "test soak doctor sweep",
-        "--minimize --prefer",
+        "--minimize",
         "does not choose a configuration; leave it out, or use tune",
     ),
     (

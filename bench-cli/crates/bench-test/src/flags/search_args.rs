@@ -42,7 +42,7 @@ pub struct SearchArgs {
     #[arg(long = "for", value_name = "TIME", value_parser = |text: &str| positive(text, DefaultUnit::Seconds))]
     pub time: Option<Duration>,
     /// Number of runs [default for the bundled node: 10000, unless --for is given]
-    #[arg(long, aliases = ["test-count", "repetitions"], value_name = "N")]
+    #[arg(long, alias = "test-count", value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u64).range(1..))]
     pub runs: Option<u64>,
     /// Maximum number of runs for shrinking a failure; 0 turns shrinking off [default: 3600, or 1000 for a script]
@@ -58,7 +58,7 @@ pub struct SearchArgs {
     #[arg(long, value_name = "TACTICS", requires = "program", hide = true, num_args = 0.., value_delimiter = ',', value_parser = tactic_named)]
     pub without: Option<Vec<&'static str>>,
     /// Number of parallel runs [default: one per core]
-    #[arg(long, alias = "parallel", value_name = "N")]
+    #[arg(long, value_name = "N")]
     jobs: Option<NonZeroUsize>,
     /// Arguments of your node, after --
     #[arg(value_name = "NODE_ARGUMENTS", last = true, requires = "program")]

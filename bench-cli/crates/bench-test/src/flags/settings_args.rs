@@ -105,9 +105,6 @@ impl Args for SettingsArgs {
             let arg = described(arg, setting, &Settings::default());
             match setting.name {
                 "workload" => arg.short('w'),
-                // Aliases for names that users tend to guess.
-                "node_count" => arg.alias("nodes"),
-                "time_limit" => arg.alias("duration"),
                 _ => arg,
             }
         };
@@ -159,14 +156,6 @@ mod tests {
             parse("--rate 50,100")
                 .unwrap_err()
                 .contains("only a sweep takes lists")
-        );
-    }
-
-    #[test]
-    fn aliases_are_understood() {
-        assert_eq!(
-            parse("--nodes 5 --duration 3"),
-            parse("--node-count 5 --time-limit 3s")
         );
     }
 

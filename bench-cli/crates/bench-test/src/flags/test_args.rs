@@ -21,7 +21,6 @@ use bench_runner::options::usage::{PROGRAM, UsageError, random_seed};
 use bench_runner::signals::SIGNAL_EXIT_BASE;
 use bench_runner::text;
 use bench_source::NeedsBuild;
-use clap::builder::Resettable;
 use clap::parser::ValueSource;
 use clap::{
     Arg, ArgAction, ArgMatches, CommandFactory as _, FromArgMatches as _, Parser, ValueEnum,
@@ -357,7 +356,7 @@ pub struct TestArgs {
     #[arg(long, value_name = "FILE", hide_short_help = true)]
     nodes_file: Option<PathBuf>,
     /// Number of runs, until one fails
-    #[arg(long, aliases = ["test-count", "repetitions"], value_name = "N", default_value = "1")]
+    #[arg(long, alias = "test-count", value_name = "N", default_value = "1")]
     #[arg(value_parser = clap::value_parser!(u64).range(1..))]
     runs: u64,
     /// The runs whose files stay in store/
@@ -431,8 +430,7 @@ pub struct TestArgs {
     trailing_args: Vec<String>,
 }
 
-/// Adapts the shared flags to `test`. A setting gets Maelstrom's default, and loses an alias that collides with
-/// Maelstrom's flags.
+/// Adapts the shared flags to `test`. A setting gets Maelstrom's default.
 fn adapted(arg: Arg) -> Arg {
     let Some(setting) = SettingDef::named(arg.get_id().as_str()) else {
         return match arg.get_id().as_str() {
@@ -454,7 +452,6 @@ fn adapted(arg: Arg) -> Arg {
             .help("Workload, such as kafka or echo [needed without --challenge]")
             .long_help(None),
         "node_count" => arg
-            .alias(Resettable::Reset)
             .help("Number of nodes, named n0, n1 and so on")
             .long_help(None),
         _ => settings_args::described(arg, setting, &maelstrom_defaults()),
