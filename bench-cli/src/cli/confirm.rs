@@ -78,7 +78,7 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     let runs = SweepRuns::read(&recorded);
     args.engine.recall(&folder)?;
     let conclusions = conclude(&runs, View::new(&limits));
-    let recommended = confirm::chosen(&recorded, &conclusions)?;
+    let recommended = confirm::recommended(&recorded, &conclusions)?;
     let wanted: Vec<_> = recommended.iter().map(|(_, runs)| &runs[0].run).collect();
     let directory = args
         .out
@@ -93,7 +93,7 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     if !args.force && directory.join(CSV_FILE).exists() {
         confirm::ensure_no_older_runs(&recorded, &read(&directory)?)?;
     }
-    let mut spec = confirm::sweep_over(&recorded, &wanted)?;
+    let mut spec = confirm::sweep_of(&recorded, &wanted)?;
     ensure_same_working_directory(&spec, &recorded.csv)?;
     let on_engine = |engine| {
         Some(SweepSpec {

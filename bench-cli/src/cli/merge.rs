@@ -72,7 +72,7 @@ pub fn run(args: &MergeArgs) -> anyhow::Result<ExitCode> {
         artifacts::remove(out)?;
     }
     let session = Session::begin(out)?;
-    let merged = merge::merge_reporting(out, &shards, args.force, |warning| {
+    let merged = merge::merge(out, &shards, args.force, |warning| {
         errln!("warning: {warning}")
     })?;
     session.save()?;

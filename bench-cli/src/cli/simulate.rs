@@ -26,6 +26,7 @@ use node::StrategyKind;
 
 use super::flags::no_effect;
 use super::output::{artifacts, prose_width};
+use bench_runner::page::Highlights;
 
 /// The names of the files written into `--out`.
 const HISTORY: &str = "history.edn";
@@ -156,7 +157,7 @@ pub fn run(args: &SimulateArgs) -> anyhow::Result<ExitCode> {
         )?;
         // Remove any explanation that an earlier, failed run left in the folder.
         let _ = std::fs::remove_file(out.join(bench_runner::explain::EXPLANATION_FILE));
-        artifacts::write(out, page.stored_files())?;
+        artifacts::write(out, page.files(page.verdict(), Highlights::default()))?;
     }
     if args.edn {
         outln!("{}", *results);

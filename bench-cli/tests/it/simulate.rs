@@ -9,7 +9,7 @@ use bench_sweep::engine::in_process;
 use node::StrategyKind;
 use predicates::prelude::*;
 
-use crate::common::{Place, assert_cli, bench, stdout};
+use crate::common::{assert_cli, bench};
 
 fn simulate(seed: u64, out: &Path) -> String {
     let seed = seed.to_string();

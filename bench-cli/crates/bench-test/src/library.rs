@@ -12,6 +12,7 @@ use clap::Parser;
 use crate::flags::refusal;
 use crate::flags::search_args::SearchArgs;
 use crate::flags::test_args::Invocation;
+use crate::flags::test_args::ensure_complete;
 use crate::search::{Exploration, SearchAnswer};
 use crate::suite::{Keep, RunReport, TestSuite};
 
@@ -30,7 +31,7 @@ const STACK_BYTES: usize = 16 << 20;
 /// If the command would exit with a status other than 0. The error explains the failure, and names the folder
 /// with the files of the run.
 pub fn test_node(bin: impl AsRef<Path>, flags: &str) -> Result<(), NodeFailure> {
-    let invocation = Invocation::prepare(&arguments(bin.as_ref(), flags));
+    let invocation = Invocation::prepare(&arguments(bin.as_ref(), flags)).and_then(ensure_complete);
     let Invocation {
         suite, warnings, ..
     } = invocation.map_err(|exit| NodeFailure(exit.text))?;

@@ -537,7 +537,7 @@ pub(super) fn report(
                 .collect();
             out!(
                 "{}",
-                overview.json_with(&gates.iter().map(gate::json).collect::<Vec<_>>(), &sizes)?
+                overview.json(&gates.iter().map(gate::json).collect::<Vec<_>>(), &sizes)?
             )
         }
         DifferencesFormat::Markdown => {

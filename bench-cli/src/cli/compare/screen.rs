@@ -13,6 +13,7 @@ use bench_sweep::analysis::conclusions::combined::Combined;
 use super::CompareArgs;
 use crate::cli::output::{fit_notes, prose_width, width};
 use crate::cli::sweeps::Sweeps;
+use bench_sweep::analysis::advice::describe::describe;
 
 /// The number of lines after which the first has left a small terminal.
 const SCREEN_LINES: usize = 20;
@@ -48,7 +49,7 @@ impl Screen<'_, '_> {
             standings: &[],
             ..self.overview
         }
-        .text(prose_width());
+        .text(describe, prose_width());
         let best = self.best_configurations(has_table);
         let sizes = comparison::sections_text(self.sizes, prose_width());
         let details = paragraphs(&[
@@ -100,9 +101,9 @@ impl Screen<'_, '_> {
         };
         // Their means would seem to contradict the table's medians.
         if has_table && !self.args.all {
-            standings.text_with(Assessed::configuration, prose_width())
+            standings.text(Assessed::configuration, prose_width())
         } else {
-            standings.text(prose_width())
+            standings.text(describe, prose_width())
         }
     }
 

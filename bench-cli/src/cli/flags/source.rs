@@ -310,7 +310,7 @@ fn find_timeout(
         node: &node,
         values: &run.values(),
     };
-    let found = source.find_timeout_and_estimate(&conditions, effort, &|estimate| {
+    let found = source.find_timeout(&conditions, effort, &|estimate| {
         if is_typical && !mode.is_quiet {
             provisional::announce(estimate, &limits);
         }

@@ -217,7 +217,7 @@ impl Site {
                 .into_iter()
                 .chain([("", self.root.clone())]);
             let tests = stored_runs::newest(&stores.collect::<Vec<_>>());
-            let page = index::page_with(&self.shown, sweeps::below(&self.root), &tests);
+            let page = index::page(&self.shown, sweeps::below(&self.root), &tests);
             return respond(StatusCode::OK, (PAGE, false), page.into_bytes());
         }
         let in_store = || {

@@ -50,7 +50,7 @@ fn print_remaining_runs(sweep: &LocalSweep, args: &SweepArgs) -> anyhow::Result<
     } = sweep;
     sweep::validate_without_engine(spec, options)?;
     artifacts::ensure_no_foreign_files(&options.directory)?;
-    let left = sweep::pending_after(spec, sweep.plan_change.as_ref(), options)
+    let left = sweep::pending_runs(spec, sweep.plan_change.as_ref(), options)
         .map_err(|error| with_restart(error, commands))?;
     let request = sweep.request(args)?;
     if options.shard.is_some() || !request.has_runs_beyond_grid() {

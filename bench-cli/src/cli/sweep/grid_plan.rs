@@ -79,7 +79,7 @@ fn resumed_spec(spec: &SweepSpec, options: &Options) -> anyhow::Result<Option<Sw
     Ok(stored.filter(|stored| {
         stored.run_count() <= MAX_RUNS
             && sweep::validate_without_engine(spec, options).is_ok()
-            && sweep::pending_runs(spec, options).is_ok()
+            && sweep::pending_runs(spec, None, options).is_ok()
     }))
 }
 

@@ -151,7 +151,7 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
     } else {
         // Merge here too, in case the merge job failed.
         let warn = |warning: &str| errln!("warning: {warning}");
-        merge::merge_reporting(&directory, &merge::shards_in(&directory)?, false, warn)?.sweep
+        merge::merge(&directory, &merge::shards_in(&directory)?, false, warn)?.sweep
     };
     let session = Session::begin(&directory)?;
     answer::store_patches(&SweepRuns::from_rows(&ended.records), &options)?;

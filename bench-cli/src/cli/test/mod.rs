@@ -26,16 +26,14 @@ use bench_test::suite::roster::Roster;
 
 /// Runs the command with the arguments that follow its name.
 pub fn main(arguments: impl Iterator<Item = OsString>) -> ExitCode {
-    ExitCode::from(
-        match Invocation::prepare_with_roster(&arguments.collect::<Vec<_>>()) {
-            Ok((invocation, roster)) => run(invocation, &roster),
-            Err(EarlyExit { text, status }) => {
-                // Maelstrom prints errors on stdout, too.
-                out!("{text}");
-                status
-            }
-        },
-    )
+    ExitCode::from(match Invocation::prepare(&arguments.collect::<Vec<_>>()) {
+        Ok((invocation, roster)) => run(invocation, &roster),
+        Err(EarlyExit { text, status }) => {
+            // Maelstrom prints errors on stdout, too.
+            out!("{text}");
+            status
+        }
+    })
 }
 
 fn run(

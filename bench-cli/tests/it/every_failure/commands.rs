@@ -287,11 +287,11 @@ fn confirm(options: &Options) {
     let recorded = StoredSweep::read(&options.directory).unwrap();
     let runs = SweepRuns::read(&recorded);
     let conclusions = conclude(&runs, View::new(&LIMITS));
-    let chosen = confirm::chosen(&recorded, &conclusions).unwrap();
+    let chosen = confirm::recommended(&recorded, &conclusions).unwrap();
     let wanted: Vec<&RunSpec> = chosen.iter().map(|(_, runs)| &runs[0].run).collect();
     let spec = SweepSpec {
         seed: 77,
-        ..confirm::sweep_over(&recorded, &wanted).unwrap()
+        ..confirm::sweep_of(&recorded, &wanted).unwrap()
     };
     let options = Options {
         directory: options.directory.join(confirm::CONFIRM_FOLDER),

@@ -309,7 +309,10 @@ impl Case {
     /// Asks the commands that make a new folder of this one.
     fn ask_other_commands(&mut self, path: &Path, failed: Configuration, situation: &str) {
         let merged = folder_in_memory();
-        merge::merge(merged.path(), &[path.to_owned()], false).unwrap();
+        merge::merge(merged.path(), &[path.to_owned()], false, |warning| {
+            panic!("{warning}")
+        })
+        .unwrap();
         let reading = Reading {
             reader: "merge",
             ..Folder::read(merged.path()).unwrap().terminal()

@@ -164,7 +164,7 @@ impl Folder {
 
     /// Lists the configurations that `confirm` would repeat.
     pub fn to_confirm(&self) -> Vec<Configuration> {
-        let chosen = confirm::chosen(&self.stored, &self.conclusions()).unwrap_or_default();
+        let chosen = confirm::recommended(&self.stored, &self.conclusions()).unwrap_or_default();
         chosen
             .iter()
             .map(|(_, runs)| Configuration::of(&runs[0].run))

@@ -16,6 +16,7 @@ use serde_json::{Value as Json, json};
 use crate::common::browser::{chromium, opened_with};
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, fixtures};
+use bench_runner::page::Highlights;
 
 /// Opens a page 1,000 pixels wide and runs `deeds`, the body of an async JavaScript function. Returns the
 /// object `seen` that it fills, or `None` without Chromium.
@@ -254,20 +255,12 @@ fn a_large_run_has_a_small_page_and_a_diagram() {
         sent,
         problems: "",
     };
-    let files = std::collections::BTreeMap::from_iter(page.stored_files());
+    let files =
+        std::collections::BTreeMap::from_iter(page.files(page.verdict(), Highlights::default()));
     assert!(files["run.html"].len() < 500_000);
     assert!(files["messages.svg"].contains("60 of 1999 messages"));
     assert!(!files.contains_key("explanation.html"));
-    let names = page.files().map(|(name, _)| name);
-    assert_eq!(
-        names,
-        [
-            "run.html",
-            "explanation.html",
-            "timeline.html",
-            "messages.svg"
-        ]
-    );
+    assert!(files.contains_key("timeline.html"));
 }
 
 /// A node's output must not be able to inject HTML or scripts into the page.
@@ -307,7 +300,7 @@ fn messages_and_names_of_nodes_are_escaped() {
         sent: Some(&Traffic::of(&history, &journal)),
         problems: "<script>",
     };
-    for (name, content) in page.files() {
+    for (name, content) in page.files(page.verdict(), Highlights::default()) {
         fs::write(place.path(name), content).unwrap();
     }
     let deeds = "choose(0); seen.texts = texts; seen.title = document.title; seen.names = \

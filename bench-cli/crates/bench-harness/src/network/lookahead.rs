@@ -47,15 +47,6 @@ impl<M: Clone> Network<M> {
         }
     }
 
-    /// Returns the earliest time at which a message that a node has not sent yet could arrive.
-    pub(crate) fn quiet_until(&self, now: Time) -> Time {
-        if self.planned.is_some() {
-            now
-        } else {
-            now + self.latency.shortest()
-        }
-    }
-
     /// Returns the time, ID, sender and payload of the node's decided deliveries, in order.
     pub(crate) fn next_deliveries(
         &self,

@@ -348,12 +348,6 @@ impl<M: Clone> Network<M> {
         })
     }
 
-    /// Returns the delivery time, ID, sender and payload of the message that the node's delivery thread has
-    /// already taken, if any. No later message can overtake it.
-    pub fn next_delivery(&self, node: NodeId) -> Option<(Time, u64, Address, &M)> {
-        self.next_deliveries(node).next()
-    }
-
     /// Suspends delivery to a node that is not reading its input, until [`Network::resume`]. A message that
     /// the delivery thread has already taken is still delivered.
     pub fn pause(&mut self, node: NodeId) {

@@ -37,20 +37,6 @@ impl<P: Payload> Run<P> {
         self.network.next_deliveries(node)
     }
 
-    /// Returns the first of [`Run::next_deliveries`].
-    pub fn next_delivery(&self, node: NodeId) -> Option<(Time, u64, Address, &P)> {
-        self.next_deliveries(node).next()
-    }
-
-    /// Returns the earliest time at which a message that has not been sent yet could reach a node. Until
-    /// then, nodes receive only messages that are already in flight.
-    pub fn quiet_until(&mut self, now: Time) -> Time {
-        let limit = self.network.quiet_until(now);
-        self.nodes()
-            .map(|node| self.next_request(now, node))
-            .fold(limit, Time::min)
-    }
-
     /// Returns the earliest time at which a client may send `node` a request, or the nemesis may act.
     fn next_request(&mut self, now: Time, node: NodeId) -> Time {
         let earliest = match self.phase {

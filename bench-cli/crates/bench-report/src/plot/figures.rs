@@ -19,8 +19,8 @@ use super::selection::{Selection, figure_series};
 use super::trade_off::{Charts, several};
 use super::{
     BREAKDOWN, BYTES, Content, DISTRIBUTION, EFFECTS, FRONTIER, HEAT_MAP, LATENCY_FIT, MESSAGES,
-    PLOTS, STACKED_TRADE_OFF, TRADE_OFF, axes, frontier, heat_map, height, latency, limits,
-    messages, trade_off,
+    PLOTS, STACKED_TRADE_OFF, TRADE_OFF, axes, heat_map, height, latency, limits, messages,
+    trade_off,
 };
 use crate::Picture;
 
@@ -155,9 +155,6 @@ impl<'s, 'a> Figures<'s, 'a> {
             LATENCY_FIT => latency::render(content, self.lines(&self.curves, &Levels::default())),
             TRADE_OFF if on_words.is_none() => self.draw_trade_off(whole, trade_off::WIDE),
             HEAT_MAP => heat_map::render(content, &self.curves),
-            MESSAGES => messages::draw_with(content, &self.selection.palette),
-            BYTES => messages::draw_bytes_with(content, &self.selection.palette),
-            FRONTIER => frontier::draw_with(content, &self.selection.palette),
             _ => draw(content),
         }
     }
@@ -282,6 +279,7 @@ impl<'s, 'a> Figures<'s, 'a> {
             series: &self.series,
             limits: &self.selection.limits,
             recommended: &self.selection.recommended,
+            palette: &self.selection.palette,
             page,
         }
     }

@@ -32,11 +32,7 @@ const STEPS: u32 = 200;
 /// # Errors
 /// If no run is ok.
 pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
-    draw_with(content, &Palette::default())
-}
-
-pub(super) fn draw_with(content: Content<'_>, palette: &Palette) -> anyhow::Result<String> {
-    render(content, palette, "Messages", MetricDef::MSGS_PER_OP)
+    render(content, "Messages", MetricDef::MSGS_PER_OP)
 }
 
 /// Draws the plot of bytes as SVG.
@@ -44,10 +40,6 @@ pub(super) fn draw_with(content: Content<'_>, palette: &Palette) -> anyhow::Resu
 /// # Errors
 /// If no run has them.
 pub fn draw_bytes(content: Content<'_>) -> anyhow::Result<String> {
-    draw_bytes_with(content, &Palette::default())
-}
-
-pub(super) fn draw_bytes_with(content: Content<'_>, palette: &Palette) -> anyhow::Result<String> {
     ensure!(
         !content.series.iter().all(Series::is_forecast),
         "bytes are not forecast, since a batcher changes no body"
@@ -67,7 +59,6 @@ pub(super) fn draw_bytes_with(content: Content<'_>, palette: &Palette) -> anyhow
             series: &measured,
             ..content
         },
-        palette,
         "Bytes",
         MetricDef::BYTES_PER_OP,
     )
@@ -86,15 +77,11 @@ pub(super) fn has_bytes(series: &[Series<'_>]) -> bool {
 }
 
 /// Draws `metric`. `what` begins the title.
-fn render(
-    content: Content<'_>,
-    palette: &Palette,
-    what: &str,
-    metric: &'static MetricDef,
-) -> anyhow::Result<String> {
+fn render(content: Content<'_>, what: &str, metric: &'static MetricDef) -> anyhow::Result<String> {
     let Content {
         limits,
         recommended,
+        palette,
         page,
         ..
     } = content;

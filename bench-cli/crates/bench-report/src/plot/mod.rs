@@ -85,6 +85,7 @@ pub use self::heat_map::has_heat_map;
 #[doc(hidden)]
 pub use self::metrics::Metrics;
 use self::page::Page;
+use self::palette::{NO_PALETTE, Palette};
 pub use self::recommended::Recommended;
 #[doc(hidden)]
 pub use self::selection::{Choices, Selection};
@@ -104,6 +105,8 @@ pub struct Content<'a> {
     pub recommended: &'a [Recommended],
     /// The output size.
     pub page: Page,
+    /// The looks that the series have in their whole sweep.
+    palette: &'a Palette,
 }
 
 impl<'a> Content<'a> {
@@ -114,6 +117,7 @@ impl<'a> Content<'a> {
             limits: &[],
             recommended: &[],
             page: Page::SCREEN,
+            palette: &NO_PALETTE,
         }
     }
 

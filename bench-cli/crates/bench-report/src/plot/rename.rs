@@ -83,23 +83,8 @@ pub fn apply(renames: &[Rename], series: &mut [Series<'_>]) -> Result<(), UsageE
     Ok(())
 }
 
-/// Returns the name of each series of `sweeps`, in the form `series (sweep)`. A rename replaces such a name,
-/// or its series, or its sweep. A sweep that is named after its node is not repeated.
-///
-/// # Errors
-/// As [`apply`].
-pub fn across_sweeps(
-    renames: &[Rename],
-    sweeps: &[(String, Vec<Series<'_>>)],
-) -> Result<Vec<String>, UsageError> {
-    let mut renamer = Renamer::new(renames);
-    let names = renamer.full_names(sweeps);
-    let old_names = Renamer::new(&[]).full_names(sweeps);
-    renamer.ensure_valid(old_names.into_iter(), &names)?;
-    Ok(names)
-}
-
-/// Like [`across_sweeps`], but as short as the names can be. A rename may use such a short name too.
+/// Returns the name of each series of `sweeps`, as short as it can be. A rename replaces such a name, the long form
+/// `series (sweep)`, or either of its parts.
 pub(crate) fn as_designs(
     renames: &[Rename],
     sweeps: &[(String, Vec<Series<'_>>)],
@@ -380,31 +365,6 @@ mod tests {
                 .iter()
                 .all(|text| text.parse::<Rename>().is_err())
         );
-    }
-
-    #[test]
-    fn of_several_sweeps_the_series_the_sweep_or_both_are_renamed() {
-        let records = [with_nodes(5, 50, 1)];
-        let sweeps = ["v1", "v2"].map(|name| (name.to_owned(), Series::group(&records)));
-        let renamed = |texts: &[&str]| {
-            let renames: Vec<Rename> = texts.iter().map(|text| text.parse().unwrap()).collect();
-            across_sweeps(&renames, &sweeps).map_err(|error| error.to_string())
-        };
-        assert_eq!(
-            renamed(&["hub=star", "v2=new"]).unwrap(),
-            ["star (v1)", "star (new)"]
-        );
-        assert_eq!(
-            renamed(&["hub (v1)=Baseline"]).unwrap(),
-            ["Baseline", "hub (v2)"]
-        );
-        assert_eq!(renamed(&["v2=hub"]).unwrap(), ["hub (v1)", "hub"]);
-        assert!(
-            renamed(&["v3=x"])
-                .unwrap_err()
-                .contains("\"hub (v1)\", \"hub (v2)\"")
-        );
-        assert!(renamed(&["v1=v2"]).unwrap_err().contains("the same name"));
     }
 
     fn parsed(texts: &[&str]) -> Vec<Rename> {

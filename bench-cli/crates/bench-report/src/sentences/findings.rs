@@ -2,11 +2,9 @@
 
 use std::fmt;
 
-use bench_sweep::analysis::advice::describe::describe;
 use bench_sweep::analysis::conclusions::{Candidate, ChallengeOutcome, Decision, Doubt, Scenario};
 use bench_sweep::analysis::{Conclusions, Series};
-use bench_sweep::campaign::tune::StoredCheck;
-use bench_sweep::spec::{Limits, Parameter};
+use bench_sweep::spec::Parameter;
 
 use super::answer;
 use super::next_steps::{self, Described};
@@ -119,36 +117,7 @@ fn medians(candidate: &Candidate<'_>) -> String {
     answer::medians(&candidate.assessed.configuration(), &candidate.runs)
 }
 
-impl Answer {
-    /// Describes the checks of a `tune` search, the latest first. Returns `None` if there are none.
-    pub fn from_checks(checks: &[StoredCheck], limits: &Limits) -> Option<Answer> {
-        let finding = |StoredCheck {
-                           folder,
-                           configuration,
-                           is_confirmed,
-                       }: &StoredCheck| {
-            let verdict = if *is_confirmed {
-                "confirmed"
-            } else {
-                "not confirmed"
-            };
-            format!("{verdict} by {folder}: {}", describe(configuration))
-        };
-        let others =
-            "the table counts these fresh runs too; fits and plots have only those of the search";
-        (!checks.is_empty()).then(|| Answer {
-            question: format!("What tune checked with fresh runs, for {limits}"),
-            findings: checks
-                .iter()
-                .rev()
-                .map(finding)
-                .chain([others.to_owned()])
-                .collect(),
-            is_met: checks.iter().any(|check| check.is_confirmed),
-            next: Vec::new(),
-        })
-    }
-}
+impl Answer {}
 
 impl fmt::Display for Answer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -225,6 +194,8 @@ fn verdict_ranges(decision: &Decision<'_>, series: &Series<'_>) -> String {
 mod tests {
     use bench_sweep::examples::{with_max, with_nodes};
     use bench_sweep::record::RunRecord;
+
+    use bench_sweep::spec::Limits;
 
     use super::*;
     use crate::testing::answers;

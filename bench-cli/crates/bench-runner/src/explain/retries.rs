@@ -24,16 +24,11 @@ pub struct PrematureRetries {
 type RequestContent = u64;
 
 impl Journal {
-    /// Summarises the requests between nodes that were retransmitted within `round_trip`. Returns `None` if
-    /// they are less than a fifth of the messages.
+    /// Summarises the requests between nodes that were retransmitted within `round_trip`, after a batcher has `held` them for
+    /// up to that long. Returns `None` if they are less than a fifth of the messages.
     ///
     /// A repeated request does not count if its sender had just received the same content. In that case the
     /// sender was forwarding the request, not retransmitting it after a timeout.
-    pub fn hasty_resends(&self, round_trip: Duration) -> Option<PrematureRetries> {
-        self.premature_retries(round_trip, Duration::ZERO)
-    }
-
-    /// Like [`Journal::hasty_resends`], for messages that a batcher has `held` for up to that long.
     #[doc(hidden)]
     pub fn premature_retries(
         &self,
@@ -117,7 +112,7 @@ mod tests {
                 .into();
             journal.deliver(link, times, body, None);
         }
-        journal.hasty_resends(ROUND_TRIP)
+        journal.premature_retries(ROUND_TRIP, Duration::ZERO)
     }
 
     #[test]

@@ -139,12 +139,7 @@ impl Findings {
         self.extend([finding]);
     }
 
-    /// Adds what the logs and the history show of a run whose nodes are gone, such as a run of Maelstrom.
-    pub fn add_logs(&mut self, directory: &Path, history: &History) {
-        self.add_stored(directory, history, None);
-    }
-
-    /// Like [`Findings::add_logs`], and adds what the run's `journal` shows.
+    /// Adds what the logs, the history and the `journal` show of a run whose nodes are gone, such as a run of Maelstrom.
     #[doc(hidden)]
     pub fn add_stored(&mut self, directory: &Path, history: &History, journal: Option<&Journal>) {
         let nodes: Vec<_> = node_logs::read(directory)

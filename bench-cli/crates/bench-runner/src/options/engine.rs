@@ -3,8 +3,6 @@
 use bench_harness::named;
 use serde::{Deserialize, Serialize};
 
-use super::node::Node;
-
 /// The engine of a sweep: the value of `--engine` and of the `engine` column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -45,12 +43,5 @@ impl EngineKind {
     /// time, it reproduces only the clients' operations.
     pub const fn takes_seed(self) -> bool {
         !matches!(self, EngineKind::Maelstrom)
-    }
-
-    /// Returns whether runs of `node` are child processes, each with a directory for its log and store.
-    ///
-    /// Other runs are so fast that repeating them costs less than syncing each record to disk.
-    pub fn leaves_files(self, node: &Node) -> bool {
-        self != EngineKind::Simulated || *node != Node::Bundled
     }
 }

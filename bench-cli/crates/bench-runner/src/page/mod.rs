@@ -55,26 +55,11 @@ pub struct Highlights<'a> {
 }
 
 impl RunPage<'_> {
-    /// Returns the names and contents of `run.html`, of `explanation.html` and `timeline.html`, which redirect
-    /// to it, and of `messages.svg`.
-    pub fn files(&self) -> [(&'static str, String); 4] {
-        self.all_files(self.verdict(), Highlights::default())
-    }
-
-    /// Returns the files of a run's folder: [`RunPage::files`], without `explanation.html` if the run is
-    /// valid.
-    pub fn stored_files(&self) -> Vec<(&'static str, String)> {
-        self.files_with(self.verdict(), Highlights::default())
-    }
-
-    /// Like [`RunPage::stored_files`], but shows `heading` instead of the checker's verdict, which knows
-    /// nothing of a challenge's limits.
-    #[doc(hidden)]
-    pub fn files_with(
-        &self,
-        heading: &str,
-        highlights: Highlights<'_>,
-    ) -> Vec<(&'static str, String)> {
+    /// Returns the names and contents of the files of a run's folder: `run.html`, `messages.svg`, and `timeline.html` and
+    /// `explanation.html`, which redirect to the page. A valid run has no `explanation.html`.
+    ///
+    /// `heading` is given, since the checker's verdict knows nothing of a challenge's limits.
+    pub fn files(&self, heading: &str, highlights: Highlights<'_>) -> Vec<(&'static str, String)> {
         let is_stored =
             |name| name != explain::EXPLANATION_FILE || self.validity != Validity::Valid;
         self.all_files(heading, highlights)
@@ -176,7 +161,7 @@ impl RunPage<'_> {
         html::document(title, None, body, scripts)
     }
 
-    fn verdict(&self) -> &str {
+    pub fn verdict(&self) -> &str {
         match (self.stories, self.validity) {
             ([], Validity::Valid) => "Everything looks good",
             ([], Validity::Unknown) => "The checker cannot decide whether this run is valid",

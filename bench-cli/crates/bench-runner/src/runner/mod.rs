@@ -224,30 +224,6 @@ pub fn execute(
     }
 }
 
-/// Executes one run as [`run`] does, but never falls back to real time.
-///
-/// # Errors
-/// As for [`run`], and if the nodes cannot run in simulated time.
-pub fn run_without_fallback(spec: &TestConfig) -> Result<TestResult, RunError> {
-    let run = execute(
-        spec,
-        &RunControl {
-            keeps_clock: true,
-            ..RunControl::default()
-        },
-        &mut |_| (),
-    );
-    match judge(&run.evidence, Policy::SEARCH)
-        .lead()
-        .and_then(|lead| lead.doubt)
-    {
-        Some(doubt @ Circumstance::Polling) => {
-            Err(RunError::NotSimulated(doubt.reason().to_owned()))
-        }
-        _ => run.result,
-    }
-}
-
 #[derive(Clone, Copy)]
 enum Attempt<'a> {
     /// The run may still fall back to real time.

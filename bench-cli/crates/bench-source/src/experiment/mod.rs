@@ -208,18 +208,9 @@ pub enum Effort {
 }
 
 impl Source {
-    /// Varies the constant that is the batch timeout, unless the node reads that from its environment, or has none.
+    /// Varies the constant that is the batch timeout, unless the node reads that from its environment, or has none. Calls
+    /// `on_estimate` as soon as the unmodified node has had its short run.
     pub fn find_timeout(
-        &mut self,
-        conditions: &Conditions<'_>,
-        effort: Effort,
-    ) -> anyhow::Result<Found> {
-        self.find_timeout_and_estimate(conditions, effort, &|_| ())
-    }
-
-    /// Like [`Source::find_timeout`], and calls `on_estimate` as soon as the unmodified node has had its short run.
-    #[doc(hidden)]
-    pub fn find_timeout_and_estimate(
         &mut self,
         conditions: &Conditions<'_>,
         effort: Effort,

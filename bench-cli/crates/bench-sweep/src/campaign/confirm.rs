@@ -10,7 +10,7 @@ use bench_runner::options::usage::UsageError;
 use super::sweep::{KeptNode, StoredSweep};
 use crate::analysis::advice::{AIMS, BestConfiguration};
 use crate::analysis::runs::{Purpose, StoredAttempt};
-use crate::analysis::{Conclusions, Metric, Series, SweepRuns, View, conclude};
+use crate::analysis::{Conclusions, Metric, SweepRuns};
 use crate::campaign::sweep::{Mismatch, Script};
 use crate::engine::programs::Programs;
 use crate::record::RunRecord;
@@ -23,23 +23,13 @@ use crate::store::origin::Origin;
 #[doc(hidden)]
 pub use crate::store::folder::CONFIRM_FOLDER;
 
-/// Returns, for each set of limits, the passing configurations with the fewest messages and the lowest
-/// latency.
+/// Returns, for each set of limits, the passing configurations with the fewest messages and the lowest latency, each with
+/// its runs.
 ///
 /// # Errors
 /// If there are no limits, several combinations of settings, or nothing that reliably meets the limits.
-pub fn recommended(
-    sweep: &StoredSweep,
-    limits: &[Limits],
-) -> anyhow::Result<Vec<BestConfiguration>> {
-    let runs = SweepRuns::read(sweep);
-    let chosen = chosen(sweep, &conclude(&runs, View::new(limits)))?;
-    Ok(chosen.into_iter().map(|(best, _)| best).collect())
-}
-
-/// Like [`recommended`], with the runs of each configuration.
 #[doc(hidden)]
-pub fn chosen<'a>(
+pub fn recommended<'a>(
     sweep: &StoredSweep,
     conclusions: &Conclusions<'a>,
 ) -> anyhow::Result<Vec<(BestConfiguration, Vec<&'a RunRecord>)>> {
@@ -96,25 +86,11 @@ fn plot_arguments(csv: &Path, limits: &[Limits]) -> String {
     )
 }
 
-/// Builds a sweep over every combination of the recommended strategies and timeouts.
+/// Builds a sweep over every combination of the values of `runs`.
 ///
 /// # Errors
 /// If the sweep has no `sweep.toml`, and the node's arguments cannot be inferred from its records.
-pub fn sweep_of(
-    sweep: &StoredSweep,
-    recommended: &[BestConfiguration],
-) -> anyhow::Result<SweepSpec> {
-    let series = Series::group(&sweep.records);
-    let records = recommended
-        .iter()
-        .flat_map(|best| best.assessed.runs(&series));
-    let runs: Vec<&RunSpec> = records.map(|record| &record.run).collect();
-    sweep_over(sweep, &runs)
-}
-
-/// Like [`sweep_of`], over the values of `runs`.
-#[doc(hidden)]
-pub fn sweep_over(sweep: &StoredSweep, runs: &[&RunSpec]) -> anyhow::Result<SweepSpec> {
+pub fn sweep_of(sweep: &StoredSweep, runs: &[&RunSpec]) -> anyhow::Result<SweepSpec> {
     SweepSpec::like(sweep.spec.as_ref(), runs).with_context(|| {
         format!(
             "{} has no sweep.toml next to it, and its records do not say what arguments the node has at other batch timeouts",

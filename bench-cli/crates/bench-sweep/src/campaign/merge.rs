@@ -80,18 +80,13 @@ pub fn shards_in(folder: &Path) -> anyhow::Result<Vec<PathBuf>> {
     Ok(paths)
 }
 
-/// Merges `shards` into the folder `out`. Keeps the runs from an earlier merge, unless `replace` is set.
+/// Merges `shards` into the folder `out`. Keeps the runs from an earlier merge, unless `replace` is set. Calls `warn` for
+/// each `latencies.csv` or `routes.csv` that cannot be read completely.
 ///
 /// # Errors
 /// If the shards and `out` do not all belong to the same sweep and the same build of the user's node, or on
 /// I/O errors.
-pub fn merge(out: &Path, shards: &[PathBuf], replace: bool) -> anyhow::Result<Merged> {
-    merge_reporting(out, shards, replace, |warning| log::warn!("{warning}"))
-}
-
-/// Like [`merge`], and calls `warn` for each `latencies.csv` or `routes.csv` that cannot be read completely.
-#[doc(hidden)]
-pub fn merge_reporting(
+pub fn merge(
     out: &Path,
     shards: &[PathBuf],
     replace: bool,

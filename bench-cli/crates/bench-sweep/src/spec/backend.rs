@@ -76,7 +76,6 @@ mod tests {
             assert_eq!(backend, expected, "{engine} with {node:?}");
             // The public methods of `EngineKind` must agree with the backend.
             assert_eq!(backend.clock(), engine.clock());
-            assert_eq!(backend.spawns_process(), engine.leaves_files(node));
         }
     }
 }

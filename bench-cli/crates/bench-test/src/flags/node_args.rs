@@ -151,7 +151,7 @@ impl NodeArgs {
                 node,
                 values: &values,
             };
-            found = source.find_timeout(&conditions, Effort::Experiment)?;
+            found = source.find_timeout(&conditions, Effort::Experiment, &|_| ())?;
             ensure!(found.timer != Timer::None, found.refusal());
         }
         source.announce(&found);

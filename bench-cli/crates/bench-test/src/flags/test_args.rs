@@ -81,16 +81,11 @@ impl<E: Into<anyhow::Error>> From<E> for EarlyExit {
 }
 
 impl Invocation {
-    /// Runs `--build`, and then [parses](Invocation::parse) the arguments, which matches a plan against the node.
+    /// Runs `--build`, and then parses the arguments, which matches a plan against the node. Leaves out the challenges that
+    /// have no program; the roster names them.
     ///
     /// Only a typed `--build` counts: a plan file cannot run commands.
-    pub fn prepare(arguments: &[OsString]) -> Result<Invocation, EarlyExit> {
-        Invocation::prepare_with_roster(arguments).and_then(ensure_complete)
-    }
-
-    /// Like [`Invocation::prepare`], but leaves out the challenges that have no program. The roster names them.
-    #[doc(hidden)]
-    pub fn prepare_with_roster(arguments: &[OsString]) -> Result<(Invocation, Roster), EarlyExit> {
+    pub fn prepare(arguments: &[OsString]) -> Result<(Invocation, Roster), EarlyExit> {
         if split_flag(arguments, "--build").0.is_some() {
             let args = TestArgs::from_arg_matches(&matches(arguments)?)?;
             let failed = |error| EarlyExit {
@@ -233,7 +228,9 @@ impl Invocation {
 }
 
 /// Fails if a challenge has no program, since a caller without the roster would take it for passed.
-fn ensure_complete((invocation, roster): (Invocation, Roster)) -> Result<Invocation, EarlyExit> {
+pub(crate) fn ensure_complete(
+    (invocation, roster): (Invocation, Roster),
+) -> Result<Invocation, EarlyExit> {
     if roster.obstacles().next().is_some() {
         return Err(UsageError::new(roster.describe_obstacles()).into());
     }

@@ -16,6 +16,7 @@ use bench_runner::options::batcher;
 use bench_runner::output::wrap;
 use bench_runner::page::{self, Highlights, RunPage, Traffic};
 use bench_runner::runner::{ExecutedRun, Measurements, TestResult, message_storm};
+use std::time::Duration;
 
 /// Words that mark a line of a node's stderr as a likely error.
 const ERROR_WORDS: [&str; 12] = [
@@ -172,7 +173,7 @@ fn excess_traffic_warning(
             retries.share * 100.0
         ));
     }
-    let premature = result.journal.hasty_resends(round_trip).map(|retries| {
+    let premature = result.journal.premature_retries(round_trip, Duration::ZERO).map(|retries| {
         let names = result.history.nodes();
         let [src, dest] = [retries.link.0, retries.link.1].map(|node| names[node.index()].as_str());
         format!(
@@ -222,7 +223,7 @@ pub fn write_page(
         sent: Some(&Traffic::of(&result.history, &result.journal)),
         problems: &problems,
     };
-    for (name, content) in page.files_with(heading, highlights) {
+    for (name, content) in page.files(heading, highlights) {
         std::fs::write(result.directory.join(name), content)?;
     }
     Ok(result.directory.join(page::FILE))

@@ -46,15 +46,10 @@ pub(crate) fn json_value(comparison: &Comparison<'_>) -> serde_json::Value {
 }
 
 impl Overview<'_> {
-    /// Formats the comparisons as [`json()`] does, with the keys `best`, `changed_verdicts` and
-    /// `unfinished` added to each.
-    pub fn json(&self) -> anyhow::Result<String> {
-        self.json_with(&[], &[])
-    }
-
-    /// Like [`Overview::json`]. The key `gate` of each comparison has its element of `gates`, and `bytes` that of `bytes`, or `null`.
+    /// Formats the comparisons as [`json()`] does, with the keys `best`, `changed_verdicts` and `unfinished` added to each.
+    /// The key `gate` of each comparison has its element of `gates`, and `bytes` that of `bytes`, or `null`.
     #[doc(hidden)]
-    pub fn json_with(&self, gates: &[Value], bytes: &[Value]) -> anyhow::Result<String> {
+    pub fn json(&self, gates: &[Value], bytes: &[Value]) -> anyhow::Result<String> {
         let mut all = Vec::new();
         for (comparison, standings) in self.comparisons.iter().zip(self.standings) {
             let best = standings.iter().map(|Standing { limits, settings, best, .. }| {

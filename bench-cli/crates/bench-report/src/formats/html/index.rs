@@ -46,15 +46,9 @@ pub struct Tests {
     pub all: usize,
 }
 
-/// Renders the list of sweeps below `root`: running ones first, then the newest. The page reloads itself
-/// every 5 seconds.
-pub fn page(root: &str, sweeps: Vec<Listed>) -> String {
-    page_with(root, sweeps, &Tests::default())
-}
-
-/// Like [`page`], followed by a table of `tests`.
-#[doc(hidden)]
-pub fn page_with(root: &str, mut sweeps: Vec<Listed>, tests: &Tests) -> String {
+/// Renders the list of sweeps below `root`, running ones first and then the newest, and a table of `tests`. The page
+/// reloads itself every 5 seconds.
+pub fn page(root: &str, mut sweeps: Vec<Listed>, tests: &Tests) -> String {
     let newest = |listed: &Listed| {
         listed
             .records
@@ -252,7 +246,7 @@ mod tests {
                 ..listed("", Vec::new(), None, false)
             },
         ];
-        let page = page("results", sweeps);
+        let page = page("results", sweeps, &Tests::default());
         let at = |text: &str| page.find(text).unwrap_or_else(|| panic!("{text}\n{page}"));
         assert!(
             at("running: 1 of 18 runs")
@@ -267,6 +261,8 @@ mod tests {
         ] {
             at(part);
         }
-        assert!(super::page("x", Vec::new()).contains("There is no sweep here yet"));
+        assert!(
+            super::page("x", Vec::new(), &Tests::default()).contains("There is no sweep here yet")
+        );
     }
 }

@@ -5,7 +5,6 @@ use std::fmt::Write as _;
 use bench_runner::output::sheet::Sheet;
 use bench_runner::output::wrap::wrapped;
 use bench_sweep::analysis::advice::Assessed;
-use bench_sweep::analysis::advice::describe::describe;
 use bench_sweep::analysis::conclusions::ranking::Ranking;
 
 use super::WIDEST;
@@ -112,14 +111,10 @@ fn rows(comparison: &Comparison<'_>, shown: Shown, width: usize, bracket: &str) 
 }
 
 impl Overview<'_> {
-    /// Formats the overview for a terminal of `width` columns. Empty if there is nothing to say.
-    pub fn text(&self, width: usize) -> String {
-        self.text_with(describe, width)
-    }
-
-    /// Like [`Overview::text`], with `describe` for the best configurations.
+    /// Formats the overview for a terminal of `width` columns, with `describe` for the best configurations. Empty if there is
+    /// nothing to say.
     #[doc(hidden)]
-    pub fn text_with(&self, describe: fn(&Assessed) -> String, width: usize) -> String {
+    pub fn text(&self, describe: fn(&Assessed) -> String, width: usize) -> String {
         let mut text = String::new();
         for unfinished in self.unfinished {
             text.push_str(&wrapped(

@@ -17,7 +17,6 @@ use super::layout::{self, CHART_TITLE, Layout, MARGIN};
 use super::legend::{Entry, Legend, Symbol};
 use super::limits::LimitLine;
 use super::multiples::multiples;
-use super::palette::Palette;
 use super::recommended::{self, Recommended};
 use super::runs::{self, nothing_to_draw};
 use super::shapes::{self, Point};
@@ -44,12 +43,8 @@ const UNNAMED_CLEARANCE: f64 = 14.0;
 /// # Errors
 /// If no run is ok.
 pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
-    draw_with(content, &Palette::default())
-}
-
-pub(super) fn draw_with(content: Content<'_>, palette: &Palette) -> anyhow::Result<String> {
     let Content { series, page, .. } = content;
-    let scene = Scene::new(content, palette)?;
+    let scene = Scene::new(content)?;
     let latency = Series::latency_name(series);
     // Count the groups of points. In each of the two charts, every curve has two groups (runs and medians),
     // and every row of panels has one (the grey medians in the background).
@@ -184,8 +179,8 @@ impl<'a> Scene<'a> {
             limits,
             recommended,
             page,
+            palette,
         }: Content<'a>,
-        palette: &Palette,
     ) -> anyhow::Result<Scene<'a>> {
         let mut standings = pareto::standings_of_medians(series);
         let is_dominated = |fronts: Fronts| !fronts.median || !fronts.max;
@@ -574,7 +569,7 @@ mod tests {
             record.stable_mut().p50 = record.stable_mut().max / 2;
         }
         let series = Series::group(&records);
-        let scene = Scene::new(Content::of(&series), &Palette::default()).unwrap();
+        let scene = Scene::new(Content::of(&series)).unwrap();
         let rings: Vec<_> = scene.curves[0]
             .fronts
             .iter()

@@ -25,6 +25,7 @@ fn drawn(records: &[RunRecord], limits: &[Limits], page: Page) -> String {
         limits,
         recommended: &recommended,
         page,
+        ..Content::of(&series)
     })
     .unwrap()
 }

@@ -33,7 +33,6 @@ pub(crate) use self::checks::{PreflightError, ensure_maelstrom_works};
 pub use self::kept_node::KeptNode;
 pub use self::options::{Existing, Keep, MeasuredJobs, Options};
 #[doc(hidden)]
-pub use self::pending_runs::pending_after;
 pub use self::pending_runs::pending_runs;
 use self::scheduler::Job;
 pub use self::scheduler::{Jobs, Pace};

@@ -38,18 +38,12 @@ struct ExtendedSpec {
     wanted_runs: Vec<RunSpec>,
 }
 
-/// Returns the runs that resuming the sweep would execute, without writing anything. Returns `None` if there
-/// is no sweep to resume, in which case all runs are pending.
+/// Returns the runs that resuming the sweep would execute after this `change` to its plan, without writing anything. Returns
+/// `None` if there is no sweep to resume, in which case all runs are pending.
 ///
 /// # Errors
 /// If the folder holds an incompatible sweep ([`CannotResume`]), or files that no sweep wrote.
-pub fn pending_runs(spec: &SweepSpec, options: &Options) -> anyhow::Result<Option<Vec<RunSpec>>> {
-    pending_after(spec, None, options)
-}
-
-/// Like [`pending_runs`], for a command that makes this `change` to the plan.
-#[doc(hidden)]
-pub fn pending_after(
+pub fn pending_runs(
     spec: &SweepSpec,
     change: Option<&PlanChange>,
     options: &Options,
