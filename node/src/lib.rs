@@ -95,7 +95,6 @@
 
 #![warn(missing_docs)]
 
-#[doc(hidden)]
 pub mod batcher;
 pub mod command;
 mod config;
@@ -130,5 +129,4 @@ pub use timer_queue::{Deadline, TimerQueue};
 pub use values::{Value, Values};
 
 /// A hash of this crate's source files, by which a sweep tells the runs of two revisions of the node apart.
-#[doc(hidden)]
 pub const REVISION: &str = env!("NODE_REVISION");

@@ -41,7 +41,6 @@ pub mod plural;
 pub mod results;
 pub mod rng_streams;
 pub mod run;
-#[doc(hidden)]
 pub mod schedule;
 pub mod services;
 pub mod settings;

@@ -41,7 +41,6 @@ pub trait Payload: Clone {
 
     /// Returns the size of the body as compact JSON. Runs call this for every message between nodes. A driver that
     /// does not measure traffic can keep the default.
-    #[doc(hidden)]
     fn compact_len(&self) -> usize {
         0
     }

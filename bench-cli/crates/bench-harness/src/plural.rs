@@ -16,7 +16,6 @@ pub fn were(number: usize) -> &'static str {
 }
 
 /// Joins phrases as in `a, b and c`.
-#[doc(hidden)]
 pub fn enumeration(phrases: &[String]) -> String {
     match phrases {
         [others @ .., last] if !others.is_empty() => format!("{} and {last}", others.join(", ")),

@@ -24,5 +24,4 @@ mod pipes;
 mod processes;
 mod simulation;
 
-#[doc(hidden)]
 pub use self::simulation::Simulation;

@@ -13,7 +13,6 @@
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 #![cfg_attr(test, allow(clippy::disallowed_methods))]
 
-#[doc(hidden)]
 pub mod block;
 pub mod formats;
 pub mod plot;
@@ -43,7 +42,6 @@ pub struct Sweep<'a> {
 
 impl<'a> Sweep<'a> {
     /// Returns the options for the analysis, with the value of `--fit-range` if the command has one.
-    #[doc(hidden)]
     pub fn view(self, fit_range: Option<FitRange>) -> View<'a> {
         View {
             axis: self.axis,

@@ -141,7 +141,6 @@ impl RunError {
     }
 
     /// Says what happened in one line.
-    #[doc(hidden)]
     pub fn headline(&self) -> String {
         match self {
             RunError::Node {
@@ -178,7 +177,6 @@ impl RunError {
     }
 
     /// Returns advice if the node missed a file that is in the temporary directory.
-    #[doc(hidden)]
     pub fn missing_file_hint(&self) -> Option<String> {
         let (RunError::Node { tail, .. } | RunError::SetUp { tail, .. }) = self else {
             return None;

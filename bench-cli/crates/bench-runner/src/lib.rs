@@ -28,17 +28,14 @@
 
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 
-#[doc(hidden)]
 pub mod causes;
 pub mod challenge;
 pub mod config;
-#[doc(hidden)]
 pub mod copies;
 pub mod error;
 mod error_line;
 pub mod explain;
 pub mod judge;
-#[doc(hidden)]
 pub mod listing;
 pub mod options;
 pub mod output;
@@ -50,9 +47,7 @@ pub mod program;
 #[cfg(test)]
 #[path = "../../../../node/tests/it/props.rs"]
 mod props;
-#[doc(hidden)]
 pub mod quote;
-#[doc(hidden)]
 pub mod routes;
 pub mod runner;
 pub mod shrink;

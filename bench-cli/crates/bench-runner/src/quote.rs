@@ -7,7 +7,6 @@ pub(crate) const MAX_QUOTED_CHARS: usize = 200;
 
 /// Prepares a line of a node's output for a message. A long line loses its middle, since the cause of an error may
 /// stand at either end.
-#[doc(hidden)]
 pub fn quote(line: &str) -> String {
     let line: Vec<char> = without_colours(line).chars().collect();
     if line.len() <= MAX_QUOTED_CHARS {

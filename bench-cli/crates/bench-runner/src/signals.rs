@@ -14,7 +14,6 @@ use signal_hook::iterator::Signals;
 use crate::error::RunError;
 
 /// Added to a signal's number to give the exit status of a process that the signal killed, as in shells.
-#[doc(hidden)]
 pub const SIGNAL_EXIT_BASE: i32 = 128;
 
 /// The signals that end a run: Ctrl-C, a request to end, and the loss of the terminal.
@@ -95,7 +94,6 @@ pub fn has_arrived() -> bool {
 }
 
 /// Declares that the caller handles the signals from now on, so that they no longer end the process between runs.
-#[doc(hidden)]
 pub fn take_over() {
     HAS_OWN_HANDLER.store(true, Ordering::SeqCst);
     if IS_CATCHING.load(Ordering::SeqCst)
@@ -106,7 +104,6 @@ pub fn take_over() {
 }
 
 /// Runs `work`, which starts tools such as compilers, and fails with [`RunError::Interrupted`] after a signal.
-#[doc(hidden)]
 pub fn interruptible<T>(work: impl FnOnce() -> anyhow::Result<T>) -> anyhow::Result<T> {
     let caught = CaughtSignals::catch()?;
     let result = work();
@@ -118,7 +115,6 @@ pub fn interruptible<T>(work: impl FnOnce() -> anyhow::Result<T>) -> anyhow::Res
 
 /// Makes a signal that nothing catches or handles call `clean_up`, and then exit with status 128 plus its number.
 /// What `clean_up` returns is held until the exit. Only the first call has an effect.
-#[doc(hidden)]
 pub fn clean_up_before_exit<T: 'static>(clean_up: fn() -> T) -> io::Result<()> {
     if CLEANS_UP.swap(true, Ordering::SeqCst) {
         return Ok(());
@@ -160,7 +156,6 @@ fn is_seen_by_holder(flags: &Flags) -> bool {
 }
 
 /// Returns whether SIGHUP is ignored, as under `nohup`. If this is asked before the first run, it stays ignored.
-#[doc(hidden)]
 pub fn is_hup_ignored() -> bool {
     // A shell inherits the disposition.
     *IS_HUP_IGNORED.get_or_init(|| {

@@ -17,7 +17,6 @@ pub fn read(path: &Path) -> io::Result<String> {
 /// Returns the first lines of a file that is too large to read without knowing its kind. They are empty if it is binary.
 ///
 /// Returns `None` for a smaller file, for a pipe, and on an error, which reading the whole file then reports.
-#[doc(hidden)]
 pub fn beginning_if_large(path: &Path) -> Option<String> {
     const LARGE_BYTES: u64 = 16 << 20;
     const BEGINNING_BYTES: u64 = 64 << 10;
@@ -40,7 +39,6 @@ pub fn beginning_if_large(path: &Path) -> Option<String> {
 }
 
 /// Returns the first line of `text` that is neither blank nor a comment after `#`.
-#[doc(hidden)]
 pub fn first_entry(text: &str) -> Option<&str> {
     let mut lines = text.lines().map(str::trim);
     lines.find(|line| !line.is_empty() && !line.starts_with('#'))

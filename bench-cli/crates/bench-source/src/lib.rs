@@ -52,25 +52,19 @@ use bench_runner::signals;
 
 pub use self::cache::clean_up;
 pub use self::commit::Commit;
-#[doc(hidden)]
 pub use self::commit::TrackedFiles;
 use self::constant::Constant;
 pub use self::experiment::{Conditions, Effort, Found, Timer};
-#[doc(hidden)]
 pub use self::experiment::{CorrectTrial, RepeatedCrash, StoppedTrial, TimerVariable};
-#[doc(hidden)]
 pub use self::git_log::GitLog;
 use self::other_files::Survey;
 use self::project::Choice;
 use self::project::Project;
 pub use self::provenance::Provenance;
 pub use self::purpose::Purpose;
-#[doc(hidden)]
 pub use self::repository::Repository;
-#[doc(hidden)]
 pub use self::suggestion::NeedsBuild;
 use self::tokens::Language;
-#[doc(hidden)]
 pub use self::tree::has_ignore_file_of_sweep;
 use self::vary::Varied;
 pub use self::vary::{Anchor, Vary};
@@ -283,14 +277,12 @@ impl Source {
     }
 
     /// Returns whether the source has a constant for `parameter`: one of its `stored` anchors, or a namesake.
-    #[doc(hidden)]
     pub fn has_constant(&self, parameter: &str, stored: &[Anchor]) -> bool {
         let mut anchors = stored.iter().filter(|anchor| anchor.parameter == parameter);
         anchors.any(|anchor| self.has_anchor(anchor)) || self.namesakes(parameter).len() == 1
     }
 
     /// Returns whether the constant that a sweep has stored can still be found.
-    #[doc(hidden)]
     pub fn has_anchor(&self, anchor: &Anchor) -> bool {
         self.relocate(anchor).is_ok()
     }

@@ -89,7 +89,6 @@ impl Provenance {
     }
 
     /// Returns whether there are no [differences](Provenance::differences). It stops at the first edited file.
-    #[doc(hidden)]
     pub fn is_same_as(&self, now: &Provenance) -> bool {
         let is_edited = self.files.iter().any(|(name, before)| {
             now.files.get(name).is_some_and(|after| before != after)
@@ -174,7 +173,6 @@ impl Provenance {
 
     /// Reads the values that the `varied` constants have in `folder` now, with the types of the `stored` ones.
     /// Returns `None` if the value of any constant cannot be read.
-    #[doc(hidden)]
     pub fn values_in(
         &self,
         folder: &Path,

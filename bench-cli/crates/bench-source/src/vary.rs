@@ -169,7 +169,6 @@ fn shape(code: &str) -> String {
 
 impl Anchor {
     /// Returns whether `folder` has the file of the constant.
-    #[doc(hidden)]
     pub fn has_file_in(&self, folder: &std::path::Path) -> bool {
         folder.join(&self.file).is_file()
     }
@@ -361,7 +360,6 @@ impl Source {
     }
 
     /// Returns the name of the first constant that is named like `parameter`, and the `--vary` that selects it.
-    #[doc(hidden)]
     pub fn namesake(&self, parameter: &str) -> Option<(String, Vary)> {
         let namesakes = self.namesakes(parameter);
         let name = namesakes.first()?.name.clone()?;

@@ -18,7 +18,6 @@ pub fn with_max(batch_timeout_ms: u64, repetition: u32, max_ms: u64) -> RunRecor
 
 /// Returns an [`example`] of this many `seconds`, with the p95 `p95_ms`. Its median is a fifth lower, and its max
 /// a tenth higher.
-#[doc(hidden)]
 pub fn with_latencies(batch_timeout_ms: u64, p95_ms: u64, seconds: u64) -> RunRecord {
     example(batch_timeout_ms, 1).with(|record| {
         let p95 = Duration::from_millis(p95_ms);
@@ -77,7 +76,6 @@ pub fn with_loss(batch_timeout_ms: u64) -> RunRecord {
 }
 
 /// Returns a run whose messages have this size, and all pass one node.
-#[doc(hidden)]
 pub fn with_bytes(batch_timeout_ms: u64, repetition: u32, bytes_per_op: f64) -> RunRecord {
     example(batch_timeout_ms, repetition).with(|record| {
         let load = crate::record::Distribution::load_mut(&mut record.measured.distribution);

@@ -18,7 +18,6 @@ pub mod campaign;
 pub mod engine;
 #[cfg(any(test, feature = "test-support"))]
 pub mod examples;
-#[doc(hidden)]
 pub mod gate;
 pub mod model;
 pub mod preflight;

@@ -32,7 +32,6 @@ struct State {
 
 impl Coverage {
     /// Returns a coverage that extends to some dependencies; see [`Machine::include`](crate::Machine::include).
-    #[doc(hidden)]
     pub fn including(included: Vec<String>) -> Coverage {
         Coverage(Arc::new(Mutex::new(State {
             included,
@@ -40,25 +39,21 @@ impl Coverage {
         })))
     }
 
-    #[doc(hidden)]
     pub fn included(&self) -> Vec<String> {
         self.state().included.clone()
     }
 
     /// Returns the name of a dependency that has no sites, and more code than all functions with sites.
-    #[doc(hidden)]
     pub fn main_library(&self) -> Option<String> {
         self.state().main_library.clone()
     }
 
     /// Returns the symbol into which the function of a site was inlined. Plans of earlier releases name that instead.
-    #[doc(hidden)]
     pub fn host(&self, location: &Location) -> Option<String> {
         self.state().hosts.get(location).cloned()
     }
 
     /// Returns whether a line reads or writes a Go map.
-    #[doc(hidden)]
     pub fn uses_map(&self, location: &Location) -> bool {
         self.state().map_users.contains(location)
     }

@@ -72,17 +72,12 @@ mod stall;
 mod trace_folder;
 
 pub use coverage::Coverage;
-#[doc(hidden)]
 pub use disk::{LostChange, Unreachable};
-#[doc(hidden)]
 pub use inheritance::inherit_only_stdio;
 pub use machine::{Machine, Schedule};
-#[doc(hidden)]
 pub use paths::PathUse;
 pub use platform::{Program, check, has_fixed_addresses};
-#[doc(hidden)]
 pub use shortcut::Shortcut;
-#[doc(hidden)]
 pub use stall::Stack;
 pub use stall::{Location, ParseLocationError, Site, Stall, StallEvent};
 
@@ -95,7 +90,6 @@ pub const LONGEST_COMPUTATION: Duration = Duration::from_millis(1_500);
 ///
 /// # Errors
 /// Says which value is invalid, and what to use instead. No [`Program`] starts in that case.
-#[doc(hidden)]
 pub fn ensure_valid_environment() -> Result<(), String> {
     let shortcuts = shortcut::DISABLED.clone();
     let trace_root = trace_folder::ROOT.clone();

@@ -124,7 +124,6 @@ impl Machine {
     }
 
     /// Switches shortcuts off, in addition to those in `SIMTIME_DISABLE`. Call this before any program starts.
-    #[doc(hidden)]
     pub fn disable(&self, shortcuts: impl IntoIterator<Item = Shortcut>) {
         for shortcut in shortcuts {
             self.0.disabled.fetch_or(shortcut.bit(), Ordering::Relaxed);
@@ -132,14 +131,12 @@ impl Machine {
     }
 
     /// Returns whether a shortcut is switched on.
-    #[doc(hidden)]
     pub fn allows(&self, shortcut: Shortcut) -> bool {
         let by_variable = shortcut::DISABLED.as_ref().copied().unwrap_or_default();
         (self.0.disabled.load(Ordering::Relaxed) | by_variable) & shortcut.bit() == 0
     }
 
     /// Returns whether a program has run with a shortcut that changes what its runtime does.
-    #[doc(hidden)]
     pub fn has_changed_runtime(&self) -> bool {
         let shortcuts = [Shortcut::GoStdin, Shortcut::GoSysmon, Shortcut::GoStack];
         self.0.has_go_program.load(Ordering::Relaxed)
@@ -148,13 +145,11 @@ impl Machine {
 
     /// Returns whether a program has used its standard input in a way that [`Shortcut::GoStdin`] changes. The
     /// simulation goes on, but is only exact if it is repeated without that shortcut.
-    #[doc(hidden)]
     pub fn is_go_stdin_noticed(&self) -> bool {
         self.0.is_go_stdin_noticed.load(Ordering::Relaxed)
     }
 
     /// Returns the absolute paths that programs have written or found, in sorted order.
-    #[doc(hidden)]
     pub fn used_paths(&self) -> Vec<(PathBuf, PathUse)> {
         self.tables()
             .paths
@@ -165,7 +160,6 @@ impl Machine {
     }
 
     /// Adds a comment line to a program's trace, if `SIMTIME_TRACE` is set.
-    #[doc(hidden)]
     pub fn annotate_trace(&self, program: usize, comment: impl std::fmt::Display) {
         // A trace that cannot be written is reported when the program starts.
         if let Ok(Some(mut file)) = self.open_trace(program) {
@@ -174,7 +168,6 @@ impl Machine {
     }
 
     /// Keeps track of what programs have not synced below `directory`. Call this before any program starts.
-    #[doc(hidden)]
     pub fn track_disk(&self, directory: &Path) -> io::Result<()> {
         let root = directory.canonicalize()?;
         self.0.disk.get_or_init(|| Mutex::new(Disk::new(root)));
@@ -182,7 +175,6 @@ impl Machine {
     }
 
     /// Sets whether a program that has used up its outputs runs on, until it has made a write that can tear.
-    #[doc(hidden)]
     pub fn await_tear(&self, program: usize, is_awaited: bool) {
         self.disk()
             .into_iter()
@@ -190,7 +182,6 @@ impl Machine {
     }
 
     /// Takes from the tracked files of a killed program some of what it had not synced, as `seed` decides.
-    #[doc(hidden)]
     pub fn lose_power(&self, program: usize, seed: u64) -> io::Result<Vec<LostChange>> {
         self.disk()
             .map_or_else(|| Ok(Vec::new()), |mut disk| disk.lose_power(program, seed))
@@ -198,7 +189,6 @@ impl Machine {
 
     /// Returns the unsynced files that a power loss left as they were, and that a program read afterwards. Paths below
     /// the tracked directory are relative to it.
-    #[doc(hidden)]
     pub fn unreached_state(&self) -> Vec<(Unreachable, PathBuf)> {
         self.disk()
             .map(|disk| disk.unreached_state())
@@ -206,20 +196,17 @@ impl Machine {
     }
 
     /// Adds sites in the dependencies whose source paths contain one of `names`. Call this before any program starts.
-    #[doc(hidden)]
     pub fn include(&self, names: Vec<String>) {
         self.0.dependencies.get_or_init(|| names);
     }
 
     /// Sets the Unix time at simulated time 0, instead of 1 January 2026. Call this before any program starts.
-    #[doc(hidden)]
     pub fn set_start_date(&self, unix_seconds: u64) {
         self.0.start_date.get_or_init(|| unix_seconds);
     }
 
     /// Says that `executable` starts `child`, and passes its standard input on without ever blocking in a read. The
     /// shortcuts for the child's runtime then apply as if it were started directly.
-    #[doc(hidden)]
     pub fn add_relay(&self, executable: &Path, child: &Path) {
         self.0.relay.get_or_init(|| Relay {
             executable: executable.to_owned(),

@@ -7,7 +7,6 @@ pub(crate) const VARIABLE: &str = "SIMTIME_DISABLE";
 
 /// An optimisation that a program should not be able to notice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Shortcut {
     /// A Go program reads, writes and waits through shared memory. This needs [`Shortcut::GoStdin`].
     Buffer,

@@ -23,7 +23,6 @@ const MAP_SUFFIX: &str = "+map";
 
 impl Location {
     /// Returns the path, as it is written, and the line.
-    #[doc(hidden)]
     pub fn line(&self) -> Option<(&str, u32)> {
         match &self.0 {
             Place::Line { path, line } | Place::MapWrite { path, line } => Some((path, *line)),
@@ -32,7 +31,6 @@ impl Location {
     }
 
     /// Returns whether the location is inside a write to a Go map.
-    #[doc(hidden)]
     pub fn is_map_write(&self) -> bool {
         matches!(self.0, Place::MapWrite { .. })
     }

@@ -40,7 +40,6 @@ impl Program {
         match *self {}
     }
 
-    #[doc(hidden)]
     pub fn stacks(&self) -> Vec<Stack> {
         match *self {}
     }

@@ -15,7 +15,6 @@ use bench_sweep::campaign::bundled_soak::{Case, CaseFailure, Passed};
 use bench_sweep::spec::parameter::strategy;
 use bench_sweep::stats::median::Spread;
 use bench_test::flags::search_args::SearchArgs;
-#[doc(hidden)]
 use clap::{ArgAction, Args};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use node::StrategyKind;

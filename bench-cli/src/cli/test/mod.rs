@@ -15,7 +15,6 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Once;
 
-#[doc(hidden)]
 use super::container;
 use bench_harness::settings::NodeCommand;
 use bench_runner::process::orphans;

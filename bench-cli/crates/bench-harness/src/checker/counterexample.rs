@@ -23,7 +23,6 @@ pub const CAUSES_FIRST: &str = include_str!("../../data/anomaly-order.txt");
 const CLAIMS: &str = include_str!("../../data/anomaly-claims.txt");
 
 /// What a counterexample proves.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Claim {
     /// A client saw a value that no delay or loss of messages explains.
@@ -126,7 +125,6 @@ impl Counterexample {
         }
     }
 
-    #[doc(hidden)]
     pub fn claim(&self) -> Claim {
         let mut lines = CLAIMS.lines().filter_map(|line| line.split_once(": "));
         let line = lines.find(|(_, kinds)| kinds.split(' ').any(|kind| kind == self.kind));
@@ -345,7 +343,6 @@ pub(crate) fn number_as_text_among(
 }
 
 /// Formats a time of the history as "1.234 s".
-#[doc(hidden)]
 pub fn seconds(nanoseconds: u64) -> String {
     format!("{:.3} s", nanoseconds as f64 / 1e9)
 }

@@ -21,7 +21,6 @@ impl Value {
     }
 
     /// Like [`Value::pretty`], but keeps each list, vector and set on one line.
-    #[doc(hidden)]
     pub fn compact(&self) -> String {
         self.wrapped(Wrapped::Maps)
     }

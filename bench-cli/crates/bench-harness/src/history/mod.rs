@@ -13,7 +13,6 @@ use std::fmt;
 use rustc_hash::FxHashMap;
 use serde_json::Value as Json;
 
-#[doc(hidden)]
 pub use self::malformed::MalformedReply;
 use crate::address::NodeId;
 use crate::edn::Value;
@@ -191,7 +190,6 @@ impl OperationError {
     }
 
     /// Returns whether the node replied with the error that Maelstrom calls `name`.
-    #[doc(hidden)]
     pub fn is_error(&self, name: &'static str) -> bool {
         self.cause().items().and_then(<[Value]>::first) == Some(&Value::keyword(name))
     }
@@ -205,7 +203,6 @@ impl OperationError {
     }
 
     /// Like [`OperationError::malformed_reply`], but also for a history that Maelstrom wrote.
-    #[doc(hidden)]
     pub fn malformation(&self) -> Option<(String, String)> {
         let ours = self
             .malformed_reply()

@@ -12,7 +12,6 @@ pub mod latency;
 mod lookahead;
 pub(crate) mod planned;
 pub(crate) mod stable_streams;
-#[doc(hidden)]
 pub mod traffic;
 
 #[cfg(test)]

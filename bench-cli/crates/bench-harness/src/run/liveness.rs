@@ -23,7 +23,6 @@ const FIRST_INTERVAL: Duration = Duration::from_secs(2);
 const MAX_SUSPECTS: usize = 256;
 
 /// A request that timed out, and has not been answered since.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct Unanswered {
     pub node: NodeId,
@@ -114,7 +113,6 @@ impl<P: Payload> Run<P> {
     /// Starts the liveness check of a run that is done. The driver continues as before, and ends the check when
     /// [`Run::unanswered`] is empty or its patience is over. The history and the message counts change from here
     /// on, so copy them first.
-    #[doc(hidden)]
     pub fn begin_liveness_check(&mut self, now: Time) {
         let had_faults = self.settings.message_faults.any()
             || !self.fired_faults().is_empty()
@@ -156,7 +154,6 @@ impl<P: Payload> Run<P> {
     }
 
     /// Iterates over the requests that timed out and have not been answered since, in the order of the history.
-    #[doc(hidden)]
     pub fn unanswered(&self) -> impl Iterator<Item = &Unanswered> {
         self.liveness
             .suspects
@@ -165,7 +162,6 @@ impl<P: Payload> Run<P> {
     }
 
     /// Returns for how long the liveness check has seen no answer.
-    #[doc(hidden)]
     pub fn silence(&self, now: Time) -> Duration {
         self.liveness.check.map_or(Duration::ZERO, |check| {
             now.saturating_since(check.last_answer)

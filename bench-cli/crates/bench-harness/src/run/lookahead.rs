@@ -26,7 +26,6 @@ impl<P: Payload> Run<P> {
 
     /// Like [`Run::look_ahead`], for a node that has been sent `init`. Clients send nothing more until all nodes have
     /// answered `init`, which cannot happen before `last_answer`.
-    #[doc(hidden)]
     pub fn look_ahead_during_init(&mut self, now: Time, node: NodeId, last_answer: Time) -> Time {
         self.network.look_ahead(now, node, last_answer.max(now))
     }

@@ -23,7 +23,6 @@ use self::faults::FaultState;
 pub use self::faults::ProcessAction;
 use self::follow::Progress;
 use self::liveness::Liveness;
-#[doc(hidden)]
 pub use self::liveness::Unanswered;
 use self::operations::Thread;
 use crate::address::{Address, ClientId, NodeId};
@@ -232,7 +231,6 @@ impl<P: Payload> Run<P> {
         self.network.counts().with_services(self.services.counts())
     }
 
-    #[doc(hidden)]
     pub fn traffic(&self) -> Traffic {
         self.traffic.total()
     }
@@ -247,7 +245,6 @@ impl<P: Payload> Run<P> {
     }
 
     /// Returns what [`Run::take_lost`] would, and leaves the messages in flight.
-    #[doc(hidden)]
     pub fn lost(&self, now: Time) -> Vec<Lost<P>> {
         self.network
             .clone()

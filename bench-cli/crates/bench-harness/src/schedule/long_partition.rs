@@ -21,7 +21,6 @@ const MAX_CUT_NODES: usize = 3;
 
 impl Plan {
     /// Returns operations of `broadcast` at the rate of `settings`, and cuts that all heal at its time limit.
-    #[doc(hidden)]
     pub fn long_partition(settings: &Settings, seed: u64) -> Plan {
         Plan {
             operations: operations(settings, seed),
@@ -31,7 +30,6 @@ impl Plan {
     }
 
     /// Returns whether real time can follow the plan too, since it only cuts nodes off at given times.
-    #[doc(hidden)]
     pub fn only_isolates(&self) -> bool {
         let is_timed_cut = |fault: &PlannedFault| {
             matches!(

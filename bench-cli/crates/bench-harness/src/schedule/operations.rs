@@ -64,7 +64,6 @@ impl Plan {
 
     /// Like [`Plan::generate_operations`], but a set's elements begin at 1, as the values of `kafka` and of transactions
     /// do. A zero that a node's language has filled in is then a value that nobody sent.
-    #[doc(hidden)]
     pub fn generate_nonzero_operations(settings: &Settings, seed: u64) -> Vec<PlannedOperation> {
         let mut operations = Plan::generate_operations(settings, seed);
         for operation in &mut operations {

@@ -11,7 +11,6 @@ const NO_FAULTS: &str = "none";
 
 /// A fault that `--nemesis` can name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum FaultKind {
     Partition,
     /// A kill that leaves the node's files as they are.
@@ -81,7 +80,6 @@ impl Faults {
     }
 
     /// Parses names of `allowed` kinds, separated by commas as in a flag, or by `+` as in a CSV cell.
-    #[doc(hidden)]
     pub fn parse_among(text: &str, allowed: &[FaultKind]) -> Result<Faults, InvalidSetting> {
         let mut names = text.split([',', '+']).map(str::trim);
         let is_none = |name: &str| name.eq_ignore_ascii_case(NO_FAULTS);
@@ -117,36 +115,30 @@ impl Faults {
         self.0 & kind.bits() != 0
     }
 
-    #[doc(hidden)]
     pub const fn has(self, kind: FaultKind) -> bool {
         self.0 & kind.bit() != 0
     }
 
-    #[doc(hidden)]
     pub const fn has_power_loss(self) -> bool {
         self.has(FaultKind::Power)
     }
 
-    #[doc(hidden)]
     #[must_use]
     pub const fn with(self, kind: FaultKind) -> Faults {
         Faults(self.0 | kind.bit())
     }
 
-    #[doc(hidden)]
     #[must_use]
     pub const fn except(self, kind: FaultKind) -> Faults {
         Faults(self.0 & !kind.bit())
     }
 
-    #[doc(hidden)]
     #[must_use]
     pub const fn union(self, other: Faults) -> Faults {
         Faults(self.0 | other.0)
     }
 
     /// Returns the kinds in this set that are performed as one of `faults`.
-    #[doc(hidden)]
     #[must_use]
     pub fn only(self, faults: impl IntoIterator<Item = Fault>) -> Faults {
         Faults(self.0 & faults.into_iter().fold(0, |set, fault| set | fault.bits()))

@@ -16,7 +16,6 @@ use std::time::Duration;
 use crate::named;
 pub use crate::named::InvalidSetting;
 pub use crate::settings::consistency_models::ConsistencyModels;
-#[doc(hidden)]
 pub use crate::settings::faults::FaultKind;
 pub use crate::settings::faults::{Fault, Faults};
 pub use crate::settings::workload_kind::WorkloadKind;

@@ -12,7 +12,6 @@ mod prelude;
 mod set;
 #[cfg(test)]
 mod tests;
-#[doc(hidden)]
 pub mod topology;
 mod turn;
 mod txn;
@@ -206,7 +205,6 @@ impl WorkloadKind {
     }
 
     /// Finds the first reply that no correct node gives, but that Maelstrom's checker does not look for.
-    #[doc(hidden)]
     pub fn overlooked(self, history: &History) -> Option<Counterexample> {
         match self {
             WorkloadKind::Broadcast | WorkloadKind::GSet => set::unsent_value(history),

@@ -33,7 +33,6 @@ pub fn write(svg: &str, path: &Path) -> anyhow::Result<()> {
 }
 
 /// Returns whether `path` has what [`write()`] would write to it.
-#[doc(hidden)]
 pub fn is_written(svg: &str, path: &Path) -> bool {
     path.is_file()
         && Format::from_path(path)

@@ -48,7 +48,6 @@ mod file;
 mod fitted;
 mod frontier;
 mod heat_map;
-#[doc(hidden)]
 pub mod height;
 mod key;
 mod labels;
@@ -73,21 +72,16 @@ mod side_by_side;
 pub mod store;
 pub mod style;
 pub(crate) mod trade_off;
-#[doc(hidden)]
 pub mod versions;
 
-#[doc(hidden)]
 pub use self::figures::Figures;
 pub use self::file::{check_output, write};
-#[doc(hidden)]
 pub use self::file::{font_warning, is_written};
 pub use self::heat_map::has_heat_map;
-#[doc(hidden)]
 pub use self::metrics::Metrics;
 use self::page::Page;
 use self::palette::{NO_PALETTE, Palette};
 pub use self::recommended::Recommended;
-#[doc(hidden)]
 pub use self::selection::{Choices, Selection};
 use crate::Picture;
 use crate::sentences::fitted_lines::has_skipped_lines;
@@ -135,7 +129,6 @@ pub type PlotKind = (
 );
 
 /// The file name of the plot with the fitted lines. A plot of only one series has `-SERIES` appended.
-#[doc(hidden)]
 pub const LATENCY_FIT: &str = "latency-fit";
 
 /// The file name of the plot with latency and messages side by side.
@@ -205,7 +198,6 @@ pub const PLOTS: &[PlotKind] = &[
 ];
 
 /// Chooses the plot that says most about a sweep. The names of `pictures` may be prefixed with that of the CSV.
-#[doc(hidden)]
 pub fn main_picture<'p>(
     pictures: &'p [Picture],
     conclusions: &Conclusions<'_>,

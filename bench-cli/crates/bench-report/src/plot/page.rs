@@ -99,18 +99,15 @@ impl Page {
     }
 
     /// Chooses whether the parameter, usually the batch timeout, always gets a logarithmic axis.
-    #[doc(hidden)]
     pub const fn with_log_x(self, has_log_x: bool) -> Page {
         Page { has_log_x, ..self }
     }
 
     /// Chooses whether latencies and messages always get logarithmic axes.
-    #[doc(hidden)]
     pub const fn with_log_y(self, has_log_y: bool) -> Page {
         Page { has_log_y, ..self }
     }
 
-    #[doc(hidden)]
     pub const fn with_metrics(self, metrics: Metrics) -> Page {
         Page { metrics, ..self }
     }
@@ -129,7 +126,6 @@ impl Page {
     ///
     /// # Errors
     /// If only one of the height and the width is a length on paper.
-    #[doc(hidden)]
     pub fn with_height(self, height: Option<Height>) -> Result<Page, &'static str> {
         match (height, self.paper) {
             (Some(Height::Pixels(_)), Some(_)) => {
@@ -209,7 +205,6 @@ impl Page {
     }
 
     /// Chooses whether the plots with fitted lines also show the 95th and 99th percentiles.
-    #[doc(hidden)]
     pub const fn with_all_quantiles(self, has_all_quantiles: bool) -> Page {
         Page {
             has_all_quantiles,
@@ -218,19 +213,16 @@ impl Page {
     }
 
     /// Chooses whether limits and stars are drawn.
-    #[doc(hidden)]
     pub const fn with_limits(self, has_limits: bool) -> Page {
         Page { has_limits, ..self }
     }
 
     /// Replaces the title of every plot, unless `title` is `None`.
-    #[doc(hidden)]
     pub const fn with_title(self, title: Option<&'static str>) -> Page {
         Page { title, ..self }
     }
 
     /// Makes the SVG and the PNG of a figure for a screen exactly this wide.
-    #[doc(hidden)]
     pub const fn with_pixel_width(self, pixels: i32) -> Page {
         Page {
             pixel_width: Some(pixels),
@@ -322,7 +314,6 @@ impl Page {
 }
 
 /// The value of `plot --width`.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Width {
     Pixels(i32),
@@ -351,7 +342,6 @@ impl FromStr for Width {
 }
 
 /// The value of `plot --height`.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Height {
     Pixels(i32),

@@ -42,7 +42,6 @@ impl Rename {
     }
 
     /// Returns whether this renames the sweep with the label `sweep`, or one of its series.
-    #[doc(hidden)]
     pub fn mentions(&self, sweep: &str) -> bool {
         self.new_name(sweep).is_some() || self.old_name().ends_with(&format!(" ({sweep})"))
     }

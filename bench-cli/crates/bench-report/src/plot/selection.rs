@@ -151,7 +151,6 @@ impl<'a> Selection<'a> {
 
     /// Chooses the best configurations among the shown series of `sweep`, and returns the conclusions of those series.
     /// Returns `None`, and changes nothing, if all series are shown or they are a forecast.
-    #[doc(hidden)]
     pub fn judge_shown_series(&mut self, sweep: &Conclusions<'a>) -> Option<Conclusions<'a>> {
         if !self.is_partial() || !std::ptr::eq(sweep.with_lines(), sweep) {
             return None;

@@ -28,7 +28,6 @@ pub fn node_and_engine(records: &[RunRecord]) -> Option<String> {
 }
 
 /// Names an engine for people. `embedded` is only its name in flags and files.
-#[doc(hidden)]
 pub fn engine_name(engine: EngineKind) -> String {
     match engine {
         EngineKind::Embedded => "real time".to_owned(),

@@ -122,7 +122,6 @@ pub struct NextStep {
 
 impl NextStep {
     /// Returns whether the step would only refine a result that stands without it.
-    #[doc(hidden)]
     pub fn only_tunes(&self) -> bool {
         self.purpose == TO_TUNE
     }
@@ -201,7 +200,6 @@ pub fn most_useful(
 }
 
 /// Returns the command that adds the `longer` timeouts to a finished sweep, and stores their range.
-#[doc(hidden)]
 pub fn longer_timeouts(
     conclusions: &Conclusions<'_>,
     sweep: Described<'_>,
@@ -232,7 +230,6 @@ pub fn longer_timeouts(
 
 /// Returns the command that repeats measured configurations in longer `runs`, or `None` if the sweep cannot be
 /// repeated. It names a new folder, because verdicts and patches hold for only one length of run.
-#[doc(hidden)]
 pub fn longer_runs(
     conclusions: &Conclusions<'_>,
     sweep: Described<'_>,
@@ -284,7 +281,6 @@ pub fn longer_runs(
 }
 
 /// Returns the command that fits a sweep on `range`, and makes no run. It stores the range if it can.
-#[doc(hidden)]
 pub fn fitting_range(
     conclusions: &Conclusions<'_>,
     sweep: Described<'_>,
@@ -309,7 +305,6 @@ fn can_store_range(conclusions: &Conclusions<'_>) -> bool {
 }
 
 /// Returns the command that adds the grid to a sweep which has no line because of `--answer-only`.
-#[doc(hidden)]
 pub fn missing_grid(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> Option<String> {
     let folder = Path::new(sweep.folder?);
     // After an edit, the command would measure the new code, and move this sweep away.
@@ -319,7 +314,6 @@ pub fn missing_grid(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> Opti
 }
 
 /// Returns the command that stores the range of `conclusions`, if that is not the one that the sweep supplies.
-#[doc(hidden)]
 pub fn storing_range(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> Option<String> {
     let range = conclusions.fit_range();
     let is_stored = range == conclusions.runs().fit_range;
@@ -332,7 +326,6 @@ pub fn storing_range(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> Opt
 }
 
 /// Returns the command that drops the timeouts which have lost their values by outlasting the run, unless all have.
-#[doc(hidden)]
 pub fn dropping_overlong_timeouts(
     conclusions: &Conclusions<'_>,
     sweep: Described<'_>,

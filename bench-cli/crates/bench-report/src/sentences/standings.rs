@@ -40,7 +40,6 @@ pub struct Overview<'a> {
 impl Overview<'_> {
     /// Returns one sentence for each comparison, which says whether the other sweep is better or worse.
     /// `can_repeat` is whether a sweep could add runs, which it cannot to a typed table.
-    #[doc(hidden)]
     pub fn verdicts(&self, can_repeat: bool) -> Vec<String> {
         let verdict = |(comparison, standings): (&Comparison<'_>, &Vec<Standing>)| match standings
             .iter()

@@ -30,7 +30,6 @@ impl<'a> Confirmation<'a> {
     }
 
     /// Pairs a recommendation with those of the `fresh` runs that have the configuration of its `earlier` ones.
-    #[doc(hidden)]
     pub fn from_runs(
         recommended: &'a BestConfiguration,
         earlier: &'a [&'a RunRecord],
@@ -62,7 +61,6 @@ impl<'a> Confirmation<'a> {
     }
 
     /// Returns whether all runs meet every limit, but a busy machine has spoiled each of them.
-    #[doc(hidden)]
     pub fn awaits_idle_machine(&self) -> bool {
         !self.runs.is_empty()
             && self.runs_within_limits() == self.runs.len()

@@ -43,7 +43,6 @@ impl Causes {
 
 impl Findings {
     /// Returns whether a node did not even answer the requests that were repeated after the run.
-    #[doc(hidden)]
     pub fn prove_silence(&self) -> bool {
         self.iter().any(|finding| {
             matches!(finding.cause, Cause::Stuck | Cause::NeverAnswered) && finding.doubt.is_none()

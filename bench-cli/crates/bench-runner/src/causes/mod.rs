@@ -25,7 +25,6 @@ use crate::routes::{self, Routes};
 use crate::store::journal::Journal;
 
 /// The file in a run's directory that holds its [`Causes`], if it has any.
-#[doc(hidden)]
 pub const CAUSES_FILE: &str = "causes.json";
 
 /// A behaviour of the nodes that can lose values, or cost messages or latency.
@@ -157,7 +156,6 @@ impl Causes {
     }
 
     /// Returns the defect that deserves a warning even in a run that passes.
-    #[doc(hidden)]
     pub fn waste(&self) -> Option<&Explanation> {
         self.0
             .iter()

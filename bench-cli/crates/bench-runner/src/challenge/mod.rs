@@ -174,7 +174,6 @@ impl Challenge {
     }
 
     /// Like [`Challenge::from_name`], for a name that need not be that of a challenge.
-    #[doc(hidden)]
     pub fn find(name: &str) -> Option<&'static Challenge> {
         Challenge::ALL
             .iter()
@@ -205,7 +204,6 @@ impl Challenge {
     }
 
     /// Returns whether the challenge's text demands that a node survives partitions, although no stage has them.
-    #[doc(hidden)]
     pub fn demands_partitions(&self) -> bool {
         self.limits.is_some()
     }
@@ -350,7 +348,6 @@ pub fn nothing_to_test() -> UsageError {
 
 /// Returns the settings that a search of `workload` starts from: the faults and the consistency models of its
 /// challenges.
-#[doc(hidden)]
 pub fn workload_settings(workload: WorkloadKind) -> Settings {
     let similar = match workload {
         WorkloadKind::GSet => WorkloadKind::Broadcast,

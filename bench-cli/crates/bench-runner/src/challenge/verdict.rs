@@ -71,7 +71,6 @@ impl ChallengeVerdict {
     }
 
     /// Returns the finding of a run that misses a limit.
-    #[doc(hidden)]
     pub fn finding(&self) -> Option<Finding> {
         (!self.is_passed()).then(|| Finding::new(Cause::Limits, self.outcome.shown_metrics()))
     }
@@ -83,7 +82,6 @@ impl ChallengeOutcome {
     }
 
     /// Words the figures that the challenge asks about, if it has any.
-    #[doc(hidden)]
     pub fn figures(&self) -> Option<String> {
         match self {
             ChallengeOutcome::Efficiency { .. } => Some(self.shown_metrics()),
@@ -152,7 +150,6 @@ impl From<EfficiencyLimits> for RunLimits {
 
 impl RunLimits {
     /// Returns the limits that a run meets if it meets both `self` and `other`.
-    #[doc(hidden)]
     pub fn and(self, other: RunLimits) -> RunLimits {
         RunLimits {
             msgs_per_op: self
@@ -181,7 +178,6 @@ impl RunLimits {
     }
 
     /// Returns the finding of a run that misses a limit.
-    #[doc(hidden)]
     pub fn finding(self, measured: &Measurements) -> Option<Finding> {
         let missed = self
             .metrics(figures(measured))

@@ -11,14 +11,12 @@ use bench_harness::settings::{NodeCommand, Settings, node_names};
 pub use self::crash_point::CrashPoint;
 pub use self::validation::ensure_valid_settings;
 use crate::options::engine::ClockKind;
-#[doc(hidden)]
 pub use crate::options::size_limits::ensure_rate_within_limit;
 
 /// The environment variable that names a directory whose files survive when a node is killed.
 pub const DATA_VARIABLE: &str = "DATA_DIR";
 
 /// Returns the variable that asks for a new folder in [`DATA_VARIABLE`] in a run without kills.
-#[doc(hidden)]
 pub fn empty_data_folder() -> (String, String) {
     (DATA_VARIABLE.to_owned(), String::new())
 }
@@ -50,7 +48,6 @@ pub struct TestConfig {
 
 impl TestConfig {
     /// Returns the configuration of a run with the seed 0 that prints nothing and gets no plots.
-    #[doc(hidden)]
     pub fn silent(
         node: NodeCommand,
         settings: Settings,

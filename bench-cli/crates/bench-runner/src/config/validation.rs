@@ -15,7 +15,6 @@ pub fn ensure_valid_settings(settings: &Settings) -> Result<(), InvalidSetting> 
 }
 
 impl TestConfig {
-    #[doc(hidden)]
     pub fn ensure_valid(&self) -> Result<(), InvalidSetting> {
         ensure_valid_settings(&self.settings)?;
         if self.clock == ClockKind::Real && self.settings.nemesis.faults.has_power_loss() {

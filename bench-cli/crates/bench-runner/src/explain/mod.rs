@@ -12,7 +12,6 @@ pub mod failures;
 pub(crate) mod goroutines;
 mod messages;
 mod page;
-#[doc(hidden)]
 pub mod performer;
 mod picture;
 pub mod retries;

@@ -29,7 +29,6 @@ impl Journal {
     ///
     /// A repeated request does not count if its sender had just received the same content. In that case the
     /// sender was forwarding the request, not retransmitting it after a timeout.
-    #[doc(hidden)]
     pub fn premature_retries(
         &self,
         round_trip: Duration,

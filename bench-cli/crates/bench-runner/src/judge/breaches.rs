@@ -61,7 +61,6 @@ impl Findings {
     }
 
     /// Replaces the advice for a missing write if messages of a node were dropped or rejected, which may be its cause.
-    #[doc(hidden)]
     pub fn advised(&self, anomaly: Counterexample) -> Counterexample {
         if anomaly.claim() != Claim::Omission || !self.has(&Cause::StrayLine) {
             return anomaly;

@@ -47,7 +47,6 @@ impl Evidence {
     /// Puts the silences of nodes in doubt, if the slow network is known to keep them busy. By itself it explains none,
     /// since a deadlocked node can have messages in flight too.
     #[must_use]
-    #[doc(hidden)]
     pub fn with_retrying_nodes(mut self, holds: bool) -> Evidence {
         let is_silence =
             |finding: &&mut Finding| matches!(finding.cause, Cause::Stuck | Cause::NeverAnswered);

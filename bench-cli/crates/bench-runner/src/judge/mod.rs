@@ -28,14 +28,12 @@ use serde::{Deserialize, Serialize};
 
 pub use self::doubts::{Circumstance, Weight};
 pub use self::evidence::Evidence;
-#[doc(hidden)]
 pub use self::evidence::is_answer;
 pub use self::finding::{Cause, Class, Finding};
 pub use self::judgement::{Answer, Checked, Judgement, judge};
 pub use self::policy::Policy;
 pub use self::shortfall::few_operations;
 pub(crate) use self::shortfall::few_operations_in;
-#[doc(hidden)]
 pub use self::unanswered::has_healthy_network;
 use crate::error::{RunError, with_path};
 
@@ -103,7 +101,6 @@ impl Findings {
             .for_each(|finding| finding.evidence = finding.evidence.replace(from, to));
     }
 
-    #[doc(hidden)]
     pub fn write(&self, directory: &Path) -> io::Result<()> {
         let path = directory.join(FINDINGS_FILE);
         std::fs::write(&path, serde_json::to_string_pretty(self)? + "\n")

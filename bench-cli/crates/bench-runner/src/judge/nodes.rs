@@ -140,7 +140,6 @@ impl Findings {
     }
 
     /// Adds what the logs, the history and the `journal` show of a run whose nodes are gone, such as a run of Maelstrom.
-    #[doc(hidden)]
     pub fn add_stored(&mut self, directory: &Path, history: &History, journal: Option<&Journal>) {
         let nodes: Vec<_> = node_logs::read(directory)
             .map(|(name, log)| (name, OutputTail::from_stderr(&log)))

@@ -52,7 +52,6 @@ impl Policy {
 
     /// Also demands what makes a run of `broadcast` correct on a healthy network: every node serves its clients, and its
     /// final read has all acknowledged values and no others.
-    #[doc(hidden)]
     #[must_use]
     pub const fn with_correct_broadcast(self) -> Policy {
         Policy {

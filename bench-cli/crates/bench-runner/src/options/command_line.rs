@@ -32,7 +32,6 @@ pub fn without_options(mut words: Vec<String>, flags: &[&str]) -> Vec<String> {
 }
 
 /// Lists the values of a repeatable `flag`.
-#[doc(hidden)]
 pub fn values_of(words: &[String], flag: &str) -> Vec<String> {
     let mut values = Vec::new();
     for index in (1..end_of_flags(words)).filter(|&index| !is_node_argument(words, index)) {

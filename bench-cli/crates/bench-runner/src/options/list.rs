@@ -282,7 +282,6 @@ pub(crate) fn ensure_no_dash_range(text: &str, hint: &str) -> anyhow::Result<()>
 }
 
 /// Returns the pairs of entries in a list that are spelt differently but count as one value, such as 1.1 and 1.10.
-#[doc(hidden)]
 pub fn respellings(text: &str) -> Vec<(String, String)> {
     let mut first = std::collections::HashMap::new();
     let respelt = |Choice { value, text }: Choice| {

@@ -6,9 +6,7 @@
 //! - [`engine`] and [`node`] select how a run is executed and which program it tests.
 //! - [`usage`] and [`shell`] report usage errors and print commands that can be pasted.
 
-#[doc(hidden)]
 pub mod batcher;
-#[doc(hidden)]
 pub mod command_line;
 pub mod durations;
 pub mod engine;
@@ -18,7 +16,6 @@ pub mod node;
 pub mod setting_table;
 pub mod shell;
 pub(crate) mod size_limits;
-#[doc(hidden)]
 pub mod start_date;
 pub mod template;
 pub mod usage;

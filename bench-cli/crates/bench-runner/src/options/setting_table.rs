@@ -290,7 +290,6 @@ impl SettingDef {
     ///
     /// # Errors
     /// As [`SettingDef::parse_list`], or if a value is too large for a new run.
-    #[doc(hidden)]
     pub fn ensure_can_run(&self, text: &str) -> Result<(), InvalidSetting> {
         let mut probe = Settings::default();
         for value in self.parse_list(text)? {

@@ -14,7 +14,6 @@ pub fn quote(word: &str) -> Cow<'_, str> {
 }
 
 /// Turns a path into an unquoted argument. A leading dash gets `./` before it, so that the path is not taken for a flag.
-#[doc(hidden)]
 pub fn path_argument(path: impl AsRef<Path>) -> String {
     let text = path.as_ref().to_string_lossy();
     if text.starts_with('-') {

@@ -20,7 +20,6 @@ pub(crate) fn ensure_within_limits(settings: &Settings) -> Result<(), InvalidSet
 }
 
 /// Fails if the rate is too high for a new run. Stored runs may have a higher one, so their readers do not ask.
-#[doc(hidden)]
 pub fn ensure_rate_within_limit(settings: &Settings) -> Result<(), InvalidSetting> {
     ensure("rate", settings.rate, 1e6, "operations per second")
 }

@@ -100,7 +100,6 @@ impl EnvTemplate {
     }
 
     /// Returns whether the variable is one of `--node-env`, and not one that `--source` or `--batcher` has added.
-    #[doc(hidden)]
     pub fn is_from_user(&self) -> bool {
         ![SOURCE_VARIABLE, BATCHER_VARIABLE].contains(&self.name())
     }
@@ -169,7 +168,6 @@ fn replace(
     Ok(text + rest)
 }
 
-#[doc(hidden)]
 pub fn fill(word: &str, bindings: &Bindings<'_>) -> anyhow::Result<String> {
     replace(word, |name| {
         filled(name, bindings).with_context(|| unknown(name, bindings))
@@ -177,7 +175,6 @@ pub fn fill(word: &str, bindings: &Bindings<'_>) -> anyhow::Result<String> {
 }
 
 /// Returns whether `word` has a placeholder for `parameter`, with or without a unit suffix.
-#[doc(hidden)]
 pub fn uses(word: &str, parameter: &str) -> bool {
     let mut is_used = false;
     let found = replace(word, |name| {
@@ -238,7 +235,6 @@ impl fmt::Display for ArgsTemplate {
 }
 
 /// Implements `Serialize` and `Deserialize` through `Display` and `FromStr`.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! as_text {
     ($type:ty) => {

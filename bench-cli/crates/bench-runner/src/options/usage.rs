@@ -44,12 +44,10 @@ pub const BATCH_TIMEOUT_VARIABLE: &str = "BATCH_TIMEOUT_MS";
 
 /// The environment variable of a node that `--source` has built, with the flags that build it again. So each row of a
 /// sweep says how its node was made, and printed commands name the source instead of a file in the cache.
-#[doc(hidden)]
 pub const SOURCE_VARIABLE: &str = "BENCH_CLI_SOURCE";
 
 /// Returns the flags that name a node, and removes the variables that stand for them. `--batcher` comes last,
 /// since it alone has no value.
-#[doc(hidden)]
 pub fn node_flags(bin: &std::path::Path, env: &mut Vec<(String, String)>) -> Vec<String> {
     let source = env
         .iter()

@@ -66,7 +66,6 @@ pub fn to_stdout(text: fmt::Arguments<'_>) {
 }
 
 /// Prints text that has colours. The caller must have passed everything else in it through [`plain`].
-#[doc(hidden)]
 pub fn styled_to_stdout(text: &str) {
     if let Err(error) = io::stdout().lock().write_all(text.as_bytes()) {
         stdout_error().get_or_insert(error);
@@ -83,7 +82,6 @@ fn stdout_error() -> MutexGuard<'static, Option<io::Error>> {
 ///
 /// # Errors
 /// If any output of `out!` or `outln!` was lost, unless its reader had closed the pipe.
-#[doc(hidden)]
 pub fn finish_stdout() -> io::Result<()> {
     let flushed = io::stdout().flush();
     unless_broken_pipe(stdout_error().take().map_or(flushed, Err))
@@ -115,7 +113,6 @@ pub fn to_stderr(text: fmt::Arguments<'_>) {
 }
 
 /// Like [`styled_to_stdout`], for stderr.
-#[doc(hidden)]
 pub fn styled_to_stderr(text: &str) {
     bars().suspend(|| {
         let _ = io::stderr().lock().write_all(text.as_bytes());

@@ -45,12 +45,9 @@ pub struct RunPage<'a> {
 
 /// What the runner knows of a run beyond its history and its messages.
 #[derive(Clone, Copy, Default)]
-#[doc(hidden)]
 pub struct Highlights<'a> {
-    #[doc(hidden)]
     pub stalls: &'a [(NodeId, StallEvent)],
     /// The value with the slowest route, on which the page of a run without anomalies opens.
-    #[doc(hidden)]
     pub slowest: Option<i64>,
 }
 
@@ -89,7 +86,6 @@ impl RunPage<'_> {
     }
 
     /// Renders the page for a file outside the run's folder. Without anomalies, it opens on the `slowest` value.
-    #[doc(hidden)]
     pub fn standalone_html(&self, slowest: Option<i64>) -> String {
         self.render(
             &self.scene(Highlights {

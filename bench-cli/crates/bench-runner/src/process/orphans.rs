@@ -70,13 +70,11 @@ pub fn end_all_of(supervisor: &str) {
 
 /// Returns the mark of the compilers and other tools that this process starts. They belong to no run, so that a
 /// build server may outlive this process.
-#[doc(hidden)]
 pub fn mark_of_tools() -> (&'static str, String) {
     (VARIABLE, format!("{} tools", supervisor_of_tools()))
 }
 
 /// Kills the processes that have the [`mark_of_tools`].
-#[doc(hidden)]
 pub fn end_tools() {
     end_all_of(&supervisor_of_tools());
 }

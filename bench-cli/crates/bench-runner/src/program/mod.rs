@@ -2,7 +2,6 @@
 
 pub(crate) mod directory;
 pub mod executable;
-#[doc(hidden)]
 pub mod folder;
 
 use std::ffi::OsString;
@@ -58,7 +57,6 @@ pub fn working_directory() -> PathBuf {
 }
 
 /// Returns whether the node's command relies on files in [`working_directory`], so that it gets no new folder.
-#[doc(hidden)]
 pub fn runs_in_temporary_directory(node: &NodeCommand) -> bool {
     directory::has_relative_path(node, &working_directory())
 }
@@ -277,7 +275,6 @@ pub fn on_path(name: &str) -> Option<PathBuf> {
 }
 
 /// Reads the first [`HEAD_BYTES`] bytes of a file.
-#[doc(hidden)]
 pub fn head(bin: &Path) -> Option<Vec<u8>> {
     let mut head = Vec::new();
     File::open(bin)

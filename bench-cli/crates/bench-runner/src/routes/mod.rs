@@ -15,12 +15,10 @@ use bench_harness::plural::count;
 use bench_harness::settings::WorkloadKind;
 use serde::{Deserialize, Serialize};
 
-#[doc(hidden)]
 pub use self::bodies::follow;
 pub use self::tracer::Tracer;
 
 /// The file in a run's directory that holds its [`RoutesResult`].
-#[doc(hidden)]
 pub const ROUTES_FILE: &str = "routes.json";
 
 /// The routes of a run, or why they are unknown, as a clause that can follow "since".
@@ -81,7 +79,6 @@ impl Routes {
     }
 
     /// Describes the routes in three sentences.
-    #[doc(hidden)]
     pub fn describe(&self) -> String {
         let Slowest { value, nodes, cost } = &self.slowest;
         let last_wait = match self.last_wait_ms {
@@ -141,7 +138,6 @@ impl MessageUses {
 }
 
 /// Returns whether a valid run with this history has routes to follow.
-#[doc(hidden)]
 pub fn exist_in(history: &History) -> bool {
     history.workload() == WorkloadKind::Broadcast && history.nodes().len() > 1
 }

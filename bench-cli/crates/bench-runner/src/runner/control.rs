@@ -80,7 +80,6 @@ pub struct Injections {
 
 impl Injections {
     /// Returns the indices in the plan of the faults, and those of the stalls.
-    #[doc(hidden)]
     pub fn indices(&self) -> (BTreeSet<usize>, BTreeSet<usize>) {
         (
             self.faults.iter().map(|fault| fault.index).collect(),

@@ -36,7 +36,6 @@ impl ExecutedRun {
     }
 
     /// Copies a disposable run from `scratch` into the store in `directory`, and completes its files there.
-    #[doc(hidden)]
     pub fn keep(&mut self, scratch: &Path, directory: &Path) -> io::Result<()> {
         let from = fs::canonicalize(scratch.join("store/current"))?;
         let store = Store::create(directory, self.spec.settings.workload)?;

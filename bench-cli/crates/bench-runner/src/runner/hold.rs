@@ -21,7 +21,6 @@ const POLL: Duration = Duration::from_millis(2);
 const MAX_WAIT: Duration = Duration::from_secs(60);
 
 /// Returns how long a run should wait at most. A node that sends while it is idle sends during the wait, too.
-#[doc(hidden)]
 pub fn patience(settings: &Settings) -> Duration {
     const MAX_SHARE: f64 = 1.0 / 30.0;
     // Short trial runs should get launch groups as large as those of full runs.

@@ -24,7 +24,6 @@ pub struct Lateness {
 const MAELSTROM_P99: Duration = Duration::from_micros(2_700);
 
 /// An upper bound on the number of messages in a row that a value or an operation needs.
-#[doc(hidden)]
 pub const MAX_HOPS: u32 = 20;
 
 /// Returns whether the runner's deliveries were late enough to distort the run's metrics: `p99` exceeds both 2.7 ms
@@ -50,7 +49,6 @@ impl Lateness {
 
     /// Measures how much longer than `latency` the nodes' messages took. Returns `None` without such messages, and
     /// for a random latency, since a journal lacks the latency that was drawn.
-    #[doc(hidden)]
     pub fn from_journal(journal: &Journal, latency: Latency) -> Option<Lateness> {
         let mut by_recipient: FxHashMap<_, Vec<Duration>> = FxHashMap::default();
         for message in journal.messages() {

@@ -18,21 +18,17 @@
 //! [`probe`] uses the same loop for short trial runs, such as checking that a node answers `init`.
 
 mod attempt;
-#[doc(hidden)]
 pub mod budget;
 mod clock;
 mod control;
 mod driver;
-#[doc(hidden)]
 pub mod early_count;
-#[doc(hidden)]
 pub mod estimate;
 mod examined;
 mod files;
 pub mod flood;
 mod forwarding;
 mod growth;
-#[doc(hidden)]
 pub mod hold;
 pub mod lateness;
 mod measurements;
@@ -54,7 +50,6 @@ use bench_harness::settings::Fault;
 
 use self::attempt::Testbed;
 use self::control::Recording;
-#[doc(hidden)]
 pub use self::control::stalled_dependencies;
 pub use self::control::{Injections, PLAN_FILE, RunControl};
 use self::examined::Examined;
@@ -126,10 +121,8 @@ pub struct ExecutedRun {
     /// The run's directory, or `None` if the run ended before its history was written.
     pub directory: Option<PathBuf>,
     /// The history and the journal of a run that has no result.
-    #[doc(hidden)]
     pub partial: Option<(History, Journal)>,
     /// A paragraph for each power loss that took something.
-    #[doc(hidden)]
     pub power_losses: Vec<String>,
     /// The content of [`METRICS_FILE`](crate::store::METRICS_FILE), for a run with results.
     metrics: Value,
@@ -155,7 +148,6 @@ impl ExecutedRun {
     }
 
     /// Returns the history, as far as the run got.
-    #[doc(hidden)]
     pub fn history(&self) -> Option<&History> {
         self.result
             .as_ref()
@@ -165,7 +157,6 @@ impl ExecutedRun {
     }
 
     /// Returns the journal, as far as the run got.
-    #[doc(hidden)]
     pub fn journal(&self) -> Option<&Journal> {
         self.result
             .as_ref()

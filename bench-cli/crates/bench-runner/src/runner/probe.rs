@@ -44,7 +44,6 @@ pub fn probe(node: &NodeCommand, names: &[String]) -> Result<Duration, Box<Refus
 
 /// Starts each of `nodes` once, so that no measured run is its first start. macOS scans a new program then, which can
 /// take longer than a node has to answer `init`. Gives up at the first that is slow twice.
-#[doc(hidden)]
 pub fn warm_up<'a>(nodes: impl IntoIterator<Item = &'a NodeCommand>, names: &[String]) {
     static WARM: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
     let is_new = |node: &&NodeCommand| {
@@ -150,7 +149,6 @@ pub fn simulates_workload(node: &NodeCommand, settings: &Settings) -> Result<(),
 }
 
 /// Like [`simulates_workload`], with all nodes of `settings`. Some programs hang or crash in a smaller cluster.
-#[doc(hidden)]
 pub fn simulates_cluster(node: &NodeCommand, settings: &Settings) -> Result<(), String> {
     let brief = Settings {
         workload: settings.workload,

@@ -16,7 +16,6 @@ use crate::options::maelstrom;
 use crate::options::setting_table::SettingDef;
 
 /// What Maelstrom logs before its command line, at the start of each run.
-#[doc(hidden)]
 pub const COMMAND_HEADING: &str = "Command line:";
 
 #[derive(Clone, Debug, Default)]
@@ -56,13 +55,11 @@ impl Invocation {
     }
 
     /// Reads only what Maelstrom's log in `folder` says.
-    #[doc(hidden)]
     pub fn read_log(folder: &Path) -> Invocation {
         Invocation::from_log(&start_of_log(&folder.join(maelstrom_log::FILE)))
     }
 
     /// Reads the words of `maelstrom test` from the text of a run's log.
-    #[doc(hidden)]
     pub fn from_log(log: &str) -> Invocation {
         let line = log
             .split_once(COMMAND_HEADING)
@@ -111,7 +108,6 @@ impl Invocation {
     }
 
     /// Returns the node's program, its arguments, and the timeout of a batcher if one has run it.
-    #[doc(hidden)]
     pub fn node(&self) -> (Option<PathBuf>, Vec<String>, Option<Duration>) {
         let args = self.node_args();
         match batcher::parse_command(&args) {

@@ -282,7 +282,6 @@ impl Journal {
     }
 
     /// Adds up the recorded messages between `nodes`, and between them and services.
-    #[doc(hidden)]
     pub fn traffic(&self, nodes: &[String]) -> Traffic {
         let mut meter = TrafficMeter::new(nodes);
         let was_batched = |message: &Message| {

@@ -4,19 +4,15 @@
 //! has no results. [`net_journal`] reads the messages that Maelstrom recorded.
 
 pub mod abort;
-#[doc(hidden)]
 pub mod invocation;
 pub mod journal;
 pub mod log;
 pub mod maelstrom_log;
-#[doc(hidden)]
 pub mod net_journal;
 pub(crate) mod node_logs;
 pub mod recorded;
 pub(crate) mod settings;
-#[doc(hidden)]
 pub mod termination;
-#[doc(hidden)]
 pub mod verdict;
 
 use std::fs::File;
@@ -132,7 +128,6 @@ impl Store {
 }
 
 /// Points the links `latest` at the run in the directory `run`.
-#[doc(hidden)]
 pub fn link_latest(run: &Path) -> io::Result<()> {
     Store {
         root: run.ancestors().nth(2).unwrap_or(run).to_owned(),
@@ -142,7 +137,6 @@ pub fn link_latest(run: &Path) -> io::Result<()> {
 }
 
 /// Removes a run's directory, and the links that pointed at it.
-#[doc(hidden)]
 pub fn remove_run(run: &Path) -> io::Result<()> {
     fs::remove_dir_all(run).map_err(|error| with_path("remove", run, &error))?;
     let folders = run.ancestors().skip(1).take(2);

@@ -133,7 +133,6 @@ fn begins_a_history(beginning: &str) -> bool {
 }
 
 /// Finds the run in `folder`: the folder itself, the `latest` link of a store, or else the newest run.
-#[doc(hidden)]
 pub fn folder_of_run(folder: &Path) -> PathBuf {
     let has_history = |run: &Path| run.join("history.edn").exists() || crash(run).is_some();
     let has_begun = |run: &Path| run.join(net_journal::FOLDER).is_dir();
@@ -177,7 +176,6 @@ pub(super) fn metrics(folder: &Path) -> Option<edn::Value> {
 }
 
 /// Returns why the run in `folder` was aborted, if it was.
-#[doc(hidden)]
 pub fn crash(folder: &Path) -> Option<String> {
     if folder.join("results.edn").exists() {
         return None;

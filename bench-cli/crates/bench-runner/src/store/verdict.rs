@@ -11,7 +11,6 @@ use super::recorded;
 use crate::judge::{Answer, Evidence, Findings, Policy, judge};
 use crate::text;
 
-#[doc(hidden)]
 pub const FILE: &str = "verdict.json";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

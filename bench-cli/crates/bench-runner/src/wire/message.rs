@@ -27,7 +27,6 @@ const MAX_TEXT_BYTES: usize = 64 << 10;
 pub struct Body(pub(crate) Arc<str>);
 
 impl Body {
-    #[doc(hidden)]
     pub fn into_text(self) -> Arc<str> {
         self.0
     }

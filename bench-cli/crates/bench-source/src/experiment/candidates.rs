@@ -49,7 +49,6 @@ impl Source {
     }
 
     /// Lists the names and values of the whole numbers that `--param NAME=…` can vary, and that are not durations.
-    #[doc(hidden)]
     pub fn named_counts(&self) -> Vec<(&str, u64)> {
         let mut counts = Vec::new();
         for constant in self.free_constants() {

@@ -240,13 +240,11 @@ impl Source {
     }
 
     /// Returns the simulated trial of the unmodified node, if that was stopped because of its messages.
-    #[doc(hidden)]
     pub fn stopped_trial(&self) -> Option<&StoppedTrial> {
         self.stopped_trial.get()
     }
 
     /// Returns the simulated trial of the unmodified node, if that was correct.
-    #[doc(hidden)]
     pub fn correct_trial(&self) -> Option<&CorrectTrial> {
         self.correct_trial.get()
     }

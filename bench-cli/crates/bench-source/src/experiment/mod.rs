@@ -327,7 +327,6 @@ impl Source {
     }
 
     /// Tells the user that values wait for an unknown timer. Returns `None` if the trials have already measured the wait.
-    #[doc(hidden)]
     pub fn note_on_untried_wait(&self, wait_ms: u64) -> Option<String> {
         self.candidates_with_annotations()
             .is_empty()

@@ -34,7 +34,6 @@ const TOKENS_BEFORE: usize = 4;
 /// How many tokens after the variable are searched for its default.
 const TOKENS_AFTER: usize = 16;
 
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TimerVariable {
     pub name: String,
@@ -44,7 +43,6 @@ pub struct TimerVariable {
 
 impl Source {
     /// Lists the environment variables that the code reads, and whose names suggest a duration.
-    #[doc(hidden)]
     pub fn timer_variables(&self) -> Vec<TimerVariable> {
         let mut variables: Vec<TimerVariable> = Vec::new();
         for file in &self.files {

@@ -7,7 +7,6 @@ use crate::record::RunRecord;
 
 impl Goal {
     /// Returns the defect that explains most of why `record` does not meet this goal, if its messages prove one.
-    #[doc(hidden)]
     pub fn cause_of_miss<'a>(&self, record: &'a RunRecord) -> Option<&'a Explanation> {
         let messages = record.msgs_per_op().zip(self.bound(MetricDef::MSGS_PER_OP));
         record.causes().lead(Miss {

@@ -13,23 +13,17 @@
 //!
 //! The tests compare means, whereas the tables and plots of a single sweep show medians.
 
-#[doc(hidden)]
 pub mod answers;
 mod bytes;
 mod pairing;
 mod standing;
-#[doc(hidden)]
 pub mod step;
 mod t_test;
-#[doc(hidden)]
 pub mod versions;
 
-#[doc(hidden)]
 pub use self::bytes::{BytesChange, compare_bytes};
 pub(crate) use self::pairing::Pair;
-#[doc(hidden)]
 pub use self::pairing::{Configuration, Counts, configurations, name, pairs};
-#[doc(hidden)]
 pub use self::standing::standings_of_sweeps;
 pub use self::standing::{Standing, VerdictChange, standings};
 use self::t_test::TTest;
@@ -163,7 +157,6 @@ impl Difference {
 
     /// Returns the confidence interval of `relative`, at the corrected level of the test: it excludes 0 if and only if
     /// `p` is below [`SIGNIFICANCE`]. Its ends are the same factor away from the ratio of the means.
-    #[doc(hidden)]
     pub fn interval(&self) -> Option<(f64, f64)> {
         let low = (self.relative - self.margin?).max(-1.0);
         Some((low, (1.0 + self.relative).powi(2) / (1.0 + low) - 1.0))

@@ -13,7 +13,6 @@ use crate::spec::Node;
 
 impl Warning {
     /// Warns about each series whose node did something wrong in runs that are ok.
-    #[doc(hidden)]
     pub fn of_nodes(series: &[Series<'_>]) -> Vec<Warning> {
         let warning = |Series { name, records, .. }: &Series<'_>| {
             let warnings: Vec<&str> = records
@@ -72,7 +71,6 @@ impl Warning {
     }
 
     /// Warns if several engines or versions of one made these runs.
-    #[doc(hidden)]
     pub fn mixed_engines<'a>(records: impl IntoIterator<Item = &'a RunRecord>) -> Option<Warning> {
         let (bundled, programs): (Vec<&RunRecord>, Vec<&RunRecord>) = records
             .into_iter()

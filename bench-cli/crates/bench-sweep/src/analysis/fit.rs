@@ -19,11 +19,9 @@ use crate::stats::outliers;
 use crate::stats::theil_sen::TheilSen;
 
 /// The line of each quantile of a series, or why it has none.
-#[doc(hidden)]
 pub type Fits = [(Quantile, Result<Fit, FitError>); Quantile::ALL.len()];
 
 /// The inclusive range on the horizontal axis within which lines are fitted. Durations are in milliseconds.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Deserialize)]
 #[serde(try_from = "String")]
 pub struct FitRange {
@@ -37,7 +35,6 @@ impl FitRange {
         to: f64::INFINITY,
     };
 
-    #[doc(hidden)]
     pub fn contains(self, x: f64) -> bool {
         (self.from..=self.to).contains(&x)
     }
@@ -55,7 +52,6 @@ impl FitRange {
     }
 
     /// Describes the range at the start of a sentence, as in `From 300 ms on`. `unit` may be empty.
-    #[doc(hidden)]
     pub fn in_words(self, unit: &str) -> String {
         let with_unit = |x: f64| format!("{x} {unit}").trim_end().to_owned();
         if self.to.is_finite() {
@@ -261,20 +257,17 @@ impl Fit {
 
     /// Returns `(x, latency in milliseconds)` of the runs that are far slower than the others, the slowest first.
     /// Those within [`Fit::range`] are part of the fit all the same.
-    #[doc(hidden)]
     pub fn outliers(&self) -> &[(f64, f64)] {
         &self.outliers
     }
 
     /// Returns the Theil–Sen slope of the other runs, if the fit includes outliers. Among four or five runs, an
     /// outlier can move even [`Fit::robust`].
-    #[doc(hidden)]
     pub fn slope_without_outliers(&self) -> Option<f64> {
         self.slope_without_outliers
     }
 
     /// Returns the parts of [`Fit::range`] in which the line fits the measured means, in ascending order.
-    #[doc(hidden)]
     pub fn holds(&self) -> &[RangeInclusive<f64>] {
         self.misses
             .as_ref()
@@ -290,7 +283,6 @@ impl Fit {
 
     /// Returns whether the slope's margin is over half of the slope, and large enough to matter. A slope of
     /// 0.001 ± 0.002 is known well.
-    #[doc(hidden)]
     pub fn is_uncertain(&self) -> bool {
         let (start, end) = self.range.clone().into_inner();
         let margin = self.line.slope_margin();

@@ -94,7 +94,6 @@ pub(crate) fn is_late(run: &RunSpec, p99: Duration) -> bool {
 
 impl RunRecord {
     /// Returns whether a busy machine inflated the run's latencies. Older files also mark Maelstrom's usual lateness.
-    #[doc(hidden)]
     pub fn is_late(&self) -> bool {
         self.measured.late == Some(true)
             && !self
@@ -111,7 +110,6 @@ impl RunRecord {
     }
 
     /// Returns whether the run was correct, but so late that its latencies and its number of operations mean nothing.
-    #[doc(hidden)]
     pub fn was_overloaded(&self) -> bool {
         let (Some(p99), Some(metrics)) = (self.measured.timer_p99, self.metrics()) else {
             return false;
@@ -151,7 +149,6 @@ pub(crate) fn lowest_if_punctual(
 
 impl Limits {
     /// Returns whether `record` misses the limits, but by so little that its lateness can be the cause.
-    #[doc(hidden)]
     pub fn excuse(&self, record: &RunRecord) -> bool {
         let could_be_met = |(metric, limit): (&'static MetricDef, f64)| {
             lowest_if_punctual(metric, record).is_some_and(|low| low < limit)
@@ -191,7 +188,6 @@ impl Limits {
     ///
     /// If lateness excuses every miss, all late runs are left out: keeping those that meet the limits would select
     /// lucky ones. Runs that say nothing about the node never count.
-    #[doc(hidden)]
     pub fn evidence<'a>(
         &self,
         runs: impl IntoIterator<Item = &'a RunRecord>,

@@ -29,7 +29,6 @@ impl Metric {
     pub const LIMITED: [Metric; 3] = [Metric::MsgsPerOp, Metric::P50, Metric::Max];
 
     /// Returns the metric's entry in the table.
-    #[doc(hidden)]
     pub const fn def(self) -> &'static MetricDef {
         match self {
             Metric::MsgsPerOp => MetricDef::MSGS_PER_OP,
@@ -45,7 +44,6 @@ impl Metric {
     }
 
     /// Returns the name used in sentences.
-    #[doc(hidden)]
     pub const fn noun(self) -> &'static str {
         self.def().noun
     }
@@ -86,7 +84,6 @@ impl Metric {
     }
 }
 
-#[doc(hidden)]
 impl From<Metric> for &'static MetricDef {
     fn from(metric: Metric) -> &'static MetricDef {
         metric.def()

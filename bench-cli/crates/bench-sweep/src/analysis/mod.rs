@@ -34,72 +34,50 @@
 //! | [`warning`] | what makes the results unreliable |
 
 pub mod advice;
-#[doc(hidden)]
 pub mod bend;
-#[doc(hidden)]
 pub mod breakdown;
 mod cause;
-#[doc(hidden)]
 pub mod caveat;
 pub mod compare;
-#[doc(hidden)]
 pub mod conclusions;
 pub mod conditions;
 mod coverage;
-#[doc(hidden)]
 pub mod crossing;
-#[doc(hidden)]
 pub mod cut_off;
 pub mod effects;
 pub mod fit;
 mod goal;
-#[doc(hidden)]
 pub mod grid_plan;
 pub(crate) mod lateness;
-#[doc(hidden)]
 pub mod measured_grid;
 pub mod metric;
 mod metric_table;
 pub mod names;
 pub mod pareto;
 pub mod parity;
-#[doc(hidden)]
 pub mod passing;
-#[doc(hidden)]
 pub mod plan;
-#[doc(hidden)]
 pub mod proof;
 pub mod published;
-#[doc(hidden)]
 pub mod rounding;
-#[doc(hidden)]
 pub mod runs;
 pub mod series;
-#[doc(hidden)]
 pub mod service;
-#[doc(hidden)]
 pub mod short_grid;
-#[doc(hidden)]
 pub mod slope_doubt;
 pub mod threshold;
-#[doc(hidden)]
 pub mod trend;
 pub mod warning;
 
 pub use crate::stats::least_squares::{FitError, Line};
 pub use advice::Advice;
-#[doc(hidden)]
 pub use conclusions::{Conclusions, View, conclude};
 pub use conditions::Conditions;
 pub use fit::Fit;
-#[doc(hidden)]
 pub use fit::FitRange;
-#[doc(hidden)]
 pub use goal::Goal;
 pub use metric::Metric;
-#[doc(hidden)]
 pub use metric_table::MetricDef;
-#[doc(hidden)]
 pub use runs::SweepRuns;
 pub use series::Series;
 pub use threshold::Threshold;

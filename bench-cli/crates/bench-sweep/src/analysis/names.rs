@@ -68,7 +68,6 @@ pub fn settings<'a>(records: impl IntoIterator<Item = &'a RunRecord>) -> Vec<Str
 }
 
 /// Like [`settings`], for a figure. Readers would take the default topology for that of the node, which may ignore it.
-#[doc(hidden)]
 pub fn main_settings<'a>(records: impl IntoIterator<Item = &'a RunRecord>) -> Vec<String> {
     settings_with(
         &["node_count", "rate", "time_limit", "latency", "nemesis"],

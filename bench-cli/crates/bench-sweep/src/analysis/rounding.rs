@@ -34,7 +34,6 @@ impl Rounded {
     }
 
     /// Formats the value as a term of an equation, in parentheses if it has a margin.
-    #[doc(hidden)]
     pub fn as_term(self) -> String {
         match self.margin {
             Some(_) => format!("({self})"),
@@ -43,7 +42,6 @@ impl Rounded {
     }
 
     /// Returns whether the equation of `fit` is shown with margins. `fits.csv` always has them.
-    #[doc(hidden)]
     pub fn shows_margins(fit: &Fit) -> bool {
         fit.line.count >= MIN_RUNS_FOR_MARGINS
     }

@@ -21,13 +21,11 @@ use crate::spec::{Limits, Names, Parameter};
 use crate::stats::median::Spread;
 
 /// What tables and plots show in place of the timeout of a node that has none.
-#[doc(hidden)]
 pub const NO_BATCHING: &str = "no batching";
 /// What they show if values wait in the node, but `--source` has not found the constant that makes them wait.
 pub(crate) const TIMEOUT_NOT_FOUND: &str = "timeout not found";
 
 /// Returns what to show in place of the timeout of `runs`, which have none, or one that holds no value back.
-#[doc(hidden)]
 pub fn in_place_of_timeout(runs: &[&RunRecord]) -> &'static str {
     if runs.iter().copied().any(has_unknown_timer) {
         TIMEOUT_NOT_FOUND
@@ -116,7 +114,6 @@ impl<'a> Series<'a> {
 
     /// Groups records for a plot with the words of `axis` side by side. Their runs have no [`Series::x`]. Returns
     /// `None` if `axis` is numeric.
-    #[doc(hidden)]
     pub fn group_on_words(axis: &Parameter, records: &'a [RunRecord]) -> Option<Vec<Series<'a>>> {
         let runs: Vec<_> = records.iter().map(|record| &record.run).collect();
         let mut names = Names::among(runs.iter().copied());
@@ -126,7 +123,6 @@ impl<'a> Series<'a> {
     }
 
     /// Returns whether its runs had a batcher in front of the node.
-    #[doc(hidden)]
     pub fn is_forecast(&self) -> bool {
         self.records
             .first()
@@ -135,7 +131,6 @@ impl<'a> Series<'a> {
 
     /// Returns whether there are several series, but only one value on the horizontal axis. Such a sweep compares
     /// alternatives, and has no lines.
-    #[doc(hidden)]
     pub fn are_alternatives(series: &[Series<'_>]) -> bool {
         let mut xs = series
             .iter()
@@ -148,7 +143,6 @@ impl<'a> Series<'a> {
     }
 
     /// Returns whether all series have the same horizontal axis, which those of several sweeps may not.
-    #[doc(hidden)]
     pub fn share_axis(series: &[Series<'_>]) -> bool {
         series
             .iter()
@@ -253,7 +247,6 @@ impl<'a> Series<'a> {
     }
 
     /// Returns the series with more runs.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_runs(&self, runs: &[&'a RunRecord]) -> Series<'a> {
         let mut records = [&self.records, runs].concat();
@@ -265,7 +258,6 @@ impl<'a> Series<'a> {
     }
 
     /// Returns whether the series has one configuration, and its node neither a batch timeout nor a parameter.
-    #[doc(hidden)]
     pub fn is_as_it_is(&self) -> bool {
         let is_as_it_is = |record: &&RunRecord| {
             record.run.values().is_empty() && record.settings() == self.records[0].settings()
@@ -274,7 +266,6 @@ impl<'a> Series<'a> {
     }
 
     /// Returns whether the series has one configuration, whose values wait for no timer.
-    #[doc(hidden)]
     pub fn is_unbatched(&self) -> bool {
         let has_one_timeout = self
             .records
@@ -287,7 +278,6 @@ impl<'a> Series<'a> {
     }
 
     /// Names the value of `record` on the axis. A node that does not batch has none.
-    #[doc(hidden)]
     pub fn label(&self, record: &RunRecord) -> String {
         // A typed table does not say whether a named design batches.
         if self.is_unbatched() && record.has_verdict() {
@@ -354,7 +344,6 @@ impl<'a> Series<'a> {
     }
 
     /// Returns whether the runs come from a table that has no values of `quantile`.
-    #[doc(hidden)]
     pub fn lacks(&self, quantile: Quantile) -> bool {
         self.records
             .iter()

@@ -20,7 +20,6 @@ use crate::store::code::{Code, Sameness};
 use crate::store::folder::{self, relocate_log};
 use crate::store::origin::Origin;
 
-#[doc(hidden)]
 pub use crate::store::folder::CONFIRM_FOLDER;
 
 /// Returns, for each set of limits, the passing configurations with the fewest messages and the lowest latency, each with
@@ -28,7 +27,6 @@ pub use crate::store::folder::CONFIRM_FOLDER;
 ///
 /// # Errors
 /// If there are no limits, several combinations of settings, or nothing that reliably meets the limits.
-#[doc(hidden)]
 pub fn recommended<'a>(
     sweep: &StoredSweep,
     conclusions: &Conclusions<'a>,
@@ -153,7 +151,6 @@ pub fn ensure_no_older_runs(sweep: &StoredSweep, confirming: &StoredSweep) -> an
 
 /// Says why the `fresh` runs of `spec` confirm nothing, if a user's script has made them, and their messages are far from
 /// the simulated ones of `sweep`.
-#[doc(hidden)]
 pub fn suspicion_of_script(
     sweep: &SweepRuns,
     spec: &SweepSpec,
@@ -175,7 +172,6 @@ pub fn suspicion_of_script(
 ///
 /// # Errors
 /// If a file cannot be read or written.
-#[doc(hidden)]
 pub fn keep_failures(sweep: &StoredSweep, directory: &Path) -> anyhow::Result<()> {
     if sweep.spec.is_none() || is_another_build(sweep, directory)? {
         return Ok(());

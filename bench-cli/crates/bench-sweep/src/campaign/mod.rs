@@ -12,11 +12,9 @@
 //! | [`slurm`] | executes the shards of a sweep on a Slurm cluster |
 //! | [`bundled_soak`] | searches random simulated runs for failures of the bundled node |
 
-#[doc(hidden)]
 pub mod answer;
 pub mod bundled_soak;
 pub mod confirm;
-#[doc(hidden)]
 pub mod import;
 pub mod merge;
 pub mod parity;

@@ -72,7 +72,6 @@ impl Places {
     }
 
     /// Says which program on the `PATH` has only Maelstrom's name, if [`Places::find`] passes over one.
-    #[doc(hidden)]
     pub fn passed_over(&self) -> Option<String> {
         if self.flag.is_some() || self.variable.is_some() {
             return None;
@@ -88,7 +87,6 @@ impl Places {
     }
 
     /// Returns the path that `given` stands for. A bare name is looked up on the `PATH`, unless it is in this folder.
-    #[doc(hidden)]
     pub fn locate(&self, given: &Path) -> PathBuf {
         let local: PathBuf = self.current.join(given).components().collect();
         if local.is_file() || program_in(&local).is_some() {
@@ -202,7 +200,6 @@ impl Launcher {
     }
 
     /// Returns whether this is Maelstrom's own script without its jar, as in a clone of a repository that ignores jars.
-    #[doc(hidden)]
     pub fn lacks_jar(&self) -> bool {
         let starts_neighbour = |script: String| {
             [" lib/maelstrom.jar", "SCRIPT_DIR}/lib/maelstrom.jar"]

@@ -12,7 +12,6 @@ pub mod locate;
 mod namesake;
 pub mod programs;
 #[cfg(any(test, feature = "test-support"))]
-#[doc(hidden)]
 pub mod stand_in;
 
 use std::future::Future;
@@ -83,7 +82,6 @@ impl EngineResult {
         self
     }
 
-    #[doc(hidden)]
     #[must_use]
     pub fn with_causes(mut self, causes: bench_runner::causes::Causes) -> EngineResult {
         Distribution::set_causes(&mut self.distribution, causes);

@@ -26,7 +26,6 @@ pub use self::conditions::{Condition, conditions, unmet};
 pub use self::failures::{has_failed, unexplained_failure};
 pub use self::parity::parity;
 pub use self::regression::regression;
-#[doc(hidden)]
 pub use self::status::{Task, exit_status};
 pub use self::sweep::{GatedSweep, Unfinished};
 
@@ -40,9 +39,7 @@ pub enum Gate {
 }
 
 impl Gate {
-    #[doc(hidden)]
     pub const FAILED_STATUS: u8 = 3;
-    #[doc(hidden)]
     pub const UNDECIDED_STATUS: u8 = 4;
 
     fn status(&self) -> u8 {

@@ -143,7 +143,6 @@ impl<'a> GatedSweep<'a> {
         }
     }
 
-    #[doc(hidden)]
     pub fn has_ignored_parameter(&self) -> bool {
         self.runs.ignored_parameter().is_some()
     }

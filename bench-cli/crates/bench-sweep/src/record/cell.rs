@@ -43,7 +43,6 @@ impl Cell {
     }
 
     /// Like [`Cell::text`], but puts an apostrophe before a text that a spreadsheet would take for a formula.
-    #[doc(hidden)]
     pub fn field(&self) -> String {
         let text = self.text();
         if is_formula(&text) {

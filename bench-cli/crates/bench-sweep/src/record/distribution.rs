@@ -58,7 +58,6 @@ impl Distribution {
         &self.percentiles
     }
 
-    #[doc(hidden)]
     #[must_use]
     pub fn with_routes(self, routes: Option<RoutesResult>) -> Distribution {
         Distribution {

@@ -33,7 +33,6 @@ impl Load {
     }
 }
 
-#[doc(hidden)]
 impl RunRecord {
     /// Returns the size of the messages between nodes, per operation.
     pub fn bytes_per_op(&self) -> Option<f64> {

@@ -92,7 +92,6 @@ pub(crate) fn deviation_of_operations(planned: f64) -> f64 {
 
 impl RunRecord {
     /// Returns the message count of a run that was ended because of its messages.
-    #[doc(hidden)]
     pub fn storm(&self) -> Option<MessageCount> {
         MessageCount::of(self).copied().filter(|message_count| {
             message_count.has_ended_early() && self.measured.status == Status::RunnerFailed
@@ -100,7 +99,6 @@ impl RunRecord {
     }
 
     /// Returns the one figure that a storm proves: the fewest msgs/op that a whole run could have had.
-    #[doc(hidden)]
     pub fn min_msgs_per_op(&self) -> Option<f64> {
         Some(self.storm()?.messages as f64 / max_operations(self.settings()))
     }

@@ -24,19 +24,16 @@ pub mod results;
 pub(crate) mod results_edn;
 mod revision;
 mod routes;
-#[doc(hidden)]
 pub mod saved_output;
 mod side_table;
 pub(crate) mod table;
 mod table_file;
-#[doc(hidden)]
 pub mod typed;
 
 use std::collections::HashMap;
 use std::path::Path;
 use std::time::Duration;
 
-#[doc(hidden)]
 pub use all_runs::ALL_RUNS_FILE;
 pub use bench_harness::checker::Validity;
 use bench_harness::checker::operation_latencies;
@@ -51,16 +48,13 @@ use bench_runner::judge::{
 };
 use bench_runner::options::engine::{ClockKind, EngineKind};
 use bench_runner::store::abort::on_one_line;
-#[doc(hidden)]
 pub use causes::CAUSES_FILE;
 pub use distribution::Distribution;
 use jiff::Timestamp;
-#[doc(hidden)]
 pub use message_counts::TALLIES_FILE;
 pub(crate) use message_counts::{deviation_of_operations, max_operations, min_operations};
 use node::StrategyKind;
 pub use results::Metrics;
-#[doc(hidden)]
 pub use routes::ROUTES_FILE;
 
 pub(crate) use self::load::Load;
@@ -120,7 +114,6 @@ impl RunRecord {
     }
 
     /// Returns whether anything says that the run was correct or not. A typed table has only figures.
-    #[doc(hidden)]
     pub fn has_verdict(&self) -> bool {
         !self.is_ok()
             || self
@@ -130,19 +123,16 @@ impl RunRecord {
     }
 
     /// Returns whether this is an excerpt without a verdict, or a typed row whose verdict, such as `done`, says nothing.
-    #[doc(hidden)]
     pub fn has_unknown_verdict(&self) -> bool {
         !self.has_verdict() && !self.measured.reason.is_empty()
     }
 
     /// Returns whether the row was imported or typed, and not measured by bench-cli.
-    #[doc(hidden)]
     pub fn is_from_elsewhere(&self) -> bool {
         self.measured.bench_version.is_empty()
     }
 
     /// Returns whether the run had a simulated clock to its end.
-    #[doc(hidden)]
     pub fn is_simulated(&self) -> bool {
         self.run.engine == EngineKind::Simulated && !self.fell_back()
     }
@@ -163,14 +153,12 @@ impl RunRecord {
     }
 
     /// Returns whether the run shows a fault of the node.
-    #[doc(hidden)]
     pub fn has_failed(&self) -> bool {
         self.is_result() && !self.is_ok()
     }
 
     /// Returns whether the run was killed in simulated time, or was late before it had launched a node. Either depends
     /// on the machine, and says nothing about the node's results.
-    #[doc(hidden)]
     pub fn is_undecided(&self) -> bool {
         let is_simulated =
             self.run.backend() == Backend::Runner(ClockKind::Simulated) && !self.fell_back();
@@ -256,7 +244,6 @@ impl RunRecord {
     }
 
     /// Returns the distribution of stable latencies, if its percentiles are known.
-    #[doc(hidden)]
     pub fn stable_distribution(&self) -> Option<&Distribution> {
         self.measured
             .distribution
@@ -265,7 +252,6 @@ impl RunRecord {
     }
 
     /// Returns the defects that the run's messages prove.
-    #[doc(hidden)]
     pub fn causes(&self) -> &Causes {
         static NONE: Causes = Causes(Vec::new());
         self.measured
@@ -275,7 +261,6 @@ impl RunRecord {
     }
 
     /// Returns whether the routes of the run show that values wait in the nodes.
-    #[doc(hidden)]
     pub fn holds_values_back(&self) -> bool {
         let routes = self
             .measured
@@ -286,27 +271,23 @@ impl RunRecord {
     }
 
     /// Returns whether a node was still working through its input when the run ended.
-    #[doc(hidden)]
     pub fn has_fallen_behind(&self) -> bool {
         self.causes().fatal().is_none() && self.causes().of(Defect::FallsBehind).is_some()
     }
 
     /// Returns whether a node has printed a line that is not a message. Nothing is read from the node after such a line,
     /// which explains lost values and unanswered requests.
-    #[doc(hidden)]
     pub fn has_invalid_output(&self) -> bool {
         self.causes().of(Defect::PrintsInvalidLine).is_some()
             || tells_of_invalid_output(&self.measured.reason)
     }
 
     /// Returns the share of the operations that did not succeed, if that is known.
-    #[doc(hidden)]
     pub fn failed_share(&self) -> Option<f64> {
         self.metrics()?.failed_share()
     }
 
     /// Returns whether values were missing at the end of the run.
-    #[doc(hidden)]
     pub fn has_lost_values(&self) -> bool {
         self.measured.status == Status::LostValues
             || self
@@ -322,7 +303,6 @@ impl RunRecord {
     }
 
     /// Says why the run failed, and where its log is if its sweep is in `folder`.
-    #[doc(hidden)]
     pub fn reason_and_log(&self, folder: &Path) -> String {
         let reason = match self.measured.reason.trim_end_matches('.') {
             "" => self.measured.status.to_string(),
@@ -342,7 +322,6 @@ impl RunRecord {
     }
 
     /// Returns the wall-clock duration, if it is known.
-    #[doc(hidden)]
     pub fn duration(&self) -> Option<Duration> {
         self.measured.duration.known()
     }
@@ -417,7 +396,6 @@ impl Quantile {
     pub const ALL: [Quantile; 4] = [Quantile::P50, Quantile::P95, Quantile::P99, Quantile::Max];
 
     /// Returns the word used in tables, legends and sentences.
-    #[doc(hidden)]
     pub const fn label(self) -> &'static str {
         if matches!(self, Quantile::P50) {
             "median"
@@ -437,7 +415,6 @@ impl Quantile {
     }
 
     /// Like [`Quantile::of`], but `None` if an excerpt or a typed table lacks this quantile.
-    #[doc(hidden)]
     pub fn known_of(self, latencies: &StableLatencies) -> Option<Duration> {
         self.of(latencies).known()
     }

@@ -156,7 +156,6 @@ fn is_of_other_workload(results: &Value, workload: WorkloadKind) -> bool {
     !has_figures_of_set(results) && functions.is_some_and(|by_name| by_name.get(adding).is_none())
 }
 
-#[doc(hidden)]
 pub use self::metrics as figures;
 
 /// Extracts the metrics from parsed results.

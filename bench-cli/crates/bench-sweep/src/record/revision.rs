@@ -21,7 +21,6 @@ impl Measured {
     }
 
     /// Returns `engine_version` without the revision of the bundled node.
-    #[doc(hidden)]
     pub fn version_of_engine(&self) -> &str {
         self.split_engine_version().0
     }

@@ -21,7 +21,6 @@ pub fn from(start: &Path, command: &str) -> String {
 }
 
 /// Returns the flag that gives `parameter` the values of `list`, and its value.
-#[doc(hidden)]
 pub fn parameter_flag(parameter: &Parameter, list: &str) -> [String; 2] {
     match parameter {
         Parameter::BatchTimeout => ["--batch-timeout".to_owned(), list.replace("ms", "")],
@@ -40,7 +39,6 @@ fn list(values: &[Choice]) -> String {
 
 /// The values of a parameter in a stored sweep and in a later command, each as a flag takes them.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct JoinedList {
     pub parameter: Parameter,
     pub stored: String,
@@ -67,7 +65,6 @@ impl SweepSpec {
     }
 
     /// Returns whether the node is built by `--source`.
-    #[doc(hidden)]
     pub fn has_source(&self) -> bool {
         self.env
             .iter()
@@ -75,7 +72,6 @@ impl SweepSpec {
     }
 
     /// Returns whether the batch timeouts are those of a batcher in front of the node.
-    #[doc(hidden)]
     pub fn has_batcher(&self) -> bool {
         self.env
             .iter()
@@ -83,7 +79,6 @@ impl SweepSpec {
     }
 
     /// Returns whether the batch timeouts include all the default ones.
-    #[doc(hidden)]
     pub fn has_default_timeouts(&self) -> bool {
         let timeouts = self.grid.values(&Parameter::BatchTimeout);
         let defaults = Parameter::BatchTimeout.read(DEFAULT_BATCH_TIMEOUTS);
@@ -112,7 +107,6 @@ impl SweepSpec {
 
     /// Returns the lists with which this sweep would add its values to the `stored` one, as further series. Returns
     /// `None` unless it replaces stored values, and differs in nothing else.
-    #[doc(hidden)]
     pub fn lists_adding_series(&self, stored: &SweepSpec) -> Option<Vec<JoinedList>> {
         let mut lists = Vec::new();
         for (name, ..) in differences(stored, self, true) {
@@ -226,13 +220,11 @@ impl SweepSpec {
 }
 
 /// Returns the shortest command that resumes the `stored` sweep in `folder`, there and in a clone.
-#[doc(hidden)]
 pub fn resume(stored: Option<&SweepSpec>, folder: &Path) -> String {
     shell::join(&resume_words(stored, folder))
 }
 
 /// Returns the command that asks the `stored` sweep in `folder` for all runs of `request`.
-#[doc(hidden)]
 pub fn asking_for(request: &Grid, stored: &SweepSpec, folder: &Path) -> String {
     let mut words = resume_words(Some(stored), folder);
     for (parameter, values) in request.own_first() {
@@ -248,7 +240,6 @@ pub fn asking_for(request: &Grid, stored: &SweepSpec, folder: &Path) -> String {
 }
 
 /// Returns the flags that narrow the `stored` grid of `--spec` to `part`, for a command that sets the length of the runs.
-#[doc(hidden)]
 pub fn narrowing_flags(part: &Grid, stored: &Grid) -> Vec<String> {
     let mut words = Vec::new();
     for (parameter, values) in part.own_first() {
@@ -274,7 +265,6 @@ fn resume_words(stored: Option<&SweepSpec>, folder: &Path) -> Vec<String> {
 }
 
 /// Returns `--name` or `--out`, with the value that means `folder`.
-#[doc(hidden)]
 pub fn folder_flag(folder: &Path) -> [String; 2] {
     match name_in_results(folder) {
         Some(name) => ["--name".to_owned(), name.to_owned()],

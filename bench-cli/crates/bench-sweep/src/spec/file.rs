@@ -133,7 +133,6 @@ pub struct NodeTable {
 
 impl NodeTable {
     /// Returns whether an argument or a variable has a placeholder for `parameter`.
-    #[doc(hidden)]
     pub fn uses(&self, parameter: &str) -> bool {
         self.args.iter().any(|args| args.uses(parameter))
             || self.env.iter().any(|variable| variable.uses(parameter))
@@ -175,7 +174,6 @@ impl NodeTable {
     }
 
     /// Returns whether the node runs behind a batcher.
-    #[doc(hidden)]
     pub fn has_batcher(&self) -> bool {
         self.env.iter().any(is_batcher)
     }

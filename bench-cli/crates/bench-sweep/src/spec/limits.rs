@@ -52,13 +52,11 @@ impl Limits {
         }
     }
 
-    #[doc(hidden)]
     pub fn goal(&self) -> Goal {
         Goal::from(*self)
     }
 
     /// Returns the challenge's name alone.
-    #[doc(hidden)]
     pub fn challenge(&self) -> &'static str {
         self.goal().challenge.unwrap_or_default()
     }
@@ -69,7 +67,6 @@ impl Limits {
 
     /// Adds to a challenge's name how `runs` differ from its settings, so that no table or plot passes them off as the
     /// challenge.
-    #[doc(hidden)]
     #[must_use]
     pub fn at<'a>(self, runs: impl IntoIterator<Item = &'a Settings>) -> Limits {
         Goal {
@@ -112,7 +109,6 @@ impl Limits {
     }
 
     /// Says that `runs` are not those of the challenge, in the words of `test`, if so.
-    #[doc(hidden)]
     pub fn disclaimer<'a>(&self, runs: impl IntoIterator<Item = &'a Settings>) -> Option<String> {
         let stage = self.stage()?;
         let runs: Vec<&Settings> = runs.into_iter().collect();
@@ -361,7 +357,6 @@ fn interned(text: &str) -> &'static str {
 
 impl Limits {
     /// Like [`Limits::short`], in the words that files have.
-    #[doc(hidden)]
     pub fn stored_label(&self) -> String {
         let goal = self.goal();
         goal.title()

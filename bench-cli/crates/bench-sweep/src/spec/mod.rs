@@ -21,9 +21,7 @@
 pub(crate) mod backend;
 pub mod command;
 pub(crate) mod compatibility;
-#[doc(hidden)]
 pub mod defaults;
-#[doc(hidden)]
 pub mod description;
 pub mod file;
 pub mod limits;
@@ -45,5 +43,4 @@ pub use run::RunSpec;
 pub use sweep::{Grid, SweepSpec};
 
 /// The maximum number of runs in a sweep. A larger sweep is probably a typo, and would not fit in memory.
-#[doc(hidden)]
 pub const MAX_RUNS: usize = 1_000_000;

@@ -39,7 +39,6 @@ pub struct RunSpec {
 }
 
 /// What the runs of one configuration of a node have in common, whatever their engine, label and repetition.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct ConfigurationId {
     strategy: Option<StrategyKind>,
@@ -49,7 +48,6 @@ pub struct ConfigurationId {
 }
 
 impl RunSpec {
-    #[doc(hidden)]
     pub fn configuration(&self) -> ConfigurationId {
         ConfigurationId {
             strategy: self.strategy,
@@ -65,7 +63,6 @@ impl RunSpec {
     }
 
     /// Returns whether the two configurations differ at most in their batch timeouts.
-    #[doc(hidden)]
     pub fn differs_only_in_timeout(&self, other: &RunSpec) -> bool {
         self.strategy == other.strategy
             && self.parameters == other.parameters
@@ -114,13 +111,11 @@ impl RunSpec {
     }
 
     /// Returns whether `settings` are those of the run, and not placeholders.
-    #[doc(hidden)]
     pub fn has_settings(&self) -> bool {
         are_known(&self.settings)
     }
 
     /// Returns whether `engine` is that of the run, and not a placeholder.
-    #[doc(hidden)]
     pub fn has_engine(&self) -> bool {
         self.has_settings() || self.engine != EngineKind::Maelstrom
     }
@@ -149,7 +144,6 @@ impl RunSpec {
     }
 
     /// Returns whether the batch timeout is that of a batcher in front of the node.
-    #[doc(hidden)]
     pub fn has_batcher(&self) -> bool {
         batcher::timeout_in(&self.env).is_some()
     }
@@ -174,7 +168,6 @@ impl RunSpec {
     }
 
     /// Returns the values of the node's own parameters, by name.
-    #[doc(hidden)]
     pub fn values(&self) -> Vec<(String, Value)> {
         let timeout = self.batch_timeout.map(|timeout| {
             (

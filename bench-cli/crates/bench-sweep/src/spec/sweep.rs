@@ -571,7 +571,6 @@ impl RunSpec {
 
     /// Like [`RunSpec::as_sweep`], but keeps a program's arguments and variables as they are. So the sweep can only be
     /// repeated, not given other values.
-    #[doc(hidden)]
     pub fn as_fixed_sweep(&self) -> Option<SweepSpec> {
         let bare = RunSpec {
             args: Vec::new(),

@@ -54,7 +54,6 @@ pub const CSV_FILE: &str = "sweep.csv";
 pub const RUNS_FOLDER: &str = "runs";
 
 /// The subfolder of a sweep into which `confirm` writes by default.
-#[doc(hidden)]
 pub const CONFIRM_FOLDER: &str = "confirm";
 
 /// The subfolder that holds one directory per shard.
@@ -406,7 +405,6 @@ pub(crate) fn add_distributions(records: &mut [RunRecord], folder: &Path) -> usi
     unread
 }
 
-#[doc(hidden)]
 pub fn has_rows(folder: &Path) -> bool {
     folder
         .join(CSV_FILE)
@@ -442,7 +440,6 @@ pub(crate) fn relocate_log(record: &mut RunRecord, folder: &Path, out: &Path) {
 }
 
 /// Returns the first of `NAME-2`, `NAME-3` and so on that does not exist beside `folder`.
-#[doc(hidden)]
 pub fn free_folder_beside(folder: &Path) -> PathBuf {
     let name = folder
         .file_name()
@@ -454,7 +451,6 @@ pub fn free_folder_beside(folder: &Path) -> PathBuf {
 }
 
 /// Reads the records in `folder`. A sweep that was stopped before its first run ended has none.
-#[doc(hidden)]
 pub fn records_in(folder: &Path) -> anyhow::Result<Vec<RunRecord>> {
     Ok(if has_rows(folder) {
         StoredSweep::read(folder)?.records
@@ -521,14 +517,12 @@ pub fn spec_in(folder: &Path) -> anyhow::Result<Option<SweepSpec>> {
 }
 
 /// Like [`spec_in`], but returns all that the file stores, to be laid under a command's flags.
-#[doc(hidden)]
 pub fn description_in(folder: &Path) -> anyhow::Result<Option<Description>> {
     let path = folder.join(SPEC_FILE);
     path.exists().then(|| Description::read(&path)).transpose()
 }
 
 /// Returns how the node of the sweep in `folder` was built, as far as that is stored.
-#[doc(hidden)]
 pub fn build_in(folder: &Path) -> Build {
     description_in(folder)
         .ok()
@@ -555,7 +549,6 @@ pub(crate) fn fit_range_to_keep(folder: &Path) -> FitRange {
 ///
 /// # Errors
 /// If the file is damaged.
-#[doc(hidden)]
 pub fn maelstrom_in(folder: &Path) -> anyhow::Result<Option<PathBuf>> {
     let file = folder.join(MAELSTROM_FILE);
     if !file.exists() || locality::is_from_elsewhere(folder, MAELSTROM_FILE) {

@@ -54,26 +54,19 @@ pub(crate) mod replaced;
 pub(crate) mod resume;
 pub(crate) mod series_names;
 mod session;
-#[doc(hidden)]
 pub mod shrink;
 pub(crate) mod stored_plan;
 mod sweep_folder;
 mod todays_code;
-#[doc(hidden)]
 pub mod versions;
 
-#[doc(hidden)]
 pub use self::ignore::{is_hidden_from_git, renew_ignore_file};
 pub(crate) use self::ignore::{is_own_ignore_file, mark_as_begun_here, mark_as_measured_here};
 pub(crate) use self::index::Index;
 pub(crate) use self::record::add_recorded_figures;
-#[doc(hidden)]
 pub use self::removal::remove_entry;
-#[doc(hidden)]
 pub use self::resume::{OtherSettings, extended};
-#[doc(hidden)]
 pub use self::session::Session;
-#[doc(hidden)]
 pub use self::sweep_folder::SweepFolder;
 
 /// The version of bench-cli, recorded in each row of `sweep.csv`.
@@ -83,5 +76,4 @@ pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
 const SESSION_FILE: &str = ".measuring";
 /// Takes the working material of other sweeps, since no measurement is ever deleted, and files that cannot be
 /// deleted.
-#[doc(hidden)]
 pub const LEFTOVERS_FOLDER: &str = ".leftovers";

@@ -348,7 +348,6 @@ fn began_by(folder: &Path) -> Option<SystemTime> {
 
 /// Returns whether two sweeps in different folders are known to have measured the same build of the user's node, with
 /// the same arguments and variables.
-#[doc(hidden)]
 pub fn have_same_code_and_launch(a: &StoredSweep, b: &StoredSweep) -> bool {
     let (Some(first), Some(second)) = (&a.spec, &b.spec) else {
         return false;
@@ -363,7 +362,6 @@ pub fn have_same_code_and_launch(a: &StoredSweep, b: &StoredSweep) -> bool {
 
 /// Like [`have_same_code_and_launch`], for the folders and specs of two sweeps. The bundled node counts as one node,
 /// since its revision is in the rows.
-#[doc(hidden)]
 pub fn is_same_node(
     (first_folder, first): (&Path, &SweepSpec),
     (second_folder, second): (&Path, &SweepSpec),

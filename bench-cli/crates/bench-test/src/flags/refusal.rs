@@ -183,7 +183,6 @@ fn reason(command: &str, flag: &str) -> Option<String> {
 }
 
 /// Adds a tip for each further flag among `words` that `command` refuses, so that one correction is enough.
-#[doc(hidden)]
 pub fn with_other_flags(
     command: &clap::Command,
     words: &[String],

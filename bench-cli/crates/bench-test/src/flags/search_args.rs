@@ -118,7 +118,6 @@ impl SearchArgs {
         }
     }
 
-    #[doc(hidden)]
     pub fn has_source(&self) -> bool {
         self.node_flags.source.source.is_some()
     }

@@ -32,7 +32,6 @@ pub struct LaunchArgs {
 }
 
 /// The flag `--batcher`.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Args)]
 pub struct BatcherArgs {
     /// Batch the node's messages from outside
@@ -190,7 +189,6 @@ impl BuildArgs {
 }
 
 /// The flags that take the node from its source code.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, Args)]
 pub struct SourceArgs {
     /// Your node's source: a folder or its main file

@@ -11,7 +11,6 @@ mod performance;
 pub(crate) mod plan_file;
 mod problems;
 mod report;
-#[doc(hidden)]
 pub mod roster;
 mod unverified;
 mod verdict;

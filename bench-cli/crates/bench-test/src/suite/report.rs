@@ -239,7 +239,6 @@ impl RunReport {
     }
 
     /// Returns the one cause of a failure or of a missed limit, unless the explanation has it already.
-    #[doc(hidden)]
     pub fn cause(&self) -> Option<&str> {
         let has_failed =
             self.miss.has_failed || self.judgement.findings().has(&Cause::MissingValues);
@@ -254,7 +253,6 @@ impl RunReport {
     }
 
     /// Returns the defects that the messages prove, beside that cause and the explanation.
-    #[doc(hidden)]
     pub fn other_causes(&self) -> impl Iterator<Item = &str> {
         let others = self
             .causes
@@ -286,7 +284,6 @@ impl RunReport {
     }
 
     /// Returns the content of the run's plan file, if it followed a plan.
-    #[doc(hidden)]
     pub fn plan_text(&self) -> Option<String> {
         let gap = if self.anchors.is_empty() { "" } else { "\n" };
         Some(
@@ -346,7 +343,6 @@ impl RunReport {
     }
 
     /// Returns the messages and latencies of a valid broadcast, with its routes if it misses a limit.
-    #[doc(hidden)]
     pub fn performance(&self) -> Option<&str> {
         Some(self.performance.as_str()).filter(|text| !text.is_empty())
     }
@@ -428,7 +424,6 @@ impl RunReport {
     }
 
     /// Says, as the end of the verdict on a missed limit, that the run did not have the challenge's flags.
-    #[doc(hidden)]
     pub fn deviation(&self) -> String {
         let TestCase {
             challenge, config, ..
@@ -532,7 +527,6 @@ impl RunReport {
     }
 
     /// Says why the same command may give another run, if that is known.
-    #[doc(hidden)]
     pub fn repetition_caveat(&self) -> Option<&'static str> {
         match self.repetition? {
             Repetition::Differs => Some(

@@ -145,7 +145,6 @@ impl Program {
     }
 
     /// Returns where the blocked threads wait, in executables that have the user's lines in DWARF.
-    #[doc(hidden)]
     pub fn stacks(&self) -> Vec<Stack> {
         self.0.stacks()
     }

@@ -137,7 +137,6 @@ impl<P: Payload> Run<P> {
     }
 
     /// Returns when a node lost power, if it has since its last start. The driver asks before each restart.
-    #[doc(hidden)]
     pub fn take_power_loss(&mut self, node: NodeId) -> Option<Time> {
         self.faults.nodes[node.index()].power_loss.take()
     }

@@ -55,7 +55,6 @@ impl<P: Payload> Run<P> {
     /// ended. If some faults have not been triggered by then, it waits two more seconds for them. A fault
     /// that names a node outside the cluster never fires. Client numbers are taken modulo the number of
     /// clients.
-    #[doc(hidden)]
     pub fn set_plan(&mut self, plan: Plan) {
         let Plan {
             mut operations,

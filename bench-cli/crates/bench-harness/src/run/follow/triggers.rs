@@ -38,7 +38,6 @@ impl<P: Payload> Run<P> {
     }
 
     /// Returns whether that crash point waits for a write to tear.
-    #[doc(hidden)]
     pub fn crashes_mid_write(&self, node: NodeId, start: u32) -> bool {
         self.progress
             .aimed

@@ -48,7 +48,6 @@ pub(crate) fn json_value(comparison: &Comparison<'_>) -> serde_json::Value {
 impl Overview<'_> {
     /// Formats the comparisons as [`json()`] does, with the keys `best`, `changed_verdicts` and `unfinished` added to each.
     /// The key `gate` of each comparison has its element of `gates`, and `bytes` that of `bytes`, or `null`.
-    #[doc(hidden)]
     pub fn json(&self, gates: &[Value], bytes: &[Value]) -> anyhow::Result<String> {
         let mut all = Vec::new();
         for (comparison, standings) in self.comparisons.iter().zip(self.standings) {

@@ -25,7 +25,6 @@ pub struct Listed {
 }
 
 /// A run of `test`, `soak` or Maelstrom in the list.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct ListedTest {
     /// The path of the store, relative to the index page. It is empty or ends in a slash.
@@ -38,7 +37,6 @@ pub struct ListedTest {
     pub files: Vec<&'static str>,
 }
 
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct Tests {
     pub newest: Vec<ListedTest>,

@@ -113,7 +113,6 @@ fn rows(comparison: &Comparison<'_>, shown: Shown, width: usize, bracket: &str) 
 impl Overview<'_> {
     /// Formats the overview for a terminal of `width` columns, with `describe` for the best configurations. Empty if there is
     /// nothing to say.
-    #[doc(hidden)]
     pub fn text(&self, describe: fn(&Assessed) -> String, width: usize) -> String {
         let mut text = String::new();
         for unfinished in self.unfinished {

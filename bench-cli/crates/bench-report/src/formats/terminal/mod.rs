@@ -1,6 +1,5 @@
 //! Text for a terminal.
 
-#[doc(hidden)]
 pub mod block;
 mod columns;
 pub mod comparison;

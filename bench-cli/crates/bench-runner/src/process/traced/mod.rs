@@ -14,7 +14,6 @@ use std::process::{Command, ExitStatus};
 
 use node::Time;
 use rustix::process::Signal;
-#[doc(hidden)]
 pub use simtime::ensure_valid_environment;
 use simtime::{Error, Stack, Stall, Stream};
 

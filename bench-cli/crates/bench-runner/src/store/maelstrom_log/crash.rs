@@ -32,7 +32,6 @@ pub fn crash_in(log: &str, directory: &Path) -> Option<String> {
 }
 
 /// Like [`crash_in`], for a log that was saved without the run's files.
-#[doc(hidden)]
 pub fn crash_in_text(log: &str) -> Option<String> {
     describe_crash(log, None)
 }
@@ -50,14 +49,12 @@ fn describe_crash(log: &str, directory: Option<&Path>) -> Option<String> {
 }
 
 /// Like [`crash_in`], but only if the process of a node has ended.
-#[doc(hidden)]
 pub fn node_crash_in(log: &str, directory: &Path) -> Option<String> {
     crash_status(log)?;
     crash_in(log, directory)
 }
 
 /// Returns whether a log reports that a node crashed, could not be set up, or could not be executed.
-#[doc(hidden)]
 pub fn blames_node(log: &str) -> bool {
     let Some((_, report)) = log.rsplit_once(CRASHED) else {
         return false;
@@ -71,7 +68,6 @@ pub fn blames_node(log: &str) -> bool {
 
 /// A node that never began to work, although nothing is known against its code.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum LaunchFailure {
     /// Maelstrom could not execute the program. This is Java's complaint.
     NotExecuted(String),
@@ -82,7 +78,6 @@ pub enum LaunchFailure {
 
 /// A node that has exited in a run in which no node is known to have sent a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct SilentExit {
     pub node: String,
     pub status: i32,
@@ -93,7 +88,6 @@ pub struct SilentExit {
 }
 
 /// Recognises a node that could not be launched. The run's files are in `directory`.
-#[doc(hidden)]
 pub fn launch_failure(log: &str, directory: &Path) -> Option<LaunchFailure> {
     let report = without_class(log.rsplit_once(CRASHED)?.1);
     if is_about_executing_node(report) {
@@ -108,7 +102,6 @@ pub fn launch_failure(log: &str, directory: &Path) -> Option<LaunchFailure> {
 }
 
 /// Recognises a crash before any message. The run's files are in `directory`.
-#[doc(hidden)]
 pub fn silent_exit(log: &str, directory: &Path) -> Option<SilentExit> {
     let (node, status, report) = split_crash(without_class(log.rsplit_once(CRASHED)?.1))?;
     let (stdout, _) = report.split_once("And to STDERR:")?;
@@ -141,7 +134,6 @@ fn is_about_executing_node(report: &str) -> bool {
 }
 
 /// Returns the last Java exception in a log, without its stack trace. Of a chain of exceptions, that is the root cause.
-#[doc(hidden)]
 pub fn exception_in(log: &str) -> Option<String> {
     let (before_last_frame, _) = log.rsplit_once("\n\tat ")?;
     before_last_frame

@@ -7,10 +7,8 @@ use std::fs::File;
 use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::path::Path;
 
-#[doc(hidden)]
 pub use crash::crash_in_text;
 pub(super) use crash::crash_status;
-#[doc(hidden)]
 pub use crash::{LaunchFailure, SilentExit, launch_failure, silent_exit};
 pub use crash::{
     blames_node, crash_in, exception_in, is_slow_start, node_crash_in, reported_crash,

@@ -24,7 +24,6 @@ pub(super) const FOLDER: &str = "net-journal";
 
 /// Why a run has no journal. The text is a clause that can follow "since".
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum Error {
     #[error("Maelstrom stored no {FOLDER}")]
     Missing,

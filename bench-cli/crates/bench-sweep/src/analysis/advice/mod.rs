@@ -14,7 +14,6 @@ use crate::spec::{Limits, Parameter};
 use next_sweep::next_sweep;
 pub(crate) use next_sweep::shorter_than;
 
-#[doc(hidden)]
 pub const FEWEST_MESSAGES: &str = "fewest messages";
 
 /// The metrics that a recommendation can minimise, each with its label.
@@ -125,7 +124,6 @@ impl Advice {
 
     /// Returns the configuration that would be better in `metric` than the best passing one, if more runs made its
     /// unclear verdict a pass. That can only happen if all its runs in `series` have met the limits.
-    #[doc(hidden)]
     pub fn contender(&self, series: &[Series<'_>], metric: Metric) -> Option<&Assessed> {
         let bar = self.best(metric)?.mean(metric) * (1.0 - NEGLIGIBLE);
         let open = self.assessed.iter().filter(|one| {

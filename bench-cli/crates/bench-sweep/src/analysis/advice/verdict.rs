@@ -47,7 +47,6 @@ named!(Verdict, "verdict", Pass => "pass", Unclear => "unclear", Fail => "fail")
 
 impl Verdict {
     /// Returns the word used in tables and sentences. Files for programs have the verdict's name.
-    #[doc(hidden)]
     pub const fn label(self) -> &'static str {
         match self {
             Verdict::Pass => "passed",

@@ -76,7 +76,6 @@ pub fn configurations<'r>(baseline: &[Series<'r>], other: &[Series<'r>]) -> Vec<
 }
 
 /// Pairs each baseline series with its counterpart, by the rules in the module documentation.
-#[doc(hidden)]
 pub fn pairs<'a, 'r>(
     before: &'a [Series<'r>],
     after: &'a [Series<'r>],
@@ -121,7 +120,6 @@ fn has_batcher(series: &Series<'_>) -> bool {
 }
 
 /// Returns the display name of a pair of series, such as `hub → direct`.
-#[doc(hidden)]
 pub fn name(before: &Series<'_>, after: &Series<'_>) -> String {
     if before.name == after.name {
         before.name.clone()

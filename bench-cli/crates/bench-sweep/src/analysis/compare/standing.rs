@@ -41,7 +41,6 @@ pub fn standings(
 }
 
 /// Like [`standings`], for series of these `sweeps`. Their results overrule what the rows alone suggest.
-#[doc(hidden)]
 pub fn standings_of_sweeps(
     limits: &[Limits],
     series: [&[Series<'_>]; 2],

@@ -27,7 +27,6 @@ pub struct Curve<'a> {
 
 /// One configuration of a curve.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Row<'a> {
     pub point: Point,
     /// Its whole runs: those of the grid, and then those that followed it.

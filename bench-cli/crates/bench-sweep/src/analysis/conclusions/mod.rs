@@ -169,7 +169,6 @@ impl<'a> Conclusions<'a> {
     }
 
     /// Concludes from the series at `indices` alone, so that each result names the best configuration of those.
-    #[doc(hidden)]
     pub fn of_series(&self, indices: &[usize]) -> Conclusions<'a> {
         let curves = indices.iter().map(|&index| &self.curves[index]);
         let series = curves.clone().map(|curve| curve.series().clone()).collect();

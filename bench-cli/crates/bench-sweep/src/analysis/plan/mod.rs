@@ -42,7 +42,6 @@ mod loss;
 mod outlook;
 mod partitions;
 mod proposal;
-#[doc(hidden)]
 pub mod provisional;
 mod search;
 mod short_runs;
@@ -246,7 +245,6 @@ pub fn plan(request: &SweepRequest, attempts: &SweepRuns) -> anyhow::Result<Next
     }
 }
 
-#[doc(hidden)]
 pub fn varies_only_timeout(spec: &SweepSpec) -> bool {
     spec.grid
         .axes

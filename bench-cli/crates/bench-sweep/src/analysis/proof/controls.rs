@@ -312,7 +312,6 @@ impl SweepRuns {
     }
 
     /// Finds the correct run that has repeated `failed` with a longer recovery. Only simulated time repeats a run exactly.
-    #[doc(hidden)]
     pub fn delivering_control(&self, failed: &RunRecord) -> Option<&RunRecord> {
         self.recovery_controls(failed).into_iter().find(|control| {
             let is_replay = failed.is_simulated()

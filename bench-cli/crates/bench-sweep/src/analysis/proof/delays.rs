@@ -15,7 +15,6 @@ use crate::spec::{Limits, RunSpec};
 use crate::stats::median::Spread;
 
 /// A run of full length on a healthy network that has missed the limit on the max latency by far.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub struct Delay<'a> {
     pub record: &'a RunRecord,

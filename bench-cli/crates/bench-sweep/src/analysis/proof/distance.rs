@@ -15,7 +15,6 @@ use crate::record::RunRecord;
 use crate::spec::RunSpec;
 
 /// No timeout is safe within this factor of one that breaks the node, except the code's own.
-#[doc(hidden)]
 pub const SAFETY_FACTOR: f64 = 2.0;
 
 /// Returns whether `ms` is too near to a timeout that breaks the node.
@@ -85,7 +84,6 @@ impl<'a> Exclusion<'a> {
 
 impl SweepRuns {
     /// Lists the runs that show their timeout to break the node in the series of `run`, with or without partitions.
-    #[doc(hidden)]
     pub fn breaking_runs(&self, run: &RunSpec) -> Vec<&RunRecord> {
         self.failures()
             .into_iter()

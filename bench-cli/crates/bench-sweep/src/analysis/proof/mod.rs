@@ -38,10 +38,8 @@ mod stored_controls;
 pub(crate) mod tests;
 
 pub use self::blame::{Blame, Symptom};
-#[doc(hidden)]
 pub use self::delays::Delay;
 use self::distance::Exclusion;
-#[doc(hidden)]
 pub use self::distance::SAFETY_FACTOR;
 use super::SweepRuns;
 use super::runs::{Failure, PartitionKind};

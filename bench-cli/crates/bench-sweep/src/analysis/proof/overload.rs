@@ -23,7 +23,6 @@ const FAR_HIGHER: u32 = 2;
 impl SweepRuns {
     /// Returns whether the median is far higher at the timeout of `run` than in a correct run at a longer one. That must
     /// hold for each of its longest runs, since one long pause can raise the median of a single run.
-    #[doc(hidden)]
     pub fn is_overloaded(&self, run: &RunSpec) -> bool {
         let Some(timeout) = run.batch_timeout else {
             return false;

@@ -177,7 +177,6 @@ pub struct SweepRuns {
     /// The stored `--fit-range`, which lies on the sweep's own axis.
     pub fit_range: FitRange,
     /// Whether the next command would keep a `--sample`, and so measure only a part of what it lists.
-    #[doc(hidden)]
     pub is_sampled: bool,
     /// The sweep's folder, as seen from the directory in which its node is.
     pub folder: PathBuf,
@@ -218,14 +217,12 @@ pub struct SweepRuns {
 
 impl SweepRuns {
     /// Returns the swept parameter that the node is known to ignore, if there is one.
-    #[doc(hidden)]
     pub fn ignored_parameter(&self) -> Option<Parameter> {
         self.ignored.as_ref()?.parameter_in(self.spec.as_ref()?)
     }
 
     /// Returns whether the [ignored parameter](SweepRuns::ignored_parameter) never reached the node, because the user's
     /// script for Maelstrom has lost it.
-    #[doc(hidden)]
     pub fn has_script_lost_parameter(&self) -> bool {
         self.ignored
             .as_ref()

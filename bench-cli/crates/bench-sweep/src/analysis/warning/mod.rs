@@ -14,7 +14,6 @@ use std::fmt;
 
 pub use self::ignored_timeout::ignores_timeout;
 use self::ignored_timeout::is_flat;
-#[doc(hidden)]
 pub use self::loss::{LateRows, has_overlong_timeout};
 use super::caveat::{self, Caveat};
 use super::conclusions::Curve;

@@ -14,7 +14,6 @@ const MAX_NAMED_RUNS: usize = 3;
 
 impl Warning {
     /// Warns about the outliers of each series, for outputs that print no other warnings about lines.
-    #[doc(hidden)]
     pub fn outliers(series: &[Series<'_>], range: FitRange) -> Vec<Warning> {
         let mut warnings = Vec::new();
         for series in series {

@@ -12,7 +12,6 @@ use crate::spec::names::first_names;
 
 impl Warning {
     /// Gives one warning for all series that mix revisions. Series may differ from each other in their revision.
-    #[doc(hidden)]
     pub fn mixed_revisions(series: &[Series<'_>]) -> Option<Warning> {
         let mixed: Vec<&Series<'_>> = series
             .iter()
@@ -31,7 +30,6 @@ impl Warning {
     }
 
     /// Warns if `records`, which are judged together, have more than one revision.
-    #[doc(hidden)]
     pub fn several_revisions<'a>(
         records: impl IntoIterator<Item = &'a RunRecord>,
     ) -> Option<Warning> {

@@ -11,7 +11,6 @@ use crate::store::versions::relocation::ensure_movable;
 use crate::store::versions::{History, IsReport};
 
 /// Returns whether `folder` is known to hold an import, and no run that bench-cli has measured.
-#[doc(hidden)]
 pub fn is_import(folder: &Path) -> bool {
     if folder.join(SPEC_FILE).exists() || folder.join(RUNS_FOLDER).exists() {
         return false;
@@ -29,7 +28,6 @@ pub fn is_import(folder: &Path) -> bool {
 ///
 /// # Errors
 /// If its files cannot be moved.
-#[doc(hidden)]
 pub fn keep_as_version(folder: &Path, is_report: IsReport) -> anyhow::Result<PathBuf> {
     ensure_movable(folder, is_report)?;
 

@@ -18,7 +18,6 @@ use bench_runner::{listing, text};
 use jiff::Timestamp;
 
 pub use self::arguments::logged_timeouts;
-#[doc(hidden)]
 pub use self::earlier::{is_import, keep_as_version};
 use super::sweep::CSV_FILE;
 use crate::engine::EngineResult;
@@ -121,7 +120,6 @@ impl StoredRun {
     }
 
     /// Returns why an excerpt did not get a verdict that stands near it.
-    #[doc(hidden)]
     pub fn warning(&self) -> Option<String> {
         let warning = self.saved.as_ref()?.warning.as_ref()?;
         Some(format!("{}: {warning}", self.path.display()))
@@ -242,7 +240,6 @@ impl StoredRun {
     }
 
     /// Returns whether only Maelstrom's own verdict is known of a broadcast run, which may overlook lost values.
-    #[doc(hidden)]
     pub fn lacks_operations(&self) -> bool {
         self.saved.as_ref().is_some_and(|saved| {
             saved.workload == WorkloadKind::Broadcast

@@ -131,7 +131,6 @@ impl<'a> ClusterSweep<'a> {
     }
 
     /// Takes what `sweep.toml` stores beside the spec from `description`.
-    #[doc(hidden)]
     pub fn with_description(self, description: Description) -> ClusterSweep<'a> {
         ClusterSweep {
             build: description.build,

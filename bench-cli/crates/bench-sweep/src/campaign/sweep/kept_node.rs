@@ -43,10 +43,8 @@ pub struct KeptNode {
     /// Whether the batch timeout is a batcher's, and the source's own has the parameter [`TIMER`].
     is_behind_batcher: bool,
     /// Whether the runs of the answer keep the node's logs even if they pass.
-    #[doc(hidden)]
     pub keeps_all_logs: bool,
     /// The `--fit-range` to store. If `None`, a resumed sweep keeps its own.
-    #[doc(hidden)]
     pub fit_range_to_store: Option<FitRange>,
 }
 
@@ -129,7 +127,6 @@ pub(super) struct Current {
 
 impl KeptNode {
     /// Creates the state for a node that `build` has made. Each sweep stores `build` in its `sweep.toml`.
-    #[doc(hidden)]
     pub fn new(build: Build, source: Option<Source>) -> KeptNode {
         KeptNode {
             build: Some(build),
@@ -139,7 +136,6 @@ impl KeptNode {
     }
 
     /// Creates the state for `node` as a sweep has stored it.
-    #[doc(hidden)]
     pub fn from_stored(build: Build, node: &Node) -> anyhow::Result<KeptNode> {
         let (Node::Program(path), Some(table)) = (node, &build.source) else {
             return Ok(KeptNode::new(build, None));
@@ -168,13 +164,11 @@ impl KeptNode {
         }
     }
 
-    #[doc(hidden)]
     pub fn source(&self) -> Option<&Source> {
         self.source.as_deref()
     }
 
     /// Returns the timeouts for a forecast with a batcher, if the node's source has no batch timeout.
-    #[doc(hidden)]
     pub fn batcher_timeouts(&self) -> Option<&ValueList> {
         self.build
             .as_ref()?
@@ -249,7 +243,6 @@ impl KeptNode {
     }
 
     /// Returns the command that starts a node of `run`, after [`KeptNode::build`].
-    #[doc(hidden)]
     pub fn command(&self, programs: &Programs, run: &RunSpec) -> anyhow::Result<NodeCommand> {
         let command = programs.unchecked_node_command(run)?;
         let program = self
@@ -263,7 +256,6 @@ impl KeptNode {
     }
 
     /// Builds the programs of `runs`, if they come from source code.
-    #[doc(hidden)]
     pub fn build(&self, runs: &[RunSpec]) -> anyhow::Result<()> {
         self.source()
             .filter(|_| !runs.is_empty())

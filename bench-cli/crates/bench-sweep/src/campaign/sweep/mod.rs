@@ -16,7 +16,6 @@ mod scheduler;
 mod siblings;
 mod space;
 mod stopping;
-#[doc(hidden)]
 pub mod succession;
 mod trial;
 pub(crate) mod wave_folders;
@@ -32,7 +31,6 @@ pub use self::checks::ensure_runnable;
 pub(crate) use self::checks::{PreflightError, ensure_maelstrom_works};
 pub use self::kept_node::KeptNode;
 pub use self::options::{Existing, Keep, MeasuredJobs, Options};
-#[doc(hidden)]
 pub use self::pending_runs::pending_runs;
 use self::scheduler::Job;
 pub use self::scheduler::{Jobs, Pace};
@@ -48,7 +46,6 @@ use crate::spec::{Names, RunSpec, SweepSpec};
 pub use crate::store::folder::{CSV_FILE, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep};
 pub use crate::store::resume::ended_runs;
 use crate::store::{Session, SweepFolder, attempts_table, resume};
-#[doc(inline)]
 pub use crate::store::{folder, origin};
 
 /// The work that a sweep is about to do.
@@ -125,7 +122,6 @@ pub struct SweepResult {
 }
 
 /// A sweep that has ended, and how.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct Ended {
     pub sweep: SweepResult,
@@ -133,7 +129,6 @@ pub struct Ended {
 }
 
 /// How a sweep ended.
-#[doc(hidden)]
 #[derive(Debug)]
 pub enum End {
     Finished,
@@ -197,7 +192,6 @@ pub fn validate(spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
 }
 
 /// Like [`validate`], for a sweep that may have no run left to make, and then needs no Maelstrom.
-#[doc(hidden)]
 pub fn validate_without_engine(spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
     if spec.run_count() > MAX_RUNS {
         bail!(

@@ -167,7 +167,6 @@ impl Options {
     }
 
     /// Returns how long each of `runs` holds up the next, if it takes `each`.
-    #[doc(hidden)]
     pub fn interval(&self, engine: &Engine, runs: &[RunSpec], each: Duration) -> Duration {
         match runs {
             [run, _, ..] => {

@@ -31,7 +31,6 @@ pub(super) fn size_of(directory: &Path) -> u64 {
 }
 
 /// Names the size of a sweep's folder and the flag that keeps less, if the files of its runs are large.
-#[doc(hidden)]
 pub fn size_note(records: &[RunRecord], options: &Options) -> Option<String> {
     const MIN_BYTES: u64 = 200_000_000;
     // Runs in this process have no files, so that `--keep` would not help.

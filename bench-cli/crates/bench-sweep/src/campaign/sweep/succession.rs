@@ -255,7 +255,6 @@ pub fn ignored_parameter(directory: &Path) -> Option<Parameter> {
 }
 
 /// Returns whether the [`ignored_parameter`] never reached the node, because the user's script for Maelstrom has lost it.
-#[doc(hidden)]
 pub fn has_script_lost_parameter(directory: &Path) -> bool {
     attempts_table::ignored_in(directory).is_some_and(|finding| finding.script.is_some())
 }

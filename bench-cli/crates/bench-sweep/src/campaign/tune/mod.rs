@@ -49,11 +49,9 @@ use bench_runner::parallel::cores;
 
 pub use self::budget::Budget;
 pub(super) use self::check::check_folder;
-#[doc(hidden)]
 pub use self::edge::Edge;
 use self::progress::Relay;
 use self::race::{Cost, Race};
-#[doc(hidden)]
 pub use self::scenarios::{Scenario, Searches, run_each};
 use self::space::Space;
 use super::answer::batches;

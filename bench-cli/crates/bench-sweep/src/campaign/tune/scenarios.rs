@@ -33,7 +33,6 @@ pub struct Searches {
 
 impl TuneSpec {
     /// Splits the search into one for each scenario, with equal shares of the budget.
-    #[doc(hidden)]
     pub fn scenarios(&self) -> Vec<Scenario> {
         let mut scenarios = vec![Scenario {
             flags: String::new(),

@@ -209,7 +209,6 @@ fn setting_column(setting: &'static SettingDef) -> Column {
 
 /// Builds a CSV row: maps each fixed column with `field`, and inserts `inner` where the `param_` columns go. All CSV
 /// writers use this, so that adding a fixed column never shifts an existing one.
-#[doc(hidden)]
 pub fn arranged<'a, T>(
     columns: impl Iterator<Item = &'a Column>,
     field: impl Fn(&Column) -> T,

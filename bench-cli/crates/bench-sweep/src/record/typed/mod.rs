@@ -78,7 +78,6 @@ pub fn read(path: &Path) -> anyhow::Result<Option<TypedTable>> {
 }
 
 /// Returns whether the first lines of a file are those of a `sweep.csv` or of a typed table.
-#[doc(hidden)]
 pub fn begins_a_table(beginning: &str) -> bool {
     // Each line is tried as a header, which takes a second for a few thousand of them.
     const MAX_LINES: usize = 200;
@@ -159,13 +158,11 @@ pub fn parse(text: &str, name: &Path) -> anyhow::Result<TypedTable> {
 }
 
 /// Returns whether the file at `path` has any of Maelstrom's own output.
-#[doc(hidden)]
 pub fn has_saved_output(path: &Path) -> bool {
     saved_text(path).is_some_and(|text| pasted::has_output(&text))
 }
 
 /// Returns whether the file at `path` has a table with several known headings, even one that [`read`] refuses.
-#[doc(hidden)]
 pub fn has_known_headings(path: &Path) -> bool {
     saved_text(path)
         .and_then(|text| tables::find(&without_long_lines(&pasted::remove(&text)).0))

@@ -30,7 +30,6 @@ use crate::store::{attempts_table, folder};
 const MIN_FAILED_RUNS: usize = 3;
 
 /// The reason to stop a sweep early: more runs would tell nothing new.
-#[doc(hidden)]
 #[derive(Debug)]
 pub enum EarlyStop {
     /// The node ignores a swept parameter, or does not get it.
@@ -202,7 +201,6 @@ impl<'a, O: Observer> Watch<'a, O> {
     }
 
     /// Fails if the folder has rows whose parameter a script has lost, since a search would build on them.
-    #[doc(hidden)]
     pub fn ensure_rows_are_usable(&mut self) -> anyhow::Result<()> {
         let options = self.rule.options;
         let finding = attempts_table::ignored_in(&options.directory);
@@ -219,7 +217,6 @@ impl<'a, O: Observer> Watch<'a, O> {
     }
 
     /// Stores the finding that a script has lost a parameter, so that the rows cannot pass.
-    #[doc(hidden)]
     pub fn store_loss(&self, error: &anyhow::Error) -> anyhow::Result<()> {
         let StoppingRule { spec, options, .. } = self.rule;
         let ignored = error.downcast_ref::<IgnoredParameter>();
