@@ -137,9 +137,10 @@ pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
     }
     import::write(&out, &records)?;
     let own = args.challenge.and_then(|it| {
-        Limits::CHALLENGES
-            .into_iter()
-            .find(|limits| limits.name == it.name)
+        Limits::challenges()
+            .iter()
+            .cloned()
+            .find(|limits| limits.challenge == Some(it.name))
     });
     let limits = args.limits.over(own.as_slice(), &records);
     let sweep = Sweep {

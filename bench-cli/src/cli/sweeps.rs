@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use bench_sweep::analysis::Goal;
 use bench_sweep::analysis::conclusions::combined::{Combined, Part};
 use bench_sweep::analysis::{Conditions, SweepRuns, View};
 use bench_sweep::campaign::sweep::StoredSweep;
@@ -37,7 +36,7 @@ impl Sweeps {
             .map(|csv| super::sweep::read_with_axis(csv))
             .collect::<Result<_, _>>()?;
         let first = stored[0].spec.as_ref().filter(|_| !given.is_empty());
-        let given = Goal::overlaid(first.map_or(&[], |spec| &spec.limits), &given);
+        let given = Limits::overlaid(first.map_or(&[], |spec| &spec.limits), &given);
         Ok(Sweeps {
             runs: stored.iter().map(SweepRuns::read).collect(),
             stored,
@@ -79,21 +78,22 @@ impl Sweeps {
                         .iter()
                         .filter_map(|sweep| sweep.spec.as_ref())
                         .flat_map(|spec| &spec.limits);
-                    let names: BTreeSet<&str> = others.map(|limits| limits.name).collect();
+                    let others: Vec<&Limits> = others.collect();
                     let is_missing = |challenge: &Limits| {
-                        names.contains(challenge.name)
-                            && first.iter().all(|own| own.name != challenge.name)
+                        others.contains(&challenge) && !first.contains(challenge)
                     };
-                    all.extend(Limits::CHALLENGES.into_iter().filter(is_missing));
+                    all.extend(Limits::challenges().iter().cloned().filter(is_missing));
                     if all.len() > first.len() {
-                        all.sort_by_key(|limits| limits.name);
+                        all.sort_by_key(|limits| limits.challenge);
                     }
                 }
                 all.iter()
                     .map(|limits| limits.at(self.records().map(RunRecord::settings)))
                     .collect()
             }
-            None if self.stored[0].records.iter().all(is_challenge) => Limits::CHALLENGES.to_vec(),
+            None if self.stored[0].records.iter().all(is_challenge) => {
+                Limits::challenges().to_vec()
+            }
             None => Vec::new(),
         }
     }

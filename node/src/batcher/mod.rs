@@ -57,6 +57,7 @@ pub struct Batcher {
 }
 
 impl Batcher {
+    /// Creates a batcher that holds each message for at most `timeout`.
     pub fn new(timeout: Duration) -> Batcher {
         Batcher {
             timeout,
@@ -79,6 +80,7 @@ impl Batcher {
         self.next_tick
     }
 
+    /// Releases the batches that are due at `now`.
     pub fn handle_time(&mut self, now: Duration) {
         if self.next_tick.is_some_and(|tick| tick <= now) {
             self.send_held();

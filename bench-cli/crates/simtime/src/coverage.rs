@@ -39,6 +39,7 @@ impl Coverage {
         })))
     }
 
+    /// Returns the dependencies whose functions have sites, as `--include` has named them.
     pub fn included(&self) -> Vec<String> {
         self.state().included.clone()
     }

@@ -52,13 +52,13 @@ impl Stored {
 
     /// Prints the cause of a failure or of a missed limit, unless the timeline of a lost value has it.
     fn explain(&self, challenge: Option<&Challenge>) {
-        let goal = challenge
+        let limits = challenge
             .and_then(|challenge| challenge.name.parse::<Limits>().ok())
-            .map(|limits| limits.goal());
+            .map(|limits| limits);
         let cause = self
             .record
             .as_ref()
-            .and_then(|record| goal.unwrap_or_default().cause_of_miss(record));
+            .and_then(|record| limits.unwrap_or_default().cause_of_miss(record));
         if let Some(cause) = cause.filter(|cause| !cause.defect.is_in_timeline()) {
             errln!("{}", cause.text);
         }

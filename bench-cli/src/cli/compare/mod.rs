@@ -487,7 +487,7 @@ pub(super) fn report(
     };
     let limits_bytes = limits
         .iter()
-        .any(|limits| limits.goal().bound(MetricDef::BYTES_PER_OP).is_some());
+        .any(|limits| limits.bound(MetricDef::BYTES_PER_OP).is_some());
     let sizes: Vec<_> = others
         .iter()
         .map(|other| compare_bytes(question.threshold, &groups[0], other))

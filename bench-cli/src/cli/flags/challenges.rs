@@ -21,11 +21,11 @@ pub(crate) fn description(names: &str) -> Result<SpecFile, UsageError> {
             first.name, other.name
         )));
     }
-    let mut limits = Limits::CHALLENGES.to_vec();
+    let mut limits = Limits::challenges().to_vec();
     limits.retain(|limits| {
         challenges
             .iter()
-            .any(|challenge| challenge.name == limits.name)
+            .any(|challenge| Some(challenge.name) == limits.challenge)
     });
     Ok(SpecFile {
         parameters: settings(first),
@@ -75,7 +75,7 @@ mod tests {
         };
         let spec = resolved("3e");
         assert_eq!(spec.runs().expect("runs")[0].settings, Settings::default());
-        assert_eq!(spec.limits, [Limits::CHALLENGES[1]]);
+        assert_eq!(spec.limits, [Limits::of_3e()]);
         for name in Challenge::ALL.iter().map(|challenge| challenge.name) {
             assert!(description(name).is_ok(), "{name}");
         }

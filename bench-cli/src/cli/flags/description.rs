@@ -301,9 +301,9 @@ impl DescriptionArgs {
                 .file
                 .limits
                 .iter()
-                .all(|limits| limits.challenge().is_empty())
+                .all(|limits| limits.challenge.is_none())
             {
-                errln!("note: your limits replace those of {}", named.challenge());
+                errln!("note: your limits replace those of {}", named.label());
             }
         }
 

@@ -1,11 +1,10 @@
 //! The flags that set limits on messages and latency.
 
 use bench_harness::settings::Settings;
-use bench_runner::challenge::RunLimits;
 use bench_runner::options::usage::setting_flags;
+use bench_sweep::analysis::MetricDef;
 use bench_sweep::analysis::conclusions::default_limits_at;
 use bench_sweep::analysis::conditions::Conditions;
-use bench_sweep::analysis::{Goal, MetricDef};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Limits, SweepSpec};
 use bench_test::flags::shared::OwnLimitArgs;
@@ -40,7 +39,9 @@ fn bytes(text: &str) -> Result<f64, String> {
 
 /// Lists the challenges and their limits, for the help of `--limit`.
 pub(crate) fn challenges() -> String {
-    let challenges = Limits::CHALLENGES.map(|limits| limits.to_string());
+    let challenges = Limits::challenges()
+        .clone()
+        .map(|limits| limits.to_string());
     format!("Limits of a challenge: {}", challenges.join(" or "))
 }
 
@@ -55,24 +56,13 @@ impl LimitArgs {
 
     /// Returns the limits given on the command line.
     pub fn given(&self) -> Vec<Limits> {
-        let RunLimits {
-            msgs_per_op,
-            median,
-            max,
-        } = self.own.limits();
-        let own = Limits {
-            name: "",
-            msgs_per_op,
-            median,
-            max,
-        };
+        let own = Limits::from(self.own.limits());
         let has_own = !own.is_empty() || self.limit.is_empty() && self.max_bytes_per_op.is_some();
         let all = self.limit.iter().chain(has_own.then_some(&own));
         all.map(|limits| {
             limits
-                .goal()
+                .clone()
                 .with(MetricDef::BYTES_PER_OP, self.max_bytes_per_op)
-                .into()
         })
         .collect()
     }
@@ -105,7 +95,7 @@ impl LimitArgs {
         stored: &[Limits],
         settings: impl Iterator<Item = &'a Settings> + Clone,
     ) -> Vec<Limits> {
-        let limits = match Goal::overlaid(stored, &self.given()) {
+        let limits = match Limits::overlaid(stored, &self.given()) {
             _ if self.are_off => Vec::new(),
             named if !named.is_empty() => named,
             _ => default_limits_at(settings.clone()).to_vec(),
@@ -126,7 +116,7 @@ pub(crate) fn why_no_verdict(records: &[RunRecord]) -> Option<String> {
     if !other.settings().workload.has_stable_latencies() {
         return None;
     }
-    let names = Limits::CHALLENGES.map(|limits| limits.name);
+    let names = Limits::challenges().clone().map(|limits| limits.label());
     let flags = match other.run.has_settings() {
         true => setting_flags(other.settings()).join(" "),
         false => "unknown settings".to_owned(),

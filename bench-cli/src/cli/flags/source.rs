@@ -82,7 +82,7 @@ pub(crate) fn read(
             .challenges
             .last()
             .map(String::as_str)
-            .or_else(|| file.limits.last()?.goal().challenge),
+            .or_else(|| file.limits.last()?.challenge),
         workload: file
             .parameters
             .get("workload")

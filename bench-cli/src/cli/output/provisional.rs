@@ -8,7 +8,6 @@ use bench_report::block::provisional::describe;
 use bench_runner::runner::early_count;
 use bench_runner::runner::estimate::Estimate;
 use bench_runner::{errln, listing};
-use bench_sweep::analysis::Goal;
 use bench_sweep::spec::Limits;
 
 use super::status_area;
@@ -17,8 +16,8 @@ static VERDICT: OnceLock<String> = OnceLock::new();
 
 /// Only the first verdict is printed. It comes from the search for the timer if there is one, and otherwise from the sweep.
 pub(crate) fn announce(estimate: Estimate, limits: &[Limits]) {
-    let goals: Vec<Goal> = limits.iter().map(Limits::goal).collect();
-    let verdict = describe(estimate, &goals).join("\n");
+    let limit_sets: Vec<Limits> = limits.to_vec();
+    let verdict = describe(estimate, &limit_sets).join("\n");
     if verdict.is_empty() || VERDICT.set(verdict.clone()).is_err() {
         return;
     }

@@ -1,11 +1,12 @@
 //! The notes on a terminal while a sweep goes on: one for each configuration, as soon as its runs have ended.
 
 use bench_harness::plural::count;
+use bench_sweep::analysis::MetricDef;
 use bench_sweep::analysis::plan::Wave;
 use bench_sweep::analysis::runs::PartitionKind;
 use bench_sweep::analysis::runs::{NodeVariant, Purpose};
-use bench_sweep::analysis::{Goal, MetricDef};
 use bench_sweep::record::RunRecord;
+use bench_sweep::spec::Limits;
 use bench_sweep::spec::RunSpec;
 
 /// The runs of one configuration in the current wave.
@@ -44,7 +45,7 @@ impl Results {
     }
 
     /// Counts a run. Returns the line of its configuration if that was its last.
-    pub fn add(&mut self, record: &RunRecord, goals: &[Goal]) -> Option<String> {
+    pub fn add(&mut self, record: &RunRecord, limit_sets: &[Limits]) -> Option<String> {
         let index = self
             .groups
             .iter()
@@ -55,21 +56,21 @@ impl Results {
         if group.records.len() < group.planned.len() {
             return None;
         }
-        self.groups.remove(index).line(goals)
+        self.groups.remove(index).line(limit_sets)
     }
 
     /// Returns the lines of the configurations whose other runs were not needed.
-    pub fn finish(&mut self, goals: &[Goal]) -> Vec<String> {
+    pub fn finish(&mut self, limit_sets: &[Limits]) -> Vec<String> {
         self.groups
             .drain(..)
-            .filter_map(|group| group.line(goals))
+            .filter_map(|group| group.line(limit_sets))
             .collect()
     }
 }
 
 impl Group {
     /// Returns `None` if no run has anything to show. A failed one has a line of its own.
-    fn line(&self, goals: &[Goal]) -> Option<String> {
+    fn line(&self, limit_sets: &[Limits]) -> Option<String> {
         let correct: Vec<&RunRecord> = self
             .records
             .iter()
@@ -88,7 +89,7 @@ impl Group {
             _ => Some(format!(
                 "{name}, {}: {}",
                 count(correct.len(), "run"),
-                figures(&correct, goals)
+                figures(&correct, limit_sets)
             )),
         }
     }
@@ -105,18 +106,18 @@ impl Group {
 
 const METRICS: [&MetricDef; 3] = [MetricDef::MSGS_PER_OP, MetricDef::MEDIAN, MetricDef::MAX];
 
-/// Returns the limit of `goal` on `metric`, if the median of `runs` misses it.
-fn missed_limit(runs: &[&RunRecord], goal: &Goal, metric: &'static MetricDef) -> Option<f64> {
+/// Returns the limit of `limits` on `metric`, if the median of `runs` misses it.
+fn missed_limit(runs: &[&RunRecord], limits: &Limits, metric: &'static MetricDef) -> Option<f64> {
     let median = metric.spread(runs.iter().copied())?.median;
-    goal.bound(metric).filter(|limit| median >= *limit)
+    limits.bound(metric).filter(|limit| median >= *limit)
 }
 
-/// Formats the medians with the limits that they miss. All of these limits belong to one goal, the last that is missed.
-fn figures(runs: &[&RunRecord], goals: &[Goal]) -> String {
-    let missed_goal = goals.iter().rfind(|goal| {
+/// Formats the medians with the limits that they miss. All of these limits belong to one set, the last that is missed.
+fn figures(runs: &[&RunRecord], limit_sets: &[Limits]) -> String {
+    let missed_set = limit_sets.iter().rfind(|limits| {
         METRICS
             .into_iter()
-            .any(|metric| missed_limit(runs, goal, metric).is_some())
+            .any(|metric| missed_limit(runs, limits, metric).is_some())
     });
 
     let mut figures = Vec::new();
@@ -124,10 +125,10 @@ fn figures(runs: &[&RunRecord], goals: &[Goal]) -> String {
         let Some(spread) = metric.spread(runs.iter().copied()) else {
             continue;
         };
-        let missed =
-            missed_goal.and_then(|goal| Some((goal.challenge, missed_limit(runs, goal, metric)?)));
+        let missed = missed_set
+            .and_then(|limits| Some((limits.challenge, missed_limit(runs, limits, metric)?)));
         let limit = match missed {
-            Some((Some(challenge), limit)) if goals.len() > 1 => {
+            Some((Some(challenge), limit)) if limit_sets.len() > 1 => {
                 format!(" ({challenge} limit {limit})")
             }
             Some((_, limit)) => format!(" (limit {limit})"),
@@ -151,10 +152,10 @@ mod tests {
 
     #[test]
     fn a_line_has_the_limits_of_only_one_challenge() {
-        let goals = Limits::CHALLENGES.map(|limits| limits.goal());
+        let limit_sets = Limits::challenges();
         let run = with_max(350, 1, 700).with(|run| run.metrics_mut().msgs_per_op = Some(25.0));
 
-        let line = figures(&[&run], &goals);
+        let line = figures(&[&run], limit_sets);
         assert!(
             line.contains("(3e limit 20)") && !line.contains("3d"),
             "{line}"
@@ -163,17 +164,17 @@ mod tests {
 
     #[test]
     fn a_figure_names_the_challenge_whose_limit_it_misses() {
-        let goals = Limits::CHALLENGES.map(|limits| limits.goal());
-        let max = |ms, goals: &[Goal]| {
-            figures(&[&with_max(350, 1, ms)], goals)
+        let limit_sets = Limits::challenges();
+        let max = |ms, limit_sets: &[Limits]| {
+            figures(&[&with_max(350, 1, ms)], limit_sets)
                 .split("max ")
                 .last()
                 .unwrap()
                 .to_owned()
         };
-        assert_eq!(max(500, &goals), "500 ms");
-        assert_eq!(max(700, &goals), "700 ms (3d limit 600)");
-        assert_eq!(max(2500, &goals), "2500 ms (3e limit 2000)");
-        assert_eq!(max(2500, &goals[1..]), "2500 ms (limit 2000)");
+        assert_eq!(max(500, limit_sets), "500 ms");
+        assert_eq!(max(700, limit_sets), "700 ms (3d limit 600)");
+        assert_eq!(max(2500, limit_sets), "2500 ms (3e limit 2000)");
+        assert_eq!(max(2500, &limit_sets[1..]), "2500 ms (limit 2000)");
     }
 }

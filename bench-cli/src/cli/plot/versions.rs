@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 use bench_report::plot;
 use bench_runner::errln;
 use bench_runner::options::shell;
-use bench_sweep::analysis::Goal;
 use bench_sweep::analysis::compare::versions::NamedVersion;
 use bench_sweep::analysis::runs::NodeVariant;
 use bench_sweep::campaign::sweep::StoredSweep;
@@ -16,6 +15,7 @@ use bench_sweep::store::versions::{Flaw, History, read_named_with_paths};
 
 use super::PlotArgs;
 use crate::cli::sweeps::{Sweeps, labels};
+use bench_sweep::spec::Limits;
 
 /// Oldest first.
 #[derive(Default)]
@@ -100,7 +100,7 @@ impl Versions {
         let stored = named.last().and_then(|latest| latest.runs.spec.as_ref());
         let given = args.limits.given();
         let limits = match stored {
-            Some(spec) if !given.is_empty() => Goal::overlaid(&spec.limits, &given),
+            Some(spec) if !given.is_empty() => Limits::overlaid(&spec.limits, &given),
             _ => given,
         };
         args.view.warn_of_flags_that_versions_ignore();

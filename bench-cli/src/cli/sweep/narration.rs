@@ -8,7 +8,7 @@ use bench_sweep::analysis::conclusions::{Basis, ChallengeOutcome, ChallengeResul
 use bench_sweep::analysis::plan::provisional::{first_estimate, wait_in_each_node_ms};
 use bench_sweep::analysis::plan::{NextSteps, SweepRequest, plan};
 use bench_sweep::analysis::runs::{Length, NodeVariant, Purpose};
-use bench_sweep::analysis::{Conclusions, Goal, SweepRuns, View, conclude};
+use bench_sweep::analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_sweep::campaign::answer::{Narrator, Stage, patch_file};
 use bench_sweep::campaign::sweep::{Event, Existing, Observer};
 use bench_sweep::record::RunRecord;
@@ -61,7 +61,7 @@ impl Announced {
         best.confirmation?;
 
         Some(Announced {
-            limits: answer.limits,
+            limits: answer.limits.clone(),
             run: best.run().clone(),
             awaits_maelstrom: matches!(answer.basis, Basis::AwaitsMaelstrom | Basis::Unchecked(_)),
         })
@@ -112,8 +112,8 @@ impl<'a> Narration<'a> {
         Ok(())
     }
 
-    fn goals(&self) -> Vec<Goal> {
-        self.request.limits.iter().map(Limits::goal).collect()
+    fn limit_sets(&self) -> Vec<Limits> {
+        self.request.limits.to_vec()
     }
 
     fn update_files(&self, conclusions: &Conclusions<'_>) -> anyhow::Result<()> {
@@ -399,12 +399,12 @@ impl Observer for Narration<'_> {
             Event::Planned(_) => self.note_beginning()?,
             Event::Completed(_, record) => {
                 self.reconsider_after(record)?;
-                lines.extend(self.results.add(record, &self.goals()));
+                lines.extend(self.results.add(record, &self.limit_sets()));
                 if let Some(note) = self.note_on_missed_timer(record) {
                     self.screen.note(&note);
                 }
             }
-            Event::Ended => lines = self.results.finish(&self.goals()),
+            Event::Ended => lines = self.results.finish(&self.limit_sets()),
             _ => {}
         }
 

@@ -69,7 +69,7 @@ impl TuneArgs {
         }
         let limits: Limits = match file.limits.as_slice() {
             [] => DEFAULT_LIMIT.parse().map_err(anyhow::Error::msg)?,
-            [only] => *only,
+            [only] => only.clone(),
             _ => bail!(UsageError::new(
                 "tune takes the limits of one challenge, or your own; tune once for each"
             )),

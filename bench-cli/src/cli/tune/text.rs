@@ -211,7 +211,10 @@ pub(super) fn print_answer(
         spec: &found.searched.spec,
         folder: None,
     };
-    let answers = findings::all(&conclude(&searched, View::new(&[limits])), Some(described));
+    let answers = findings::all(
+        &conclude(&searched, View::new(std::slice::from_ref(&limits))),
+        Some(described),
+    );
     let answers: String = answers
         .into_iter()
         .map(|answer| output::format_advice(answer, None) + "\n")
@@ -338,7 +341,7 @@ fn print_near_miss(
     searched: &SweepSpec,
     spec: &TuneSpec,
 ) {
-    let advice = Advice::on(series, spec.limits);
+    let advice = Advice::on(series, &spec.limits);
     let is_near_miss = |assessed: &&Assessed| {
         assessed.runs > 1
             && assessed.configuration() != recommendation.configuration.configuration()

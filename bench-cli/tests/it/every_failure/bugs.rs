@@ -21,7 +21,7 @@ fn sweep(project: &Project, mishap: Mishap) -> ((Grade, u8), usize) {
     project.find_answer(folder.path(), &cluster).unwrap();
 
     let runs = SweepRuns::read_so_far(folder.path()).unwrap();
-    let conclusions = conclude(&runs, View::new(&LIMITS));
+    let conclusions = conclude(&runs, View::new(&*LIMITS));
     let status = exit_status(
         Task::Measure {
             gate: None,

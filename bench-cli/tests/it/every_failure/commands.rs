@@ -3,6 +3,7 @@
 use std::fs;
 use std::num::NonZeroUsize;
 use std::path::Path;
+use std::sync::LazyLock;
 
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::value_list::ValueList;
@@ -23,7 +24,7 @@ use tempfile::TempDir;
 use super::cluster::Cluster;
 use crate::common::{called, fixtures, program};
 
-pub const LIMITS: [Limits; 1] = [Limits::CHALLENGES[1]];
+pub static LIMITS: LazyLock<[Limits; 1]> = LazyLock::new(|| [Limits::of_3e()]);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Command {
@@ -256,13 +257,13 @@ impl Project {
     fn tune(&self, given: Option<&StoredSweep>, options: &Options) {
         let spec = TuneSpec {
             sweep: self.spec.clone(),
-            limits: LIMITS[0],
+            limits: LIMITS[0].clone(),
             minimize: Metric::MsgsPerOp,
             budget: None,
         };
         let searches = tune::run_each(&spec, given, options, &mut ()).unwrap();
         if !searches.searched.stopped {
-            answer::adopt(&searches, LIMITS[0], options).unwrap();
+            answer::adopt(&searches, &LIMITS[0], options).unwrap();
         }
     }
 }
@@ -286,7 +287,7 @@ fn confirm(options: &Options) {
     let session = bench_sweep::store::Session::begin(&options.directory).unwrap();
     let recorded = StoredSweep::read(&options.directory).unwrap();
     let runs = SweepRuns::read(&recorded);
-    let conclusions = conclude(&runs, View::new(&LIMITS));
+    let conclusions = conclude(&runs, View::new(&*LIMITS));
     let chosen = confirm::recommended(&recorded, &conclusions).unwrap();
     let wanted: Vec<&RunSpec> = chosen.iter().map(|(_, runs)| &runs[0].run).collect();
     let spec = SweepSpec {

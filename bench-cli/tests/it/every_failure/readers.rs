@@ -44,7 +44,7 @@ impl Folder {
     }
 
     fn conclusions(&self) -> Conclusions<'_> {
-        conclude(&self.runs, View::new(&LIMITS))
+        conclude(&self.runs, View::new(&*LIMITS))
     }
 
     /// Returns the last screen of `sweep`, `merge` and `plot`.
@@ -92,7 +92,7 @@ impl Folder {
             records,
             spec: spec.as_ref(),
             axis: None,
-            limits: &LIMITS,
+            limits: &*LIMITS,
         };
         let report = SweepReport {
             title: "out",
@@ -145,7 +145,7 @@ impl Folder {
             runs: &folder.runs,
             axis: None,
         });
-        let combined = Combined::new(&parts, View::new(&LIMITS));
+        let combined = Combined::new(&parts, View::new(&*LIMITS));
         let mut text = comparison::rankings(&combined.rankings(), WIDTH);
         text.extend(failures::in_short("out", Path::new("out"), &self.runs));
         text.extend(unfinished::sentence("out", &combined.conclusions()[0].1));

@@ -32,7 +32,7 @@ struct Found {
 impl Found {
     fn read(folder: &Path) -> Found {
         let runs = SweepRuns::read_so_far(folder).unwrap();
-        let conclusions = conclude(&runs, View::new(&LIMITS));
+        let conclusions = conclude(&runs, View::new(&*LIMITS));
         let answer = conclusions.answers().remove(0);
         if let Basis::Unchecked(_) = answer.basis {
             assert!(
@@ -195,7 +195,7 @@ fn the_last_screen_says_why_maelstrom_could_not_check_the_result() {
         runs.patch_base.as_mut().unwrap().sweep = "out".into();
         insta::assert_snapshot!(
             name,
-            short::render(&conclude(&runs, View::new(&LIMITS)), Path::new("out"), 80)
+            short::render(&conclude(&runs, View::new(&*LIMITS)), Path::new("out"), 80)
         );
     }
 }

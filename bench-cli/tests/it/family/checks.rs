@@ -214,7 +214,7 @@ impl Examination {
         };
         self.has_recommendation = true;
         self.misses_fresh_run |= !subject.limits.are_met_by(&subject.whole_run(fresh.clone()));
-        if subject.limits.challenge().is_empty() {
+        if subject.limits.challenge.is_none() {
             return;
         }
         fresh.settings.nemesis.faults = Faults::partition();
@@ -269,7 +269,6 @@ fn has_roomy_value(plain: &Swept, subject: &Subject) -> bool {
         candidate.failure.is_none()
             && subject
                 .limits
-                .goal()
                 .loads(&candidate.runs)
                 .iter()
                 .all(|(_, load)| *load < ROOMY)

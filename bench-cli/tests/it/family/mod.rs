@@ -11,13 +11,15 @@ mod versions;
 use bench_runner::causes::Defect;
 use bench_runner::parallel::{cores, in_parallel};
 use bench_sweep::spec::Limits;
+use std::sync::LazyLock;
 use test_family::{Bug, Content, Design, Replies, Sends};
 
 use self::checks::Examination;
 use self::subject::Size;
+use bench_sweep::analysis::MetricDef;
 
 /// The smallest runs whose initial run and probes are short.
-const SMALL: Size = Size {
+static SMALL: LazyLock<Size> = LazyLock::new(|| Size {
     settings: &[
         ("node_count", "4"),
         ("rate", "50"),
@@ -25,24 +27,23 @@ const SMALL: Size = Size {
         ("recovery", "4s"),
     ],
     timeouts: "120,300,800",
-    limits: Limits::CHALLENGES[1],
-};
+    limits: Limits::of_3e(),
+});
 
 /// As at the size of 3e, a node that does not batch has too many messages. Only a challenge asks for partitions.
-const SMALL_AND_TIGHT: Size = Size {
+static SMALL_AND_TIGHT: LazyLock<Size> = LazyLock::new(|| Size {
     limits: Limits {
-        name: "",
-        msgs_per_op: Some(2.0),
-        ..SMALL.limits
+        challenge: None,
+        ..Limits::of_3e().with(MetricDef::MSGS_PER_OP, Some(2.0))
     },
-    ..SMALL
-};
+    ..SMALL.clone()
+});
 
-const CHALLENGE: Size = Size {
+static CHALLENGE: LazyLock<Size> = LazyLock::new(|| Size {
     settings: &[],
     timeouts: "120,300,500,800",
-    limits: Limits::CHALLENGES[1],
-};
+    limits: Limits::of_3e(),
+});
 
 /// A recommended value should pass 95 % of fresh runs, so a large sample has some misses.
 const MISS_PERCENT: usize = 5;

@@ -5,17 +5,18 @@ use bench_runner::parallel::{cores, in_parallel};
 use bench_sweep::analysis::conclusions::ChallengeOutcome;
 use bench_sweep::analysis::plan::PlanningOptions;
 use bench_sweep::spec::{Limits, RunSpec};
+use std::sync::LazyLock;
 use test_family::{Bug, Design, Sends};
 
 use super::sample;
 use super::subject::{Size, Subject};
 
 /// The size of challenge 3c, with its time limit and its recovery.
-const SIZE: Size = Size {
+static SIZE: LazyLock<Size> = LazyLock::new(|| Size {
     settings: &[("node_count", "5"), ("rate", "10")],
     timeouts: "120,300,800",
-    limits: Limits::CHALLENGES[1],
-};
+    limits: Limits::of_3e(),
+});
 const ANSWER_ONLY: PlanningOptions = PlanningOptions {
     may_choose_timeouts: true,
     may_choose_runs: true,

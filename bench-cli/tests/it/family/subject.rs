@@ -25,7 +25,7 @@ use test_family::{Design, Files, Recording, Timers};
 use crate::every_failure::commands::{Project, Strict};
 
 /// The settings and the limits of a sweep.
-#[derive(Clone, Copy, PartialEq)]
+#[derive(Clone, PartialEq)]
 pub struct Size {
     pub settings: &'static [(&'static str, &'static str)],
     pub timeouts: &'static str,
@@ -120,7 +120,7 @@ thread_local! {
     static PROJECTS: RefCell<Vec<(ProjectKey, Rc<Project>)>> = RefCell::default();
 }
 
-#[derive(Clone, Copy, PartialEq)]
+#[derive(Clone, PartialEq)]
 struct ProjectKey {
     size: Size,
     has_timer: bool,
@@ -134,7 +134,7 @@ impl ProjectKey {
                 return Rc::clone(project);
             }
             let project = Rc::new(self.new_project());
-            projects.push((self, Rc::clone(&project)));
+            projects.push((self.clone(), Rc::clone(&project)));
             project
         })
     }
@@ -146,7 +146,7 @@ impl ProjectKey {
             seed,
         } = self;
         let mut file = SpecFile {
-            limits: vec![size.limits],
+            limits: vec![size.limits.clone()],
             ..SpecFile::default()
         };
         file.parameters.extend(
@@ -161,7 +161,7 @@ impl ProjectKey {
 impl Subject {
     pub fn new(design: Design, size: &Size, seed: u64) -> Subject {
         let project = ProjectKey {
-            size: *size,
+            size: size.clone(),
             has_timer: design.has_timer(),
             seed,
         }
@@ -174,7 +174,7 @@ impl Subject {
                 whole,
                 results: Rc::default(),
             },
-            limits: size.limits,
+            limits: size.limits.clone(),
         }
     }
 
@@ -196,8 +196,13 @@ impl Subject {
 
     pub fn planned_sweep(&self, planning: PlanningOptions) -> Swept {
         self.in_new_folder(|options| {
-            let mut request =
-                answer::request(&self.project.spec, vec![self.limits], planning, options).unwrap();
+            let mut request = answer::request(
+                &self.project.spec,
+                vec![self.limits.clone()],
+                planning,
+                options,
+            )
+            .unwrap();
             request.ends_at_failure = true;
             answer::run(&request, options, &mut Strict).unwrap().0.sweep
         })
@@ -221,7 +226,7 @@ impl Subject {
         Swept {
             runs: SweepRuns::read(&stored),
             stored,
-            limits: [self.limits],
+            limits: [self.limits.clone()],
             _folder: folder,
         }
     }

@@ -23,7 +23,7 @@ fn sweep(design: Design, seed: u64) -> Swept {
 }
 
 fn differ_in(metrics: &[Metric], before: &Swept, after: &Swept) -> bool {
-    let steps = pair(&before.runs, &after.runs, SMALL.limits)
+    let steps = pair(&before.runs, &after.runs, &SMALL.limits)
         .unwrap()
         .steps(&[Metric::MsgsPerOp, Metric::P50], NEGLIGIBLE);
     steps.iter().any(|step| {
@@ -32,7 +32,7 @@ fn differ_in(metrics: &[Metric], before: &Swept, after: &Swept) -> bool {
 }
 
 fn are_near(before: &Swept, after: &Swept) -> bool {
-    let change = pair(&before.runs, &after.runs, SMALL.limits).unwrap();
+    let change = pair(&before.runs, &after.runs, &SMALL.limits).unwrap();
     let [before, after] =
         [change.before, change.after].map(|side| side.run().batch_timeout.unwrap());
     before.max(after).div_duration_f64(before.min(after)) <= MAX_SEARCH_SPREAD

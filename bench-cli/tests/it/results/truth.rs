@@ -178,10 +178,11 @@ pub(super) fn answer(place: &Place, folder: &str) -> Value {
 /// Returns whether `confirm` has made a correct run whose latency exceeds a limit of 3e.
 fn has_fresh_run_beyond_limits(place: &Place) -> bool {
     let rows = csv_file::read(&place.path("swept/confirm/sweep.csv")).unwrap();
-    let goal = Limits::CHALLENGES[1].goal();
+    let limits = Limits::of_3e();
     let mut correct_runs = rows.records.iter().filter(|run| run.is_ok());
     correct_runs.any(|run| {
-        goal.missed_by(&[run])
+        limits
+            .missed_by(&[run])
             .iter()
             .any(|metric| metric.is_latency())
     })

@@ -4,6 +4,7 @@
 use std::path::Path;
 use std::time::Duration;
 
+use bench_runner::challenge::RunLimits;
 use bench_sweep::analysis::compare::{CompareOptions, Difference, compare};
 use bench_sweep::analysis::{Advice, Series};
 use bench_sweep::record::RunRecord;
@@ -69,14 +70,14 @@ fn regressions(before: &[RunRecord], after: &[RunRecord]) -> Vec<Difference> {
 /// it.
 fn advice_holds(rows: &[RunRecord]) {
     // At a batch timeout of 400 ms, the maximum is about 500 ms, so some runs miss this limit.
-    let limit = Limits {
+    let limit = Limits::from(RunLimits {
         max: Some(Duration::from_millis(502)),
-        ..Limits::default()
-    };
+        ..RunLimits::default()
+    });
     let (mut promised, mut kept) = (0, 0);
     for number in 0..SWEEPS {
         let own = sweep(rows, number);
-        for one in Advice::on(&Series::group(&own), limit).meeting() {
+        for one in Advice::on(&Series::group(&own), &limit).meeting() {
             let like_it = |row: &&RunRecord| {
                 (row.series(), row.batch_timeout_ms().unwrap())
                     == (one.series.clone(), one.timeout_ms())

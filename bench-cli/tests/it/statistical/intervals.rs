@@ -1,5 +1,6 @@
 //! How often each printed 95 % interval and test holds, over 300 default sweeps.
 
+use bench_runner::challenge::RunLimits;
 use bench_sweep::analysis::advice::assess;
 use bench_sweep::analysis::{Advice, Metric, Series};
 use bench_sweep::record::{Quantile, RunRecord};
@@ -49,17 +50,22 @@ pub fn check(strategy: &str, sweeps: &[Vec<RunRecord>]) -> bool {
             .filter_map(|run| run.latency(Quantile::Max))
             .collect();
         maxima.sort_unstable();
-        Limits {
+        Limits::from(RunLimits {
             max: Some(maxima[maxima.len() * 9 / 10]),
-            ..Limits::default()
-        }
-    });
-    let passes = close_limits.chain(Limits::CHALLENGES).flat_map(|limits| {
-        pairs().filter_map(move |(own, next)| {
-            let x = Advice::on(own, limits).best(Metric::MsgsPerOp)?.x;
-            Some(next[0].at(x).map(move |run| limits.are_met_by(run)))
+            ..RunLimits::default()
         })
     });
+    let passes = close_limits
+        .chain(Limits::challenges().clone())
+        .flat_map(|limits| {
+            pairs().filter_map(move |(own, next)| {
+                let x = Advice::on(own, &limits).best(Metric::MsgsPerOp)?.x;
+                Some(next[0].at(x).map({
+                    let value = limits.clone();
+                    move |run| value.are_met_by(run)
+                }))
+            })
+        });
     results.push(holds(
         &format!("{strategy}, recommended pass"),
         passes.flatten(),

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use bench_runner::challenge::RunLimits;
 use bench_runner::options::engine::EngineKind;
 use bench_sweep::analysis::{Advice, Metric, Series};
 use bench_sweep::campaign::sweep::Options;
@@ -35,7 +36,7 @@ fn measure(mut spec: SweepSpec, repetitions: u32, seed: u64) -> Vec<RunRecord> {
 fn best_of(grid: &SweepSpec, limits: &Limits) -> SweepSpec {
     let records = measure(grid.clone(), 6, 1);
     let series = Series::group(&records);
-    let advice = Advice::on(&series, *limits);
+    let advice = Advice::on(&series, limits);
     let best = advice.best(Metric::MsgsPerOp).unwrap();
     let own = series.iter().find(|one| one.name == best.series).unwrap();
     own.at(best.x).next().unwrap().run.as_sweep().unwrap()
@@ -65,7 +66,7 @@ fn tuned(grid: &SweepSpec, limits: &Limits, runs: usize, seed: u64) -> (SweepSpe
     let budget = Some(Budget::Runs(runs));
     let spec = TuneSpec {
         sweep,
-        limits: *limits,
+        limits: limits.clone(),
         minimize: Metric::MsgsPerOp,
         budget,
     };
@@ -119,10 +120,10 @@ fn a_quarter_of_the_runs_finds_the_best_setting() {
     ] {
         grid.grid.give(name, value).unwrap();
     }
-    let limits = Limits {
+    let limits = Limits::from(RunLimits {
         max: Some(Duration::from_millis(300)),
-        ..Limits::default()
-    };
+        ..RunLimits::default()
+    });
     within_three_percent(&grid, &limits);
 }
 

@@ -1,11 +1,11 @@
 //! The one cause that a verdict names. The runs have counted it from their messages.
 
 use bench_runner::causes::{Defect, Explanation};
-use bench_sweep::analysis::Goal;
 use bench_sweep::analysis::conclusions::{Candidate, Conclusions, Decision, Recommendation};
 
 use super::late;
 use crate::sentences::answer::values;
+use bench_sweep::spec::Limits;
 
 /// Explains why nothing is recommended: by a failure, by the configuration that comes closest, or by the source's own.
 pub(super) fn of_miss(decision: &Decision<'_>, conclusions: &Conclusions<'_>) -> Option<String> {
@@ -20,13 +20,13 @@ pub(super) fn of_miss(decision: &Decision<'_>, conclusions: &Conclusions<'_>) ->
         .remedy()
         .map(|remedy| &remedy.witness)
         .or(decision.as_it_is());
-    let goal = decision.limits().goal();
+    let limits = decision.limits();
     let mut suspects = failed.chain(closest).chain(as_written);
     let (candidate, cause) = suspects.find_map(|candidate| {
         Some((
             candidate,
-            of_candidate(candidate, &goal)
-                .or_else(|| of_short_runs(candidate, &goal, conclusions))?,
+            of_candidate(candidate, &limits)
+                .or_else(|| of_short_runs(candidate, &limits, conclusions))?,
         ))
     })?;
     Some(if candidates.len() > 1 {
@@ -48,14 +48,18 @@ pub(super) fn remaining_bug(recommended: &Recommendation<'_>) -> Option<String> 
 /// Explains why the source's own value yields to the recommended one, if it misses a limit.
 pub(super) fn of_unmodified_code(
     recommended: &Recommendation<'_>,
-    goal: &Goal,
+    limits: &Limits,
     conclusions: &Conclusions<'_>,
 ) -> Option<String> {
     let as_written = recommended
         .instead_of
         .as_ref()
         .filter(|_| remaining_bug(recommended).is_none())?;
-    Some(at(as_written, of_candidate(as_written, goal)?, conclusions))
+    Some(at(
+        as_written,
+        of_candidate(as_written, limits)?,
+        conclusions,
+    ))
 }
 
 /// Says why a node that needs batching has no forecast, if its defects have prevented one.
@@ -71,23 +75,23 @@ pub(super) fn of_no_forecast(conclusions: &Conclusions<'_>) -> Option<String> {
     Some(format!("There is no forecast for batching. {}", cause.text))
 }
 
-fn of_candidate<'a>(candidate: &Candidate<'a>, goal: &Goal) -> Option<&'a Explanation> {
+fn of_candidate<'a>(candidate: &Candidate<'a>, limits: &Limits) -> Option<&'a Explanation> {
     match candidate.failure {
         // A failure at another timeout can rule this one out, but has not happened here.
         Some(failed) if failed.run.batch_timeout == candidate.run().batch_timeout => {
-            goal.cause_of_miss(failed)
+            limits.cause_of_miss(failed)
         }
         _ => candidate
             .runs
             .iter()
-            .find_map(|record| goal.cause_of_miss(record)),
+            .find_map(|record| limits.cause_of_miss(record)),
     }
 }
 
 /// Finds a bug in the short runs of `candidate`. The first messages of a longer run may not prove it yet.
 fn of_short_runs<'a>(
     candidate: &Candidate<'_>,
-    goal: &Goal,
+    limits: &Limits,
     conclusions: &Conclusions<'a>,
 ) -> Option<&'a Explanation> {
     let attempts = conclusions.runs().attempts();
@@ -98,7 +102,7 @@ fn of_short_runs<'a>(
     let short =
         short.filter(|record| record.run.configuration() == candidate.run().configuration());
     short
-        .filter_map(|record| goal.cause_of_miss(record))
+        .filter_map(|record| limits.cause_of_miss(record))
         .find(|cause| cause.defect.is_bug() && candidate.failure.is_none())
 }
 

@@ -1,15 +1,16 @@
 //! The block of a node that loses values, hangs or crashes.
 
+use bench_sweep::analysis::SweepRuns;
 use bench_sweep::analysis::conclusions::ChallengeResult;
 use bench_sweep::analysis::proof::Symptom;
 use bench_sweep::analysis::runs::PartitionKind;
-use bench_sweep::analysis::{Goal, SweepRuns};
 use bench_sweep::record::{RunRecord, Validity};
 
 use super::figures::table;
 use super::{Part, Step, forecast, late, missed, sentence, the_node};
 use crate::sentences::answer::values;
 use crate::sentences::failures::brief_reason;
+use bench_sweep::spec::Limits;
 
 pub(super) fn describe(
     failure: &RunRecord,
@@ -99,7 +100,7 @@ pub(super) fn explain_with_controls(failure: &RunRecord, sweep: &SweepRuns) -> S
         return explain(failure);
     }
 
-    let cause = Goal::default().cause_of_miss(failure);
+    let cause = Limits::default().cause_of_miss(failure);
     match (late::delay(failure, sweep), cause) {
         (Some(delay), Some(cause)) if !late::refutes(cause) => format!("{delay} {}", cause.text),
         (Some(delay), Some(_)) => delay,
@@ -125,7 +126,7 @@ pub(super) fn explain(failure: &RunRecord) -> String {
         failure
             .causes()
             .fatal()
-            .or(Goal::default().cause_of_miss(failure)),
+            .or(Limits::default().cause_of_miss(failure)),
         brief_reason(failure),
     ) {
         (Some(cause), _) => cause.text.clone(),

@@ -26,9 +26,9 @@ pub(super) fn table_of_runs(
     mut columns: Vec<(String, &[&RunRecord])>,
     answer: &ChallengeResult<'_, '_>,
 ) -> Option<Part> {
-    let goal = answer.limits.goal();
+    let limits = &answer.limits;
     let mut metrics = vec![MetricDef::MSGS_PER_OP, MetricDef::MEDIAN, MetricDef::MAX];
-    if goal.bound(MetricDef::BYTES_PER_OP).is_some() {
+    if limits.bound(MetricDef::BYTES_PER_OP).is_some() {
         metrics.push(MetricDef::BYTES_PER_OP);
     }
     columns.retain(|(_, runs)| {
@@ -48,14 +48,14 @@ pub(super) fn table_of_runs(
     for metric in metrics {
         let measured = columns.iter().map(|(_, runs)| {
             let median = metric.spread(runs.iter().copied())?.median;
-            let mark = if goal.bound(metric).is_some_and(|limit| median >= limit) {
+            let mark = if limits.bound(metric).is_some_and(|limit| median >= limit) {
                 "✗ "
             } else {
                 ""
             };
             Some(format!("{mark}{}", metric.show(median)))
         });
-        let limit = goal
+        let limit = limits
             .bound(metric)
             .map(|limit| format!("{limit} {}", metric.unit).trim_end().to_owned());
         let cells = measured

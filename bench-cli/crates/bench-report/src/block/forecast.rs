@@ -100,7 +100,7 @@ fn how_to_batch(best: &Candidate<'_>, forecast: &Decision<'_>, sweep: &SweepRuns
         let doubled = 2.0 * messages;
         let is_too_many = forecast
             .limits()
-            .msgs_per_op
+            .msgs_per_op()
             .is_some_and(|limit| doubled >= limit);
         let verdict = if is_too_many {
             ", which would miss the limit"
@@ -266,7 +266,6 @@ fn on_tree(forecast: &Conclusions<'_>) -> Option<String> {
     );
     let limits = decision
         .limits()
-        .goal()
         .challenge
         .map_or("the limits".to_owned(), |name| {
             format!("the limits of {name}")

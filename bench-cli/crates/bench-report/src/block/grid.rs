@@ -112,7 +112,7 @@ mod tests {
     /// Returns the lines, and the number of blocks.
     fn shown(records: &[RunRecord]) -> (Vec<String>, usize) {
         let runs = SweepRuns::from_rows(records);
-        let conclusions = conclude(&runs, View::new(&Limits::CHALLENGES));
+        let conclusions = conclude(&runs, View::new(Limits::challenges()));
         (lines(&conclusions), ending(&conclusions).blocks.len())
     }
 

@@ -233,7 +233,7 @@ pub(super) fn describe_storm(
         message_count.messages,
         message_count.elapsed_ms as f64 / 1e3
     );
-    if let Some((at_least, limit)) = storm.min_msgs_per_op().zip(answer.limits.msgs_per_op)
+    if let Some((at_least, limit)) = storm.min_msgs_per_op().zip(answer.limits.msgs_per_op())
         && at_least >= limit
     {
         finding += &match rate(answer.conclusions.runs(), storm)

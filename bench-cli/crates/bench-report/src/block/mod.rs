@@ -179,7 +179,7 @@ impl Block {
                 .map(|name| Part::Step(Step::Apply(name.clone()))),
         );
 
-        let title = match answer.limits.goal().challenge {
+        let title = match answer.limits.challenge {
             Some(_) => format!("Challenge {}", answer.title()),
             None => format!("Your limits ({})", answer.title()),
         };
@@ -372,8 +372,7 @@ fn value_for_all_limits(
     let best = [&first.outcome.passed()?.best, &last.outcome.passed()?.best];
     let both = format!(
         "both {} and {}",
-        first.limits.goal().challenge?,
-        last.limits.goal().challenge?
+        first.limits.challenge?, last.limits.challenge?
     );
     if best[0].run().configuration() == best[1].run().configuration() {
         return None;

@@ -73,14 +73,14 @@ fn configuration(best: &Recommendation<'_>, answer: &ChallengeResult<'_, '_>) ->
 }
 
 fn evidence(best: &Recommendation<'_>, answer: &ChallengeResult<'_, '_>) -> Vec<String> {
-    let goal = answer.limits.goal();
+    let limits = &answer.limits;
     let mut sentences = Vec::new();
 
     if let Some(confirmation) = best.confirmation {
         let passed: Vec<&RunRecord> = confirmation
             .runs
             .iter()
-            .filter(|run| goal.is_met_by(run))
+            .filter(|run| limits.are_met_by(run))
             .collect();
         let kind = if passed.iter().all(|run| run.is_simulated()) {
             "simulated run"
@@ -88,7 +88,7 @@ fn evidence(best: &Recommendation<'_>, answer: &ChallengeResult<'_, '_>) -> Vec<
             "run"
         };
         sentences.push(format!("Confirmed in {}.", count(passed.len(), kind)));
-        if let Some((metric, load)) = goal
+        if let Some((metric, load)) = limits
             .loads(&passed)
             .into_iter()
             .find(|(_, load)| *load > TIGHT)
@@ -109,7 +109,7 @@ fn evidence(best: &Recommendation<'_>, answer: &ChallengeResult<'_, '_>) -> Vec<
     if !best.partitioned.is_empty() && best.partitioned.iter().all(|run| run.is_ok()) {
         sentences.push("No value was lost under network partitions.".to_owned());
     }
-    if best.partitioned.is_empty() && goal.challenge.is_some() {
+    if best.partitioned.is_empty() && limits.challenge.is_some() {
         sentences.extend(untested_partitions(answer.conclusions).map(str::to_owned));
     }
     if best.best.median(MetricDef::MSGS_PER_OP).is_none() {
@@ -122,10 +122,9 @@ fn evidence(best: &Recommendation<'_>, answer: &ChallengeResult<'_, '_>) -> Vec<
 fn need_for_patch(best: &Recommendation<'_>, answer: &ChallengeResult<'_, '_>) -> Option<String> {
     let own = best.instead_of.as_ref()?;
     let value = values(own.run());
-    let goal = answer.limits.goal();
     let is_within_limits = own.failure.is_none()
         && !own.runs.is_empty()
-        && own.runs.iter().all(|run| goal.is_met_by(run));
+        && own.runs.iter().all(|run| answer.limits.are_met_by(run));
     match answer.current_grade() {
         Grade::Passed => Some(format!(
             "Your {value} passes too, so the patch is optional.{}",
@@ -206,7 +205,7 @@ fn fault_of_own_value(
     let Some(own) = &best.instead_of else {
         return missed::flood_of_own_value(answer.conclusions.runs());
     };
-    let cause = cause::of_unmodified_code(best, &answer.limits.goal(), answer.conclusions);
+    let cause = cause::of_unmodified_code(best, &answer.limits, answer.conclusions);
     let Some(failure) = own.failure else {
         return cause;
     };

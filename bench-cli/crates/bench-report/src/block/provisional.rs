@@ -3,14 +3,15 @@
 use bench_harness::plural::enumeration;
 use bench_runner::runner::early_count::EarlyCount;
 use bench_runner::runner::estimate::Estimate;
+use bench_sweep::analysis::MetricDef;
 use bench_sweep::analysis::plan::provisional::Provisional;
-use bench_sweep::analysis::{Goal, MetricDef};
+use bench_sweep::spec::Limits;
 
-/// Returns one paragraph for each goal, or only one for a flood.
-pub fn describe(estimate: Estimate, goals: &[Goal]) -> Vec<String> {
+/// Returns one paragraph for each set of limits, or only one for a flood.
+pub fn describe(estimate: Estimate, limit_sets: &[Limits]) -> Vec<String> {
     match estimate {
-        Estimate::Early(count) => early_misses(count, goals),
-        Estimate::Flood(_) if goals.is_empty() => Vec::new(),
+        Estimate::Early(count) => early_misses(count, limit_sets),
+        Estimate::Flood(_) if limit_sets.is_empty() => Vec::new(),
         Estimate::Flood(message_count) => vec![format!(
             "Provisional: your current code floods the network. A short run was stopped after {} messages.",
             message_count.messages
@@ -26,21 +27,21 @@ pub fn describe(estimate: Estimate, goals: &[Goal]) -> Vec<String> {
             // Only the median is extrapolated to a full run, so it can overtake the maximum.
             let floor_ms = median_ms.unwrap_or_default();
             figures.extend(max_ms.map(|ms| (MetricDef::MAX, ms.max(floor_ms))));
-            goals
+            limit_sets
                 .iter()
-                .map(|goal| paragraph(&figures, is_valid, goal))
+                .map(|limits| paragraph(&figures, is_valid, limits))
                 .collect()
         }
     }
 }
 
-/// Returns nothing unless `count` shows a flood, or misses all `goals`. The complete run has more to say otherwise.
-fn early_misses(count: EarlyCount, goals: &[Goal]) -> Vec<String> {
+/// Returns nothing unless `count` shows a flood, or misses all `limit_sets`. The complete run has more to say otherwise.
+fn early_misses(count: EarlyCount, limit_sets: &[Limits]) -> Vec<String> {
     let msgs_per_op = count.msgs_per_op();
     let seconds = count.elapsed_ms as f64 / 1e3;
-    let missed = goals
+    let missed = limit_sets
         .iter()
-        .filter(|goal| Provisional::is_miss(MetricDef::MSGS_PER_OP, msgs_per_op, goal))
+        .filter(|limits| Provisional::is_miss(MetricDef::MSGS_PER_OP, msgs_per_op, limits))
         .count();
 
     if missed > 0 && count.is_flood() {
@@ -49,40 +50,40 @@ fn early_misses(count: EarlyCount, goals: &[Goal]) -> Vec<String> {
             count.messages
         )];
     }
-    if missed < goals.len() {
+    if missed < limit_sets.len() {
         return Vec::new();
     }
-    goals
+    limit_sets
         .iter()
-        .map(|goal| {
+        .map(|limits| {
             format!(
                 "Provisional: your current code misses {}. It already needed {} in the first {seconds:.1} s of a short run.",
-                limits_of(goal),
-                phrase(MetricDef::MSGS_PER_OP, msgs_per_op, goal)
+                limits_of(limits),
+                phrase(MetricDef::MSGS_PER_OP, msgs_per_op, limits)
             )
         })
         .collect()
 }
 
-fn limits_of(goal: &Goal) -> String {
-    match goal.challenge {
-        Some(_) => format!("the limits of {}", goal.label()),
+fn limits_of(limits: &Limits) -> String {
+    match limits.challenge {
+        Some(_) => format!("the limits of {}", limits.label()),
         None => "your limits".to_owned(),
     }
 }
 
-fn paragraph(figures: &[(&'static MetricDef, f64)], is_valid: bool, goal: &Goal) -> String {
-    let limits = limits_of(goal);
+fn paragraph(figures: &[(&'static MetricDef, f64)], is_valid: bool, limits: &Limits) -> String {
+    let named_limits = limits_of(limits);
 
     let mut shown = vec![MetricDef::MSGS_PER_OP, MetricDef::MEDIAN];
-    let verdict = match Provisional::new(figures, goal) {
+    let verdict = match Provisional::new(figures, limits) {
         Provisional::Misses(metrics) => {
             shown = metrics;
             "misses"
         }
         _ if !is_valid => {
             return format!(
-                "Provisional: your current code did not pass a short run, so it may be incorrect, or too slow for {limits}."
+                "Provisional: your current code did not pass a short run, so it may be incorrect, or too slow for {named_limits}."
             );
         }
         Provisional::Unclear => {
@@ -95,16 +96,16 @@ fn paragraph(figures: &[(&'static MetricDef, f64)], is_valid: bool, goal: &Goal)
     let phrases: Vec<String> = figures
         .iter()
         .filter(|(metric, _)| shown.contains(metric))
-        .map(|(metric, value)| phrase(metric, *value, goal))
+        .map(|(metric, value)| phrase(metric, *value, limits))
         .collect();
     format!(
-        "Provisional: your current code {verdict} {limits}. A short run suggests {}.",
+        "Provisional: your current code {verdict} {named_limits}. A short run suggests {}.",
         enumeration(&phrases)
     )
 }
 
 /// Formats an estimate beside its limit.
-fn phrase(metric: &'static MetricDef, value: f64, goal: &Goal) -> String {
+fn phrase(metric: &'static MetricDef, value: f64, limits: &Limits) -> String {
     let figure = if metric.is_latency() {
         format!(
             "a {} latency of about {} ms",
@@ -116,7 +117,7 @@ fn phrase(metric: &'static MetricDef, value: f64, goal: &Goal) -> String {
         format!("about {value:.decimals$} msgs/op")
     };
 
-    match goal.bound(metric) {
+    match limits.bound(metric) {
         Some(limit) if metric.is_latency() => format!("{figure} (limit {limit} ms)"),
         Some(limit) => format!("{figure} (limit {limit})"),
         None => figure,
@@ -136,7 +137,7 @@ mod tests {
             max_ms: Some(801.0),
             is_valid,
         };
-        describe(estimate, &[Limits::CHALLENGES[1].goal()]).concat()
+        describe(estimate, &[Limits::of_3e()]).concat()
     }
 
     #[test]
@@ -149,14 +150,14 @@ mod tests {
 
     #[test]
     fn an_unfinished_run_gets_a_verdict_only_for_a_clear_miss() {
-        let [d, e] = Limits::CHALLENGES.map(|limits| limits.goal());
-        let after_3_s = |messages, goals: &[Goal]| {
+        let [d, e] = Limits::challenges().clone();
+        let after_3_s = |messages, limit_sets: &[Limits]| {
             let count = EarlyCount {
                 messages,
                 elapsed_ms: 3_000,
                 rate: 100.0,
             };
-            describe(Estimate::Early(count), goals).concat()
+            describe(Estimate::Early(count), limit_sets).concat()
         };
         let both = [d, e];
 
@@ -181,7 +182,7 @@ mod tests {
             max_ms: Some(4_780.0),
             is_valid: true,
         };
-        let verdict = describe(estimate, &[Limits::CHALLENGES[1].goal()]).concat();
+        let verdict = describe(estimate, &[Limits::of_3e()]).concat();
         assert!(
             verdict.contains("max latency of about 5310 ms"),
             "{verdict}"

@@ -111,7 +111,7 @@ pub(super) fn refutations(answer: &ChallengeResult<'_, '_>) -> impl Iterator<Ite
 
 fn refutation(candidate: &Candidate<'_>, answer: &ChallengeResult<'_, '_>) -> Option<String> {
     let runs = &candidate.refutation;
-    let metric = *answer.limits.goal().missed_by(runs).first()?;
+    let metric = *answer.limits.missed_by(runs).first()?;
     let worst = metric.spread(runs.iter().copied())?.max;
 
     Some(format!(

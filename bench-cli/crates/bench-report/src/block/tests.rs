@@ -12,7 +12,7 @@ fn said(configurations: &[(u64, f64, f64)]) -> String {
     };
     let records: Vec<_> = configurations.iter().flat_map(runs).collect();
     let runs = SweepRuns::from_rows(&records);
-    let conclusions = conclude(&runs, View::new(&Limits::CHALLENGES[1..]));
+    let conclusions = conclude(&runs, View::new(&[Limits::of_3e()]));
     crate::formats::terminal::block::for_report(&conclusions, usize::MAX)
 }
 

@@ -234,10 +234,10 @@ impl<'a> HeatMap<'a> {
                 }
             }
         }
-        let name = if limits.challenge().is_empty() {
+        let name = if limits.challenge.is_none() {
             "the limits"
         } else {
-            &limits.short()
+            &limits.title()
         };
         let name = if cells.is_empty() {
             format!("nothing passes {name}")
@@ -395,7 +395,7 @@ mod tests {
             .flat_map(|(f, t)| [1, 2].map(|n| run(f, t, n)))
             .collect();
         let series = Series::group(&records);
-        let limits = &Limits::CHALLENGES[..1];
+        let limits = &[Limits::of_3d()];
         let conclusions = Conclusions::from_series(series.clone(), FitRange::ALL, limits);
         let region =
             HeatMap::new(&series, 800).region(conclusions.curves(), (0, &limits[0]), OUTLINES[0]);

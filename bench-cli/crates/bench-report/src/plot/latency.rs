@@ -243,7 +243,7 @@ mod tests {
     fn limits_are_drawn_or_named() {
         let records = [50, 100, 200].map(|timeout| example(timeout, 1));
         let svg = draw(Content {
-            limits: &Limits::CHALLENGES,
+            limits: Limits::challenges(),
             ..Content::of(&Series::group(&records))
         })
         .unwrap();
@@ -258,7 +258,7 @@ mod tests {
     #[test]
     fn the_recommended_timeout_is_labelled_once() {
         let records = swept(|timeout| 3 * timeout);
-        let (series, limits) = (Series::group(&records), &Limits::CHALLENGES[1..]);
+        let (series, limits) = (Series::group(&records), &[Limits::of_3e()]);
         let recommended = Recommended::all(&series, limits);
         let svg = draw(Content {
             limits,

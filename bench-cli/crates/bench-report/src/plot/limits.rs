@@ -28,18 +28,16 @@ pub(super) fn choose(
     }
 
     let fitting = candidates.iter().rfind(|limits| {
-        let mut bounds = metrics
-            .iter()
-            .filter_map(|metric| limits.goal().bound(metric));
+        let mut bounds = metrics.iter().filter_map(|metric| limits.bound(metric));
         bounds.all(|bound| bound <= ceiling)
     });
-    fitting.or(candidates.first()).copied()
+    fitting.or(candidates.first()).cloned()
 }
 
 /// Narrows the limits that apply by default to those of 3e, the challenge that is about batching. If only 3d has a star,
 /// all are kept, so that [`choose`] shows that star.
 pub(super) fn prefer_3e<'l>(limits: &'l [Limits], stars: &[Recommended]) -> &'l [Limits] {
-    let Some(of_3e) = limits.iter().find(|limits| limits.challenge() == "3e") else {
+    let Some(of_3e) = limits.iter().find(|limits| limits.challenge == Some("3e")) else {
         return limits;
     };
     let mut passes = stars.to_vec();
@@ -73,10 +71,9 @@ impl LimitLine {
     ) -> Vec<LimitLine> {
         let metric: &MetricDef = metric.into();
         let line = |limits: &Limits| {
-            let goal = limits.goal();
-            let value = goal.bound(metric).filter(|value| *value > 0.0)?;
-            let name = if goal.challenge.is_some() && metric.is_maelstroms() {
-                &goal.label()
+            let value = limits.bound(metric).filter(|value| *value > 0.0)?;
+            let name = if limits.challenge.is_some() && metric.is_maelstroms() {
+                &limits.label()
             } else {
                 "limit"
             };

@@ -314,7 +314,6 @@ mod tests {
         let (series, limits) = (
             Series::group(&records),
             [Limits::default()
-                .goal()
                 .with(MetricDef::BYTES_PER_OP, Some(300.0))
                 .into()],
         );

@@ -29,7 +29,7 @@ pub struct Recommended {
     pub(super) label: String,
     pub(super) is_unclear: bool,
     /// Each set of limits that the star stands for, with the label that names no other.
-    goals: Vec<(Limits, String)>,
+    limit_sets: Vec<(Limits, String)>,
 }
 
 impl Recommended {
@@ -58,7 +58,7 @@ impl Recommended {
                 let Some(x) = own.x(run) else { continue };
 
                 let limits = decision.limits().to_owned();
-                let name = limits.goal().label();
+                let name = limits.label();
                 let doubt = if is_unclear { ": undecided" } else { "" };
                 // Custom limits have no name.
                 let preposition = if name.is_empty() { "" } else { " for " };
@@ -66,7 +66,7 @@ impl Recommended {
                 let star = Recommended {
                     series: own.name.clone(),
                     x,
-                    goals: vec![(limits, label.clone())],
+                    limit_sets: vec![(limits, label.clone())],
                     label,
                     is_unclear,
                 };
@@ -86,7 +86,7 @@ impl Recommended {
     /// Adds a star at the same place, for the limits called `name`. A pass replaces an undecided star.
     fn merge(&mut self, other: Recommended, name: &str) {
         if self.is_unclear == other.is_unclear {
-            self.goals.extend(other.goals);
+            self.limit_sets.extend(other.limit_sets);
             if !name.is_empty() {
                 self.label += &format!(", {name}");
             }
@@ -100,11 +100,11 @@ impl Recommended {
         let mut kept = Vec::new();
         for star in stars {
             // The names cannot be compared, since they mention the settings of the star's series.
-            let goal = star
-                .goals
+            let found = star
+                .limit_sets
                 .iter()
-                .find(|(goal, _)| goal.bounds() == limits.bounds());
-            if let Some((_, label)) = goal {
+                .find(|(marked, _)| marked.bounds == limits.bounds);
+            if let Some((_, label)) = found {
                 kept.push(Recommended {
                     label: label.clone(),
                     ..star.clone()
@@ -194,8 +194,8 @@ impl Recommended {
 
 /// Says what `stars` stand for, and names their challenge if all have the same.
 fn meaning(stars: &[Recommended]) -> String {
-    let goals = stars.iter().flat_map(|star| &star.goals);
-    match distinct(goals.map(|(limits, _)| limits.challenge()))[..] {
+    let limit_sets = stars.iter().flat_map(|star| &star.limit_sets);
+    match distinct(limit_sets.map(|(limits, _)| limits.challenge.unwrap_or_default()))[..] {
         [challenge] if !challenge.is_empty() => {
             format!("fewest messages within the limits of {challenge}")
         }
@@ -307,6 +307,7 @@ mod tests {
     use crate::plot::{
         BREAKDOWN, BYTES, Content, EFFECTS, HEAT_MAP, LATENCY_FIT, PLOTS, TRADE_OFF,
     };
+    use bench_runner::challenge::RunLimits;
     use bench_sweep::examples::{with_max, with_nodes};
     use bench_sweep::record::{Distribution, RunRecord};
 
@@ -342,7 +343,7 @@ mod tests {
                 .map(|(name, _, draw)| (name, draw(content).unwrap()))
                 .collect::<Vec<_>>()
         };
-        for (name, svg) in draw(&Limits::CHALLENGES) {
+        for (name, svg) in draw(Limits::challenges()) {
             for text in [
                 ">300 ms for 3d</text>",
                 ">fewest messages within the limits",
@@ -369,13 +370,13 @@ mod tests {
                 .collect::<Vec<_>>()
         };
         let of = |series: &str, label: &str| (series.to_owned(), label.to_owned());
-        let own = Limits {
+        let own = Limits::from(RunLimits {
             max: Some(std::time::Duration::from_millis(250)),
-            ..Limits::default()
-        };
+            ..RunLimits::default()
+        });
         let records = swept(&[100, 200]);
         assert_eq!(
-            labels(&records, &Limits::CHALLENGES),
+            labels(&records, Limits::challenges()),
             [of("hub", "200 ms for 3d, 3e")]
         );
         assert_eq!(labels(&records, &[own]), [of("hub", "100 ms")]);
@@ -385,7 +386,7 @@ mod tests {
             of("hub, 5 nodes", "100 ms for 3e with 5 nodes"),
             of("hub, 25 nodes", "100 ms for 3e"),
         ];
-        assert_eq!(labels(&grid, &Limits::CHALLENGES[1..]), expected);
+        assert_eq!(labels(&grid, &[Limits::of_3e()]), expected);
     }
 
     #[test]
@@ -393,7 +394,7 @@ mod tests {
         let grid =
             [(5, 1), (5, 2), (25, 1), (25, 2)].map(|(nodes, run)| with_nodes(nodes, 100, run));
         let series = Series::group(&grid);
-        let recommended = Recommended::all(&series, &Limits::CHALLENGES[1..]);
+        let recommended = Recommended::all(&series, &[Limits::of_3e()]);
         for (name, _, draw) in PLOTS
             .iter()
             .filter(|(name, ..)| ["msgs-per-op", "frontier"].contains(name))

@@ -277,7 +277,7 @@ fn limits_and_stars(
     if (1..lines.len()).contains(&fitting)
         && let Some(chosen) = limits::choose(content.limits, &stars, metrics, ceiling)
     {
-        lines = limit_lines(&[chosen], metrics);
+        lines = limit_lines(&[chosen.clone()], metrics);
         stars = Recommended::within(&stars, &chosen);
     }
 

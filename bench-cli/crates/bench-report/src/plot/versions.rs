@@ -292,7 +292,7 @@ impl Panel {
         let limits = || {
             answers
                 .iter()
-                .filter_map(|answer| answer.limits.goal().bound(metric))
+                .filter_map(|answer| answer.limits.bound(metric))
         };
         let limit = if page.has_limits {
             limits().reduce(f64::max)
@@ -348,17 +348,16 @@ impl Panel {
     /// Returns the limit to draw for this metric.
     fn bound(&self, limits: &Limits) -> Option<f64> {
         if self.has_limits {
-            limits.goal().bound(self.metric)
+            limits.bound(self.metric)
         } else {
             None
         }
     }
 
     fn describe_limit(&self, limits: &Limits) -> Option<String> {
-        let goal = limits.goal();
         Some(format!(
             "{} < {}",
-            goal.challenge.unwrap_or("limit"),
+            limits.challenge.unwrap_or("limit"),
             self.bound(limits)?
         ))
     }
@@ -463,10 +462,11 @@ mod tests {
     use bench_sweep::analysis::SweepRuns;
     use bench_sweep::examples::{failed, with_max, with_nodes};
     use bench_sweep::record::Status;
+    use std::sync::LazyLock;
 
     use super::*;
 
-    const OF_3E: &[Limits] = &[Limits::CHALLENGES[1]];
+    static OF_3E: LazyLock<[Limits; 1]> = LazyLock::new(|| [Limits::of_3e()]);
 
     fn version(name: &str, rows: &[RunRecord]) -> NamedVersion {
         NamedVersion {
@@ -497,7 +497,7 @@ mod tests {
         ];
         let svg = draw(
             &versions,
-            OF_3E,
+            &*OF_3E,
             &["fast.v=Star".parse().unwrap()],
             Page::SCREEN,
         );
@@ -525,7 +525,7 @@ mod tests {
     #[test]
     fn dotted_lines_are_explained_only_if_there_are_any() {
         let versions = ["a", "b"].map(|name| version(name, &[with_nodes(5, 200, 1)]));
-        assert!(draw(&versions, OF_3E, &[], Page::SCREEN).contains("Dotted lines"));
+        assert!(draw(&versions, &*OF_3E, &[], Page::SCREEN).contains("Dotted lines"));
         assert!(!draw(&versions, &[], &[], Page::SCREEN).contains("Dotted lines"));
     }
 
@@ -535,11 +535,11 @@ mod tests {
         let name =
             "Send each batch through the hub, and acknowledge it with the next one ".repeat(2);
         let versions = vec![with_maxima(&name, 123_456); 20];
-        let [width, height] = size(&draw(&versions[..8], OF_3E, &[], Page::SCREEN));
+        let [width, height] = size(&draw(&versions[..8], &*OF_3E, &[], Page::SCREEN));
         assert!(width > height, "{width} × {height}");
         for page in [Page::SCREEN, Page::paper(84.0, None, false).unwrap()] {
             assert_eq!(
-                draw(&versions, OF_3E, &[], page)
+                draw(&versions, &*OF_3E, &[], page)
                     .matches(">123458<")
                     .count(),
                 20
@@ -550,7 +550,7 @@ mod tests {
     #[test]
     fn both_layouts_of_the_report_have_every_title_and_number() {
         let versions = vec![with_maxima(&"A long subject ".repeat(9), 123_456); 3];
-        let svg = picture(&versions, OF_3E).svg;
+        let svg = picture(&versions, &*OF_3E).svg;
 
         assert_eq!(svg.matches(">median (ms)<").count(), 2, "{svg}");
         assert_eq!(svg.matches(">123458<").count(), 2 * versions.len());
@@ -564,7 +564,7 @@ mod tests {
                 MetricDef::MAX,
                 0,
                 200,
-                &VersionAnswer::all(&versions, OF_3E),
+                &VersionAnswer::all(&versions, &*OF_3E),
                 Page::SCREEN,
             );
             assert!(panel.x(2000.0) > panel.x(maxima[0] as f64) && panel.x(f64::MAX) <= 200.0);

@@ -26,7 +26,7 @@ pub fn line(changes: &[Change<'_>]) -> Option<String> {
     }
     for change in changes.iter().filter(|change| !change.limits.is_empty()) {
         let [before, after] = [&change.before, &change.after].map(verdict);
-        let name = change.limits.goal().challenge.unwrap_or("limits");
+        let name = change.limits.challenge.unwrap_or("limits");
         // At one timeout, the number of runs can make the difference between undecided and passed.
         let has_begun_to_fail = change.after.has_failed() && !change.before.has_failed();
         let is_mended = change.before.has_failed() && change.after.verdict.is_recommended;
@@ -74,10 +74,10 @@ fn subject(shown: &Change<'_>, changes: &[Change<'_>]) -> String {
         change.before.run().configuration() == shown.before.run().configuration()
             && change.after.run().configuration() == shown.after.run().configuration()
     });
-    match shown.limits.goal().challenge {
+    match shown.limits.challenge {
         _ if are_shared => String::new(),
         Some(challenge) => format!("for {challenge}, "),
-        None => format!("for {}, ", shown.limits.short()),
+        None => format!("for {}, ", shown.limits.title()),
     }
 }
 
@@ -191,8 +191,8 @@ mod tests {
     fn figures_name_their_challenge_if_another_has_different_ones() {
         let sweeps = [200, 800].map(|ms| SweepRuns::from_rows(&[example(ms, 1)]));
         let mut both = Vec::new();
-        for (sweep, limits) in sweeps.iter().zip(bench_sweep::spec::Limits::CHALLENGES) {
-            both.extend(changes(sweep, sweep, &[limits]).unwrap());
+        for (sweep, limits) in sweeps.iter().zip(bench_sweep::spec::Limits::challenges()) {
+            both.extend(changes(sweep, sweep, std::slice::from_ref(&limits)).unwrap());
         }
 
         assert!(line(&both).unwrap().starts_with("for 3e, at 800 ms"));

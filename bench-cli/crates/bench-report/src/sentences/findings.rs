@@ -192,6 +192,7 @@ fn verdict_ranges(decision: &Decision<'_>, series: &Series<'_>) -> String {
 
 #[cfg(test)]
 mod tests {
+    use bench_runner::challenge::RunLimits;
     use bench_sweep::examples::{with_max, with_nodes};
     use bench_sweep::record::RunRecord;
 
@@ -228,7 +229,7 @@ mod tests {
             .into_iter()
             .flat_map(|timeout| [(1, 98), (2, 100), (3, 102)].map(|sample| run(timeout, sample)))
             .collect();
-        let answers = answers(&Series::group(&records), &[Limits::CHALLENGES[0]], None);
+        let answers = answers(&Series::group(&records), &[Limits::of_3d()], None);
         insta::assert_snapshot!(answers[0]);
     }
 
@@ -242,10 +243,10 @@ mod tests {
         };
         let records: Vec<RunRecord> = [100, 380, 800].into_iter().flat_map(runs).collect();
         let series = Series::group(&records);
-        let limits = [Limits {
+        let limits = [Limits::from(RunLimits {
             max: Some(Duration::from_millis(600)),
-            ..Limits::default()
-        }];
+            ..RunLimits::default()
+        })];
         let table = crate::testing::points(&series, &limits, crate::tables::cells::spread);
         assert_eq!(
             table.header.last().map(String::as_str),
@@ -269,7 +270,7 @@ mod tests {
     fn each_combination_of_settings_has_an_answer_of_its_own() {
         let run = |node_count, repetition| with_args(with_nodes(node_count, 100, repetition));
         let records = [run(5, 1), run(5, 2), run(25, 1), run(25, 2)];
-        let answers = answers(&Series::group(&records), &[Limits::CHALLENGES[0]], None);
+        let answers = answers(&Series::group(&records), &[Limits::of_3d()], None);
         assert_eq!(answers.len(), 2);
         assert!(
             answers[1].question.contains("at 25 nodes, and is likely"),

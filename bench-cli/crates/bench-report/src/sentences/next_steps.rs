@@ -412,7 +412,7 @@ fn topology_command(decision: &Decision<'_>, sweep: Described<'_>) -> Option<Str
     ]
     .map(str::to_owned)
     .to_vec();
-    words.extend(limit_flags(&[*decision.limits()]));
+    words.extend(limit_flags(&[decision.limits().clone()]));
     Some(shell::join(&words))
 }
 
@@ -446,7 +446,7 @@ fn tune_command(decision: &Decision<'_>, sweep: Described<'_>) -> Option<String>
         let beyond = (MIN_GAIN * reach_ms).round();
         words.extend(["--batch-timeout".to_owned(), format!("{},{beyond}", best.x)]);
     }
-    words.extend(limit_flags(&[*decision.limits()]));
+    words.extend(limit_flags(&[decision.limits().clone()]));
     (is_last && !decision.is_settled() && reach_ms > MIN_GAIN * best.x).then(|| shell::join(&words))
 }
 

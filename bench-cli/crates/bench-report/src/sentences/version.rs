@@ -29,8 +29,8 @@ pub(crate) fn outcome(version: &VersionAnswer<'_>) -> String {
 
 /// The figure has the values of the limits, and the settings that may differ from the challenge's.
 fn name_of(limits: &Limits) -> String {
-    match limits.goal().challenge {
-        Some(challenge) if challenge == limits.short() => challenge.to_owned(),
+    match limits.challenge {
+        Some(challenge) if challenge == limits.title() => challenge.to_owned(),
         Some(challenge) => format!("limits of {challenge}"),
         None => "limits".to_owned(),
     }

@@ -69,7 +69,7 @@ impl<'a> Confirmation<'a> {
 
     /// Returns whether a run failed or exceeded a limit, and the machine cannot be the cause.
     fn is_refuted(&self) -> bool {
-        let limits = self.recommended.limits;
+        let limits = &self.recommended.limits;
         limits
             .evidence(self.runs.iter().copied())
             .iter()
@@ -110,7 +110,7 @@ pub fn sheet(confirmations: &[Confirmation<'_>]) -> Sheet {
             confirmation.runs_within_limits()
         );
         let titles = [
-            format!("{}, {}:", limits.short(), aim),
+            format!("{}, {}:", limits.title(), aim),
             assessed.configuration(),
             below,
         ];
@@ -165,7 +165,7 @@ mod tests {
     fn recommended() -> Vec<BestConfiguration> {
         let records =
             [(100, 1), (100, 2), (200, 1), (200, 2)].map(|(timeout, run)| example(timeout, run));
-        Advice::on(&Series::group(&records), Limits::CHALLENGES[0]).recommended()
+        Advice::on(&Series::group(&records), &Limits::of_3d()).recommended()
     }
 
     #[test]

@@ -79,7 +79,7 @@ fn build(
     let model_column = 3.min(sheet.header.len());
     sheet.header.insert(model_column, ABOVE_MODEL.to_owned());
     sheet.header.push(CORRECT.to_owned());
-    sheet.header.extend(limits.iter().map(Limits::short));
+    sheet.header.extend(limits.iter().map(Limits::title));
     for (shown, curve, has_idle_timer) in curves {
         for row in curve.table_rows() {
             let is_unbatched = has_idle_timer && curve.table_rows().count() == 1;

@@ -140,13 +140,13 @@ mod tests {
             example(400, 1),
             slow,
         ];
-        let limits = Limits::CHALLENGES;
+        let limits = Limits::challenges();
         insta::assert_snapshot!(text(
             Sweep {
                 records: &records,
                 spec: None,
                 axis: None,
-                limits: &limits
+                limits
             },
             Path::new("results/x"),
             usize::MAX

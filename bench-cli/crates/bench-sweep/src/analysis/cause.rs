@@ -2,11 +2,12 @@
 
 use bench_runner::causes::{Explanation, Miss};
 
-use super::{Goal, MetricDef};
+use super::MetricDef;
 use crate::record::RunRecord;
+use crate::spec::Limits;
 
-impl Goal {
-    /// Returns the defect that explains most of why `record` does not meet this goal, if its messages prove one.
+impl Limits {
+    /// Returns the defect that explains most of why `record` does not meet these limits, if its messages prove one.
     pub fn cause_of_miss<'a>(&self, record: &'a RunRecord) -> Option<&'a Explanation> {
         let messages = record.msgs_per_op().zip(self.bound(MetricDef::MSGS_PER_OP));
         record.causes().lead(Miss {

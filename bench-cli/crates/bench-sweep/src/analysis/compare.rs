@@ -63,14 +63,13 @@ impl CompareOptions {
     /// Creates options that test the metrics which `limits` constrain, or the default metrics if there are
     /// none.
     pub fn of_limits(limits: &[Limits], threshold: f64) -> CompareOptions {
-        let limited: Vec<Metric> = limits
-            .iter()
-            .flat_map(Limits::bounds)
-            .map(|(metric, _)| metric)
-            .collect();
         let asked: Vec<Metric> = Metric::ALL
             .into_iter()
-            .filter(|metric| limited.contains(metric))
+            .filter(|metric| {
+                limits
+                    .iter()
+                    .any(|limits| limits.bound(metric.def()).is_some())
+            })
             .collect();
         let metrics = if asked.is_empty() {
             CompareOptions::default().figures

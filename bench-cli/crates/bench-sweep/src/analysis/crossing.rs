@@ -42,7 +42,10 @@ impl Crossing {
 
         let mut known = Vec::new();
         let mut unknown = Vec::new();
-        for (quantile, limit) in [(Quantile::P50, limits.median), (Quantile::Max, limits.max)] {
+        for (quantile, limit) in [
+            (Quantile::P50, limits.median()),
+            (Quantile::Max, limits.max()),
+        ] {
             let Some(limit) = limit else { continue };
             let latency = LimitedLatency {
                 quantile,
@@ -196,6 +199,7 @@ impl fmt::Display for Crossing {
 
 #[cfg(test)]
 mod tests {
+    use bench_runner::challenge::RunLimits;
     use std::time::Duration;
 
     use crate::analysis::{View, conclude};
@@ -212,12 +216,12 @@ mod tests {
             .into_iter()
             .flat_map(|timeout| [1, 2, 3].map(|n| run(timeout, n)))
             .collect();
-        let limits = Limits {
+        let limits = Limits::from(RunLimits {
             max: Some(Duration::from_millis(limit_ms)),
-            ..Limits::default()
-        };
+            ..RunLimits::default()
+        });
         let runs = crate::analysis::SweepRuns::from_rows(&records);
-        let conclusions = conclude(&runs, View::new(&[limits]));
+        let conclusions = conclude(&runs, View::new(std::slice::from_ref(&limits)));
         conclusions.scenarios()[0].decisions()[0]
             .crossing()
             .map(|(_, crossing)| crossing.to_string())
@@ -256,7 +260,7 @@ mod tests {
             records.push(record);
         }
         let runs = crate::analysis::SweepRuns::from_rows(&records);
-        let conclusions = conclude(&runs, View::new(&Limits::CHALLENGES[1..]));
+        let conclusions = conclude(&runs, View::new(&[Limits::of_3e()]));
         let (_, crossing) = conclusions.scenarios()[0].decisions()[0].crossing()?;
         Some(crossing.to_string())
     }

@@ -51,7 +51,6 @@ impl SweepRuns {
         });
         let are_far = runs.iter().all(|record| {
             limits
-                .goal()
                 .loads(&[record])
                 .iter()
                 .any(|(metric, load)| metric.is_latency() && *load >= FAR_MISS)
@@ -153,7 +152,7 @@ impl Limits {
         let could_be_met = |(metric, limit): (&'static MetricDef, f64)| {
             lowest_if_punctual(metric, record).is_some_and(|low| low < limit)
         };
-        self.are_exceeded_by(record) && self.goal().bounds.into_iter().all(could_be_met)
+        self.are_exceeded_by(record) && self.bounds.iter().copied().all(could_be_met)
     }
 
     /// Returns whether the machine has kept `record` from deciding anything within these limits.
@@ -168,9 +167,9 @@ impl Limits {
             return false;
         }
         let mut latencies = self
-            .goal()
             .bounds
-            .into_iter()
+            .iter()
+            .copied()
             .filter(|(metric, _)| metric.is_latency());
         if latencies.any(|(metric, limit)| {
             lowest_if_punctual(metric, record).is_some_and(|lowest| lowest >= limit)
@@ -180,7 +179,7 @@ impl Limits {
 
         let operations = record.metrics().map_or(0, |metrics| metrics.operations) as f64;
         let share = (operations / max_operations(record.settings())).min(1.0);
-        let messages = record.msgs_per_op().zip(self.msgs_per_op);
+        let messages = record.msgs_per_op().zip(self.msgs_per_op());
         messages.is_none_or(|(sent, limit)| share * sent < limit)
     }
 
@@ -247,7 +246,7 @@ mod tests {
 
     /// Judges by the limits of 3d, among them a max latency of 600 ms.
     fn verdict(records: &[RunRecord]) -> Verdict {
-        assess(&Series::group(records)[0], &Limits::CHALLENGES[0])[0].verdict
+        assess(&Series::group(records)[0], &Limits::of_3d())[0].verdict
     }
 
     #[test]
@@ -320,10 +319,7 @@ mod tests {
 
     #[test]
     fn a_doubtful_configuration_keeps_its_figures() {
-        let assessed = assess(
-            &Series::group(&runs(&[(650, 40); 3]))[0],
-            &Limits::CHALLENGES[0],
-        );
+        let assessed = assess(&Series::group(&runs(&[(650, 40); 3]))[0], &Limits::of_3d());
         assert_eq!(assessed[0].predicted(Metric::Max).unwrap().mean, 650.0);
     }
 

@@ -1,12 +1,7 @@
 //! The metrics that are predicted, compared and limited: a selection from [`MetricDef::ALL`].
 
-use std::time::Duration;
-
-use bench_runner::options::durations::milliseconds;
-
 use super::metric_table::MetricDef;
 use crate::record::RunRecord;
-use crate::spec::Limits;
 
 /// A quantity that is measured in each run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -25,7 +20,7 @@ impl Metric {
     /// Every metric, in the order of table columns.
     pub const ALL: [Metric; 4] = [Metric::MsgsPerOp, Metric::P50, Metric::P95, Metric::Max];
 
-    /// The metrics that [`Limits`] can constrain.
+    /// The metrics that [`Limits`](crate::spec::Limits) can constrain.
     pub const LIMITED: [Metric; 3] = [Metric::MsgsPerOp, Metric::P50, Metric::Max];
 
     /// Returns the metric's entry in the table.
@@ -90,33 +85,6 @@ impl From<Metric> for &'static MetricDef {
     }
 }
 
-impl Limits {
-    /// Returns each metric that has a limit, with the limit in the metric's unit.
-    pub fn bounds(&self) -> Vec<(Metric, f64)> {
-        let ms = |limit: Option<Duration>| limit.map(milliseconds);
-        [
-            (Metric::MsgsPerOp, self.msgs_per_op),
-            (Metric::P50, ms(self.median)),
-            (Metric::Max, ms(self.max)),
-        ]
-        .into_iter()
-        .filter_map(|(metric, limit)| Some((metric, limit?)))
-        .collect()
-    }
-
-    /// Returns whether `record` is ok and below every limit. Returns `false` if a metric has a limit but was
-    /// not measured in the run.
-    pub fn are_met_by(&self, record: &RunRecord) -> bool {
-        self.goal().is_met_by(record)
-    }
-
-    /// Returns whether any metric of `record` is at or above its limit. Metrics that were not measured are
-    /// ignored.
-    pub fn are_exceeded_by(&self, record: &RunRecord) -> bool {
-        !self.goal().missed_by(&[record]).is_empty()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use std::time::Duration;
@@ -124,11 +92,12 @@ mod tests {
     use super::*;
     use crate::examples::example;
     use crate::record::Status;
+    use crate::spec::Limits;
 
     #[test]
     fn every_limit_counts_and_is_exclusive() {
         let ms = Duration::from_millis;
-        let [latency, efficiency] = Limits::CHALLENGES;
+        let [latency, efficiency] = Limits::challenges();
         let record = example(100, 1).with(|record| {
             record.metrics_mut().msgs_per_op = Some(19.9);
             (record.stable_mut().p50, record.stable_mut().max) = (ms(399), ms(599));

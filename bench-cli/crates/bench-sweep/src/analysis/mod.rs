@@ -12,7 +12,6 @@
 //! | [`series`] | which runs belong together: one series for each strategy or node and combination of settings |
 //! | [`metric_table`] | what is measured in a run |
 //! | [`metric`] | which metrics are predicted and compared |
-//! | [`goal`] | whether a run stays below limits |
 //! | [`names`] | how a run is described, and how sweeps differ |
 //! | [`conditions`] | which models, limits and published results apply to runs |
 //! | [`fit`] | how a series' latency grows with the batch timeout |
@@ -46,7 +45,6 @@ pub mod crossing;
 pub mod cut_off;
 pub mod effects;
 pub mod fit;
-mod goal;
 pub mod grid_plan;
 pub(crate) mod lateness;
 pub mod measured_grid;
@@ -75,7 +73,6 @@ pub use conclusions::{Conclusions, View, conclude};
 pub use conditions::Conditions;
 pub use fit::Fit;
 pub use fit::FitRange;
-pub use goal::Goal;
 pub use metric::Metric;
 pub use metric_table::MetricDef;
 pub use runs::SweepRuns;

@@ -235,7 +235,7 @@ mod tests {
             .map(|(run, &max)| with_max(100, run, max))
             .collect();
         let runs: Vec<&RunRecord> = records.iter().chain(others).collect();
-        Judge::default().judge(&Limits::CHALLENGES[0], &runs, next_run)
+        Judge::default().judge(&Limits::of_3d(), &runs, next_run)
     }
 
     #[test]

@@ -61,8 +61,8 @@ pub fn best_known() -> Vec<Published> {
 /// Returns a sentence that ranks `msgs_per_op` among the published solutions within the latency limits.
 pub fn compared(limits: &Limits, msgs_per_op: f64) -> String {
     let [median, max] =
-        [limits.median, limits.max].map(|limit| limit.map_or(f64::INFINITY, milliseconds));
-    let messages = limits.msgs_per_op.unwrap_or(f64::INFINITY);
+        [limits.median(), limits.max()].map(|limit| limit.map_or(f64::INFINITY, milliseconds));
+    let messages = limits.msgs_per_op().unwrap_or(f64::INFINITY);
     let mut others = best_known();
     others.retain(|one| one.msgs_per_op < messages && one.median_ms < median && one.max_ms < max);
     others.sort_by(|one, other| one.msgs_per_op.total_cmp(&other.msgs_per_op));

@@ -373,7 +373,7 @@ impl<'a> Series<'a> {
             .iter()
             .all(|series| series.conditions() == Conditions::Challenge);
         if is_challenge {
-            &Limits::CHALLENGES
+            Limits::challenges()
         } else {
             &[]
         }

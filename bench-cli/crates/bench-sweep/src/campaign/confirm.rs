@@ -56,7 +56,7 @@ pub fn recommended<'a>(
             });
             if let Some(best) = best {
                 let configuration = BestConfiguration {
-                    limits: *decision.limits(),
+                    limits: decision.limits().clone(),
                     aim,
                     assessed: best.assessed.clone(),
                 };

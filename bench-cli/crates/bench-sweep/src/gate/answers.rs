@@ -98,7 +98,6 @@ impl Sweeps<'_, '_> {
         }
         let limits = change
             .limits
-            .goal()
             .challenge
             .map(|name| format!(" for {name}"))
             .unwrap_or_default();

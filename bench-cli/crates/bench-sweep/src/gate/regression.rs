@@ -57,7 +57,7 @@ pub fn regression(
         check_as_written(sweeps, (options, limits), &mut checks);
         if limits
             .iter()
-            .any(|limits| limits.goal().bound(MetricDef::BYTES_PER_OP).is_some())
+            .any(|limits| limits.bound(MetricDef::BYTES_PER_OP).is_some())
         {
             check_bytes(sweeps, options.threshold, &mut checks);
         }

@@ -154,7 +154,7 @@ mod tests {
 
     /// Returns the statuses of `sweep`, of `plot` with a gate that fails, and of `confirm` with correct runs.
     fn statuses(sweep: &SweepRuns) -> [u8; 3] {
-        let conclusions = conclude(sweep, View::new(&[LIMITS]));
+        let conclusions = conclude(sweep, View::new(&[LIMITS.clone()]));
         [
             Task::Measure {
                 gate: None,

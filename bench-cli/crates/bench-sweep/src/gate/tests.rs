@@ -1,5 +1,6 @@
 use std::time::Duration;
 
+use bench_runner::challenge::RunLimits;
 use bench_runner::options::engine::{ClockKind, EngineKind};
 use node::StrategyKind;
 use proptest::prelude::*;
@@ -93,10 +94,10 @@ fn compared(before: &StoredSweep, after: &StoredSweep) -> Gate {
 }
 
 fn held_to(sweep: &StoredSweep, condition: &str) -> Gate {
-    let limits = [Limits {
+    let limits = [Limits::from(RunLimits {
         max: Some(Duration::from_millis(350)),
-        ..Limits::default()
-    }];
+        ..RunLimits::default()
+    })];
     let runs = SweepRuns::from_rows(&sweep.records);
     conditions(
         &GatedSweep::new("new", sweep, &runs),
@@ -470,7 +471,7 @@ fn improvements_do_not_hide_a_configuration() {
     let gate = compared_with(
         &steady("old"),
         &traded(1.3),
-        &Limits::CHALLENGES,
+        Limits::challenges(),
         Required::All,
     );
     assert_says(&gate, "fail: hub at 300 ms no longer meets 3d");
@@ -508,7 +509,7 @@ proptest! {
         let mut after = crashed(sweep("new", 3, |timeout, _| factors[timeout as usize / 100 - 1]), crashes[1]);
         after.spec = after.spec.filter(|_| has_plan);
         let gates = |after: &StoredSweep| {
-            let mut gates = vec![compared_with(&before, after, &Limits::CHALLENGES, Required::All)];
+            let mut gates = vec![compared_with(&before, after, Limits::challenges(), Required::All)];
             // Only a plan, or a baseline, can tell that all rows of a configuration or a repetition are gone.
             if has_plan {
                 gates.push(on_a_par(&before, after));

@@ -106,7 +106,7 @@ impl RunRecord {
     /// Returns whether the run was stopped with more messages than `limits` allow a whole one.
     pub(crate) fn is_storm_beyond(&self, limits: &Limits) -> bool {
         self.min_msgs_per_op()
-            .zip(limits.msgs_per_op)
+            .zip(limits.msgs_per_op())
             .is_some_and(|(at_least, limit)| at_least >= limit)
     }
 

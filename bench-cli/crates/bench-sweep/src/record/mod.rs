@@ -14,6 +14,7 @@ pub mod csv_file;
 mod cut_short;
 pub mod distribution;
 mod layout;
+mod limits_label;
 mod lines;
 mod load;
 mod localized;
@@ -57,6 +58,7 @@ use node::StrategyKind;
 pub use results::Metrics;
 pub use routes::ROUTES_FILE;
 
+pub use self::limits_label::stored_label;
 pub(crate) use self::load::Load;
 pub(crate) use self::missing::MaybeMissing;
 pub(crate) use self::revision::with_node_revision;

@@ -25,7 +25,6 @@ use super::limits::Limits;
 use super::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT, Parameter, STRATEGY};
 use super::sweep::{Grid, SweepSpec};
 use super::template::{ArgsTemplate, EnvTemplate};
-use crate::analysis::Goal;
 
 const NEMESIS: &str = "nemesis";
 const NO_FAULTS: &str = "none";
@@ -279,7 +278,7 @@ impl SpecFile {
             x: x.or(self.x),
             node: self.node.overlaid(node),
             parameters: self.parameters,
-            limits: Goal::overlaid(&self.limits, &limits),
+            limits: Limits::overlaid(&self.limits, &limits),
             extends,
         }
     }

@@ -3,77 +3,192 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::str::FromStr;
-use std::sync::{Mutex, PoisonError};
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use bench_harness::settings::Settings;
 use bench_runner::challenge::{Challenge, EfficiencyLimits, RunLimits, Stage};
+use bench_runner::options::durations::milliseconds;
 use bench_runner::options::setting_table::SettingDef;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use crate::analysis::{Goal, MetricDef};
+use crate::analysis::MetricDef;
+use crate::record::RunRecord;
 use crate::spec::run::are_known;
 
-/// Exclusive upper limits on a run's metrics. `None` means unlimited.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
+/// Exclusive upper bounds on the metrics of a run.
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[serde(into = "LimitsTable")]
 pub struct Limits {
-    /// The challenge's name for `--limit`, such as `3d`; empty for user-defined limits. In a report on
-    /// other settings than the challenge's, the difference follows: `3d at 5 nodes`. A limit on bytes comes
-    /// last: `max-bytes-per-op=200`.
-    pub name: &'static str,
-    /// The limit on messages between nodes per operation.
-    pub msgs_per_op: Option<f64>,
-    /// The limit on the median stable latency, which is the time until a value is visible in all reads.
-    pub median: Option<Duration>,
-    /// The limit on the maximum stable latency.
-    pub max: Option<Duration>,
+    /// The challenge whose bounds are among these, such as `3d`.
+    pub challenge: Option<&'static str>,
+    /// The settings in which the runs differ from the challenge, such as `5 nodes`.
+    pub deviations: String,
+    /// Each bound is in its metric's unit. They are in the order of [`MetricDef::ALL`], so equal limits have equal lists.
+    pub bounds: Vec<(&'static MetricDef, f64)>,
+}
+
+impl From<RunLimits> for Limits {
+    fn from(limits: RunLimits) -> Limits {
+        Limits::default()
+            .with(MetricDef::MSGS_PER_OP, limits.msgs_per_op)
+            .with(MetricDef::MEDIAN, limits.median.map(milliseconds))
+            .with(MetricDef::MAX, limits.max.map(milliseconds))
+    }
 }
 
 impl Limits {
-    /// The limits of challenges 3d and 3e.
-    pub const CHALLENGES: [Limits; 2] = [
-        Limits::from_challenge("3d", EfficiencyLimits::CHALLENGE_3D),
-        Limits::from_challenge("3e", EfficiencyLimits::CHALLENGE_3E),
-    ];
+    /// Returns the limits of challenges 3d and 3e.
+    pub fn challenges() -> &'static [Limits; 2] {
+        static BOTH: LazyLock<[Limits; 2]> = LazyLock::new(|| [Limits::of_3d(), Limits::of_3e()]);
+        &BOTH
+    }
 
-    const fn from_challenge(name: &'static str, limits: EfficiencyLimits) -> Limits {
-        let EfficiencyLimits {
-            msgs_per_op,
-            median_latency,
-            max_latency,
-        } = limits;
+    pub fn of_3d() -> Limits {
+        Limits::from_challenge("3d", EfficiencyLimits::CHALLENGE_3D)
+    }
+
+    pub fn of_3e() -> Limits {
+        Limits::from_challenge("3e", EfficiencyLimits::CHALLENGE_3E)
+    }
+
+    fn from_challenge(name: &'static str, limits: EfficiencyLimits) -> Limits {
         Limits {
-            name,
-            msgs_per_op: Some(msgs_per_op),
-            median: Some(median_latency),
-            max: Some(max_latency),
+            challenge: Some(name),
+            ..RunLimits::from(limits).into()
         }
     }
 
-    pub fn goal(&self) -> Goal {
-        Goal::from(*self)
+    pub fn bound(&self, metric: &MetricDef) -> Option<f64> {
+        self.bounds
+            .iter()
+            .find(|(limited, _)| *limited == metric)
+            .map(|(_, limit)| *limit)
     }
 
-    /// Returns the challenge's name alone.
-    pub fn challenge(&self) -> &'static str {
-        self.goal().challenge.unwrap_or_default()
+    /// Adds or replaces the bound on `metric`, if there is a `limit`.
+    #[must_use]
+    pub fn with(mut self, metric: &'static MetricDef, limit: Option<f64>) -> Limits {
+        if let Some(limit) = limit {
+            self.bounds.retain(|(limited, _)| *limited != metric);
+            self.bounds.push((metric, limit));
+            self.bounds
+                .sort_by_key(|(metric, _)| MetricDef::ALL.iter().position(|other| other == metric));
+        }
+        self
+    }
+
+    pub fn msgs_per_op(&self) -> Option<f64> {
+        self.bound(MetricDef::MSGS_PER_OP)
+    }
+
+    pub fn median(&self) -> Option<Duration> {
+        self.bound(MetricDef::MEDIAN).map(from_milliseconds)
+    }
+
+    pub fn max(&self) -> Option<Duration> {
+        self.bound(MetricDef::MAX).map(from_milliseconds)
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.bounds.is_empty()
+    }
+
+    /// Returns whether `run` is correct and below every bound. A metric that was not measured meets none.
+    pub fn are_met_by(&self, run: &RunRecord) -> bool {
+        run.is_ok()
+            && !run.has_unknown_verdict()
+            && self
+                .bounds
+                .iter()
+                .all(|(metric, limit)| metric.of(run).is_some_and(|value| value < *limit))
+    }
+
+    /// Returns whether any metric of `run` is at or above its bound. A metric that was not measured exceeds none.
+    pub fn are_exceeded_by(&self, run: &RunRecord) -> bool {
+        !self.missed_by(&[run]).is_empty()
+    }
+
+    /// Returns the highest ratio of each metric to its bound in `runs`, highest first.
+    pub fn loads(&self, runs: &[&RunRecord]) -> Vec<(&'static MetricDef, f64)> {
+        let load = |&(metric, limit): &(&'static MetricDef, f64)| {
+            let highest = metric.spread(runs.iter().copied())?.max;
+            Some((
+                metric,
+                if limit > 0.0 {
+                    highest / limit
+                } else {
+                    f64::INFINITY
+                },
+            ))
+        };
+        let mut loads: Vec<_> = self.bounds.iter().filter_map(load).collect();
+        loads.sort_by(|a, b| b.1.total_cmp(&a.1));
+        loads
+    }
+
+    /// Lists the metrics in which any of `runs` reaches its bound, worst first.
+    pub fn missed_by(&self, runs: &[&RunRecord]) -> Vec<&'static MetricDef> {
+        self.loads(runs)
+            .into_iter()
+            .filter(|(_, load)| *load >= 1.0)
+            .map(|(metric, _)| metric)
+            .collect()
+    }
+
+    /// Names the challenge, as in `3d with 5 nodes`. Empty for the user's own bounds.
+    pub fn label(&self) -> String {
+        match self.challenge {
+            Some(name) if !self.deviations.is_empty() => format!("{name} with {}", self.deviations),
+            name => name.unwrap_or_default().to_owned(),
+        }
+    }
+
+    /// Returns a heading: the challenge with what was added to it, or else the bounds.
+    pub fn title(&self) -> String {
+        match (self.challenge, self.bound(MetricDef::BYTES_PER_OP)) {
+            (None, _) => self.to_string(),
+            (_, Some(bytes)) => format!("{}, bytes/op < {bytes}", self.label()),
+            (_, None) => self.label(),
+        }
+    }
+
+    /// Lays the limits of flags, `over`, on those of a challenge or a stored sweep, which they replace. No challenge
+    /// limits bytes, so a bound on bytes alone joins the challenges instead.
+    pub fn overlaid(under: &[Limits], over: &[Limits]) -> Vec<Limits> {
+        let chosen = if over.is_empty() { under } else { over };
+        let (bytes, mut others): (Vec<&Limits>, Vec<&Limits>) = chosen.iter().partition(
+            |limits| matches!(limits.bounds[..], [(only, _)] if only == MetricDef::BYTES_PER_OP),
+        );
+        if others.is_empty() {
+            others.extend(under.iter().filter(|limits| limits.challenge.is_some()));
+        }
+
+        let has_challenge = others.iter().any(|limits| limits.challenge.is_some());
+        match bytes.first() {
+            Some(bytes) if has_challenge => {
+                let limit = bytes.bound(MetricDef::BYTES_PER_OP);
+                others
+                    .into_iter()
+                    .map(|limits| limits.clone().with(MetricDef::BYTES_PER_OP, limit))
+                    .collect()
+            }
+            _ => chosen.to_vec(),
+        }
     }
 
     fn stage(&self) -> Option<&'static Stage> {
-        Challenge::find(self.challenge()).map(Challenge::last_stage)
+        Challenge::find(self.challenge?).map(Challenge::last_stage)
     }
 
-    /// Adds to a challenge's name how `runs` differ from its settings, so that no table or plot passes them off as the
-    /// challenge.
+    /// Notes how `runs` differ from the challenge's settings, so that no table or plot passes them off as the challenge.
     #[must_use]
-    pub fn at<'a>(self, runs: impl IntoIterator<Item = &'a Settings>) -> Limits {
-        Goal {
+    pub fn at<'a>(&self, runs: impl IntoIterator<Item = &'a Settings>) -> Limits {
+        Limits {
             deviations: self.differences(runs).join(", "),
-            ..self.goal()
+            ..self.clone()
         }
-        .into()
     }
 
     /// Describes each setting in which `runs` differ from the challenge, if these are the limits of one.
@@ -110,12 +225,11 @@ impl Limits {
 
     /// Says that `runs` are not those of the challenge, in the words of `test`, if so.
     pub fn disclaimer<'a>(&self, runs: impl IntoIterator<Item = &'a Settings>) -> Option<String> {
-        let stage = self.stage()?;
+        let (challenge, stage) = (self.challenge?, self.stage()?);
         let runs: Vec<&Settings> = runs.into_iter().collect();
         if !runs.iter().all(|run| are_known(run)) {
             return Some(format!(
-                "not known to be challenge {}, since the settings are unknown",
-                self.challenge()
+                "not known to be challenge {challenge}, since the settings are unknown"
             ));
         }
         let mut flags = runs
@@ -128,13 +242,8 @@ impl Limits {
                 "{flags} --time-limit {seconds}; a shorter run inflates the msgs/op of a timer"
             );
         }
-        (!flags.is_empty()).then(|| {
-            format!(
-                "not challenge {}, which has {}",
-                self.challenge(),
-                flags.trim()
-            )
-        })
+        (!flags.is_empty())
+            .then(|| format!("not challenge {challenge}, which has {}", flags.trim()))
     }
 
     /// Returns whether `run` is shorter than the challenge. A timer also ticks during the recovery, and its messages are
@@ -146,52 +255,47 @@ impl Limits {
                 .is_some_and(|stage| run.time_limit < stage.settings().time_limit)
     }
 
-    pub fn is_empty(&self) -> bool {
-        self.goal().bounds.is_empty()
-    }
-
     /// Returns the command-line flags, with their values, that select the limits in `several`. Flags can
     /// express only one set of user-defined limits, so any further sets are dropped.
     pub fn flags(several: &[Limits]) -> Vec<(&'static str, String)> {
-        let (own, challenges): (Vec<&Limits>, Vec<&Limits>) = several
+        let mut flags = Vec::new();
+
+        let challenges: Vec<&str> = several
             .iter()
-            .partition(|limits| limits.challenge().is_empty());
-        let names = challenges
-            .iter()
-            .map(|limits| limits.challenge())
-            .collect::<Vec<_>>()
-            .join(",");
-        let own = own.first().copied().copied().unwrap_or_default();
+            .filter_map(|limits| limits.challenge)
+            .collect();
+        if !challenges.is_empty() {
+            flags.push(("limit", challenges.join(",")));
+        }
+
+        if let Some(own) = several.iter().find(|limits| limits.challenge.is_none()) {
+            let own = RunLimits {
+                msgs_per_op: own.msgs_per_op(),
+                median: own.median(),
+                max: own.max(),
+            };
+            flags.extend(own.flags());
+        }
+
         let bytes = several
             .iter()
-            .find_map(|limits| limits.goal().bound(MetricDef::BYTES_PER_OP));
-        let bytes = bytes.map(|limit| ("max-bytes-per-op", limit.to_string()));
-        let own = RunLimits {
-            msgs_per_op: own.msgs_per_op,
-            median: own.median,
-            max: own.max,
-        };
-        (!names.is_empty())
-            .then_some(("limit", names))
-            .into_iter()
-            .chain(own.flags())
-            .chain(bytes)
-            .collect()
-    }
-
-    /// Returns a heading: the challenge's name, or else the limits themselves.
-    pub fn short(&self) -> String {
-        self.goal().title()
+            .find_map(|limits| limits.bound(MetricDef::BYTES_PER_OP));
+        flags.extend(bytes.map(|limit| ("max-bytes-per-op", limit.to_string())));
+        flags
     }
 
     /// Returns the longest batch timeout that could meet the limits, or `None` if latency is unlimited.
     ///
     /// The median latency is at least half the timeout, and the maximum at least the whole timeout.
     pub fn timeout_bound_ms(&self) -> Option<u64> {
-        let from_median = self.median.map(|median| median * 2);
-        let bound = self.max.into_iter().chain(from_median).min()?;
+        let from_median = self.median().map(|median| median * 2);
+        let bound = self.max().into_iter().chain(from_median).min()?;
         u64::try_from(bound.as_millis()).ok()
     }
+}
+
+fn from_milliseconds(ms: f64) -> Duration {
+    Duration::from_nanos((ms * 1e6).round() as u64)
 }
 
 /// A `[[limits]]` table of `sweep.toml`: either a challenge's name or explicit limits.
@@ -215,12 +319,11 @@ impl<'de> Deserialize<'de> for Limits {
             bytes_per_op,
         } = Deserialize::deserialize(deserializer)?;
         let [median, max] = [median_ms, max_ms].map(|ms| ms.map(Duration::from_millis));
-        let own = Limits {
-            name: "",
+        let own = Limits::from(RunLimits {
             msgs_per_op,
             median,
             max,
-        };
+        });
         if challenge.is_some() && !own.is_empty() {
             return Err(D::Error::custom(
                 "a challenge has its own limits; put yours below another [[limits]]",
@@ -229,37 +332,26 @@ impl<'de> Deserialize<'de> for Limits {
         let limits = challenge
             .map_or(Ok(own), |name| name.parse())
             .map_err(D::Error::custom)?;
-        Ok(limits
-            .goal()
-            .with(MetricDef::BYTES_PER_OP, bytes_per_op)
-            .into())
+        Ok(limits.with(MetricDef::BYTES_PER_OP, bytes_per_op))
     }
 }
 
 impl From<Limits> for LimitsTable {
-    fn from(
-        limits @ Limits {
-            msgs_per_op,
-            median,
-            max,
-            ..
-        }: Limits,
-    ) -> LimitsTable {
-        let bytes_per_op = limits.goal().bound(MetricDef::BYTES_PER_OP);
-        if let Some(name) = limits.goal().challenge {
+    fn from(limits: Limits) -> LimitsTable {
+        let bytes_per_op = limits.bound(MetricDef::BYTES_PER_OP);
+        if let Some(name) = limits.challenge {
             return LimitsTable {
                 challenge: Some(name.to_owned()),
                 bytes_per_op,
                 ..LimitsTable::default()
             };
         }
-        let [median_ms, max_ms] =
-            [median, max].map(|limit| limit.map(|limit| limit.as_millis() as u64));
+        let whole_ms = |limit: Duration| limit.as_millis() as u64;
         LimitsTable {
             challenge: None,
-            msgs_per_op,
-            median_ms,
-            max_ms,
+            msgs_per_op: limits.msgs_per_op(),
+            median_ms: limits.median().map(whole_ms),
+            max_ms: limits.max().map(whole_ms),
             bytes_per_op,
         }
     }
@@ -269,10 +361,12 @@ impl FromStr for Limits {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Limits, &'static str> {
-        let challenge = Limits::CHALLENGES
-            .into_iter()
-            .find(|limits| limits.name.eq_ignore_ascii_case(text));
-        challenge.ok_or(
+        let challenge = Limits::challenges().iter().find(|limits| {
+            limits
+                .challenge
+                .is_some_and(|name| name.eq_ignore_ascii_case(text))
+        });
+        challenge.cloned().ok_or(
             "choose 3d or 3e, or set limits by --max-msgs-per-op, --max-median and --max-latency",
         )
     }
@@ -280,171 +374,21 @@ impl FromStr for Limits {
 
 impl fmt::Display for Limits {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.goal().fmt(f)
-    }
-}
-
-/// [`Limits`] can get no field for bytes, so its released `name` ends with this and the bound.
-const BYTES_IN_NAME: &str = "max-bytes-per-op=";
-
-impl From<Limits> for Goal {
-    fn from(limits: Limits) -> Goal {
-        let (label, bytes) = limits
-            .name
-            .split_once(BYTES_IN_NAME)
-            .unwrap_or((limits.name, ""));
-        let (name, deviations) = label.split_once(" at ").unwrap_or((label, ""));
-        let goal = Goal {
-            challenge: Some(name.trim_end()).filter(|name| !name.is_empty()),
-            deviations: deviations.trim_end().to_owned(),
-            bounds: limits
-                .bounds()
-                .into_iter()
-                .map(|(metric, limit)| (metric.def(), limit))
-                .collect(),
+        let bound = |&(metric, limit): &(&MetricDef, f64)| {
+            let limit = if metric == MetricDef::BYTES_PER_OP {
+                limit.to_string()
+            } else {
+                metric.show(limit)
+            };
+            format!("{} < {limit}", metric.label)
         };
-        goal.with(MetricDef::BYTES_PER_OP, bytes.parse().ok())
-    }
-}
-
-impl From<Goal> for Limits {
-    fn from(goal: Goal) -> Limits {
-        let bytes = goal
-            .bound(MetricDef::BYTES_PER_OP)
-            .map(|limit| format!("{BYTES_IN_NAME}{limit}"));
-        let time = |metric| {
-            goal.bound(metric)
-                .map(|ms| Duration::from_nanos((ms * 1e6).round() as u64))
-        };
-        Limits {
-            name: interned(
-                format!("{} {}", released_label(&goal), bytes.unwrap_or_default()).trim(),
-            ),
-            msgs_per_op: goal.bound(MetricDef::MSGS_PER_OP),
-            median: time(MetricDef::MEDIAN),
-            max: time(MetricDef::MAX),
+        let bounds = self.bounds.iter().map(bound).collect::<Vec<_>>().join(", ");
+        match self.challenge {
+            Some(_) => write!(f, "{} ({bounds})", self.label()),
+            None => f.write_str(&bounds),
         }
     }
 }
 
-/// Names the challenge as `Limits::name` and the JSON of `compare` do: `3d at 5 nodes`.
-fn released_label(
-    Goal {
-        challenge,
-        deviations,
-        ..
-    }: &Goal,
-) -> String {
-    let name = challenge.unwrap_or_default();
-    if name.is_empty() || deviations.is_empty() {
-        name.to_owned()
-    } else {
-        format!("{name} at {deviations}")
-    }
-}
-
-/// Returns a text that lives for ever, as the name of [`Limits`] must. A process has only a few of them.
-fn interned(text: &str) -> &'static str {
-    static TEXTS: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
-    let mut texts = TEXTS.lock().unwrap_or_else(PoisonError::into_inner);
-    let text = texts
-        .get(text)
-        .copied()
-        .unwrap_or_else(|| text.to_owned().leak());
-    texts.insert(text);
-    text
-}
-
-impl Limits {
-    /// Like [`Limits::short`], in the words that files have.
-    pub fn stored_label(&self) -> String {
-        let goal = self.goal();
-        goal.title()
-            .replacen(&goal.label(), &released_label(&goal), 1)
-    }
-}
-
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_challenge_or_own_limits() {
-        let limits: Limits = "3d".parse().unwrap();
-        assert_eq!(
-            limits.to_string(),
-            "3d (msgs/op < 30.00, median < 400 ms, max < 600 ms)"
-        );
-        let own = Limits {
-            max: Some(Duration::from_secs(2)),
-            ..Limits::default()
-        };
-        assert_eq!(own.to_string(), "max < 2000 ms");
-        assert_eq!("3D".parse(), Ok(limits));
-        assert!("3f".parse::<Limits>().unwrap_err().contains("3d or 3e"));
-    }
-
-    #[test]
-    fn a_limit_on_bytes_is_shown_stored_and_repeated() {
-        let limits = Limits {
-            msgs_per_op: Some(2.0),
-            ..Limits::default()
-        };
-        let limits = Limits::from(limits.goal().with(MetricDef::BYTES_PER_OP, Some(200.5)));
-        assert_eq!(limits.short(), "msgs/op < 2.00, bytes/op < 200.5");
-        assert_eq!(
-            (limits.at([&Settings::default()]), limits.challenge()),
-            (limits, "")
-        );
-        assert_eq!(
-            Limits::flags(&[limits])[1],
-            ("max-bytes-per-op", "200.5".to_owned())
-        );
-        let stored = toml::to_string(&limits).unwrap();
-        assert_eq!(stored, "msgs_per_op = 2.0\nbytes_per_op = 200.5\n");
-        assert_eq!(toml::from_str::<Limits>(&stored).unwrap(), limits);
-        let joined = "challenge = \"3e\"\nbytes_per_op = 1.0\n";
-        assert_eq!(
-            toml::to_string(&toml::from_str::<Limits>(joined).unwrap()).unwrap(),
-            joined
-        );
-        assert!(toml::from_str::<Limits>("challenge = '3e'\nmax_ms = 1").is_err());
-    }
-
-    #[test]
-    fn a_challenge_is_named_with_the_settings_that_differ_from_it() {
-        let [_, limits] = Limits::CHALLENGES;
-        let nodes = |node_count| Settings {
-            node_count,
-            time_limit: Duration::from_secs(30),
-            ..Settings::default()
-        };
-        assert_eq!(
-            (limits.at([&nodes(25)]), limits.disclaimer([&nodes(25)])),
-            (limits, None)
-        );
-        let short = Settings {
-            time_limit: Duration::from_secs(3),
-            ..nodes(25)
-        };
-        assert_eq!(limits.at([&short]), limits);
-        assert!(
-            limits
-                .disclaimer([&short])
-                .unwrap()
-                .starts_with("not challenge 3e, which has --time-limit 20;")
-        );
-        let smaller = limits.at([&nodes(25), &nodes(5)]);
-        assert_eq!(smaller.short(), "3e with 5 nodes or 25 nodes");
-        assert_eq!(
-            [smaller.name, &smaller.stored_label()],
-            ["3e at 5 nodes or 25 nodes"; 2]
-        );
-        assert_eq!(
-            smaller.disclaimer([&nodes(5)]).unwrap(),
-            "not challenge 3e, which has --node-count 25"
-        );
-        assert_eq!(Limits::flags(&[smaller]), [("limit", "3e".to_owned())]);
-        assert_eq!(smaller.at([&nodes(25)]), limits);
-    }
-}
+mod tests;

@@ -51,7 +51,7 @@ impl SweepSpec {
         let mut words = vec!["test".to_owned()];
         let implied = match Challenge::ALL
             .iter()
-            .find(|challenge| challenge.name == limits.challenge())
+            .find(|challenge| Some(challenge.name) == limits.challenge)
         {
             Some(challenge) => {
                 words.extend(["--challenge".to_owned(), challenge.name.to_owned()]);
@@ -136,8 +136,7 @@ mod tests {
             .iter()
             .map(|variable| variable.parse().unwrap())
             .collect();
-        spec.test_command("bench-cli", &Limits::CHALLENGES[1])
-            .unwrap()
+        spec.test_command("bench-cli", &Limits::of_3e()).unwrap()
     }
 
     #[test]

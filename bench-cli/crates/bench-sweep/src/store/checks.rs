@@ -16,7 +16,7 @@ use crate::spec::{Limits, Names, SweepSpec};
 pub(crate) fn assess<'a>(
     fresh: &'a [RunRecord],
     searched: impl Iterator<Item = &'a RunRecord>,
-    limits: Limits,
+    limits: &Limits,
 ) -> Option<Assessed> {
     let assessed = Advice::on(&Series::group(fresh), limits)
         .assessed
@@ -48,7 +48,11 @@ pub struct StoredCheck {
 
 /// Reads the checks of the search in `directory`, whose own runs are `searched`, and assesses them as the
 /// search did. A folder that holds no search has none.
-pub fn stored_checks(directory: &Path, searched: &[RunRecord], limits: Limits) -> Vec<StoredCheck> {
+pub fn stored_checks(
+    directory: &Path,
+    searched: &[RunRecord],
+    limits: &Limits,
+) -> Vec<StoredCheck> {
     let sweep = SweepFolder::open(directory);
     let manifest = sweep.manifest().ok().flatten();
     let read = |folder: String| {
@@ -56,7 +60,7 @@ pub fn stored_checks(directory: &Path, searched: &[RunRecord], limits: Limits) -
         let configuration = assess(&checked, searched.iter(), limits)?;
         let is_confirmed = match manifest
             .as_ref()
-            .filter(|manifest| manifest.tuned == Some(limits))
+            .filter(|manifest| manifest.tuned == Some(limits.clone()))
         {
             Some(manifest) => manifest
                 .confirmed

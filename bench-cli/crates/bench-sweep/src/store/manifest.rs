@@ -88,19 +88,16 @@ impl Manifest {
             self.confirmed.push(Confirmed {
                 check: check.clone(),
                 scenario: String::new(),
-                limits: *limits,
+                limits: limits.clone(),
             });
         }
     }
 
     /// Notes that the searches within `limits` have ended. Only their bounds tell limits apart.
     pub fn end_search(&mut self, limits: &[Limits]) {
-        self.searched.retain(|searched| {
-            limits
-                .iter()
-                .all(|limits| limits.goal().bounds != searched.goal().bounds)
-        });
-        self.searched.extend(limits);
+        self.searched
+            .retain(|searched| limits.iter().all(|limits| limits.bounds != searched.bounds));
+        self.searched.extend_from_slice(limits);
     }
 
     /// Makes `confirmed` the latest confirmation.

@@ -38,7 +38,7 @@ use crate::record::RunRecord;
 use crate::record::attempts::{self, Replaced, is_same_attempt};
 use crate::spec::description::Description;
 use crate::spec::file::{DEFAULT_BATCH_TIMEOUTS, SPEC_FILE};
-use crate::spec::{Limits, RunSpec, SweepSpec};
+use crate::spec::{RunSpec, SweepSpec};
 
 impl SweepRuns {
     /// Reads everything that belongs to the rows of `sweep`. What is damaged is named in [`SweepRuns::missing_data`].
@@ -414,15 +414,15 @@ impl Reader<'_> {
                 .unwrap_or_else(|| self.records_in(&check));
             self.runs.confirmations.push(Confirmation {
                 check,
-                goal: limits.goal(),
+                limits: limits,
                 scenario,
                 runs,
             });
         }
         self.runs.planning = manifest.planning;
         self.runs.earlier_answer_ms = manifest.earlier_answer_ms;
-        self.runs.tuned = manifest.tuned.as_ref().map(Limits::goal);
-        self.runs.searched = manifest.searched.iter().map(Limits::goal).collect();
+        self.runs.tuned = manifest.tuned.clone();
+        self.runs.searched = manifest.searched.to_vec();
         self.runs.patch_base = manifest
             .source
             .map(|source| patch_base(self.folder, &source));
@@ -493,16 +493,16 @@ fn derive_from_checks(
     spec: &SweepSpec,
     searched: &[RunRecord],
 ) {
-    let Some(&limits) = spec.limits.first() else {
+    let Some(limits) = spec.limits.first() else {
         return;
     };
     for check in checks::stored_checks(directory, searched, limits) {
-        manifest.tuned = Some(limits);
+        manifest.tuned = Some(limits.clone());
         if check.is_confirmed {
             manifest.confirm(Confirmed {
                 check: check.folder.into(),
                 scenario: String::new(),
-                limits,
+                limits: limits.clone(),
             });
         }
     }

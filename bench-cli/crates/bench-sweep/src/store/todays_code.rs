@@ -93,10 +93,7 @@ impl SweepRuns {
             bin: bin.as_deref(),
         };
         let purpose = Purpose {
-            challenge: spec
-                .limits
-                .last()
-                .and_then(|limits| limits.goal().challenge),
+            challenge: spec.limits.last().and_then(|limits| limits.challenge),
             workload: self.grid().first().map(|row| row.settings().workload),
         };
         let mut source = match Source::open(recipe, purpose, Profile::Release, true) {

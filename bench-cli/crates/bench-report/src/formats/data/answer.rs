@@ -116,15 +116,15 @@ pub fn json(answers: &[ChallengeResult<'_, '_>]) -> anyhow::Result<String> {
             .forecast
             .and_then(|forecast| forecast.outcome().within_limits());
         entries.push(Entry {
-            challenge: answer.limits.goal().challenge,
+            challenge: answer.limits.challenge,
             scenario: answer.title(),
             result: answer.outcome.name(),
             reason: answer.reason(),
             limits: answer
                 .limits
-                .goal()
                 .bounds
-                .into_iter()
+                .iter()
+                .copied()
                 .map(|(metric, limit)| (key(metric), limit))
                 .collect(),
             missed_limits: answer.missed_limits().into_iter().map(key).collect(),

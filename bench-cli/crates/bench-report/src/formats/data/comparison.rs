@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use crate::sentences::differences::{conclusion_in_words, verdict};
 use crate::sentences::standings::{Overview, Unfinished};
 use crate::tables::comparison::Comparison;
+use bench_sweep::record::stored_label;
 
 /// Formats the comparisons as a JSON array. Latencies are in milliseconds; `change` and `interval` are
 /// fractions of the baseline. In a difference pooled over all x values, `x` is `null`, and `first` and `other`
@@ -53,7 +54,7 @@ impl Overview<'_> {
         for (comparison, standings) in self.comparisons.iter().zip(self.standings) {
             let best = standings.iter().map(|Standing { limits, settings, best, .. }| {
                 let [first, other] = best.each_ref().map(|best| best.as_ref().map(configuration));
-                json!({ "limits": key(limits), "label": limits.stored_label(), "settings": settings, "first": first, "other": other })
+                json!({ "limits": key(limits), "label": stored_label(limits), "settings": settings, "first": first, "other": other })
             });
             let changes = standings.iter().flat_map(|standing| {
                 standing.changes.iter().map(
@@ -64,7 +65,7 @@ impl Overview<'_> {
                      }| {
                         json!({
                             "limits": key(&standing.limits),
-                        "label": standing.limits.stored_label(),
+                        "label": stored_label(&standing.limits),
                             "configuration": configuration,
                             "first": before.to_string(),
                             "other": after.to_string(),
@@ -130,9 +131,7 @@ fn configuration(best: &Assessed) -> Value {
 
 /// Names limits for programs, which look for a challenge's bare name.
 fn key(limits: &Limits) -> String {
-    if limits.challenge().is_empty() {
-        limits.short()
-    } else {
-        limits.challenge().to_owned()
-    }
+    limits
+        .challenge
+        .map_or_else(|| limits.title(), str::to_owned)
 }

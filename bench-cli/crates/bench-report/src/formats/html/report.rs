@@ -209,7 +209,7 @@ mod tests {
         let timeouts = [100, 200, 400].map(Duration::from_millis);
         let mut spec = SweepSpec::bundled(EngineKind::Embedded, &[StrategyKind::Hub], &timeouts);
         spec.grid.repetitions = 1;
-        let limits = [Limits::CHALLENGES[1]];
+        let limits = [Limits::of_3e()];
         let mut report = SweepReport {
             pictures: &[picture],
             ..report_with_limits(&records, &limits)
@@ -279,7 +279,7 @@ mod tests {
                 .into();
             })
         });
-        let limits = [Limits::CHALLENGES[0]];
+        let limits = [Limits::of_3d()];
         let page = page(&report_with_limits(&records, &limits));
         let answer = crate::testing::answers(&Series::group(&records), &limits, None).remove(0);
         assert!(!answer.findings.is_empty() && !answer.next.is_empty());
@@ -334,10 +334,8 @@ mod tests {
         });
         let records = [record, example(200, 1)];
         let limits = [Limits {
-            name: attack,
-            msgs_per_op: Some(1.0),
-            median: None,
-            max: None,
+            challenge: Some(attack),
+            ..Limits::of_3d()
         }];
         let page = page(&SweepReport {
             title: attack,
@@ -380,7 +378,7 @@ mod tests {
             "versions",
         ]
         .map(picture);
-        let limits = [Limits::CHALLENGES[0]];
+        let limits = [Limits::of_3d()];
         let page = page(&SweepReport {
             pictures: &pictures,
             ..report_with_limits(&records, &limits)

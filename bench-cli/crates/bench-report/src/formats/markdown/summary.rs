@@ -126,7 +126,7 @@ mod tests {
             records: &records,
             spec: None,
             axis: None,
-            limits: &[Limits::CHALLENGES[1]]
+            limits: &[Limits::of_3e()]
         }));
     }
 

@@ -215,7 +215,7 @@ fn warnings(conclusions: &Conclusions<'_>) -> Vec<String> {
         match (&answer.outcome, answer.basis) {
             (_, Basis::Unchecked(_)) => others.clear(),
             (ChallengeOutcome::Incorrect { failure, .. }, _)
-                if answer.limits.goal().cause_of_miss(failure).is_some() =>
+                if answer.limits.cause_of_miss(failure).is_some() =>
             {
                 others.retain(|warning| warning.subject != Subject::Loss)
             }
@@ -252,12 +252,12 @@ mod tests {
     }
 
     fn shown_in(records: &[RunRecord], width: usize) -> String {
-        let limits = Limits::CHALLENGES;
+        let limits = Limits::challenges();
         let sweep = Sweep {
             records,
             spec: None,
             axis: None,
-            limits: &limits,
+            limits,
         };
         let text = text(sweep, Path::new("results/x"), width);
         for line in text.lines() {

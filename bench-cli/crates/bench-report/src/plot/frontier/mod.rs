@@ -136,11 +136,7 @@ impl PanelLatency for FrontLatency {
     }
 
     fn limit(self, limits: &Limits) -> Option<f64> {
-        limits
-            .bounds()
-            .into_iter()
-            .find(|(metric, _)| *metric == self.metric())
-            .map(|(_, limit)| limit)
+        limits.bound(self.metric().def())
     }
 
     fn title(self) -> &'static str {
@@ -298,7 +294,7 @@ impl<'a> Scene<'a> {
         let messages = messages.chain(
             self.limits
                 .iter()
-                .filter_map(|limits| limits.msgs_per_op)
+                .filter_map(|limits| limits.msgs_per_op())
                 .filter(|&limit| limit > 0.0),
         );
         Axes {
@@ -341,11 +337,14 @@ impl<'a> Scene<'a> {
 fn corner_of_limits(panel: &FrontierPanel<'_>, limits: &Limits) -> Option<Point> {
     let axes = &panel.chart.axes;
     let latency = panel.which.limit(limits);
-    if latency.is_none() && limits.msgs_per_op.is_none() {
+    if latency.is_none() && limits.msgs_per_op().is_none() {
         return None;
     }
     let latency = latency.unwrap_or(f64::INFINITY).min(axes.x.end);
-    let msgs_per_op = limits.msgs_per_op.unwrap_or(f64::INFINITY).min(axes.y.end);
+    let msgs_per_op = limits
+        .msgs_per_op()
+        .unwrap_or(f64::INFINITY)
+        .min(axes.y.end);
     Some((latency, msgs_per_op))
 }
 
@@ -369,13 +368,13 @@ fn label_limits(panel: &mut FrontierPanel<'_>, limits: &Limits) {
     };
     let chart = &mut panel.chart;
     let corner = chart.position(corner);
-    let label = format!("{} passes", limits.short());
+    let label = format!("{} passes", limits.title());
     if chart.labels.write_in_corner(chart.canvas, corner, &label) {
         return;
     }
 
     for metric in [panel.which.metric(), Metric::MsgsPerOp] {
-        for line in LimitLine::all(&[*limits], metric, MUTED) {
+        for line in LimitLine::all(std::slice::from_ref(&limits), metric, MUTED) {
             let entry = KeyEntry::new(KeySymbol::Level(Look::solid(MUTED)), line.label);
             chart.canvas.move_to_legend(entry);
         }
@@ -441,6 +440,7 @@ mod tests {
     use crate::plot::canvas::{Canvas, regular, text_width};
     use crate::plot::page::Page;
     use bench_harness::settings::LatencyDistribution;
+    use bench_runner::challenge::RunLimits;
     use bench_sweep::examples::example;
     use bench_sweep::examples::{failed, with_loss, with_nodes, with_partitions};
     use bench_sweep::record::{RunRecord, Status};
@@ -489,12 +489,12 @@ mod tests {
     #[test]
     fn limits_of_ones_own_have_their_area() {
         let records: Vec<RunRecord> = (1..8).map(|step| with_nodes(5, step * 50, 1)).collect();
-        let limits = Limits {
+        let limits = Limits::from(RunLimits {
             max: Some(std::time::Duration::from_millis(150)),
-            ..Limits::default()
-        };
+            ..RunLimits::default()
+        });
         let svg = super::draw(Content {
-            limits: &[limits],
+            limits: std::slice::from_ref(&limits),
             ..Content::of(&Series::group(&records))
         })
         .unwrap();

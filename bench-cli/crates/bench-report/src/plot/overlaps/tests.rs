@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use bench_runner::challenge::RunLimits;
 use bench_sweep::analysis::conclusions::combined::{Combined, Part};
 use bench_sweep::analysis::{SweepRuns, View};
 use bench_sweep::examples::with_bytes;
@@ -151,13 +152,13 @@ fn designs() -> impl Strategy<Value = Design> {
 fn limits() -> impl Strategy<Value = Vec<Limits>> {
     let custom = (1.0..60.0_f64, 200..3000_u64).prop_map(|(messages, max_ms)| {
         let max = Some(Duration::from_millis(max_ms));
-        vec![Limits {
+        vec![Limits::from(RunLimits {
             msgs_per_op: Some(messages.round()),
             max,
-            ..Limits::default()
-        }]
+            ..RunLimits::default()
+        })]
     });
-    prop_oneof![3 => proptest::sample::subsequence(Limits::CHALLENGES.to_vec(), 0..=2), 1 => custom]
+    prop_oneof![3 => proptest::sample::subsequence(Limits::challenges().to_vec(), 0..=2), 1 => custom]
 }
 
 /// Draws every figure of `designs`, and returns that of their comparison.
@@ -205,7 +206,7 @@ fn the_figure_of_designs_has_the_names_of_the_table_and_the_limits_of_its_stars(
         design("grid", &[50, 800], 11),
         design("star", &[50, 800], 1),
     ];
-    let svg = draw(&designs, &Limits::CHALLENGES, Page::SCREEN);
+    let svg = draw(&designs, Limits::challenges(), Page::SCREEN);
     for text in [
         ">naive1: no batching<",
         ">star3<",
@@ -233,14 +234,14 @@ fn a_limit_without_room_for_its_label_gets_a_short_one_or_is_named_below_the_cha
         messages: 18.0,
     };
     let designs = [design("tree", 400, 8), design("hub", 180, 1)];
-    let svg = draw(&designs, &Limits::CHALLENGES[1..], Page::SCREEN);
+    let svg = draw(&designs, &[Limits::of_3e()], Page::SCREEN);
 
     assert_eq!(svg.matches(">3e: &lt; 1000<").count(), 1);
 
     let designs = [(400, 8), (180, 1), (500, 0), (1700, 0), (2400, 0)];
     let designs =
         designs.map(|(base_ms, slope)| design(&format!("from {base_ms}"), base_ms, slope));
-    let svg = draw(&designs, &Limits::CHALLENGES[1..], Page::SCREEN);
+    let svg = draw(&designs, &[Limits::of_3e()], Page::SCREEN);
     let label = ">3e: median &lt; 1000 ms<";
     assert_eq!(svg.matches(label).count(), 1);
     assert!(svg.find(label) > svg.rfind(">batch timeout (ms)<"), "{svg}");

@@ -48,7 +48,7 @@ fn up_to_six_series_share_their_charts_and_every_series_has_its_equations() {
     ];
     for page in pages {
         for (count, rows) in [(2, 1), (6, 1), (7, 2), (12, 2)] {
-            let svg = drawn(&grid(count), &Limits::CHALLENGES, page);
+            let svg = drawn(&grid(count), Limits::challenges(), page);
             let labels =
                 [">max stable latency (ms)<", ">max (ms)<"].map(|label| svg.matches(label).count());
             assert_eq!(labels[0] + labels[1], rows);
@@ -81,7 +81,7 @@ fn stars_and_limits_belong_to_one_challenge() {
             .into_iter()
             .flat_map(|timeout| [1, 2].map(|run| with_max(timeout, run, timeout + base_ms)))
             .collect();
-        let svg = drawn(&records, &Limits::CHALLENGES, Page::SCREEN);
+        let svg = drawn(&records, Limits::challenges(), Page::SCREEN);
 
         assert!(
             svg.contains(&format!(">{shown}: median")) && svg.contains(&format!("for {shown}<"))
@@ -173,7 +173,7 @@ fn unasked_limits_are_those_of_3e_unless_only_3d_is_passed() {
             }
         }
         let runs = SweepRuns::from_rows(&records);
-        let conclusions = conclude(&runs, View::new(&Limits::CHALLENGES));
+        let conclusions = conclude(&runs, View::new(Limits::challenges()));
         let choices = Choices {
             names_limits,
             ..Choices::ALL

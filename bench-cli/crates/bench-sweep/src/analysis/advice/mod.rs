@@ -47,7 +47,7 @@ pub struct Advice {
 
 impl Advice {
     /// Assesses every timeout of every series, and suggests follow-up sweeps.
-    pub fn on(series: &[Series<'_>], limits: Limits) -> Advice {
+    pub fn on(series: &[Series<'_>], limits: &Limits) -> Advice {
         let assessed = series
             .iter()
             .flat_map(|series| assess(series, &limits))
@@ -58,11 +58,11 @@ impl Advice {
     /// Suggests follow-up sweeps for `series`, whose configurations are `assessed` already.
     pub(super) fn from_assessed(
         series: &[Series<'_>],
-        limits: Limits,
+        limits: &Limits,
         assessed: Vec<Assessed>,
     ) -> Advice {
         let mut advice = Advice {
-            limits,
+            limits: limits.clone(),
             assessed,
             next: Vec::new(),
         };
@@ -98,7 +98,7 @@ impl Advice {
     pub fn recommended(&self) -> Vec<BestConfiguration> {
         let best = |(metric, aim)| {
             Some(BestConfiguration {
-                limits: self.limits,
+                limits: self.limits.clone(),
                 aim,
                 assessed: self.best(metric)?.clone(),
             })
@@ -140,6 +140,7 @@ impl Advice {
 
 #[cfg(test)]
 mod tests {
+    use bench_runner::challenge::RunLimits;
     use std::time::Duration;
 
     use super::next_sweep::between;
@@ -160,7 +161,7 @@ mod tests {
     }
 
     fn advice(records: &[RunRecord]) -> Advice {
-        Advice::on(&Series::group(records), Limits::CHALLENGES[0])
+        Advice::on(&Series::group(records), &Limits::of_3d())
     }
 
     fn verdicts(advice: &Advice) -> Vec<(u64, Verdict)> {
@@ -216,8 +217,9 @@ mod tests {
 
     #[test]
     fn better_timeouts_may_be_beyond_the_measured_ones() {
-        let own =
-            |timeouts: &[u64], limit: Limits| Advice::on(&Series::group(&records(timeouts)), limit);
+        let own = |timeouts: &[u64], limit: Limits| {
+            Advice::on(&Series::group(&records(timeouts)), &limit)
+        };
         let next = |advice: &Advice| {
             advice
                 .next
@@ -225,11 +227,13 @@ mod tests {
                 .flat_map(|next| next.timeouts_ms.clone())
                 .collect::<Vec<_>>()
         };
-        let of_3e = || Limits::CHALLENGES[1];
+        let of_3e = || Limits::of_3e();
         assert_eq!(next(&own(&[200, 400, 600], of_3e())), [750, 900, 1200]);
-        let below = |ms: u64| Limits {
-            max: Some(Duration::from_millis(ms)),
-            ..Limits::default()
+        let below = |ms: u64| {
+            Limits::from(RunLimits {
+                max: Some(Duration::from_millis(ms)),
+                ..RunLimits::default()
+            })
         };
         assert_eq!(
             next(&own(&[700, 800], below(300))),
@@ -238,10 +242,10 @@ mod tests {
         // No timeout of 2 s keeps the latency below 2 s.
         assert_eq!(next(&own(&[400, 1600], below(2000))), [1700, 1800, 1900]);
         // Without a latency limit, a longer timeout is always better, so there is nothing to suggest.
-        let messages = Limits {
+        let messages = Limits::from(RunLimits {
             msgs_per_op: Some(9.0),
-            ..Limits::default()
-        };
+            ..RunLimits::default()
+        });
         assert!(next(&own(&[200, 400], messages)).is_empty());
     }
 

@@ -75,10 +75,7 @@ fn crossing(passing: &Assessed, failing: &Assessed, limits: &Limits) -> Option<u
         return None;
     }
     let (low, high) = (passing.timeout_ms() as f64, failing.timeout_ms() as f64);
-    let latencies = limits
-        .bounds()
-        .into_iter()
-        .filter(|(metric, _)| *metric != Metric::MsgsPerOp);
+    let latencies = latency_bounds(limits);
     let crossings = latencies.filter_map(|(metric, limit)| {
         let (below, above) = (
             passing.predicted(metric)?.mean,
@@ -109,10 +106,7 @@ fn longer(assessed: &[Assessed], limits: &Limits) -> Vec<u64> {
 /// Suggests shorter timeouts if even the shortest measured one misses a latency limit.
 fn shorter(assessed: &[Assessed], limits: &Limits) -> Vec<u64> {
     let is_slow = |shortest: &&Assessed| {
-        let mut latencies = limits
-            .bounds()
-            .into_iter()
-            .filter(|(metric, _)| *metric != Metric::MsgsPerOp);
+        let mut latencies = latency_bounds(limits);
         latencies.any(|(metric, limit)| {
             shortest
                 .predicted(metric)
@@ -136,4 +130,10 @@ pub(super) fn between(low: u64, high: u64) -> Vec<u64> {
     let step = round_down(((high - low) as f64 / 4.0).max(1.0)).round() as u64;
     let first = low / step * step + step;
     (first..high).step_by(step as usize).collect()
+}
+
+fn latency_bounds(limits: &Limits) -> impl Iterator<Item = (Metric, f64)> {
+    [Metric::P50, Metric::Max]
+        .into_iter()
+        .filter_map(|metric| Some((metric, limits.bound(metric.def())?)))
 }

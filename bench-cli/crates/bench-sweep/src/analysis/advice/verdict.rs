@@ -142,7 +142,7 @@ pub fn is_evidence(record: &RunRecord) -> bool {
 pub fn assess(series: &Series<'_>, limits: &Limits) -> Vec<Assessed> {
     let predictors = predictors(series, limits);
     let samples = Metric::ALL.map(|metric| Sample::new(metric.def(), &predictors));
-    let bounds = limits.goal().bounds;
+    let bounds = &limits.bounds;
     let limited: Vec<(Sample, f64)> = bounds
         .iter()
         .map(|&(metric, limit)| (Sample::new(metric, &predictors), limit))
@@ -256,7 +256,7 @@ mod tests {
         let mut records: Vec<RunRecord> =
             (1..=runs).map(|run| with_max(100, run, max_ms)).collect();
         records.push(example(100, runs + 1).with(change));
-        assess(&Series::group(&records)[0], &Limits::CHALLENGES[0])[0].verdict
+        assess(&Series::group(&records)[0], &Limits::of_3d())[0].verdict
     }
 
     #[test]
@@ -275,7 +275,6 @@ mod tests {
             assess(
                 &Series::group(records)[0],
                 &Limits::default()
-                    .goal()
                     .with(MetricDef::BYTES_PER_OP, Some(limit))
                     .into(),
             )[0]

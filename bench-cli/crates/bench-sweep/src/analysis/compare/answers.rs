@@ -163,10 +163,7 @@ pub(crate) fn lack_of_answer(
         .as_ref()
         .map(|spec| spec.limits.as_slice())
         .unwrap_or_default();
-    let was_asked = asked.is_empty()
-        || asked
-            .iter()
-            .any(|asked| asked.goal().bounds == limits.goal().bounds);
+    let was_asked = asked.is_empty() || asked.iter().any(|asked| asked.bounds == limits.bounds);
     match scope(sweep) {
         _ if is_confirmed => None,
         Scope::Any if !was_asked => Some(NoAnswer::NotSearched),
@@ -212,7 +209,7 @@ pub fn has_searched(sweep: &SweepRuns) -> bool {
 pub fn pair<'a>(
     before: &'a SweepRuns,
     after: &'a SweepRuns,
-    limits: Limits,
+    limits: &Limits,
 ) -> Result<Change<'a>, Unpaired> {
     if let Some((old, new)) = before.grid().first().zip(after.grid().first()) {
         if old.run.engine != new.run.engine {
@@ -225,7 +222,8 @@ pub fn pair<'a>(
             return Err(Unpaired::Forecast);
         }
     }
-    let [old, new] = [before, after].map(|sweep| conclude(sweep, View::new(&[limits])));
+    let [old, new] =
+        [before, after].map(|sweep| conclude(sweep, View::new(std::slice::from_ref(&limits))));
     let have_like_scopes = match [before, after].map(scope) {
         [Scope::None, _] | [_, Scope::None] => true,
         [old, new] => old == new,
@@ -245,7 +243,7 @@ pub fn pair<'a>(
     {
         [Ok(old), Ok(new)] if have_like_scopes => {
             return Ok(Change {
-                limits,
+                limits: limits.clone(),
                 basis: Basis::Answers,
                 before: old.side,
                 after: new.side,
@@ -259,7 +257,7 @@ pub fn pair<'a>(
     };
     let [before, after] = control.ok_or(unpaired)?;
     Ok(Change {
-        limits,
+        limits: limits.clone(),
         basis: Basis::EqualTimeouts,
         before,
         after,
@@ -282,7 +280,7 @@ pub fn changes<'a>(
     };
     let mut changes = Vec::new();
     let mut unpaired = Unpaired::Timeouts;
-    for &limits in limits {
+    for limits in limits {
         match pair(before, after, limits) {
             Ok(change) => changes.push(change),
             Err(reason) => unpaired = reason,

@@ -60,7 +60,7 @@ fn all(
     for (index, limits) in limits.iter().enumerate() {
         let mut add = |settings: &str, series: [&[Series<'_>]; 2]| {
             let sides = [0, 1].map(|side| Side::new(series[side], conclusions[side], index));
-            standings.push(Standing::new(*limits, settings, &sides));
+            standings.push(Standing::new(limits.clone(), settings, &sides));
         };
 
         if before.len() <= 1 && after.len() <= 1 {
@@ -101,7 +101,7 @@ impl<'s, 'a> Side<'s, 'a> {
         Side { series, decision }
     }
 
-    fn best(&self, limits: Limits) -> Option<Assessed> {
+    fn best(&self, limits: &Limits) -> Option<Assessed> {
         match self.decision {
             Some(decision) => Some(decision.outcome().passed()?.best.assessed.clone()),
             None => Advice::on(self.series, limits)
@@ -145,7 +145,7 @@ impl Standing {
                 }));
             }
         }
-        let best = [baseline, other].map(|side| side.best(limits));
+        let best = [baseline, other].map(|side| side.best(&limits));
         Standing {
             limits,
             settings: settings.to_owned(),

@@ -222,7 +222,7 @@ mod tests {
             let [before, later] =
                 [&before, &later].map(|sweep| DesignAtBest::new(sweep, &limits).unwrap().side);
             let change = Change {
-                limits,
+                limits: limits.clone(),
                 basis: Basis::Answers,
                 before,
                 after: later,
@@ -254,7 +254,7 @@ mod tests {
         for (later_own, expected) in [(&own, OfTimeouts), (&better, BeyondNoise)] {
             let control = Some([own.clone(), later_own.clone()]);
             let change = Change {
-                limits,
+                limits: limits.clone(),
                 basis: Basis::Answers,
                 before: before.clone(),
                 after: after.clone(),

@@ -1,5 +1,6 @@
 use std::time::Duration;
 
+use bench_runner::challenge::RunLimits;
 use bench_runner::options::engine::EngineKind;
 use chacha20::ChaCha8Rng;
 use node::StrategyKind;
@@ -224,10 +225,10 @@ fn exploratory_tests_do_not_weaken_primary_ones() {
 
 #[test]
 fn options_select_metrics_and_threshold() {
-    let limits = [Limits {
+    let limits = [Limits::from(RunLimits {
         max: Some(Duration::from_secs(1)),
-        ..Limits::default()
-    }];
+        ..RunLimits::default()
+    })];
     assert_eq!(
         CompareOptions::of_limits(&limits, 0.05).figures,
         [Metric::Max]

@@ -28,7 +28,7 @@ pub struct VersionAnswer<'a> {
 
 impl NamedVersion {
     fn own_limits(&self) -> Option<Limits> {
-        self.runs.spec.as_ref()?.limits.last().copied()
+        self.runs.spec.as_ref()?.limits.last().cloned()
     }
 }
 
@@ -36,19 +36,19 @@ impl<'a> VersionAnswer<'a> {
     /// Judges `versions` by the last of the `given` limits, or else by those of the latest version.
     pub fn all(versions: &'a [NamedVersion], given: &[Limits]) -> Vec<VersionAnswer<'a>> {
         let stored = versions.iter().rev().find_map(NamedVersion::own_limits);
-        let limits = given.last().copied().or(stored).unwrap_or_default();
+        let limits = given.last().cloned().or(stored).unwrap_or_default();
         versions
             .iter()
-            .map(|version| VersionAnswer::new(version, limits))
+            .map(|version| VersionAnswer::new(version, limits.clone()))
             .collect()
     }
 
     fn new(version: &'a NamedVersion, common: Limits) -> VersionAnswer<'a> {
         let runs = version.runs.or_simulated();
-        let mut limits = common;
+        let mut limits = common.clone();
         let mut answer = DesignAtBest::new(runs, &common);
         if let (Err(NoAnswer::NotSearched), Some(own)) = (&answer, version.own_limits()) {
-            limits = own;
+            limits = own.clone();
             answer = DesignAtBest::new(runs, &own);
         }
         let answer = answer.map(|answer| answer.side);

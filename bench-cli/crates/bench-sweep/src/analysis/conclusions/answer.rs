@@ -124,7 +124,7 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
         forecast: Option<&'c Decision<'a>>,
     ) -> ChallengeResult<'c, 'a> {
         let mut answer = ChallengeResult {
-            limits: *decision.limits(),
+            limits: decision.limits().clone(),
             scenario: scenario.clone(),
             outcome: decision.outcome().clone(),
             basis: Basis::Measured,
@@ -160,7 +160,7 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
     }
 
     fn has_question_of(&self, other: &ChallengeResult<'_, '_>) -> bool {
-        self.limits.goal().bounds == other.limits.goal().bounds
+        self.limits.bounds == other.limits.bounds
             && self.scenario.settings == other.scenario.settings
     }
 
@@ -258,7 +258,7 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
     pub fn title(&self) -> String {
         match self.decision.or(self.forecast) {
             Some(decision) => decision.title().to_owned(),
-            None => self.limits.short(),
+            None => self.limits.title(),
         }
     }
 

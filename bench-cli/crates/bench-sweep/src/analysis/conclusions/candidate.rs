@@ -136,9 +136,7 @@ impl<'a> Candidate<'a> {
 
     /// Lists the limits that any of its runs has missed.
     pub fn missed(&self, limits: &Limits) -> Vec<&'static MetricDef> {
-        let mut missed = limits
-            .goal()
-            .missed_by(&[&self.runs[..], &self.refutation].concat());
+        let mut missed = limits.missed_by(&[&self.runs[..], &self.refutation].concat());
         if self.runs.iter().any(|run| run.is_storm_beyond(limits)) {
             missed.push(MetricDef::MSGS_PER_OP);
         }
@@ -200,7 +198,7 @@ fn find_confirmation<'a>(
     run: &RunSpec,
 ) -> Option<&'a Confirmation> {
     sweep.confirmations.iter().rev().find(|confirmation| {
-        confirmation.goal.bounds == limits.goal().bounds
+        confirmation.limits.bounds == limits.bounds
             && confirmation
                 .runs
                 .iter()

@@ -147,6 +147,7 @@ fn shared_fit_range(parts: &[Part<'_>], sweeps: &[Labelled<'_>]) -> FitRange {
 
 #[cfg(test)]
 mod tests {
+    use bench_runner::challenge::RunLimits;
     use std::time::Duration;
 
     use bench_harness::settings::Topology;
@@ -283,10 +284,10 @@ mod tests {
                 .collect()
         };
         let (a, b) = (sweep(2000), sweep(600));
-        let limits = [Limits {
+        let limits = [Limits::from(RunLimits {
             max: Some(Duration::from_secs(1)),
-            ..Limits::default()
-        }];
+            ..RunLimits::default()
+        })];
         let sweeps = sweeps(&a, &b);
         let combined = Combined::new(&parts(&sweeps), View::new(&limits));
         assert_eq!(best(&combined), ["a: hub at 50 ms", "b: hub at 400 ms"]);
@@ -308,7 +309,7 @@ mod tests {
             .iter_mut()
             .for_each(|record| record.run.settings.topology = Topology::Tree4);
         let sweeps = [a, SweepRuns::from_rows(&on_a_tree)];
-        let combined = Combined::new(&parts(&sweeps), View::new(&Limits::CHALLENGES[1..]));
+        let combined = Combined::new(&parts(&sweeps), View::new(&[Limits::of_3e()]));
         assert_eq!(
             best(&combined),
             ["a: hub at 300 ms, grid", "b: hub at 200 ms, tree4"]

@@ -85,7 +85,7 @@ pub struct Decision<'a> {
 }
 
 impl<'a> Decision<'a> {
-    pub(super) fn new(limits: Limits, evidence: &Evidence<'_, 'a>) -> Decision<'a> {
+    pub(super) fn new(limits: &Limits, evidence: &Evidence<'_, 'a>) -> Decision<'a> {
         let Evidence {
             series,
             labels,
@@ -110,7 +110,7 @@ impl<'a> Decision<'a> {
             .iter()
             .map(|candidate| candidate.assessed.clone())
             .collect();
-        let advice = Advice::from_assessed(series, limits, assessed);
+        let advice = Advice::from_assessed(series, &limits, assessed);
         let best = advice.best(Metric::MsgsPerOp);
 
         let mut decision = Decision {
@@ -297,7 +297,7 @@ impl<'a> Decision<'a> {
 
     /// Returns the highest ratio of a metric to its limit, or 1 if all are below.
     fn highest_load(&self, candidate: &Candidate<'_>) -> f64 {
-        let loads = self.limits().goal().loads(&candidate.runs);
+        let loads = self.limits().loads(&candidate.runs);
         loads.iter().map(|(_, load)| *load).fold(1.0, f64::max)
     }
 
@@ -342,7 +342,7 @@ impl<'a> Decision<'a> {
         // A sentence below the table calls these too close, and their rows must agree with it.
         let mut named = self.too_close().into_iter().chain(self.contender());
         let is_named = named.any(|other| other.is(candidate));
-        let loads = self.limits().goal().loads(&candidate.runs);
+        let loads = self.limits().loads(&candidate.runs);
         match candidate.judgement {
             ConfigurationVerdict::WithinSoFar => {
                 is_named || loads.iter().any(|(_, load)| *load >= MIN_LOAD)
@@ -399,9 +399,9 @@ impl<'a> Decision<'a> {
 
     /// Returns whether the node has no batch timeout, and misses no limit but that on messages.
     pub fn needs_batching(&self) -> bool {
-        let goal = self.limits().goal();
+        let limits = self.limits();
         let needs_fewer = |remedy: &Remedy<'_>| {
-            remedy.witness.run().batch_timeout.is_none() && remedy.is_batching(&goal)
+            remedy.witness.run().batch_timeout.is_none() && remedy.is_batching(&limits)
         };
         self.remedy().is_some_and(needs_fewer) && !self.is_storm()
     }
@@ -541,7 +541,7 @@ impl<'a> Decision<'a> {
     pub fn miss_on_a_mac(&self) -> Option<f64> {
         let runs = &self.recommendation()?.best.runs;
         let msgs_per_op = Spread::of(runs.iter().copied().filter_map(msgs_per_op_on_a_mac))?.median;
-        (msgs_per_op >= self.limits().msgs_per_op?).then_some(msgs_per_op)
+        (msgs_per_op >= self.limits().msgs_per_op()?).then_some(msgs_per_op)
     }
 
     /// Returns whether the best configuration has the highest of several x of its series.
@@ -569,7 +569,7 @@ impl<'a> Decision<'a> {
     /// Says why `candidate` is undecided.
     pub fn obstacle(&self, candidate: &Candidate<'_>) -> Obstacle {
         let runs = &candidate.runs;
-        for (metric, _) in self.limits().goal().bounds {
+        for &(metric, _) in &self.limits().bounds {
             if runs
                 .iter()
                 .any(|run| run.is_ok() && metric.of(run).is_none())
@@ -591,12 +591,12 @@ impl<'a> Decision<'a> {
 
 /// Names the limits with the scenario's `labels`. Also returns those labels that the name of the limits leaves out.
 pub(super) fn title(
-    limits: Limits,
+    limits: &Limits,
     settings: Vec<&Settings>,
     labels: &[String],
 ) -> (String, String) {
     let differences = limits.differences(settings.iter().copied());
-    let name = limits.at(settings).short();
+    let name = limits.at(settings).title();
     let others: Vec<&str> = labels
         .iter()
         .filter(|label| !differences.contains(label))
@@ -672,7 +672,7 @@ fn remedy<'a>(
     }
     let remedies: Option<Vec<Remedy<'a>>> = candidates
         .iter()
-        .map(|candidates| Remedy::new(candidates, &limits.goal()))
+        .map(|candidates| Remedy::new(candidates, &limits))
         .collect();
     remedies?.into_iter().min_by_key(|remedy| remedy.shortfall)
 }

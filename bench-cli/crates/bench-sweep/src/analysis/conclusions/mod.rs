@@ -138,7 +138,7 @@ pub fn default_limits_at<'a>(
         .into_iter()
         .all(|settings| Conditions::of(settings) == Conditions::Challenge);
     if is_challenge {
-        &Limits::CHALLENGES
+        Limits::challenges()
     } else {
         &[]
     }

@@ -80,7 +80,7 @@ pub(super) fn all<'a>(
             } else {
                 &field[0].scenario.run().settings
             };
-            let (title, _) = decision::title(*limits, vec![settings], &names.setting_labels(run));
+            let (title, _) = decision::title(limits, vec![settings], &names.setting_labels(run));
             let mut entries: Vec<Entry<'a>> = field
                 .iter()
                 .filter_map(|competitor| answer_entry(competitor, (index, limits), field))

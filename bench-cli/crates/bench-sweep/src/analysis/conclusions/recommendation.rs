@@ -33,11 +33,11 @@ pub struct Recommendation<'a> {
 impl<'a> Recommendation<'a> {
     /// Chooses among the candidates of `decision`, which are configurations of `sweep`.
     pub(super) fn new(decision: &Decision<'a>, sweep: &'a SweepRuns) -> Option<Recommendation<'a>> {
-        let goal = decision.limits().goal();
+        let limits = decision.limits();
         let is_tuned = sweep
             .tuned
             .as_ref()
-            .is_some_and(|tuned| tuned.bounds == goal.bounds);
+            .is_some_and(|tuned| tuned.bounds == limits.bounds);
         let as_written = as_written(decision, sweep);
         let best = match (latest_confirmed(decision, sweep), decision.choice()) {
             // `tune` has compared its result with the source, perhaps by another metric than messages.
@@ -130,10 +130,7 @@ fn unless_as_good<'d, 'a>(
 
 /// Returns whether the answers of `spec` to 3d and 3e get a run with partitions, since both challenges build on 3c.
 pub(crate) fn is_tried_with_partitions(spec: &SweepSpec) -> bool {
-    let names_challenge = spec
-        .limits
-        .iter()
-        .any(|limits| !limits.challenge().is_empty());
+    let names_challenge = spec.limits.iter().any(|limits| limits.challenge.is_some());
     spec.node != Node::Bundled && (names_challenge || spec.has_source())
 }
 

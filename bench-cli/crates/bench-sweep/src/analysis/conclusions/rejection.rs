@@ -43,7 +43,7 @@ impl<'a> Rejection<'a> {
         for check in sweep
             .checks
             .iter()
-            .filter(|check| check.goal.bounds == limits.goal().bounds)
+            .filter(|check| check.limits.bounds == limits.bounds)
         {
             let Some(checked) = check.runs.first().map(|fresh| fresh.run.configuration()) else {
                 continue;
@@ -92,11 +92,10 @@ impl Objection {
         if failed > 0 {
             return Some(Objection::Failed(failed));
         }
-        let goal = limits.goal();
-        if let Some(&metric) = goal.missed_by(&evidence).first() {
+        if let Some(&metric) = limits.missed_by(&evidence).first() {
             let runs = evidence
                 .iter()
-                .filter(|run| goal.missed_by(&[run]).contains(&metric))
+                .filter(|run| limits.missed_by(&[run]).contains(&metric))
                 .count();
             let highest = metric.spread(evidence.iter().copied())?.max;
             return Some(Objection::Missed {

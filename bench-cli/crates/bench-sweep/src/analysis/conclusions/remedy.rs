@@ -5,8 +5,9 @@ use bench_harness::workload::topology::neighbours;
 use bench_runner::routes::{Cost, Routes};
 
 use super::Candidate;
-use crate::analysis::{Goal, MetricDef};
+use crate::analysis::MetricDef;
 use crate::record::RunRecord;
+use crate::spec::Limits;
 
 /// Why a series misses its limits. The first two leave room for another batch timeout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -34,7 +35,7 @@ pub struct Remedy<'a> {
 
 impl<'a> Remedy<'a> {
     /// Examines one series, by ascending timeout. Returns `None` unless limits are its only problem.
-    pub(super) fn new(series: &[Candidate<'a>], goal: &Goal) -> Option<Remedy<'a>> {
+    pub(super) fn new(series: &[Candidate<'a>], limits: &Limits) -> Option<Remedy<'a>> {
         let correct: Vec<&Candidate<'a>> = series
             .iter()
             .filter(|candidate| candidate.runs.iter().all(|run| run.is_ok()))
@@ -43,8 +44,8 @@ impl<'a> Remedy<'a> {
         // Lateness can explain a latency, but never too many messages.
         let is_late = shortest.runs.iter().any(|run| run.is_late());
         if correct.iter().any(|candidate| {
-            goal.missed_by(&candidate.runs).is_empty() || candidate.judgement.lacks_evidence()
-        }) || is_late && !shortest.runs.iter().all(|run| is_costly(run, goal))
+            limits.missed_by(&candidate.runs).is_empty() || candidate.judgement.lacks_evidence()
+        }) || is_late && !shortest.runs.iter().all(|run| is_costly(run, limits))
         {
             return None;
         }
@@ -55,16 +56,16 @@ impl<'a> Remedy<'a> {
         let has_no_timeout = shortest.run().batch_timeout.is_none();
         let missed_on_network =
             if !is_late && (follows_topology || has_no_timeout || has_fixed_routes(&correct)) {
-                missed_without_waiting(shortest, goal)
+                missed_without_waiting(shortest, limits)
             } else {
                 None
             };
         let longest_in_time = correct
             .iter()
-            .rfind(|candidate| !candidate.runs.iter().any(|run| is_slow(run, goal)));
+            .rfind(|candidate| !candidate.runs.iter().any(|run| is_slow(run, limits)));
         let (shortfall, witness) = match (
             missed_on_network,
-            slow_and_costly(&correct, goal),
+            slow_and_costly(&correct, limits),
             longest_in_time,
         ) {
             (Some(_), _, None) => (Shortfall::Network, shortest),
@@ -73,7 +74,8 @@ impl<'a> Remedy<'a> {
             (_, _, None) => (Shortfall::Latency, shortest),
         };
         let missed_latency = missed_on_network.or_else(|| {
-            goal.missed_by(&witness.runs)
+            limits
+                .missed_by(&witness.runs)
                 .into_iter()
                 .find(|metric| metric.is_latency())
         });
@@ -86,11 +88,11 @@ impl<'a> Remedy<'a> {
     }
 
     /// Returns whether batching could remove what the witness misses: it only ever adds latency.
-    pub(super) fn is_batching(&self, goal: &Goal) -> bool {
+    pub(super) fn is_batching(&self, limits: &Limits) -> bool {
         let is_too_slow = self.shortfall == Shortfall::Network
-            || self.witness.runs.iter().all(|run| is_slow(run, goal));
+            || self.witness.runs.iter().all(|run| is_slow(run, limits));
         !is_too_slow
-            && goal
+            && limits
                 .missed_by(&self.witness.runs)
                 .contains(&MetricDef::MSGS_PER_OP)
     }
@@ -100,22 +102,26 @@ impl<'a> Remedy<'a> {
     }
 }
 
-fn is_slow(run: &RunRecord, goal: &Goal) -> bool {
+fn is_slow(run: &RunRecord, limits: &Limits) -> bool {
     !run.is_late()
-        && goal
+        && limits
             .missed_by(&[run])
             .iter()
             .any(|metric| metric.is_latency())
 }
 
-fn is_costly(run: &RunRecord, goal: &Goal) -> bool {
-    goal.missed_by(&[run])
+fn is_costly(run: &RunRecord, limits: &Limits) -> bool {
+    limits
+        .missed_by(&[run])
         .iter()
         .any(|metric| !metric.is_latency())
 }
 
 /// Finds a timeout up to which all runs cost too much, and from which all are too slow.
-fn slow_and_costly<'c, 'a>(series: &[&'c Candidate<'a>], goal: &Goal) -> Option<&'c Candidate<'a>> {
+fn slow_and_costly<'c, 'a>(
+    series: &[&'c Candidate<'a>],
+    limits: &Limits,
+) -> Option<&'c Candidate<'a>> {
     if series.len() < 2 {
         return None;
     }
@@ -124,7 +130,7 @@ fn slow_and_costly<'c, 'a>(series: &[&'c Candidate<'a>], goal: &Goal) -> Option<
             .iter()
             .flat_map(|candidate| &candidate.runs);
         let mut longer = series[index..].iter().flat_map(|candidate| &candidate.runs);
-        shorter.all(|run| is_costly(run, goal)) && longer.all(|run| is_slow(run, goal))
+        shorter.all(|run| is_costly(run, limits)) && longer.all(|run| is_slow(run, limits))
     })?;
     Some(series[index])
 }
@@ -150,8 +156,11 @@ fn fewest_hops(candidate: &Candidate<'_>) -> Option<u64> {
 }
 
 /// Finds a latency that every run of `candidate` would miss even if no value had waited.
-fn missed_without_waiting(candidate: &Candidate<'_>, goal: &Goal) -> Option<&'static MetricDef> {
-    let (metric, _) = goal.bounds.iter().find(|(metric, limit)| {
+fn missed_without_waiting(
+    candidate: &Candidate<'_>,
+    limits: &Limits,
+) -> Option<&'static MetricDef> {
+    let (metric, _) = limits.bounds.iter().find(|(metric, limit)| {
         candidate
             .runs
             .iter()

@@ -55,7 +55,7 @@ impl<'a> Scenario<'a> {
             };
             let decisions = limits
                 .iter()
-                .map(|limits| Decision::new(*limits, &evidence))
+                .map(|limits| Decision::new(limits, &evidence))
                 .collect();
             scenarios.push(Scenario {
                 labels,

@@ -1,6 +1,8 @@
 use std::time::Duration;
 
+use bench_runner::challenge::RunLimits;
 use proptest::prelude::*;
+use std::sync::LazyLock;
 
 use super::*;
 use crate::analysis::advice::Verdict;
@@ -10,7 +12,7 @@ use crate::examples::{example, with_max};
 use crate::record::parameter_columns::ParameterColumns;
 use crate::record::{Quantile, columns, csv_file};
 
-const LIMITS: [Limits; 1] = [Limits::CHALLENGES[0]];
+static LIMITS: LazyLock<[Limits; 1]> = LazyLock::new(|| [Limits::of_3d()]);
 
 /// Returns three runs of each timeout, whose max latency is the timeout plus 20 ms for each node.
 fn swept(node_counts: &[usize], timeouts: &[u64]) -> Vec<RunRecord> {
@@ -55,7 +57,7 @@ fn each_scenario_has_its_own_decision_on_any_axis() {
             &runs,
             View {
                 axis,
-                ..View::new(&LIMITS)
+                ..View::new(&*LIMITS)
             },
         );
         assert_eq!(
@@ -72,7 +74,7 @@ fn a_setting_that_is_the_default_axis_is_no_choice() {
         .iter_mut()
         .for_each(|record| record.run.batch_timeout = None);
     let runs = SweepRuns::from_rows(&records);
-    let conclusions = conclude(&runs, View::new(&LIMITS));
+    let conclusions = conclude(&runs, View::new(&*LIMITS));
     assert_eq!(conclusions.curves().len(), 1);
     assert_eq!(
         choices(&conclusions),
@@ -106,7 +108,7 @@ fn without(column: &str, records: &[RunRecord]) -> Vec<RunRecord> {
 fn a_missing_latency_is_not_fitted_and_never_passes() {
     let records = without("stable_max_ms", &swept(&[25], &[50, 200, 300]));
     let runs = SweepRuns::from_rows(&records);
-    let conclusions = conclude(&runs, View::new(&LIMITS));
+    let conclusions = conclude(&runs, View::new(&*LIMITS));
     let decisions: Vec<_> = conclusions.decisions().collect();
     let [(_, decision)] = decisions[..] else {
         panic!("{:?}", choices(&conclusions));
@@ -149,7 +151,7 @@ fn every_measured_column_that_is_missing_stays_empty() {
                 "{}",
                 column.name
             );
-            let warnings = conclude(&SweepRuns::from_rows(&records), View::new(&LIMITS))
+            let warnings = conclude(&SweepRuns::from_rows(&records), View::new(&*LIMITS))
                 .warnings()
                 .to_vec();
             assert!(
@@ -189,7 +191,7 @@ proptest! {
         limit in 200_u64..900,
     ) {
         let node_counts = Vec::from_iter(node_counts);
-        let limits = [Limits { max: Some(Duration::from_millis(limit)), ..Limits::default() }];
+        let limits = [Limits::from(RunLimits { max: Some(Duration::from_millis(limit)), ..RunLimits::default() })];
         let verdicts = |node_counts: &[usize], axis: Option<&Parameter>| {
             let records = swept(node_counts, &[100, 200, 400]);
             let runs = SweepRuns::from_rows(&records);
@@ -220,12 +222,12 @@ fn passed_beside_single_run(own_msgs_per_op: f64) -> Option<u64> {
     runs.add(Purpose::Check, fresh.clone());
     runs.confirmations.push(Confirmation {
         check: "check-1".into(),
-        goal: LIMITS[0].goal(),
+        limits: LIMITS[0].clone(),
         scenario: String::new(),
         runs: fresh.into(),
     });
 
-    let conclusions = conclude(&runs, View::new(&LIMITS));
+    let conclusions = conclude(&runs, View::new(&*LIMITS));
     let answer = conclusions.answers().remove(0);
     assert!(!answer.passes_with(&own.run));
     answer.outcome.passed()?.run().batch_timeout_ms()

@@ -40,7 +40,6 @@ pub(crate) fn rule(fresh: &[RunRecord], room: Room, limits: &Limits, judge: &Jud
         fresh.first().and_then(RunRecord::batch_timeout_ms),
         results.len(),
         limits
-            .goal()
             .loads(&results)
             .iter()
             .map(|(metric, load)| (metric.label, load))

@@ -53,7 +53,7 @@ impl<'a> Planner<'a> {
             let rivals: Vec<RunSpec> = runs
                 .extract_if(.., |run| run.settings == settings)
                 .collect();
-            for &limits in &self.request.limits {
+            for limits in &self.request.limits {
                 self.choose_among(&rivals, limits)?;
             }
         }
@@ -91,7 +91,7 @@ impl<'a> Planner<'a> {
     }
 
     /// Confirms the most promising series, and further ones only while they may be clearly better.
-    fn choose_among(&self, rivals: &[RunSpec], limits: Limits) -> Result<(), Halt> {
+    fn choose_among(&self, rivals: &[RunSpec], limits: &Limits) -> Result<(), Halt> {
         let mut contenders = Vec::new();
         for run in rivals {
             contenders.push(self.contender(run, limits)?);
@@ -140,7 +140,7 @@ impl<'a> Planner<'a> {
         best.map_or(Ok(()), |(_, search)| self.ensure_latest(search))
     }
 
-    fn contender(&self, run: &RunSpec, limits: Limits) -> anyhow::Result<Contender<'a>> {
+    fn contender(&self, run: &RunSpec, limits: &Limits) -> anyhow::Result<Contender<'a>> {
         let search = Search {
             source_timeout_ms: self
                 .source_timeout_ms()
@@ -170,20 +170,20 @@ impl<'a> Planner<'a> {
 
     /// Halts unless the last confirmation among the rivals is that of `winner`, since the last one is recommended.
     fn ensure_latest(&self, winner: &Search<'a>) -> Result<(), Halt> {
-        let bounds = winner.limits.goal().bounds;
+        let bounds = &winner.limits.bounds;
         let mut newest_first = self
             .sweep
             .confirmations
             .iter()
             .rev()
-            .filter(|confirmation| confirmation.goal.bounds == bounds)
+            .filter(|confirmation| confirmation.limits.bounds == *bounds)
             .filter_map(|confirmation| Some((&confirmation.runs.first()?.run, &confirmation.check)))
             .filter(|(run, _)| run.settings == winner.run.settings)
             .enumerate();
         match newest_first.find(|(_, (run, _))| run.differs_only_in_timeout(&winner.run)) {
             Some((1.., (_, check))) => Err(Halt::Revise(Revision {
                 variant: NodeVariant::ORIGINAL,
-                limits: winner.limits,
+                limits: winner.limits.clone(),
                 confirmed: vec![check.clone()],
                 withdrawn: Vec::new(),
             })),

@@ -39,7 +39,7 @@ impl<'a> Planner<'a> {
         };
         let mut is_confirmed = false;
         if self.chooses_batcher_timeouts() && self.can_probe(&spec) {
-            for &limits in &self.request.limits {
+            for limits in &self.request.limits {
                 let search = Search::new(self.sweep, NodeVariant::BATCHER, spec.clone(), limits)?;
                 is_confirmed |= self
                     .search_from_probes(&search, None)?
@@ -121,7 +121,7 @@ impl<'a> Planner<'a> {
         let is_starving = |spec: &SweepSpec| {
             let mut searches =
                 self.request.limits.iter().map(|limits| {
-                    Search::new(self.sweep, NodeVariant::BATCHER, spec.clone(), *limits)
+                    Search::new(self.sweep, NodeVariant::BATCHER, spec.clone(), limits)
                 });
             searches.all(|search| search.is_ok_and(|search| search.is_starving()))
         };
@@ -256,7 +256,7 @@ impl<'a> Planner<'a> {
         let answer = answers
             .filter_map(|(_, decision)| decision.recommendation()?.run().batch_timeout_ms())
             .last();
-        let limits = self.request.limits[self.request.limits.len() - 1];
+        let limits = &self.request.limits[self.request.limits.len() - 1];
         let search = Search::new(self.sweep, NodeVariant::BATCHER, spec.clone(), limits)?;
         let probes = search.samples(&[Purpose::Probe]);
         let aimed = search.aim(&Line::new(&probes, &limits)).timeout_ms();
@@ -321,7 +321,7 @@ impl<'a> Planner<'a> {
         let spec = self.batched.as_ref().unwrap_or(&self.request.spec);
         let mut spec = Batch::like(base, Purpose::Grid, spec, vec![run])?.spec;
         spec.grid.repetitions = FRESH_RUNS;
-        let search = Search::new(self.sweep, base.on_tree(), spec, *decision.limits())?;
+        let search = Search::new(self.sweep, base.on_tree(), spec, decision.limits())?;
         // An earlier command may have started from another answer.
         if !conclusions.runs().searched.is_empty() && search.samples(&[Purpose::Grid]).len() > 1 {
             return Ok(());

@@ -78,7 +78,7 @@ impl<'a> Planner<'a> {
             return Ok(None);
         };
         let short = ShortRun::Initial.of(&whole, spec.seed);
-        let search = Search::new(self.sweep, NodeVariant::ORIGINAL, spec.clone(), limits[0])?;
+        let search = Search::new(self.sweep, NodeVariant::ORIGINAL, spec.clone(), &limits[0])?;
         let stored_trial = search
             .samples(&[Purpose::Probe])
             .into_iter()

@@ -113,7 +113,7 @@ impl<'a> Sample<'a> {
             return Vec::new();
         }
 
-        let mut bounds = limits.goal().bounds;
+        let mut bounds = limits.bounds.clone();
         bounds.retain(|(metric, limit)| {
             self.value(metric)
                 .is_some_and(|value| value >= factor * limit)
@@ -210,7 +210,7 @@ impl Line {
             .first()
             .map_or(0.0, |sample| room_for_maelstrom(sample.record.run.engine));
         let along_timeout = [timeouts.into_iter().enumerate().collect()];
-        for (metric, limit) in limits.goal().bounds {
+        for &(metric, limit) in &limits.bounds {
             let runs: Vec<Vec<f64>> = groups.iter().map(|group| values(group, metric)).collect();
             let lines = if metric.is_latency() {
                 &along_timeout[..]
@@ -242,7 +242,7 @@ impl Line {
                 of_longer_timeouts = point.cost;
                 continue;
             }
-            let measured = group[0].record.msgs_per_op().zip(limits.msgs_per_op);
+            let measured = group[0].record.msgs_per_op().zip(limits.msgs_per_op());
             let load = measured.map_or(0.0, |(messages, limit)| messages / limit);
             point.cost = point.cost.max(of_longer_timeouts.min(load));
         }

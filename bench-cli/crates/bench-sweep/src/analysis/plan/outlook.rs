@@ -226,7 +226,7 @@ fn has_ended_by_its_own_rules(
     limits: &[Limits],
     next_steps: &NextSteps,
 ) -> bool {
-    let bounds = |limits: &Limits| limits.goal().bounds;
+    let bounds = |limits: &Limits| limits.bounds.clone();
     let has_same_limits = sweep
         .spec
         .as_ref()

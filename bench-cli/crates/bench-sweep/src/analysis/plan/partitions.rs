@@ -142,7 +142,7 @@ impl Planner<'_> {
     pub(super) fn partitions_as_written(&self) -> Result<(), Halt> {
         let SweepRequest { spec, limits, .. } = self.request;
         let has_failed = self.row_as_written().is_some_and(|row| row.has_failed());
-        let challenge = limits.iter().find(|limits| !limits.challenge().is_empty());
+        let challenge = limits.iter().find(|limits| limits.challenge.is_some());
         let Some((run, limits)) = self
             .run_as_written()?
             .zip(challenge)

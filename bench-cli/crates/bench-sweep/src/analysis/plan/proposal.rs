@@ -30,11 +30,11 @@ pub(crate) fn has_objection(
         return true;
     }
 
-    let bounds = limits.goal().bounds;
+    let bounds = &limits.bounds;
     let mut checks = runs
         .checks
         .iter()
-        .filter(|check| check.goal.bounds == bounds);
+        .filter(|check| check.limits.bounds == *bounds);
     checks.any(|check| {
         let is_open = !check.is_complete() || is_inconclusive(&check.runs, limits);
         Some(check.timeout_ms()) != proposed.batch_timeout_ms()
@@ -53,9 +53,12 @@ fn finished(sweep: &SweepRuns) -> Option<&SweepRuns> {
 pub(super) fn first_timeout_ms(
     sweep: &SweepRuns,
     variant: NodeVariant,
-    limits: Limits,
+    limits: &Limits,
 ) -> Option<u64> {
-    let conclusions = conclude(finished(sweep)?.of_variant(variant)?, View::new(&[limits]));
+    let conclusions = conclude(
+        finished(sweep)?.of_variant(variant)?,
+        View::new(std::slice::from_ref(&limits)),
+    );
     let (_, decision) = conclusions.decisions().next()?;
     best_run(decision)?.batch_timeout_ms()
 }
@@ -64,9 +67,9 @@ pub(super) fn first_timeout_ms(
 pub(super) fn timeout_in_series_ms(
     sweep: &SweepRuns,
     run: &RunSpec,
-    limits: Limits,
+    limits: &Limits,
 ) -> Option<u64> {
-    let conclusions = conclude(finished(sweep)?, View::new(&[limits]));
+    let conclusions = conclude(finished(sweep)?, View::new(std::slice::from_ref(&limits)));
     let mut best = conclusions
         .decisions()
         .filter_map(|(_, decision)| best_run(decision));

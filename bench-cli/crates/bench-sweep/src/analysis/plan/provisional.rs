@@ -7,8 +7,9 @@ use super::line::Sample;
 use crate::analysis::conclusions::routes;
 use crate::analysis::passing::CLEAR_MISS;
 use crate::analysis::runs::NodeVariant;
-use crate::analysis::{Goal, MetricDef, SweepRuns};
+use crate::analysis::{MetricDef, SweepRuns};
 use crate::record::RunRecord;
+use crate::spec::Limits;
 
 /// How the figures of a short run compare with the limits.
 #[derive(Clone, Debug, PartialEq)]
@@ -21,18 +22,19 @@ pub enum Provisional {
 }
 
 impl Provisional {
-    /// Returns whether the estimated `value` exceeds the limit of `goal` by more than the error of the estimate.
-    pub fn is_miss(metric: &'static MetricDef, value: f64, goal: &Goal) -> bool {
-        goal.bound(metric)
+    /// Returns whether the estimated `value` exceeds its bound in `limits` by more than the error of the estimate.
+    pub fn is_miss(metric: &'static MetricDef, value: f64, limits: &Limits) -> bool {
+        limits
+            .bound(metric)
             .is_some_and(|limit| value >= CLEAR_MISS * limit)
     }
 
-    pub fn new(figures: &[(&'static MetricDef, f64)], goal: &Goal) -> Provisional {
+    pub fn new(figures: &[(&'static MetricDef, f64)], limits: &Limits) -> Provisional {
         let mut missed = Vec::new();
         let mut is_clear = true;
-        for &(metric, limit) in &goal.bounds {
+        for &(metric, limit) in &limits.bounds {
             match figures.iter().find(|(measured, _)| *measured == metric) {
-                Some((_, value)) if Provisional::is_miss(metric, *value, goal) => {
+                Some((_, value)) if Provisional::is_miss(metric, *value, limits) => {
                     missed.push(metric)
                 }
                 Some((_, value)) if CLEAR_MISS * value < limit => {}
@@ -89,7 +91,7 @@ mod tests {
 
     #[test]
     fn only_a_figure_that_is_far_from_its_limit_gets_a_verdict() {
-        let goal = Limits::CHALLENGES[1].goal();
+        let limits = Limits::of_3e();
         for (msgs_per_op, expected) in [
             (63.0, Provisional::Misses(vec![MetricDef::MSGS_PER_OP])),
             (22.0, Provisional::Unclear),
@@ -101,12 +103,12 @@ mod tests {
                 (MetricDef::MEDIAN, 400.0),
                 (MetricDef::MAX, 800.0),
             ];
-            assert_eq!(Provisional::new(&figures, &goal), expected);
+            assert_eq!(Provisional::new(&figures, &limits), expected);
         }
 
         let without_latencies = [(MetricDef::MSGS_PER_OP, 6.0)];
         assert_eq!(
-            Provisional::new(&without_latencies, &goal),
+            Provisional::new(&without_latencies, &limits),
             Provisional::Unclear
         );
     }

@@ -82,7 +82,7 @@ pub(super) fn saves_time(whole: &RunSpec) -> bool {
 pub(super) fn max_messages(short: &RunSpec, whole: &RunSpec, limits: &[Limits]) -> u64 {
     let limit = limits
         .iter()
-        .map(|limits| limits.msgs_per_op.unwrap_or(f64::INFINITY))
+        .map(|limits| limits.msgs_per_op().unwrap_or(f64::INFINITY))
         .fold(0.0, f64::max);
     let operations = short.settings.rate * short.settings.time_limit.as_secs_f64();
     budget::MIN_MESSAGES

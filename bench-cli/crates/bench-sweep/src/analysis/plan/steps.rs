@@ -116,7 +116,7 @@ impl<'a> Planner<'a> {
 
         if is_open
             && has_only_losses
-            && let Some(&limits) = self.request.limits.last()
+            && let Some(limits) = self.request.limits.last()
         {
             let search = self.own_search(limits)?;
             search.try_longer_timeout(&search.samples(&[
@@ -207,7 +207,7 @@ impl<'a> Planner<'a> {
         }
     }
 
-    fn own_search(&self, limits: Limits) -> anyhow::Result<Search<'a>> {
+    fn own_search(&self, limits: &Limits) -> anyhow::Result<Search<'a>> {
         Ok(Search {
             source_timeout_ms: self.source_timeout_ms(),
             earlier_ms: self.earlier_answer_ms(&limits),
@@ -257,7 +257,7 @@ impl<'a> Planner<'a> {
         if !self.has_timeouts() {
             return self.measure_without_timeout();
         }
-        for &limits in &self.request.limits {
+        for limits in &self.request.limits {
             self.found
                 .extend(self.search_from_probes(&self.own_search(limits)?, start)?);
         }
@@ -275,7 +275,7 @@ impl<'a> Planner<'a> {
 
     /// Returns the initial run. If that is a storm, which a longer timeout may end, returns a probe at such a timeout.
     fn start_of_search(&self) -> Result<Option<Sample<'a>>, Halt> {
-        let limits = self.request.limits[self.request.limits.len() - 1];
+        let limits = &self.request.limits[self.request.limits.len() - 1];
         let long_ms = limits.timeout_bound_ms().unwrap_or(0) / 2;
         if self.is_storm_as_written()
             && self.initial_run.is_some()
@@ -344,11 +344,11 @@ impl<'a> Planner<'a> {
 
     /// Returns whether a finished command has made this search, and nothing has contradicted its answer since.
     fn has_ended(&self, search: &Search<'_>, runs: &SweepRuns) -> bool {
-        let bounds = search.limits.goal().bounds;
+        let bounds = &search.limits.bounds;
         if !runs
             .searched
             .iter()
-            .any(|searched| searched.bounds == bounds)
+            .any(|searched| searched.bounds == *bounds)
         {
             return false;
         }
@@ -446,7 +446,7 @@ impl<'a> Planner<'a> {
             let Some(series_spec) = SweepSpec::like(Some(spec), &[run]) else {
                 continue;
             };
-            let mut search = Search::new(self.sweep, variant, series_spec, *decision.limits())?;
+            let mut search = Search::new(self.sweep, variant, series_spec, decision.limits())?;
             let line = Line::new(
                 &search.samples(&[Purpose::Grid, Purpose::AsWritten]),
                 &search.limits,

@@ -106,7 +106,7 @@ impl SweepRuns {
     }
 
     fn far_misses(&self, variant: NodeVariant, limits: &Limits) -> Vec<FarMiss<'_>> {
-        let Some(limit_ms) = limits.goal().bound(MetricDef::MAX) else {
+        let Some(limit_ms) = limits.bound(MetricDef::MAX) else {
             return Vec::new();
         };
 
@@ -207,7 +207,7 @@ mod tests {
             })
         };
         let sweep = SweepRuns::from_rows(&Vec::from_iter((1..).zip(rows).map(record)));
-        let delays = sweep.incurable_delays(sweep.variant, &Limits::CHALLENGES[1]);
+        let delays = sweep.incurable_delays(sweep.variant, &Limits::of_3e());
         delays
             .iter()
             .filter_map(|delay| delay.record.batch_timeout_ms())
@@ -241,7 +241,7 @@ mod tests {
         });
         let sweep = SweepRuns::from_rows(&Vec::from_iter(rows));
 
-        let conclusions = conclude(&sweep, View::new(&Limits::CHALLENGES[1..]));
+        let conclusions = conclude(&sweep, View::new(&[Limits::of_3e()]));
         let answer = &conclusions.answers()[0];
         assert!(answer.outcome.passed().is_none());
         assert!(answer.decision.unwrap().delay_by_chance().is_some());

@@ -188,7 +188,7 @@ pub(crate) fn partitions(
     run: &RunSpec,
     limits: &Limits,
 ) -> Vec<RunSpec> {
-    if limits.challenge().is_empty() || !is_tried_with_partitions(spec) {
+    if limits.challenge.is_none() || !is_tried_with_partitions(spec) {
         return Vec::new();
     }
 

@@ -151,7 +151,7 @@ impl<'a> Prover<'a> {
 
 /// Lists the runs with partitions that the configuration of `run` must pass, since 3d and 3e build on 3c.
 fn required_partitions(run: &RunSpec, limits: &Limits, sweep: &SweepRuns) -> Vec<RunSpec> {
-    let applies = !limits.challenge().is_empty() && sweep.has_control_runs();
+    let applies = limits.challenge.is_some() && sweep.has_control_runs();
     if !applies || sweep.has_only_record_of_partitions() {
         return Vec::new();
     }

@@ -1,5 +1,6 @@
 //! The blame for rows of each status and purpose, and what it proves.
 
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use bench_runner::causes::{Causes, Defect, Explanation};
@@ -12,7 +13,7 @@ use crate::examples::of_program;
 use crate::record::{Distribution, Status};
 use crate::spec::{Node, SweepSpec};
 
-pub(crate) const LIMITS: Limits = Limits::CHALLENGES[1];
+pub(crate) static LIMITS: LazyLock<Limits> = LazyLock::new(|| Limits::of_3e());
 pub(crate) const OWN_MS: u64 = 200;
 const OWN_FANOUT: u64 = 4;
 
@@ -55,7 +56,7 @@ pub(crate) fn proven() -> SweepRuns {
     sweep.source_values = own.run.values();
     sweep.spec = Some(SweepSpec {
         node: Node::Program("node".into()),
-        limits: vec![LIMITS],
+        limits: vec![LIMITS.clone()],
         ..SweepSpec::bundled(EngineKind::Simulated, &[], &[Duration::from_millis(OWN_MS)])
     });
     sweep.add(

@@ -23,7 +23,7 @@ pub use self::partition_kind::PartitionKind;
 use super::conclusions::routes;
 use super::plan::{PlanningOptions, Revision, SkipReason};
 use super::series::routes_show_idle_timer;
-use super::{FitRange, Goal, Series};
+use super::{FitRange, Series};
 use crate::record::attempts::{Replaced, RetryReason};
 use crate::record::{Distribution, RunRecord, Validity};
 use crate::spec::test_command::Repetition;
@@ -36,7 +36,7 @@ pub struct Check {
     pub folder: PathBuf,
     /// The runs that it has planned, all of one configuration.
     pub spec: SweepSpec,
-    pub goal: Goal,
+    pub limits: Limits,
     pub runs: Vec<RunRecord>,
 }
 
@@ -44,7 +44,7 @@ impl Check {
     pub fn new(folder: PathBuf, spec: SweepSpec, runs: Vec<RunRecord>) -> Check {
         Check {
             folder,
-            goal: spec.limits.first().map(Limits::goal).unwrap_or_default(),
+            limits: spec.limits.first().cloned().unwrap_or_default(),
             spec,
             runs,
         }
@@ -75,7 +75,7 @@ impl Check {
 pub struct Confirmation {
     /// The [`Check::folder`] of those runs.
     pub check: PathBuf,
-    pub goal: Goal,
+    pub limits: Limits,
     /// The flags that tell this search from the others of one `tune`.
     pub scenario: String,
     pub runs: Vec<RunRecord>,
@@ -185,10 +185,10 @@ pub struct SweepRuns {
     pub confirmations: Vec<Confirmation>,
     /// The values of the varied constants in the node's source.
     pub source_values: Vec<(String, Value)>,
-    /// The goal of `tune`, if the grid is its search. Only what it has confirmed is recommended for that goal.
-    pub tuned: Option<Goal>,
-    /// The goals for which the search after the grid has ended, or was not needed.
-    pub searched: Vec<Goal>,
+    /// The limits of `tune`, if the grid is its search. Only what it has confirmed is recommended for these limits.
+    pub tuned: Option<Limits>,
+    /// The sets of limits for which the search after the grid has ended, or was not needed.
+    pub searched: Vec<Limits>,
     /// Present if the sweep varies constants of a source, and so ends in a patch.
     pub patch_base: Option<PatchBase>,
     pub missing_data: MissingData,
@@ -347,7 +347,7 @@ impl SweepRuns {
             let checks = self.checks.iter().filter(|check| check.folder == *folder);
             self.confirmations.extend(checks.map(|check| Confirmation {
                 check: folder.clone(),
-                goal: limits.goal(),
+                limits: limits.clone(),
                 scenario: String::new(),
                 runs: check.runs.clone(),
             }));
@@ -498,7 +498,7 @@ impl SweepRuns {
     pub(crate) fn own_limits(&self) -> &[Limits] {
         match &self.spec {
             Some(spec) if !spec.limits.is_empty() => &spec.limits,
-            _ => &Limits::CHALLENGES,
+            _ => Limits::challenges(),
         }
     }
 

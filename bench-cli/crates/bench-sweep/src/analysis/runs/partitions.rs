@@ -207,7 +207,6 @@ impl SweepRuns {
 
 fn is_too_slow(record: &RunRecord, limits: &Limits) -> bool {
     limits
-        .goal()
         .missed_by(&[record])
         .iter()
         .any(|metric| metric.is_latency())

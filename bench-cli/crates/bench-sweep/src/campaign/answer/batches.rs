@@ -247,7 +247,7 @@ fn role(batch: &Batch) -> Role {
             max_messages: batch.max_messages,
         },
         (Purpose::Check, _) => Role::Check {
-            ends_at_miss: batch.ends_at_miss,
+            ends_at_miss: batch.ends_at_miss.clone(),
         },
         (Purpose::Control, _) => Role::Control,
         _ if batch.variant.tree4 => Role::OnTree,

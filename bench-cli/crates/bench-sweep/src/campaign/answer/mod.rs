@@ -242,12 +242,12 @@ fn store(
 ///
 /// # Errors
 /// If a file cannot be written.
-pub fn adopt(searches: &Searches, limits: Limits, options: &Options) -> anyhow::Result<()> {
+pub fn adopt(searches: &Searches, limits: &Limits, options: &Options) -> anyhow::Result<()> {
     let session = Session::begin(&options.directory)?;
     let attempts = read(&searches.searched, options);
     store_patches(&attempts, options)?;
     Manifest::update(&options.directory, |manifest| {
-        manifest.tuned = Some(limits);
+        manifest.tuned = Some(limits.clone());
         manifest.confirmed.clear();
         for (scenario, result) in &searches.found {
             manifest
@@ -255,7 +255,7 @@ pub fn adopt(searches: &Searches, limits: Limits, options: &Options) -> anyhow::
                 .extend(result.recommended.as_ref().map(|answer| Confirmed {
                     check: tune::check_folder(&attempts.checks, &answer.sweep),
                     scenario: scenario.flags.clone(),
-                    limits: answer.sweep.limits[0],
+                    limits: answer.sweep.limits[0].clone(),
                 }));
         }
     })?;

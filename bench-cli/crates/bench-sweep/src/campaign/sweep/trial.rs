@@ -79,7 +79,7 @@ fn from_stopped(trial: &StoppedTrial, job: &Job, folder_runs: &FolderRuns) -> Op
     let proves_miss = !limits.is_empty()
         && limits.iter().all(|limits| {
             limits
-                .msgs_per_op
+                .msgs_per_op()
                 .is_some_and(|limit| messages >= limit * operations)
         });
     let is_decisive =

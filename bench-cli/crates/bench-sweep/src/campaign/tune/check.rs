@@ -121,7 +121,7 @@ impl Tuner<'_> {
         self.race.take_fresh(leader, fresh);
         self.checks.push(fresh.to_vec());
 
-        let limits = self.spec.limits;
+        let limits = &self.spec.limits;
         let is_cut = fresh.len() < sweep.grid.repetitions as usize;
         let Some(assessed) = assess(fresh, self.race.records(), limits) else {
             return Ok(if is_cut {
@@ -204,7 +204,7 @@ fn largest_miss(limits: &Limits, records: &[RunRecord]) -> f64 {
         if !record.is_ok() {
             return f64::INFINITY;
         }
-        for (metric, limit) in limits.goal().bounds {
+        for &(metric, limit) in &limits.bounds {
             largest = largest.max(
                 metric
                     .of(record)

@@ -16,7 +16,7 @@ use crate::store::checks::{assess, stored_checks};
 impl Tuner<'_> {
     /// Finds the last stored check that has confirmed a configuration which this search could recommend.
     pub(super) fn recall(&self) -> Option<Check> {
-        let stored = stored_checks(&self.options.directory, &[], self.spec.limits);
+        let stored = stored_checks(&self.options.directory, &[], &self.spec.limits);
         let confirmed = stored
             .iter()
             .filter(|stored| stored.is_confirmed)
@@ -79,13 +79,13 @@ impl Tuner<'_> {
             .race
             .judge
             .judge(&self.spec.limits, &results, NextRun::Within);
-        let assessed = assess(runs, self.race.records(), self.spec.limits)?;
+        let assessed = assess(runs, self.race.records(), &self.spec.limits)?;
         let configuration = Assessed {
             verdict: judgement.verdict(),
             ..assessed
         };
         let sweep = SweepSpec {
-            limits: vec![self.spec.limits],
+            limits: vec![self.spec.limits.clone()],
             ..spec.clone()
         };
         judgement.is_within_limits().then_some(Recommendation {

@@ -158,7 +158,7 @@ impl TuneSpec {
         if search.node == Node::Bundled && search.args.is_empty() && search.env.is_empty() {
             search.engine = EngineKind::Simulated;
         }
-        search.limits = vec![self.limits];
+        search.limits = vec![self.limits.clone()];
         search
     }
 
@@ -351,7 +351,7 @@ impl<'a> Tuner<'a> {
             whole,
             options: options.clone(),
             outlook,
-            race: Race::new(spec.space(options), spec.limits, spec.minimize, cost),
+            race: Race::new(spec.space(options), &spec.limits, spec.minimize, cost),
             attempts: SweepRuns::default(),
             observer,
             confirmed: None,

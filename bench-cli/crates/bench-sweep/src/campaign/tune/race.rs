@@ -117,7 +117,7 @@ struct RunScatter {
 }
 
 impl Race {
-    pub(super) fn new(space: Space, limits: Limits, metric: Metric, cost: Cost) -> Race {
+    pub(super) fn new(space: Space, limits: &Limits, metric: Metric, cost: Cost) -> Race {
         let most = match cost {
             Cost::Milliseconds => 20,
             Cost::Seconds => 6,
@@ -125,7 +125,7 @@ impl Race {
         let (candidates, indices) = (Vec::new(), HashMap::new());
         Race {
             space,
-            limits,
+            limits: limits.clone(),
             judge: Judge::default(),
             metric,
             most,
@@ -220,7 +220,7 @@ impl Race {
             .collect();
         let mut all = Vec::new();
         for series in Series::group(&records) {
-            for assessed in Advice::on(std::slice::from_ref(&series), self.limits).assessed {
+            for assessed in Advice::on(std::slice::from_ref(&series), &self.limits).assessed {
                 let index = series
                     .at(assessed.x)
                     .next()

@@ -13,7 +13,7 @@ use bench_runner::options::{batcher, shell};
 use node::StrategyKind;
 
 use super::{StoredDefaults, includes_default_timeouts, read_timeouts, read_values, unquoted};
-use crate::analysis::{FitRange, Goal};
+use crate::analysis::FitRange;
 use crate::spec::command::parameter_flag;
 use crate::spec::description::{Description, SourceTable};
 use crate::spec::file::{DEFAULT_BATCH_TIMEOUTS, DEFAULT_REPETITIONS, NodeTable, SpecFile};
@@ -234,7 +234,7 @@ impl StoredFlag {
             StoredFlag::Setting(setting, values) => set(file, setting.name, values),
             StoredFlag::Seed(seed) => file.seed = Some(seed),
             StoredFlag::Engine(engine) => file.engine = Some(engine),
-            StoredFlag::Limits(limits) => file.limits = Goal::overlaid(&limits, &file.limits),
+            StoredFlag::Limits(limits) => file.limits = Limits::overlaid(&limits, &file.limits),
             StoredFlag::Label(label) => file.node.label = Some(label),
             StoredFlag::Axis(name) => file.x = Some(name),
             StoredFlag::FitRange(range) => *fit_range = Some(range),

@@ -18,7 +18,7 @@ use super::stored_flag::{
     user_variables,
 };
 use super::{CodeChange, StoredDefaults, TypedCommand, includes_default_timeouts, read_values};
-use crate::analysis::Goal;
+use crate::spec::Limits;
 use crate::spec::Parameter;
 use crate::spec::description::Description;
 use crate::spec::file::SpecFile;
@@ -86,7 +86,7 @@ impl StoredFlag {
             StoredFlag::Seed(_) => file.seed.is_some(),
             StoredFlag::Engine(_) => command.engine.is_some(),
             // A limit on bytes alone adds to the stored limits.
-            StoredFlag::Limits(stored) => Goal::overlaid(stored, &file.limits) == file.limits,
+            StoredFlag::Limits(stored) => Limits::overlaid(stored, &file.limits) == file.limits,
             StoredFlag::Label(_) => file.node.label.is_some(),
             StoredFlag::Axis(_) => file.x.is_some(),
             StoredFlag::FitRange(_) => command.description.fit_range.is_some(),

@@ -199,7 +199,7 @@ impl DroppedTimeouts {
             if let ChallengeOutcome::Incorrect { failure, .. } = &result.outcome
                 && (is_bug_shown_here || self.includes(failure))
             {
-                return Some(result.limits.short());
+                return Some(result.limits.title());
             }
         }
         None

@@ -126,7 +126,6 @@ impl Version {
                     .ok()??
                     .limits
                     .last()?
-                    .goal()
                     .challenge?
                     .to_owned(),
             )

@@ -28,10 +28,10 @@ impl<'a> Search<'a> {
             .of_variant(self.variant)
             .into_iter()
             .flat_map(|runs| &runs.checks);
-        let bounds = self.limits.goal().bounds;
+        let bounds = &self.limits.bounds;
         checks
             .filter(|check| {
-                check.goal.bounds == bounds && check.planned().is_ok_and(|run| self.has(&run))
+                check.limits.bounds == *bounds && check.planned().is_ok_and(|run| self.has(&run))
             })
             .collect()
     }
@@ -98,7 +98,7 @@ impl<'a> Search<'a> {
         };
         log::debug!(
             "search for {}: {aim:?} from {:?}; failed at {:?} ms, confirmed {best:?}, next {next:?}",
-            self.limits.short(),
+            self.limits.title(),
             line.points,
             line.failed_ms
         );
@@ -225,7 +225,7 @@ impl<'a> Search<'a> {
 
     /// Returns whether a somewhat shorter timeout was too slow. The fresh runs at `ms` were then lucky.
     fn is_contradicted(&self, ms: u64, known: &[Sample<'_>]) -> bool {
-        let goal = self.limits.goal();
+        let limits = &self.limits;
         let shorter = known
             .iter()
             .filter(|sample| sample.length.is_none())
@@ -238,7 +238,8 @@ impl<'a> Search<'a> {
         shorter
             .filter(|record| record.is_ok() && !record.is_late())
             .any(|record| {
-                goal.missed_by(&[record])
+                limits
+                    .missed_by(&[record])
                     .iter()
                     .any(|metric| metric.is_latency())
             })
@@ -262,7 +263,7 @@ impl<'a> Search<'a> {
         stored.retain(|folder| !confirmed.contains(folder));
         Err(Halt::Revise(Revision {
             variant: self.variant,
-            limits: self.limits,
+            limits: self.limits.clone(),
             confirmed,
             withdrawn: stored,
         }))
@@ -279,7 +280,7 @@ impl<'a> Search<'a> {
         spec.seed = spec
             .seed
             .wrapping_sub(u64::from(FRESH_RUNS) * number as u64);
-        spec.limits = vec![self.limits];
+        spec.limits = vec![self.limits.clone()];
         self.check_wave(
             spec,
             &Path::new(NodeVariant::SEARCH_FOLDER).join(Check::folder_name(number)),
@@ -308,7 +309,7 @@ impl<'a> Search<'a> {
             note,
             Batch {
                 folder: self.variant.folder().join(folder),
-                ends_at_miss: Some(self.limits),
+                ends_at_miss: Some(self.limits.clone()),
                 ..batch
             },
         ))

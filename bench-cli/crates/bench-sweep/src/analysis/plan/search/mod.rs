@@ -57,7 +57,7 @@ impl<'a> Search<'a> {
         sweep: &'a SweepRuns,
         variant: NodeVariant,
         spec: SweepSpec,
-        limits: Limits,
+        limits: &Limits,
     ) -> anyhow::Result<Search<'a>> {
         let run = spec.first_run()?;
         let proposed_ms = proposal::first_timeout_ms(sweep, variant, limits);
@@ -72,7 +72,7 @@ impl<'a> Search<'a> {
             variant,
             spec,
             run,
-            limits,
+            limits: limits.clone(),
             source_timeout_ms: None,
             earlier_ms: None,
             proposed_ms,

@@ -112,7 +112,7 @@ impl<'a> Search<'a> {
         );
         let max_messages = missing
             .iter()
-            .map(|short| max_messages(short, &self.run, &[self.limits]))
+            .map(|short| max_messages(short, &self.run, std::slice::from_ref(&self.limits)))
             .max();
         let batch = Batch::like(self.variant, Purpose::Probe, &self.spec, missing)?;
         Halt::run(

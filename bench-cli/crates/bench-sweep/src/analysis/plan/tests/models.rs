@@ -1,12 +1,13 @@
 //! Models of nodes, which turn a planned run into its row.
 
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use crate::examples::example;
 use crate::record::{RunRecord, Status};
 use crate::spec::{Limits, RunSpec};
 
-pub(crate) const LIMITS: Limits = Limits::CHALLENGES[1];
+pub(crate) static LIMITS: LazyLock<Limits> = LazyLock::new(|| Limits::of_3e());
 
 /// Maps a batch timeout to messages per operation and the median latency.
 pub(crate) type Model = fn(f64) -> (f64, f64);

@@ -37,7 +37,7 @@ impl Sweep {
 
     pub fn new(own_ms: Option<u64>, seed: u64, engine: EngineKind) -> Sweep {
         let mut file = SpecFile {
-            limits: vec![LIMITS],
+            limits: vec![LIMITS.clone()],
             ..SpecFile::default()
         };
         let mut timeouts: Vec<u64> = DEFAULT_BATCH_TIMEOUTS
@@ -82,7 +82,7 @@ impl Sweep {
         let request = SweepRequest {
             wants_whole_grid: true,
             plan_change: None,
-            limits: vec![LIMITS],
+            limits: vec![LIMITS.clone()],
             planning: PlanningOptions {
                 may_choose_timeouts: true,
                 may_choose_runs: true,

@@ -142,7 +142,7 @@ mod tests {
                 record.metrics_mut().msgs_per_op = Some(messages);
             })
         });
-        Mismatch::among(records.iter(), &Limits::CHALLENGES).map(|mismatch| mismatch.to_string())
+        Mismatch::among(records.iter(), Limits::challenges()).map(|mismatch| mismatch.to_string())
     }
 
     #[test]
@@ -158,7 +158,7 @@ mod tests {
                 record.measured.timer_p99 = Some(Duration::from_millis(lateness_ms));
                 record.metrics_mut().msgs_per_op = Some(3.0);
             });
-            Mismatch::among([simulated, late].iter(), &Limits::CHALLENGES).is_some()
+            Mismatch::among([simulated, late].iter(), Limits::challenges()).is_some()
         };
         assert!(mismatch_after(30));
         assert!(!mismatch_after(150));

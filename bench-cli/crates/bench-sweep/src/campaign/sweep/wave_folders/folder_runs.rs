@@ -29,7 +29,7 @@ pub(crate) struct FolderRuns {
 }
 
 /// What the runs in a folder are for.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Role {
     /// Full-length runs of a grid or of a search.
     Measurement,
@@ -50,20 +50,20 @@ pub(crate) enum Role {
 
 impl Role {
     /// Returns the limits of a check that ends as soon as one of its runs misses them.
-    pub(super) fn ends_at_miss(self) -> Option<Limits> {
+    pub(super) fn ends_at_miss(&self) -> Option<&Limits> {
         match self {
-            Role::Check { ends_at_miss } => ends_at_miss,
+            Role::Check { ends_at_miss } => ends_at_miss.as_ref(),
             _ => None,
         }
     }
 
     /// Returns whether the runs are of no use once a check has rejected the proposed value.
-    pub(super) fn depends_on_check(self) -> bool {
+    pub(super) fn depends_on_check(&self) -> bool {
         matches!(self, Role::Check { .. } | Role::Partitions(_))
     }
 
     /// Returns the suffix for a run's name, which distinguishes the run from those of other folders.
-    fn remark(self) -> &'static str {
+    fn remark(&self) -> &'static str {
         match self {
             Role::Measurement | Role::Check { .. } => "",
             Role::OnTree => ", on tree4",

@@ -213,7 +213,7 @@ impl<'p> OpenFolderRuns<'p> {
             observer,
         };
         FolderRecorder {
-            role: self.folder_runs.role,
+            role: self.folder_runs.role.clone(),
             recorder,
         }
     }

@@ -58,8 +58,8 @@ impl<'a, O> Recorders<'a, O> {
 
     fn role_of(&self, job: usize) -> Role {
         match self.owners[job] {
-            Owner::Main => self.main.role,
-            Owner::Other(index) => self.others[index].role,
+            Owner::Main => self.main.role.clone(),
+            Owner::Other(index) => self.others[index].role.clone(),
         }
     }
 

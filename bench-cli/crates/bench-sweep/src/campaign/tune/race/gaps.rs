@@ -138,9 +138,9 @@ impl Race {
                 .map_or(f64::INFINITY, |sum| sum / runs.len() as f64 / limit)
         };
         self.limits
-            .goal()
             .bounds
-            .into_iter()
+            .iter()
+            .copied()
             .map(ratio)
             .fold(0.0, f64::max)
     }

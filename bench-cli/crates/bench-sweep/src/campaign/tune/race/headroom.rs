@@ -15,7 +15,7 @@ impl Race {
         self.candidates
             .iter_mut()
             .for_each(|candidate| candidate.loads.clear());
-        for (metric, limit) in self.limits.goal().bounds {
+        for &(metric, limit) in &self.limits.bounds {
             let runs: Vec<Vec<f64>> = (0..self.candidates.len())
                 .map(|index| {
                     self.evidence(index)

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use bench_runner::challenge::RunLimits;
 use bench_runner::options::engine::EngineKind;
 use node::StrategyKind;
 
@@ -11,7 +12,7 @@ use crate::spec::SweepSpec;
 
 /// Runs a race on synthetic `(messages, max latency)` metrics with 2 % noise. Returns the race and its
 /// run count.
-fn race(limits: Limits, metrics: fn(StrategyKind, f64) -> (f64, f64)) -> (Race, usize) {
+fn race(limits: &Limits, metrics: fn(StrategyKind, f64) -> (f64, f64)) -> (Race, usize) {
     let timeouts = [0, 100, 200, 400, 800, 1600].map(Duration::from_millis);
     let sweep = SweepSpec::bundled(EngineKind::Simulated, &StrategyKind::ALL, &timeouts);
     let mut race = Race::new(
@@ -65,10 +66,10 @@ fn leader(race: &Race) -> (StrategyKind, u64) {
 }
 
 fn below(ms: u64) -> Limits {
-    Limits {
+    Limits::from(RunLimits {
         max: Some(Duration::from_millis(ms)),
-        ..Limits::default()
-    }
+        ..RunLimits::default()
+    })
 }
 
 /// The hub sends fewer messages than the others and is slower.
@@ -81,7 +82,7 @@ fn hub_and_others(strategy: StrategyKind, ms: f64) -> (f64, f64) {
 
 #[test]
 fn the_longest_timeout_within_a_limit_is_found_in_few_runs() {
-    let (race, runs) = race(below(600), hub_and_others);
+    let (race, runs) = race(&below(600), hub_and_others);
     let (strategy, timeout) = leader(&race);
     assert_eq!(strategy, StrategyKind::Hub);
     // 488 ms is the longest timeout at which every run stays below 600 ms.
@@ -92,7 +93,7 @@ fn the_longest_timeout_within_a_limit_is_found_in_few_runs() {
 #[test]
 fn a_best_value_between_those_given_is_found() {
     let valley = |_: StrategyKind, ms: f64| (1.0 + ((ms - 560.0) / 560.0).powi(2), 100.0);
-    let (_, timeout) = leader(&race(below(600), valley).0);
+    let (_, timeout) = leader(&race(&below(600), valley).0);
     assert!((450..=670).contains(&timeout), "{timeout}");
 }
 
@@ -100,7 +101,7 @@ fn a_best_value_between_those_given_is_found() {
 #[test]
 fn no_steps_are_finer_than_the_noise() {
     let tried = |noise: f64| {
-        let (mut race, _) = race(below(600), hub_and_others);
+        let (mut race, _) = race(&below(600), hub_and_others);
         race.most = 8;
         race.noise = Some(RunScatter {
             relative: noise,
@@ -114,7 +115,7 @@ fn no_steps_are_finer_than_the_noise() {
 
 #[test]
 fn refuted_settings_and_their_neighbours_are_out() {
-    let (mut race, _) = race(below(600), |_, ms| (300.0 / (ms + 10.0), ms + 100.0));
+    let (mut race, _) = race(&below(600), |_, ms| (300.0 / (ms + 10.0), ms + 100.0));
     let (strategy, timeout) = leader(&race);
     race.refute(race.leader().unwrap(), f64::INFINITY);
     let (other, shorter) = leader(&race);
@@ -126,7 +127,7 @@ fn refuted_settings_and_their_neighbours_are_out() {
 
 #[test]
 fn a_check_that_misses_by_little_takes_little_out() {
-    let (mut race, _) = race(below(600), hub_and_others);
+    let (mut race, _) = race(&below(600), hub_and_others);
     let (_, timeout) = leader(&race);
     race.refute(race.leader().unwrap(), 0.001);
     let (_, shorter) = leader(&race);

@@ -46,7 +46,7 @@ fn race(timeouts: &[u64], own: Option<u64>, seed: u64) -> Race {
     });
     Race::new(
         Space::new(&sweep, own.as_slice()),
-        LIMITS,
+        &LIMITS,
         Metric::MsgsPerOp,
         Cost::Seconds,
     )

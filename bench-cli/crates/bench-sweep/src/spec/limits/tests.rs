@@ -1,0 +1,109 @@
+use super::*;
+use crate::examples::with_bytes;
+use crate::record::stored_label;
+
+#[test]
+fn a_challenge_or_own_limits() {
+    let limits: Limits = "3d".parse().unwrap();
+    assert_eq!(
+        limits.to_string(),
+        "3d (msgs/op < 30.00, median < 400 ms, max < 600 ms)"
+    );
+    let own = Limits::from(RunLimits {
+        max: Some(Duration::from_secs(2)),
+        ..RunLimits::default()
+    });
+    assert_eq!(own.to_string(), "max < 2000 ms");
+    assert_eq!("3D".parse(), Ok(limits));
+    assert!("3f".parse::<Limits>().unwrap_err().contains("3d or 3e"));
+}
+
+#[test]
+fn a_limit_on_bytes_is_shown_stored_and_repeated() {
+    let limits = Limits::from(RunLimits {
+        msgs_per_op: Some(2.0),
+        ..RunLimits::default()
+    });
+    let limits = limits.with(MetricDef::BYTES_PER_OP, Some(200.5));
+    assert_eq!(limits.title(), "msgs/op < 2.00, bytes/op < 200.5");
+    assert_eq!(limits.at([&Settings::default()]), limits);
+    assert_eq!(
+        Limits::flags(std::slice::from_ref(&limits))[1],
+        ("max-bytes-per-op", "200.5".to_owned())
+    );
+    let stored = toml::to_string(&limits).unwrap();
+    assert_eq!(stored, "msgs_per_op = 2.0\nbytes_per_op = 200.5\n");
+    assert_eq!(toml::from_str::<Limits>(&stored).unwrap(), limits);
+    let joined = "challenge = \"3e\"\nbytes_per_op = 1.0\n";
+    assert_eq!(
+        toml::to_string(&toml::from_str::<Limits>(joined).unwrap()).unwrap(),
+        joined
+    );
+    assert!(toml::from_str::<Limits>("challenge = '3e'\nmax_ms = 1").is_err());
+}
+
+#[test]
+fn a_challenge_is_named_with_the_settings_that_differ_from_it() {
+    let [_, limits] = Limits::challenges();
+    let nodes = |node_count| Settings {
+        node_count,
+        time_limit: Duration::from_secs(30),
+        ..Settings::default()
+    };
+    assert_eq!(
+        (limits.at([&nodes(25)]), limits.disclaimer([&nodes(25)])),
+        (limits.clone(), None)
+    );
+    let short = Settings {
+        time_limit: Duration::from_secs(3),
+        ..nodes(25)
+    };
+    assert_eq!(limits.at([&short]), limits.clone());
+    assert!(
+        limits
+            .disclaimer([&short])
+            .unwrap()
+            .starts_with("not challenge 3e, which has --time-limit 20;")
+    );
+    let smaller = limits.at([&nodes(25), &nodes(5)]);
+    assert_eq!(smaller.title(), "3e with 5 nodes or 25 nodes");
+    assert_eq!(stored_label(&smaller), "3e at 5 nodes or 25 nodes");
+    assert_eq!(
+        smaller.disclaimer([&nodes(5)]).unwrap(),
+        "not challenge 3e, which has --node-count 25"
+    );
+    assert_eq!(
+        Limits::flags(&[smaller.clone()]),
+        [("limit", "3e".to_owned())]
+    );
+    assert_eq!(smaller.at([&nodes(25)]), limits.clone());
+}
+
+#[test]
+fn bytes_join_a_challenge_and_other_limits_replace_it() {
+    let challenge = Limits::of_3d();
+    let own = |metric| Limits::default().with(metric, Some(125.0));
+    let (bytes, max) = (own(MetricDef::BYTES_PER_OP), own(MetricDef::MAX));
+    let titles = |under: &[&Limits], over: &[&Limits]| -> Vec<String> {
+        let owned = |all: &[&Limits]| all.iter().copied().cloned().collect::<Vec<_>>();
+        Limits::overlaid(&owned(under), &owned(over))
+            .iter()
+            .map(Limits::title)
+            .collect()
+    };
+    assert_eq!(titles(&[&challenge], &[&bytes]), ["3d, bytes/op < 125"]);
+    assert_eq!(titles(&[&challenge, &bytes], &[]), ["3d, bytes/op < 125"]);
+    assert_eq!(titles(&[&challenge], &[&max]), ["max < 125 ms"]);
+    assert_eq!(titles(&[&max], &[&bytes]), ["bytes/op < 125"]);
+
+    let limits = Limits::overlaid(&[challenge], &[bytes]).remove(0);
+    assert!(limits.are_met_by(&with_bytes(100, 1, 124.0)));
+    assert_eq!(
+        limits.missed_by(&[&with_bytes(100, 1, 125.0)]),
+        [MetricDef::BYTES_PER_OP]
+    );
+    assert_eq!(
+        limits.missed_by(&[&with_bytes(3000, 1, 9.0)]),
+        [MetricDef::MAX, MetricDef::MEDIAN]
+    );
+}
