@@ -24,10 +24,9 @@ use bench_sweep::analysis::compare::{
 };
 use bench_sweep::analysis::conclusions::ChallengeOutcome;
 use bench_sweep::analysis::conclusions::combined::Combined;
-use bench_sweep::analysis::{
-    FitRange, MetricDef, Series, SweepRuns, View, Warning, conclude, names,
-};
+use bench_sweep::analysis::{FitRange, Series, SweepRuns, View, Warning, conclude, names};
 use bench_sweep::gate::{Gate, GatedSweep, regression};
+use bench_sweep::record::Metric;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Limits, Names, Parameter};
 use bench_sweep::store::origin::have_same_code_and_launch;
@@ -487,7 +486,7 @@ pub(super) fn report(
     };
     let limits_bytes = limits
         .iter()
-        .any(|limits| limits.bound(MetricDef::BYTES_PER_OP).is_some());
+        .any(|limits| limits.bound(Metric::BytesPerOp).is_some());
     let sizes: Vec<_> = others
         .iter()
         .map(|other| compare_bytes(question.threshold, &groups[0], other))

@@ -2,9 +2,9 @@
 
 use bench_harness::settings::Settings;
 use bench_runner::options::usage::setting_flags;
-use bench_sweep::analysis::MetricDef;
 use bench_sweep::analysis::conclusions::default_limits_at;
 use bench_sweep::analysis::conditions::Conditions;
+use bench_sweep::record::Metric;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Limits, SweepSpec};
 use bench_test::flags::shared::OwnLimitArgs;
@@ -62,7 +62,7 @@ impl LimitArgs {
         all.map(|limits| {
             limits
                 .clone()
-                .with(MetricDef::BYTES_PER_OP, self.max_bytes_per_op)
+                .with(Metric::BytesPerOp, self.max_bytes_per_op)
         })
         .collect()
     }

@@ -8,11 +8,11 @@ use std::time::{Duration, Instant};
 use bench_harness::plural::{are, count};
 use bench_runner::errln;
 use bench_runner::output::terminal;
-use bench_sweep::analysis::Metric;
 use bench_sweep::analysis::plan::Wave;
 use bench_sweep::analysis::runs::Length;
 use bench_sweep::campaign::sweep::{Event, Jobs, Observer, Pace, Plan};
 use bench_sweep::engine::Phase;
+use bench_sweep::record::Metric;
 use bench_sweep::record::RunRecord;
 use indicatif::{ProgressBar, ProgressState, ProgressStyle};
 
@@ -479,7 +479,7 @@ fn result_line(start: &str, record: &RunRecord, timing: &str, width: usize) -> S
     };
     let shortest = line(&[Metric::MsgsPerOp, Metric::Max], "");
     let longer = [
-        line(&Metric::ALL, timing),
+        line(&Metric::PREDICTED, timing),
         line(&Metric::LIMITED, timing),
         line(&Metric::LIMITED, ""),
     ];

@@ -1,10 +1,10 @@
 //! The notes on a terminal while a sweep goes on: one for each configuration, as soon as its runs have ended.
 
 use bench_harness::plural::count;
-use bench_sweep::analysis::MetricDef;
 use bench_sweep::analysis::plan::Wave;
 use bench_sweep::analysis::runs::PartitionKind;
 use bench_sweep::analysis::runs::{NodeVariant, Purpose};
+use bench_sweep::record::Metric;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Limits;
 use bench_sweep::spec::RunSpec;
@@ -104,10 +104,10 @@ impl Group {
     }
 }
 
-const METRICS: [&MetricDef; 3] = [MetricDef::MSGS_PER_OP, MetricDef::MEDIAN, MetricDef::MAX];
+const METRICS: [Metric; 3] = [Metric::MsgsPerOp, Metric::P50, Metric::Max];
 
 /// Returns the limit of `limits` on `metric`, if the median of `runs` misses it.
-fn missed_limit(runs: &[&RunRecord], limits: &Limits, metric: &'static MetricDef) -> Option<f64> {
+fn missed_limit(runs: &[&RunRecord], limits: &Limits, metric: Metric) -> Option<f64> {
     let median = metric.spread(runs.iter().copied())?.median;
     limits.bound(metric).filter(|limit| median >= *limit)
 }
@@ -134,10 +134,10 @@ fn figures(runs: &[&RunRecord], limit_sets: &[Limits]) -> String {
             Some((_, limit)) => format!(" (limit {limit})"),
             None => String::new(),
         };
-        figures.push(if metric == MetricDef::MSGS_PER_OP {
+        figures.push(if metric == Metric::MsgsPerOp {
             format!("{:.2} msgs/op{limit}", spread.median)
         } else {
-            format!("{} {}{limit}", metric.label, metric.show(spread.median))
+            format!("{} {}{limit}", metric.label(), metric.show(spread.median))
         });
     }
     figures.join(", ")

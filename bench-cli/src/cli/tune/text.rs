@@ -13,13 +13,12 @@ use bench_runner::options::shell;
 use bench_runner::output::wrap;
 use bench_runner::{out, outln};
 use bench_sweep::analysis::advice::{Assessed, PROOF};
-use bench_sweep::analysis::{
-    Advice, Conclusions, Metric, Series, SweepRuns, View, Warning, conclude,
-};
+use bench_sweep::analysis::{Advice, Conclusions, Series, SweepRuns, View, Warning, conclude};
 use bench_sweep::campaign::sweep::{Options, StoredSweep};
 use bench_sweep::campaign::tune::{
     Budget, Edge, Ending, Recommendation, Scenario, TuneResult, TuneSpec,
 };
+use bench_sweep::record::Metric;
 use bench_sweep::record::{ALL_RUNS_FILE, RunRecord};
 use bench_sweep::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
 

@@ -9,7 +9,8 @@ use bench_runner::options::engine::EngineKind;
 use bench_runner::options::value_list::ValueList;
 use bench_source::{Profile, Purpose, Recipe, Source};
 use bench_sweep::analysis::plan::PlanningOptions;
-use bench_sweep::analysis::{Metric, SweepRuns, View, conclude};
+use bench_sweep::analysis::{SweepRuns, View, conclude};
+use bench_sweep::record::Metric;
 
 use bench_sweep::campaign::sweep::{
     self, Event, Existing, KeptNode, Observer, Options, StoredSweep,

@@ -10,10 +10,11 @@ use bench_report::sentences::{failures, findings, unfinished};
 use bench_report::{Sweep, SweepReport};
 use bench_sweep::analysis::compare::CompareOptions;
 use bench_sweep::analysis::conclusions::combined::{Combined, Part};
-use bench_sweep::analysis::{Conclusions, MetricDef, SweepRuns, View, conclude};
+use bench_sweep::analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_sweep::campaign::confirm;
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::gate::{self, Gate, GatedSweep, Required};
+use bench_sweep::record::Metric;
 
 use super::cluster::Configuration;
 use super::commands::LIMITS;
@@ -151,7 +152,7 @@ impl Folder {
         text.extend(unfinished::sentence("out", &combined.conclusions()[0].1));
         let rankings = combined.rankings();
         let winner = rankings[0]
-            .winner(MetricDef::MSGS_PER_OP)
+            .winner(Metric::MsgsPerOp)
             .filter(|winner| winner.sweep == "out");
         (
             Reading {

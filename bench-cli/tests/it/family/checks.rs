@@ -2,10 +2,10 @@
 
 use bench_harness::settings::Faults;
 use bench_runner::causes::Defect;
-use bench_sweep::analysis::MetricDef;
 use bench_sweep::analysis::plan::PlanningOptions;
 use bench_sweep::analysis::runs::NodeVariant as Variant;
 use bench_sweep::gate::has_failed;
+use bench_sweep::record::Metric;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::RunSpec;
 use test_family::{Bug, Design};
@@ -177,7 +177,7 @@ impl Examination {
             .flat_map(|row| &row.runs)
         {
             let whole = subject.whole_run(shown.run.clone());
-            let is_same = [MetricDef::MSGS_PER_OP, MetricDef::MEDIAN, MetricDef::MAX]
+            let is_same = [Metric::MsgsPerOp, Metric::P50, Metric::Max]
                 .iter()
                 .all(|metric| {
                     metric.of(shown).map(|value| metric.show(value))

@@ -16,7 +16,7 @@ use test_family::{Bug, Content, Design, Replies, Sends};
 
 use self::checks::Examination;
 use self::subject::Size;
-use bench_sweep::analysis::MetricDef;
+use bench_sweep::record::Metric;
 
 /// The smallest runs whose initial run and probes are short.
 static SMALL: LazyLock<Size> = LazyLock::new(|| Size {
@@ -34,7 +34,7 @@ static SMALL: LazyLock<Size> = LazyLock::new(|| Size {
 static SMALL_AND_TIGHT: LazyLock<Size> = LazyLock::new(|| Size {
     limits: Limits {
         challenge: None,
-        ..Limits::of_3e().with(MetricDef::MSGS_PER_OP, Some(2.0))
+        ..Limits::of_3e().with(Metric::MsgsPerOp, Some(2.0))
     },
     ..SMALL.clone()
 });

@@ -133,8 +133,8 @@ impl ProjectKey {
             if let Some((_, project)) = projects.iter().find(|(key, _)| *key == self) {
                 return Rc::clone(project);
             }
-            let project = Rc::new(self.new_project());
-            projects.push((self.clone(), Rc::clone(&project)));
+            let project = Rc::new(self.clone().new_project());
+            projects.push((self, Rc::clone(&project)));
             project
         })
     }

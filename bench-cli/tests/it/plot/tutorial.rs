@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use bench_sweep::analysis::MetricDef;
+use bench_sweep::record::Metric;
 
 use crate::common::{Place, bench, bench_with_plots, repository, stdout};
 
@@ -50,10 +50,7 @@ fn simulated_medians_and_messages_are_within_a_tenth_of_the_published_ones() {
     let rows: Vec<(u64, f64, f64, f64)> = table.deserialize().map(Result::unwrap).collect();
     assert_eq!(rows.len(), 8);
     for (timeout, messages, _, median) in rows {
-        for (metric, published) in [
-            (MetricDef::MSGS_PER_OP, messages),
-            (MetricDef::MEDIAN, median),
-        ] {
+        for (metric, published) in [(Metric::MsgsPerOp, messages), (Metric::P50, median)] {
             let runs = records
                 .iter()
                 .filter(|run| run.batch_timeout_ms() == Some(timeout));

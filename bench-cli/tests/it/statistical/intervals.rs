@@ -2,7 +2,8 @@
 
 use bench_runner::challenge::RunLimits;
 use bench_sweep::analysis::advice::assess;
-use bench_sweep::analysis::{Advice, Metric, Series};
+use bench_sweep::analysis::{Advice, Series};
+use bench_sweep::record::Metric;
 use bench_sweep::record::{Quantile, RunRecord};
 use bench_sweep::spec::Limits;
 

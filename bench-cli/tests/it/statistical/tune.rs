@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use bench_runner::challenge::RunLimits;
 use bench_runner::options::engine::EngineKind;
-use bench_sweep::analysis::{Advice, Metric, Series};
+use bench_sweep::analysis::{Advice, Series};
 use bench_sweep::campaign::sweep::Options;
 use bench_sweep::campaign::tune::{Budget, TuneSpec};
 use bench_sweep::campaign::{sweep, tune};
+use bench_sweep::record::Metric;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Grid, Limits, SweepSpec};
 use node::StrategyKind;

@@ -1,8 +1,8 @@
 //! The figures of one or two configurations, beside their limits.
 
 use bench_runner::output::sheet::Sheet;
-use bench_sweep::analysis::MetricDef;
 use bench_sweep::analysis::conclusions::{Candidate, ChallengeResult, Decision};
+use bench_sweep::record::Metric;
 use bench_sweep::record::RunRecord;
 
 use super::{Part, the_node};
@@ -27,9 +27,9 @@ pub(super) fn table_of_runs(
     answer: &ChallengeResult<'_, '_>,
 ) -> Option<Part> {
     let limits = &answer.limits;
-    let mut metrics = vec![MetricDef::MSGS_PER_OP, MetricDef::MEDIAN, MetricDef::MAX];
-    if limits.bound(MetricDef::BYTES_PER_OP).is_some() {
-        metrics.push(MetricDef::BYTES_PER_OP);
+    let mut metrics = vec![Metric::MsgsPerOp, Metric::P50, Metric::Max];
+    if limits.bound(Metric::BytesPerOp).is_some() {
+        metrics.push(Metric::BytesPerOp);
     }
     columns.retain(|(_, runs)| {
         metrics
@@ -57,13 +57,16 @@ pub(super) fn table_of_runs(
         });
         let limit = limits
             .bound(metric)
-            .map(|limit| format!("{limit} {}", metric.unit).trim_end().to_owned());
+            .map(|limit| format!("{limit} {}", metric.unit()).trim_end().to_owned());
         let cells = measured
             .chain([limit])
             .map(|cell| cell.unwrap_or_else(|| "–".to_owned()));
-        sheet
-            .rows
-            .push([metric.noun.to_owned()].into_iter().chain(cells).collect());
+        sheet.rows.push(
+            [metric.noun().to_owned()]
+                .into_iter()
+                .chain(cells)
+                .collect(),
+        );
     }
     Some(Part::Figures(sheet))
 }

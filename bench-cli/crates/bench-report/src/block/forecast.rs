@@ -4,7 +4,8 @@ use bench_sweep::analysis::conclusions::{
     Candidate, ChallengeOutcome, ChallengeResult, Decision, Doubt,
 };
 use bench_sweep::analysis::plan::{SkipReason, TIMER};
-use bench_sweep::analysis::{Conclusions, MetricDef, SweepRuns};
+use bench_sweep::analysis::{Conclusions, SweepRuns};
+use bench_sweep::record::Metric;
 use bench_sweep::spec::RunSpec;
 
 use super::rejections;
@@ -96,7 +97,7 @@ fn how_to_batch(best: &Candidate<'_>, forecast: &Decision<'_>, sweep: &SweepRuns
         text += &existing_timer(ms, sweep);
     }
 
-    if let Some(messages) = best.median(MetricDef::MSGS_PER_OP) {
+    if let Some(messages) = best.median(Metric::MsgsPerOp) {
         let doubled = 2.0 * messages;
         let is_too_many = forecast
             .limits()

@@ -1,9 +1,10 @@
 //! The results below a grid whose user has not asked for them. Each takes one line, and only a failure gets a block.
 
+use bench_sweep::analysis::Conclusions;
 use bench_sweep::analysis::conclusions::{
     Candidate, ChallengeOutcome, ChallengeResult, Doubt, Miss,
 };
-use bench_sweep::analysis::{Conclusions, MetricDef};
+use bench_sweep::record::Metric;
 
 use super::{Ending, MAX_BLOCKS, Part, cause, caveats, figures, undecided, untested_partitions};
 
@@ -68,7 +69,7 @@ fn line(answer: &ChallengeResult<'_, '_>) -> String {
         ChallengeOutcome::Passed(pass) => {
             let best = &pass.recommendation().best;
             let name = short_name(best, answer);
-            match best.median(MetricDef::MSGS_PER_OP) {
+            match best.median(Metric::MsgsPerOp) {
                 Some(messages) => format!(
                     "Fewest messages within the limits of {title}: {name} ({messages:.2} msgs/op)"
                 ),

@@ -6,12 +6,13 @@ use bench_harness::plural::count;
 use bench_runner::error::RunError;
 use bench_runner::runner::budget::Ending;
 use bench_runner::runner::early_count::FLOOD_MSGS_PER_OP;
+use bench_sweep::analysis::SweepRuns;
 use bench_sweep::analysis::conclusions::{
     ChallengeOutcome, ChallengeResult, Decision, Remedy, Shortfall,
 };
 use bench_sweep::analysis::crossing::Crossing;
 use bench_sweep::analysis::plan::SkipReason;
-use bench_sweep::analysis::{MetricDef, SweepRuns};
+use bench_sweep::record::Metric;
 use bench_sweep::record::RunRecord;
 
 use super::figures::table;
@@ -41,11 +42,11 @@ pub(super) fn describe(answer: &ChallengeResult<'_, '_>) -> (String, Vec<Part>) 
 }
 
 /// Says which limits are missed, after a subject such as "your node".
-pub(super) fn shortcoming(missed: &[&'static MetricDef]) -> Option<String> {
+pub(super) fn shortcoming(missed: &[Metric]) -> Option<String> {
     let mut faults = Vec::new();
-    if missed.contains(&MetricDef::MSGS_PER_OP) {
+    if missed.contains(&Metric::MsgsPerOp) {
         faults.push("sends too many messages");
-    } else if missed.contains(&MetricDef::BYTES_PER_OP) {
+    } else if missed.contains(&Metric::BytesPerOp) {
         faults.push("sends too many bytes");
     }
     if missed.iter().any(|metric| metric.is_latency()) {

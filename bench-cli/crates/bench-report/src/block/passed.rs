@@ -1,10 +1,10 @@
 //! The block of a node that has passed.
 
 use bench_harness::plural::count;
-use bench_sweep::analysis::MetricDef;
 use bench_sweep::analysis::conclusions::{
     ChallengeResult, Decision, Grade, OPERATIONS_ON_A_MAC, Recommendation,
 };
+use bench_sweep::record::Metric;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Parameter;
 
@@ -95,7 +95,7 @@ fn evidence(best: &Recommendation<'_>, answer: &ChallengeResult<'_, '_>) -> Vec<
         {
             sentences.push(format!(
                 "The {} came within {:.0} % of its limit.",
-                metric.noun,
+                metric.noun(),
                 (100.0 * (1.0 - load)).ceil()
             ));
         }
@@ -112,7 +112,7 @@ fn evidence(best: &Recommendation<'_>, answer: &ChallengeResult<'_, '_>) -> Vec<
     if best.partitioned.is_empty() && limits.challenge.is_some() {
         sentences.extend(untested_partitions(answer.conclusions).map(str::to_owned));
     }
-    if best.best.median(MetricDef::MSGS_PER_OP).is_none() {
+    if best.best.median(Metric::MsgsPerOp).is_none() {
         sentences.push("The messages were not measured.".to_owned());
     }
     sentences
@@ -189,8 +189,8 @@ fn reservations(
     }
 
     if let Some(leaner) = decision.leaner()
-        && let Some(fewer) = leaner.median(MetricDef::BYTES_PER_OP)
-        && let Some(bytes) = best.best.median(MetricDef::BYTES_PER_OP)
+        && let Some(fewer) = leaner.median(Metric::BytesPerOp)
+        && let Some(bytes) = best.best.median(Metric::BytesPerOp)
     {
         sentences.push(format!("{} passes with far fewer bytes: {fewer:.0} bytes/op instead of {bytes:.0}, at {:.2} msgs/op.", name(leaner, answer), leaner.messages()));
     }

@@ -3,8 +3,8 @@
 use bench_harness::plural::enumeration;
 use bench_runner::runner::early_count::EarlyCount;
 use bench_runner::runner::estimate::Estimate;
-use bench_sweep::analysis::MetricDef;
 use bench_sweep::analysis::plan::provisional::Provisional;
+use bench_sweep::record::Metric;
 use bench_sweep::spec::Limits;
 
 /// Returns one paragraph for each set of limits, or only one for a flood.
@@ -22,11 +22,11 @@ pub fn describe(estimate: Estimate, limit_sets: &[Limits]) -> Vec<String> {
             max_ms,
             is_valid,
         } => {
-            let mut figures = vec![(MetricDef::MSGS_PER_OP, msgs_per_op)];
-            figures.extend(median_ms.map(|ms| (MetricDef::MEDIAN, ms)));
+            let mut figures = vec![(Metric::MsgsPerOp, msgs_per_op)];
+            figures.extend(median_ms.map(|ms| (Metric::P50, ms)));
             // Only the median is extrapolated to a full run, so it can overtake the maximum.
             let floor_ms = median_ms.unwrap_or_default();
-            figures.extend(max_ms.map(|ms| (MetricDef::MAX, ms.max(floor_ms))));
+            figures.extend(max_ms.map(|ms| (Metric::Max, ms.max(floor_ms))));
             limit_sets
                 .iter()
                 .map(|limits| paragraph(&figures, is_valid, limits))
@@ -41,7 +41,7 @@ fn early_misses(count: EarlyCount, limit_sets: &[Limits]) -> Vec<String> {
     let seconds = count.elapsed_ms as f64 / 1e3;
     let missed = limit_sets
         .iter()
-        .filter(|limits| Provisional::is_miss(MetricDef::MSGS_PER_OP, msgs_per_op, limits))
+        .filter(|limits| Provisional::is_miss(Metric::MsgsPerOp, msgs_per_op, limits))
         .count();
 
     if missed > 0 && count.is_flood() {
@@ -59,7 +59,7 @@ fn early_misses(count: EarlyCount, limit_sets: &[Limits]) -> Vec<String> {
             format!(
                 "Provisional: your current code misses {}. It already needed {} in the first {seconds:.1} s of a short run.",
                 limits_of(limits),
-                phrase(MetricDef::MSGS_PER_OP, msgs_per_op, limits)
+                phrase(Metric::MsgsPerOp, msgs_per_op, limits)
             )
         })
         .collect()
@@ -72,10 +72,10 @@ fn limits_of(limits: &Limits) -> String {
     }
 }
 
-fn paragraph(figures: &[(&'static MetricDef, f64)], is_valid: bool, limits: &Limits) -> String {
+fn paragraph(figures: &[(Metric, f64)], is_valid: bool, limits: &Limits) -> String {
     let named_limits = limits_of(limits);
 
-    let mut shown = vec![MetricDef::MSGS_PER_OP, MetricDef::MEDIAN];
+    let mut shown = vec![Metric::MsgsPerOp, Metric::P50];
     let verdict = match Provisional::new(figures, limits) {
         Provisional::Misses(metrics) => {
             shown = metrics;
@@ -87,7 +87,7 @@ fn paragraph(figures: &[(&'static MetricDef, f64)], is_valid: bool, limits: &Lim
             );
         }
         Provisional::Unclear => {
-            shown.push(MetricDef::MAX);
+            shown.push(Metric::Max);
             "may or may not meet"
         }
         Provisional::Meets => "meets",
@@ -96,7 +96,7 @@ fn paragraph(figures: &[(&'static MetricDef, f64)], is_valid: bool, limits: &Lim
     let phrases: Vec<String> = figures
         .iter()
         .filter(|(metric, _)| shown.contains(metric))
-        .map(|(metric, value)| phrase(metric, *value, limits))
+        .map(|(metric, value)| phrase(*metric, *value, limits))
         .collect();
     format!(
         "Provisional: your current code {verdict} {named_limits}. A short run suggests {}.",
@@ -105,11 +105,11 @@ fn paragraph(figures: &[(&'static MetricDef, f64)], is_valid: bool, limits: &Lim
 }
 
 /// Formats an estimate beside its limit.
-fn phrase(metric: &'static MetricDef, value: f64, limits: &Limits) -> String {
+fn phrase(metric: Metric, value: f64, limits: &Limits) -> String {
     let figure = if metric.is_latency() {
         format!(
             "a {} latency of about {} ms",
-            metric.label,
+            metric.label(),
             (value / 10.0).round() * 10.0
         )
     } else {

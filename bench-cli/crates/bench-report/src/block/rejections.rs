@@ -1,7 +1,6 @@
 //! Why other values than the best one are not recommended.
 
 use bench_harness::plural::{count, enumeration};
-use bench_sweep::analysis::MetricDef;
 use bench_sweep::analysis::conclusions::{
     Candidate, ChallengeOutcome, ChallengeResult, Decision, Objection, Recommendation, Rejection,
     Shortfall,
@@ -9,6 +8,7 @@ use bench_sweep::analysis::conclusions::{
 use bench_sweep::analysis::passing::ConfigurationVerdict;
 use bench_sweep::analysis::proof::SAFETY_FACTOR;
 use bench_sweep::analysis::runs::PartitionKind;
+use bench_sweep::record::Metric;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::RunSpec;
 use bench_sweep::spec::names::distinct;
@@ -99,7 +99,7 @@ pub(super) fn delay_by_chance(answer: &ChallengeResult<'_, '_>) -> Option<String
     Some(format!(
         "At {}, a value took {} on a healthy network. That delay comes by chance, so a longer timeout would pass only by luck.",
         values(&run.run),
-        MetricDef::MAX.show(MetricDef::MAX.of(run)?)
+        Metric::Max.show(Metric::Max.of(run)?)
     ))
 }
 
@@ -117,7 +117,7 @@ fn refutation(candidate: &Candidate<'_>, answer: &ChallengeResult<'_, '_>) -> Op
     Some(format!(
         "{} is withdrawn, because its {} reached {} when confirm repeated it with --engine {}.",
         values(candidate.run()),
-        metric.noun,
+        metric.noun(),
         metric.show(worst),
         runs[0].run.engine
     ))
@@ -136,7 +136,7 @@ fn beyond_limit(rejection: &Rejection<'_>) -> Option<String> {
     Some(format!(
         "{} was rejected, because its {} exceeded the limit in {runs} of {}, and reached {}.",
         values(rejection.candidate.run()),
-        metric.noun,
+        metric.noun(),
         count(rejection.fresh_runs, "run"),
         metric.show(highest)
     ))

@@ -130,7 +130,7 @@ pub(super) fn obstacle(candidate: &Candidate<'_>, obstacle: Obstacle) -> String 
     }
 
     match obstacle {
-        Obstacle::Missing(metric) => format!("has no value of {}", metric.label),
+        Obstacle::Missing(metric) => format!("has no value of {}", metric.label()),
         Obstacle::TooFewRuns if candidate.judgement.is_within_limits() => {
             "is within the limits, with too few runs to tell".to_owned()
         }

@@ -61,7 +61,7 @@ fn describe_problem(own: &Candidate<'_>, answer: &ChallengeResult<'_, '_>) -> St
     let missed: Vec<&str> = own
         .missed(&answer.limits)
         .iter()
-        .map(|metric| metric.label)
+        .map(|metric| metric.label())
         .collect();
     match missed[..] {
         [] => format!("your {value} misses the limits"),

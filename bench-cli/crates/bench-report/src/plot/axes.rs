@@ -15,7 +15,8 @@ use super::canvas::{Canvas, DrawError, Font, Position, Root, regular, shortened,
 use super::page::Page;
 use super::shapes::{self, Point};
 use super::style::{GRID, INK, Look, MUTED};
-use bench_sweep::analysis::{MetricDef, Series};
+use bench_sweep::analysis::Series;
+use bench_sweep::record::Metric;
 use bench_sweep::spec::Parameter;
 use bench_sweep::stats::median::Spread;
 
@@ -577,8 +578,8 @@ pub(super) fn parameter_title(series: &Series<'_>) -> String {
 }
 
 /// Returns the title of an axis of messages or of bytes.
-pub(super) fn cost_title(metric: &MetricDef) -> &'static str {
-    if metric == MetricDef::BYTES_PER_OP {
+pub(super) fn cost_title(metric: Metric) -> &'static str {
+    if metric == Metric::BytesPerOp {
         "bytes/op (between nodes)"
     } else {
         MESSAGES

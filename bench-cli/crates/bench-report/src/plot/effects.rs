@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use anyhow::{bail, ensure};
+use bench_sweep::analysis::Series;
 use bench_sweep::analysis::effects::{Effects, Level, Main, Significance, Term};
-use bench_sweep::analysis::{Metric, Series};
+use bench_sweep::record::Metric;
 use bench_sweep::spec::{Parameter, RunSpec};
 
 use super::Content;
@@ -133,9 +134,10 @@ fn strongest(rows: &[Effects], count: usize) -> Vec<usize> {
 
 pub(super) const fn title(metric: Metric) -> &'static str {
     match metric {
-        Metric::MsgsPerOp => "msgs/op",
+        Metric::MsgsPerOp | Metric::BytesPerOp | Metric::BusiestShare => metric.noun(),
         Metric::P50 => "median latency (ms)",
         Metric::P95 => "95th percentile (ms)",
+        Metric::P99 => "99th percentile (ms)",
         Metric::Max => "max latency (ms)",
     }
 }

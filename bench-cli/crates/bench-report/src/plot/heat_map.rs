@@ -4,9 +4,10 @@
 use std::collections::BTreeSet;
 
 use anyhow::ensure;
+use bench_sweep::analysis::Series;
 use bench_sweep::analysis::advice::Verdict;
 use bench_sweep::analysis::conclusions::{Curve, Row};
-use bench_sweep::analysis::{Metric, Series};
+use bench_sweep::record::Metric;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Limits;
 use bench_sweep::stats::median::Spread;

@@ -1,7 +1,7 @@
 //! Latency against the x parameter (usually the batch timeout), with fitted lines. One series has all its latencies in
 //! [one chart](super::fitted), and [several series](super::trade_off::several) share a chart for each latency.
 
-use bench_sweep::analysis::MetricDef;
+use bench_sweep::record::Metric;
 
 use super::fitted::Lines;
 use super::levels::Levels;
@@ -16,7 +16,7 @@ use super::{Content, side_by_side};
 pub(crate) fn render(content: Content<'_>, lines: Lines<'_>) -> anyhow::Result<String> {
     let Content { series, page, .. } = content;
     if side_by_side::applies(series) {
-        let usual = vec![MetricDef::MEDIAN, MetricDef::P95, MetricDef::MAX];
+        let usual = vec![Metric::P50, Metric::P95, Metric::Max];
         let mut metrics = page.metrics.chosen().unwrap_or(usual);
         metrics.retain(|metric| metric.is_latency());
         return side_by_side::draw(content, "Latency", &metrics);

@@ -1,7 +1,8 @@
 //! Designs that have no place on the axis of the others. Each is drawn as a horizontal line.
 
+use bench_sweep::analysis::Series;
 use bench_sweep::analysis::series::in_place_of_timeout;
-use bench_sweep::analysis::{MetricDef, Series};
+use bench_sweep::record::Metric;
 use bench_sweep::spec::Parameter;
 
 use super::canvas::{regular, shortened};
@@ -36,7 +37,7 @@ impl<'a> Levels<'a> {
     }
 
     /// Returns a line at each level's median of `metric`. `prefix` tells it from those of other metrics in its chart.
-    pub(super) fn lines(&self, metric: &MetricDef, prefix: &str, colour: Colour) -> Vec<LimitLine> {
+    pub(super) fn lines(&self, metric: Metric, prefix: &str, colour: Colour) -> Vec<LimitLine> {
         let mut lines = Vec::new();
         for level in &self.0 {
             let Some(spread) = metric

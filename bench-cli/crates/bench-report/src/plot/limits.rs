@@ -5,7 +5,7 @@ use super::key::{KeyEntry, KeySymbol};
 use super::recommended::Recommended;
 use super::shapes::Point;
 use super::style::{self, Colour, Look};
-use bench_sweep::analysis::MetricDef;
+use bench_sweep::record::Metric;
 use bench_sweep::spec::Limits;
 
 const FONT_SIZE: i32 = 15;
@@ -18,7 +18,7 @@ const REACH: f64 = 7.0;
 pub(super) fn choose(
     limits: &[Limits],
     stars: &[Recommended],
-    metrics: &[&MetricDef],
+    metrics: &[Metric],
     ceiling: f64,
 ) -> Option<Limits> {
     let mut candidates = limits.to_vec();
@@ -28,7 +28,7 @@ pub(super) fn choose(
     }
 
     let fitting = candidates.iter().rfind(|limits| {
-        let mut bounds = metrics.iter().filter_map(|metric| limits.bound(metric));
+        let mut bounds = metrics.iter().filter_map(|metric| limits.bound(*metric));
         bounds.all(|bound| bound <= ceiling)
     });
     fitting.or(candidates.first()).cloned()
@@ -64,12 +64,7 @@ pub(super) struct LimitLine {
 impl LimitLine {
     /// Returns a line for each of `limits` that constrains `metric`. Skips limits of 0, which a logarithmic
     /// axis cannot show.
-    pub(super) fn all(
-        limits: &[Limits],
-        metric: impl Into<&'static MetricDef>,
-        colour: Colour,
-    ) -> Vec<LimitLine> {
-        let metric: &MetricDef = metric.into();
+    pub(super) fn all(limits: &[Limits], metric: Metric, colour: Colour) -> Vec<LimitLine> {
         let line = |limits: &Limits| {
             let value = limits.bound(metric).filter(|value| *value > 0.0)?;
             let name = if limits.challenge.is_some() && metric.is_maelstroms() {
@@ -77,7 +72,7 @@ impl LimitLine {
             } else {
                 "limit"
             };
-            let label = format!("{name}: {} < {value} {}", metric.label, metric.unit);
+            let label = format!("{name}: {} < {value} {}", metric.label(), metric.unit());
             Some(LimitLine {
                 value,
                 label: label.trim_end().to_owned(),

@@ -19,8 +19,9 @@ use super::recommended::{self, Recommended};
 use super::runs::{self, RunPoint, note, nothing_to_draw};
 use super::side_by_side;
 use super::style::{INK, Look, MUTED};
-use bench_sweep::analysis::{MetricDef, Series};
+use bench_sweep::analysis::Series;
 use bench_sweep::model::MessageModel;
+use bench_sweep::record::Metric;
 use bench_sweep::record::RunRecord;
 
 const CHART_HEIGHT: i32 = 380;
@@ -32,7 +33,7 @@ const STEPS: u32 = 200;
 /// # Errors
 /// If no run is ok.
 pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
-    render(content, "Messages", MetricDef::MSGS_PER_OP)
+    render(content, "Messages", Metric::MsgsPerOp)
 }
 
 /// Draws the plot of bytes as SVG.
@@ -60,7 +61,7 @@ pub fn draw_bytes(content: Content<'_>) -> anyhow::Result<String> {
             ..content
         },
         "Bytes",
-        MetricDef::BYTES_PER_OP,
+        Metric::BytesPerOp,
     )
 }
 
@@ -70,14 +71,14 @@ pub(super) fn has_bytes(series: &[Series<'_>]) -> bool {
         .filter(|series| !series.is_forecast())
         .flat_map(|series| &series.records);
     records.any(|record| {
-        MetricDef::BYTES_PER_OP
+        Metric::BytesPerOp
             .of(record)
             .is_some_and(|bytes| bytes > 0.0)
     })
 }
 
 /// Draws `metric`. `what` begins the title.
-fn render(content: Content<'_>, what: &str, metric: &'static MetricDef) -> anyhow::Result<String> {
+fn render(content: Content<'_>, what: &str, metric: Metric) -> anyhow::Result<String> {
     let Content {
         limits,
         recommended,
@@ -192,7 +193,7 @@ fn render(content: Content<'_>, what: &str, metric: &'static MetricDef) -> anyho
 fn curves<'a>(
     series: &'a [Series<'_>],
     palette: &Palette,
-    metric: &'static MetricDef,
+    metric: Metric,
 ) -> Vec<MessageCurve<'a>> {
     series
         .iter()
@@ -245,7 +246,7 @@ struct MessageCurve<'a> {
 }
 
 impl<'a> MessageCurve<'a> {
-    fn new(series: &'a Series<'_>, look: Look, metric: &'static MetricDef) -> MessageCurve<'a> {
+    fn new(series: &'a Series<'_>, look: Look, metric: Metric) -> MessageCurve<'a> {
         let runs = RunPoint::all(series, metric);
         MessageCurve {
             series,
@@ -253,7 +254,7 @@ impl<'a> MessageCurve<'a> {
             runs,
             model: series
                 .message_model()
-                .filter(|_| metric == MetricDef::MSGS_PER_OP),
+                .filter(|_| metric == Metric::MsgsPerOp),
         }
     }
 
@@ -314,7 +315,7 @@ mod tests {
         let (series, limits) = (
             Series::group(&records),
             [Limits::default()
-                .with(MetricDef::BYTES_PER_OP, Some(300.0))
+                .with(Metric::BytesPerOp, Some(300.0))
                 .into()],
         );
         let svg = draw_bytes(Content {

@@ -2,19 +2,20 @@
 
 use std::str::FromStr;
 
-use bench_sweep::analysis::{MetricDef, Series};
+use bench_sweep::analysis::Series;
+use bench_sweep::record::Metric;
 use bench_sweep::record::Quantile;
 
 use crate::sentences::equation;
 
 /// Each metric that can be chosen, with the spellings that are understood beside its label and its column.
-const CHOICES: [(&MetricDef, &[&str]); 5] = [
-    (MetricDef::MEDIAN, &["p50", "stable_p50_ms"]),
-    (MetricDef::P95, &["stable_p95_ms"]),
-    (MetricDef::P99, &["stable_p99_ms"]),
-    (MetricDef::MAX, &["stable_max_ms"]),
+const CHOICES: [(Metric, &[&str]); 5] = [
+    (Metric::P50, &["p50", "stable_p50_ms"]),
+    (Metric::P95, &["stable_p95_ms"]),
+    (Metric::P99, &["stable_p99_ms"]),
+    (Metric::Max, &["stable_max_ms"]),
     (
-        MetricDef::MSGS_PER_OP,
+        Metric::MsgsPerOp,
         &["msgs", "messages", "msgs_per_op", "messages_per_op"],
     ),
 ];
@@ -27,14 +28,14 @@ impl Metrics {
     pub(super) const USUAL: Metrics = Metrics(None);
 
     /// Returns `None` unless the user has chosen any.
-    pub(crate) fn chosen(self) -> Option<Vec<&'static MetricDef>> {
+    pub(crate) fn chosen(self) -> Option<Vec<Metric>> {
         let choices = CHOICES.iter().zip(self.0?);
         let chosen = choices.filter(|(_, is_chosen)| *is_chosen);
         Some(chosen.map(|((metric, _), _)| *metric).collect())
     }
 
     /// Returns whether a figure or a table that usually has `metric` shows it.
-    pub(crate) fn allows(self, metric: &MetricDef) -> bool {
+    pub(crate) fn allows(self, metric: Metric) -> bool {
         self.chosen().is_none_or(|chosen| chosen.contains(&metric))
     }
 
@@ -43,7 +44,7 @@ impl Metrics {
     }
 
     pub(crate) fn has_messages(self) -> bool {
-        self.allows(MetricDef::MSGS_PER_OP)
+        self.allows(Metric::MsgsPerOp)
     }
 
     /// Returns the latencies of `series` whose lines are shown, in ascending order.
@@ -57,12 +58,12 @@ impl Metrics {
     }
 }
 
-pub(crate) fn of(quantile: Quantile) -> &'static MetricDef {
+pub(crate) fn of(quantile: Quantile) -> Metric {
     match quantile {
-        Quantile::P50 => MetricDef::MEDIAN,
-        Quantile::P95 => MetricDef::P95,
-        Quantile::P99 => MetricDef::P99,
-        Quantile::Max => MetricDef::MAX,
+        Quantile::P50 => Metric::P50,
+        Quantile::P95 => Metric::P95,
+        Quantile::P99 => Metric::P99,
+        Quantile::Max => Metric::Max,
     }
 }
 
@@ -75,7 +76,7 @@ impl FromStr for Metrics {
             let index = CHOICES
                 .iter()
                 .position(|(metric, aliases)| {
-                    metric.label == name || aliases.contains(&&*name.replace('-', "_"))
+                    metric.label() == name || aliases.contains(&&*name.replace('-', "_"))
                 })
                 .ok_or_else(|| {
                     format!("{name:?} is no metric; choose from median, p95, p99, max and msgs")
@@ -93,11 +94,8 @@ mod tests {
     #[test]
     fn a_list_has_names_of_metrics_in_any_order_and_case() {
         let metrics: Metrics = "msgs, Median".parse().unwrap();
-        assert_eq!(
-            metrics.chosen().unwrap(),
-            [MetricDef::MEDIAN, MetricDef::MSGS_PER_OP]
-        );
-        assert!(!metrics.allows(MetricDef::MAX) && Metrics::USUAL.allows(MetricDef::MAX));
+        assert_eq!(metrics.chosen().unwrap(), [Metric::P50, Metric::MsgsPerOp]);
+        assert!(!metrics.allows(Metric::Max) && Metrics::USUAL.allows(Metric::Max));
 
         let error = "median,mean".parse::<Metrics>().unwrap_err();
         assert!(

@@ -4,7 +4,8 @@ use super::canvas::Note;
 use super::chart::Chart;
 use super::shapes::Point;
 use super::style::Look;
-use bench_sweep::analysis::{MetricDef, Series, names};
+use bench_sweep::analysis::{Series, names};
+use bench_sweep::record::Metric;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::names::run_name;
 use bench_sweep::stats::groups::{Group, Groups};
@@ -23,10 +24,9 @@ pub struct RunPoint<'a> {
 
 impl<'a> RunPoint<'a> {
     /// Returns the runs of a series whose `metric` is positive, as a logarithmic axis requires.
-    pub fn all(series: &'a Series<'_>, metric: impl Into<&'static MetricDef>) -> Vec<RunPoint<'a>> {
-        let metric: &MetricDef = metric.into();
+    pub fn all(series: &'a Series<'_>, metric: Metric) -> Vec<RunPoint<'a>> {
         // A batcher changes no body, so its bytes are not those of a node that batches.
-        if metric == MetricDef::BYTES_PER_OP && series.is_forecast() {
+        if metric == Metric::BytesPerOp && series.is_forecast() {
             return Vec::new();
         }
         let runs = series.runs(|record| metric.of(record).filter(|&value| value > 0.0));

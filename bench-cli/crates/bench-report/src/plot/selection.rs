@@ -5,7 +5,8 @@ use bench_harness::plural::count;
 use bench_runner::options::usage::UsageError;
 use bench_sweep::analysis::conclusions::combined::Combined;
 use bench_sweep::analysis::conclusions::{Curve, default_limits_at};
-use bench_sweep::analysis::{Conclusions, MetricDef, Series};
+use bench_sweep::analysis::{Conclusions, Series};
+use bench_sweep::record::Metric;
 use bench_sweep::record::{Quantile, RunRecord};
 use bench_sweep::spec::Limits;
 use bench_sweep::spec::names::first_names;
@@ -244,12 +245,12 @@ impl<'a> Selection<'a> {
             self.recommended.clear();
         }
 
-        let is_measured = |metric: &&MetricDef| self.records().any(|run| metric.of(run).is_some());
+        let is_measured = |metric: &Metric| self.records().any(|run| metric.of(run).is_some());
         let chosen = self.metrics().chosen().unwrap_or_default();
         match chosen.into_iter().find(|metric| !is_measured(metric)) {
             Some(metric) if self.records().any(RunRecord::is_ok) => Err(UsageError::new(format!(
                 "--y: no run has a value for {}; leave it out",
-                metric.label
+                metric.label()
             ))),
             _ => Ok(self),
         }

@@ -1,7 +1,8 @@
 //! Metrics against words, which have neither an order nor a line: a column of runs for each word.
 
 use anyhow::ensure;
-use bench_sweep::analysis::{MetricDef, Series};
+use bench_sweep::analysis::Series;
+use bench_sweep::record::Metric;
 use bench_sweep::record::{Quantile, RunRecord};
 use bench_sweep::spec::names::distinct;
 use bench_sweep::spec::{Limits, Parameter};
@@ -129,10 +130,10 @@ impl<'a> Columns<'a> {
     }
 }
 
-fn look(metric: &MetricDef) -> Look {
+fn look(metric: Metric) -> Look {
     let quantile = Quantile::ALL
         .into_iter()
-        .find(|quantile| quantile.label() == metric.label);
+        .find(|quantile| quantile.label() == metric.label());
     quantile.map_or(Look::solid(INK), style::of)
 }
 
@@ -140,11 +141,7 @@ fn look(metric: &MetricDef) -> Look {
 ///
 /// # Errors
 /// If no run is ok.
-pub(super) fn draw(
-    content: Content<'_>,
-    what: &str,
-    metrics: &[&'static MetricDef],
-) -> anyhow::Result<String> {
+pub(super) fn draw(content: Content<'_>, what: &str, metrics: &[Metric]) -> anyhow::Result<String> {
     let Content { series, page, .. } = content;
     let groups = Columns::all(series);
     let records = series.iter().flat_map(|one| &one.records);
@@ -159,12 +156,14 @@ pub(super) fn draw(
     let lowest = axes::lowest(values.iter().copied());
     let (limits, recommended) = limits_and_stars(content, metrics, 1.25 * highest);
     let (y_title, entries) = match metrics {
-        [ratio] if ratio.unit.is_empty() => (super::axes::cost_title(ratio).to_owned(), Vec::new()),
+        [ratio] if ratio.unit().is_empty() => {
+            (super::axes::cost_title(*ratio).to_owned(), Vec::new())
+        }
         _ => (
             format!("{} (ms)", Series::latency_name(series)),
             metrics
                 .iter()
-                .map(|&metric| Entry::new(Symbol::Points(look(metric)), metric.label))
+                .map(|&metric| Entry::new(Symbol::Points(look(metric)), metric.label()))
                 .collect(),
         ),
     };
@@ -267,7 +266,7 @@ pub(super) fn draw(
 /// that no star seems to miss its limit.
 fn limits_and_stars(
     content: Content<'_>,
-    metrics: &[&'static MetricDef],
+    metrics: &[Metric],
     ceiling: f64,
 ) -> (Vec<LimitLine>, Vec<Recommended>) {
     let mut lines = limit_lines(content.limits, metrics);
@@ -285,7 +284,7 @@ fn limits_and_stars(
     (lines, stars)
 }
 
-fn limit_lines(limits: &[Limits], metrics: &[&'static MetricDef]) -> Vec<LimitLine> {
+fn limit_lines(limits: &[Limits], metrics: &[Metric]) -> Vec<LimitLine> {
     metrics
         .iter()
         .flat_map(|&metric| LimitLine::all(limits, metric, look(metric).colour))

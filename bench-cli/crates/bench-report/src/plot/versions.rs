@@ -2,8 +2,8 @@
 //!
 //! A version's name stands above its bars, so that a commit's subject fits into a figure that a phone can show.
 
-use bench_sweep::analysis::MetricDef;
 use bench_sweep::analysis::compare::versions::{NamedVersion, VersionAnswer};
+use bench_sweep::record::Metric;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Limits;
 use bench_sweep::spec::names::distinct;
@@ -20,7 +20,7 @@ use crate::sentences::version::outcome;
 /// The name of the figure in a report.
 pub(crate) const NAME: &str = "versions";
 const TITLE: &str = "What each edit gave";
-const METRICS: [&MetricDef; 3] = [MetricDef::MSGS_PER_OP, MetricDef::MEDIAN, MetricDef::MAX];
+const METRICS: [Metric; 3] = [Metric::MsgsPerOp, Metric::P50, Metric::Max];
 
 // Lengths are in pixels.
 const WIDTH: i32 = 600;
@@ -252,7 +252,7 @@ impl Caption {
 
 /// The column of one metric: a number for each version, and its bar.
 struct Panel {
-    metric: &'static MetricDef,
+    metric: Metric,
     left: i32,
     width: i32,
     /// The pixels before the bars.
@@ -275,7 +275,7 @@ impl Panel {
     }
 
     fn new(
-        metric: &'static MetricDef,
+        metric: Metric,
         left: i32,
         width: i32,
         answers: &[VersionAnswer<'_>],
@@ -318,7 +318,7 @@ impl Panel {
     }
 
     fn draw_header(&self, canvas: &mut Canvas, top: i32, answers: &[VersionAnswer<'_>]) {
-        let MetricDef { label, unit, .. } = self.metric;
+        let (label, unit) = (self.metric.label(), self.metric.unit());
         let title = if unit.is_empty() {
             (*label).to_owned()
         } else {
@@ -437,8 +437,8 @@ impl Panel {
     }
 }
 
-fn number(metric: &MetricDef, value: f64) -> String {
-    format!("{value:.*}", metric.decimals)
+fn number(metric: Metric, value: f64) -> String {
+    format!("{value:.*}", metric.decimals())
 }
 
 fn write_right_aligned(
@@ -561,7 +561,7 @@ mod tests {
         let length = |maxima: [u64; 2]| {
             let versions = maxima.map(|max_ms| with_maxima("", max_ms));
             let panel = Panel::new(
-                MetricDef::MAX,
+                Metric::Max,
                 0,
                 200,
                 &VersionAnswer::all(&versions, &*OF_3E),

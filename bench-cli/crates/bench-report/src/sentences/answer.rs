@@ -1,7 +1,7 @@
 //! The name of a configuration, and its figures on one line.
 
 use bench_harness::plural::count;
-use bench_sweep::analysis::MetricDef;
+use bench_sweep::record::Metric;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Parameter, RunSpec};
 
@@ -21,12 +21,16 @@ pub fn values(run: &RunSpec) -> String {
 /// Names a configuration, with the medians of its `runs`.
 pub fn medians(name: &str, runs: &[&RunRecord]) -> String {
     let mut figures = Vec::new();
-    if let Some(messages) = MetricDef::MSGS_PER_OP.spread(runs.iter().copied()) {
+    if let Some(messages) = Metric::MsgsPerOp.spread(runs.iter().copied()) {
         figures.push(format!("{:.2} msgs/op", messages.median));
     }
-    for metric in [MetricDef::MEDIAN, MetricDef::MAX] {
+    for metric in [Metric::P50, Metric::Max] {
         if let Some(latency) = metric.spread(runs.iter().copied()) {
-            figures.push(format!("{} {}", metric.label, metric.show(latency.median)));
+            figures.push(format!(
+                "{} {}",
+                metric.label(),
+                metric.show(latency.median)
+            ));
         }
     }
     format!(

@@ -1,11 +1,11 @@
 //! How a design has changed.
 
-use bench_sweep::analysis::Metric;
 use bench_sweep::analysis::advice::Verdict;
 use bench_sweep::analysis::compare::NEGLIGIBLE;
 use bench_sweep::analysis::compare::answers::{Basis, Change, Side};
 use bench_sweep::analysis::compare::step::{Significance, Step};
 use bench_sweep::analysis::series::in_place_of_timeout;
+use bench_sweep::record::Metric;
 
 use crate::tables::medians;
 
@@ -113,7 +113,7 @@ fn figure(
 ) -> String {
     match metric {
         Metric::MsgsPerOp => format!("{before:.2} → {after:.2} msgs/op"),
-        _ => format!("{} {before:.0} → {after:.0} ms", metric.def().label),
+        _ => format!("{} {before:.0} → {after:.0} ms", metric.label()),
     }
 }
 
@@ -153,7 +153,7 @@ fn reservation(change: &Change<'_>, steps: &[Step]) -> String {
         )[..]
         {
             [] => {}
-            [only] => remarks.push(format!("{} {remark}", only.metric.def().label)),
+            [only] => remarks.push(format!("{} {remark}", only.metric.label())),
             _ => remarks.push(format!("both {remark}")),
         }
     }

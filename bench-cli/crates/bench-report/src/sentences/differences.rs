@@ -1,8 +1,8 @@
 //! The differences between sweeps in words.
 
 use bench_harness::plural::count;
-use bench_sweep::analysis::Metric;
 use bench_sweep::analysis::compare::{Conclusion, Difference, NewFailure, SIGNIFICANCE};
+use bench_sweep::record::Metric;
 
 use crate::tables::comparison::{Comparison, Shown};
 
@@ -121,7 +121,7 @@ impl Comparison<'_> {
                 (meant, all) => Some(format!("{} ({meant} of {all} series)", metric.label())),
             }
         };
-        Metric::ALL.into_iter().filter_map(name).collect()
+        Metric::PREDICTED.into_iter().filter_map(name).collect()
     }
 }
 

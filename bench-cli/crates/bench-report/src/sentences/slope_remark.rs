@@ -8,7 +8,8 @@ use bench_sweep::analysis::bend::{Bend, is_straight_within, median_within, range
 use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::analysis::cut_off::{self, CutOff};
 use bench_sweep::analysis::short_grid::{LongerTimeouts, ShortGrid};
-use bench_sweep::analysis::{Conclusions, FitRange, MetricDef, Series};
+use bench_sweep::analysis::{Conclusions, FitRange, Series};
+use bench_sweep::record::Metric;
 use bench_sweep::record::Quantile;
 use bench_sweep::spec::Parameter;
 use bench_sweep::spec::names::distinct;
@@ -220,7 +221,7 @@ impl SlopeRemark {
 }
 
 fn median_lines<'s>(selection: &'s Selection<'_>) -> Vec<MedianLine<'s>> {
-    if !selection.metrics().allows(MetricDef::MEDIAN) {
+    if !selection.metrics().allows(Metric::P50) {
         return Vec::new();
     }
 

@@ -4,7 +4,8 @@ use bench_harness::plural::count;
 use bench_runner::output::sheet::Sheet;
 use bench_sweep::analysis::advice::{BestConfiguration, Predicted};
 
-use bench_sweep::analysis::{Metric, Series};
+use bench_sweep::analysis::Series;
+use bench_sweep::record::Metric;
 use bench_sweep::record::RunRecord;
 use bench_sweep::stats::median::Spread;
 
@@ -128,7 +129,7 @@ pub fn sheet(confirmations: &[Confirmation<'_>]) -> Sheet {
                                 .unwrap_or_default();
                             format!("{mean:.decimals$}{margin}")
                         });
-                    let earlier = metric.def().spread(confirmation.earlier.iter().copied());
+                    let earlier = metric.spread(confirmation.earlier.iter().copied());
                     let predicted = earlier.map(|_| spread(earlier, decimals)).or(predicted);
                     let measured = Spread::of(
                         confirmation

@@ -6,7 +6,8 @@ use bench_runner::output::sheet::Sheet;
 use bench_sweep::analysis::conclusions::{Curve, Row, RowVerdict};
 use bench_sweep::analysis::passing::ConfigurationVerdict;
 use bench_sweep::analysis::series::in_place_of_timeout;
-use bench_sweep::analysis::{Conclusions, MetricDef, Series};
+use bench_sweep::analysis::{Conclusions, Series};
+use bench_sweep::record::Metric;
 use bench_sweep::spec::{Limits, Parameter};
 use bench_sweep::stats::median::Spread;
 
@@ -70,12 +71,14 @@ fn build(
         .collect();
     let series = series.as_slice();
     let mut metrics = measured_metrics(series);
-    metrics.retain(|metric| chosen.allows(metric));
+    metrics.retain(|metric| chosen.allows(*metric));
 
     let mut sheet = Sheet::new(&["series", &axis_title(series)]);
-    sheet
-        .header
-        .extend(metrics.iter().map(|metric| column_title(metric).to_owned()));
+    sheet.header.extend(
+        metrics
+            .iter()
+            .map(|metric| column_title(*metric).to_owned()),
+    );
     let model_column = 3.min(sheet.header.len());
     sheet.header.insert(model_column, ABOVE_MODEL.to_owned());
     sheet.header.push(CORRECT.to_owned());
@@ -93,7 +96,7 @@ fn build(
             for metric in &metrics {
                 cells.push(format_metric(
                     metric.spread(row.runs.iter().copied()),
-                    metric.decimals,
+                    metric.decimals(),
                 ));
             }
             cells.insert(
@@ -138,22 +141,21 @@ fn build(
 }
 
 /// Returns the metrics that a correct run has. Without any such run, returns Maelstrom's.
-fn measured_metrics(series: &[Series<'_>]) -> Vec<&'static MetricDef> {
+fn measured_metrics(series: &[Series<'_>]) -> Vec<Metric> {
     let correct: Vec<_> = series
         .iter()
         .flat_map(|series| &series.records)
         .filter(|run| run.is_ok())
         .collect();
-    let mut metrics = MetricDef::ALL.to_vec();
+    let mut metrics = Metric::ALL.to_vec();
     if correct.is_empty() {
         metrics.retain(|metric| metric.is_maelstroms());
     } else {
         metrics.retain(|metric| correct.iter().any(|run| metric.of(run).is_some()));
     }
     // A batcher changes no body, so its bytes are not those of a node that batches.
-    metrics.retain(|metric| {
-        *metric != MetricDef::BYTES_PER_OP || !series.iter().all(Series::is_forecast)
-    });
+    metrics
+        .retain(|metric| *metric != Metric::BytesPerOp || !series.iter().all(Series::is_forecast));
     metrics
 }
 
@@ -169,7 +171,7 @@ fn above_model(series: &Series<'_>, row: &Row<'_>) -> Option<String> {
 pub(crate) fn verdict(verdict: &RowVerdict) -> String {
     match verdict.judgement {
         ConfigurationVerdict::Missed => {
-            let metrics: Vec<&str> = verdict.missed.iter().map(|metric| metric.label).collect();
+            let metrics: Vec<&str> = verdict.missed.iter().map(|metric| metric.label()).collect();
             format!("missed: {}", metrics.join(", "))
         }
         judgement if verdict.has_unfit_design && judgement != ConfigurationVerdict::Failed => {
@@ -198,11 +200,11 @@ pub(crate) fn verdict_in_a_word(row: &RowVerdict, is_forecast: bool) -> &'static
     }
 }
 
-fn column_title(metric: &'static MetricDef) -> &'static str {
-    if metric == MetricDef::BUSIEST_SHARE {
+fn column_title(metric: Metric) -> &'static str {
+    if metric == Metric::BusiestShare {
         TOP_NODE_SHARE
     } else {
-        metric.label
+        metric.label()
     }
 }
 

@@ -1,10 +1,10 @@
 //! The table of several sweeps, each at its own answer.
 
 use bench_runner::output::sheet::Sheet;
-use bench_sweep::analysis::MetricDef;
 use bench_sweep::analysis::advice::Verdict;
 use bench_sweep::analysis::conclusions::ranking::{COSTS, Entry, Ranking};
 use bench_sweep::analysis::series::in_place_of_timeout;
+use bench_sweep::record::Metric;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::RunSpec;
 
@@ -25,13 +25,13 @@ pub(crate) fn heading(ranking: &Ranking<'_>) -> String {
 }
 
 pub(crate) fn sheet(Ranking { entries, .. }: &Ranking<'_>) -> Sheet {
-    let mut metrics = [COSTS, &[MetricDef::MEDIAN, MetricDef::MAX]].concat();
+    let mut metrics = [COSTS, &[Metric::P50, Metric::Max]].concat();
     metrics.retain(|metric| {
         entries
             .iter()
-            .any(|entry| entry.median(metric).is_some() || figure(entry, metric).is_some())
+            .any(|entry| entry.median(*metric).is_some() || figure(entry, *metric).is_some())
     });
-    let labels: Vec<&str> = metrics.iter().map(|metric| metric.label).collect();
+    let labels: Vec<&str> = metrics.iter().map(|metric| metric.label()).collect();
     let mut sheet = Sheet::new(
         &[
             &["sweep", CONFIGURATION],
@@ -44,7 +44,7 @@ pub(crate) fn sheet(Ranking { entries, .. }: &Ranking<'_>) -> Sheet {
     for entry in entries {
         let mut row = vec![entry.sweep.to_owned(), entry.name.clone()];
         for metric in &metrics {
-            row.push(figure(entry, metric).unwrap_or_else(|| "–".to_owned()));
+            row.push(figure(entry, *metric).unwrap_or_else(|| "–".to_owned()));
         }
         row.push(verdict(entry).unwrap_or_default());
         row.push(entry.partitioned.map_or("–", outcome).to_owned());
@@ -59,11 +59,11 @@ pub(crate) fn sheet(Ranking { entries, .. }: &Ranking<'_>) -> Sheet {
     sheet
 }
 
-fn figure(entry: &Entry<'_>, metric: &'static MetricDef) -> Option<String> {
+fn figure(entry: &Entry<'_>, metric: Metric) -> Option<String> {
     match entry.median(metric) {
-        Some(_) if metric == MetricDef::BYTES_PER_OP && is_forecast(entry) => None,
+        Some(_) if metric == Metric::BytesPerOp && is_forecast(entry) => None,
         Some(median) => Some(metric.show(median)),
-        None if metric == MetricDef::MSGS_PER_OP => Some(format!(
+        None if metric == Metric::MsgsPerOp => Some(format!(
             "≥ {}",
             entry
                 .runs
@@ -177,12 +177,12 @@ fn outcome(record: &RunRecord) -> &'static str {
 pub(crate) fn winners(ranking: &Ranking<'_>) -> Vec<String> {
     COSTS
         .iter()
-        .filter_map(|cost| winner(ranking, cost))
+        .filter_map(|cost| winner(ranking, *cost))
         .collect()
 }
 
 /// A cost that some sweep has not measured has no winner.
-fn winner(ranking: &Ranking<'_>, cost: &MetricDef) -> Option<String> {
+fn winner(ranking: &Ranking<'_>, cost: Metric) -> Option<String> {
     if ranking
         .entries
         .iter()
@@ -198,6 +198,8 @@ fn winner(ranking: &Ranking<'_>, cost: &MetricDef) -> Option<String> {
     let doubt = if is_undecided { ", but undecided" } else { "" };
     Some(format!(
         "fewest {}: {} ({}){doubt}",
-        cost.label, best.sweep, best.name
+        cost.label(),
+        best.sweep,
+        best.name
     ))
 }

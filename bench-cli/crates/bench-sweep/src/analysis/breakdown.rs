@@ -3,7 +3,8 @@
 use bench_harness::settings::{Faults, Settings};
 use bench_runner::routes::{self, MessageUses, Routes, RoutesResult};
 
-use super::{Fit, MetricDef, Series};
+use super::{Fit, Series};
+use crate::record::Metric;
 use crate::record::RunRecord;
 use crate::spec::Parameter;
 use crate::stats::median::Spread;
@@ -241,7 +242,7 @@ fn network(all: &[Breakdown]) -> String {
 fn unseen(series: &Series<'_>, all: &[Breakdown]) -> Option<String> {
     const MIN_MS: f64 = 10.0;
     let gaps = all.iter().filter_map(|breakdown| {
-        Some(breakdown.total_ms() - MetricDef::MEDIAN.spread(series.at(breakdown.x))?.median)
+        Some(breakdown.total_ms() - Metric::P50.spread(series.at(breakdown.x))?.median)
     });
     let gap = Spread::of(gaps)
         .map(|gaps| gaps.median)

@@ -28,9 +28,8 @@ pub use self::standing::standings_of_sweeps;
 pub use self::standing::{Standing, VerdictChange, standings};
 use self::t_test::TTest;
 use super::lateness::lowest_if_punctual;
-use super::metric::Metric;
-use super::metric_table::MetricDef;
 use super::series::Series;
+use crate::record::Metric;
 use crate::spec::Limits;
 use crate::stats::groups::Group;
 
@@ -63,13 +62,9 @@ impl CompareOptions {
     /// Creates options that test the metrics which `limits` constrain, or the default metrics if there are
     /// none.
     pub fn of_limits(limits: &[Limits], threshold: f64) -> CompareOptions {
-        let asked: Vec<Metric> = Metric::ALL
+        let asked: Vec<Metric> = Metric::PREDICTED
             .into_iter()
-            .filter(|metric| {
-                limits
-                    .iter()
-                    .any(|limits| limits.bound(metric.def()).is_some())
-            })
+            .filter(|metric| limits.iter().any(|limits| limits.bound(*metric).is_some()))
             .collect();
         let metrics = if asked.is_empty() {
             CompareOptions::default().figures
@@ -206,9 +201,9 @@ pub(crate) fn tests(
     let against = |other: &Vec<Series<'_>>| {
         let pairs = pairs(baseline, other);
         let differences = pairs.into_iter().flat_map(|(before, after)| {
-            Metric::ALL.into_iter().flat_map(move |metric| {
-                compare_metric(before, after, (metric.def(), metric), options)
-            })
+            Metric::PREDICTED
+                .into_iter()
+                .flat_map(move |metric| compare_metric(before, after, (metric, metric), options))
         });
         differences.collect()
     };
@@ -258,7 +253,7 @@ pub fn new_failures(baseline: &[Series<'_>], other: &[Series<'_>]) -> Vec<NewFai
 fn compare_metric(
     before: &Series<'_>,
     after: &Series<'_>,
-    (source, metric): (&'static MetricDef, Metric),
+    (source, metric): (Metric, Metric),
     options: &CompareOptions,
 ) -> Vec<Tested> {
     let pairs = Pair::all(before, after, source);

@@ -13,8 +13,8 @@ use std::ops::Range;
 
 use bench_runner::options::value::Value;
 
-use super::metric::Metric;
 use super::series::Series;
+use crate::record::Metric;
 use crate::record::RunRecord;
 use crate::spec::{Parameter, RunSpec};
 use crate::stats::distribution::f_tail;

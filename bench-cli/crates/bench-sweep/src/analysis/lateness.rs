@@ -11,7 +11,8 @@ use bench_runner::options::durations::milliseconds;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::runner::lateness::{self, MAX_HOPS};
 
-use super::{MetricDef, SweepRuns};
+use super::SweepRuns;
+use crate::record::Metric;
 use crate::record::{RunRecord, max_operations, min_operations};
 use crate::spec::{Limits, RunSpec};
 
@@ -124,11 +125,7 @@ impl RunRecord {
 }
 
 /// Returns the lowest value that `metric` could have had if the run had not been late.
-pub(crate) fn lowest_if_punctual(
-    metric: impl Into<&'static MetricDef>,
-    record: &RunRecord,
-) -> Option<f64> {
-    let metric = metric.into();
+pub(crate) fn lowest_if_punctual(metric: Metric, record: &RunRecord) -> Option<f64> {
     let value = metric.of(record)?;
     let Some(p99) = record
         .measured
@@ -149,7 +146,7 @@ pub(crate) fn lowest_if_punctual(
 impl Limits {
     /// Returns whether `record` misses the limits, but by so little that its lateness can be the cause.
     pub fn excuse(&self, record: &RunRecord) -> bool {
-        let could_be_met = |(metric, limit): (&'static MetricDef, f64)| {
+        let could_be_met = |(metric, limit): (Metric, f64)| {
             lowest_if_punctual(metric, record).is_some_and(|low| low < limit)
         };
         self.are_exceeded_by(record) && self.bounds.iter().copied().all(could_be_met)
@@ -227,8 +224,9 @@ pub(super) fn ran_in_parallel(late: &[&RunRecord], all: &[&RunRecord]) -> bool {
 mod tests {
     use super::*;
     use crate::analysis::advice::{Verdict, assess};
-    use crate::analysis::{Metric, Series, Warning};
+    use crate::analysis::{Series, Warning};
     use crate::examples::with_max;
+    use crate::record::Metric;
     use crate::record::Status;
 
     /// Returns runs under Maelstrom, each with its max latency and its lateness in ms. They are marked as late from

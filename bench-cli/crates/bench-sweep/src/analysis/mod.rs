@@ -10,8 +10,6 @@
 //! | [`proof`] | whether the node is correct with it |
 //! | [`service`] | whether it serves clients as well as the code as it is written |
 //! | [`series`] | which runs belong together: one series for each strategy or node and combination of settings |
-//! | [`metric_table`] | what is measured in a run |
-//! | [`metric`] | which metrics are predicted and compared |
 //! | [`names`] | how a run is described, and how sweeps differ |
 //! | [`conditions`] | which models, limits and published results apply to runs |
 //! | [`fit`] | how a series' latency grows with the batch timeout |
@@ -48,8 +46,6 @@ pub mod fit;
 pub mod grid_plan;
 pub(crate) mod lateness;
 pub mod measured_grid;
-pub mod metric;
-mod metric_table;
 pub mod names;
 pub mod pareto;
 pub mod parity;
@@ -73,8 +69,6 @@ pub use conclusions::{Conclusions, View, conclude};
 pub use conditions::Conditions;
 pub use fit::Fit;
 pub use fit::FitRange;
-pub use metric::Metric;
-pub use metric_table::MetricDef;
 pub use runs::SweepRuns;
 pub use series::Series;
 pub use threshold::Threshold;

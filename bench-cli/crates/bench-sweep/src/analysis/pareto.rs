@@ -16,8 +16,8 @@ use std::collections::{HashMap, HashSet};
 use bench_harness::settings::Settings;
 use bench_runner::options::engine::EngineKind;
 
-use super::metric::Metric;
 use super::series::{Point, Series};
+use crate::record::Metric;
 use crate::record::RunRecord;
 use crate::spec::RunSpec;
 use crate::stats::distribution::t_quantile;

@@ -5,8 +5,8 @@ use bench_runner::options::engine::ClockKind;
 use node::StrategyKind;
 
 use super::compare::{Pair, pairs};
-use super::metric::Metric;
 use super::series::Series;
+use crate::record::Metric;
 use crate::record::RunRecord;
 use crate::spec::Names;
 use crate::stats::median::Spread;
@@ -102,7 +102,7 @@ impl<'a> Parity<'a> {
             [recorded, measured].map(|records| Series::group_named(&names, records));
         let mut ratios = Vec::new();
         for (recorded, measured) in pairs(&recorded, &measured) {
-            for metric in Metric::ALL {
+            for metric in Metric::PREDICTED {
                 let limit = if metric == Metric::MsgsPerOp {
                     tolerance.messages
                 } else {
@@ -191,7 +191,7 @@ mod tests {
         let all = Parity::of(&recorded, &measured).ratios;
         assert_eq!(
             all.iter().map(|c| c.figure).collect::<Vec<_>>(),
-            Metric::ALL
+            Metric::PREDICTED
         );
         let p50 = &all[1];
         assert_eq!((p50.recorded.median, p50.runs), (710.0, (3, 1)));

@@ -12,9 +12,9 @@ use node::StrategyKind;
 use super::conclusions::routes;
 use super::conditions;
 use super::conditions::Conditions;
-use super::metric::Metric;
 use super::plan::provisional::wait_in_each_node_ms;
 use crate::model::{Cluster, LatencyModel, MessageModel};
+use crate::record::Metric;
 use crate::record::{Quantile, RunRecord};
 use crate::spec::names::distinct;
 use crate::spec::{Limits, Names, Parameter};
@@ -327,10 +327,6 @@ impl<'a> Series<'a> {
 
     /// Returns `(x, metric value)` for each ok run.
     pub fn values(&self, metric: Metric) -> Vec<(f64, f64)> {
-        self.values_of(metric.def())
-    }
-
-    pub(crate) fn values_of(&self, metric: &super::MetricDef) -> Vec<(f64, f64)> {
         self.runs(|record| metric.of(record))
             .map(|(at, _)| at)
             .collect()

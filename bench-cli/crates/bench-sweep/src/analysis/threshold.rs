@@ -12,7 +12,8 @@ use bench_harness::plural::count;
 use bench_harness::settings::WorkloadKind;
 use bench_runner::options::value::Value;
 
-use super::{MetricDef, Series};
+use super::Series;
+use crate::record::Metric;
 use crate::record::columns::{Cell, Column};
 use crate::record::{RunRecord, columns};
 use crate::stats::median::Spread;
@@ -24,7 +25,7 @@ pub struct Threshold {
     /// The column of a broadcast run, if `metric` is given.
     column: &'static Column,
     /// The metric whose heading was named. Its column depends on the workload.
-    metric: Option<&'static MetricDef>,
+    metric: Option<Metric>,
     comparison: Operator,
     value: Value,
 }
@@ -81,7 +82,8 @@ impl Threshold {
 
     /// Returns the heading or the column that the threshold names.
     pub(crate) fn name(&self) -> &'static str {
-        self.metric.map_or(self.column.name, |metric| metric.label)
+        self.metric
+            .map_or(self.column.name, |metric| metric.label())
     }
 
     pub(crate) fn cell(&self, record: &RunRecord) -> Cell {
@@ -93,7 +95,7 @@ impl Threshold {
     }
 
     fn show(&self, value: &Value) -> String {
-        let unit = self.metric.map_or("", |metric| metric.unit);
+        let unit = self.metric.map_or("", |metric| metric.unit());
         format!("{} {unit}", quoted(value)).trim_end().to_owned()
     }
 
@@ -216,7 +218,7 @@ impl FromStr for Threshold {
             .ok_or_else(|| format!("{example}; comparisons are > >= < <= == !="))?;
         let unquoted = |quote| value.strip_prefix(quote)?.strip_suffix(quote);
         let value = ['"', '\''].into_iter().find_map(unquoted).unwrap_or(value);
-        let metric = MetricDef::from_label(name);
+        let metric = Metric::from_label(name);
         let named = columns::all()
             .iter()
             .find(|column| column.name.eq_ignore_ascii_case(name));

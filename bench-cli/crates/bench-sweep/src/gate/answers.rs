@@ -1,12 +1,12 @@
 //! The gate of `--fail-on-regression` for two sweeps whose rows are no counterparts, as after `--answer-only`.
 
 use super::{Checks, Command, Gate, GatedSweep};
-use crate::analysis::Metric;
 use crate::analysis::advice::PROOF;
 use crate::analysis::compare::CompareOptions;
 use crate::analysis::compare::answers::{Basis, Change, Side, Unpaired, changes};
 use crate::analysis::compare::step::{MAX_SEARCH_SPREAD, Significance};
 use crate::analysis::plan::SkipReason;
+use crate::record::Metric;
 use crate::spec::Limits;
 
 struct Sweeps<'s, 'a> {

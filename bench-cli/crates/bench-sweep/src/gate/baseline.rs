@@ -7,8 +7,9 @@ use bench_harness::plural::count;
 
 use super::sweep::Progress;
 use super::{Checks, GatedSweep, MAX_NAMED};
+use crate::analysis::Series;
 use crate::analysis::compare::{Configuration, configurations};
-use crate::analysis::{Metric, Series};
+use crate::record::Metric;
 use crate::record::RunRecord;
 use crate::spec::names::first_names;
 use crate::spec::{Names, Parameter};

@@ -325,7 +325,7 @@ fn missing_metric(decision: &Decision<'_>) -> Option<String> {
             )),
             Obstacle::Missing(metric) => Some(format!(
                 "{} is missing for {}",
-                metric.label,
+                metric.label(),
                 candidate.assessed.configuration()
             )),
             _ => None,

@@ -4,8 +4,8 @@ use bench_harness::plural::{are, count};
 
 use super::baseline::Sweeps;
 use super::{Checks, Gate, GatedSweep, Required};
-use crate::analysis::Metric;
 use crate::analysis::parity::Parity;
+use crate::record::Metric;
 
 /// Decides whether `measured` reproduces `recorded`.
 pub fn parity(recorded: &GatedSweep<'_>, measured: &GatedSweep<'_>, required: Required) -> Gate {
@@ -14,7 +14,7 @@ pub fn parity(recorded: &GatedSweep<'_>, measured: &GatedSweep<'_>, required: Re
         Sweeps::all(recorded, std::slice::from_ref(measured)).remove(0),
     );
     let is_recorded = |metric: &Metric| recorded.records.iter().any(|run| metric.of(run).is_some());
-    let metrics: Vec<Metric> = Metric::ALL.into_iter().filter(is_recorded).collect();
+    let metrics: Vec<Metric> = Metric::PREDICTED.into_iter().filter(is_recorded).collect();
     let shared = sweeps.check(required, &metrics, &mut checks);
     sweeps.doubt_single_runs(&shared, &[1], &mut checks);
     measured.doubt_uneven_runs(&mut checks);

@@ -7,14 +7,14 @@ use bench_harness::plural::count;
 
 use super::baseline::Sweeps;
 use super::{Checks, Gate, GatedSweep, Required, answers};
-use crate::analysis::MetricDef;
+use crate::analysis::Series;
 use crate::analysis::SweepRuns;
 use crate::analysis::advice::{PROOF, Verdict};
 use crate::analysis::compare::answers::have_comparable_rows;
 use crate::analysis::compare::{
     CompareOptions, Conclusion, Difference, Tested, compare_bytes, pairs, standings, tests,
 };
-use crate::analysis::{Metric, Series};
+use crate::record::Metric;
 use crate::record::RunRecord;
 use crate::spec::Limits;
 
@@ -57,7 +57,7 @@ pub fn regression(
         check_as_written(sweeps, (options, limits), &mut checks);
         if limits
             .iter()
-            .any(|limits| limits.bound(MetricDef::BYTES_PER_OP).is_some())
+            .any(|limits| limits.bound(Metric::BytesPerOp).is_some())
         {
             check_bytes(sweeps, options.threshold, &mut checks);
         }

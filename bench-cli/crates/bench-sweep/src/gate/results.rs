@@ -9,7 +9,8 @@ use crate::analysis::conclusions::{
 };
 use crate::analysis::proof::Delay;
 use crate::analysis::service::MAX_RISE_OF_FAILURES;
-use crate::analysis::{MetricDef, View, conclude};
+use crate::analysis::{View, conclude};
+use crate::record::Metric;
 use crate::record::RunRecord;
 use crate::spec::Limits;
 use crate::stats::median::Spread;
@@ -211,7 +212,7 @@ impl GatedSweep<'_> {
 fn describe_delay(Delay { record, .. }: Delay<'_>) -> String {
     format!(
         "a value was delayed by {} at a timeout of {} ms, so longer timeouts meet the limits only by luck",
-        MetricDef::MAX.show(MetricDef::MAX.of(record).unwrap_or_default()),
+        Metric::Max.show(Metric::Max.of(record).unwrap_or_default()),
         record.batch_timeout_ms().unwrap_or_default()
     )
 }

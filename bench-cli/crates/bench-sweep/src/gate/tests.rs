@@ -160,7 +160,7 @@ fn no_data_is_no_pass() {
 #[test]
 fn a_pass_names_what_is_worse_but_not_gated() {
     let options = CompareOptions {
-        figures: vec![crate::analysis::Metric::MsgsPerOp],
+        figures: vec![crate::record::Metric::MsgsPerOp],
         ..CompareOptions::default()
     };
     let sweeps = [steady("old"), sweep("new", 3, |_, _| 1.5)];

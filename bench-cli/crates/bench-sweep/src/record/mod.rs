@@ -19,6 +19,7 @@ mod lines;
 mod load;
 mod localized;
 mod message_counts;
+mod metric;
 mod missing;
 pub mod parameter_columns;
 pub mod results;
@@ -60,6 +61,7 @@ pub use routes::ROUTES_FILE;
 
 pub use self::limits_label::stored_label;
 pub(crate) use self::load::Load;
+pub use self::metric::Metric;
 pub(crate) use self::missing::MaybeMissing;
 pub(crate) use self::revision::with_node_revision;
 use crate::spec::RunSpec;

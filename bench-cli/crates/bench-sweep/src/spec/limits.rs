@@ -13,7 +13,7 @@ use bench_runner::options::setting_table::SettingDef;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use crate::analysis::MetricDef;
+use crate::record::Metric;
 use crate::record::RunRecord;
 use crate::spec::run::are_known;
 
@@ -25,16 +25,16 @@ pub struct Limits {
     pub challenge: Option<&'static str>,
     /// The settings in which the runs differ from the challenge, such as `5 nodes`.
     pub deviations: String,
-    /// Each bound is in its metric's unit. They are in the order of [`MetricDef::ALL`], so equal limits have equal lists.
-    pub bounds: Vec<(&'static MetricDef, f64)>,
+    /// Each bound is in its metric's unit. They are in the order of [`Metric::ALL`], so equal limits have equal lists.
+    pub bounds: Vec<(Metric, f64)>,
 }
 
 impl From<RunLimits> for Limits {
     fn from(limits: RunLimits) -> Limits {
         Limits::default()
-            .with(MetricDef::MSGS_PER_OP, limits.msgs_per_op)
-            .with(MetricDef::MEDIAN, limits.median.map(milliseconds))
-            .with(MetricDef::MAX, limits.max.map(milliseconds))
+            .with(Metric::MsgsPerOp, limits.msgs_per_op)
+            .with(Metric::P50, limits.median.map(milliseconds))
+            .with(Metric::Max, limits.max.map(milliseconds))
     }
 }
 
@@ -60,7 +60,7 @@ impl Limits {
         }
     }
 
-    pub fn bound(&self, metric: &MetricDef) -> Option<f64> {
+    pub fn bound(&self, metric: Metric) -> Option<f64> {
         self.bounds
             .iter()
             .find(|(limited, _)| *limited == metric)
@@ -69,26 +69,25 @@ impl Limits {
 
     /// Adds or replaces the bound on `metric`, if there is a `limit`.
     #[must_use]
-    pub fn with(mut self, metric: &'static MetricDef, limit: Option<f64>) -> Limits {
+    pub fn with(mut self, metric: Metric, limit: Option<f64>) -> Limits {
         if let Some(limit) = limit {
             self.bounds.retain(|(limited, _)| *limited != metric);
             self.bounds.push((metric, limit));
-            self.bounds
-                .sort_by_key(|(metric, _)| MetricDef::ALL.iter().position(|other| other == metric));
+            self.bounds.sort_by_key(|(metric, _)| *metric);
         }
         self
     }
 
     pub fn msgs_per_op(&self) -> Option<f64> {
-        self.bound(MetricDef::MSGS_PER_OP)
+        self.bound(Metric::MsgsPerOp)
     }
 
     pub fn median(&self) -> Option<Duration> {
-        self.bound(MetricDef::MEDIAN).map(from_milliseconds)
+        self.bound(Metric::P50).map(from_milliseconds)
     }
 
     pub fn max(&self) -> Option<Duration> {
-        self.bound(MetricDef::MAX).map(from_milliseconds)
+        self.bound(Metric::Max).map(from_milliseconds)
     }
 
     pub fn is_empty(&self) -> bool {
@@ -111,8 +110,8 @@ impl Limits {
     }
 
     /// Returns the highest ratio of each metric to its bound in `runs`, highest first.
-    pub fn loads(&self, runs: &[&RunRecord]) -> Vec<(&'static MetricDef, f64)> {
-        let load = |&(metric, limit): &(&'static MetricDef, f64)| {
+    pub fn loads(&self, runs: &[&RunRecord]) -> Vec<(Metric, f64)> {
+        let load = |&(metric, limit): &(Metric, f64)| {
             let highest = metric.spread(runs.iter().copied())?.max;
             Some((
                 metric,
@@ -129,7 +128,7 @@ impl Limits {
     }
 
     /// Lists the metrics in which any of `runs` reaches its bound, worst first.
-    pub fn missed_by(&self, runs: &[&RunRecord]) -> Vec<&'static MetricDef> {
+    pub fn missed_by(&self, runs: &[&RunRecord]) -> Vec<Metric> {
         self.loads(runs)
             .into_iter()
             .filter(|(_, load)| *load >= 1.0)
@@ -147,7 +146,7 @@ impl Limits {
 
     /// Returns a heading: the challenge with what was added to it, or else the bounds.
     pub fn title(&self) -> String {
-        match (self.challenge, self.bound(MetricDef::BYTES_PER_OP)) {
+        match (self.challenge, self.bound(Metric::BytesPerOp)) {
             (None, _) => self.to_string(),
             (_, Some(bytes)) => format!("{}, bytes/op < {bytes}", self.label()),
             (_, None) => self.label(),
@@ -159,7 +158,7 @@ impl Limits {
     pub fn overlaid(under: &[Limits], over: &[Limits]) -> Vec<Limits> {
         let chosen = if over.is_empty() { under } else { over };
         let (bytes, mut others): (Vec<&Limits>, Vec<&Limits>) = chosen.iter().partition(
-            |limits| matches!(limits.bounds[..], [(only, _)] if only == MetricDef::BYTES_PER_OP),
+            |limits| matches!(limits.bounds[..], [(only, _)] if only == Metric::BytesPerOp),
         );
         if others.is_empty() {
             others.extend(under.iter().filter(|limits| limits.challenge.is_some()));
@@ -168,10 +167,10 @@ impl Limits {
         let has_challenge = others.iter().any(|limits| limits.challenge.is_some());
         match bytes.first() {
             Some(bytes) if has_challenge => {
-                let limit = bytes.bound(MetricDef::BYTES_PER_OP);
+                let limit = bytes.bound(Metric::BytesPerOp);
                 others
                     .into_iter()
-                    .map(|limits| limits.clone().with(MetricDef::BYTES_PER_OP, limit))
+                    .map(|limits| limits.clone().with(Metric::BytesPerOp, limit))
                     .collect()
             }
             _ => chosen.to_vec(),
@@ -279,7 +278,7 @@ impl Limits {
 
         let bytes = several
             .iter()
-            .find_map(|limits| limits.bound(MetricDef::BYTES_PER_OP));
+            .find_map(|limits| limits.bound(Metric::BytesPerOp));
         flags.extend(bytes.map(|limit| ("max-bytes-per-op", limit.to_string())));
         flags
     }
@@ -332,13 +331,13 @@ impl<'de> Deserialize<'de> for Limits {
         let limits = challenge
             .map_or(Ok(own), |name| name.parse())
             .map_err(D::Error::custom)?;
-        Ok(limits.with(MetricDef::BYTES_PER_OP, bytes_per_op))
+        Ok(limits.with(Metric::BytesPerOp, bytes_per_op))
     }
 }
 
 impl From<Limits> for LimitsTable {
     fn from(limits: Limits) -> LimitsTable {
-        let bytes_per_op = limits.bound(MetricDef::BYTES_PER_OP);
+        let bytes_per_op = limits.bound(Metric::BytesPerOp);
         if let Some(name) = limits.challenge {
             return LimitsTable {
                 challenge: Some(name.to_owned()),
@@ -374,13 +373,13 @@ impl FromStr for Limits {
 
 impl fmt::Display for Limits {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let bound = |&(metric, limit): &(&MetricDef, f64)| {
-            let limit = if metric == MetricDef::BYTES_PER_OP {
+        let bound = |&(metric, limit): &(Metric, f64)| {
+            let limit = if metric == Metric::BytesPerOp {
                 limit.to_string()
             } else {
                 metric.show(limit)
             };
-            format!("{} < {limit}", metric.label)
+            format!("{} < {limit}", metric.label())
         };
         let bounds = self.bounds.iter().map(bound).collect::<Vec<_>>().join(", ");
         match self.challenge {

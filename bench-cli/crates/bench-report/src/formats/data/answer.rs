@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use bench_runner::options::value::Value;
-use bench_sweep::analysis::MetricDef;
 use bench_sweep::analysis::conclusions::{Candidate, ChallengeResult, Grade, Reason};
+use bench_sweep::record::Metric;
 use serde::Serialize;
 
 /// Tells our file from one that a user's script has written, which may have the same keys.
@@ -60,16 +60,16 @@ impl Current {
 }
 
 /// Names a limited metric as [`Figures`] does.
-fn key(metric: &'static MetricDef) -> &'static str {
-    const KEYS: [(&MetricDef, &str); 4] = [
-        (MetricDef::MSGS_PER_OP, "msgs_per_op"),
-        (MetricDef::MEDIAN, "median_ms"),
-        (MetricDef::MAX, "max_ms"),
-        (MetricDef::BYTES_PER_OP, "bytes_per_op"),
+fn key(metric: Metric) -> &'static str {
+    const KEYS: [(Metric, &str); 4] = [
+        (Metric::MsgsPerOp, "msgs_per_op"),
+        (Metric::P50, "median_ms"),
+        (Metric::Max, "max_ms"),
+        (Metric::BytesPerOp, "bytes_per_op"),
     ];
     KEYS.iter()
         .find(|(known, _)| *known == metric)
-        .map_or(metric.label, |(_, key)| key)
+        .map_or(metric.label(), |(_, key)| key)
 }
 
 /// Keeps a number a number. A duration has its unit, and so is text, as a word is.
@@ -102,9 +102,9 @@ impl Figures {
                 .iter()
                 .map(|(name, value)| (name.clone(), to_json(value)))
                 .collect(),
-            msgs_per_op: candidate.median(MetricDef::MSGS_PER_OP),
-            median_ms: candidate.median(MetricDef::MEDIAN),
-            max_ms: candidate.median(MetricDef::MAX),
+            msgs_per_op: candidate.median(Metric::MsgsPerOp),
+            median_ms: candidate.median(Metric::P50),
+            max_ms: candidate.median(Metric::Max),
         }
     }
 }

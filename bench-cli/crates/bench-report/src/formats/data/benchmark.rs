@@ -6,8 +6,8 @@
 use std::collections::HashMap;
 
 use bench_runner::options::engine::EngineKind;
-use bench_sweep::analysis::metric::Metric;
-use bench_sweep::analysis::{Conclusions, MetricDef};
+use bench_sweep::analysis::Conclusions;
+use bench_sweep::record::Metric;
 use bench_sweep::record::columns::{self, Cell};
 use bench_sweep::record::parameter_columns::ParameterColumns;
 use bench_sweep::record::{Measured, RunRecord};
@@ -89,13 +89,13 @@ fn configuration(record: &RunRecord) -> String {
 fn entries(name: &str, runs: &[&RunRecord]) -> Vec<Entry> {
     let ok = runs.iter().filter(|run| run.is_ok()).count();
     let extra = format!("{ok} of {} runs ok", runs.len());
-    let median = |metric: &MetricDef| {
+    let median = |metric: Metric| {
         let Spread { median, min, max } = metric.spread(runs.iter().copied())?;
         let column = metric.column(runs[0].settings().workload).name;
-        let unit = if metric.unit.is_empty() {
-            metric.label
+        let unit = if metric.unit().is_empty() {
+            metric.label()
         } else {
-            metric.unit
+            metric.unit()
         };
         let range = (min < max).then(|| format!("{} to {}", rounded(min), rounded(max)));
         Some(Entry {
@@ -113,10 +113,9 @@ fn entries(name: &str, runs: &[&RunRecord]) -> Vec<Entry> {
         range: None,
         extra: extra.clone(),
     };
-    Metric::ALL
-        .map(Metric::def)
+    Metric::PREDICTED
         .into_iter()
-        .chain([MetricDef::BYTES_PER_OP])
+        .chain([Metric::BytesPerOp])
         .filter_map(median)
         .chain([failed])
         .collect()

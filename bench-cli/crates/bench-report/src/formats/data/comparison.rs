@@ -1,9 +1,9 @@
 //! The differences between sweeps as JSON.
 
 use anyhow::Context as _;
-use bench_sweep::analysis::Metric;
 use bench_sweep::analysis::advice::Assessed;
 use bench_sweep::analysis::compare::{BytesChange, Difference, Standing, VerdictChange};
+use bench_sweep::record::Metric;
 use bench_sweep::spec::Limits;
 use serde_json::{Value, json};
 

@@ -11,7 +11,8 @@ use std::collections::HashMap;
 
 use bench_harness::settings::WorkloadKind;
 use bench_sweep::analysis::pareto::Fronts;
-use bench_sweep::analysis::{Conclusions, Fit, MetricDef, Series};
+use bench_sweep::analysis::{Conclusions, Fit, Series};
+use bench_sweep::record::Metric;
 use bench_sweep::record::columns::{Cell, Column};
 use bench_sweep::record::parameter_columns::ParameterColumns;
 use bench_sweep::record::{Quantile, RunRecord, columns};
@@ -52,16 +53,15 @@ pub fn configurations(conclusions: &Conclusions<'_>) -> anyhow::Result<String> {
         let counts = [("runs", runs.len()), ("ok", ok)]
             .map(|(name, count)| (name, Cell::Count(count as u64)));
         // In every workload, the latencies are in the columns named after those of `broadcast`.
-        let median = |metric: &&MetricDef| {
+        let median = |metric: &Metric| {
             let median = metric
                 .spread(runs.iter().copied())
                 .map_or(Cell::Empty, |spread| Cell::Number(spread.median));
             (metric.column(WorkloadKind::Broadcast).name, median)
         };
         // No column may move, so those that were added later follow `pareto`.
-        let (first, later): (Vec<&MetricDef>, Vec<&MetricDef>) = MetricDef::ALL
-            .iter()
-            .copied()
+        let (first, later): (Vec<Metric>, Vec<Metric>) = Metric::ALL
+            .into_iter()
             .partition(|metric| metric.is_maelstroms());
         let front = runs
             .iter()

@@ -1,7 +1,7 @@
 //! `parity.csv`.
 
-use bench_sweep::analysis::Metric;
 use bench_sweep::analysis::parity::{MedianRatio, Parity};
+use bench_sweep::record::Metric;
 use bench_sweep::record::columns::Cell;
 use node::StrategyKind;
 
@@ -24,7 +24,10 @@ fn line(one: &MedianRatio<'_>) -> Vec<(&'static str, Cell)> {
         Metric::MsgsPerOp => "msgs_op",
         Metric::P50 => "p50_ms",
         Metric::P95 => "p95_ms",
+        Metric::P99 => "p99_ms",
         Metric::Max => "max_ms",
+        Metric::BytesPerOp => "bytes_op",
+        Metric::BusiestShare => "busiest_share",
     };
     vec![
         (

@@ -1,6 +1,6 @@
 //! The grid of a sweep, or of several, as Markdown that fits the column of a blog post.
 
-use bench_sweep::analysis::MetricDef;
+use bench_sweep::record::Metric;
 
 use super::{escape, table};
 use crate::plot::Selection;
@@ -16,8 +16,8 @@ pub fn medians(selection: &Selection<'_>) -> String {
     }
     sheet.remove(medians::ABOVE_MODEL);
     if selection.metrics().chosen().is_none() {
-        sheet.remove(MetricDef::P95.label);
-        sheet.remove(MetricDef::P99.label);
+        sheet.remove(Metric::P95.label());
+        sheet.remove(Metric::P99.label());
     }
     let has_several = selection.shown.len() > 1;
     if !has_several {

@@ -6,12 +6,13 @@ use bench_runner::output::sheet::Sheet;
 use bench_runner::output::wrap::wrapped;
 use bench_sweep::analysis::compare::pairs;
 use bench_sweep::analysis::conclusions::combined::Combined;
-use bench_sweep::analysis::{Conclusions, MetricDef, Series};
+use bench_sweep::analysis::{Conclusions, Series};
+use bench_sweep::record::Metric;
 
 use super::fits::{self, NamedCurve};
 use crate::tables::cells::axis_title;
 
-const METRICS: [&MetricDef; 3] = [MetricDef::MSGS_PER_OP, MetricDef::MEDIAN, MetricDef::MAX];
+const METRICS: [Metric; 3] = [Metric::MsgsPerOp, Metric::P50, Metric::Max];
 
 /// The most pairs of series that get a table, unless all are asked for.
 const MAX_TABLES: usize = 12;
@@ -85,7 +86,7 @@ fn table(before: &Series<'_>, after: &Series<'_>) -> Option<Sheet> {
     let mut sheet = Sheet::new(&[&axis_title(std::slice::from_ref(before))]);
     sheet
         .header
-        .extend(METRICS.map(|metric| metric.label.to_owned()));
+        .extend(METRICS.map(|metric| metric.label().to_owned()));
     sheet.numbers = 0..sheet.header.len();
     let mut xs: Vec<f64> = before
         .records
@@ -97,7 +98,7 @@ fn table(before: &Series<'_>, after: &Series<'_>) -> Option<Sheet> {
         let changes = METRICS.map(|metric| {
             let from = metric.spread(before.at(x))?.median;
             let to = metric.spread(after.at(x))?.median;
-            Some(change(from, to, metric.decimals))
+            Some(change(from, to, metric.decimals()))
         });
         if changes.iter().any(Option::is_some) {
             let cells = changes.map(|change| change.unwrap_or_else(|| "–".to_owned()));

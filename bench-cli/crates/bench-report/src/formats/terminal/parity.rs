@@ -83,9 +83,9 @@ pub fn text<'a>(
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::analysis::Metric;
     use bench_sweep::analysis::parity::Tolerance;
     use bench_sweep::examples::{late, of_strategy};
+    use bench_sweep::record::Metric;
     use bench_sweep::stats::median::Spread;
 
     use super::*;

@@ -1,8 +1,9 @@
 //! The title and the footer of a figure with fitted lines. It has no subtitle, so that the charts get the room.
 
+use bench_sweep::analysis::Series;
 use bench_sweep::analysis::rounding::Rounded;
 use bench_sweep::analysis::slope_doubt::SlopeDoubt;
-use bench_sweep::analysis::{MetricDef, Series};
+use bench_sweep::record::Metric;
 
 use super::{LatencyPanel, Scales};
 use crate::plot::canvas::Canvas;
@@ -74,7 +75,7 @@ fn method(panels: &[LatencyPanel<'_>], page: Page) -> &'static str {
 
 /// Says in a few words why the slope of a median that is drawn cannot be quoted, as the screen does.
 fn slope_doubt(panels: &[LatencyPanel<'_>], page: Page) -> Option<&'static str> {
-    if !page.metrics.allows(MetricDef::MEDIAN) {
+    if !page.metrics.allows(Metric::P50) {
         return None;
     }
 

@@ -1,6 +1,6 @@
 //! What the panels of one plot share: their axes and their limits.
 
-use bench_sweep::analysis::MetricDef;
+use bench_sweep::record::Metric;
 use bench_sweep::record::Quantile;
 use bench_sweep::spec::Limits;
 use bench_sweep::stats::median::Spread;
@@ -23,10 +23,8 @@ const OUTLIER_HEADROOM: f64 = 1.15;
 const MAX_FACTOR_ABOVE_RUNS: f64 = 2.0;
 const MAX_FACTOR_BELOW_RUNS: f64 = 10.0;
 
-const LIMITED: [(&MetricDef, Quantile); 2] = [
-    (MetricDef::MEDIAN, Quantile::P50),
-    (MetricDef::MAX, Quantile::Max),
-];
+const LIMITED: [(Metric, Quantile); 2] =
+    [(Metric::P50, Quantile::P50), (Metric::Max, Quantile::Max)];
 
 pub(in crate::plot) struct Scales {
     pub x: Axis,
@@ -65,8 +63,8 @@ impl Scales {
             .flat_map(|panel| panel.recommended.clone())
             .collect();
         let mut limited = LIMITED.to_vec();
-        limited.retain(|(metric, _)| content.page.metrics.allows(metric));
-        let metrics: Vec<&MetricDef> = limited.iter().map(|(metric, _)| *metric).collect();
+        limited.retain(|(metric, _)| content.page.metrics.allows(*metric));
+        let metrics: Vec<Metric> = limited.iter().map(|(metric, _)| *metric).collect();
         let limits = limits::choose(content.limits, &stars, &metrics, ceiling);
 
         let mut lines = Vec::new();

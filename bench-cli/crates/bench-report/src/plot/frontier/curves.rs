@@ -2,8 +2,9 @@
 //! medians in order of the sweep's x parameter, and a few medians are labelled.
 
 use bench_runner::spacing::evenly_spaced;
+use bench_sweep::analysis::Series;
 use bench_sweep::analysis::pareto::{FrontLatency, Fronts, Standing};
-use bench_sweep::analysis::{Metric, Series};
+use bench_sweep::record::Metric;
 use bench_sweep::record::RunRecord;
 use bench_sweep::stats::median::Spread;
 

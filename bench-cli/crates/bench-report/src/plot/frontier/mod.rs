@@ -22,10 +22,11 @@ use super::runs::{self, nothing_to_draw};
 use super::shapes::{self, Point};
 use super::style::{Look, MUTED};
 use bench_harness::plural::{are, count};
+use bench_sweep::analysis::Series;
 use bench_sweep::analysis::pareto;
 use bench_sweep::analysis::pareto::{FrontLatency, Fronts};
 use bench_sweep::analysis::published::{Published, best_known};
-use bench_sweep::analysis::{Metric, Series};
+use bench_sweep::record::Metric;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::limits::Limits;
 use bench_sweep::spec::names::distinct;
@@ -136,7 +137,7 @@ impl PanelLatency for FrontLatency {
     }
 
     fn limit(self, limits: &Limits) -> Option<f64> {
-        limits.bound(self.metric().def())
+        limits.bound(self.metric())
     }
 
     fn title(self) -> &'static str {

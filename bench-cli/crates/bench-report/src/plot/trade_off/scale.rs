@@ -1,6 +1,6 @@
 //! The vertical axis of a chart with one metric, and its horizontal lines.
 
-use bench_sweep::analysis::MetricDef;
+use bench_sweep::record::Metric;
 use bench_sweep::record::{Quantile, RunRecord};
 
 use crate::plot::axes::{self, Axis};
@@ -17,7 +17,7 @@ const MAX_LIMIT_FACTOR: f64 = 3.0;
 const MAX_LINEAR_RATIO: f64 = 15.0;
 
 pub(super) struct MetricScale {
-    pub metric: &'static MetricDef,
+    pub metric: Metric,
     /// `None` for messages, to which no line is fitted.
     pub quantile: Option<Quantile>,
     pub axis: Axis,
@@ -48,7 +48,7 @@ impl MetricScale {
         scales: &Scales,
         levels: &Levels<'_>,
     ) -> MetricScale {
-        let metric = MetricDef::MSGS_PER_OP;
+        let metric = Metric::MsgsPerOp;
         let by_series: Vec<Vec<f64>> = panels
             .iter()
             .map(|panel| panel.values(RunRecord::msgs_per_op))

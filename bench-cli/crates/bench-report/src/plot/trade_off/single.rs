@@ -111,7 +111,7 @@ fn lowered(axes: Axes, pixels: i32) -> Axes {
 fn latency_title(panel: &LatencyPanel<'_>) -> String {
     let latency = Series::latency_name(std::slice::from_ref(panel.series));
     match panel.quantiles[..] {
-        [only] => format!("{} {latency} (ms)", metrics::of(only).label),
+        [only] => format!("{} {latency} (ms)", metrics::of(only).label()),
         _ => format!("{latency} (ms)"),
     }
 }

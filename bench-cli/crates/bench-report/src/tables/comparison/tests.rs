@@ -1,7 +1,7 @@
 use bench_sweep::analysis::compare::Role;
 
-use bench_sweep::analysis::Metric;
 use bench_sweep::analysis::compare::Conclusion;
+use bench_sweep::record::Metric;
 
 use super::*;
 use crate::formats::data::comparison::json;

@@ -1,7 +1,7 @@
 //! Formats an assessed configuration for the user.
 
 use super::{Assessed, Predicted};
-use crate::analysis::metric::Metric;
+use crate::record::Metric;
 
 /// Formats the name of a configuration, followed by its [`expected`] metrics.
 pub fn describe(assessed: &Assessed) -> String {

@@ -8,8 +8,8 @@ pub use next_sweep::NextSweep;
 pub use verdict::{Assessed, PROOF, Predicted, Verdict, assess, is_evidence};
 
 use super::compare::NEGLIGIBLE;
-use super::metric::Metric;
 use super::series::Series;
+use crate::record::Metric;
 use crate::spec::{Limits, Parameter};
 use next_sweep::next_sweep;
 pub(crate) use next_sweep::shorter_than;

@@ -3,7 +3,7 @@
 use bench_runner::spacing::round_down;
 
 use super::verdict::{Assessed, Verdict};
-use crate::analysis::metric::Metric;
+use crate::record::Metric;
 use crate::spec::Limits;
 
 /// A suggested follow-up sweep, to resolve an unclear verdict or find a better timeout.
@@ -135,5 +135,5 @@ pub(super) fn between(low: u64, high: u64) -> Vec<u64> {
 fn latency_bounds(limits: &Limits) -> impl Iterator<Item = (Metric, f64)> {
     [Metric::P50, Metric::Max]
         .into_iter()
-        .filter_map(|metric| Some((metric, limits.bound(metric.def())?)))
+        .filter_map(|metric| Some((metric, limits.bound(metric)?)))
 }

@@ -22,10 +22,9 @@
 
 use bench_harness::named;
 
-use crate::analysis::metric::Metric;
-use crate::analysis::metric_table::MetricDef;
 use crate::analysis::passing::{Judge, NextRun};
 use crate::analysis::series::{Point, Series};
+use crate::record::Metric;
 use crate::record::RunRecord;
 use crate::spec::Limits;
 use crate::stats::distribution::t_quantile;
@@ -68,8 +67,8 @@ pub struct Assessed {
     /// The number of runs, including failed ones.
     pub runs: usize,
     pub verdict: Verdict,
-    /// The prediction for each metric, in the order of [`Metric::ALL`]. `None` if no ok run has the metric.
-    pub figures: [Option<Predicted>; Metric::ALL.len()],
+    /// The prediction for each metric, in the order of [`Metric::PREDICTED`]. `None` if no ok run has the metric.
+    pub figures: [Option<Predicted>; Metric::PREDICTED.len()],
 }
 
 /// The prediction interval of a metric for one more run.
@@ -103,7 +102,10 @@ impl Assessed {
 
     /// Returns the prediction for one metric.
     pub fn predicted(&self, metric: Metric) -> Option<Predicted> {
-        self.figures[metric as usize]
+        let index = Metric::PREDICTED
+            .iter()
+            .position(|predicted| *predicted == metric)?;
+        self.figures[index]
     }
 
     /// Returns the mean of a metric, or infinity if no run has it.
@@ -141,7 +143,7 @@ pub fn is_evidence(record: &RunRecord) -> bool {
 /// Assesses each value on the horizontal axis of a series.
 pub fn assess(series: &Series<'_>, limits: &Limits) -> Vec<Assessed> {
     let predictors = predictors(series, limits);
-    let samples = Metric::ALL.map(|metric| Sample::new(metric.def(), &predictors));
+    let samples = Metric::PREDICTED.map(|metric| Sample::new(metric, &predictors));
     let bounds = &limits.bounds;
     let limited: Vec<(Sample, f64)> = bounds
         .iter()
@@ -194,10 +196,10 @@ struct Sample {
 }
 
 impl Sample {
-    fn new(metric: &MetricDef, series: &Series<'_>) -> Sample {
+    fn new(metric: Metric, series: &Series<'_>) -> Sample {
         Sample {
-            groups: Groups::of(&series.values_of(metric)),
-            resolution: metric.resolution,
+            groups: Groups::of(&series.values(metric)),
+            resolution: metric.resolution(),
         }
     }
 
@@ -275,7 +277,7 @@ mod tests {
             assess(
                 &Series::group(records)[0],
                 &Limits::default()
-                    .with(MetricDef::BYTES_PER_OP, Some(limit))
+                    .with(Metric::BytesPerOp, Some(limit))
                     .into(),
             )[0]
             .verdict

@@ -11,7 +11,8 @@ use crate::analysis::conclusions::{Candidate, Decision, RowVerdict};
 use crate::analysis::plan::SkipReason;
 use crate::analysis::runs::PartitionKind;
 use crate::analysis::series::has_idle_timer;
-use crate::analysis::{Conclusions, Metric, SweepRuns, View, conclude};
+use crate::analysis::{Conclusions, SweepRuns, View, conclude};
+use crate::record::Metric;
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec};
 

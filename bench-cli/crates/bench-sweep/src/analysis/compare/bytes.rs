@@ -3,7 +3,8 @@
 //! The tests are a family of their own, so they change no p-value of another metric.
 
 use super::{CompareOptions, Conclusion, Tested, compare_metric, holm_correct, pairs};
-use crate::analysis::{Metric, MetricDef, Series};
+use crate::analysis::Series;
+use crate::record::Metric;
 
 /// The change of bytes per operation in one series. The fields are those of a [`Difference`](super::Difference).
 #[derive(Clone, Debug, PartialEq)]
@@ -27,7 +28,7 @@ pub fn compare_bytes(
         threshold,
     };
     // Bytes are tested like msgs/op: without rounding, and without an allowance for late runs.
-    let metric = (MetricDef::BYTES_PER_OP, Metric::MsgsPerOp);
+    let metric = (Metric::BytesPerOp, Metric::MsgsPerOp);
     let overall = |(before, after)| {
         compare_metric(before, after, metric, &options)
             .into_iter()

@@ -9,9 +9,8 @@ use std::collections::HashMap;
 use bench_runner::options::engine::ClockKind;
 
 use super::SIGNIFICANCE;
-use crate::analysis::metric::Metric;
-use crate::analysis::metric_table::MetricDef;
 use crate::analysis::series::Series;
+use crate::record::Metric;
 use crate::record::RunRecord;
 use crate::stats::distribution::fisher_exact;
 use crate::stats::groups::{Group, Groups};
@@ -138,13 +137,8 @@ pub(crate) struct Pair {
 
 impl Pair {
     /// Pairs the samples of one metric at each timeout that both series have.
-    pub fn all(
-        before: &Series<'_>,
-        after: &Series<'_>,
-        metric: impl Into<&'static MetricDef>,
-    ) -> Vec<Pair> {
-        let metric: &MetricDef = metric.into();
-        let [before, after] = [before, after].map(|series| Groups::of(&series.values_of(metric)));
+    pub fn all(before: &Series<'_>, after: &Series<'_>, metric: Metric) -> Vec<Pair> {
+        let [before, after] = [before, after].map(|series| Groups::of(&series.values(metric)));
         let pair = |before: &Group| {
             let after = after.as_slice().iter().find(|after| after.x == before.x)?;
             Some(Pair {
@@ -160,7 +154,7 @@ impl Pair {
     pub fn of_twins(
         before: &Series<'_>,
         after: &Series<'_>,
-        metric: &MetricDef,
+        metric: Metric,
         x: f64,
     ) -> Option<Pair> {
         let keyed = |run: &RunRecord| {

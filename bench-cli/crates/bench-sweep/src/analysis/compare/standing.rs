@@ -6,7 +6,8 @@ use std::collections::HashMap;
 use super::{name, pairs};
 use crate::analysis::advice::{Assessed, Verdict, assess};
 use crate::analysis::conclusions::Decision;
-use crate::analysis::{Advice, Conclusions, Metric, Series, SweepRuns, View, conclude};
+use crate::analysis::{Advice, Conclusions, Series, SweepRuns, View, conclude};
+use crate::record::Metric;
 use crate::spec::Limits;
 
 /// The results of two sweeps against one set of limits, for one combination of settings.

@@ -7,7 +7,7 @@
 use super::answers::{Change, Side};
 use super::t_test::TTest;
 use super::{Pair, SIGNIFICANCE};
-use crate::analysis::Metric;
+use crate::record::Metric;
 use crate::stats::groups::Group;
 
 /// The factor within which the answers of equal code lie. See `results/statistics.md`.
@@ -79,14 +79,8 @@ impl Step {
     }
 
     fn new(metric: Metric, change: &Change<'_>, threshold: f64, level: f64) -> Option<Step> {
-        let before = metric
-            .def()
-            .spread(change.before.runs.iter().copied())?
-            .median;
-        let after = metric
-            .def()
-            .spread(change.after.runs.iter().copied())?
-            .median;
+        let before = metric.spread(change.before.runs.iter().copied())?.median;
+        let after = metric.spread(change.after.runs.iter().copied())?.median;
         let test = test(metric, change, 1.0);
         let significance = match test {
             _ if (after - before).abs() <= threshold * before => Significance::WithinNoise,

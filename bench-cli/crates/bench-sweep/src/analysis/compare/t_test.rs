@@ -7,7 +7,7 @@
 //! With faults, most of the noise comes from the seed. The paired test of [twins](Pair::of_twins) removes that part.
 
 use super::{Pair, SIGNIFICANCE};
-use crate::analysis::metric::Metric;
+use crate::record::Metric;
 use crate::stats::distribution::{t_quantile, t_two_sided};
 use crate::stats::groups::Group;
 use crate::stats::least_squares::CONFIDENCE;

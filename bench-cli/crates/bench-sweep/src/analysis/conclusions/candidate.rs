@@ -9,7 +9,8 @@ use crate::analysis::passing::{ConfigurationVerdict, Judge, NextRun};
 use crate::analysis::proof::{Blame, Delay, Proof, Prover};
 use crate::analysis::runs::{Confirmation, Failure};
 use crate::analysis::service::ServiceChange;
-use crate::analysis::{MetricDef, Series, SweepRuns};
+use crate::analysis::{Series, SweepRuns};
+use crate::record::Metric;
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec};
 
@@ -135,14 +136,13 @@ impl<'a> Candidate<'a> {
     }
 
     /// Lists the limits that any of its runs has missed.
-    pub fn missed(&self, limits: &Limits) -> Vec<&'static MetricDef> {
+    pub fn missed(&self, limits: &Limits) -> Vec<Metric> {
         let mut missed = limits.missed_by(&[&self.runs[..], &self.refutation].concat());
         if self.runs.iter().any(|run| run.is_storm_beyond(limits)) {
-            missed.push(MetricDef::MSGS_PER_OP);
+            missed.push(Metric::MsgsPerOp);
         }
-        MetricDef::ALL
-            .iter()
-            .copied()
+        Metric::ALL
+            .into_iter()
             .filter(|metric| missed.contains(metric))
             .collect()
     }
@@ -165,13 +165,13 @@ impl<'a> Candidate<'a> {
     }
 
     /// Returns the median of `metric`, as tables show it.
-    pub fn median(&self, metric: &MetricDef) -> Option<f64> {
+    pub fn median(&self, metric: Metric) -> Option<f64> {
         Some(metric.spread(self.runs.iter().copied())?.median)
     }
 
     /// Returns the median of msgs/op, or infinity if that was not measured.
     pub fn messages(&self) -> f64 {
-        self.median(MetricDef::MSGS_PER_OP).unwrap_or(f64::INFINITY)
+        self.median(Metric::MsgsPerOp).unwrap_or(f64::INFINITY)
     }
 
     /// Orders those whose runs are all within the limits first, then those that were so by luck, and each by messages.

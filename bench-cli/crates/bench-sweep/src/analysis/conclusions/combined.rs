@@ -154,10 +154,10 @@ mod tests {
     use bench_runner::options::value::Value;
 
     use super::*;
-    use crate::analysis::MetricDef;
     use crate::analysis::conclusions::ranking::COSTS;
     use crate::analysis::runs::Purpose;
     use crate::examples::{example, of_program, with_bytes, with_max, with_nodes};
+    use crate::record::Metric;
     use crate::record::RunRecord;
     use crate::spec::Limits;
 
@@ -221,7 +221,7 @@ mod tests {
         );
         assert_eq!(
             combined.rankings()[0]
-                .winner(MetricDef::MSGS_PER_OP)
+                .winner(Metric::MsgsPerOp)
                 .unwrap()
                 .sweep,
             "b"
@@ -247,7 +247,7 @@ mod tests {
         let ranking = combined.rankings().remove(0);
         let winners: Vec<_> = COSTS
             .iter()
-            .map(|cost| ranking.winner(cost).unwrap().sweep)
+            .map(|cost| ranking.winner(*cost).unwrap().sweep)
             .collect();
         assert_eq!(winners, ["a", "b"]);
     }
@@ -293,7 +293,7 @@ mod tests {
         assert_eq!(best(&combined), ["a: hub at 50 ms", "b: hub at 400 ms"]);
         assert_eq!(
             combined.rankings()[0]
-                .winner(MetricDef::MSGS_PER_OP)
+                .winner(Metric::MsgsPerOp)
                 .unwrap()
                 .sweep,
             "b"
@@ -316,7 +316,7 @@ mod tests {
         );
         assert_eq!(
             combined.rankings()[0]
-                .winner(MetricDef::MSGS_PER_OP)
+                .winner(Metric::MsgsPerOp)
                 .unwrap()
                 .sweep,
             "a"

@@ -10,7 +10,8 @@ use crate::analysis::passing::ConfigurationVerdict;
 use crate::analysis::proof::{Blame, Proof};
 use crate::analysis::runs::{Failure, Purpose};
 use crate::analysis::series::Point;
-use crate::analysis::{Fit, FitError, FitRange, MetricDef, Series, SweepRuns, breakdown};
+use crate::analysis::{Fit, FitError, FitRange, Series, SweepRuns, breakdown};
+use crate::record::Metric;
 use crate::record::{Quantile, RunRecord};
 use crate::spec::Parameter;
 
@@ -45,7 +46,7 @@ pub struct Row<'a> {
 pub struct RowVerdict {
     pub judgement: ConfigurationVerdict,
     /// The metrics in which any run reached its limit, in the order of a table's columns.
-    pub missed: Vec<&'static MetricDef>,
+    pub missed: Vec<Metric>,
     pub is_recommended: bool,
     /// Whether the design fails with partitions, so that the row has not passed, whatever its figures.
     pub has_unfit_design: bool,

@@ -17,7 +17,8 @@ use crate::analysis::plan::SkipReason;
 use crate::analysis::proof::{Delay, Prover};
 use crate::analysis::runs::Failure;
 use crate::analysis::warning::ignores_timeout;
-use crate::analysis::{Advice, Conditions, Metric, MetricDef, Series, SweepRuns};
+use crate::analysis::{Advice, Conditions, Series, SweepRuns};
+use crate::record::Metric;
 use crate::record::{MaybeMissing as _, RunRecord};
 use crate::spec::{Limits, Parameter};
 use crate::stats::median::Spread;
@@ -43,7 +44,7 @@ pub(in crate::analysis) enum Choice<'d, 'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Obstacle {
     /// A limited metric was not measured.
-    Missing(&'static MetricDef),
+    Missing(Metric),
     /// One of its runs failed, and passed when it was repeated.
     Flaky,
     /// It serves clients clearly less than the code as it is written.
@@ -410,7 +411,7 @@ impl<'a> Decision<'a> {
     pub fn is_storm(&self) -> bool {
         self.as_it_is().is_some_and(|node| {
             let most = message_storm::most_per_operation(node.run().settings.node_count);
-            node.median(MetricDef::MSGS_PER_OP)
+            node.median(Metric::MsgsPerOp)
                 .is_some_and(|messages| messages > most as f64)
         })
     }
@@ -522,16 +523,13 @@ impl<'a> Decision<'a> {
     /// Returns the passing configuration with the fewest bytes, if the best one sends at least twice as many.
     pub fn leaner(&self) -> Option<&Candidate<'a>> {
         const MIN_FACTOR: f64 = 2.0;
-        let recommended_bytes = self
-            .recommendation()?
-            .best
-            .median(MetricDef::BYTES_PER_OP)?;
+        let recommended_bytes = self.recommendation()?.best.median(Metric::BytesPerOp)?;
         let passing = self
             .candidates
             .iter()
             .filter(|candidate| candidate.assessed.verdict == Verdict::Pass);
         let with_bytes = passing
-            .filter_map(|candidate| Some((candidate, candidate.median(MetricDef::BYTES_PER_OP)?)));
+            .filter_map(|candidate| Some((candidate, candidate.median(Metric::BytesPerOp)?)));
         let (leanest, bytes) = with_bytes.min_by(|a, b| a.1.total_cmp(&b.1))?;
         (recommended_bytes > bytes && recommended_bytes >= MIN_FACTOR * bytes).then_some(leanest)
     }
@@ -684,5 +682,5 @@ fn msgs_per_op_on_a_mac(run: &RunRecord) -> Option<f64> {
         return None;
     }
     let operations = run.metrics()?.operations.known()?;
-    Some(MetricDef::MSGS_PER_OP.of(run)? * operations as f64 / OPERATIONS_ON_A_MAC as f64)
+    Some(Metric::MsgsPerOp.of(run)? * operations as f64 / OPERATIONS_ON_A_MAC as f64)
 }

@@ -4,17 +4,18 @@ use bench_harness::settings::Settings;
 
 use super::curve::RowVerdict;
 use super::{Conclusions, Scenario, decision};
+use crate::analysis::Series;
 use crate::analysis::advice::Verdict;
 use crate::analysis::compare::answers::{NoAnswer, lack_of_answer};
 use crate::analysis::passing::Judge;
 use crate::analysis::proof::Proof;
 use crate::analysis::series::{has_idle_timer, in_place_of_timeout};
-use crate::analysis::{MetricDef, Series};
+use crate::record::Metric;
 use crate::record::RunRecord;
 use crate::spec::{Limits, Names, RunSpec};
 
 /// The metrics by which a configuration is cheapest.
-pub const COSTS: &[&MetricDef] = &[MetricDef::MSGS_PER_OP, MetricDef::BYTES_PER_OP];
+pub const COSTS: &[Metric] = &[Metric::MsgsPerOp, Metric::BytesPerOp];
 
 /// The answers of all sweeps, in one scenario and for one set of limits.
 #[derive(Clone, Debug)]
@@ -200,7 +201,7 @@ fn cheapest_entries<'a>(
         .collect();
     let mut best: Vec<&Entry<'a>> = COSTS
         .iter()
-        .filter_map(|cost| cheapest(&entries, cost))
+        .filter_map(|cost| cheapest(&entries, *cost))
         .collect();
     if best.is_empty() {
         // A sweep without any cost, such as a table of latencies, is listed all the same.
@@ -242,7 +243,7 @@ fn configuration(series: &Series<'_>, value: &str) -> String {
 
 impl<'a> Ranking<'a> {
     /// Returns the configuration with the lowest `cost` among those that pass, or else among those that may.
-    pub fn winner(&self, cost: &MetricDef) -> Option<&Entry<'a>> {
+    pub fn winner(&self, cost: Metric) -> Option<&Entry<'a>> {
         cheapest(&self.entries, cost).filter(|entry| entry.is_eligible())
     }
 }
@@ -254,7 +255,7 @@ impl Entry<'_> {
     }
 
     /// Returns the median of `metric` over the runs.
-    pub fn median(&self, metric: &MetricDef) -> Option<f64> {
+    pub fn median(&self, metric: Metric) -> Option<f64> {
         metric
             .spread(self.runs.iter().copied())
             .map(|spread| spread.median)
@@ -280,7 +281,7 @@ impl Entry<'_> {
 }
 
 /// Finds the lowest `cost` within the best tier that has measured it.
-fn cheapest<'e, 'a>(entries: &'e [Entry<'a>], cost: &MetricDef) -> Option<&'e Entry<'a>> {
+fn cheapest<'e, 'a>(entries: &'e [Entry<'a>], cost: Metric) -> Option<&'e Entry<'a>> {
     let measured = entries
         .iter()
         .filter_map(|entry| Some((entry, entry.median(cost)?)));

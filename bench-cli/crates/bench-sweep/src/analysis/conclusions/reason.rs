@@ -1,8 +1,8 @@
 //! The result of a challenge in stable words, which `answer.json` has and from which headlines are worded.
 
 use super::{Candidate, ChallengeOutcome, ChallengeResult, Doubt, Miss, Obstacle};
-use crate::analysis::MetricDef;
 use crate::analysis::proof::Symptom;
+use crate::record::Metric;
 use crate::record::RunRecord;
 
 /// A verdict without its evidence, best first.
@@ -63,11 +63,11 @@ impl Reason {
         }
     }
 
-    fn from_missed(missed: &[&'static MetricDef]) -> Reason {
+    fn from_missed(missed: &[Metric]) -> Reason {
         match missed {
             [_, ..] if missed.iter().all(|metric| metric.is_latency()) => Reason::TooSlow,
-            [only] if *only == MetricDef::MSGS_PER_OP => Reason::TooManyMessages,
-            [only] if *only == MetricDef::BYTES_PER_OP => Reason::TooManyBytes,
+            [only] if *only == Metric::MsgsPerOp => Reason::TooManyMessages,
+            [only] if *only == Metric::BytesPerOp => Reason::TooManyBytes,
             _ => Reason::MissesLimits,
         }
     }
@@ -105,10 +105,10 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
     }
 
     /// Lists the limits that the [subject](ChallengeResult::subject) misses. Those of timeouts that only a search tried do not count.
-    pub fn missed_limits(&self) -> Vec<&'static MetricDef> {
+    pub fn missed_limits(&self) -> Vec<Metric> {
         match &self.outcome {
             ChallengeOutcome::Passed(_) => Vec::new(),
-            ChallengeOutcome::Missed(Miss::Storm(_)) => vec![MetricDef::MSGS_PER_OP],
+            ChallengeOutcome::Missed(Miss::Storm(_)) => vec![Metric::MsgsPerOp],
             _ => self
                 .subject()
                 .map(|subject| subject.missed(&self.limits))

@@ -1,10 +1,11 @@
 //! Why a check did not confirm the configuration that a search had found best.
 
 use super::Candidate;
+use crate::analysis::SweepRuns;
 use crate::analysis::passing::ConfigurationVerdict;
 use crate::analysis::plan::check::is_inconclusive;
 use crate::analysis::runs::Check;
-use crate::analysis::{MetricDef, SweepRuns};
+use crate::record::Metric;
 use crate::record::RunRecord;
 use crate::spec::Limits;
 
@@ -24,7 +25,7 @@ pub enum Objection {
     /// `runs` of them missed the limit on `metric`.
     Missed {
         runs: usize,
-        metric: &'static MetricDef,
+        metric: Metric,
         highest: f64,
     },
     /// All were within the limits, but too close to one.

@@ -5,7 +5,7 @@ use bench_harness::workload::topology::neighbours;
 use bench_runner::routes::{Cost, Routes};
 
 use super::Candidate;
-use crate::analysis::MetricDef;
+use crate::record::Metric;
 use crate::record::RunRecord;
 use crate::spec::Limits;
 
@@ -94,7 +94,7 @@ impl<'a> Remedy<'a> {
         !is_too_slow
             && limits
                 .missed_by(&self.witness.runs)
-                .contains(&MetricDef::MSGS_PER_OP)
+                .contains(&Metric::MsgsPerOp)
     }
 
     pub fn rules_out_all_timeouts(&self) -> bool {
@@ -156,17 +156,14 @@ fn fewest_hops(candidate: &Candidate<'_>) -> Option<u64> {
 }
 
 /// Finds a latency that every run of `candidate` would miss even if no value had waited.
-fn missed_without_waiting(
-    candidate: &Candidate<'_>,
-    limits: &Limits,
-) -> Option<&'static MetricDef> {
+fn missed_without_waiting(candidate: &Candidate<'_>, limits: &Limits) -> Option<Metric> {
     let (metric, _) = limits.bounds.iter().find(|(metric, limit)| {
         candidate
             .runs
             .iter()
-            .all(|run| is_too_far(run, metric, *limit))
+            .all(|run| is_too_far(run, *metric, *limit))
     })?;
-    Some(metric)
+    Some(*metric)
 }
 
 /// Returns whether values have travelled along the suggested topology in all `runs`, and `tree4` has fewer hops.
@@ -191,22 +188,22 @@ pub(crate) fn routes(run: &RunRecord) -> Option<&Routes> {
     run.measured.distribution.as_ref()?.routes()?.as_ref().ok()
 }
 
-fn route(run: &RunRecord, latency: &MetricDef) -> Option<Cost> {
+fn route(run: &RunRecord, latency: Metric) -> Option<Cost> {
     let routes = routes(run)?;
-    if latency == MetricDef::MAX {
+    if latency == Metric::Max {
         Some(routes.slowest.cost)
     } else {
         latency.is_latency().then_some(routes.median)
     }
 }
 
-fn is_too_far(run: &RunRecord, metric: &MetricDef, limit: f64) -> bool {
+fn is_too_far(run: &RunRecord, metric: Metric, limit: f64) -> bool {
     latency_without_waiting(run, metric).is_some_and(|latency| latency >= limit)
 }
 
 /// Estimates a latency without any of its waiting. The time on the network alone does not show that, since stable
 /// latency can be less.
-fn latency_without_waiting(run: &RunRecord, metric: &MetricDef) -> Option<f64> {
+fn latency_without_waiting(run: &RunRecord, metric: Metric) -> Option<f64> {
     let route = route(run, metric)?;
     let waited = (route.waited_ms + routes(run)?.last_wait_ms) as f64;
     Some((metric.of(run)? - waited).min(route.network_ms as f64))

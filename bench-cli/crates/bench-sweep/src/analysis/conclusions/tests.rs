@@ -7,8 +7,8 @@ use std::sync::LazyLock;
 use super::*;
 use crate::analysis::advice::Verdict;
 use crate::analysis::runs::{Confirmation, Purpose};
-use crate::analysis::{Metric, MetricDef};
 use crate::examples::{example, with_max};
+use crate::record::Metric;
 use crate::record::parameter_columns::ParameterColumns;
 use crate::record::{Quantile, columns, csv_file};
 
@@ -117,17 +117,14 @@ fn a_missing_latency_is_not_fitted_and_never_passes() {
         panic!("{:?}", choices(&conclusions));
     };
     assert_eq!(decision.title(), "3d");
-    assert_eq!(
-        decision.obstacle(candidate),
-        Obstacle::Missing(Metric::Max.def())
-    );
+    assert_eq!(decision.obstacle(candidate), Obstacle::Missing(Metric::Max));
 
     let curve = &conclusions.curves()[0];
     assert!(curve.fit(Quantile::Max).is_err() && curve.fit(Quantile::P50).is_ok());
     assert!(
         records
             .iter()
-            .all(|record| MetricDef::MAX.of(record).is_none())
+            .all(|record| Metric::Max.of(record).is_none())
     );
 }
 

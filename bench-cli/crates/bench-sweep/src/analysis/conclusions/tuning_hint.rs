@@ -2,7 +2,7 @@
 
 use super::remedy::{follows_topology, routes};
 use super::{ChallengeOutcome, ChallengeResult, Miss};
-use crate::analysis::MetricDef;
+use crate::record::Metric;
 use crate::record::RunRecord;
 
 /// Through a hub, every value arrives within this many hops.
@@ -67,10 +67,10 @@ fn has_early_batches(record: &RunRecord) -> Option<bool> {
     // Often only a hub fills its batches. It then has more messages with new values than its links have ticks.
     let without_news = (routes.messages.known + routes.messages.empty) as f64;
     let all = routes.messages.new as f64 + without_news;
-    let news_at_busiest = MetricDef::BUSIEST_SHARE.of(record)? * all - without_news;
+    let news_at_busiest = Metric::BusiestShare.of(record)? * all - without_news;
     let settings = record.settings();
     let ticks =
-        (settings.time_limit.as_millis() as f64 + MetricDef::MAX.of(record)?) / period_ms + 1.0;
+        (settings.time_limit.as_millis() as f64 + Metric::Max.of(record)?) / period_ms + 1.0;
     // Both ends of a link send on each tick, and their replies may carry values too.
     let per_tick = 4 * settings.node_count.saturating_sub(1);
     Some(news_at_busiest > per_tick as f64 * ticks)

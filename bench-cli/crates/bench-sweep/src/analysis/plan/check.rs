@@ -42,7 +42,7 @@ pub(crate) fn rule(fresh: &[RunRecord], room: Room, limits: &Limits, judge: &Jud
         limits
             .loads(&results)
             .iter()
-            .map(|(metric, load)| (metric.label, load))
+            .map(|(metric, load)| (metric.label(), load))
             .collect::<Vec<_>>()
     );
     match verdict {

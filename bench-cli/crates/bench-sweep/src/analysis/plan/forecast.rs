@@ -11,9 +11,10 @@ use super::search::Search;
 use super::steps::Planner;
 use super::wave::at_timeouts;
 use super::{Batch, Halt, proposal};
+use crate::analysis::SweepRuns;
 use crate::analysis::passing::Judge;
 use crate::analysis::runs::{NodeVariant, Purpose};
-use crate::analysis::{MetricDef, SweepRuns};
+use crate::record::Metric;
 use crate::record::RunRecord;
 use crate::spec::{Limits, Parameter, SweepSpec};
 
@@ -355,7 +356,7 @@ fn only_lacks_batching(sample: &Sample<'_>, limits: &Limits) -> bool {
     let record = sample.record;
     let missed = sample.missed(limits, 1.0);
     let most = message_storm::most_per_operation(record.settings().node_count) as f64;
-    missed.contains(&MetricDef::MSGS_PER_OP)
+    missed.contains(&Metric::MsgsPerOp)
         && !missed.iter().any(|metric| metric.is_latency())
         && record
             .msgs_per_op()

@@ -9,10 +9,11 @@ use super::search::Search;
 use super::short_runs::{FAR_OFF, ShortRun, max_messages, run_from_trial, saves_time};
 use super::steps::Planner;
 use super::{Batch, Halt, SkipReason, SweepRequest};
+use crate::analysis::Conclusions;
 use crate::analysis::passing::CLEAR_MISS;
 use crate::analysis::runs::{NodeVariant, Purpose};
 use crate::analysis::series::routes_show_idle_timer;
-use crate::analysis::{Conclusions, MetricDef};
+use crate::record::Metric;
 use crate::record::RunRecord;
 
 impl<'a> Planner<'a> {
@@ -25,11 +26,7 @@ impl<'a> Planner<'a> {
     fn exceeds(&self, sample: Sample<'_>, factor: f64) -> bool {
         let mut limits = self.request.limits.iter();
         sample.is_storm()
-            || limits.all(|limits| {
-                sample
-                    .missed(limits, factor)
-                    .contains(&MetricDef::MSGS_PER_OP)
-            })
+            || limits.all(|limits| sample.missed(limits, factor).contains(&Metric::MsgsPerOp))
     }
 
     /// Returns whether the initial run has far too many messages because of a bug that its timer cannot mend.

@@ -6,10 +6,10 @@ use bench_runner::causes::Defect;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::runner::estimate::latency_factor;
 
-use crate::analysis::MetricDef;
 use crate::analysis::proof::distance::is_too_near;
 use crate::analysis::runs::{Attempt, Length};
 use crate::analysis::service::{Baseline, ServiceChange};
+use crate::record::Metric;
 use crate::record::RunRecord;
 use crate::spec::Limits;
 use crate::stats::ceiling::ceilings;
@@ -108,14 +108,14 @@ impl<'a> Sample<'a> {
     }
 
     /// Lists the metrics in which a whole run would reach `factor` times its limit. A late run misses no latency.
-    pub(super) fn missed(&self, limits: &Limits, factor: f64) -> Vec<&'static MetricDef> {
+    pub(super) fn missed(&self, limits: &Limits, factor: f64) -> Vec<Metric> {
         if limits.ignores(self.record) {
             return Vec::new();
         }
 
         let mut bounds = limits.bounds.clone();
         bounds.retain(|(metric, limit)| {
-            self.value(metric)
+            self.value(*metric)
                 .is_some_and(|value| value >= factor * limit)
         });
         let missed = bounds.into_iter().map(|(metric, _)| metric);
@@ -134,14 +134,14 @@ impl<'a> Sample<'a> {
         }
         let causes = self.record.causes();
         let bytes_per_second =
-            MetricDef::BYTES_PER_OP.of(self.record).unwrap_or(0.0) * self.record.settings().rate;
+            Metric::BytesPerOp.of(self.record).unwrap_or(0.0) * self.record.settings().rate;
         let is_swamped = causes.of(Defect::RepeatsBehindBatcher).is_some()
             && bytes_per_second > MAX_BYTES_PER_SECOND;
         causes.of(Defect::ClientWaits).is_some() || is_swamped
     }
 
     /// Estimates what a run of full length would have measured.
-    pub(super) fn value(&self, metric: &MetricDef) -> Option<f64> {
+    pub(super) fn value(&self, metric: Metric) -> Option<f64> {
         let value = metric.of(self.record)?;
         let Some(short) = self.length else {
             return Some(value);
@@ -161,7 +161,7 @@ impl<'a> Sample<'a> {
                         .unwrap_or(1.0),
             );
         }
-        let median_ms = MetricDef::MEDIAN.of(self.record)?;
+        let median_ms = Metric::P50.of(self.record)?;
         Some(value * latency_factor(median_ms, short.operations, full.operations))
     }
 }
@@ -196,8 +196,8 @@ impl Line {
             .map(|group| best_evidence(group, limits))
             .collect();
         for (&ms, group) in timeouts.iter().zip(&groups) {
-            let messages = mean(group, MetricDef::MSGS_PER_OP);
-            let median_ms = mean(group, MetricDef::MEDIAN);
+            let messages = mean(group, Metric::MsgsPerOp);
+            let median_ms = mean(group, Metric::P50);
             line.points.push(Point {
                 ms,
                 latency: 0.0,
@@ -472,14 +472,14 @@ fn best_evidence<'a>(mut samples: Vec<Sample<'a>>, limits: &Limits) -> Vec<Sampl
     samples
 }
 
-fn values(samples: &[Sample<'_>], metric: &MetricDef) -> Vec<f64> {
+fn values(samples: &[Sample<'_>], metric: Metric) -> Vec<f64> {
     samples
         .iter()
         .filter_map(|sample| sample.value(metric))
         .collect()
 }
 
-fn mean(samples: &[Sample<'_>], metric: &MetricDef) -> f64 {
+fn mean(samples: &[Sample<'_>], metric: Metric) -> f64 {
     let values = values(samples, metric);
     values.iter().sum::<f64>() / values.len().max(1) as f64
 }

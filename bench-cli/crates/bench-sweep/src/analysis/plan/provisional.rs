@@ -4,10 +4,11 @@ use bench_runner::runner::estimate::Estimate;
 
 use super::SweepRequest;
 use super::line::Sample;
+use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::routes;
 use crate::analysis::passing::CLEAR_MISS;
 use crate::analysis::runs::NodeVariant;
-use crate::analysis::{MetricDef, SweepRuns};
+use crate::record::Metric;
 use crate::record::RunRecord;
 use crate::spec::Limits;
 
@@ -15,7 +16,7 @@ use crate::spec::Limits;
 #[derive(Clone, Debug, PartialEq)]
 pub enum Provisional {
     /// These figures exceed their limits by more than the error of the estimate.
-    Misses(Vec<&'static MetricDef>),
+    Misses(Vec<Metric>),
     /// A figure is too close to its limit, or the short run has not measured it.
     Unclear,
     Meets,
@@ -23,13 +24,13 @@ pub enum Provisional {
 
 impl Provisional {
     /// Returns whether the estimated `value` exceeds its bound in `limits` by more than the error of the estimate.
-    pub fn is_miss(metric: &'static MetricDef, value: f64, limits: &Limits) -> bool {
+    pub fn is_miss(metric: Metric, value: f64, limits: &Limits) -> bool {
         limits
             .bound(metric)
             .is_some_and(|limit| value >= CLEAR_MISS * limit)
     }
 
-    pub fn new(figures: &[(&'static MetricDef, f64)], limits: &Limits) -> Provisional {
+    pub fn new(figures: &[(Metric, f64)], limits: &Limits) -> Provisional {
         let mut missed = Vec::new();
         let mut is_clear = true;
         for &(metric, limit) in &limits.bounds {
@@ -69,9 +70,9 @@ pub fn first_estimate(request: &SweepRequest, sweep: &SweepRuns) -> Option<Estim
 
     let sample = Sample::of(attempt);
     Some(Estimate::Figures {
-        msgs_per_op: sample.value(MetricDef::MSGS_PER_OP)?,
-        median_ms: sample.value(MetricDef::MEDIAN),
-        max_ms: MetricDef::MAX.of(record),
+        msgs_per_op: sample.value(Metric::MsgsPerOp)?,
+        median_ms: sample.value(Metric::P50),
+        max_ms: Metric::Max.of(record),
         is_valid: record.is_ok() && record.causes().fatal().is_none(),
     })
 }
@@ -93,20 +94,20 @@ mod tests {
     fn only_a_figure_that_is_far_from_its_limit_gets_a_verdict() {
         let limits = Limits::of_3e();
         for (msgs_per_op, expected) in [
-            (63.0, Provisional::Misses(vec![MetricDef::MSGS_PER_OP])),
+            (63.0, Provisional::Misses(vec![Metric::MsgsPerOp])),
             (22.0, Provisional::Unclear),
             (18.0, Provisional::Unclear),
             (6.0, Provisional::Meets),
         ] {
             let figures = [
-                (MetricDef::MSGS_PER_OP, msgs_per_op),
-                (MetricDef::MEDIAN, 400.0),
-                (MetricDef::MAX, 800.0),
+                (Metric::MsgsPerOp, msgs_per_op),
+                (Metric::P50, 400.0),
+                (Metric::Max, 800.0),
             ];
             assert_eq!(Provisional::new(&figures, &limits), expected);
         }
 
-        let without_latencies = [(MetricDef::MSGS_PER_OP, 6.0)];
+        let without_latencies = [(Metric::MsgsPerOp, 6.0)];
         assert_eq!(
             Provisional::new(&without_latencies, &limits),
             Provisional::Unclear

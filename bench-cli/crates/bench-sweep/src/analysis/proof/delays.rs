@@ -7,9 +7,10 @@
 use bench_runner::judge::has_healthy_network;
 
 use super::overload::slower_runs;
+use crate::analysis::SweepRuns;
 use crate::analysis::passing::CLEAR_MISS;
 use crate::analysis::runs::{Attempt, NodeVariant};
-use crate::analysis::{MetricDef, SweepRuns};
+use crate::record::Metric;
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec};
 use crate::stats::median::Spread;
@@ -53,7 +54,7 @@ impl<'a> Group<'a> {
             attempts: attempts.to_vec(),
             max: None,
         };
-        group.max = MetricDef::MAX.spread(group.full_runs());
+        group.max = Metric::Max.spread(group.full_runs());
         group
     }
 
@@ -106,7 +107,7 @@ impl SweepRuns {
     }
 
     fn far_misses(&self, variant: NodeVariant, limits: &Limits) -> Vec<FarMiss<'_>> {
-        let Some(limit_ms) = limits.bound(MetricDef::MAX) else {
+        let Some(limit_ms) = limits.bound(Metric::Max) else {
             return Vec::new();
         };
 
@@ -130,7 +131,7 @@ fn is_usable(record: &RunRecord, limits: &Limits) -> bool {
         && !limits.ignores(record)
         && has_healthy_network(record.settings())
         && record.run.batch_timeout.is_some()
-        && MetricDef::MAX.of(record).is_some()
+        && Metric::Max.of(record).is_some()
 }
 
 /// Returns the groups of each series, by ascending timeout.
@@ -187,7 +188,7 @@ fn has_longer_timeout(run: &RunSpec, other: &RunSpec) -> bool {
 }
 
 fn max_ms(record: &RunRecord) -> f64 {
-    MetricDef::MAX.of(record).unwrap_or(0.0)
+    Metric::Max.of(record).unwrap_or(0.0)
 }
 
 #[cfg(test)]

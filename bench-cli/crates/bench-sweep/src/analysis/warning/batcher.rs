@@ -1,7 +1,8 @@
 //! Warns of a node that sends again what still waits in its batcher.
 
 use super::{Subject, Warning};
-use crate::analysis::{MetricDef, Series};
+use crate::analysis::Series;
+use crate::record::Metric;
 
 /// A batcher changes no body, and longer timeouts need fewer envelopes. So bytes grow only if the node writes more.
 const MIN_GROWTH: f64 = 1.5;
@@ -15,7 +16,7 @@ impl Warning {
         }
         let mut fewest = f64::INFINITY;
         for point in series.by_x() {
-            let Some(bytes) = MetricDef::BYTES_PER_OP.spread(series.at(point.x)) else {
+            let Some(bytes) = Metric::BytesPerOp.spread(series.at(point.x)) else {
                 continue;
             };
             if bytes.min > MIN_GROWTH * fewest {

@@ -280,8 +280,7 @@ fn only_a_row_that_is_known_to_be_good_passes() {
 
 #[test]
 fn a_row_with_an_unknown_verdict_has_its_figures_but_meets_no_limit() {
-    let limits =
-        crate::spec::Limits::default().with(crate::analysis::MetricDef::MSGS_PER_OP, Some(20.0));
+    let limits = crate::spec::Limits::default().with(crate::record::Metric::MsgsPerOp, Some(20.0));
     let cases = [
         ("status", "ok", "done"),
         ("status", "ok", "completed"),

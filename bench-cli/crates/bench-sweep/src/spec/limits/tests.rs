@@ -1,6 +1,6 @@
 use super::*;
-use crate::examples::with_bytes;
-use crate::record::stored_label;
+use crate::examples::{example, with_bytes};
+use crate::record::{Status, stored_label};
 
 #[test]
 fn a_challenge_or_own_limits() {
@@ -24,7 +24,7 @@ fn a_limit_on_bytes_is_shown_stored_and_repeated() {
         msgs_per_op: Some(2.0),
         ..RunLimits::default()
     });
-    let limits = limits.with(MetricDef::BYTES_PER_OP, Some(200.5));
+    let limits = limits.with(Metric::BytesPerOp, Some(200.5));
     assert_eq!(limits.title(), "msgs/op < 2.00, bytes/op < 200.5");
     assert_eq!(limits.at([&Settings::default()]), limits);
     assert_eq!(
@@ -83,7 +83,7 @@ fn a_challenge_is_named_with_the_settings_that_differ_from_it() {
 fn bytes_join_a_challenge_and_other_limits_replace_it() {
     let challenge = Limits::of_3d();
     let own = |metric| Limits::default().with(metric, Some(125.0));
-    let (bytes, max) = (own(MetricDef::BYTES_PER_OP), own(MetricDef::MAX));
+    let (bytes, max) = (own(Metric::BytesPerOp), own(Metric::Max));
     let titles = |under: &[&Limits], over: &[&Limits]| -> Vec<String> {
         let owned = |all: &[&Limits]| all.iter().copied().cloned().collect::<Vec<_>>();
         Limits::overlaid(&owned(under), &owned(over))
@@ -100,10 +100,34 @@ fn bytes_join_a_challenge_and_other_limits_replace_it() {
     assert!(limits.are_met_by(&with_bytes(100, 1, 124.0)));
     assert_eq!(
         limits.missed_by(&[&with_bytes(100, 1, 125.0)]),
-        [MetricDef::BYTES_PER_OP]
+        [Metric::BytesPerOp]
     );
     assert_eq!(
         limits.missed_by(&[&with_bytes(3000, 1, 9.0)]),
-        [MetricDef::MAX, MetricDef::MEDIAN]
+        [Metric::Max, Metric::P50]
     );
+}
+
+#[test]
+fn every_limit_counts_and_is_exclusive() {
+    let ms = Duration::from_millis;
+    let [latency, efficiency] = Limits::challenges();
+    let record = example(100, 1).with(|record| {
+        record.metrics_mut().msgs_per_op = Some(19.9);
+        (record.stable_mut().p50, record.stable_mut().max) = (ms(399), ms(599));
+    });
+    assert!(latency.are_met_by(&record) && efficiency.are_met_by(&record));
+    let with = |change: fn(&mut RunRecord)| record.clone().with(change);
+    let at_3d = [
+        with(|record| record.metrics_mut().msgs_per_op = Some(30.0)),
+        with(|record| record.stable_mut().p50 = Duration::from_millis(400)),
+        with(|record| record.stable_mut().max = Duration::from_millis(600)),
+        with(|record| record.measured.status = Status::Unknown),
+        with(|record| record.metrics_mut().msgs_per_op = None),
+    ];
+    assert!(at_3d.iter().all(|record| !latency.are_met_by(record)));
+    let slower = record.with(|record| {
+        (record.stable_mut().p50, record.stable_mut().max) = (ms(999), ms(1999));
+    });
+    assert!(efficiency.are_met_by(&slower) && !latency.are_met_by(&slower));
 }

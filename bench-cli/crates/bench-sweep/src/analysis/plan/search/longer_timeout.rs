@@ -4,12 +4,12 @@ use bench_runner::options::durations::milliseconds;
 use bench_runner::options::engine::EngineKind;
 
 use super::{Found, Search};
-use crate::analysis::MetricDef;
 use crate::analysis::passing::CLEAR_MISS;
 use crate::analysis::plan::Halt;
 use crate::analysis::plan::line::{Sample, rounded};
 use crate::analysis::plan::wave::at_timeouts;
 use crate::analysis::runs::Purpose;
+use crate::record::Metric;
 
 /// The factor from the longest timeout so far to the next.
 const STEP: f64 = 3.0;
@@ -102,9 +102,7 @@ impl<'a> Search<'a> {
         let far_misses = sample.missed(&self.limits, CLEAR_MISS);
         sample.record.has_lost_values()
             || far_misses.iter().any(|metric| metric.is_latency())
-            || sample
-                .missed(&self.limits, 1.0)
-                .contains(&MetricDef::MEDIAN)
+            || sample.missed(&self.limits, 1.0).contains(&Metric::P50)
     }
 
     fn is_overloaded(&self, sample: &Sample<'_>) -> bool {

@@ -7,8 +7,9 @@ use super::rows::Sweep;
 use crate::analysis::conclusions::Grade;
 use crate::analysis::proof::Blame;
 use crate::analysis::runs::Purpose;
-use crate::analysis::{MetricDef, View, conclude};
+use crate::analysis::{View, conclude};
 use crate::examples::failed;
+use crate::record::Metric;
 use crate::record::{RunRecord, Status};
 use crate::spec::RunSpec;
 
@@ -46,7 +47,7 @@ fn shortest_delayed_ms(sweep: &Sweep) -> Option<u64> {
     attempts.retain(|attempt| {
         attempt.length.is_none()
             && bench_runner::judge::has_healthy_network(attempt.record.settings())
-            && MetricDef::MAX.of(attempt.record) == Some(3000.0)
+            && Metric::Max.of(attempt.record) == Some(3000.0)
     });
     let timeouts = attempts
         .iter()

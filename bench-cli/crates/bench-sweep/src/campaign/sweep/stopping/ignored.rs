@@ -16,10 +16,10 @@ use bench_runner::runner::probe;
 use super::control_runs::{self, Effect};
 use super::mismatch::Mismatch;
 use super::script::{Examined, Loss, Script};
-use crate::analysis::Metric;
 use crate::analysis::runs::IgnoredFinding;
 use crate::campaign::sweep::{Event, Observer, Options};
 use crate::engine::Backend;
+use crate::record::Metric;
 use crate::record::RunRecord;
 use crate::spec::{Parameter, SweepSpec};
 

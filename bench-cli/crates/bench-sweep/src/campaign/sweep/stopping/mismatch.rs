@@ -8,7 +8,8 @@ use std::fmt;
 
 use bench_runner::options::engine::EngineKind;
 
-use crate::analysis::{MetricDef, SweepRuns};
+use crate::analysis::SweepRuns;
+use crate::record::Metric;
 use crate::record::{MaybeMissing as _, RunRecord};
 use crate::spec::{Limits, RunSpec};
 use crate::stats::median::Spread;
@@ -36,7 +37,7 @@ impl Count {
     fn median(runs: &[&RunRecord]) -> Option<Count> {
         let operations = (runs.iter()).filter_map(|run| run.metrics()?.operations.known());
         Some(Count {
-            msgs_per_op: MetricDef::MSGS_PER_OP.spread(runs.iter().copied())?.median,
+            msgs_per_op: Metric::MsgsPerOp.spread(runs.iter().copied())?.median,
             operations: Spread::of(operations.map(|count| count as f64))
                 .map(|spread| spread.median),
         })

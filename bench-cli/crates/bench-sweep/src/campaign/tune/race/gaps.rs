@@ -1,8 +1,8 @@
 //! Finds the gaps between adjacent candidates that may contain a better configuration, and bisects them.
 
 use super::{MIN_DIFFERENCE, Race};
-use crate::analysis::MetricDef;
 use crate::campaign::tune::space::Configuration;
+use crate::record::Metric;
 
 /// The maximum number of gaps to bisect in one round.
 const MAX_GAPS: usize = 4;
@@ -132,7 +132,7 @@ impl Race {
     /// that metric's limit. Returns infinity if a metric is missing.
     fn excess(&self, index: usize) -> f64 {
         let runs = self.evidence(index);
-        let ratio = |(metric, limit): (&MetricDef, f64)| {
+        let ratio = |(metric, limit): (Metric, f64)| {
             let sum: Option<f64> = runs.iter().map(|run| metric.of(run)).sum();
             sum.filter(|_| !runs.is_empty())
                 .map_or(f64::INFINITY, |sum| sum / runs.len() as f64 / limit)

@@ -7,7 +7,6 @@ use bench_runner::options::value::Value;
 use node::StrategyKind;
 
 use super::*;
-use crate::analysis::Metric;
 use crate::analysis::plan::room_for_maelstrom;
 use crate::analysis::plan::tests::models::{
     LIMITS, Model, go_node, in_groups, measure, spread, with_outliers,
@@ -15,6 +14,7 @@ use crate::analysis::plan::tests::models::{
 use crate::analysis::plan::tests::rows::Sweep;
 use crate::campaign::tune::race::Cost;
 use crate::campaign::tune::space::Space;
+use crate::record::Metric;
 use crate::record::RunRecord;
 use crate::spec::{RunSpec, SweepSpec};
 
