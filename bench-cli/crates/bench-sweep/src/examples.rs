@@ -7,6 +7,7 @@ use bench_harness::settings::{Faults, Settings};
 use bench_runner::options::engine::EngineKind;
 use node::StrategyKind;
 
+use crate::record::{Details, Load};
 use crate::record::{Measured, Metrics, RunRecord, StableLatencies, Status};
 use crate::spec::{Node, RunSpec};
 
@@ -78,7 +79,7 @@ pub fn with_loss(batch_timeout_ms: u64) -> RunRecord {
 /// Returns a run whose messages have this size, and all pass one node.
 pub fn with_bytes(batch_timeout_ms: u64, repetition: u32, bytes_per_op: f64) -> RunRecord {
     example(batch_timeout_ms, repetition).with(|record| {
-        let load = crate::record::Distribution::load_mut(&mut record.measured.distribution);
+        let load = &mut record.measured.load;
         (load.bytes_per_op, load.busiest_share) = (Some(bytes_per_op), Some(1.0));
     })
 }
@@ -132,7 +133,9 @@ pub fn example(batch_timeout_ms: u64, repetition: u32) -> RunRecord {
                     max: ms(4),
                 }),
             }),
-            distribution: None,
+            load: Load::default(),
+            details: Details::default(),
+            batches: None,
             timer_p99: Some(Duration::from_micros(90)),
             late: Some(false),
             clock: None,

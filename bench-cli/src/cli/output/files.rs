@@ -13,7 +13,7 @@ use bench_runner::output::wrap;
 use bench_runner::{errln, out, text};
 use bench_sweep::analysis::{Conclusions, SweepRuns, conclude};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
-use bench_sweep::record::distribution::LATENCIES_FILE;
+use bench_sweep::record::LATENCIES_FILE;
 use bench_sweep::record::{ALL_RUNS_FILE, ROUTES_FILE, RunRecord};
 use bench_sweep::spec::Node;
 use bench_sweep::store::folder::replace_file;

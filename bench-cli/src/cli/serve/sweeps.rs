@@ -5,7 +5,7 @@ use std::path::Path;
 
 use bench_report::formats::html::index::Listed;
 use bench_sweep::campaign::sweep::{CSV_FILE, RUNS_FOLDER, StoredSweep};
-use bench_sweep::record::distribution::LATENCIES_FILE;
+use bench_sweep::record::LATENCIES_FILE;
 use bench_sweep::record::{RunRecord, csv_file};
 use bench_sweep::spec::file::SPEC_FILE;
 use bench_sweep::store::folder::spec_in;

@@ -13,7 +13,7 @@ use bench_sweep::campaign::slurm::script::Scripts;
 use bench_sweep::campaign::slurm::{ClusterSweep, SlurmPaths, active_jobs, client, script};
 use bench_sweep::campaign::sweep::{CSV_FILE, Existing, Options, SHARDS_FOLDER, SweepResult};
 use bench_sweep::campaign::{answer, merge, sweep};
-use bench_sweep::record::distribution::LATENCIES_FILE;
+use bench_sweep::record::LATENCIES_FILE;
 use bench_sweep::record::{CAUSES_FILE, ROUTES_FILE, TALLIES_FILE};
 use bench_sweep::spec::file::SPEC_FILE;
 use bench_sweep::store::folder::{self, ORIGIN_FILE};

@@ -11,6 +11,7 @@ use bench_runner::options::engine::EngineKind;
 use bench_runner::routes::{Cost, MessageUses, Routes, Slowest};
 use bench_sweep::engine::{EngineResult, RunRequest, stand_in};
 use bench_sweep::examples::{example, with_bytes};
+use bench_sweep::record::Details;
 use bench_sweep::record::{Outcome, StableLatencies, Status};
 use bench_sweep::spec::RunSpec;
 use bench_sweep::supervise::stop::{Stop, StopSignal};
@@ -243,11 +244,12 @@ fn measure(node: Node, run: &RunSpec) -> EngineResult {
     };
     let routes = node.follows_topology.then_some(Ok(routes));
     EngineResult {
+        load: with_bytes(0, 1, 100.0).measured.load,
         // It has no percentiles, which would take a quarter of the time to write and read.
-        distribution: with_bytes(0, 1, 100.0)
-            .measured
-            .distribution
-            .map(|figures| figures.with_routes(routes)),
+        details: Details {
+            routes: routes.map(Box::new),
+            ..Details::default()
+        },
         ..Outcome::of(metrics, Duration::MAX, || None).into()
     }
 }

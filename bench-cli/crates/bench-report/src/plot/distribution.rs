@@ -216,7 +216,8 @@ mod tests {
 
     fn with_latencies(timeout: u64, repetition: u32, latencies: &[u64]) -> RunRecord {
         let distribution = Distribution::of(latencies);
-        example(timeout, repetition).with(|record| record.measured.distribution = distribution)
+        example(timeout, repetition)
+            .with(|record| record.measured.details.distribution = distribution)
     }
 
     #[test]

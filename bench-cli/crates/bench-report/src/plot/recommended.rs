@@ -316,7 +316,7 @@ mod tests {
         let run = |timeout, repetition| {
             with_max(timeout, repetition, timeout + 100).with(|record| {
                 record.metrics_mut().msgs_per_op = Some(600.0 / timeout as f64);
-                record.measured.distribution = Distribution::of(&[timeout]);
+                record.measured.details.distribution = Distribution::of(&[timeout]);
             })
         };
         timeouts

@@ -79,7 +79,7 @@ impl Breakdown {
 }
 
 fn routes_of(record: &RunRecord) -> Option<&RoutesResult> {
-    record.measured.distribution.as_ref()?.routes()
+    record.routes()
 }
 
 /// Says why the values of some run of `series` were not followed.
@@ -260,7 +260,7 @@ mod tests {
 
     use super::*;
     use crate::examples::example;
-    use crate::record::{Distribution, Quantile};
+    use crate::record::Quantile;
 
     /// Returns two runs at each default timeout, whose values take two hops and 200 ms on the network.
     fn swept(medians: [u64; 6], waits: [u64; 6], last_wait_percent: u64) -> Vec<RunRecord> {
@@ -280,8 +280,7 @@ mod tests {
             };
             example(timeout, 1).with(|record| {
                 record.stable_mut().p50 = Duration::from_millis(median);
-                record.measured.distribution = Distribution::of(&[median])
-                    .map(|figures| figures.with_routes(Some(Ok(routes))));
+                record.measured.details.routes = Some(Box::new(Ok(routes)));
             })
         };
         let all = TIMEOUTS.into_iter().zip(medians).zip(waits);
@@ -358,9 +357,7 @@ mod tests {
     fn no_route_is_claimed_if_one_configuration_cannot_be_followed() {
         let mut records = swept(TIMEOUTS, TIMEOUTS, 0);
         for record in &mut records[..2] {
-            let distribution = record.measured.distribution.take();
-            record.measured.distribution =
-                distribution.map(|figures| figures.with_routes(Some(Err("ranges".to_owned()))));
+            record.measured.details.routes = Some(Box::new(Err("ranges".to_owned())));
         }
         assert_eq!(said(&records), Some(routes::unknown("ranges")));
     }

@@ -59,10 +59,7 @@ pub struct Series<'a> {
 
 /// Returns whether the node's timer holds no value back, as one for retries does not. A sweep of a source has stored that.
 pub(crate) fn has_idle_timer(runs: &[&RunRecord]) -> bool {
-    match runs
-        .first()
-        .and_then(|record| record.measured.distribution.as_ref()?.batches())
-    {
+    match runs.first().and_then(|record| record.measured.batches) {
         Some(batches) => !batches,
         None => routes_show_idle_timer(runs),
     }

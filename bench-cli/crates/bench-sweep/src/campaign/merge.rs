@@ -13,7 +13,7 @@ use super::sweep::{CSV_FILE, SHARDS_FOLDER, SweepResult};
 use crate::analysis::SweepRuns;
 use crate::record::attempts::{self, Replaced, RetryReason, is_same_attempt};
 use crate::record::csv_file::{CsvFile, Rows};
-use crate::record::distribution::{self, LatencyFile};
+use crate::record::details::{self, SideTables};
 use crate::record::parameter_columns::ParameterColumns;
 use crate::record::{RunRecord, csv_file};
 use crate::spec::compatibility::differences;
@@ -22,9 +22,7 @@ use crate::spec::file::SPEC_FILE;
 use crate::spec::shard::Shard;
 use crate::spec::{Names, Node, RunSpec, SweepSpec};
 use crate::store::attempts_table::{self, AttemptsTable};
-use crate::store::folder::{
-    add_distributions, build_in, files_in, relocate_log, spec_in, write_spec,
-};
+use crate::store::folder::{add_details, build_in, files_in, relocate_log, spec_in, write_spec};
 use crate::store::origin::Origin;
 use crate::store::resume::{ensure_not_rebuilt, ensure_records_match, recorded};
 use crate::store::{replaced, series_names};
@@ -160,10 +158,10 @@ pub fn merge(
         replaced::remove(out)?;
     }
     replaced::store(out, replaced)?;
-    let mut latencies = LatencyFile::open(out, parameters, replace)?;
+    let mut latencies = SideTables::open(out, parameters, replace)?;
     let damaged = parts.iter().filter(|part| part.has_unread_lines);
     let of_shards: Vec<String> = damaged
-        .flat_map(|part| distribution::warnings(&part.folder, &part.records))
+        .flat_map(|part| details::warnings(&part.folder, &part.records))
         .collect();
     of_shards
         .iter()
@@ -337,7 +335,7 @@ impl SweepPart {
             })?;
         let origin = Origin::read(folder)?;
         series_names::apply(&mut records, &spec);
-        let has_unread_lines = add_distributions(&mut records, folder) > 0;
+        let has_unread_lines = add_details(&mut records, folder) > 0;
         Ok(SweepPart {
             folder: folder.to_owned(),
             spec,

@@ -32,7 +32,7 @@ use tokio::sync::mpsc;
 use self::child::footprint::Footprint;
 use self::locate::Launcher;
 use self::programs::Programs;
-use crate::record::{Distribution, Load, Outcome, Status};
+use crate::record::{Details, Load, Outcome, Status};
 pub use crate::spec::backend::Backend;
 use crate::spec::{RunSpec, SweepSpec};
 use crate::supervise::stop::StopSignal;
@@ -62,8 +62,9 @@ pub struct EngineResult {
     pub timer_p99: Option<Duration>,
     /// Whether a node timed out on a setup request (`init` or `topology`).
     pub is_slow_start: bool,
-    /// The distribution of stable latencies, if the run is ok and its history is available.
-    pub distribution: Option<Distribution>,
+    pub load: Load,
+    /// Has the distribution of stable latencies if the run is ok and its history is available.
+    pub details: Details,
     /// Why the run fell back from simulated to real time, if it did.
     pub fallback: Option<String>,
 }
@@ -76,15 +77,14 @@ impl EngineResult {
             .metrics()
             .filter(|_| self.outcome.status() == Status::Ok);
         if let Some((traffic, metrics)) = traffic.zip(metrics) {
-            *Distribution::load_mut(&mut self.distribution) =
-                Load::new(traffic, metrics.operations);
+            self.load = Load::new(traffic, metrics.operations);
         }
         self
     }
 
     #[must_use]
     pub fn with_causes(mut self, causes: bench_runner::causes::Causes) -> EngineResult {
-        Distribution::set_causes(&mut self.distribution, causes);
+        self.details.causes = causes;
         self
     }
 
@@ -92,7 +92,7 @@ impl EngineResult {
         mut self,
         message_count: Option<bench_runner::runner::budget::MessageCount>,
     ) -> EngineResult {
-        Distribution::set_message_count(&mut self.distribution, message_count);
+        self.details.message_count = message_count;
         self
     }
 }
@@ -103,7 +103,8 @@ impl From<Outcome> for EngineResult {
             outcome,
             timer_p99: None,
             is_slow_start: false,
-            distribution: None,
+            load: Load::default(),
+            details: Details::default(),
             fallback: None,
         }
     }

@@ -14,7 +14,7 @@ use bench_runner::store::journal::Journal;
 
 use super::in_process::SimulatedRun;
 use super::{EngineResult, RunRequest};
-use crate::record::{Distribution, Outcome, Status};
+use crate::record::{Outcome, Status};
 
 type StandIn = Box<dyn FnMut(&RunRequest) -> EngineResult>;
 
@@ -73,12 +73,7 @@ pub fn measure(
     let mut result = EngineResult::from(outcome)
         .with_causes(causes)
         .with_message_count(message_count);
-    // Percentiles are only for plots.
-    Distribution::load_mut(&mut result.distribution);
-    EngineResult {
-        distribution: result
-            .distribution
-            .map(|figures| figures.with_routes(routes)),
-        ..result
-    }
+    // The percentiles are left out, since only plots need them.
+    result.details.routes = routes.map(Box::new);
+    result
 }

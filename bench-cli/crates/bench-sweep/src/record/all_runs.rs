@@ -197,10 +197,7 @@ fn parse(text: &str) -> Result<Vec<Entry>, String> {
     let mut notes = notes_in(&table).into_iter();
     let mut entries = Vec::new();
     for (mut record, entry) in lines.rows {
-        Distribution::attach(
-            &mut record.measured.distribution,
-            entry.record.measured.distribution,
-        );
+        record.measured.details = entry.record.measured.details;
         if let Some(Ok(log)) = entry
             .stored_in
             .first()
@@ -225,13 +222,13 @@ fn parse_own_fields(fields: &[&str]) -> Result<Entry, String> {
 
     let percentiles: Vec<&str> = percentiles.split_whitespace().collect();
     let mut record = columns::blank();
-    let figures = &mut record.measured.distribution;
+    let details = &mut record.measured.details;
     if percentiles.len() == Distribution::columns().len() {
-        *figures = Some(Distribution::parse(&percentiles)?);
+        details.distribution = Some(Distribution::parse(&percentiles)?);
     }
-    Distribution::set_routes(figures, take_side_row(&mut rest)?);
-    Distribution::set_causes(figures, take_side_row(&mut rest)?.unwrap_or_default());
-    Distribution::set_message_count(figures, take_side_row(&mut rest)?);
+    details.routes = take_side_row(&mut rest)?.map(Box::new);
+    details.causes = take_side_row(&mut rest)?.unwrap_or_default();
+    details.message_count = take_side_row(&mut rest)?;
 
     let retried = if retried.is_empty() {
         None

@@ -2,7 +2,7 @@
 
 use bench_runner::runner::budget::{Ending, MessageCount};
 
-use super::{Distribution, RunRecord, Status};
+use super::{RunRecord, Status};
 
 impl RunRecord {
     /// Leaves only the count of messages to a row whose clients f8b020d3 stopped early. That release marked it by a
@@ -26,7 +26,7 @@ impl RunRecord {
             messages_before_recovery: 0,
             elapsed_ms: (1e3 * seconds) as u64,
         });
-        Distribution::set_message_count(&mut self.measured.distribution, message_count);
+        self.measured.details.message_count = message_count;
         self.measured.status = Status::RunnerFailed;
         "an earlier release cut it short; resuming repeats it"
             .clone_into(&mut self.measured.reason);

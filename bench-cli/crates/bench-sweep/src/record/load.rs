@@ -6,9 +6,9 @@ use super::RunRecord;
 
 /// The columns `bytes_per_op` and `busiest_share`.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub(crate) struct Load {
-    pub(crate) bytes_per_op: Option<f64>,
-    pub(crate) busiest_share: Option<f64>,
+pub struct Load {
+    pub bytes_per_op: Option<f64>,
+    pub busiest_share: Option<f64>,
 }
 
 // Neither a ratio of counts nor a cell of `sweep.csv` is ever NaN.
@@ -36,12 +36,12 @@ impl Load {
 impl RunRecord {
     /// Returns the size of the messages between nodes, per operation.
     pub fn bytes_per_op(&self) -> Option<f64> {
-        self.measured.distribution.as_ref()?.load().bytes_per_op
+        self.measured.load.bytes_per_op
     }
 
     /// Returns the largest share of the messages between nodes that one node sends or receives.
     pub fn busiest_share(&self) -> Option<f64> {
-        self.measured.distribution.as_ref()?.load().busiest_share
+        self.measured.load.busiest_share
     }
 }
 
@@ -84,11 +84,8 @@ mod tests {
             (Some(238.25), Some(1.0))
         );
         assert_eq!(
-            (
-                read[0].stable_distribution(),
-                &read[1].measured.distribution
-            ),
-            (None, &None)
+            (read[0].stable_distribution(), read[1].measured.load),
+            (None, Load::default())
         );
     }
 }

@@ -22,7 +22,7 @@ impl SideRow for MessageCount {
     const MARK: &'static str = COLUMNS[0];
 
     fn of(record: &RunRecord) -> Option<&MessageCount> {
-        record.measured.distribution.as_ref()?.message_count()
+        record.measured.details.message_count.as_ref()
     }
 
     fn columns() -> Vec<String> {

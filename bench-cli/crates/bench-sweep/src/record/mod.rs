@@ -2,8 +2,8 @@
 //!
 //! A [`RunRecord`] pairs a run's specification with what it [`Measured`]. [`results`] extracts metrics from a
 //! `results.edn`. [`csv_file`] stores records in `sweep.csv`, whose format is defined by [`columns`] and
-//! [`parameter_columns`]. [`distribution`] stores latency percentiles in `latencies.csv`, and routes in
-//! `routes.csv`. All three files are parsed by [`lines`] and written by [`table_file`].
+//! [`parameter_columns`]. [`details`] stores the rest in side tables, such as
+//! `latencies.csv`. All these files are parsed by [`lines`] and written by [`table_file`].
 
 pub(crate) mod all_runs;
 pub(crate) mod attempts;
@@ -12,7 +12,8 @@ mod cell;
 pub mod columns;
 pub mod csv_file;
 mod cut_short;
-pub mod distribution;
+pub mod details;
+mod distribution;
 mod layout;
 mod limits_label;
 mod lines;
@@ -51,7 +52,8 @@ use bench_runner::judge::{
 use bench_runner::options::engine::{ClockKind, EngineKind};
 use bench_runner::store::abort::on_one_line;
 pub use causes::CAUSES_FILE;
-pub use distribution::Distribution;
+pub use details::Details;
+pub use distribution::{Distribution, LATENCIES_FILE};
 use jiff::Timestamp;
 pub use message_counts::TALLIES_FILE;
 pub(crate) use message_counts::{deviation_of_operations, max_operations, min_operations};
@@ -60,12 +62,13 @@ pub use results::Metrics;
 pub use routes::ROUTES_FILE;
 
 pub use self::limits_label::stored_label;
-pub(crate) use self::load::Load;
+pub use self::load::Load;
 pub use self::metric::Metric;
 pub(crate) use self::missing::MaybeMissing;
 pub(crate) use self::revision::with_node_revision;
 use crate::spec::RunSpec;
 use crate::spec::backend::Backend;
+use bench_runner::routes::RoutesResult;
 
 /// A run and what it measured: one line of `sweep.csv`.
 #[derive(Clone, Debug, PartialEq)]
@@ -85,9 +88,12 @@ pub struct Measured {
     pub reason: String,
     /// The metrics, if the run produced results.
     pub figures: Option<Metrics>,
-    /// The distribution of stable latencies, if known. Stored in `latencies.csv`, not in `sweep.csv`. It has no
-    /// percentiles if only the size of the run's messages is known.
-    pub distribution: Option<Distribution>,
+    /// The load on the network.
+    pub load: Load,
+    /// What the side tables store.
+    pub details: Details,
+    /// Whether the design of the run batches, if its sweep has stored that.
+    pub batches: Option<bool>,
     /// The 99th percentile of how late timers fired, if the engine reports it.
     pub timer_p99: Option<Duration>,
     /// Whether timers fired late enough to inflate the latencies. `None` if `timer_p99` is unknown.
@@ -247,30 +253,24 @@ impl RunRecord {
         Quantile::P50.of(self.latencies()?).known()
     }
 
-    /// Returns the distribution of stable latencies, if its percentiles are known.
+    /// Returns the distribution of stable latencies, if it is known.
     pub fn stable_distribution(&self) -> Option<&Distribution> {
-        self.measured
-            .distribution
-            .as_ref()
-            .filter(|distribution| !distribution.percentiles().is_empty())
+        self.measured.details.distribution.as_ref()
     }
 
     /// Returns the defects that the run's messages prove.
     pub fn causes(&self) -> &Causes {
-        static NONE: Causes = Causes(Vec::new());
-        self.measured
-            .distribution
-            .as_ref()
-            .map_or(&NONE, Distribution::causes)
+        &self.measured.details.causes
+    }
+
+    /// Returns the routes of the run's values, or why they cannot be followed.
+    pub fn routes(&self) -> Option<&RoutesResult> {
+        self.measured.details.routes.as_deref()
     }
 
     /// Returns whether the routes of the run show that values wait in the nodes.
     pub fn holds_values_back(&self) -> bool {
-        let routes = self
-            .measured
-            .distribution
-            .as_ref()
-            .and_then(|figures| figures.routes()?.as_ref().ok());
+        let routes = self.routes().and_then(|routes| routes.as_ref().ok());
         routes.is_some_and(|routes| routes.wait_in_each_node_ms().is_some())
     }
 

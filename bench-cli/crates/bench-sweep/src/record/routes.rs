@@ -31,7 +31,7 @@ impl SideRow for RoutesResult {
     const MARK: &'static str = "waited_ms";
 
     fn of(record: &RunRecord) -> Option<&RoutesResult> {
-        record.measured.distribution.as_ref()?.routes()
+        record.routes()
     }
 
     fn columns() -> Vec<String> {

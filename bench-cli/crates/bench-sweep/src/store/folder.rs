@@ -28,7 +28,9 @@ use crate::engine::locate::Places;
 use crate::record::attempts::ATTEMPTS_FILE;
 use crate::record::csv_file::Rows;
 use crate::record::{ALL_RUNS_FILE, all_runs};
-use crate::record::{CAUSES_FILE, ROUTES_FILE, RunRecord, TALLIES_FILE, csv_file, distribution};
+use crate::record::{
+    CAUSES_FILE, LATENCIES_FILE, ROUTES_FILE, RunRecord, TALLIES_FILE, csv_file, details,
+};
 use crate::spec::description::{Build, Description};
 use crate::spec::file::{SPEC_FILE, SpecFile};
 use crate::spec::names::first_names;
@@ -116,7 +118,7 @@ impl StoredSweep {
     pub fn read(path: &Path) -> anyhow::Result<StoredSweep> {
         let mut recorded = StoredSweep::rows(path)?;
         let folder = recorded.csv.parent().unwrap_or(Path::new("."));
-        recorded.unread_latencies = add_distributions(&mut recorded.records, folder);
+        recorded.unread_latencies = add_details(&mut recorded.records, folder);
         Ok(recorded)
     }
 
@@ -205,7 +207,7 @@ impl StoredSweep {
             )
         });
         let unread = (self.unread_latencies > 0)
-            .then(|| distribution::warnings(&self.csv.with_file_name(""), &self.records));
+            .then(|| details::warnings(&self.csv.with_file_name(""), &self.records));
         torn.into_iter()
             .chain(repeated)
             .chain(unread.into_iter().flatten())
@@ -319,7 +321,7 @@ pub(crate) fn is_named_like_ours(file: &Path) -> bool {
         SOURCE_FILE,
         MAELSTROM_FILE,
         IGNORE_FILE,
-        distribution::LATENCIES_FILE,
+        LATENCIES_FILE,
         ROUTES_FILE,
         CAUSES_FILE,
         TALLIES_FILE,
@@ -364,7 +366,7 @@ fn foreign_files(folder: &Path) -> Vec<PathBuf> {
         }
     }
     if !is_described(folder) && !csv_file::may_be_one(&folder.join(CSV_FILE)) {
-        let tables = [CSV_FILE, distribution::LATENCIES_FILE].map(|name| folder.join(name));
+        let tables = [CSV_FILE, LATENCIES_FILE].map(|name| folder.join(name));
         others.extend(tables.into_iter().filter(|file| file.exists()));
     }
     let attempts = folder.join(ATTEMPTS_FILE);
@@ -391,14 +393,14 @@ fn is_added(file: &Path, ended: SystemTime) -> bool {
 }
 
 /// Reads the side tables in `folder`, and attaches their rows to `records`. Returns the number of unreadable lines.
-pub(crate) fn add_distributions(records: &mut [RunRecord], folder: &Path) -> usize {
-    let (mut distributions, unread) = distribution::read_for(folder, records);
+pub(crate) fn add_details(records: &mut [RunRecord], folder: &Path) -> usize {
+    let (mut stored, unread) = details::read_for(folder, records);
     for record in records.iter_mut() {
-        let found = distributions.remove(&record.run.identity());
+        let found = stored.remove(&record.run.identity()).unwrap_or_default();
         if record.is_ok() {
-            distribution::Distribution::attach(&mut record.measured.distribution, found);
-        } else if let Some(found) = found {
-            found.attach_to_failed(&mut record.measured.distribution);
+            record.measured.details = found;
+        } else {
+            record.measured.details.add_explanation(found);
         }
     }
     add_recorded_figures(records, folder);

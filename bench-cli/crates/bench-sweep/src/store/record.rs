@@ -12,10 +12,10 @@ use super::index::spec_table;
 use super::{Index, SweepFolder, attempts_table, checks, own_columns, receipts};
 use crate::analysis::SweepRuns;
 use crate::analysis::runs::{NodeVariant, Purpose};
+use crate::record::LATENCIES_FILE;
 use crate::record::all_runs::{self, ALL_RUNS_FILE, Entry};
 use crate::record::attempts::is_same_attempt;
-use crate::record::distribution::LATENCIES_FILE;
-use crate::record::{Distribution, RunRecord, csv_file};
+use crate::record::{Load, RunRecord, csv_file};
 use crate::spec::Node;
 use crate::spec::file::SPEC_FILE;
 
@@ -125,7 +125,10 @@ pub(crate) fn add_recorded_figures(rows: &mut [RunRecord], root: &Path) {
         if let Some(same) = recorded.remove(&row.run.identity())
             && fingerprint(&same) == fingerprint(row)
         {
-            Distribution::attach(&mut row.measured.distribution, same.measured.distribution);
+            row.measured.details = same.measured.details;
+            if row.measured.load == Load::default() {
+                row.measured.load = same.measured.load;
+            }
         }
     }
 }

@@ -21,10 +21,11 @@ use super::{
 };
 use crate::analysis::SweepRuns;
 use crate::analysis::runs::NodeVariant;
+use crate::record::LATENCIES_FILE;
 use crate::record::RunRecord;
 use crate::record::all_runs::{self, ALL_RUNS_FILE};
 use crate::record::csv_file::CsvFile;
-use crate::record::distribution::{self, LATENCIES_FILE, LatencyFile};
+use crate::record::details::{self, SideTables};
 use crate::record::parameter_columns::ParameterColumns;
 use crate::spec::file::SPEC_FILE;
 
@@ -167,7 +168,7 @@ fn restore_side_tables(folder: &SweepFolder) -> anyhow::Result<()> {
         && (!root.join(LATENCIES_FILE).exists() || side_tables_lack_runs(root, &rows))
     {
         let parameters = ParameterColumns::of(rows.iter().map(|row| &row.run));
-        LatencyFile::open(root, parameters, false)?.rewrite(&rows)?;
+        SideTables::open(root, parameters, false)?.rewrite(&rows)?;
     }
     Ok(())
 }
@@ -175,7 +176,7 @@ fn restore_side_tables(folder: &SweepFolder) -> anyhow::Result<()> {
 /// Returns whether a run in `rows` has latencies that the side tables lack. Returns `false` if the tables are
 /// damaged, since the sweep then repairs them and prints a warning.
 fn side_tables_lack_runs(root: &Path, rows: &[RunRecord]) -> bool {
-    let (stored, unread) = distribution::read_for(root, rows);
+    let (stored, unread) = details::read_for(root, rows);
     let mut with_latencies = rows
         .iter()
         .filter(|row| row.stable_distribution().is_some());
@@ -230,7 +231,7 @@ fn is_copy(working: &SweepFolder, recorded: &SweepFolder) -> bool {
             .rows()
             .ok()?
             .into_iter()
-            .map(|row| (fingerprint(&row), row.measured.distribution))
+            .map(|row| (fingerprint(&row), row.measured.load, row.measured.details))
             .collect();
         Some((descriptions, rows, part.replaced().ok()?.len()))
     });
@@ -246,7 +247,7 @@ fn write_tables(part: &SweepFolder) -> anyhow::Result<()> {
 
     let parameters = ParameterColumns::of(rows.iter().map(|row| &row.run));
     replaced::store(&directory, part.replaced()?)?;
-    LatencyFile::open(&directory, parameters.clone(), false)?.rewrite(&rows)?;
+    SideTables::open(&directory, parameters.clone(), false)?.rewrite(&rows)?;
     let (mut csv, _) = CsvFile::open(&directory.join(CSV_FILE), parameters, false, false)?;
     csv.rewrite(&rows)
 }

@@ -185,7 +185,7 @@ pub(crate) fn routes(run: &RunRecord) -> Option<&Routes> {
     if !run.settings().nemesis.faults.is_empty() || run.settings().message_faults.loss > 0.0 {
         return None;
     }
-    run.measured.distribution.as_ref()?.routes()?.as_ref().ok()
+    run.routes()?.as_ref().ok()
 }
 
 fn route(run: &RunRecord, latency: Metric) -> Option<Cost> {

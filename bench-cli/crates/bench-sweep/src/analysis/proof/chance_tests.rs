@@ -10,7 +10,7 @@ use super::Symptom;
 use crate::analysis::plan::tests::models::{go_node, measure, normal, with_lost_values};
 use crate::analysis::plan::tests::rows::{Measure, Sweep};
 use crate::analysis::runs::Purpose;
-use crate::record::{Distribution, RunRecord, Status};
+use crate::record::{RunRecord, Status};
 use crate::spec::RunSpec;
 
 const SYMPTOMS: [Symptom; 4] = [
@@ -36,7 +36,7 @@ fn with_symptom(record: RunRecord, symptom: Symptom) -> RunRecord {
                 percent: 0,
                 text: String::new(),
             };
-            Distribution::set_causes(&mut record.measured.distribution, Causes(vec![cause]));
+            record.measured.details.causes = Causes(vec![cause]);
         }),
     };
     assert_eq!(Symptom::of(&failed), symptom);

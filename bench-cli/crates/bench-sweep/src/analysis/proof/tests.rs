@@ -10,7 +10,7 @@ use bench_runner::options::value::Value;
 use super::*;
 use crate::analysis::runs::{Purpose, Searcher};
 use crate::examples::of_program;
-use crate::record::{Distribution, Status};
+use crate::record::Status;
 use crate::spec::{Node, SweepSpec};
 
 pub(crate) static LIMITS: LazyLock<Limits> = LazyLock::new(|| Limits::of_3e());
@@ -331,7 +331,7 @@ fn with_defect(defect: Defect, ms: u64) -> RunRecord {
         text: String::new(),
     };
     row(ms, Status::Crashed).with(|record| {
-        Distribution::set_causes(&mut record.measured.distribution, Causes(vec![cause]));
+        record.measured.details.causes = Causes(vec![cause]);
     })
 }
 

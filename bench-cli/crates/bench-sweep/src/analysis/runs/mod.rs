@@ -25,7 +25,7 @@ use super::plan::{PlanningOptions, Revision, SkipReason};
 use super::series::routes_show_idle_timer;
 use super::{FitRange, Series};
 use crate::record::attempts::{Replaced, RetryReason};
-use crate::record::{Distribution, RunRecord, Validity};
+use crate::record::{RunRecord, Validity};
 use crate::spec::test_command::Repetition;
 use crate::spec::{Limits, Parameter, RunSpec, SweepSpec};
 
@@ -397,7 +397,7 @@ impl SweepRuns {
             .map(|attempt| &mut attempt.record);
         let fresh = self.checks.iter_mut().flat_map(|check| &mut check.runs);
         for record in self.grid.iter_mut().chain(others).chain(fresh) {
-            Distribution::set_batching(&mut record.measured.distribution, batches);
+            record.measured.batches = Some(batches);
         }
     }
 

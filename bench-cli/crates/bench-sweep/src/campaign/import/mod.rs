@@ -23,7 +23,7 @@ use super::sweep::CSV_FILE;
 use crate::engine::EngineResult;
 use crate::engine::child::stored;
 use crate::record::csv_file::CsvFile;
-use crate::record::distribution::LatencyFile;
+use crate::record::details::SideTables;
 use crate::record::parameter_columns::ParameterColumns;
 use crate::record::saved_output::{self, Content, SavedRun, StoreFiles};
 use crate::record::{
@@ -214,11 +214,13 @@ impl StoredRun {
         let EngineResult {
             outcome,
             timer_p99,
-            distribution,
+            load,
+            details,
             ..
         } = stored::measure(run, self.folder(), &self.results())?;
         Ok(Measured {
-            distribution,
+            load,
+            details,
             timer_p99,
             late: timer_p99.map(|p99| crate::analysis::lateness::is_late(run, p99)),
             ..measured_from(&outcome)
@@ -408,7 +410,7 @@ pub fn write(folder: &Path, records: &[RunRecord]) -> anyhow::Result<()> {
         .iter()
         .any(|record| record.stable_distribution().is_some() || !record.causes().0.is_empty())
     {
-        LatencyFile::open(folder, ParameterColumns::default(), false)?.append(records)?;
+        SideTables::open(folder, ParameterColumns::default(), false)?.append(records)?;
     }
     csv.rewrite(records)
 }

@@ -14,7 +14,7 @@ use crate::analysis::FitRange;
 use crate::analysis::grid_plan::PlanChange;
 use crate::record::RunRecord;
 use crate::record::csv_file::CsvFile;
-use crate::record::distribution::LatencyFile;
+use crate::record::details::SideTables;
 use crate::record::parameter_columns::ParameterColumns;
 use crate::spec::description::Build;
 use crate::spec::file::SPEC_FILE;
@@ -29,7 +29,7 @@ use crate::store::{
 pub(super) struct OpenFolder {
     pub pending: PendingRuns,
     pub csv: CsvFile,
-    pub latencies: Option<LatencyFile>,
+    pub latencies: Option<SideTables>,
     pub records: Vec<RunRecord>,
     /// Warnings about the state of the folder, to show before the first run.
     pub warnings: Vec<String>,
@@ -96,7 +96,7 @@ impl OpenFolder {
             warnings,
         };
         open.update_series_names(directory)?;
-        folder::add_distributions(&mut open.records, directory);
+        folder::add_details(&mut open.records, directory);
         open.write_description(is_whole_grid, options)?;
         Ok(open)
     }
@@ -225,9 +225,9 @@ fn open_latencies(
     parameters: ParameterColumns,
     options: &Options,
     warnings: &mut Vec<String>,
-) -> anyhow::Result<Option<LatencyFile>> {
+) -> anyhow::Result<Option<SideTables>> {
     let replaces = options.existing == Existing::Replace;
-    match LatencyFile::open(&options.directory, parameters, replaces) {
+    match SideTables::open(&options.directory, parameters, replaces) {
         Ok(file) => {
             for warning in file.warnings() {
                 warnings.push(format!("warning: {warning}"));

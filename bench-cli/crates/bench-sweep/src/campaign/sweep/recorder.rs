@@ -18,7 +18,7 @@ use crate::engine::EngineResult;
 use crate::engine::child::{LOG_FILE, latest_store};
 use crate::record::attempts::{Replaced, RetryReason};
 use crate::record::csv_file::CsvFile;
-use crate::record::distribution::LatencyFile;
+use crate::record::details::SideTables;
 use crate::record::{Measured, Outcome, RunRecord, Status, with_node_revision};
 use crate::spec::Node;
 use crate::store::resume::ensure_not_rebuilt;
@@ -27,7 +27,7 @@ use crate::store::{VERSION, receipts, removal, replaced};
 /// Writes records, and reports them to the observer.
 pub(super) struct Recorder<'a, O> {
     pub engine_version: String,
-    pub latencies: Option<LatencyFile>,
+    pub latencies: Option<SideTables>,
     pub csv: &'a mut CsvFile,
     pub options: &'a Options,
     pub keeps_node_logs: bool,
@@ -246,7 +246,8 @@ impl<O: Observer> Recorder<'_, O> {
         let EngineResult {
             outcome,
             timer_p99,
-            distribution,
+            load,
+            details,
             fallback,
             ..
         } = &completed.finished;
@@ -257,7 +258,9 @@ impl<O: Observer> Recorder<'_, O> {
             status: outcome.status(),
             reason: Outcome::reason(outcome).to_owned(),
             figures: outcome.metrics().cloned(),
-            distribution: distribution.clone(),
+            load: *load,
+            details: details.clone(),
+            batches: None,
             timer_p99: *timer_p99,
             late: timer_p99
                 .map(|_| completed.is_late)

@@ -56,9 +56,7 @@ fn from_correct(trial: &CorrectTrial, job: &Job) -> Option<Adopted> {
         .with_traffic(Some(trial.traffic))
         .with_causes(trial.causes.clone())
         .with_message_count(Some(trial.message_count));
-    result.distribution = result
-        .distribution
-        .map(|figures| figures.with_routes(Some(trial.routes.clone())));
+    result.details.routes = Some(Box::new(trial.routes.clone()));
     Some(Adopted {
         result,
         seed: trial.seed,

@@ -11,7 +11,7 @@ use crate::analysis::SweepRuns;
 use crate::campaign::sweep::{self, CSV_FILE, Event, StoredSweep};
 use crate::record::RunRecord;
 use crate::record::csv_file::CsvFile;
-use crate::record::distribution::LatencyFile;
+use crate::record::details::SideTables;
 use crate::record::parameter_columns::ParameterColumns;
 use crate::spec::{Node, RunSpec};
 use crate::store::folder::relocate_log;
@@ -123,7 +123,7 @@ impl Tuner<'_> {
         records.retain(|record| !stored.contains(&record.run.identity()));
         records.iter().try_for_each(|record| csv.append(record))?;
         csv.sync()?;
-        LatencyFile::open(directory, parameters, false)?.append(&records)?;
+        SideTables::open(directory, parameters, false)?.append(&records)?;
         let stored = StoredSweep::read(directory)?.records;
         Ok(stored
             .into_iter()

@@ -31,6 +31,7 @@ use crate::engine::locate::Launcher;
 use crate::engine::{
     Backend, Engine, EngineResult, Interrupted, Progress, RunRequest, StopSignal, jvm,
 };
+use crate::record::{Details, Load};
 use crate::record::{Outcome, Status};
 use crate::spec::RunSpec;
 use crate::supervise::process::Exit;
@@ -225,8 +226,11 @@ impl Engine {
         };
 
         let result = EngineResult {
-            distribution: exit_outcome::distribution(&outcome, &files)
-                .map(|distribution| distribution.with_routes(figures.routes)),
+            details: Details::of_latencies(
+                exit_outcome::distribution(&outcome, &files),
+                figures.routes,
+            ),
+            load: Load::default(),
             timer_p99: figures.timer_p99,
             is_slow_start: outcome.metrics().is_none() && files.is_slow_start(&output),
             fallback: files.fallback(),

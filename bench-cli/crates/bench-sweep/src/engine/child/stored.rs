@@ -9,6 +9,7 @@ use bench_runner::store::recorded;
 use super::exit_outcome::{self, RunFiles};
 use super::messages::{self, MessageFigures};
 use crate::engine::{Backend, EngineResult};
+use crate::record::Details;
 use crate::record::{Outcome, StableLatencies, Status, results};
 use crate::spec::RunSpec;
 
@@ -55,7 +56,7 @@ pub(crate) fn measure(
         let distribution = exit_outcome::distribution(&outcome, &files);
         let traffic = messages::traffic(folder, history.clone());
         return Ok(EngineResult {
-            distribution,
+            details: Details::of_latencies(distribution, None),
             ..outcome.into()
         }
         .with_traffic(traffic));
@@ -72,10 +73,8 @@ pub(crate) fn measure(
         Backend::Maelstrom => files.journal_figures(settings, outcome.status() == Status::Ok),
         _ => files.stored_figures(),
     };
-    let distribution =
-        exit_outcome::distribution(&outcome, &files).map(|it| it.with_routes(routes));
     Ok(EngineResult {
-        distribution,
+        details: Details::of_latencies(exit_outcome::distribution(&outcome, &files), routes),
         timer_p99,
         ..outcome.into()
     }

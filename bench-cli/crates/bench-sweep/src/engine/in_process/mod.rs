@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 
 pub use self::simulation::{SimulatedRun, Simulation, Storage, run};
 use super::{EngineResult, Interrupted, Phase, Progress, RunRequest};
-use crate::record::{Distribution, Outcome, Status};
+use crate::record::{Details, Distribution, Outcome, Status};
 use crate::spec::RunSpec;
 use crate::supervise::stop::{Stop, StopSignal};
 
@@ -86,10 +86,8 @@ fn record(spec: &RunSpec, config: node::Config) -> EngineResult {
     if outcome.status() == Status::Ok {
         let set = report.workload.set.as_ref();
         let distribution = set.and_then(|set| Distribution::of(&set.sorted_stable_latencies));
-        let distribution =
-            distribution.map(|distribution| distribution.with_routes(routes.map(Ok)));
         return EngineResult {
-            distribution,
+            details: Details::of_latencies(distribution, routes.map(Ok)),
             ..outcome.into()
         }
         .with_traffic(Some(traffic));

@@ -9,9 +9,7 @@ use node::StrategyKind;
 use super::{Access, Column, TIME};
 use crate::record::cell::{Cell, Field, parse, seconds};
 use crate::record::localized::flag;
-use crate::record::{
-    Distribution, MaybeMissing as _, Metrics, RunRecord, StableLatencies, Validity,
-};
+use crate::record::{MaybeMissing as _, Metrics, RunRecord, StableLatencies, Validity};
 use crate::spec::Node;
 use crate::spec::parameter::strategy;
 
@@ -61,11 +59,7 @@ macro_rules! load {
             stringify!($field),
             $unit,
             |record| record.$field().cell(),
-            |record, text| {
-                optional(text, |value| {
-                    Distribution::load_mut(&mut record.measured.distribution).$field = value
-                })
-            },
+            |record, text| optional(text, |value| record.measured.load.$field = value),
         )
     };
 }

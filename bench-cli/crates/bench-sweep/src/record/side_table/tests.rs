@@ -4,9 +4,10 @@ use std::path::Path;
 use bench_runner::routes::{Cost, MessageUses, Routes, Slowest};
 
 use crate::examples::example;
-use crate::record::distribution::{self, LATENCIES_FILE, LatencyFile};
+use crate::record::LATENCIES_FILE;
+use crate::record::details::{self, SideTables};
 use crate::record::parameter_columns::ParameterColumns;
-use crate::record::{Distribution, ROUTES_FILE, RunRecord};
+use crate::record::{Details, Distribution, ROUTES_FILE, RunRecord};
 
 const FILES: [&str; 2] = [LATENCIES_FILE, ROUTES_FILE];
 
@@ -31,15 +32,13 @@ fn record(repetition: u32) -> RunRecord {
             empty_type: "ack".to_owned(),
         },
     };
-    let distribution = Distribution::of(&[200, 300])
-        .unwrap()
-        .with_routes(Some(Ok(routes)));
-    example(50, repetition).with(|record| record.measured.distribution = Some(distribution))
+    let details = Details::of_latencies(Distribution::of(&[200, 300]), Some(Ok(routes)));
+    example(50, repetition).with(|record| record.measured.details = details)
 }
 
 /// Appends the runs with these repetitions, and returns the warnings.
 fn resume(folder: &Path, repetitions: &[u32]) -> String {
-    let mut file = LatencyFile::open(folder, ParameterColumns::default(), false).unwrap();
+    let mut file = SideTables::open(folder, ParameterColumns::default(), false).unwrap();
     file.append(&repetitions.iter().copied().map(record).collect::<Vec<_>>())
         .unwrap();
     file.warnings().join("\n")
@@ -113,7 +112,7 @@ fn a_damaged_file_is_reported_backed_up_and_repaired() {
     {
         let (folder, bytes) = changed(name, &|text| change(text).into());
         let folder = folder.path();
-        let said = distribution::warnings(folder, &[]).concat();
+        let said = details::warnings(folder, &[]).concat();
         assert_eq!(
             said.contains(problem) && said.contains(name),
             kept < 2,
@@ -136,10 +135,10 @@ fn a_damaged_file_is_reported_backed_up_and_repaired() {
             2 + kept,
             "{said}"
         );
-        let (found, unread) = distribution::read(folder);
+        let (found, unread) = details::read(folder);
         assert_eq!(
             (found.get(&record(3).run.identity()), unread),
-            (record(3).measured.distribution.as_ref(), 0)
+            (Some(&record(3).measured.details), 0)
         );
 
         fs::write(folder.join(name), &bytes).unwrap();
@@ -154,7 +153,7 @@ fn a_damaged_file_is_reported_backed_up_and_repaired() {
 fn percentiles_that_are_cut_within_the_last_field_are_no_row() {
     let (folder, _) = changed(LATENCIES_FILE, &|text| text[..text.len() - 2].into());
     assert!(
-        distribution::warnings(folder.path(), &[])
+        details::warnings(folder.path(), &[])
             .concat()
             .contains("is cut off")
     );
@@ -191,13 +190,13 @@ fn a_row_that_no_longer_matches_its_run_is_reported_and_kept() {
     for name in FILES {
         let (folder, _) = changed(name, &|text| text.replacen(",grid,", ",line,", 1).into());
         let folder = folder.path();
-        let said = distribution::warnings(folder, &[record(1), record(2)]).concat();
+        let said = details::warnings(folder, &[record(1), record(2)]).concat();
         assert!(
             said.starts_with("no run has the settings of 1 row of ") && said.contains(name),
             "{said}"
         );
-        assert_eq!(distribution::warnings(folder, &[record(2)]), [""; 0]);
-        LatencyFile::open(folder, ParameterColumns::default(), false)
+        assert_eq!(details::warnings(folder, &[record(2)]), [""; 0]);
+        SideTables::open(folder, ParameterColumns::default(), false)
             .unwrap()
             .rewrite(&[record(2)])
             .unwrap();
@@ -216,7 +215,7 @@ fn a_foreign_file_stays_and_is_reported() {
         assert!(
             resume(folder.path(), &[3]).contains("routes.csv cannot be read: there is no column")
         );
-        drop(LatencyFile::open(folder.path(), ParameterColumns::default(), true).unwrap());
+        drop(SideTables::open(folder.path(), ParameterColumns::default(), true).unwrap());
         assert_eq!(fs::read(folder.path().join(ROUTES_FILE)).unwrap(), bytes);
     }
 }

@@ -35,8 +35,8 @@ use self::heading::{Heading, Role};
 use self::tables::Table;
 use self::values::{Correctness, is_failure};
 use super::{
-    Distribution, MaybeMissing as _, Metrics, Quantile, RunRecord, StableLatencies, Status,
-    Validity, layout, lines, number_repetitions,
+    MaybeMissing as _, Metrics, Quantile, RunRecord, StableLatencies, Status, Validity, layout,
+    lines, number_repetitions,
 };
 use crate::spec::names::first_names;
 use crate::spec::{Node, Parameter, RunSpec};
@@ -521,7 +521,7 @@ fn record<'a>(
             (Role::Other, Some(value)) => run.parameters.push((heading.name(), value.clone())),
             (Role::MsgsPerOp, Some(value)) => metrics.msgs_per_op = value.as_number(),
             (Role::BytesPerOp, Some(value)) => {
-                Distribution::load_mut(&mut measured.distribution).bytes_per_op = value.as_number();
+                measured.load.bytes_per_op = value.as_number();
             }
             (Role::Latency(quantile), Some(_)) => {
                 let stable = metrics.stable.get_or_insert(StableLatencies::MISSING);

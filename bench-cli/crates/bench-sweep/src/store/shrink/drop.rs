@@ -19,7 +19,7 @@ use crate::analysis::{FitRange, SweepRuns, View, conclude};
 use crate::record::RunRecord;
 use crate::record::attempts::{self, ATTEMPTS_FILE};
 use crate::record::csv_file::CsvFile;
-use crate::record::distribution::LatencyFile;
+use crate::record::details::SideTables;
 use crate::record::parameter_columns::ParameterColumns;
 use crate::spec::command::parameter_flag;
 use crate::spec::defaults::StoredDefaults;
@@ -307,7 +307,7 @@ impl DroppedTimeouts {
             remove_logs(folder, row);
         }
         let parameters = ParameterColumns::of(dropped.iter().chain(&kept).map(|row| &row.run));
-        LatencyFile::open(folder, parameters.clone(), false)?.rewrite(&kept)?;
+        SideTables::open(folder, parameters.clone(), false)?.rewrite(&kept)?;
         let (mut csv, _) = CsvFile::open(&folder.join(CSV_FILE), parameters, false, true)?;
         csv.rewrite(&kept)?;
         Ok(kept)

@@ -6,7 +6,6 @@ use super::models::{LIMITS, Model, go_node, in_groups, measure, normal, spread};
 use super::rows::{Measure, Sweep};
 use crate::analysis::plan::wave::at_timeouts;
 use crate::analysis::runs::PartitionKind;
-use crate::record::Distribution;
 use crate::spec::RunSpec;
 
 /// Returns the final answer, and the number of runs beside the listed ones.
@@ -165,9 +164,8 @@ fn the_timeout_of_the_source_is_not_checked_after_a_longer_one_has_too_many_mess
             messages_before_recovery: 100,
             ..MessageCount::default()
         };
-        measure(run, |ms| (20.0 + 3000.0 / ms, 3.0 * ms), 0.003).with(|record| {
-            Distribution::set_message_count(&mut record.measured.distribution, Some(message_count))
-        })
+        measure(run, |ms| (20.0 + 3000.0 / ms, 3.0 * ms), 0.003)
+            .with(|record| record.measured.details.message_count = Some(message_count))
     });
     let checked: Vec<u64> = sweep
         .attempts

@@ -14,7 +14,7 @@ use self::rows::Sweep;
 use super::check::FRESH_RUNS;
 use super::{Missing, SkipReason, plan};
 use crate::analysis::runs::{Purpose, RunCount, Searcher};
-use crate::record::{Distribution, RunRecord};
+use crate::record::RunRecord;
 use crate::spec::RunSpec;
 
 fn quiet(model: Model) -> impl Fn(RunSpec) -> RunRecord {
@@ -126,7 +126,7 @@ fn a_defect_that_would_spoil_the_forecast_ends_the_sweep_with_the_rows_as_writte
                     percent: 80,
                     text: String::new(),
                 }]);
-                Distribution::set_causes(&mut record.measured.distribution, causes);
+                record.measured.details.causes = causes;
             })
         });
         let mut waves = sweep.waves.iter().filter(|wave| *wave != "1 Partitions");
@@ -302,7 +302,7 @@ fn a_loss_is_searched_unless_its_cause_is_fatal() {
                 percent: 0,
                 text: String::new(),
             }]);
-            Distribution::set_causes(&mut record.measured.distribution, causes);
+            record.measured.details.causes = causes;
             with_lost_values(record)
         });
 
@@ -453,7 +453,7 @@ fn a_timer_that_sends_values_one_by_one_gets_a_batcher_also_with_given_timeouts(
                 percent: 80,
                 text: String::new(),
             };
-            Distribution::set_causes(&mut record.measured.distribution, Causes(vec![cause]));
+            record.measured.details.causes = Causes(vec![cause]);
         })
     };
     for (own_ms, is_open) in [(120, true), (700, true), (120, false)] {

@@ -183,6 +183,7 @@ fn are_identical(records: &[RunRecord]) -> bool {
         let first = &records[0];
         record.is_ok()
             && record.metrics() == first.metrics()
-            && record.measured.distribution == first.measured.distribution
+            && record.measured.load == first.measured.load
+            && record.measured.details == first.measured.details
     })
 }
