@@ -476,8 +476,8 @@ fn run(node: &Node, clock: Clock, seed: usize) -> anyhow::Result<Measurement> {
         sent: number(&[":net", ":servers", ":send-count"]),
         operations: number(&[":stats", ":count"]),
         messages: number(&[":net", ":servers", ":msgs-per-op"]),
-        median_ms: latency_ms("0.5", |latencies| latencies.p50),
-        highest_ms: latency_ms("1", |latencies| latencies.max),
+        median_ms: latency_ms("0.5", |latencies| latencies.p50.expect("a median")),
+        highest_ms: latency_ms("1", |latencies| latencies.max.expect("a max")),
         seconds,
     })
 }

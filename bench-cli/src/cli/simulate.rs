@@ -206,20 +206,30 @@ fn summary(case: &Case, finished: &SimulatedRun) -> String {
     ));
     lines.push(match metrics.stable {
         Some(StableLatencies {
-            p50, p95, p99, max, ..
+            p50: Some(p50),
+            p95: Some(p95),
+            p99: Some(p99),
+            max: Some(max),
+            ..
         }) => {
             let [p50, p95, p99, max] = [p50, p95, p99, max].map(|latency| latency.as_millis());
             format!("  stable latency  median {p50} ms, p95 {p95} ms, p99 {p99} ms, max {max} ms")
         }
-        None => "  stable latency  none: no value became stable".to_owned(),
+        _ => "  stable latency  none: no value became stable".to_owned(),
     });
+    let shown = |count: Option<u64>| count.unwrap_or_default();
     lines.push(format!(
         "  operations      {}, {} failed for certain, {} with unknown outcome",
-        metrics.operations, metrics.fail_count, metrics.info_count
+        shown(metrics.operations),
+        shown(metrics.fail_count),
+        shown(metrics.info_count)
     ));
     lines.push(format!(
         "  values          {} broadcast, {} stable, {} lost, {} never read",
-        metrics.attempt_count, metrics.stable_count, metrics.lost_count, metrics.never_read_count
+        shown(metrics.attempt_count),
+        shown(metrics.stable_count),
+        shown(metrics.lost_count),
+        shown(metrics.never_read_count)
     ));
     let missing = checker::missing_values(
         &finished.history,

@@ -131,7 +131,7 @@ pub fn records(folder: &Path) -> Vec<RunRecord> {
 pub fn timeless(folder: &Path) -> Vec<RunRecord> {
     let mut records = records(folder);
     for record in &mut records {
-        (record.measured.started_at, record.measured.duration) = (None, Duration::ZERO);
+        (record.measured.started_at, record.measured.duration) = (None, Some(Duration::ZERO));
     }
     records.sort_by_key(|record| record.run.seed);
     records

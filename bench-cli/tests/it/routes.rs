@@ -111,7 +111,7 @@ fn the_bundled_node_has_the_same_routes_in_process_and_as_a_program() {
             .iter()
             .sum();
         // Stable latency ends when the last read without the value began: up to a hop and a round of reads earlier.
-        let stable = record.latencies().unwrap().p50.as_millis();
+        let stable = record.latencies().unwrap().p50.unwrap().as_millis();
         assert!(
             (total.saturating_sub(400)..total).contains(&stable),
             "{stable} ms of {total}"

@@ -14,7 +14,7 @@ use crate::spec::{Node, RunSpec};
 /// Returns an [`example`] whose maximum stable latency is `max_ms`.
 pub fn with_max(batch_timeout_ms: u64, repetition: u32, max_ms: u64) -> RunRecord {
     example(batch_timeout_ms, repetition)
-        .with(|record| record.stable_mut().max = Duration::from_millis(max_ms))
+        .with(|record| record.stable_mut().max = Some(Duration::from_millis(max_ms)))
 }
 
 /// Returns an [`example`] of this many `seconds`, with the p95 `p95_ms`. Its median is a fifth lower, and its max
@@ -24,11 +24,11 @@ pub fn with_latencies(batch_timeout_ms: u64, p95_ms: u64, seconds: u64) -> RunRe
         let p95 = Duration::from_millis(p95_ms);
         record.run.settings.time_limit = Duration::from_secs(seconds);
         *record.stable_mut() = StableLatencies {
-            p0: Duration::ZERO,
-            p50: p95 * 4 / 5,
-            p95,
-            p99: p95,
-            max: p95 * 11 / 10,
+            p0: Some(Duration::ZERO),
+            p50: Some(p95 * 4 / 5),
+            p95: Some(p95),
+            p99: Some(p95),
+            max: Some(p95 * 11 / 10),
         };
     })
 }
@@ -107,30 +107,30 @@ pub fn example(batch_timeout_ms: u64, repetition: u32) -> RunRecord {
             figures: Some(Metrics {
                 validity: Validity::Valid,
                 complaints: Vec::new(),
-                operations: 2000,
-                fail_count: 0,
-                info_count: 0,
+                operations: Some(2000),
+                fail_count: Some(0),
+                info_count: Some(0),
                 ok_fraction: Some(1.0),
                 msgs_per_op: Some(1.5),
                 msgs_per_op_all: Some(3.5),
-                attempt_count: 1000,
-                stable_count: 1000,
-                lost_count: 0,
-                never_read_count: 0,
+                attempt_count: Some(1000),
+                stable_count: Some(1000),
+                lost_count: Some(0),
+                never_read_count: Some(0),
                 stable: Some(StableLatencies {
-                    p0: ms(0),
-                    p50: ms(200 + batch_timeout_ms / 2),
-                    p95: ms(200 + batch_timeout_ms * 9 / 10),
-                    p99: ms(200 + batch_timeout_ms),
-                    max: ms(201 + batch_timeout_ms),
+                    p0: Some(ms(0)),
+                    p50: Some(ms(200 + batch_timeout_ms / 2)),
+                    p95: Some(ms(200 + batch_timeout_ms * 9 / 10)),
+                    p99: Some(ms(200 + batch_timeout_ms)),
+                    max: Some(ms(201 + batch_timeout_ms)),
                 }),
                 operation_latencies: Some(StableLatencies {
                     // `sweep.csv` has no column for it.
-                    p0: Duration::MAX,
-                    p50: ms(1),
-                    p95: ms(2),
-                    p99: ms(3),
-                    max: ms(4),
+                    p0: None,
+                    p50: Some(ms(1)),
+                    p95: Some(ms(2)),
+                    p99: Some(ms(3)),
+                    max: Some(ms(4)),
                 }),
             }),
             load: Load::default(),
@@ -143,7 +143,7 @@ pub fn example(batch_timeout_ms: u64, repetition: u32) -> RunRecord {
             bench_version: env!("CARGO_PKG_VERSION").to_owned(),
             host: "here".to_owned(),
             started_at: Some("2026-01-01T00:00:00Z".parse().expect("a valid example")),
-            duration: Duration::from_millis(30_500),
+            duration: Some(Duration::from_millis(30_500)),
             attempts: 1,
             log: "runs/hub-50ms-r1/log.txt".to_owned(),
         },

@@ -87,9 +87,9 @@ impl Stored {
     /// Judges a valid run, and returns whether it meets the limits.
     fn judge(&self, challenge: &'static Challenge) -> bool {
         let Stored { run, metrics, .. } = self;
-        let [median_ms, max_ms] = metrics
-            .stable
-            .map_or([f64::INFINITY; 2], |it| [it.p50, it.max].map(milliseconds));
+        let stable = metrics.stable.unwrap_or_default();
+        let [median_ms, max_ms] =
+            [stable.p50, stable.max].map(|latency| latency.map_or(f64::INFINITY, milliseconds));
         let msgs_per_op = metrics.msgs_per_op.unwrap_or(f64::INFINITY);
         let efficiency = |limits| ChallengeOutcome::Efficiency {
             limits,
@@ -132,7 +132,7 @@ pub(in crate::cli) fn figures(metrics: &Metrics) -> String {
     let latencies = [("median", Quantile::P50), ("max", Quantile::Max)]
         .into_iter()
         .filter_map(|(name, quantile)| {
-            let latency = quantile.known_of(metrics.stable.as_ref()?)?;
+            let latency = quantile.of(metrics.stable.as_ref()?)?;
             Some(format!("{name} {} ms", latency.as_millis()))
         });
     messages

@@ -59,8 +59,11 @@ impl Estimate {
         } else {
             Length::of(record.settings())
         };
+        let Some(duration) = record.duration() else {
+            return;
+        };
         self.recent
-            .push_front((length, record.measured.duration, record.is_simulated()));
+            .push_front((length, duration, record.is_simulated()));
         self.recent.truncate(RECENT);
     }
 
@@ -159,7 +162,7 @@ mod tests {
             let mut estimate = Estimate::new(Length::of(short_run.settings()));
             short_run.run.engine = engine;
             short_run.run.settings.time_limit = Duration::from_secs(4);
-            short_run.measured.duration = Duration::from_secs(took);
+            short_run.measured.duration = Some(Duration::from_secs(took));
             estimate.of_wave = Length::of(short_run.settings());
             estimate.runs_after = 8;
             assert_eq!(estimate.time_left(&[], 1, 2, None), None);

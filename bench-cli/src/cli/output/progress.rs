@@ -318,7 +318,7 @@ impl Screen {
 
     /// Prints a finished run's result, and updates the time estimate and the live report.
     pub(crate) fn completed(&mut self, index: usize, record: &RunRecord) {
-        let duration = record.measured.duration;
+        let duration = record.duration().unwrap_or_default();
         let held_up = self.overlapped.get(&index).copied().unwrap_or(duration);
         let overlap = duration.saturating_sub(held_up);
         self.spent += held_up;
@@ -329,7 +329,7 @@ impl Screen {
             .unwrap_or_default();
         self.sweep.inc(1);
         let (done, all) = (self.finished.len(), self.wave_size);
-        let seconds = record.measured.duration.as_secs_f64();
+        let seconds = duration.as_secs_f64();
         self.needs_measurement = false;
         let of_this_group = self
             .runs

@@ -160,5 +160,5 @@ fn correct(rows: &mut [RunRecord], by_ms: u64) {
     let row = rows
         .iter_mut()
         .find(|row| row.batch_timeout_ms() == Some(200) && row.run.repetition == 1);
-    row.unwrap().stable_mut().max += Duration::from_millis(by_ms);
+    *row.unwrap().stable_mut().max.as_mut().unwrap() += Duration::from_millis(by_ms);
 }

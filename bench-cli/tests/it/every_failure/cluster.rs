@@ -220,13 +220,13 @@ fn measure(node: Node, run: &RunSpec) -> EngineResult {
     let max = median * 3 / 2;
     let mut metrics = example(0, 1).metrics_mut().clone();
     metrics.msgs_per_op = Some(node.waste * 1500.0 / (timeout_ms + 30) as f64);
-    metrics.operations = (run.settings.rate * run.settings.time_limit.as_secs_f64()) as u64;
+    metrics.operations = Some((run.settings.rate * run.settings.time_limit.as_secs_f64()) as u64);
     metrics.stable = Some(StableLatencies {
-        p0: Duration::ZERO,
-        p50: median,
-        p95: max,
-        p99: max,
-        max,
+        p0: Some(Duration::ZERO),
+        p50: Some(median),
+        p95: Some(max),
+        p99: Some(max),
+        max: Some(max),
     });
     let nodes = (0..=hops).map(|index| format!("n{index}")).collect();
     let routes = Routes {
@@ -258,14 +258,14 @@ fn measure(node: Node, run: &RunSpec) -> EngineResult {
 fn overloaded() -> EngineResult {
     let slow = Duration::from_secs(4);
     let mut metrics = example(0, 1).metrics_mut().clone();
-    metrics.operations = 188;
+    metrics.operations = Some(188);
     metrics.msgs_per_op = Some(33.0);
     metrics.stable = Some(StableLatencies {
-        p0: Duration::ZERO,
-        p50: slow,
-        p95: slow,
-        p99: slow,
-        max: slow,
+        p0: Some(Duration::ZERO),
+        p50: Some(slow),
+        p95: Some(slow),
+        p99: Some(slow),
+        max: Some(slow),
     });
     EngineResult {
         timer_p99: Some(Duration::from_secs(2)),

@@ -105,7 +105,7 @@ fn a_row_and_its_result_use_the_same_word_for_runs_on_both_sides_of_a_limit() {
         .collect();
     medians.sort();
 
-    let limit_ms = medians[4].as_millis();
+    let limit_ms = medians[4].unwrap().as_millis();
     let printed = run(
         &place,
         &format!("plot results/grid --max-median {limit_ms}ms -o fit.svg"),

@@ -272,8 +272,8 @@ fn a_limit_above_the_chart_is_named_only_if_there_is_room() {
 fn a_latency_of_zero_is_reported_on_a_logarithmic_axis() {
     let place = Place::new();
     let mut records = [50, 200, 800].map(|ms| of_strategy(StrategyKind::Hub, ms));
-    records[0].stable_mut().p0 = std::time::Duration::ZERO;
-    records[0].stable_mut().p50 = std::time::Duration::ZERO;
+    records[0].stable_mut().p0 = Some(std::time::Duration::ZERO);
+    records[0].stable_mut().p50 = Some(std::time::Duration::ZERO);
     store(&place, "zero", &records);
 
     let said = stderr(&plot(&place, "zero --log-y -o zero.svg"));

@@ -147,7 +147,7 @@ fn the_manuals_grouping_reproduces_the_fit_after_a_run_was_replaced() {
     assert_eq!(status(place, GRID), 0);
     let mut rows = place.records();
     rows[0].measured.status = Status::Invalid;
-    rows[0].stable_mut().p50 *= 9;
+    *rows[0].stable_mut().p50.as_mut().unwrap() *= 9;
     write_csv(&place.path("out/sweep.csv"), &rows);
     assert_eq!(status(place, &format!("{GRID} --retry-failed")), 0);
     // A late run is replaced in the same way, but keeps the status `ok`.

@@ -30,7 +30,7 @@ pub fn scaled(sweep: &[RunRecord], latency: f64, messages: f64) -> Vec<RunRecord
         let stable = run.stable_mut();
         [&mut stable.p50, &mut stable.p95, &mut stable.max]
             .into_iter()
-            .for_each(|one| *one = one.mul_f64(latency));
+            .for_each(|one| *one = one.map(|one| one.mul_f64(latency)));
     };
     sweep.iter().map(|run| run.clone().with(scale)).collect()
 }

@@ -86,7 +86,7 @@ fn straightened(
         let ms = (milliseconds(run.latency(quantile)?) + shift).max(0.0);
         Some(
             run.clone()
-                .with(|run| run.stable_mut().max = Duration::from_secs_f64(ms / 1e3)),
+                .with(|run| run.stable_mut().max = Some(Duration::from_secs_f64(ms / 1e3))),
         )
     })
     .collect()

@@ -57,7 +57,7 @@ fn an_imported_run_has_the_bytes_of_its_journal() {
             .len() as f64
     };
     let record = place.records().remove(0);
-    let operations = record.metrics().unwrap().operations as f64;
+    let operations = record.metrics().unwrap().operations.unwrap() as f64;
     assert_eq!(
         (record.msgs_per_op().unwrap() * operations).round() as usize,
         journal.messages().len()

@@ -89,7 +89,7 @@ fn an_independent_parser_finds_the_same_metrics() {
         };
         let stable = metrics.stable.map(|s| {
             [s.p0, s.p50, s.p95, s.p99, s.max]
-                .map(|latency| latency.as_millis() as u64)
+                .map(|latency| latency.unwrap().as_millis() as u64)
                 .to_vec()
         });
         assert_eq!(metrics.validity, validity, "{name}");
@@ -118,7 +118,7 @@ fn an_independent_parser_finds_the_same_metrics() {
             (metrics.lost_count, ["workload", "lost-count"]),
             (metrics.never_read_count, ["workload", "never-read-count"]),
         ] {
-            assert_eq!(metric, count(&edn, &path), "{name} {path:?}");
+            assert_eq!(metric, Some(count(&edn, &path)), "{name} {path:?}");
         }
     }
 }
@@ -173,17 +173,20 @@ fn values_that_only_final_reads_miss_are_lost() {
         ..metrics.clone()
     };
     assert_eq!(
-        Outcome::of(at(TEN), TEN, || None).status(),
+        Outcome::of(at(Some(TEN)), TEN, || None).status(),
         Status::LostValues
     );
     assert_eq!(
-        Outcome::of(at(TEN), TEN, || Some(3)).status(),
+        Outcome::of(at(Some(TEN)), TEN, || Some(3)).status(),
         Status::LostValues
     );
     // A partition delayed the value for that long, but the final reads saw it.
-    assert_eq!(Outcome::of(at(TEN), TEN, || Some(0)).status(), Status::Ok);
     assert_eq!(
-        Outcome::of(at(TEN - Duration::from_millis(1)), TEN, || None).status(),
+        Outcome::of(at(Some(TEN)), TEN, || Some(0)).status(),
+        Status::Ok
+    );
+    assert_eq!(
+        Outcome::of(at(Some(TEN - Duration::from_millis(1))), TEN, || None).status(),
         Status::Ok
     );
 }

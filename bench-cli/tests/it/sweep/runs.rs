@@ -45,7 +45,7 @@ fn a_sweep_writes_rows_plots_and_a_summary() {
     let metrics = row.metrics().unwrap();
     assert_eq!(
         (row.measured.status, metrics.validity, metrics.operations),
-        (Status::Ok, Validity::Valid, 1967)
+        (Status::Ok, Validity::Valid, Some(1967))
     );
     assert_eq!(
         (metrics.msgs_per_op, metrics.msgs_per_op_all),
@@ -53,11 +53,11 @@ fn a_sweep_writes_rows_plots_and_a_summary() {
     );
     let ms = Duration::from_millis;
     let latencies = StableLatencies {
-        p0: ms(0),
-        p50: ms(812),
-        p95: ms(988),
-        p99: ms(1026),
-        max: ms(1110),
+        p0: Some(ms(0)),
+        p50: Some(ms(812)),
+        p95: Some(ms(988)),
+        p99: Some(ms(1026)),
+        max: Some(ms(1110)),
     };
     assert_eq!(metrics.stable, Some(latencies));
     assert_eq!(row.run.args_shown(), "--flush 200 'two words'");

@@ -156,7 +156,7 @@ fn a_sweep_of_the_first_release_opens_and_resumes() {
     }
     let place = sweep_of("59-columns");
     let before = records(&place.path("out"));
-    assert_eq!(before[0].latencies().unwrap().p50.as_micros(), 308);
+    assert_eq!(before[0].latencies().unwrap().p50.unwrap().as_micros(), 308);
     assert!(done(&bench(place.0.path(), "plot out -v")).contains("2 of 2 runs correct"));
     done(&bench(
         place.0.path(),

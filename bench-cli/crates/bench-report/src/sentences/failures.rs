@@ -331,10 +331,10 @@ impl FailureGroup<'_> {
 /// Leaves out which node lacks which values, if the reason also counts the lost ones.
 pub(crate) fn brief_reason(record: &RunRecord) -> &str {
     let reason = record.measured.reason.as_str();
-    let lost_count = record.metrics().map_or(0, |metrics| metrics.lost_count);
-    if !(1..u64::MAX).contains(&lost_count) {
+    let lost_count = record.metrics().and_then(|metrics| metrics.lost_count);
+    let Some(lost_count @ 1..) = lost_count else {
         return reason;
-    }
+    };
 
     let end = if record.has_invalid_output() {
         // The quoted line may have semicolons of its own.
@@ -421,7 +421,7 @@ mod tests {
     fn with_three_lost(reason: &str) -> RunRecord {
         failed(100, 1, Status::Invalid).with(|record| {
             record.measured.reason = reason.to_owned();
-            record.measured.figures.as_mut().unwrap().lost_count = 3;
+            record.measured.figures.as_mut().unwrap().lost_count = Some(3);
         })
     }
 

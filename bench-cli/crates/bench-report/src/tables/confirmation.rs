@@ -198,7 +198,7 @@ mod tests {
         let fastest = &recommended()[1];
         let said = |max, status| {
             let late = bench_sweep::examples::late(100, 2).with(|record| {
-                record.stable_mut().max = std::time::Duration::from_millis(max);
+                record.stable_mut().max = Some(std::time::Duration::from_millis(max));
                 record.measured.status = status;
             });
             let records = [example(100, 1), late];

@@ -128,7 +128,7 @@ mod tests {
     #[test]
     fn a_summary_shows_points_fits_and_failures() {
         let slow = with_max(400, 2, 700)
-            .with(|record| record.stable_mut().p99 = Duration::from_millis(650));
+            .with(|record| record.stable_mut().p99 = Some(Duration::from_millis(650)));
         let crashed = failed(100, 2, Status::Crashed).with(|record| {
             record.measured.reason = "Node n1 crashed with exit status 3.".to_owned()
         });

@@ -279,7 +279,7 @@ mod tests {
                 },
             };
             example(timeout, 1).with(|record| {
-                record.stable_mut().p50 = Duration::from_millis(median);
+                record.stable_mut().p50 = Some(Duration::from_millis(median));
                 record.measured.details.routes = Some(Box::new(Ok(routes)));
             })
         };

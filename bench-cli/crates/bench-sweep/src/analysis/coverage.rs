@@ -8,7 +8,7 @@ use bench_runner::options::engine::{ClockKind, EngineKind};
 
 use super::series::Series;
 use super::warning::{Subject, Warning};
-use crate::record::{MaybeMissing as _, RunRecord};
+use crate::record::RunRecord;
 use crate::spec::Node;
 
 impl Warning {
@@ -46,7 +46,6 @@ impl Warning {
                 record
                     .metrics()?
                     .operations
-                    .known()
                     .filter(|_| record.run.has_settings())?,
                 clock,
             )
@@ -120,14 +119,14 @@ mod tests {
             })];
             Warning::few_operations(&Series::group(&records)[0]).map(|warning| warning.to_string())
         };
-        let text = warning(EngineKind::Embedded, 700).unwrap();
+        let text = warning(EngineKind::Embedded, Some(700)).unwrap();
         assert!(
             text.contains("700 of the 2000") && !text.contains("held"),
             "{text}"
         );
-        assert_eq!(warning(EngineKind::Embedded, 1800), None);
+        assert_eq!(warning(EngineKind::Embedded, Some(1800)), None);
         // 25 clients share 20 s. A record does not say whether they waited for the node or for the network.
-        let text = warning(EngineKind::Simulated, 500).unwrap();
+        let text = warning(EngineKind::Simulated, Some(500)).unwrap();
         assert!(
             text.contains("one in 1000 ms") && !text.contains("held"),
             "{text}"

@@ -256,7 +256,7 @@ mod tests {
         let mut records = Vec::new();
         for (repetition, &(timeout, median, max)) in (1..).zip(rows) {
             let mut record = with_max(timeout, repetition, max);
-            record.stable_mut().p50 = Duration::from_millis(median);
+            record.stable_mut().p50 = Some(Duration::from_millis(median));
             records.push(record);
         }
         let runs = crate::analysis::SweepRuns::from_rows(&records);

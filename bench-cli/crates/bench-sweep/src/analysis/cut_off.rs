@@ -214,7 +214,7 @@ mod tests {
     #[test]
     fn one_slow_run_among_three_is_no_reason_for_longer_runs() {
         let mut records = [tree(50), tree(50), tree(50)].concat();
-        records[0].stable_mut().p95 = Duration::from_secs(30);
+        records[0].stable_mut().p95 = Some(Duration::from_secs(30));
         assert_eq!(cut_off(&records, ".."), None);
     }
 
@@ -222,7 +222,7 @@ mod tests {
     fn the_max_stands_in_for_an_unknown_p95() {
         let mut records = tree(20);
         for record in &mut records {
-            record.stable_mut().p95 = Duration::MAX;
+            record.stable_mut().p95 = None;
         }
         assert_eq!(cut_off(&records, "..").unwrap().rows[0], "800 ms");
     }

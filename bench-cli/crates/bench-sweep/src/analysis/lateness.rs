@@ -120,7 +120,9 @@ impl RunRecord {
 
         let too_few = MIN_SHARE_OF_OPERATIONS * min_operations(self.settings());
         p99 >= MIN_OVERLOAD.max(self.settings().latency.mean)
-            || (metrics.operations as f64) < too_few
+            || metrics
+                .operations
+                .is_some_and(|operations| (operations as f64) < too_few)
     }
 }
 
@@ -174,8 +176,10 @@ impl Limits {
             return false;
         }
 
-        let operations = record.metrics().map_or(0, |metrics| metrics.operations) as f64;
-        let share = (operations / max_operations(record.settings())).min(1.0);
+        let operations = record.metrics().and_then(|metrics| metrics.operations);
+        let share = operations.map_or(1.0, |operations| {
+            (operations as f64 / max_operations(record.settings())).min(1.0)
+        });
         let messages = record.msgs_per_op().zip(self.msgs_per_op());
         messages.is_none_or(|(sent, limit)| share * sent < limit)
     }
@@ -210,7 +214,7 @@ pub(super) fn ran_in_parallel(late: &[&RunRecord], all: &[&RunRecord]) -> bool {
             .started_at?
             .duration_since(other.measured.started_at?)
             .unsigned_abs();
-        Some(run.measured.host == other.measured.host && apart < run.measured.duration / 2)
+        Some(run.measured.host == other.measured.host && apart < run.measured.duration? / 2)
     };
     let is_shared = |run: &RunRecord| {
         all.iter()
@@ -304,7 +308,7 @@ mod tests {
         ] {
             let mut records = runs(&[(400, late); 3]);
             for record in &mut records {
-                record.metrics_mut().operations = 188;
+                record.metrics_mut().operations = Some(188);
                 record.metrics_mut().msgs_per_op = Some(msgs_per_op);
             }
             assert_eq!(

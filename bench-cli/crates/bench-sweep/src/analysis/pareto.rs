@@ -290,8 +290,8 @@ mod tests {
     fn run(timeout: u64, repetition: u32, msgs: f64, median: u64) -> RunRecord {
         example(timeout, repetition).with(|record| {
             record.metrics_mut().msgs_per_op = Some(msgs);
-            record.stable_mut().p50 = Duration::from_millis(median);
-            record.stable_mut().max = Duration::from_millis(2 * median);
+            record.stable_mut().p50 = Some(Duration::from_millis(median));
+            record.stable_mut().max = Some(Duration::from_millis(2 * median));
         })
     }
 

@@ -165,9 +165,9 @@ mod tests {
             let [p50, p95, max] =
                 [0.0, 100.0, 200.0].map(|more| Duration::from_secs_f64((ms + more) / 1e3));
             *record.stable_mut() = StableLatencies {
-                p50,
-                p95,
-                max,
+                p50: Some(p50),
+                p95: Some(p95),
+                max: Some(max),
                 ..*record.stable_mut()
             };
         })

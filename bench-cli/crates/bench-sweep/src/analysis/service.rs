@@ -7,7 +7,7 @@ use bench_runner::judge::has_healthy_network;
 use bench_runner::options::value::Value;
 
 use super::SweepRuns;
-use crate::record::{MaybeMissing as _, RunRecord, deviation_of_operations};
+use crate::record::{RunRecord, deviation_of_operations};
 use crate::spec::RunSpec;
 use crate::stats::median::Spread;
 
@@ -30,7 +30,7 @@ impl Service {
         let mut operations = Vec::new();
         let mut failed_shares = Vec::new();
         for run in runs.into_iter().filter(|run| run.is_ok() && !run.is_late()) {
-            let count = run.metrics().and_then(|metrics| metrics.operations.known());
+            let count = run.metrics().and_then(|metrics| metrics.operations);
             operations.extend(count.map(|count| count as f64));
             failed_shares.extend(run.failed_share());
         }

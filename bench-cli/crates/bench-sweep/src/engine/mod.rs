@@ -76,8 +76,10 @@ impl EngineResult {
             .outcome
             .metrics()
             .filter(|_| self.outcome.status() == Status::Ok);
-        if let Some((traffic, metrics)) = traffic.zip(metrics) {
-            self.load = Load::new(traffic, metrics.operations);
+        if let Some((traffic, operations)) =
+            traffic.zip(metrics.and_then(|metrics| metrics.operations))
+        {
+            self.load = Load::new(traffic, operations);
         }
         self
     }

@@ -32,9 +32,9 @@ fn sweep(folder: &str, repetitions: u32, factor: impl Fn(u64, u32) -> f64) -> St
         .with(|record| {
             let stable = record.stable_mut();
             for latency in [&mut stable.p50, &mut stable.p95, &mut stable.max] {
-                let ms = latency.as_millis() as f64 * factor(timeout, repetition)
+                let ms = latency.unwrap().as_millis() as f64 * factor(timeout, repetition)
                     + f64::from(repetition);
-                *latency = Duration::from_millis(ms as u64);
+                *latency = Some(Duration::from_millis(ms as u64));
             }
         })
     };
@@ -409,11 +409,11 @@ fn latencies_at_the_resolution_of_the_clock_pass() {
         sweep
             .records
             .iter_mut()
-            .for_each(|record| record.stable_mut().p50 = Duration::ZERO);
+            .for_each(|record| record.stable_mut().p50 = Some(Duration::ZERO));
         sweep
             .records
             .iter_mut()
-            .for_each(|record| record.stable_mut().max = Duration::from_millis(80));
+            .for_each(|record| record.stable_mut().max = Some(Duration::from_millis(80)));
         sweep.records.extend(sweep.records.clone());
         without_plan(sweep)
     };
@@ -560,7 +560,7 @@ fn a_missing_limited_metric_leaves_unmet_undecided() {
     sweep
         .records
         .iter_mut()
-        .for_each(|record| record.stable_mut().max = Duration::MAX);
+        .for_each(|record| record.stable_mut().max = None);
     for condition in ["unmet", "unmet-anywhere"] {
         assert!(
             matches!(held_to(&sweep, condition), Gate::Undecided(_)),

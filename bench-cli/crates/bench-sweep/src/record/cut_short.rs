@@ -19,7 +19,7 @@ impl RunRecord {
             .unwrap_or_default();
         let messages = self
             .metrics()
-            .and_then(|metrics| Some(metrics.msgs_per_op? * metrics.operations as f64));
+            .and_then(|metrics| Some(metrics.msgs_per_op? * metrics.operations? as f64));
         let message_count = messages.map(|messages| MessageCount {
             ending: Ending::OverBudget,
             messages: messages.round() as u64,

@@ -160,13 +160,6 @@ impl ColumnLayout {
             parameter_columns::read(&mut record, name, &fields[*index])
                 .map_err(|problem| format!(", column {name}: {problem}"))?;
         }
-        if !record.settings().workload.is_set() {
-            // The counts of values do not apply, so they are 0 as in a fresh record.
-            record.measured.figures = record
-                .measured
-                .figures
-                .map(|metrics| metrics.with_value_counts(0));
-        }
         // Sort by name, as in a `RunSpec` built from a sweep, whatever the column order.
         record
             .run

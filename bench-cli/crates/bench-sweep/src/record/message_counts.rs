@@ -119,7 +119,7 @@ impl RunRecord {
             message_count.messages_before_recovery as f64 / message_count.messages.max(1) as f64;
         let final_reads = self.settings().client_count() as f64;
         let growing_operations =
-            (1.0 - final_reads / self.metrics()?.operations.max(1) as f64).max(0.0);
+            (1.0 - final_reads / self.metrics()?.operations?.max(1) as f64).max(0.0);
         Some(
             (1.0 + growing_messages * (stretch - 1.0))
                 / (1.0 + growing_operations * (stretch - 1.0)),

@@ -21,7 +21,6 @@ mod load;
 mod localized;
 mod message_counts;
 mod metric;
-mod missing;
 pub mod parameter_columns;
 pub mod results;
 pub(crate) mod results_edn;
@@ -64,7 +63,6 @@ pub use routes::ROUTES_FILE;
 pub use self::limits_label::stored_label;
 pub use self::load::Load;
 pub use self::metric::Metric;
-pub(crate) use self::missing::MaybeMissing;
 pub(crate) use self::revision::with_node_revision;
 use crate::spec::RunSpec;
 use crate::spec::backend::Backend;
@@ -109,8 +107,8 @@ pub struct Measured {
     pub host: String,
     /// When the run began.
     pub started_at: Option<Timestamp>,
-    /// The wall-clock duration, including startup and checking; `Duration::MAX` if the table lacks it.
-    pub duration: Duration,
+    /// The wall-clock duration, including startup and checking; `None` if the table lacks it.
+    pub duration: Option<Duration>,
     /// The number of attempts: more than 1 after a transient failure, or if the user retried failed runs.
     pub attempts: u32,
     /// The run's log, relative to the folder of the CSV; empty if none was kept.
@@ -242,15 +240,12 @@ impl RunRecord {
 
     /// Returns a quantile of [`RunRecord::latencies`], or `None` if the run failed or lacks it.
     pub fn latency(&self, quantile: Quantile) -> Option<Duration> {
-        quantile
-            .of(self.latencies()?)
-            .known()
-            .filter(|_| self.is_ok())
+        quantile.of(self.latencies()?).filter(|_| self.is_ok())
     }
 
     /// Returns the median latency of the values that have reached all nodes, even if others are lost.
     pub(crate) fn median_of_delivered(&self) -> Option<Duration> {
-        Quantile::P50.of(self.latencies()?).known()
+        Quantile::P50.of(self.latencies()?)
     }
 
     /// Returns the distribution of stable latencies, if it is known.
@@ -296,7 +291,7 @@ impl RunRecord {
         self.measured.status == Status::LostValues
             || self
                 .metrics()
-                .is_some_and(|metrics| metrics.lost_count.known() > Some(0))
+                .is_some_and(|metrics| metrics.lost_count > Some(0))
     }
 
     /// Returns whether resuming skips this run. A run in which the node failed is repeated only if `retry_failed`
@@ -327,7 +322,7 @@ impl RunRecord {
 
     /// Returns the wall-clock duration, if it is known.
     pub fn duration(&self) -> Option<Duration> {
-        self.measured.duration.known()
+        self.measured.duration
     }
 }
 
@@ -345,19 +340,19 @@ pub(crate) fn number_repetitions(records: &mut [RunRecord]) {
 
 /// The five latency quantiles that Maelstrom reports for stable latencies. Also used for operation latencies.
 ///
-/// A quantile that a table lacks is `Duration::MAX`; [`RunRecord::latency`] returns `None` for it.
+/// A quantile is `None` if an excerpt or a typed table lacks it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct StableLatencies {
     /// The minimum.
-    pub p0: Duration,
+    pub p0: Option<Duration>,
     /// The median.
-    pub p50: Duration,
+    pub p50: Option<Duration>,
     /// The 95th percentile.
-    pub p95: Duration,
+    pub p95: Option<Duration>,
     /// The 99th percentile.
-    pub p99: Duration,
+    pub p99: Option<Duration>,
     /// The maximum.
-    pub max: Duration,
+    pub max: Option<Duration>,
 }
 
 impl StableLatencies {
@@ -371,7 +366,7 @@ impl StableLatencies {
             p99,
             max,
         } = operation_latencies(history)?;
-        let us = |nanos| Duration::from_micros(nanos / 1_000);
+        let us = |nanos| Some(Duration::from_micros(nanos / 1_000));
         Some(StableLatencies {
             p0: us(min),
             p50: us(median),
@@ -418,13 +413,8 @@ impl Quantile {
         }
     }
 
-    /// Like [`Quantile::of`], but `None` if an excerpt or a typed table lacks this quantile.
-    pub fn known_of(self, latencies: &StableLatencies) -> Option<Duration> {
-        self.of(latencies).known()
-    }
-
     /// Selects this quantile from `latencies`.
-    pub const fn of(self, latencies: &StableLatencies) -> Duration {
+    pub const fn of(self, latencies: &StableLatencies) -> Option<Duration> {
         match self {
             Quantile::P50 => latencies.p50,
             Quantile::P95 => latencies.p95,
@@ -492,9 +482,9 @@ impl Outcome {
             Validity::Invalid => (Status::Invalid, metrics.complaint()),
             Validity::Unknown => (Status::Unknown, metrics.complaint()),
             Validity::Valid => match metrics.stable {
-                Some(stable) if stable.max.known() >= Some(recovery) => match missed() {
+                Some(StableLatencies { max: Some(max), .. }) if max >= recovery => match missed() {
                     Some(0) => (Status::Ok, String::new()),
-                    missed => (Status::LostValues, lost_values(stable.max, missed)),
+                    missed => (Status::LostValues, lost_values(max, missed)),
                 },
                 _ => (Status::Ok, String::new()),
             },
@@ -694,7 +684,7 @@ fn describe_failed_operations(metrics: &Metrics, settings: &Settings) -> Option<
     let percent = 100.0 * metrics.failed_share()?;
     Some(format!(
         "{failed} of {} operations ({percent:.1} %) failed",
-        metrics.operations
+        metrics.operations?
     ))
 }
 

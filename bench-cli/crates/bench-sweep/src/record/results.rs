@@ -14,13 +14,13 @@ use bench_harness::plural::count;
 use bench_harness::settings::WorkloadKind;
 use bench_runner::text;
 
-use super::{MaybeMissing as _, StableLatencies, Validity, results_edn};
+use super::{StableLatencies, Validity, results_edn};
 
 /// The limit on the file size. The results of a challenge run take about 30 kB.
 const MAX_BYTES: u64 = 64 << 20;
 
 /// The metrics of one run, as its checkers computed them. Value counts and stable latencies exist only for
-/// `broadcast` and `g-set`. A count that is unknown, such as one that an imported table lacks, is `u64::MAX`.
+/// `broadcast` and `g-set`. A count is `None` if it is unknown, as in an imported table that lacks it.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Metrics {
     /// The verdict over all checkers.
@@ -29,11 +29,11 @@ pub struct Metrics {
     /// `lost_count` is left out. If the run is ok, this holds the run's warnings instead.
     pub complaints: Vec<String>,
     /// The number of operations that clients invoked, including reads and final reads.
-    pub operations: u64,
+    pub operations: Option<u64>,
     /// The number of operations that definitely failed (`:fail`).
-    pub fail_count: u64,
+    pub fail_count: Option<u64>,
     /// The number of operations with an indeterminate outcome (`:info`), such as a timeout.
-    pub info_count: u64,
+    pub info_count: Option<u64>,
     /// The fraction of operations that succeeded.
     pub ok_fraction: Option<f64>,
     /// The number of messages between nodes per operation, for which the challenges set a limit. `None` if
@@ -42,13 +42,13 @@ pub struct Metrics {
     /// Messages per operation, including client requests and replies.
     pub msgs_per_op_all: Option<f64>,
     /// The number of values that clients tried to broadcast.
-    pub attempt_count: u64,
+    pub attempt_count: Option<u64>,
     /// The number of values that became stable, meaning that eventually every read returned them.
-    pub stable_count: u64,
+    pub stable_count: Option<u64>,
     /// The number of values that were acknowledged or read, but were eventually missing from every read.
-    pub lost_count: u64,
+    pub lost_count: Option<u64>,
     /// The number of values that no read returned.
-    pub never_read_count: u64,
+    pub never_read_count: Option<u64>,
     /// Quantiles of the time that values took to become stable. `None` if no value did.
     pub stable: Option<StableLatencies>,
     /// The latency quantiles of successful operations. `None` if no operation succeeded or there is no
@@ -59,13 +59,11 @@ pub struct Metrics {
 impl Metrics {
     /// Counts the operations that were refused, or got no valid answer in time.
     pub(crate) fn failed_operations(&self) -> Option<u64> {
-        self.fail_count
-            .known()?
-            .checked_add(self.info_count.known()?)
+        self.fail_count?.checked_add(self.info_count?)
     }
 
     pub(crate) fn failed_share(&self) -> Option<f64> {
-        Some(self.failed_operations()? as f64 / self.operations.known()?.max(1) as f64)
+        Some(self.failed_operations()? as f64 / self.operations?.max(1) as f64)
     }
 
     /// Returns whether the verdict is unknown only because the checker that draws the plots has failed.
@@ -77,14 +75,10 @@ impl Metrics {
     /// Explains in one sentence why the run is not valid.
     pub(super) fn complaint(&self) -> String {
         let mut parts = Vec::new();
-        if self.lost_count.known() > Some(0) {
-            parts.push(match self.attempt_count.known() {
-                Some(attempts) => format!(
-                    "{} of {} lost",
-                    self.lost_count,
-                    count(attempts as usize, "value")
-                ),
-                None => format!("{} lost", count(self.lost_count as usize, "value")),
+        if let Some(lost @ 1..) = self.lost_count {
+            parts.push(match self.attempt_count {
+                Some(attempts) => format!("{lost} of {} lost", count(attempts as usize, "value")),
+                None => format!("{} lost", count(lost as usize, "value")),
             });
         }
         parts.extend(self.complaints.iter().cloned());
@@ -171,7 +165,7 @@ pub fn metrics(results: &Value, workload: WorkloadKind) -> Result<Metrics, Strin
     if results.get(":workload").is_none()
         && let Some(error) = results.get(":error")
     {
-        return Ok(aborted_check(error, validity, workload));
+        return Ok(aborted_check(error, validity));
     }
 
     let mut metrics = Metrics {
@@ -191,16 +185,15 @@ pub fn metrics(results: &Value, workload: WorkloadKind) -> Result<Metrics, Strin
         add_figures_of_set(&mut metrics, results)?;
     }
 
-    let has_lost_values = metrics.lost_count.known() > Some(0);
+    let has_lost_values = metrics.lost_count > Some(0);
     metrics.complaints = complaints(results, has_lost_values);
     if has_lost_values || has_invalid_checker(results) {
         // Maelstrom's own verdict says so too, but a script in its place may always write `true`.
         metrics.validity = Validity::Invalid;
     }
 
-    let has_figures = metrics.msgs_per_op.is_some()
-        || metrics.stable.is_some()
-        || metrics.operations.known().is_some();
+    let has_figures =
+        metrics.msgs_per_op.is_some() || metrics.stable.is_some() || metrics.operations.is_some();
     if metrics.validity == Validity::Valid && !has_figures {
         return Err(
             "it has neither :net :servers :msgs-per-op nor :workload :stable-latencies".to_owned(),
@@ -210,7 +203,7 @@ pub fn metrics(results: &Value, workload: WorkloadKind) -> Result<Metrics, Strin
 }
 
 /// Returns the metrics of a run in which one checker has thrown `error`, which aborts all checkers.
-fn aborted_check(error: &Value, validity: Validity, workload: WorkloadKind) -> Metrics {
+fn aborted_check(error: &Value, validity: Validity) -> Metrics {
     let reason = match error.get(":cause") {
         // Keep the message only; the second line is the failed Clojure expression.
         Some(Value::Str(cause)) => shortened(cause.lines().next().unwrap_or_default()),
@@ -218,13 +211,14 @@ fn aborted_check(error: &Value, validity: Validity, workload: WorkloadKind) -> M
     };
     let reason = reason.trim_start_matches("Assert failed: ");
 
-    let metrics = Metrics {
+    Metrics {
         validity,
         complaints: vec![format!("Maelstrom cannot check this run: {reason}")],
+        operations: Some(0),
+        fail_count: Some(0),
+        info_count: Some(0),
         ..Metrics::default()
-    };
-    let counts = if workload.is_set() { u64::MISSING } else { 0 };
-    metrics.with_value_counts(counts)
+    }
 }
 
 /// Adds the counts of values and their stable latencies, which only `broadcast` and `g-set` have.
@@ -236,7 +230,7 @@ fn add_figures_of_set(metrics: &mut Metrics, results: &Value) -> Result<(), Stri
     metrics.stable = ResultField::new(results, &[":workload", ":stable-latencies"])
         .optional(ResultField::latencies)?;
 
-    if metrics.stable.is_some() && metrics.stable_count == 0 {
+    if metrics.stable.is_some() && metrics.stable_count == Some(0) {
         return Err(
             ":stable-latencies and :stable-count in :workload contradict each other".to_owned(),
         );
@@ -249,10 +243,8 @@ fn has_invalid_checker(results: &Value) -> bool {
     checkers.any(|(_, result)| result.get(":valid?") == Some(&Value::Bool(false)))
 }
 
-/// Reads a count, which is `u64::MISSING` if the results lack it.
-fn count_at(results: &Value, path: &[&str]) -> Result<u64, String> {
-    let count = ResultField::new(results, path).optional(ResultField::count)?;
-    Ok(count.unwrap_or(u64::MISSING))
+fn count_at(results: &Value, path: &[&str]) -> Result<Option<u64>, String> {
+    ResultField::new(results, path).optional(ResultField::count)
 }
 
 fn ratio_at(results: &Value, path: &[&str]) -> Result<Option<f64>, String> {
@@ -320,7 +312,7 @@ impl<'a> ResultField<'a> {
     }
 
     /// Reads a latency from this map of quantiles. `keys` are the two spellings of the quantile.
-    fn quantile(&self, keys: [&str; 2]) -> Result<Duration, String> {
+    fn quantile(&self, keys: [&str; 2]) -> Result<Option<Duration>, String> {
         let value = self
             .value
             .and_then(|map| keys.iter().find_map(|&key| map.get(key)));
@@ -329,7 +321,7 @@ impl<'a> ResultField<'a> {
             value,
         };
         let ms = field.optional(ResultField::count)?;
-        Ok(ms.map_or(Duration::MISSING, Duration::from_millis))
+        Ok(ms.map(Duration::from_millis))
     }
 
     fn latencies(self) -> Result<StableLatencies, String> {
@@ -348,7 +340,7 @@ impl<'a> ResultField<'a> {
             p99,
             max,
         } = latencies;
-        let known = [p0, p50, p95, p99, max].map(Duration::known);
+        let known = [p0, p50, p95, p99, max];
         if known.iter().all(Option::is_none) {
             Err(self.mismatch("a map of quantiles, such as {0.5 412, 1 790}"))
         } else if known.iter().flatten().is_sorted() {
@@ -429,12 +421,15 @@ mod tests {
     fn complete_results_give_every_metric() {
         let metrics = parse(COMPLETE).unwrap();
         assert_eq!(metrics.validity, Validity::Valid);
-        assert_eq!((metrics.operations, metrics.fail_count), (10, 1));
+        assert_eq!(
+            (metrics.operations, metrics.fail_count),
+            (Some(10), Some(1))
+        );
         assert_eq!(
             (metrics.msgs_per_op, metrics.msgs_per_op_all),
             (Some(1.0), Some(3.5))
         );
-        assert_eq!(metrics.stable.unwrap().p95, Duration::from_millis(20));
+        assert_eq!(metrics.stable.unwrap().p95, Some(Duration::from_millis(20)));
     }
 
     const SHORT: &str = "{:net {:servers {:msgs-per-op 3.5}}
@@ -446,10 +441,10 @@ mod tests {
         let stable = metrics.stable.unwrap();
         assert_eq!(metrics.validity, Validity::Valid);
         assert_eq!(metrics.msgs_per_op, Some(3.5));
-        assert_eq!(stable.p50, Duration::from_millis(100));
-        assert_eq!(stable.p95.known(), None);
-        assert_eq!(metrics.operations.known(), None);
-        assert_eq!(metrics.lost_count.known(), None);
+        assert_eq!(stable.p50, Some(Duration::from_millis(100)));
+        assert_eq!(stable.p95, None);
+        assert_eq!(metrics.operations, None);
+        assert_eq!(metrics.lost_count, None);
     }
 
     #[test]

@@ -342,8 +342,9 @@ mod tests {
     fn no_line_is_left_out_silently() {
         let mut records = grid(&[3, 4, 5, 6, 7], &[100, 300]);
         records.iter_mut().for_each(|record| {
-            record.stable_mut().p50 =
-                std::time::Duration::from_millis(200 + u64::from(record.run.repetition));
+            record.stable_mut().p50 = Some(std::time::Duration::from_millis(
+                200 + u64::from(record.run.repetition),
+            ));
         });
         records.drain(..3);
         let text = shown(&records);

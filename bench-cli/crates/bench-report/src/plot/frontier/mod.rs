@@ -539,8 +539,9 @@ mod tests {
             })
         };
         for faulty in [with_partitions, with_loss, uniform] {
-            let slower = faulty(400)
-                .with(|record| record.stable_mut().max = std::time::Duration::from_millis(600));
+            let slower = faulty(400).with(|record| {
+                record.stable_mut().max = Some(std::time::Duration::from_millis(600))
+            });
             let svg = draw(&Series::group(&[faulty(50), slower]), Page::SCREEN).unwrap();
             for word in ["3d passes", "DnMllr"] {
                 assert!(!svg.contains(word), "{word}");
@@ -567,7 +568,7 @@ mod tests {
         let mut records = [(50, 1, 500), (50, 2, 900), (100, 1, 600), (100, 2, 1000)].map(run);
         for record in &mut records {
             record.metrics_mut().msgs_per_op = Some(3.0);
-            record.stable_mut().p50 = record.stable_mut().max / 2;
+            record.stable_mut().p50 = record.stable_mut().max.map(|max| max / 2);
         }
         let series = Series::group(&records);
         let scene = Scene::new(Content::of(&series)).unwrap();

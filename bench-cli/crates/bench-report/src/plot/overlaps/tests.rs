@@ -119,11 +119,11 @@ impl Design {
             record.run.batch_timeout = timeout_ms.map(Duration::from_millis);
             record.metrics_mut().msgs_per_op = Some(messages);
             *record.stable_mut() = StableLatencies {
-                p0: Duration::ZERO,
-                p50: median,
-                p95: max,
-                p99: max,
-                max,
+                p0: Some(Duration::ZERO),
+                p50: Some(median),
+                p95: Some(max),
+                p99: Some(max),
+                max: Some(max),
             };
         })
     }

@@ -278,11 +278,11 @@ mod tests {
                     repetition,
                     100 + timeout + u64::from(repetition % 3),
                 )
-                .with(|record| record.stable_mut().p50 = Duration::from_millis(200))
+                .with(|record| record.stable_mut().p50 = Some(Duration::from_millis(200)))
             })
             .collect();
-        records[30].stable_mut().max = Duration::from_millis(601);
-        records[40].stable_mut().max = Duration::from_millis(603);
+        records[30].stable_mut().max = Some(Duration::from_millis(601));
+        records[40].stable_mut().max = Some(Duration::from_millis(603));
         let all = verdicts(&advice(&records));
         assert_eq!(
             all,

@@ -193,7 +193,7 @@ mod tests {
             let noise = 1.0 + 0.01 * f64::from(repetition % 2);
             let mut row = example(timeout_ms, repetition);
             row.metrics_mut().msgs_per_op = Some(noise * messages);
-            row.stable_mut().p50 = Duration::from_millis((noise * median_ms) as u64);
+            row.stable_mut().p50 = Some(Duration::from_millis((noise * median_ms) as u64));
             rows.push(row);
         }
         SweepRuns::from_rows(&rows)

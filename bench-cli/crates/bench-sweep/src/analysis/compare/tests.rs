@@ -142,8 +142,8 @@ fn sweep(scale: f64, seed: u64) -> Vec<RunRecord> {
             let mut record = example(timeout, repetition);
             let stable = record.stable_mut();
             for latency in [&mut stable.p50, &mut stable.p95, &mut stable.max] {
-                let ms = latency.as_millis() as f64 * scale * noise();
-                *latency = Duration::from_millis(ms.round() as u64);
+                let ms = latency.unwrap().as_millis() as f64 * scale * noise();
+                *latency = Some(Duration::from_millis(ms.round() as u64));
             }
             let metrics = record.metrics_mut();
             metrics.msgs_per_op = metrics.msgs_per_op.map(|msgs| msgs * noise());

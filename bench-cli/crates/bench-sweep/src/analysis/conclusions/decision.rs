@@ -19,7 +19,7 @@ use crate::analysis::runs::Failure;
 use crate::analysis::warning::ignores_timeout;
 use crate::analysis::{Advice, Conditions, Series, SweepRuns};
 use crate::record::Metric;
-use crate::record::{MaybeMissing as _, RunRecord};
+use crate::record::RunRecord;
 use crate::spec::{Limits, Parameter};
 use crate::stats::median::Spread;
 
@@ -681,6 +681,6 @@ fn msgs_per_op_on_a_mac(run: &RunRecord) -> Option<f64> {
     if !is_as_published {
         return None;
     }
-    let operations = run.metrics()?.operations.known()?;
+    let operations = run.metrics()?.operations?;
     Some(Metric::MsgsPerOp.of(run)? * operations as f64 / OPERATIONS_ON_A_MAC as f64)
 }

@@ -3,7 +3,7 @@
 use bench_runner::causes::Defect;
 
 use super::line::Sample;
-use crate::record::{MaybeMissing as _, RunRecord};
+use crate::record::RunRecord;
 
 /// A timeout that causes a loss causes much less of it when it is shorter by this factor.
 const MUCH_SHORTER: u64 = 4;
@@ -36,7 +36,7 @@ fn is_same_loss(shorter: &RunRecord, longer: &RunRecord) -> bool {
 /// Returns `None` if the checker has overlooked the loss, or if no value has arrived, which shows no trend.
 fn lost_share(run: &RunRecord) -> Option<f64> {
     let metrics = run.metrics()?;
-    let lost = metrics.lost_count.known()?;
-    let stable = metrics.stable_count.known()?;
+    let lost = metrics.lost_count?;
+    let stable = metrics.stable_count?;
     (lost > 0 && stable > 0).then(|| lost as f64 / (lost + stable) as f64)
 }

@@ -27,7 +27,7 @@ fn with_symptom(record: RunRecord, symptom: Symptom) -> RunRecord {
         Symptom::Crash => record.with(|record| record.measured.status = Status::Crashed),
         Symptom::Refusal => record.with(|record| {
             record.measured.status = Status::Unknown;
-            record.metrics_mut().fail_count = 50;
+            record.metrics_mut().fail_count = Some(50);
         }),
         _ => record.with(|record| {
             record.measured.status = Status::Unknown;
@@ -59,11 +59,11 @@ fn with_delay(run: RunSpec, delay: Duration) -> RunRecord {
     } = *record.settings();
     if delay > recovery {
         with_lost_values(record)
-            .with(|record| record.stable_mut().max = delay.min(recovery + time_limit / 2))
+            .with(|record| record.stable_mut().max = Some(delay.min(recovery + time_limit / 2)))
     } else {
         record.with(|record| {
             let stable = record.stable_mut();
-            stable.max = stable.max.max(delay.min(time_limit));
+            stable.max = stable.max.max(Some(delay.min(time_limit)));
         })
     }
 }

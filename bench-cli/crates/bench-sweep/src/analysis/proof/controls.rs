@@ -18,7 +18,7 @@ use super::missing::at_timeout;
 use super::{Blame, Symptom};
 use crate::analysis::SweepRuns;
 use crate::analysis::runs::{Attempt, Failure, Purpose};
-use crate::record::{MaybeMissing as _, Quantile, RunRecord};
+use crate::record::{Quantile, RunRecord};
 use crate::spec::parameter::BATCH_TIMEOUT;
 use crate::spec::{RunSpec, SweepSpec};
 
@@ -447,12 +447,7 @@ impl SweepRuns {
         let loses_much = failed
             .iter()
             .filter_map(|record| record.metrics())
-            .filter_map(|metrics| {
-                metrics
-                    .lost_count
-                    .known()
-                    .zip(metrics.attempt_count.known())
-            })
+            .filter_map(|metrics| metrics.lost_count.zip(metrics.attempt_count))
             .any(|(lost, attempts)| lost as f64 > MIN_SYSTEMATIC_LOSS * attempts as f64);
         self.correct_in_series(run).next().is_none()
             && (loses_much || failed.len() >= MIN_SYSTEMATIC_RUNS)
@@ -537,8 +532,11 @@ pub(super) fn is_variation_of(control: &RunSpec, run: &RunSpec) -> bool {
 fn shows_slow_spreading(control: &RunRecord, failed: &RunRecord) -> bool {
     if control.is_simulated() && failed.is_simulated() {
         // A backlog may outlast even the longer recovery, but it shrinks.
-        let [remaining, lost] =
-            [control, failed].map(|run| run.metrics().map_or(0, |metrics| metrics.lost_count));
+        let [remaining, lost] = [control, failed].map(|run| {
+            run.metrics()
+                .and_then(|metrics| metrics.lost_count)
+                .unwrap_or(0)
+        });
         return control.is_ok()
             || control.run.seed == failed.run.seed && (1..lost).contains(&remaining);
     }

@@ -203,8 +203,8 @@ mod tests {
     fn delayed_ms(rows: &[(u64, u64, u64)]) -> Vec<u64> {
         let record = |(repetition, &(ms, median, max)): (u32, &(u64, u64, u64))| {
             example(ms, repetition).with(|record| {
-                record.stable_mut().p50 = Duration::from_millis(median);
-                record.stable_mut().max = Duration::from_millis(max);
+                record.stable_mut().p50 = Some(Duration::from_millis(median));
+                record.stable_mut().max = Some(Duration::from_millis(max));
             })
         };
         let sweep = SweepRuns::from_rows(&Vec::from_iter((1..).zip(rows).map(record)));
@@ -235,8 +235,8 @@ mod tests {
                     ms + 100
                 };
                 example(ms, repetition).with(|record| {
-                    record.stable_mut().p50 = Duration::from_millis(ms / 2);
-                    record.stable_mut().max = Duration::from_millis(max);
+                    record.stable_mut().p50 = Some(Duration::from_millis(ms / 2));
+                    record.stable_mut().max = Some(Duration::from_millis(max));
                 })
             })
         });

@@ -165,9 +165,17 @@ fn a_recovery_or_a_stored_control_chooses_between_the_node_and_the_timeout() {
             Blame::Configuration,
         ),
         (row(900, Status::Crashed), idle(Status::Ok), Blame::Node),
-        (refusing(900, 50), refusing(1800, 400), Blame::Configuration),
-        (refusing(900, 50), row(1800, Status::Ok), Blame::Node),
-        (refusing(OWN_MS, 50), refusing(2 * OWN_MS, 400), Blame::Node),
+        (
+            refusing(900, Some(50)),
+            refusing(1800, Some(400)),
+            Blame::Configuration,
+        ),
+        (refusing(900, Some(50)), row(1800, Status::Ok), Blame::Node),
+        (
+            refusing(OWN_MS, Some(50)),
+            refusing(2 * OWN_MS, Some(400)),
+            Blame::Node,
+        ),
     ] {
         assert_eq!(blame(Purpose::Search, failed, Some(control)), expected);
     }
@@ -184,7 +192,7 @@ fn late_values_are_blamed_on_the_timeout_only_if_other_runs_are_slow_too() {
         let other = row(other_ms, Status::Ok).with(|record| {
             record.run.seed = Some(77);
             record.run.repetition = 2;
-            record.stable_mut().max = Duration::from_millis(longest_ms);
+            record.stable_mut().max = Some(Duration::from_millis(longest_ms));
         });
         let mut sweep = proven();
         sweep.missing_data.unfinished_search = Some(Searcher::Sweep);

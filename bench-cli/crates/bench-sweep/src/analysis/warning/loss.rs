@@ -7,7 +7,7 @@ use super::{Subject, Warning};
 use crate::analysis::Series;
 use crate::analysis::conclusions::Curve;
 use crate::analysis::cut_off::advised_recovery;
-use crate::record::{MaybeMissing as _, Quantile, RunRecord};
+use crate::record::{Quantile, RunRecord};
 use crate::spec::names::{distinct, first_names};
 use crate::spec::{Node, Parameter};
 
@@ -142,11 +142,13 @@ fn lost_nearly_all(record: &RunRecord) -> bool {
     }
     record.metrics().is_some_and(|metrics| {
         let is_lost = || {
-            let lost = metrics.lost_count.known()? + metrics.never_read_count.known()?;
-            Some(lost as f64 >= MIN_LOST_FRACTION * metrics.attempt_count.known()? as f64)
+            let lost = metrics.lost_count? + metrics.never_read_count?;
+            Some(lost as f64 >= MIN_LOST_FRACTION * metrics.attempt_count? as f64)
         };
-        let median = metrics.stable.and_then(|stable| stable.p50.known());
-        median.is_some_and(|median| median >= record.settings().recovery) || is_lost() == Some(true)
+        let median = metrics.stable.and_then(|stable| stable.p50);
+        let counts_no_values = !record.settings().workload.is_set();
+        median.is_some_and(|median| median >= record.settings().recovery)
+            || is_lost().unwrap_or(counts_no_values)
     })
 }
 

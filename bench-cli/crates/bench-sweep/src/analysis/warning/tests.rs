@@ -99,8 +99,8 @@ fn a_program_that_ignores_its_timeout_is_told_once_how_to_read_it() {
             of_program(record).with(|record| {
                 let stable = record.stable_mut();
                 let latency = Duration::from_millis(300) + noise + timeout.mul_f64(slope);
-                (stable.p50, stable.p95, stable.p99, stable.max) =
-                    (latency, latency, latency, latency);
+                [stable.p50, stable.p95, stable.p99, stable.max] =
+                    [latency, latency, latency, latency].map(Some);
             })
         };
         base.into_iter().map(shift).collect()
@@ -144,7 +144,8 @@ fn a_program_that_ignores_its_timeout_is_told_once_how_to_read_it() {
             of_program(example(timeout, 1)).with(|record| {
                 let stable = record.stable_mut();
                 let [median, max] = [median, max].map(Duration::from_millis);
-                (stable.p50, stable.p95, stable.p99, stable.max) = (median, max, max, max);
+                [stable.p50, stable.p95, stable.p99, stable.max] =
+                    [median, max, max, max].map(Some);
             })
         });
     assert!(
@@ -153,7 +154,7 @@ fn a_program_that_ignores_its_timeout_is_told_once_how_to_read_it() {
         messages(&measured)
     );
     let mut disturbed = shifted(0.0);
-    disturbed[17].stable_mut().p50 *= 3;
+    *disturbed[17].stable_mut().p50.as_mut().unwrap() *= 3;
     assert!(
         messages(&disturbed)[0].contains("does not depend"),
         "{:?}",
@@ -181,13 +182,13 @@ fn a_timeout_in_another_unit_is_suspected_where_nearly_all_is_lost() {
         })
     };
     let warning = "node: nearly all values were lost in 2 of 2 runs. Does the node take its batch timeout in seconds?";
-    let warnings = messages(&[lost(50, 990), lost(100, 1000)]);
+    let warnings = messages(&[lost(50, Some(990)), lost(100, Some(1000))]);
     assert!(
         warnings[0].starts_with(warning) && warnings[0].contains("{batch_timeout_s}"),
         "{warnings:?}"
     );
     // A timeout as long as the run gets the warning for any node.
-    let long = lost(20_000, 1000);
+    let long = lost(20_000, Some(1000));
     let bundled = long.clone().with(|record| record.run.node = Node::Bundled);
     for record in [long, bundled] {
         let warnings = messages(&[record]);
@@ -198,10 +199,11 @@ fn a_timeout_in_another_unit_is_suspected_where_nearly_all_is_lost() {
     }
     // No warning for partial losses, a timeout that is short even in seconds, a node that does send
     // messages, the bundled node, or a node that is given seconds.
-    let to_some = lost(50, 1000).with(|record| record.metrics_mut().msgs_per_op = Some(2.0));
-    let none = [lost(50, 500), lost(10, 1000)];
-    let own = lost(50, 1000).with(|record| record.run.node = Node::Bundled);
-    let seconds = lost(50, 1000).with(|record| record.run.args = vec!["--flush=0.05".to_owned()]);
+    let to_some = lost(50, Some(1000)).with(|record| record.metrics_mut().msgs_per_op = Some(2.0));
+    let none = [lost(50, Some(500)), lost(10, Some(1000))];
+    let own = lost(50, Some(1000)).with(|record| record.run.node = Node::Bundled);
+    let seconds =
+        lost(50, Some(1000)).with(|record| record.run.args = vec!["--flush=0.05".to_owned()]);
     for records in [&none[..1], &none[1..], &[to_some], &[own], &[seconds]] {
         assert!(
             !messages(records)

@@ -27,8 +27,7 @@ use crate::record::details::SideTables;
 use crate::record::parameter_columns::ParameterColumns;
 use crate::record::saved_output::{self, Content, SavedRun, StoreFiles};
 use crate::record::{
-    MaybeMissing as _, Measured, Outcome, RunRecord, Status, Validity, number_repetitions, results,
-    results_edn,
+    Measured, Outcome, RunRecord, Status, Validity, number_repetitions, results, results_edn,
 };
 use crate::spec::{Node, RunSpec};
 
@@ -205,7 +204,6 @@ impl StoredRun {
             .map(|log| log.display().to_string())
             .unwrap_or_default();
         measured.started_at = self.started_at();
-        measured.duration = Duration::MISSING;
         measured.attempts = 1;
         Ok(RunRecord { run, measured })
     }

@@ -274,7 +274,7 @@ impl<O: Observer> Recorder<'_, O> {
             host: host(),
             bench_version: VERSION.to_owned(),
             started_at: Some(completed.started_at),
-            duration: completed.duration,
+            duration: Some(completed.duration),
             attempts: completed.attempts,
             log: String::new(),
         }

@@ -54,7 +54,7 @@ fn busy_time<'a>(records: impl Iterator<Item = &'a RunRecord>) -> Duration {
         let at = record.measured.started_at?.as_millisecond();
         Some((
             at,
-            at + i64::try_from(record.measured.duration.as_millis()).ok()?,
+            at + i64::try_from(record.measured.duration?.as_millis()).ok()?,
         ))
     };
     let mut times: Vec<(i64, i64)> = records.filter_map(began).collect();
@@ -127,7 +127,7 @@ mod tests {
         let run = |second: i64, seconds| {
             example(100, 1).with(|record| {
                 record.measured.started_at = Some(jiff::Timestamp::from_second(second).unwrap());
-                record.measured.duration = Duration::from_secs(seconds);
+                record.measured.duration = Some(Duration::from_secs(seconds));
             })
         };
         let runs = [run(100, 10), run(105, 10), run(106, 2), run(1000, 7)];

@@ -112,7 +112,8 @@ mod tests {
         let run = |second: i64| {
             example(100, 1).with(|record| {
                 record.measured.started_at = Some(jiff::Timestamp::from_second(second).unwrap());
-                record.measured.duration = Duration::from_secs(if second < 4 { 60 } else { 3 });
+                record.measured.duration =
+                    Some(Duration::from_secs(if second < 4 { 60 } else { 3 }));
             })
         };
         let runs: Vec<RunRecord> = (0..10).map(run).collect();

@@ -27,8 +27,7 @@ use bench_runner::store::{METRICS_FILE, maelstrom_log, termination};
 use super::messages::{MessageFigures, Recording};
 use super::without_results;
 use crate::record::{
-    Distribution, MaybeMissing as _, Metrics, Outcome, StableLatencies, Status, Validity, results,
-    results_edn,
+    Distribution, Metrics, Outcome, StableLatencies, Status, Validity, results, results_edn,
 };
 
 /// The exit status of an engine whose test has crashed.
@@ -373,13 +372,13 @@ fn describe_launch(failure: &LaunchFailure) -> String {
 /// Classifies a run by its results, and completes them from its history.
 pub(super) fn from_metrics(mut metrics: Metrics, files: &RunFiles, settings: &Settings) -> Outcome {
     metrics.operation_latencies = files.history().and_then(StableLatencies::of_operations);
-    let lacks_counts = matches!(metrics.operations.known(), None | Some(0));
+    let lacks_counts = matches!(metrics.operations, None | Some(0));
     if let Some(history) = files.history().filter(|_| lacks_counts) {
         // The results are short, or Maelstrom's checker aborted before it counted the operations.
         let stats = Stats::of(history);
         let Outcomes { ok, fail, info } = stats.all();
         (metrics.operations, metrics.fail_count, metrics.info_count) =
-            (stats.invocations, fail, info);
+            (Some(stats.invocations), Some(fail), Some(info));
         metrics.ok_fraction = (stats.invocations > 0).then(|| ok as f64 / stats.invocations as f64);
     }
     // With a history, missing values are a finding.
@@ -543,7 +542,10 @@ mod tests {
             "{}",
             outcome.reason()
         );
-        assert_eq!(outcome.metrics().map(|metrics| metrics.operations), Some(1));
+        assert_eq!(
+            outcome.metrics().map(|metrics| metrics.operations),
+            Some(Some(1))
+        );
     }
 
     #[test]

@@ -9,7 +9,7 @@ use node::StrategyKind;
 use super::{Access, Column, TIME};
 use crate::record::cell::{Cell, Field, parse, seconds};
 use crate::record::localized::flag;
-use crate::record::{MaybeMissing as _, Metrics, RunRecord, StableLatencies, Validity};
+use crate::record::{Metrics, RunRecord, Validity};
 use crate::spec::Node;
 use crate::spec::parameter::strategy;
 
@@ -73,9 +73,9 @@ macro_rules! count {
             "number",
             |record| {
                 let metrics = record.metrics()$(.filter(|_| $has(record)))?;
-                metrics.and_then(|metrics| metrics.$field.known()).cell()
+                metrics.and_then(|metrics| metrics.$field).cell()
             },
-            |record, text| optional(text, |value| metrics_mut(record).$field = value),
+            |record, text| optional(text, |value| metrics_mut(record).$field = Some(value)),
         )
     };
 }
@@ -88,17 +88,16 @@ macro_rules! quantile {
             "ms",
             |record| {
                 let latencies = record.metrics().and_then(|metrics| metrics.$latencies);
-                let latency = latencies.and_then(|latencies| latencies.$quantile.known());
+                let latency = latencies.and_then(|latencies| latencies.$quantile);
                 latency
                     .map(|latency| milliseconds(latency) as $number)
                     .cell()
             },
             |record, text| {
                 optional(text, |ms: $number| {
-                    let latencies = metrics_mut(record)
-                        .$latencies
-                        .get_or_insert(StableLatencies::MISSING);
-                    latencies.$quantile = Duration::from_micros((ms as f64 * 1e3).round() as u64);
+                    let latencies = metrics_mut(record).$latencies.get_or_insert_default();
+                    latencies.$quantile =
+                        Some(Duration::from_micros((ms as f64 * 1e3).round() as u64));
                 })
             },
         )
@@ -229,7 +228,7 @@ pub(super) fn provenance() -> Vec<Column> {
                     return Ok(());
                 }
                 let duration = Duration::try_from_secs_f64(parse(text)?);
-                record.measured.duration = duration.map_err(|error| error.to_string())?;
+                record.measured.duration = Some(duration.map_err(|error| error.to_string())?);
                 Ok(())
             },
         ),
@@ -326,5 +325,5 @@ fn optional<T: Field>(text: &str, set: impl FnOnce(T)) -> Result<(), String> {
 }
 
 fn metrics_mut(record: &mut RunRecord) -> &mut Metrics {
-    record.measured.figures.get_or_insert_with(Metrics::missing)
+    record.measured.figures.get_or_insert_default()
 }

@@ -6,7 +6,6 @@
 mod fields;
 
 use std::sync::LazyLock;
-use std::time::Duration;
 
 use bench_harness::settings::Settings;
 use bench_runner::options::engine::EngineKind;
@@ -16,7 +15,7 @@ use bench_runner::options::value::Value;
 use super::cell::number;
 pub use super::cell::{Cell, seconds, to_the_second};
 use super::parameter_columns::ParameterColumns;
-use super::{MaybeMissing as _, Measured, RunRecord};
+use super::{Measured, RunRecord};
 use crate::spec::run::UNKNOWN_NODE_COUNT;
 use crate::spec::{Node, RunSpec};
 
@@ -295,7 +294,6 @@ pub(super) fn blank() -> RunRecord {
     // A file without an `attempts` column was written before runs were retried, so each run had one attempt.
     let measured = Measured {
         attempts: 1,
-        duration: Duration::MISSING,
         ..Measured::default()
     };
     RunRecord {

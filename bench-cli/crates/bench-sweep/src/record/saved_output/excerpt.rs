@@ -8,7 +8,7 @@ use anyhow::{bail, ensure};
 use super::Content;
 use super::fragment::{self, Fragment};
 use super::lines::LineNumbers;
-use crate::record::{MaybeMissing as _, Metrics, Validity};
+use crate::record::{Metrics, Validity};
 
 pub(super) struct Excerpt {
     pub(super) content: Content,
@@ -187,7 +187,7 @@ impl Group<'_> {
         let has_latency = metrics.stable.is_some_and(|stable| {
             [stable.p50, stable.p95, stable.p99, stable.max]
                 .iter()
-                .any(|latency| latency.known().is_some())
+                .any(|latency| latency.is_some())
         });
         ensure!(
             has_latency || metrics.msgs_per_op.is_some(),

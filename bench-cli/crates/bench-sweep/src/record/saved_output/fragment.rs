@@ -7,7 +7,7 @@ use anyhow::Context as _;
 
 use super::lines::LineNumbers;
 use super::number_map::{self, NEARBY, first_word, is_number, nearby};
-use crate::record::{MaybeMissing as _, Metrics, Validity};
+use crate::record::{Metrics, Validity};
 
 /// The last lines of Maelstrom's output.
 const VERDICTS: [(&str, Validity); 3] = [
@@ -146,7 +146,7 @@ fn is_prose(text: &str) -> bool {
 impl<'a> Fragment<'a> {
     fn new() -> Fragment<'a> {
         Fragment {
-            metrics: Metrics::missing(),
+            metrics: Metrics::default(),
             figures_line: None,
             other_ratio_line: None,
             verdict: None,
@@ -261,12 +261,12 @@ impl<'a> Fragment<'a> {
         };
         self.keys.push(key);
         match key {
-            ":lost-count" => self.metrics.lost_count = count,
-            ":stable-count" => self.metrics.stable_count = count,
-            ":attempt-count" => self.metrics.attempt_count = count,
-            _ => self.metrics.never_read_count = count,
+            ":lost-count" => self.metrics.lost_count = Some(count),
+            ":stable-count" => self.metrics.stable_count = Some(count),
+            ":attempt-count" => self.metrics.attempt_count = Some(count),
+            _ => self.metrics.never_read_count = Some(count),
         }
-        if self.metrics.lost_count.known() > Some(0) {
+        if self.metrics.lost_count > Some(0) {
             self.state(Validity::Invalid, lines.of(after));
         }
     }

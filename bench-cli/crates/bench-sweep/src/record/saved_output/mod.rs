@@ -160,7 +160,9 @@ fn finished_run<'a>(
     let metrics = results::metrics(&results, workload).ok()?;
 
     let store = if workload == WorkloadKind::Broadcast {
-        StoreFiles::restore(log, results_text, metrics.operations)
+        metrics
+            .operations
+            .and_then(|operations| StoreFiles::restore(log, results_text, operations))
     } else {
         None
     };

@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{Context as _, ensure};
 use bench_harness::edn::Value;
 
-use crate::record::{MaybeMissing as _, StableLatencies, results_edn};
+use crate::record::{StableLatencies, results_edn};
 
 /// The most bytes of a map of figures, and between the last figure and its verdict. A later verdict may be of another test.
 pub(super) const NEARBY: usize = 800;
@@ -117,7 +117,7 @@ pub(super) fn latencies(map: &Value) -> anyhow::Result<StableLatencies> {
         "the latencies must rise with their quantiles"
     );
 
-    let [p0, p50, p95, p99, max] = known.map(|latency| latency.unwrap_or(Duration::MISSING));
+    let [p0, p50, p95, p99, max] = known;
     Ok(StableLatencies {
         p0,
         p50,

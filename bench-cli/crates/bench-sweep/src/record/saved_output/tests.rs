@@ -4,7 +4,7 @@ use chacha20::ChaCha8Rng;
 use rand::{RngExt as _, SeedableRng as _};
 
 use super::*;
-use crate::record::{MaybeMissing as _, Validity};
+use crate::record::Validity;
 
 const SERVERS: &str = ":servers {:send-count 6400,\n ...\n :msgs-per-op 3.25},\n :valid? true},\n";
 const LATENCIES: &str = ":stable-latencies {0 0,\n 0.5 840, <- below 1000\n 1 1300},\n";
@@ -44,10 +44,10 @@ fn an_excerpt_has_only_the_figures_that_it_shows() {
         assert_eq!(metrics.msgs_per_op, Some(3.25));
         assert_eq!(
             [stable.p50, stable.max],
-            [840, 1300].map(Duration::from_millis)
+            [840, 1300].map(Duration::from_millis).map(Some)
         );
-        assert_eq!(stable.p95.known(), None);
-        assert_eq!(metrics.lost_count.known(), None);
+        assert_eq!(stable.p95, None);
+        assert_eq!(metrics.lost_count, None);
     }
 }
 
@@ -110,7 +110,7 @@ fn a_text_that_is_cut_off_never_gives_a_shorter_number() {
                 panic!("{end}")
             };
             assert!(metrics.msgs_per_op.is_none_or(|ratio| ratio == 3.25));
-            let median = metrics.stable.and_then(|stable| stable.p50.known());
+            let median = metrics.stable.and_then(|stable| stable.p50);
             assert!(median.is_none_or(|median| median.as_millis() == 840));
         }
     }
@@ -298,19 +298,18 @@ fn each_of_several_outputs_keeps_its_figures_and_borrows_no_verdict() {
             assert_eq!(metrics.msgs_per_op, Some(id as f64 + 0.5), "{text}");
             assert_eq!(
                 [stable.p50, stable.max],
-                [id * 100, id * 100 + 30].map(Duration::from_millis),
+                [id * 100, id * 100 + 30]
+                    .map(Duration::from_millis)
+                    .map(Some),
                 "{text}"
             );
             assert_eq!(
                 [metrics.lost_count, metrics.stable_count],
-                [lost, id],
+                [lost, id].map(Some),
                 "{text}"
             );
             assert!(
-                metrics
-                    .attempt_count
-                    .known()
-                    .is_none_or(|count| count == id),
+                metrics.attempt_count.is_none_or(|count| count == id),
                 "{text}"
             );
 

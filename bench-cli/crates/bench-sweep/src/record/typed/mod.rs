@@ -22,7 +22,6 @@ mod withdrawn;
 
 use std::collections::HashSet;
 use std::path::Path;
-use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
 use bench_harness::plural::count;
@@ -34,10 +33,7 @@ use self::grid::Row;
 use self::heading::{Heading, Role};
 use self::tables::Table;
 use self::values::{Correctness, is_failure};
-use super::{
-    MaybeMissing as _, Metrics, Quantile, RunRecord, StableLatencies, Status, Validity, layout,
-    lines, number_repetitions,
-};
+use super::{Metrics, Quantile, RunRecord, Status, Validity, layout, lines, number_repetitions};
 use crate::spec::names::first_names;
 use crate::spec::{Node, Parameter, RunSpec};
 
@@ -488,7 +484,7 @@ fn record<'a>(
     let mut run = RunSpec::without_settings(Node::Program(name.into()));
     let mut metrics = Metrics {
         validity: Validity::Unknown,
-        ..Metrics::missing()
+        ..Metrics::default()
     };
     let mut measured = super::columns::blank().measured;
     let mut failure = None;
@@ -524,13 +520,13 @@ fn record<'a>(
                 measured.load.bytes_per_op = value.as_number();
             }
             (Role::Latency(quantile), Some(_)) => {
-                let stable = metrics.stable.get_or_insert(StableLatencies::MISSING);
+                let stable = metrics.stable.get_or_insert_default();
                 *match quantile {
                     Quantile::P50 => &mut stable.p50,
                     Quantile::P95 => &mut stable.p95,
                     Quantile::P99 => &mut stable.p99,
                     Quantile::Max => &mut stable.max,
-                } = duration.unwrap_or(Duration::MISSING);
+                } = duration;
             }
             (Role::Verdict | Role::Remark | Role::Losses | Role::Aside, _) | (_, None) => {}
         }

@@ -114,20 +114,20 @@ fn every_limit_counts_and_is_exclusive() {
     let [latency, efficiency] = Limits::challenges();
     let record = example(100, 1).with(|record| {
         record.metrics_mut().msgs_per_op = Some(19.9);
-        (record.stable_mut().p50, record.stable_mut().max) = (ms(399), ms(599));
+        (record.stable_mut().p50, record.stable_mut().max) = (Some(ms(399)), Some(ms(599)));
     });
     assert!(latency.are_met_by(&record) && efficiency.are_met_by(&record));
     let with = |change: fn(&mut RunRecord)| record.clone().with(change);
     let at_3d = [
         with(|record| record.metrics_mut().msgs_per_op = Some(30.0)),
-        with(|record| record.stable_mut().p50 = Duration::from_millis(400)),
-        with(|record| record.stable_mut().max = Duration::from_millis(600)),
+        with(|record| record.stable_mut().p50 = Some(Duration::from_millis(400))),
+        with(|record| record.stable_mut().max = Some(Duration::from_millis(600))),
         with(|record| record.measured.status = Status::Unknown),
         with(|record| record.metrics_mut().msgs_per_op = None),
     ];
     assert!(at_3d.iter().all(|record| !latency.are_met_by(record)));
     let slower = record.with(|record| {
-        (record.stable_mut().p50, record.stable_mut().max) = (ms(999), ms(1999));
+        (record.stable_mut().p50, record.stable_mut().max) = (Some(ms(999)), Some(ms(1999)));
     });
     assert!(efficiency.are_met_by(&slower) && !latency.are_met_by(&slower));
 }

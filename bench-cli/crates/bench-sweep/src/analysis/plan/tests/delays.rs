@@ -16,7 +16,7 @@ use crate::spec::RunSpec;
 const SEEDS: u64 = 40;
 
 fn with_max(record: RunRecord, max_ms: f64) -> RunRecord {
-    record.with(|record| record.stable_mut().max = Duration::from_millis(max_ms as u64))
+    record.with(|record| record.stable_mut().max = Some(Duration::from_millis(max_ms as u64)))
 }
 
 /// Returns an approximately standard normal number for `run`, which also differs between timeouts.
@@ -121,8 +121,8 @@ fn queued(run: RunSpec, period_ms: f64) -> RunRecord {
     let ms = run.batch_timeout_ms().unwrap_or(0) as f64;
     let backlog_ms = (period_ms / ms - 1.0).max(0.0) * run.settings.time_limit.as_millis() as f64;
     let record = measure(run, |ms| (300.0 / ms, 200.0 + ms), 0.003).with(|record| {
-        record.stable_mut().p50 += Duration::from_millis(backlog_ms as u64 / 2);
-        record.stable_mut().max += Duration::from_millis(backlog_ms as u64);
+        *record.stable_mut().p50.as_mut().unwrap() += Duration::from_millis(backlog_ms as u64 / 2);
+        *record.stable_mut().max.as_mut().unwrap() += Duration::from_millis(backlog_ms as u64);
     });
     if backlog_ms > record.settings().recovery.as_millis() as f64 {
         with_lost_values(record)
@@ -195,7 +195,7 @@ fn a_high_median_in_one_run_gets_a_second_run_before_it_counts_as_an_overload() 
             let record = measure(run, |ms| (1100.0 / ms, ms / 2.0), 0.003);
             if is_paused {
                 with_max(record, 9000.0)
-                    .with(|record| record.stable_mut().p50 = Duration::from_secs(2))
+                    .with(|record| record.stable_mut().p50 = Some(Duration::from_secs(2)))
             } else {
                 record
             }

@@ -50,15 +50,15 @@ pub(crate) fn measure(run: RunSpec, model: Model, noise: f64) -> RunRecord {
     .with(|record| {
         record.metrics_mut().msgs_per_op =
             Some(messages * of_messages * (1.0 + 0.01 * normal(2 * seed + 1)));
-        record.stable_mut().p50 = median;
-        record.stable_mut().max = max;
+        record.stable_mut().p50 = Some(median);
+        record.stable_mut().max = Some(max);
     })
 }
 
 pub(crate) fn with_lost_values(record: RunRecord) -> RunRecord {
     record.with(|record| {
         record.measured.status = Status::LostValues;
-        record.metrics_mut().lost_count = 3;
+        record.metrics_mut().lost_count = Some(3);
     })
 }
 

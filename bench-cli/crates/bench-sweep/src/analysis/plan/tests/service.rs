@@ -15,8 +15,8 @@ fn serving(service: fn(f64) -> (f64, f64)) -> impl Fn(RunSpec) -> RunRecord {
         let operations = mean + (mean / 3.0).sqrt() * normal(run.seed.unwrap() % (1 << 40));
 
         measure(run, go_node, 0.003).with(|record| {
-            record.metrics_mut().operations = operations as u64;
-            record.metrics_mut().fail_count = (failed * operations) as u64;
+            record.metrics_mut().operations = Some(operations as u64);
+            record.metrics_mut().fail_count = Some((failed * operations) as u64);
         })
     }
 }

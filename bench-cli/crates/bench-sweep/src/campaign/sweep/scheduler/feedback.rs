@@ -8,7 +8,7 @@ use super::pacing::{Disturbance, Start};
 use super::{Event, Events, Job, Pace, Scheduler, Started};
 use crate::engine::Execute;
 use crate::engine::child::footprint::Footprint;
-use crate::record::{MaybeMissing as _, Outcome, Status};
+use crate::record::{Outcome, Status};
 use crate::supervise::process::children_cpu;
 
 impl<E: Execute> Scheduler<'_, E> {
@@ -49,7 +49,7 @@ impl<E: Execute> Scheduler<'_, E> {
         if self.engine.kind() != EngineKind::Maelstrom || outcome.status() != Status::Ok {
             return None;
         }
-        let made = outcome.metrics()?.operations.known()?;
+        let made = outcome.metrics()?.operations?;
         let operations = Operations::new(made, &job.run.settings)?;
 
         // The only run of a group counts as executing alone, since the next group starts only after this run's

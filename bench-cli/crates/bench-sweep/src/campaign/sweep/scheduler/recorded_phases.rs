@@ -100,7 +100,7 @@ impl Execute for Machine {
         _: StopSignal,
     ) -> Result<EngineResult, Interrupted> {
         let mut metrics = crate::examples::example(10, 1).measured.figures.unwrap();
-        metrics.operations = self.operations;
+        metrics.operations = Some(self.operations);
         for (phase, seconds, cpu) in RECORDED {
             progress.enter(phase);
             if phase != Phase::Operations {
@@ -111,7 +111,7 @@ impl Execute for Machine {
             let nodes = request.run.settings.node_count as f64;
             let cores = cpu / seconds + nodes * self.cores_per_node;
             if self.pass(phase, seconds, cores).await > self.max_undisturbed {
-                metrics.operations = self.operations * 93 / 100;
+                metrics.operations = Some(self.operations * 93 / 100);
             }
             progress.set_footprint(Footprint {
                 cores,
@@ -152,7 +152,13 @@ impl Events for Swept {
         self.attempts += 1;
         self.operations.insert(
             index,
-            completed.finished.outcome.metrics().unwrap().operations,
+            completed
+                .finished
+                .outcome
+                .metrics()
+                .unwrap()
+                .operations
+                .unwrap(),
         );
         Ok(())
     }

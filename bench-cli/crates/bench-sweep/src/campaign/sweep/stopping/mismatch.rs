@@ -10,7 +10,7 @@ use bench_runner::options::engine::EngineKind;
 
 use crate::analysis::SweepRuns;
 use crate::record::Metric;
-use crate::record::{MaybeMissing as _, RunRecord};
+use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec};
 use crate::stats::median::Spread;
 
@@ -35,7 +35,7 @@ struct Count {
 
 impl Count {
     fn median(runs: &[&RunRecord]) -> Option<Count> {
-        let operations = (runs.iter()).filter_map(|run| run.metrics()?.operations.known());
+        let operations = (runs.iter()).filter_map(|run| run.metrics()?.operations);
         Some(Count {
             msgs_per_op: Metric::MsgsPerOp.spread(runs.iter().copied())?.median,
             operations: Spread::of(operations.map(|count| count as f64))

@@ -49,7 +49,7 @@ fn race(limits: &Limits, metrics: fn(StrategyKind, f64) -> (f64, f64)) -> (Race,
                 }
                 .with(|record| {
                     record.metrics_mut().msgs_per_op = Some(messages * noise);
-                    record.stable_mut().max = Duration::from_millis((max * noise) as u64);
+                    record.stable_mut().max = Some(Duration::from_millis((max * noise) as u64));
                 })
             };
             let records: Vec<RunRecord> =
