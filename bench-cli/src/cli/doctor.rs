@@ -4,8 +4,9 @@ use std::num::NonZeroUsize;
 use std::process::ExitCode;
 
 use anyhow::Context as _;
-use bench_harness::settings::{NodeCommand, Settings, WorkloadKind};
+use bench_harness::settings::{Settings, WorkloadKind};
 use bench_runner::options::engine::EngineKind;
+use bench_runner::options::node::NodeCommand;
 use bench_runner::options::usage::UsageError;
 use bench_runner::runner::probe;
 use bench_runner::{out, outln};

@@ -11,8 +11,8 @@ use bench_harness::settings::WorkloadKind;
 use bench_report::Sweep;
 use bench_report::plot::Selection;
 use bench_runner::challenge::Challenge;
+use bench_runner::options::shell;
 use bench_runner::options::usage::UsageError;
-use bench_runner::options::{batcher, shell};
 use bench_runner::{errln, outln};
 use bench_sweep::analysis::{SweepRuns, conclude, names};
 use bench_sweep::campaign::import::{self, StoredRun};
@@ -271,10 +271,7 @@ impl Found {
             given,
         } = self;
         let specs: Vec<_> = records.iter().map(|record| &record.run).collect();
-        let of_batchers: Timeouts = specs
-            .iter()
-            .map(|run| batcher::timeout_in(&run.env))
-            .collect();
+        let of_batchers: Timeouts = specs.iter().map(|run| run.batcher).collect();
         let problem = match (given, import::logged_timeouts(&specs)) {
             (Some(timeouts), _) if timeouts.len() == runs.len() => return Ok(timeouts.clone()),
             (None, _) if of_batchers.iter().all(Option::is_some) => return Ok(of_batchers),

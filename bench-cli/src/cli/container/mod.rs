@@ -55,7 +55,7 @@ fn advice_for(words: &[String], bin: &Path, env: &[(String, String)]) -> Option<
         here: std::env::current_dir().ok()?,
         is_terminal: std::io::stdout().is_terminal(),
     };
-    let flags = node_flags(bin, &mut env.to_vec());
+    let flags = node_flags(bin, None, &mut env.to_vec());
     let flag = |name: &str| {
         flags
             .chunks_exact(2)

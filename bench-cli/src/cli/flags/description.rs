@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr as _;
 
 use bench_harness::settings::Settings;
-use bench_runner::options::batcher;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::usage::UsageError;
 use bench_runner::options::value_list::ValueList;
@@ -163,9 +162,6 @@ impl ProgramArgs {
         }
 
         let mut env = Vec::new();
-        if *batcher {
-            env.push(batcher::template());
-        }
         for (name, value) in node_env.iter().filter(|(name, _)| !name.is_empty()) {
             let template = EnvTemplate::from_str(&format!("{name}={value}"))
                 .map_err(|error| invalid_flag("--node-env", error))?;
@@ -177,6 +173,7 @@ impl ProgramArgs {
             label,
             args,
             env,
+            has_batcher: *batcher,
         })
     }
 }

@@ -3,9 +3,10 @@
 use std::path::Path;
 
 use anyhow::{bail, ensure};
-use bench_harness::settings::{NodeCommand, WorkloadKind};
+use bench_harness::settings::WorkloadKind;
 use bench_runner::options::command_line::{with_flags, without_options};
 use bench_runner::options::engine::EngineKind;
+use bench_runner::options::node::NodeCommand;
 use bench_runner::options::shell;
 use bench_runner::options::usage::{PROGRAM, SOURCE_VARIABLE, UsageError};
 use bench_runner::options::value_list::ValueList;
@@ -276,7 +277,7 @@ fn restore_timeouts(file: &mut SpecFile, build: &mut Build, given: &Given<'_>) -
         .parameters
         .get(BATCH_TIMEOUT)
         .is_some_and(|list| list.0 == NO_BATCH_TIMEOUT);
-    if is_none && !given.has_timeouts && (stored.is_some() || file.node.has_batcher()) {
+    if is_none && !given.has_timeouts && (stored.is_some() || file.node.has_batcher) {
         file.parameters.remove(BATCH_TIMEOUT);
         file.parameters.extend(
             stored
@@ -299,6 +300,8 @@ fn find_timeout(
         bin: path.to_owned(),
         args: run.args.clone(),
         env: run.env.clone(),
+        batcher: run.batcher,
+        ..NodeCommand::default()
     };
 
     // A trial has no faults, and only the first value of each parameter.

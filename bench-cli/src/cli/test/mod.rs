@@ -16,7 +16,7 @@ use std::process::ExitCode;
 use std::sync::Once;
 
 use super::container;
-use bench_harness::settings::NodeCommand;
+use bench_runner::options::node::NodeCommand;
 use bench_runner::process::orphans;
 use bench_runner::runner::probe;
 use bench_runner::{errln, out};

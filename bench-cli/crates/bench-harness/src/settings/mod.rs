@@ -9,7 +9,6 @@ pub mod workload_kind;
 
 use std::fmt;
 use std::hash::{Hash, Hasher};
-use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::Duration;
 
@@ -228,17 +227,6 @@ pub enum Availability {
     Total,
     /// At least this fraction of operations must succeed, from 0 to 1.
     Fraction(f64),
-}
-
-/// The command that starts a node: a program, its arguments and extra environment variables.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NodeCommand {
-    /// The program, resolved against the caller's directory; `PATH` is not searched.
-    pub bin: PathBuf,
-    /// The arguments, passed directly and never through a shell.
-    pub args: Vec<String>,
-    /// Variables added to the inherited environment.
-    pub env: Vec<(String, String)>,
 }
 
 named!(LatencyDistribution, "latency distribution",

@@ -220,7 +220,7 @@ fn offer_tree(conclusions: &Conclusions<'_>) -> Vec<Part> {
     }
 
     let mut flags = vec!["--topology".to_owned(), "tree4".to_owned()];
-    if spec.has_batcher() {
+    if spec.has_batcher {
         flags.push("--batcher".to_owned());
     }
     vec![

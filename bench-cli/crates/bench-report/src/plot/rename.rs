@@ -315,7 +315,6 @@ impl<'a> Renamer<'a> {
 
 #[cfg(test)]
 mod tests {
-    use bench_runner::options::batcher::BATCHER_VARIABLE;
     use bench_runner::options::value::Value;
     use bench_sweep::examples::{example, with_nodes};
     use bench_sweep::record::RunRecord;
@@ -413,8 +412,8 @@ mod tests {
 
     #[test]
     fn a_forecast_is_renamed_with_its_suffix_which_is_not_repeated() {
-        let batcher = (BATCHER_VARIABLE.to_owned(), "50".to_owned());
-        let records = [example(50, 1).with(|record| record.run.env.push(batcher))];
+        let batcher = Some(std::time::Duration::from_millis(50));
+        let records = [example(50, 1).with(|record| record.run.batcher = batcher)];
         for new in ["Star", "Star (forecast)"] {
             let mut series = Series::group(&records);
             let rename = format!("{} (forecast)={new}", series[0].name);

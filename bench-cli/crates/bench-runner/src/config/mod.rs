@@ -5,8 +5,9 @@ mod validation;
 
 use std::path::PathBuf;
 
+use crate::options::node::NodeCommand;
 use bench_harness::results::Plots;
-use bench_harness::settings::{NodeCommand, Settings, node_names};
+use bench_harness::settings::{Settings, node_names};
 
 pub use self::crash_point::CrashPoint;
 pub use self::validation::ensure_valid_settings;

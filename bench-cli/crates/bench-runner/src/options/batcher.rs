@@ -5,32 +5,14 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::durations::{DefaultUnit, parse_duration};
-use super::template::EnvTemplate;
-use bench_harness::settings::NodeCommand;
-
-/// Carries the batcher's timeout in ms among a node's variables, since the public types that describe a run cannot get
-/// a field. So `sweep.toml` and each row store it. No node sees it.
-pub const BATCHER_VARIABLE: &str = "BENCH_CLI_BATCHER_MS";
+use crate::options::node::NodeCommand;
 
 /// What follows the name of a node that runs behind the batcher.
 pub const WITH_A_BATCHER: &str = " with a batcher";
 
-/// Returns the variable that gives the batch timeout of each run to the batcher.
-pub fn template() -> EnvTemplate {
-    format!("{BATCHER_VARIABLE}={{batch_timeout_ms}}")
-        .parse()
-        .expect("its braces are matched")
-}
-
-/// Returns the timeout of the batcher, if a node with these variables has one.
-pub fn timeout_in(env: &[(String, String)]) -> Option<Duration> {
-    let (_, ms) = env.iter().rfind(|(name, _)| name == BATCHER_VARIABLE)?;
-    ms.parse().ok().map(Duration::from_millis)
-}
-
-/// Returns the flags of `test` that give a node with these variables its batcher, if it has one.
-pub fn flags(env: &[(String, String)]) -> Vec<String> {
-    let Some(timeout) = timeout_in(env) else {
+/// Returns the flags of `test` that put a node behind a batcher with this timeout, if there is one.
+pub fn flags(timeout: Option<Duration>) -> Vec<String> {
+    let Some(timeout) = timeout else {
         return Vec::new();
     };
     vec![
@@ -42,7 +24,7 @@ pub fn flags(env: &[(String, String)]) -> Vec<String> {
 
 /// Returns the command that starts `bin`, the program of `node`, behind its batcher. Returns `None` if it has none.
 pub fn command(node: &NodeCommand, bin: &Path) -> io::Result<Option<NodeCommand>> {
-    let flags = flags(&node.env);
+    let flags = flags(node.batcher);
     if flags.is_empty() {
         return Ok(None);
     }
@@ -53,7 +35,8 @@ pub fn command(node: &NodeCommand, bin: &Path) -> io::Result<Option<NodeCommand>
     Ok(Some(NodeCommand {
         bin: std::env::current_exe()?,
         args,
-        env: node.env.clone(),
+        batcher: None,
+        ..node.clone()
     }))
 }
 
@@ -82,11 +65,6 @@ pub(crate) fn parse_command(args: &[String]) -> Option<(Duration, &str, &[String
         }
     }
     None
-}
-
-/// Returns the variable that marks a run whose batcher has `timeout`.
-pub fn variable(timeout: Duration) -> (String, String) {
-    (BATCHER_VARIABLE.to_owned(), timeout.as_millis().to_string())
 }
 
 /// Returns how many messages of a node `body` stands for.

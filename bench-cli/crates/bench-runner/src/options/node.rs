@@ -1,6 +1,9 @@
 //! Which node a sweep runs.
 
 use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use super::start_date::StartDate;
 
 /// The program under test.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -31,4 +34,19 @@ impl Node {
             }
         }
     }
+}
+
+/// The command that starts a node: a program, its arguments and extra environment variables.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct NodeCommand {
+    /// The program, resolved against the caller's directory; `PATH` is not searched.
+    pub bin: PathBuf,
+    /// The arguments, passed directly and never through a shell.
+    pub args: Vec<String>,
+    /// Variables added to the inherited environment.
+    pub env: Vec<(String, String)>,
+    /// The timeout of the batcher, if the node runs behind one.
+    pub batcher: Option<Duration>,
+    /// The date on which the node's simulated clock starts.
+    pub start_date: StartDate,
 }

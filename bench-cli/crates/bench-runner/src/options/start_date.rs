@@ -3,12 +3,8 @@
 use std::fmt;
 use std::str::FromStr;
 
-use bench_harness::settings::NodeCommand;
 use jiff::civil::{Date, date};
 use serde::Deserialize;
-
-/// Carries the date in a [`NodeCommand`], since the public types that describe a run cannot get a field. No node sees it.
-const VARIABLE: &str = "BENCH_CLI_START_DATE";
 
 /// The day at whose beginning, in UTC, the simulated wall clocks of a run start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
@@ -26,22 +22,6 @@ impl Default for StartDate {
 impl StartDate {
     /// The date of a plan or a `sweep.toml` that names none.
     pub const UNDATED: StartDate = StartDate(date(2026, 1, 1));
-
-    /// Returns the date on which `node` starts.
-    pub fn of(node: &NodeCommand) -> StartDate {
-        let given = node.env.iter().rfind(|(name, _)| name == VARIABLE);
-        given
-            .and_then(|(_, text)| text.parse().ok())
-            .unwrap_or_default()
-    }
-
-    /// Makes `node` start on this date.
-    pub fn apply_to(self, node: &mut NodeCommand) {
-        node.env.retain(|(name, _)| name != VARIABLE);
-        node.env.extend(
-            (self != StartDate::default()).then(|| (VARIABLE.to_owned(), self.to_string())),
-        );
-    }
 
     /// Returns the flag of `test` that selects this date.
     pub fn flag(self) -> [String; 2] {
@@ -63,14 +43,6 @@ impl StartDate {
             .as_secs()
             .unsigned_abs()
     }
-}
-
-/// Returns the variables that `node` receives.
-pub fn variables_of(node: &NodeCommand) -> impl Iterator<Item = (String, String)> {
-    node.env
-        .iter()
-        .filter(|(name, _)| name != VARIABLE && name != super::batcher::BATCHER_VARIABLE)
-        .cloned()
 }
 
 impl FromStr for StartDate {

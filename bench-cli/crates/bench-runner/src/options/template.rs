@@ -5,7 +5,6 @@ use std::str::FromStr;
 
 use anyhow::{Context as _, bail};
 
-use super::batcher::BATCHER_VARIABLE;
 use super::shell;
 use super::usage::SOURCE_VARIABLE;
 use super::value::Value;
@@ -99,9 +98,9 @@ impl EnvTemplate {
         &self.name
     }
 
-    /// Returns whether the variable is one of `--node-env`, and not one that `--source` or `--batcher` has added.
+    /// Returns whether the variable is one of `--node-env`, and not one that `--source` has added.
     pub fn is_from_user(&self) -> bool {
-        ![SOURCE_VARIABLE, BATCHER_VARIABLE].contains(&self.name())
+        self.name() != SOURCE_VARIABLE
     }
 
     /// Returns the variable's name and its value with the placeholders filled in.

@@ -48,7 +48,11 @@ pub const SOURCE_VARIABLE: &str = "BENCH_CLI_SOURCE";
 
 /// Returns the flags that name a node, and removes the variables that stand for them. `--batcher` comes last,
 /// since it alone has no value.
-pub fn node_flags(bin: &std::path::Path, env: &mut Vec<(String, String)>) -> Vec<String> {
+pub fn node_flags(
+    bin: &std::path::Path,
+    batcher: Option<std::time::Duration>,
+    env: &mut Vec<(String, String)>,
+) -> Vec<String> {
     let source = env
         .iter()
         .position(|(name, _)| name == SOURCE_VARIABLE)
@@ -58,10 +62,9 @@ pub fn node_flags(bin: &std::path::Path, env: &mut Vec<(String, String)>) -> Vec
         env.retain(|(name, _)| name != BATCH_TIMEOUT_VARIABLE);
     }
     let mut flags = flags.unwrap_or_else(|| vec!["--bin".to_owned(), bin.display().to_string()]);
-    if let [batcher, timeout @ ..] = &batcher::flags(env)[..] {
-        flags.extend(timeout.iter().chain([batcher]).cloned());
+    if let [switch, timeout @ ..] = &batcher::flags(batcher)[..] {
+        flags.extend(timeout.iter().chain([switch]).cloned());
     }
-    env.retain(|(name, _)| name != batcher::BATCHER_VARIABLE);
     flags
 }
 

@@ -22,7 +22,7 @@ use std::os::unix::process::{CommandExt as _, ExitStatusExt as _};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
 
-use bench_harness::settings::NodeCommand;
+use crate::options::node::NodeCommand;
 use node::Time;
 use rustix::event::PollFd;
 use rustix::process::Signal;
@@ -150,9 +150,7 @@ impl NodeProcess {
                     .map(|path| ("PATH", path)),
             );
             command.envs(directory.is_new().then(|| ("TMPDIR", directory.path())));
-            command
-                .args(&node.args)
-                .envs(crate::options::start_date::variables_of(node));
+            command.args(&node.args).envs(node.env.iter().cloned());
             command.current_dir(directory.path()).process_group(0);
             match &mut host {
                 Host::Real => {

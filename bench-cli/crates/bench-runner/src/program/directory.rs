@@ -5,7 +5,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Component, Path, PathBuf};
 use std::{fs, io};
 
-use bench_harness::settings::NodeCommand;
+use crate::options::node::NodeCommand;
 
 use super::folder::{TemporaryFolder, WORKING_PREFIX};
 use super::{executable, head, working_directory};
@@ -239,7 +239,7 @@ mod tests {
             let node = NodeCommand {
                 bin: bin.clone(),
                 args: vec![argument.to_owned()],
-                env: Vec::new(),
+                ..NodeCommand::default()
             };
             assert_eq!(
                 has_relative_path(&node, folder.path()),
@@ -286,8 +286,7 @@ mod tests {
     fn a_node_is_not_blamed_for_a_missing_directory() {
         let node = NodeCommand {
             bin: "/bin/sh".into(),
-            args: Vec::new(),
-            env: Vec::new(),
+            ..NodeCommand::default()
         };
         let directory = WorkingDirectory::new(&node, 1);
         let failed_launch = || RunError::Launch {

@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 
-use bench_harness::settings::NodeCommand;
+use crate::options::node::NodeCommand;
 use rustix::io::Errno;
 
 use crate::options::shell;

@@ -17,7 +17,6 @@ use serde_json::{Map, Value as Json};
 use super::message_storm::flooding;
 use crate::config::TestConfig;
 use crate::error::RunError;
-use crate::options::batcher;
 use crate::store::journal::{Journal, Message};
 
 /// The journal is first searched after this many messages.
@@ -57,7 +56,7 @@ struct Burst<'a> {
 
 impl<'a> ForwardingGuard<'a> {
     pub(super) fn new(config: &'a TestConfig) -> ForwardingGuard<'a> {
-        let batching = batcher::timeout_in(&config.node.env).unwrap_or_default();
+        let batching = config.node.batcher.unwrap_or_default();
         let guard = ForwardingGuard::for_broadcast(&config.names, batching);
         match config.settings.workload {
             WorkloadKind::Broadcast => guard,

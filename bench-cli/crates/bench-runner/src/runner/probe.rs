@@ -9,10 +9,11 @@ use std::path::PathBuf;
 use std::sync::Mutex;
 use std::time::Duration;
 
+use crate::options::node::NodeCommand;
 use bench_harness::address::NodeId;
 use bench_harness::payload::Payload as _;
 use bench_harness::settings::{
-    Concurrency, Latency, LatencyDistribution, NodeCommand, Settings, WorkloadKind, node_names,
+    Concurrency, Latency, LatencyDistribution, Settings, WorkloadKind, node_names,
 };
 
 use super::attempt::{self, Testbed};

@@ -8,7 +8,6 @@ use bench_harness::edn::{self, Value};
 
 use super::Store;
 use crate::config::TestConfig;
-use crate::options::batcher;
 use crate::options::setting_table::SettingDef;
 
 const FILE: &str = "settings.edn";
@@ -21,7 +20,7 @@ pub(crate) fn write(store: &Store, config: &TestConfig) -> io::Result<()> {
         .iter()
         .map(|setting| (setting.flag(), setting.text_of(&config.settings)));
     let entries = settings.chain([("seed".to_owned(), config.seed.to_string())]);
-    let batcher = batcher::timeout_in(&config.node.env);
+    let batcher = config.node.batcher;
     let entries = entries
         .chain(batcher.map(|timeout| (BATCHER_KEY.to_owned(), timeout.as_millis().to_string())));
     let lines: Vec<String> = entries

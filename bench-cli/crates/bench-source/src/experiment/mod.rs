@@ -7,9 +7,10 @@ mod trials;
 mod variables;
 
 use anyhow::{bail, ensure};
-use bench_harness::settings::{NodeCommand, Settings};
+use bench_harness::settings::Settings;
 use bench_runner::error::RunError;
 use bench_runner::options::engine::ClockKind;
+use bench_runner::options::node::NodeCommand;
 use bench_runner::options::template::BATCH_TIMEOUT;
 use bench_runner::options::usage::{BATCH_TIMEOUT_VARIABLE, UsageError};
 use bench_runner::runner::estimate::Estimate;

@@ -4,9 +4,10 @@ use std::fmt;
 use std::time::Duration;
 
 use anyhow::{anyhow, ensure};
-use bench_harness::settings::{NodeCommand, Settings, node_names};
+use bench_harness::settings::{Settings, node_names};
 use bench_runner::error::RunError;
 use bench_runner::options::engine::ClockKind;
+use bench_runner::options::node::NodeCommand;
 use bench_runner::options::usage::BATCH_TIMEOUT_VARIABLE;
 use bench_runner::parallel::{cores, in_parallel};
 use bench_runner::runner::estimate::Estimate;

@@ -4,8 +4,7 @@ use std::env;
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-use bench_harness::settings::NodeCommand;
-use bench_runner::options::start_date::variables_of;
+use bench_runner::options::node::NodeCommand;
 use bench_runner::program::is_executable;
 
 /// The variables of this process, and those that a run sets on top of them.
@@ -17,7 +16,7 @@ pub(crate) struct Environment {
 impl Environment {
     pub fn from_node(node: &NodeCommand) -> Environment {
         Environment {
-            of_node: variables_of(node).collect(),
+            of_node: node.env.iter().cloned().collect(),
         }
     }
 

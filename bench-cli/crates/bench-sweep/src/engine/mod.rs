@@ -23,8 +23,8 @@ use std::time::Duration;
 
 use bench_harness::named;
 use bench_harness::network::traffic::Traffic;
-use bench_harness::settings::NodeCommand;
 use bench_runner::options::engine::{ClockKind, EngineKind};
+use bench_runner::options::node::NodeCommand;
 use bench_runner::parallel::cores;
 use bench_runner::runner::SIMULATOR_REVISION;
 use tokio::sync::mpsc;

@@ -7,8 +7,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::SystemTime;
 
 use anyhow::{Context as _, anyhow, ensure};
-use bench_harness::settings::NodeCommand;
 use bench_runner::options::engine::ClockKind;
+use bench_runner::options::node::NodeCommand;
 use bench_runner::program::{Unrunnable, is_executable};
 
 use super::Backend;
@@ -121,8 +121,7 @@ impl Programs {
             // This command is only a placeholder, since the node runs inside the current process.
             (Backend::InProcess, _) => NodeCommand {
                 bin: self.bench_cli.clone(),
-                args: Vec::new(),
-                env: Vec::new(),
+                ..NodeCommand::default()
             },
             (_, Node::Bundled) => self.bundled()?,
             (backend, Node::Program(program)) => {
@@ -132,13 +131,13 @@ impl Programs {
                 // Do not resolve symlinks: the program may inspect `argv[0]`.
                 NodeCommand {
                     bin: std::path::absolute(program)?,
-                    args: Vec::new(),
-                    env: Vec::new(),
+                    ..NodeCommand::default()
                 }
             }
         };
         command.args.extend(run.args.iter().cloned());
         command.env = run.environment();
+        command.batcher = run.batcher;
         Ok(command)
     }
 
@@ -160,7 +159,7 @@ impl Programs {
         Ok(NodeCommand {
             bin,
             args,
-            env: Vec::new(),
+            ..NodeCommand::default()
         })
     }
 

@@ -1,7 +1,8 @@
 //! Checks that the node's program starts, answers `init`, and handles the workload's requests.
 
-use bench_harness::settings::{NodeCommand, WorkloadKind, node_names};
+use bench_harness::settings::{WorkloadKind, node_names};
 use bench_runner::error::RunError;
+use bench_runner::options::node::NodeCommand;
 use bench_runner::options::shell;
 use bench_runner::options::usage::{PROGRAM, SOURCE_VARIABLE, node_flags};
 use bench_runner::program::{self, Unrunnable};
@@ -107,7 +108,7 @@ fn name_of(node: &NodeCommand) -> String {
 /// Returns a command that runs a workload as [`check_workload`] does, and keeps the node's log.
 fn test_command(node: &NodeCommand, workload: WorkloadKind, node_count: usize) -> String {
     let mut env = node.env.clone();
-    let mut words = node_flags(&node.bin, &mut env);
+    let mut words = node_flags(&node.bin, node.batcher, &mut env);
     for (name, value) in env {
         words.extend(["--node-env".to_owned(), format!("{name}={value}")]);
     }
@@ -256,7 +257,7 @@ mod tests {
             NodeCommand {
                 bin,
                 args: vec!["two words".to_owned()],
-                env: Vec::new(),
+                ..NodeCommand::default()
             },
         )
     }
@@ -345,8 +346,7 @@ mod tests {
         assert!(windows.remedy.unwrap().starts_with("perl -pi"));
         let directory = NodeCommand {
             bin: PathBuf::from("/"),
-            args: Vec::new(),
-            env: Vec::new(),
+            ..NodeCommand::default()
         };
         let finding = check(&directory, 1).await;
         assert!(

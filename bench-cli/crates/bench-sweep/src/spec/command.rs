@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 
 use bench_harness::settings::Settings;
-use bench_runner::options::batcher::BATCHER_VARIABLE;
 use bench_runner::options::list::Choice;
 use bench_runner::options::node::Node;
 use bench_runner::options::shell;
@@ -71,13 +70,6 @@ impl SweepSpec {
             .any(|variable| variable.name() == SOURCE_VARIABLE)
     }
 
-    /// Returns whether the batch timeouts are those of a batcher in front of the node.
-    pub fn has_batcher(&self) -> bool {
-        self.env
-            .iter()
-            .any(|variable| variable.name() == BATCHER_VARIABLE)
-    }
-
     /// Returns whether the batch timeouts include all the default ones.
     pub fn has_default_timeouts(&self) -> bool {
         let timeouts = self.grid.values(&Parameter::BatchTimeout);
@@ -99,7 +91,7 @@ impl SweepSpec {
         words.extend(self.grid_flags(stored));
         words.extend(["--runs".to_owned(), self.grid.repetitions.to_string()]);
         words.extend(self.limit_flags(stored));
-        if stored.is_none() && self.has_batcher() {
+        if stored.is_none() && self.has_batcher {
             words.push("--batcher".to_owned());
         }
         shell::join(&words)
@@ -159,9 +151,9 @@ impl SweepSpec {
             return Vec::new();
         };
         let mut env = self.first_run().map(|run| run.env).unwrap_or_default();
-        node_flags(program, &mut env)
+        node_flags(program, None, &mut env)
             .chunks(2)
-            .filter(|pair| !["--batch-timeout", "--param", "--batcher"].contains(&&*pair[0]))
+            .filter(|pair| !["--batch-timeout", "--param"].contains(&&*pair[0]))
             .map(<[String]>::to_vec)
             .collect()
     }

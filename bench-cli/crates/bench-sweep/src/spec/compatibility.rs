@@ -1,6 +1,5 @@
 //! Whether two specs describe one sweep, and the spec that covers both.
 
-use bench_runner::options::batcher::BATCHER_VARIABLE;
 use bench_runner::options::list::Choice;
 
 use super::{Parameter, SweepSpec};
@@ -44,7 +43,7 @@ pub(crate) fn differences<'a>(
         both("node_bin", &|spec| spec.node.shown()),
         both("node_args", &|spec| spec.args.to_string()),
         both("--batcher", &|spec| {
-            if spec.has_batcher() {
+            if spec.has_batcher {
                 "given"
             } else {
                 "not given"
@@ -52,10 +51,7 @@ pub(crate) fn differences<'a>(
             .to_owned()
         }),
         both("node_env", &|spec| {
-            let variables = spec
-                .env
-                .iter()
-                .filter(|variable| variable.name() != BATCHER_VARIABLE);
+            let variables = spec.env.iter();
             variables
                 .map(ToString::to_string)
                 .collect::<Vec<_>>()

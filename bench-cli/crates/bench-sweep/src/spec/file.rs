@@ -9,7 +9,6 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
 use bench_harness::settings::Settings;
-use bench_runner::options::batcher::{self, BATCHER_VARIABLE};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::list::Choice;
 use bench_runner::options::node::Node;
@@ -25,6 +24,7 @@ use super::limits::Limits;
 use super::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT, Parameter, STRATEGY};
 use super::sweep::{Grid, SweepSpec};
 use super::template::{ArgsTemplate, EnvTemplate};
+use crate::record::stored_batcher::StoredNodeTable;
 
 const NEMESIS: &str = "nemesis";
 const NO_FAULTS: &str = "none";
@@ -117,7 +117,7 @@ impl From<Keys> for SpecFile {
 
 /// The `[node]` table of `sweep.toml`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
+#[serde(from = "StoredNodeTable", into = "StoredNodeTable")]
 pub struct NodeTable {
     /// The node's program; `None` for the bundled node.
     pub bin: Option<PathBuf>,
@@ -126,15 +126,17 @@ pub struct NodeTable {
     /// The arguments of the node, with placeholders.
     pub args: Option<ArgsTemplate>,
     /// Variables added to the environment, each as `NAME=TEMPLATE`.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub env: Vec<EnvTemplate>,
+    /// Whether the node runs behind a batcher.
+    pub has_batcher: bool,
 }
 
 impl NodeTable {
-    /// Returns whether an argument or a variable has a placeholder for `parameter`.
+    /// Returns whether an argument, a variable or the batcher gets the value of `parameter`.
     pub fn uses(&self, parameter: &str) -> bool {
         self.args.iter().any(|args| args.uses(parameter))
             || self.env.iter().any(|variable| variable.uses(parameter))
+            || self.has_batcher && parameter == BATCH_TIMEOUT
     }
 
     /// Returns whether the table is empty, which selects the bundled node.
@@ -163,43 +165,17 @@ impl NodeTable {
             label,
             args,
             env,
+            has_batcher,
         } = over;
         NodeTable {
             bin: bin.or(self.bin),
             label: label.or(self.label.filter(|_| is_same_program)),
             args: args.or(self.args),
-            env: overlaid_variables(self.env, env, is_same_program),
+            env: if env.is_empty() { self.env } else { env },
+            // Another program does not inherit the batcher.
+            has_batcher: has_batcher || self.has_batcher && is_same_program,
         }
     }
-
-    /// Returns whether the node runs behind a batcher.
-    pub fn has_batcher(&self) -> bool {
-        self.env.iter().any(is_batcher)
-    }
-}
-
-fn is_batcher(variable: &EnvTemplate) -> bool {
-    variable.name() == BATCHER_VARIABLE
-}
-
-/// Replaces the user's variables if `over` has any. The batcher is a flag of its own, which another program does not inherit.
-fn overlaid_variables(
-    under: Vec<EnvTemplate>,
-    over: Vec<EnvTemplate>,
-    is_same_program: bool,
-) -> Vec<EnvTemplate> {
-    let has_batcher =
-        over.iter().any(is_batcher) || (is_same_program && under.iter().any(is_batcher));
-    let mut variables = if over.iter().all(is_batcher) {
-        under
-    } else {
-        over
-    };
-    variables.retain(|variable| !is_batcher(variable));
-    if has_batcher {
-        variables.insert(0, batcher::template());
-    }
-    variables
 }
 
 /// Deserializes an engine name, ignoring case.
@@ -294,7 +270,7 @@ impl SpecFile {
             .is_stored()
             .then(|| take_sets_of_faults(&mut parameters))
             .flatten();
-        if self.node.has_batcher() {
+        if self.node.has_batcher {
             ensure!(
                 self.node.bin.is_some(),
                 "--batcher needs --bin or --source; the bundled node batches by itself"
@@ -317,6 +293,7 @@ impl SpecFile {
             label: self.node.label,
             args: self.node.args.unwrap_or_default(),
             env: self.node.env,
+            has_batcher: self.node.has_batcher,
             grid,
             limits: self.limits,
             axis: None,
@@ -363,6 +340,7 @@ impl From<&SweepSpec> for SpecFile {
                 label: spec.label.clone(),
                 args: Some(spec.args.clone()).filter(|args| !args.is_empty()),
                 env: spec.env.clone(),
+                has_batcher: spec.has_batcher,
             },
             parameters: parameters(&spec.grid),
             limits: spec.limits.clone(),

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bench_harness::settings::Settings;
-use bench_runner::options::batcher::{self, WITH_A_BATCHER};
+use bench_runner::options::batcher::WITH_A_BATCHER;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::node::Node;
 use bench_runner::options::shell;
@@ -32,6 +32,8 @@ pub struct RunSpec {
     pub args: Vec<String>,
     /// The user's additions to the node's environment.
     pub env: Vec<(String, String)>,
+    /// The timeout of the batcher, if the node runs behind one.
+    pub batcher: Option<Duration>,
     /// The repetition number within the run's grid point, starting at 1.
     pub repetition: u32,
     /// The seed, for engines that take one.
@@ -93,6 +95,7 @@ impl RunSpec {
             settings: Settings::default(),
             args: Vec::new(),
             env: Vec::new(),
+            batcher: None,
             repetition: 1,
             seed: None,
         }
@@ -145,7 +148,7 @@ impl RunSpec {
 
     /// Returns whether the batch timeout is that of a batcher in front of the node.
     pub fn has_batcher(&self) -> bool {
-        batcher::timeout_in(&self.env).is_some()
+        self.batcher.is_some()
     }
 
     pub fn batch_timeout_ms(&self) -> Option<u64> {

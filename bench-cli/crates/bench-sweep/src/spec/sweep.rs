@@ -5,7 +5,6 @@ use std::time::Duration;
 use anyhow::{bail, ensure};
 use bench_harness::plural::are;
 use bench_harness::settings::{Settings, WorkloadKind};
-use bench_runner::options::batcher;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::list::Choice;
 use bench_runner::options::node::Node;
@@ -34,6 +33,8 @@ pub struct SweepSpec {
     pub args: ArgsTemplate,
     /// Variables added to the node's environment, in addition to the batch timeout.
     pub env: Vec<EnvTemplate>,
+    /// Whether the batch timeouts are those of a batcher in front of the node.
+    pub has_batcher: bool,
     /// The parameter combinations to measure, and the number of repetitions.
     pub grid: Grid,
     /// The base seed from which each run's seed is derived ([`RunSpec::seed_from`]).
@@ -278,6 +279,7 @@ impl SweepSpec {
             label: None,
             args: ArgsTemplate::default(),
             env: Vec::new(),
+            has_batcher: false,
             grid,
             seed: 1,
             limits: Vec::new(),
@@ -400,6 +402,11 @@ impl SweepSpec {
         run.label = self.label_of(run.strategy);
         run.args = bundled_args(run.strategy, run.batch_timeout);
         run.args.extend(self.args.fill(&bindings)?);
+        run.batcher = if self.has_batcher {
+            run.batch_timeout
+        } else {
+            None
+        };
         run.env = self
             .env
             .iter()
@@ -496,18 +503,20 @@ impl SweepSpec {
         }
     }
 
-    /// Returns whether the node's arguments or environment have a placeholder for `parameter`.
+    /// Returns whether the node's arguments, its environment or its batcher get the value of `parameter`.
     pub fn mentions(&self, parameter: &str) -> bool {
-        self.args.uses(parameter) || self.env.iter().any(|variable| variable.uses(parameter))
+        self.args.uses(parameter)
+            || self.env.iter().any(|variable| variable.uses(parameter))
+            || self.has_batcher && parameter == BATCH_TIMEOUT
     }
 
     /// Returns this sweep with a batcher in front of its node, which gets `timeouts`.
     pub(crate) fn behind_batcher(&self, timeouts: &ValueList) -> anyhow::Result<SweepSpec> {
         let mut batched = SweepSpec {
             axis: None,
+            has_batcher: true,
             ..self.clone()
         };
-        batched.env.insert(0, batcher::template());
         batched.grid.give(BATCH_TIMEOUT, &timeouts.0)?;
         Ok(batched)
     }
@@ -555,7 +564,7 @@ impl RunSpec {
             .args
             .strip_prefix(bundled_args(self.strategy, self.batch_timeout).as_slice())?;
         let strategies = self.strategy.as_slice();
-        (own.is_empty() && self.env.is_empty()).then(|| {
+        (own.is_empty() && self.env.is_empty() && !self.has_batcher()).then(|| {
             let mut sweep =
                 SweepSpec::bundled(self.engine, strategies, self.batch_timeout.as_slice());
             sweep.node.clone_from(&self.node);
@@ -575,6 +584,7 @@ impl RunSpec {
         let bare = RunSpec {
             args: Vec::new(),
             env: Vec::new(),
+            batcher: None,
             parameters: Vec::new(),
             ..self.clone()
         }
@@ -587,6 +597,7 @@ impl RunSpec {
         Some(SweepSpec {
             args: bare.args.extended(&self.args).ok()?,
             env,
+            has_batcher: self.has_batcher(),
             ..bare
         })
     }

@@ -88,7 +88,7 @@ impl SweepSpec {
         } else {
             run.environment()
         };
-        words.extend(node_flags(bin, &mut variables));
+        words.extend(node_flags(bin, run.batcher, &mut variables));
         if !run.args.is_empty() {
             words.push("--".to_owned());
             words.extend(run.args.iter().cloned());

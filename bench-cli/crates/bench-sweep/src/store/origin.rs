@@ -374,6 +374,7 @@ pub fn is_same_node(
     is_same_code
         && first.args == second.args
         && first.env == second.env
+        && first.has_batcher == second.has_batcher
         && build_in(first_folder).source == build_in(second_folder).source
 }
 

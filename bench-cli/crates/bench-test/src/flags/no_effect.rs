@@ -1,6 +1,7 @@
 //! Warnings about flags of `test` and `soak` that are accepted, but cannot take effect.
 
-use bench_harness::settings::{NodeCommand, Settings};
+use bench_harness::settings::Settings;
+use bench_runner::options::node::NodeCommand;
 use bench_runner::options::setting_table::SettingDef;
 
 use super::node_args::NodeArgs;

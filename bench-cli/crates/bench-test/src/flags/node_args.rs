@@ -3,10 +3,10 @@
 use std::path::Path;
 
 use anyhow::{bail, ensure};
-use bench_harness::settings::{NodeCommand, Settings};
-use bench_runner::options::batcher::BATCHER_VARIABLE;
+use bench_harness::settings::Settings;
 use bench_runner::options::durations::DefaultUnit;
 use bench_runner::options::list::{self, Choice};
+use bench_runner::options::node::NodeCommand;
 use bench_runner::options::setting_table::SettingDef;
 use bench_runner::options::template::{self, BATCH_TIMEOUT};
 use bench_runner::options::usage::{BATCH_TIMEOUT_VARIABLE, UsageError};
@@ -14,6 +14,7 @@ use bench_source::{Conditions, Effort, Found, Profile, Purpose, Recipe, Source, 
 use clap::{ArgGroup, Args};
 
 use super::shared::{BatcherArgs, BuildArgs, LaunchArgs, SourceArgs, variable};
+use std::time::Duration;
 
 #[derive(Clone, Debug, Args)]
 #[command(mut_arg("node_args", |flag| flag.requires("program")), mut_arg("node_env", |flag| flag.requires("program")))]
@@ -55,6 +56,7 @@ impl NodeArgs {
             bin: bin.to_owned(),
             args,
             env: node_env.clone(),
+            ..NodeCommand::default()
         };
         let bindings = self.bindings()?;
         let timeout = bindings.iter().find(|(name, ..)| *name == BATCH_TIMEOUT);
@@ -80,14 +82,18 @@ impl NodeArgs {
         for word in &mut words {
             **word = template::fill(word, &bindings)?;
         }
-        if let Some(timeout) = timeout {
-            let variable = if batcher {
-                BATCHER_VARIABLE
-            } else {
-                BATCH_TIMEOUT_VARIABLE
-            };
-            node.env
-                .insert(0, (variable.to_owned(), timeout.as_millis().to_string()));
+        match timeout {
+            Some(timeout) if batcher => {
+                node.batcher = Some(Duration::from_millis(timeout.as_millis() as u64))
+            }
+            Some(timeout) => node.env.insert(
+                0,
+                (
+                    BATCH_TIMEOUT_VARIABLE.to_owned(),
+                    timeout.as_millis().to_string(),
+                ),
+            ),
+            None => {}
         }
         Ok(node)
     }

@@ -10,11 +10,12 @@ use std::sync::Arc;
 use anyhow::{Context as _, bail, ensure};
 use bench_harness::network::latency;
 use bench_harness::results::Plots;
-use bench_harness::settings::{NodeCommand, Noise, Settings, node_names};
+use bench_harness::settings::{Noise, Settings, node_names};
 use bench_runner::challenge::{self, Challenge, RunLimits, Stage, maelstrom_defaults};
 use bench_runner::config::{CrashPoint, TestConfig, Verbosity};
 use bench_runner::error::RunError;
 use bench_runner::options::engine::{ClockKind, EngineKind};
+use bench_runner::options::node::NodeCommand;
 use bench_runner::options::setting_table::SettingDef;
 use bench_runner::options::start_date::StartDate;
 use bench_runner::options::usage::{PROGRAM, UsageError, random_seed};
@@ -195,7 +196,7 @@ impl Invocation {
         let start_date = args.start_date.or(implied_date).unwrap_or_default();
         let mut cases = Vec::new();
         for (challenge, mut node) in nodes {
-            start_date.apply_to(&mut node);
+            node.start_date = start_date;
             match challenge {
                 Some(challenge) => {
                     for stage in challenge.stages {

@@ -34,10 +34,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use bench_harness::results::Plots;
-use bench_harness::settings::{Fault, NodeCommand, Settings, node_names};
+use bench_harness::settings::{Fault, Settings, node_names};
 use bench_runner::config::{TestConfig, Verbosity, empty_data_folder};
 use bench_runner::error::RunError;
 use bench_runner::options::engine::ClockKind;
+use bench_runner::options::node::NodeCommand;
 use bench_runner::program::folder::temporary_folder;
 use bench_runner::runner::TestResult;
 use rustix::process::Signal;

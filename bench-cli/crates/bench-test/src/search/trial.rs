@@ -324,8 +324,8 @@ pub(super) fn choose_weighted<T>(
 
 #[cfg(test)]
 pub(super) mod tests {
-    use bench_harness::settings::NodeCommand;
     use bench_runner::judge::Cause;
+    use bench_runner::options::node::NodeCommand;
 
     use super::*;
     use crate::search::failure::Failure;
@@ -339,8 +339,7 @@ pub(super) mod tests {
             jobs: std::num::NonZeroUsize::MIN,
             node: NodeCommand {
                 bin: "node".into(),
-                args: Vec::new(),
-                env: Vec::new(),
+                ..NodeCommand::default()
             },
             settings: Settings {
                 workload,

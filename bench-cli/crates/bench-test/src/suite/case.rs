@@ -6,16 +6,16 @@ use std::sync::Arc;
 use bench_harness::checker::Validity;
 use bench_harness::schedule::{FaultAction, Plan};
 use bench_harness::settings::WorkloadKind;
-use bench_harness::settings::{Fault, FaultKind, Faults, NodeCommand, Settings, node_names};
+use bench_harness::settings::{Fault, FaultKind, Faults, Settings, node_names};
 use bench_runner::challenge::{
     Challenge, ChallengeVerdict, RunLimits, Stage, maelstrom_defaults, workload_settings,
 };
 use bench_runner::config::{DATA_VARIABLE, TestConfig, empty_data_folder};
 use bench_runner::judge::{Cause, Circumstance, Evidence, Finding, Policy, has_healthy_network};
 use bench_runner::options::engine::ClockKind;
+use bench_runner::options::node::NodeCommand;
 use bench_runner::options::setting_table::SettingDef;
 use bench_runner::options::shell;
-use bench_runner::options::start_date::{StartDate, variables_of};
 use bench_runner::options::usage::{BATCH_TIMEOUT_VARIABLE, differing_flags};
 use bench_runner::runner::ExecutedRun;
 
@@ -158,11 +158,7 @@ impl TestCase {
     pub fn command(&self, program: &str) -> String {
         self.command_with(
             program,
-            [
-                self.flags(),
-                StartDate::of(&self.config.node).differing_flag(),
-            ]
-            .concat(),
+            [self.flags(), self.config.node.start_date.differing_flag()].concat(),
         )
     }
 
@@ -188,7 +184,7 @@ impl TestCase {
         if self.has_data_folder() && !plan.kills_nodes() {
             flags.extend(["--node-env".to_owned(), format!("{DATA_VARIABLE}=")]);
         }
-        flags.extend(StartDate::of(&self.config.node).flag());
+        flags.extend(self.config.node.start_date.flag());
         Some(plan_file::plan_text(
             &shell::join(&flags),
             plan,
@@ -346,12 +342,14 @@ fn kind_of(action: &FaultAction) -> Option<FaultKind> {
 fn command_line(program: &str, command: &str, flags: Vec<String>, mut node: NodeCommand) -> String {
     let mut words = [
         vec![command.to_owned()],
-        bench_runner::options::usage::node_flags(&node.bin, &mut node.env),
+        bench_runner::options::usage::node_flags(&node.bin, node.batcher, &mut node.env),
         flags,
     ]
     .concat();
     words.extend(
-        variables_of(&node)
+        node.env
+            .iter()
+            .cloned()
             .flat_map(|(name, value)| ["--node-env".to_owned(), format!("{name}={value}")]),
     );
     if !node.args.is_empty() {

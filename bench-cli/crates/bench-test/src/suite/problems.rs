@@ -12,7 +12,6 @@ use bench_harness::settings::Fault;
 use bench_runner::config::TestConfig;
 use bench_runner::explain::{self, performer};
 use bench_runner::judge::{Cause, Class};
-use bench_runner::options::batcher;
 use bench_runner::output::wrap;
 use bench_runner::page::{self, Highlights, RunPage, Traffic};
 use bench_runner::runner::{ExecutedRun, Measurements, TestResult, message_storm};
@@ -162,7 +161,7 @@ fn excess_traffic_warning(
         return None;
     }
     let round_trip = 2 * settings.latency.mean;
-    if let Some(timeout) = batcher::timeout_in(&node.env) {
+    if let Some(timeout) = node.batcher {
         let retries = result
             .journal
             .premature_retries(round_trip + timeout, timeout)?;

@@ -56,7 +56,7 @@ pub(crate) fn section(
 fn is_plain_grid(conclusions: &Conclusions<'_>) -> bool {
     let spec = conclusions.runs().spec.as_ref();
     let has_question = has_named_limits(conclusions)
-        || spec.is_some_and(|spec| spec.has_source() || spec.has_batcher());
+        || spec.is_some_and(|spec| spec.has_source() || spec.has_batcher);
     !has_question && conclusions.failures().is_empty() && !conclusions.records().is_empty()
 }
 

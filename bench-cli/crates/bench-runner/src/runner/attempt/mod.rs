@@ -13,12 +13,11 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::SystemTime;
 
-use bench_harness::settings::NodeCommand;
+use crate::options::node::NodeCommand;
 use simtime::{Machine, Schedule, Shortcut};
 
 use crate::config::TestConfig;
 use crate::options::engine::ClockKind;
-use crate::options::start_date::StartDate;
 use crate::program::directory::WorkingDirectory;
 use crate::store::Store;
 use crate::store::log::Log;
@@ -110,7 +109,7 @@ impl Testbed {
             Schedule::Parallel
         };
         let machine = Machine::new(schedule, crate::signals::has_arrived);
-        machine.set_start_date(StartDate::of(&spec.node).unix_seconds());
+        machine.set_start_date(spec.node.start_date.unix_seconds());
         machine.disable(precautions.is_stdin_blocking.then_some(Shortcut::GoStdin));
         machine.disable(Shortcut::all().filter(|_| precautions.has_no_shortcuts));
         Testbed {

@@ -199,7 +199,7 @@ fn scope(sweep: &SweepRuns) -> Scope {
 /// Returns whether `sweep` was free to choose any timeout.
 pub fn has_searched(sweep: &SweepRuns) -> bool {
     let can_search =
-        sweep.patch_base.is_some() || sweep.spec.as_ref().is_some_and(|spec| spec.has_batcher());
+        sweep.patch_base.is_some() || sweep.spec.as_ref().is_some_and(|spec| spec.has_batcher);
     let is_free = sweep.planning.map_or(!sweep.checks.is_empty(), |planning| {
         planning.may_choose_timeouts && can_search
     });

@@ -337,7 +337,7 @@ impl SweepRequest {
                 ..PlanningOptions::default()
             }),
             can_search: attempts.tuned.is_none()
-                && (attempts.patch_base.is_some() || spec.has_batcher()),
+                && (attempts.patch_base.is_some() || spec.has_batcher),
             spec_with_batcher: batched,
             proves_as_written: false,
             ends_at_failure: attempts.missing_data.skip_reason == Some(SkipReason::Fails),

@@ -90,7 +90,7 @@ pub fn request(
         limits,
         planning,
         source_values: options.kept_node.source_values(),
-        can_search: options.kept_node.source().is_some() || spec.has_batcher(),
+        can_search: options.kept_node.source().is_some() || spec.has_batcher,
         spec_with_batcher: options.kept_node.spec_behind_batcher(spec)?,
         ends_at_failure: options.preflight,
         // Earlier releases of bench-cli did not run the unmodified code with partitions. Do not add those runs to a

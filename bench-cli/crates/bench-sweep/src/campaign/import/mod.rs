@@ -161,7 +161,7 @@ impl StoredRun {
         Ok(RunSpec {
             settings,
             args,
-            env: batcher_timeout.map(batcher::variable).into_iter().collect(),
+            batcher: batcher_timeout,
             seed: invocation.flag("seed"),
             ..RunSpec::of(engine, node)
         })

@@ -13,7 +13,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::{fs, io};
 
 use anyhow::bail;
-use bench_harness::settings::NodeCommand;
+use bench_runner::options::node::NodeCommand;
 use bench_runner::options::start_date::StartDate;
 use bench_runner::options::usage::SOURCE_VARIABLE;
 use bench_runner::options::value::Value;
@@ -192,7 +192,7 @@ impl KeptNode {
             return Ok(None);
         };
         let mut varied = source.varied();
-        if varied.is_empty() || spec.has_batcher() || spec.grid.users().next().is_some() {
+        if varied.is_empty() || spec.has_batcher || spec.grid.users().next().is_some() {
             return Ok(None);
         }
         varied
@@ -432,7 +432,7 @@ mod tests {
         NodeCommand {
             bin: program.to_owned(),
             args,
-            env: Vec::new(),
+            ..NodeCommand::default()
         }
     }
 

@@ -340,7 +340,7 @@ fn list_jobs(spec: &SweepSpec, runs: Vec<RunSpec>, options: &Options) -> anyhow:
     let job = |run: RunSpec| {
         let mut node = options.node_command(&run)?;
         if run.engine == EngineKind::Simulated {
-            start_date.apply_to(&mut node);
+            node.start_date = start_date;
         }
         Ok(Job {
             node,

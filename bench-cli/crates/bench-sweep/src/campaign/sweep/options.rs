@@ -6,8 +6,8 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use bench_harness::settings::NodeCommand;
 use bench_runner::options::engine::ClockKind;
+use bench_runner::options::node::NodeCommand;
 use bench_runner::options::start_date::StartDate;
 use bench_runner::parallel::cores;
 

@@ -5,10 +5,11 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::Context as _;
-use bench_harness::settings::{NodeCommand, node_names};
+use bench_harness::settings::node_names;
 use bench_harness::{history, verdict};
 use bench_runner::explain::EXPLANATION_FILE;
 use bench_runner::options::engine::ClockKind;
+use bench_runner::options::node::NodeCommand;
 use bench_runner::page::RunPage;
 
 use super::scheduler::{Completed, Job};

@@ -2,9 +2,9 @@
 
 use std::ffi::OsString;
 
-use bench_harness::settings::{NodeCommand, Settings};
+use bench_harness::settings::Settings;
+use bench_runner::options::node::NodeCommand;
 use bench_runner::options::setting_table::SettingDef;
-use bench_runner::options::start_date::StartDate;
 
 /// Returns `test` and the options for `settings`, without those that name the node.
 pub(super) fn test_arguments(settings: &Settings) -> Vec<OsString> {
@@ -22,7 +22,7 @@ pub(super) fn test_arguments(settings: &Settings) -> Vec<OsString> {
 pub(super) fn node_arguments(node: &NodeCommand) -> Vec<OsString> {
     let mut args: Vec<OsString> = vec!["--bin".into(), node.bin.clone().into()];
     args.extend(
-        StartDate::of(node)
+        node.start_date
             .differing_flag()
             .into_iter()
             .map(OsString::from),
@@ -142,8 +142,7 @@ mod tests {
     fn a_node_without_arguments_gets_no_separator() {
         let node = NodeCommand {
             bin: "/n".into(),
-            args: Vec::new(),
-            env: Vec::new(),
+            ..NodeCommand::default()
         };
         assert_eq!(joined(&node_arguments(&node)), "--bin /n");
         let node = NodeCommand {

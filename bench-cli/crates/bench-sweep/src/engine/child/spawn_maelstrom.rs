@@ -7,12 +7,12 @@ use std::path::Path;
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
-use bench_harness::settings::{Fault, NodeCommand, Settings};
+use bench_harness::settings::{Fault, Settings};
 use bench_runner::causes::Causes;
 use bench_runner::config::DATA_VARIABLE;
 use bench_runner::judge::Cause;
 use bench_runner::options::engine::ClockKind;
-use bench_runner::options::start_date::variables_of;
+use bench_runner::options::node::NodeCommand;
 use bench_runner::options::{batcher, shell};
 use bench_runner::process::orphans;
 use bench_runner::program::PATH_WITHOUT_PYENV;
@@ -103,7 +103,7 @@ impl Engine {
             if clock == ClockKind::Real {
                 arguments.push("--real-time".into());
             }
-            arguments.extend(batcher::flags(&node.env).into_iter().map(OsString::from));
+            arguments.extend(batcher::flags(node.batcher).into_iter().map(OsString::from));
         } else if let Ok(Some(batched)) = batcher::command(node, &node.bin) {
             arguments.extend(node_arguments(&batched));
             return arguments;
@@ -132,7 +132,7 @@ impl Engine {
             // The run's directory does not exist yet, so use a temporary one.
             parts.push(format!("{DATA_VARIABLE}=\"$(mktemp -d)\""));
         }
-        for (name, value) in variables_of(node) {
+        for (name, value) in node.env.iter().cloned() {
             parts.push(format!("{name}={}", shell::quote(&value)));
         }
         parts.push(shell::join(&words));
@@ -292,7 +292,7 @@ fn variables(run: &RunSpec, node: &NodeCommand, directory: &Path) -> Vec<(String
     }
 
     // The user's variables come last, so they can override the data directory.
-    variables.extend(variables_of(node));
+    variables.extend(node.env.iter().cloned());
     variables
 }
 

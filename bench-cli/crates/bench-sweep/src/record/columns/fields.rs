@@ -9,6 +9,7 @@ use node::StrategyKind;
 use super::{Access, Column, TIME};
 use crate::record::cell::{Cell, Field, parse, seconds};
 use crate::record::localized::flag;
+use crate::record::stored_batcher;
 use crate::record::{Metrics, RunRecord, Validity};
 use crate::spec::Node;
 use crate::spec::parameter::strategy;
@@ -240,10 +241,7 @@ pub(super) fn provenance() -> Vec<Column> {
             "node_env",
             "text",
             |record| {
-                let words = record
-                    .run
-                    .env
-                    .iter()
+                let words = stored_batcher::variables_of(&record.run)
                     .map(|(name, value)| format!("{name}={value}"));
                 Cell::Text(shell::join(&words.collect::<Vec<_>>()))
             },
@@ -253,7 +251,7 @@ pub(super) fn provenance() -> Vec<Column> {
                     word.split_once('=')
                         .map(|(a, b)| (a.to_owned(), b.to_owned()))
                 };
-                record.run.env = words.iter().filter_map(variable).collect();
+                stored_batcher::set_variables(&mut record.run, words.iter().filter_map(variable));
                 Ok(())
             },
         ),

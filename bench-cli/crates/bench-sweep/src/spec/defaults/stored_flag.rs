@@ -7,9 +7,9 @@ use bench_harness::settings::Settings;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::list::Choice;
 use bench_runner::options::setting_table::SettingDef;
+use bench_runner::options::shell;
 use bench_runner::options::usage::SOURCE_VARIABLE;
 use bench_runner::options::value_list::ValueList;
-use bench_runner::options::{batcher, shell};
 use node::StrategyKind;
 
 use super::{StoredDefaults, includes_default_timeouts, read_timeouts, read_values, unquoted};
@@ -97,7 +97,7 @@ impl StoredDefaults {
                 .cloned()
                 .map(StoredFlag::Variable),
         );
-        if file.node.has_batcher() {
+        if file.node.has_batcher {
             flags.push(StoredFlag::Batcher);
         }
 
@@ -217,7 +217,7 @@ impl StoredFlag {
             StoredFlag::Strategies(values) => set(file, STRATEGY, values),
             StoredFlag::Arguments(arguments) => file.node.args = Some(arguments),
             StoredFlag::Variable(variable) => file.node.env.push(variable),
-            StoredFlag::Batcher => file.node.env.insert(0, batcher::template()),
+            StoredFlag::Batcher => file.node.has_batcher = true,
             StoredFlag::Parameter(name, values) | StoredFlag::Constant(name, values) => {
                 set(file, &name, values);
             }

@@ -73,7 +73,7 @@ impl StoredFlag {
             StoredFlag::Variable(stored) => {
                 user_variables(&file.node).any(|typed| typed.name() == stored.name())
             }
-            StoredFlag::Batcher => file.node.has_batcher(),
+            StoredFlag::Batcher => file.node.has_batcher,
             StoredFlag::Parameter(name, _) | StoredFlag::Constant(name, _) => {
                 file.parameters.contains_key(name)
             }
@@ -280,7 +280,7 @@ impl StoredDefaults {
             StoredFlag::Sample(_) if self.varies_other_parameters(so_far) => {
                 Some(Reason::OtherParameters)
             }
-            StoredFlag::NoTimeout if typed.node.has_batcher() => with("--batcher"),
+            StoredFlag::NoTimeout if typed.node.has_batcher => with("--batcher"),
             StoredFlag::NoTimeout if is_passed_to(&typed.node, BATCH_TIMEOUT) => {
                 with("a placeholder for the timeout")
             }

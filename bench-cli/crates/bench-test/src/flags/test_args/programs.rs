@@ -4,10 +4,11 @@ use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::bail;
-use bench_harness::settings::{NodeCommand, node_names};
+use bench_harness::settings::node_names;
 use bench_runner::challenge::Challenge;
 use bench_runner::error::RunError;
 use bench_runner::options::engine::ClockKind;
+use bench_runner::options::node::NodeCommand;
 use bench_runner::options::usage::UsageError;
 use bench_runner::runner::probe;
 use bench_source::{Purpose, Repository};

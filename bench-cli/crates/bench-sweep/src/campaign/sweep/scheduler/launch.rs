@@ -5,8 +5,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use bench_harness::schedule::Plan;
-use bench_harness::settings::{NodeCommand, node_names};
+use bench_harness::settings::node_names;
 use bench_runner::options::engine::ClockKind;
+use bench_runner::options::node::NodeCommand;
 use bench_runner::runner::{PLAN_FILE, budget, hold};
 
 use super::{Job, Schedule};

@@ -20,7 +20,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use bench_harness::settings::NodeCommand;
+use bench_runner::options::node::NodeCommand;
 use bench_runner::runner::hold;
 use tokio::sync::mpsc;
 use tokio::task::{Id, JoinSet};

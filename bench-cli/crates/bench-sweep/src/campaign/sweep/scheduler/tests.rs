@@ -182,8 +182,7 @@ pub(super) fn jobs(timeouts: &[u64], folder: &Path) -> Vec<Job> {
         has_long_partition: false,
         node: NodeCommand {
             bin: "/bin/node".into(),
-            args: Vec::new(),
-            env: Vec::new(),
+            ..NodeCommand::default()
         },
         name: index.to_string(),
         directory: folder.join(index.to_string()),

@@ -169,7 +169,7 @@ pub(super) struct Suspect {
 impl Suspect {
     pub fn all(spec: &SweepSpec) -> Vec<Suspect> {
         let of_node = |parameter: &&Parameter| match parameter {
-            Parameter::BatchTimeout => !spec.has_batcher(),
+            Parameter::BatchTimeout => !spec.has_batcher,
             other => matches!(other, Parameter::User(_)),
         };
         let suspect = |parameter: &Parameter| Suspect {

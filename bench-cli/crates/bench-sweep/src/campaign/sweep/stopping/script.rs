@@ -6,7 +6,6 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use bench_runner::options::batcher::BATCHER_VARIABLE;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::shell;
 use bench_runner::options::usage::SOURCE_VARIABLE;
@@ -86,8 +85,8 @@ impl Loss {
     pub fn new(script: Option<&Script>, digest: &str, run: &RunSpec) -> Loss {
         let mut variables = Vec::new();
         for (name, _) in run.environment() {
-            // Only bench-cli reads these two.
-            let is_for_node = name != BATCHER_VARIABLE && name != SOURCE_VARIABLE;
+            // Only bench-cli reads that one.
+            let is_for_node = name != SOURCE_VARIABLE;
             if is_for_node && !variables.contains(&name) {
                 variables.push(name);
             }

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::cell::RefCell;
 
-use bench_harness::settings::NodeCommand;
+use bench_runner::options::node::NodeCommand;
 
 use super::Role;
 use super::first_run::FirstRun;
