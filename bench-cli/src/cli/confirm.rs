@@ -111,10 +111,10 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
             .any(|one| one.configuration() == run.configuration())
     });
     let chosen = Some(chosen).filter(|runs| runs.len() < spec.run_count());
-    let build = folder::build_in(&folder);
+    let extras = folder::Extras::read(&folder);
     let records = measure_derived(
         &spec,
-        build,
+        extras,
         chosen,
         Some(&directory),
         args.force,

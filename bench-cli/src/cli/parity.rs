@@ -13,7 +13,6 @@ use bench_sweep::campaign::parity::{RecordedNodes, Reference};
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::gate::{Gate, GatedSweep};
 use bench_sweep::record::RunRecord;
-use bench_sweep::spec::description::Build;
 use bench_sweep::store::folder::csv_of;
 use clap::Args;
 
@@ -29,6 +28,7 @@ use super::signals::INTERRUPTED;
 use super::sweep::derived::{ensure_separate_folder, measure_derived};
 use super::sweep::read;
 use super::usage::one_of;
+use bench_sweep::store::folder::Extras;
 
 /// Compare an engine's results with recorded runs of real Maelstrom
 #[derive(Clone, Debug, Args)]
@@ -196,7 +196,7 @@ impl ParityArgs {
         };
         measure_derived(
             &spec,
-            Build::default(),
+            Extras::default(),
             None,
             self.out.as_deref(),
             self.force,

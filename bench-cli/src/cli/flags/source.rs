@@ -120,7 +120,7 @@ pub(crate) fn prepare(
     let (Some(mut source), Some(recipe), Some(table)) =
         (source, build.recipe(&path), &build.source)
     else {
-        return Ok(KeptNode::new(build.clone(), None));
+        return Ok(KeptNode::new(build.clone(), None).with_start_date(file.start_date));
     };
 
     let mut is_resumed = given.is_resumed;
@@ -207,7 +207,7 @@ pub(crate) fn prepare(
             table.batcher_timeouts = listed.or(Some(ValueList(DEFAULT_BATCH_TIMEOUTS.to_owned())));
         }
     }
-    Ok(KeptNode::new(build.clone(), Some(source)))
+    Ok(KeptNode::new(build.clone(), Some(source)).with_start_date(file.start_date))
 }
 
 /// Offers the command that sweeps an environment variable of the node.

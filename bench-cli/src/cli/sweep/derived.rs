@@ -7,7 +7,6 @@ use bench_runner::errln;
 use bench_runner::options::usage::UsageError;
 use bench_sweep::campaign::sweep::{self, CSV_FILE, Existing, KeptNode};
 use bench_sweep::record::RunRecord;
-use bench_sweep::spec::description::Build;
 use bench_sweep::spec::{RunSpec, SweepSpec};
 
 use super::measure;
@@ -16,6 +15,7 @@ use crate::cli::flags::runs::RunArgs;
 use crate::cli::output::invocation::Commands;
 use crate::cli::output::progress::Screen;
 use crate::cli::signals;
+use bench_sweep::store::folder::Extras;
 
 /// Executes a derived sweep, or only its `chosen` runs, and returns the records.
 /// Without `out`, it uses a temporary folder.
@@ -23,7 +23,7 @@ use crate::cli::signals;
 /// If interrupted, prints how to resume and returns `None`.
 pub(crate) fn measure_derived(
     spec: &SweepSpec,
-    build: Build,
+    extras: Extras,
     chosen: Option<Vec<RunSpec>>,
     out: Option<&Path>,
     force: bool,
@@ -41,7 +41,7 @@ pub(crate) fn measure_derived(
         directory,
         existing,
         engine,
-        KeptNode::from_stored(build, &spec.node)?,
+        KeptNode::from_stored(extras.build, &spec.node)?.with_start_date(extras.start_date),
         signals::STOPPING,
     )?;
     runs.warn_if_in_process(spec);

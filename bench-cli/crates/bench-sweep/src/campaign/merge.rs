@@ -17,12 +17,12 @@ use crate::record::details::{self, SideTables};
 use crate::record::parameter_columns::ParameterColumns;
 use crate::record::{RunRecord, csv_file};
 use crate::spec::compatibility::differences;
-use crate::spec::description::Build;
 use crate::spec::file::SPEC_FILE;
 use crate::spec::shard::Shard;
 use crate::spec::{Names, Node, RunSpec, SweepSpec};
 use crate::store::attempts_table::{self, AttemptsTable};
-use crate::store::folder::{add_details, build_in, files_in, relocate_log, spec_in, write_spec};
+use crate::store::folder::Extras;
+use crate::store::folder::{add_details, files_in, relocate_log, spec_in, write_spec};
 use crate::store::origin::Origin;
 use crate::store::resume::{ensure_not_rebuilt, ensure_records_match, recorded};
 use crate::store::{replaced, series_names};
@@ -167,9 +167,9 @@ pub fn merge(
         .iter()
         .chain(latencies.warnings())
         .for_each(|warning| warn(warning));
-    let build = Build {
+    let extras = Extras {
         start_date: Some(widest.start_date()),
-        ..build_in(&widest.folder)
+        ..Extras::read(&widest.folder)
     };
     let earlier_attempts_table = if replace {
         None
@@ -179,8 +179,7 @@ pub fn merge(
     write_spec(
         out,
         &spec,
-        &build,
-        crate::store::folder::fit_range_to_keep(&widest.folder),
+        &extras,
         true,
         Some(&earlier_attempts_table.unwrap_or_default()),
         None,
@@ -347,7 +346,7 @@ impl SweepPart {
     }
 
     fn start_date(&self) -> StartDate {
-        build_in(&self.folder)
+        Extras::read(&self.folder)
             .start_date
             .unwrap_or(StartDate::UNDATED)
     }

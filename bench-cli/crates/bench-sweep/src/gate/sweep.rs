@@ -22,8 +22,10 @@ use crate::spec::names::first_names;
 use crate::spec::shard::Shard;
 use crate::spec::{Limits, Parameter, RunSpec, SweepSpec, command};
 use crate::store::SweepFolder;
-use crate::store::folder::{SHARDS_FOLDER, StoredSweep, build_in, free_folder_beside};
+use crate::store::folder::Extras;
+use crate::store::folder::{SHARDS_FOLDER, StoredSweep, free_folder_beside};
 use crate::store::origin::Origin;
+use bench_runner::options::start_date::StartDate;
 
 /// The input of a gate.
 #[derive(Clone, Debug)]
@@ -39,6 +41,7 @@ pub struct GatedSweep<'a> {
     start: Option<PathBuf>,
     pub(super) progress: Progress,
     pub(super) build: Build,
+    start_date: Option<StartDate>,
 }
 
 /// How the records of a sweep compare with its plan.
@@ -80,7 +83,10 @@ impl<'a> GatedSweep<'a> {
                 ..gated
             };
         };
-        (gated.spec, gated.build) = (Some(spec), build_in(folder));
+        let Extras {
+            build, start_date, ..
+        } = Extras::read(folder);
+        (gated.spec, gated.build, gated.start_date) = (Some(spec), build, start_date);
         gated.start = spec
             .start(folder)
             .filter(|start| Some(start) != std::env::current_dir().ok().as_ref());
@@ -118,6 +124,7 @@ impl<'a> GatedSweep<'a> {
             spec: None,
             folder: PathBuf::new(),
             build: Build::default(),
+            start_date: None,
             start: None,
             progress,
         }
@@ -171,7 +178,7 @@ impl<'a> GatedSweep<'a> {
     /// Says that the simulated clocks of `later` start on another date, and how to avoid that.
     pub fn other_date_in(&self, later: &GatedSweep<'_>) -> Option<String> {
         let date = |sweep: &GatedSweep<'_>| {
-            sweep.build.start_date.filter(|_| {
+            sweep.start_date.filter(|_| {
                 sweep
                     .spec
                     .is_some_and(|spec| spec.backend() == Backend::Runner(ClockKind::Simulated))

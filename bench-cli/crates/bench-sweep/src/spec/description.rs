@@ -26,8 +26,7 @@ use super::{Parameter, RunSpec, SweepSpec};
 use crate::analysis::FitRange;
 use crate::recent;
 
-/// The `[build]` table of `sweep.toml`: how the node's program is made. It also carries the top-level key `start_date`,
-/// because [`SpecFile`] is public and cannot gain a field.
+/// The `[build]` table of `sweep.toml`: how the node's program is made.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(
     default,
@@ -39,9 +38,6 @@ pub struct Build {
     pub command: Option<String>,
     /// Present if the node's `bin` is its source code.
     pub source: Option<SourceTable>,
-    /// The date on which simulated clocks start; `None` if no file has decided it.
-    #[serde(skip)]
-    pub start_date: Option<StartDate>,
 }
 
 /// The `[build.source]` table of `sweep.toml`.
@@ -62,19 +58,11 @@ pub struct SourceTable {
 
 impl Build {
     pub fn new(command: Option<String>, source: Option<SourceTable>) -> Build {
-        Build {
-            command,
-            source,
-            ..Build::default()
-        }
+        Build { command, source }
     }
 
     fn overlaid(self, over: Build) -> Build {
-        let Build {
-            command,
-            source,
-            start_date,
-        } = over;
+        let Build { command, source } = over;
         let source = match (self.source, source) {
             (
                 Some(old),
@@ -95,7 +83,6 @@ impl Build {
         Build {
             command: command.or(self.command),
             source,
-            start_date: start_date.or(self.start_date),
         }
     }
 
@@ -214,21 +201,16 @@ impl Description {
         #[serde(default)]
         struct Rest {
             build: Build,
-            start_date: Option<StartDate>,
             fit_range: Option<FitRange>,
             parameters: BTreeMap<Spanned<String>, IgnoredAny>,
         }
-        let file = SpecFile::from_toml(text)?;
+        let mut file = SpecFile::from_toml(text)?;
+        file.start_date.get_or_insert(StartDate::UNDATED);
         let Rest {
             build,
-            start_date,
             fit_range,
             parameters,
         } = toml::from_str(text)?;
-        let build = Build {
-            start_date: start_date.or(Some(StartDate::UNDATED)),
-            ..build
-        };
         let mut names: Vec<Spanned<String>> = parameters.into_keys().collect();
         names.sort_by_key(|name| name.span().start);
         Ok(Description {
@@ -264,10 +246,7 @@ impl Description {
         let kept = if is_same_program {
             self.build
         } else {
-            Build {
-                start_date: self.build.start_date,
-                ..Build::default()
-            }
+            Build::default()
         };
         Description {
             file: self.file.overlaid(file),
@@ -346,7 +325,6 @@ mod tests {
         let build = Build {
             command: Some("echo \"it's\" \\\n[node]".to_owned()),
             source: None,
-            start_date: Some(StartDate::UNDATED),
         };
         let text = read(STORED).file.to_toml().unwrap() + &build.to_toml().unwrap();
         assert_eq!(read(&text).build, build);

@@ -25,6 +25,7 @@ use super::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT, Parameter, STRATEGY};
 use super::sweep::{Grid, SweepSpec};
 use super::template::{ArgsTemplate, EnvTemplate};
 use crate::record::stored_batcher::StoredNodeTable;
+use bench_runner::options::start_date::StartDate;
 
 const NEMESIS: &str = "nemesis";
 const NO_FAULTS: &str = "none";
@@ -40,6 +41,9 @@ pub const DEFAULT_REPETITIONS: u32 = 3;
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(from = "Keys")]
 pub struct SpecFile {
+    /// The date on which simulated clocks start; `None` if no file has decided it. `store` writes this key.
+    #[serde(skip_serializing)]
+    pub start_date: Option<StartDate>,
     pub engine: Option<EngineKind>,
     /// The base seed from which each run's seed is derived.
     pub seed: Option<u64>,
@@ -56,10 +60,6 @@ pub struct SpecFile {
     /// The upper limits that the runs' metrics are compared with.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub limits: Vec<Limits>,
-    /// Accepted, but ignored. Earlier versions used this key to list the grids that a sweep had extended. The table
-    /// `build` is skipped in the same way, since it does not affect the runs.
-    #[serde(skip_serializing)]
-    pub extends: IgnoredAny,
 }
 
 /// The keys of `sweep.toml`. Those that [`SpecFile`] lacks are read by [`Description`].
@@ -75,10 +75,10 @@ struct Keys {
     node: NodeTable,
     parameters: BTreeMap<String, ValueList>,
     limits: Vec<Limits>,
-    #[serde(alias = "build")]
-    extends: IgnoredAny,
-    #[serde(rename = "start_date")]
-    _start_date: IgnoredAny,
+    /// Earlier versions listed the grids that a sweep had extended here.
+    #[serde(rename = "extends", alias = "build")]
+    _extends: IgnoredAny,
+    start_date: Option<StartDate>,
     #[serde(rename = "fit_range")]
     _fit_range: IgnoredAny,
     #[serde(rename = "node_digest")]
@@ -98,7 +98,7 @@ impl From<Keys> for SpecFile {
             node,
             parameters,
             limits,
-            extends,
+            start_date,
             ..
         } = keys;
         SpecFile {
@@ -110,7 +110,7 @@ impl From<Keys> for SpecFile {
             node,
             parameters,
             limits,
-            extends,
+            start_date,
         }
     }
 }
@@ -239,7 +239,7 @@ impl SpecFile {
             node,
             parameters,
             limits,
-            extends,
+            start_date,
         } = over;
         if node.bin.is_some() {
             // Only the bundled node has strategies.
@@ -255,7 +255,7 @@ impl SpecFile {
             node: self.node.overlaid(node),
             parameters: self.parameters,
             limits: Limits::overlaid(&self.limits, &limits),
-            extends,
+            start_date: start_date.or(self.start_date),
         }
     }
 
@@ -344,7 +344,7 @@ impl From<&SweepSpec> for SpecFile {
             },
             parameters: parameters(&spec.grid),
             limits: spec.limits.clone(),
-            extends: IgnoredAny,
+            start_date: None,
         }
     }
 }

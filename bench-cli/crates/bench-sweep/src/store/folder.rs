@@ -526,24 +526,42 @@ pub fn description_in(folder: &Path) -> anyhow::Result<Option<Description>> {
 
 /// Returns how the node of the sweep in `folder` was built, as far as that is stored.
 pub fn build_in(folder: &Path) -> Build {
-    description_in(folder)
-        .ok()
-        .flatten()
-        .unwrap_or_default()
-        .build
+    Extras::read(folder).build
+}
+
+/// What `sweep.toml` stores about a sweep beside its [`SweepSpec`].
+#[derive(Clone, Debug, Default)]
+pub struct Extras {
+    pub build: Build,
+    /// `None` if no file has decided it.
+    pub start_date: Option<StartDate>,
+    pub fit_range: FitRange,
+}
+
+impl Extras {
+    /// Reads what the sweep in `folder` has stored, if anything.
+    pub fn read(folder: &Path) -> Extras {
+        description_in(folder)
+            .ok()
+            .flatten()
+            .unwrap_or_default()
+            .into()
+    }
+}
+
+impl From<Description> for Extras {
+    fn from(description: Description) -> Extras {
+        Extras {
+            build: description.build,
+            start_date: description.file.start_date,
+            fit_range: description.fit_range.unwrap_or_default(),
+        }
+    }
 }
 
 #[derive(Serialize, Deserialize)]
 struct MaelstromFile {
     path: PathBuf,
-}
-
-/// Returns the `--fit-range` that the next `sweep.toml` in `folder` keeps, unless a command has another.
-pub(crate) fn fit_range_to_keep(folder: &Path) -> FitRange {
-    let description = description_in(folder).ok().flatten();
-    description
-        .and_then(|stored| stored.fit_range)
-        .unwrap_or_default()
 }
 
 /// Returns the Maelstrom that `--maelstrom` named for the sweep in `folder`, if it is on this machine. A file that git has
@@ -588,8 +606,7 @@ pub(crate) fn read_spec(path: &Path) -> anyhow::Result<Option<SweepSpec>> {
 pub(crate) fn write_spec(
     folder: &Path,
     spec: &SweepSpec,
-    build: &Build,
-    fit_range: FitRange,
+    extras: &Extras,
     is_whole: bool,
     attempts_table: Option<&AttemptsTable>,
     node_digest: Option<&str>,
@@ -603,11 +620,11 @@ pub(crate) fn write_spec(
         "# The values among which bench-cli tune or confirm chose the configurations to run; sweep.csv has the runs."
             .to_owned()
     };
-    let date = match build.start_date.unwrap_or_default() {
+    let date = match extras.start_date.unwrap_or_default() {
         StartDate::UNDATED => String::new(),
         date => format!("start_date = \"{date}\"\n"),
     };
-    let range = match fit_range {
+    let range = match extras.fit_range {
         FitRange::ALL => String::new(),
         range => format!("fit_range = \"{range}\"\n"),
     };
@@ -621,7 +638,7 @@ pub(crate) fn write_spec(
     let text = format!(
         "{heading}\n{date}{range}{node}{}{}{attempts_table}",
         SpecFile::from(spec).to_toml()?,
-        build.to_toml()?
+        extras.build.to_toml()?
     );
     replace_file(&path, &text)?;
 
@@ -631,15 +648,14 @@ pub(crate) fn write_spec(
 
 /// Replaces the grid and the plan in `sweep.toml`, and keeps all else that the file stores.
 pub(crate) fn replace_plan(folder: &Path, plan: &GridPlan) -> anyhow::Result<()> {
-    let build = description_in(folder)?.unwrap_or_default().build;
+    let extras = description_in(folder)?.unwrap_or_default().into();
     let attempts_table = AttemptsTable::with_plan(AttemptsTable::read(folder)?, Some(plan))?;
     let node_digest = super::origin::digest_in_spec(folder);
 
     write_spec(
         folder,
         plan.whole(),
-        &build,
-        fit_range_to_keep(folder),
+        &extras,
         true,
         attempts_table.as_ref(),
         node_digest.as_deref(),

@@ -167,7 +167,7 @@ impl Reader<'_> {
             runs: SweepRuns::from_rows(&sweep.records),
         };
         reader.runs.spec.clone_from(&sweep.spec);
-        reader.runs.fit_range = folder::fit_range_to_keep(directory);
+        reader.runs.fit_range = folder::Extras::read(directory).fit_range;
         reader.add_attempts_table();
         reader
             .runs

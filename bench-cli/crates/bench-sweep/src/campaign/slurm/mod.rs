@@ -29,12 +29,12 @@ use self::rows::ShardRows;
 use self::script::Scripts;
 use super::sweep;
 use super::sweep::{CSV_FILE, Event, Existing, Observer, Options, Plan, ended_runs};
-use crate::analysis::FitRange;
 use crate::engine::Engine;
-use crate::spec::description::{Build, Description};
+use crate::spec::description::Description;
 use crate::spec::shard::Shard;
 use crate::spec::{Names, SweepSpec};
 use crate::store::attempts_table::AttemptsTable;
+use crate::store::folder::Extras;
 use crate::store::folder::{self, replace_file};
 use crate::store::origin::Origin;
 use crate::supervise::stop::Stop;
@@ -64,8 +64,7 @@ pub fn active_jobs(folder: &Path) -> anyhow::Result<Option<SlurmJobs>> {
 pub struct ClusterSweep<'a> {
     folder: &'a Path,
     spec: &'a SweepSpec,
-    build: Build,
-    fit_range: FitRange,
+    extras: Extras,
     /// The number of shards.
     pub shards: u32,
     rows: ShardRows,
@@ -113,16 +112,15 @@ impl<'a> ClusterSweep<'a> {
                 remaining.push((shard, left));
             }
         }
-        let (build, fit_range) = if existing == Existing::Replace {
-            (Build::default(), FitRange::ALL)
+        let extras = if existing == Existing::Replace {
+            Extras::default()
         } else {
-            (folder::build_in(folder), folder::fit_range_to_keep(folder))
+            Extras::read(folder)
         };
         Ok(ClusterSweep {
             folder,
             spec,
-            build,
-            fit_range,
+            extras,
             shards,
             rows,
             known: records.len(),
@@ -133,8 +131,7 @@ impl<'a> ClusterSweep<'a> {
     /// Takes what `sweep.toml` stores beside the spec from `description`.
     pub fn with_description(self, description: Description) -> ClusterSweep<'a> {
         ClusterSweep {
-            build: description.build,
-            fit_range: description.fit_range.unwrap_or_default(),
+            extras: description.into(),
             ..self
         }
     }
@@ -153,8 +150,7 @@ impl<'a> ClusterSweep<'a> {
         folder::write_spec(
             self.folder,
             self.spec,
-            &self.build,
-            self.fit_range,
+            &self.extras,
             true,
             attempts_table.as_ref(),
             None,

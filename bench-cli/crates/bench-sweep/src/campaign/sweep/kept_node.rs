@@ -38,6 +38,8 @@ pub struct KeptNode {
     kept: Arc<Mutex<Option<Kept>>>,
     /// How the node was built. If `None`, a resumed sweep keeps the `[build]` table of its `sweep.toml`.
     pub(super) build: Option<Build>,
+    /// The date on which the simulated clocks of a new sweep start, if it is not the default.
+    pub(super) start_date: Option<StartDate>,
     /// The source code, if each configuration is a build of its own.
     source: Option<Arc<Source>>,
     /// Whether the batch timeout is a batcher's, and the source's own has the parameter [`TIMER`].
@@ -152,14 +154,17 @@ impl KeptNode {
         Ok(KeptNode::new(build, Some(source)))
     }
 
+    #[must_use]
+    pub fn with_start_date(self, start_date: Option<StartDate>) -> KeptNode {
+        KeptNode { start_date, ..self }
+    }
+
     /// Returns the state for runs of the same node that are no part of the sweep.
     pub(super) fn for_other_folder(&self, start_date: StartDate) -> KeptNode {
         let kept = self.source().map(|_| self.clone()).unwrap_or_default();
         KeptNode {
-            build: Some(Build {
-                start_date: Some(start_date),
-                ..kept.build.unwrap_or_default()
-            }),
+            build: Some(kept.build.unwrap_or_default()),
+            start_date: Some(start_date),
             ..kept
         }
     }

@@ -10,7 +10,6 @@ use bench_runner::process::orphans;
 use super::pending_runs::PendingRuns;
 use super::same_node::has_measured;
 use super::{CSV_FILE, Existing, Options, RUNS_FOLDER, Runs, SHARDS_FOLDER};
-use crate::analysis::FitRange;
 use crate::analysis::grid_plan::PlanChange;
 use crate::record::RunRecord;
 use crate::record::csv_file::CsvFile;
@@ -20,6 +19,7 @@ use crate::spec::description::Build;
 use crate::spec::file::SPEC_FILE;
 use crate::spec::{Node, SweepSpec};
 use crate::store::attempts_table::AttemptsTable;
+use crate::store::folder::Extras;
 use crate::store::origin::{Origin, store_provenance, stored_provenance};
 use crate::store::{
     folder, mark_as_begun_here, mark_as_measured_here, receipts, removal, replaced, series_names,
@@ -159,16 +159,18 @@ impl OpenFolder {
         let directory = &options.directory;
         let replaces = options.existing == Existing::Replace;
 
-        let mut build = match &options.kept_node.build {
-            Some(build) => build.clone(),
-            None if replaces => Build::default(),
-            None => folder::build_in(directory),
+        let stored = if replaces {
+            Extras::default()
+        } else {
+            Extras::read(directory)
         };
-        build.start_date = Some(options.start_date());
-        let fit_range = match options.kept_node.fit_range_to_store {
-            Some(range) => range,
-            None if replaces => FitRange::ALL,
-            None => folder::fit_range_to_keep(directory),
+        let extras = Extras {
+            build: options.kept_node.build.clone().unwrap_or(stored.build),
+            start_date: Some(options.start_date()),
+            fit_range: options
+                .kept_node
+                .fit_range_to_store
+                .unwrap_or(stored.fit_range),
         };
 
         let mut attempts_table = if replaces {
@@ -176,7 +178,7 @@ impl OpenFolder {
         } else {
             AttemptsTable::read(directory)?
         };
-        if let Some(ms) = former_timeout_ms(directory, &build, &self.records) {
+        if let Some(ms) = former_timeout_ms(directory, &extras.build, &self.records) {
             let table = attempts_table.get_or_insert_default();
             table.former_timeouts_ms.insert(ms);
         }
@@ -190,8 +192,7 @@ impl OpenFolder {
         folder::write_spec(
             directory,
             &self.pending.spec,
-            &build,
-            fit_range,
+            &extras,
             is_whole_grid,
             attempts_table.as_ref(),
             node_digest.as_deref(),

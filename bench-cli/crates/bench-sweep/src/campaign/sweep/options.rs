@@ -18,6 +18,7 @@ use crate::engine::{Backend, Engine, Execute as _};
 use crate::record::Status;
 use crate::spec::shard::Shard;
 use crate::spec::{Node, RunSpec};
+use crate::store::folder::Extras;
 use crate::supervise::stop::StopSignal;
 
 /// What to do with an earlier sweep in the same folder.
@@ -146,10 +147,8 @@ impl Options {
             std::iter::once(self.directory.clone()).chain(super::siblings::siblings(self));
         let stored = folders
             .filter(|_| resumes)
-            .find_map(|folder| super::folder::build_in(&folder).start_date);
-        stored
-            .or_else(|| self.kept_node.build.as_ref()?.start_date)
-            .unwrap_or_default()
+            .find_map(|folder| Extras::read(&folder).start_date);
+        stored.or(self.kept_node.start_date).unwrap_or_default()
     }
 
     /// Returns the command that starts a node of `run`, and fails if its program cannot exist.

@@ -108,9 +108,10 @@ impl StoredDefaults {
     /// Supplies what the stored sweep has decided or found out by itself, for which there is no flag.
     fn supply_findings(&self, description: &mut Description) {
         let stored = &self.description;
-        let build = &mut description.build;
-        build.start_date = build.start_date.or(stored.build.start_date);
+        let file = &mut description.file;
+        file.start_date = file.start_date.or(stored.file.start_date);
 
+        let build = &mut description.build;
         if let (Some(table), Some(stored)) = (&mut build.source, &stored.build.source) {
             if table.vary.is_empty() {
                 table.vary.clone_from(&stored.vary);

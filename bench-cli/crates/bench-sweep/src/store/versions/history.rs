@@ -433,7 +433,6 @@ mod tests {
     use node::StrategyKind;
 
     use super::*;
-    use crate::spec::description::Build;
 
     fn add(results: &Path, name: &str, seed: u64, version: Option<(&str, Option<u64>)>) {
         let folder = results.join(name);
@@ -446,8 +445,7 @@ mod tests {
         folder::write_spec(
             &folder,
             &SweepSpec { seed, ..spec },
-            &Build::default(),
-            crate::analysis::FitRange::ALL,
+            &folder::Extras::default(),
             true,
             None,
             None,
