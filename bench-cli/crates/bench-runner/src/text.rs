@@ -1,17 +1,28 @@
-//! Decodes text files saved by editors and spreadsheets: UTF-8, UTF-16 or Windows-1252, with or without a
-//! byte order mark, and with any line endings.
+//! Reads text files: UTF-8, or the encoding that a byte order mark names, with any line endings.
 
+use std::borrow::Cow;
 use std::io::Read as _;
 use std::path::Path;
-use std::string::FromUtf8Error;
 use std::{fs, io};
 
-/// Reads a text file in UTF-8, UTF-16 or Windows-1252.
+use encoding_rs::UTF_8;
+
+/// Reads a file in which every character matters, such as a table or a spec.
 ///
 /// # Errors
-/// If the file cannot be read, or is binary.
+/// If the file cannot be read, or is not valid text.
 pub fn read(path: &Path) -> io::Result<String> {
-    saved(fs::read(path)?)
+    decode(&fs::read(path)?)
+}
+
+/// Reads a log or source code, and replaces what is not valid text.
+pub fn read_lossy(path: &Path) -> io::Result<String> {
+    Ok(decode_lossy(&fs::read(path)?))
+}
+
+/// Like [`read`], for a table to which a command appends rows.
+pub fn read_appended(path: &Path) -> io::Result<String> {
+    decode_appended(&fs::read(path)?)
 }
 
 /// Returns the first lines of a file that is too large to read without knowing its kind. They are empty if it is binary.
@@ -28,14 +39,15 @@ pub fn beginning_if_large(path: &Path) -> Option<String> {
     let mut bytes = Vec::new();
     let file = fs::File::open(path).ok()?;
     file.take(BEGINNING_BYTES).read_to_end(&mut bytes).ok()?;
-    let mut text = decode(bytes)
-        .unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned());
+    let mut text = decode_lossy(&bytes);
     if let Some(end) = text.rfind('\n') {
         text.truncate(end);
     }
-    // A lossy decoding keeps the byte order mark.
-    let text = text.trim_start_matches('\u{feff}');
-    Some(if text.contains('\0') { "" } else { text }.to_owned())
+    Some(if text.contains('\0') {
+        String::new()
+    } else {
+        text
+    })
 }
 
 /// Returns the first line of `text` that is neither blank nor a comment after `#`.
@@ -44,67 +56,52 @@ pub fn first_entry(text: &str) -> Option<&str> {
     lines.find(|line| !line.is_empty() && !line.starts_with('#'))
 }
 
-/// Decodes a file's bytes as [`decode`] does, but falls back to Windows-1252.
+/// Decodes the bytes of a file.
 ///
 /// # Errors
-/// If the bytes look binary: they are not Unicode and contain a NUL. The message names the line and the fix.
-pub fn saved(bytes: Vec<u8>) -> io::Result<String> {
-    decode(bytes).or_else(|error| match error.as_bytes() {
-        bytes if bytes.contains(&0) => {
-            Err(io::Error::new(io::ErrorKind::InvalidData, explain(&error)))
-        }
-        bytes => Ok(bytes.iter().copied().map(from_windows_1252).collect()),
-    })
-}
+/// If they are not valid text. The message names the line and the fix.
+pub fn decode(bytes: &[u8]) -> io::Result<String> {
+    let (text, _, has_errors) = UTF_8.decode(bytes);
+    let text = with_line_feeds(text);
 
-/// Decodes a byte of Windows-1252, which Excel uses in Western Europe and America.
-fn from_windows_1252(byte: u8) -> char {
-    const FROM_80: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
-    FROM_80
-        .chars()
-        .nth(usize::from(byte).wrapping_sub(0x80))
-        .unwrap_or(char::from(byte))
-}
-
-/// Decodes UTF-8 or UTF-16, and removes a byte order mark. Converts line endings to `\n` if all are a bare
-/// `\r`. Fails for any other encoding.
-pub fn decode(bytes: Vec<u8>) -> Result<String, FromUtf8Error> {
-    let utf16 = |of: fn([u8; 2]) -> u16| {
-        let units: Vec<u16> = bytes
-            .chunks_exact(2)
-            .map(|pair| of([pair[0], pair[1]]))
-            .collect();
-        String::from_utf16_lossy(&units)
-    };
-    // Without a byte order mark, a zero byte reveals UTF-16: all our formats begin with an ASCII character.
-    let is_even = bytes.len().is_multiple_of(2);
-    let mut text = match *bytes.as_slice() {
-        [0xff, 0xfe, ..] if is_even => utf16(u16::from_le_bytes),
-        [0xfe, 0xff, ..] if is_even => utf16(u16::from_be_bytes),
-        [first, 0, ..] if is_even && first != 0 => utf16(u16::from_le_bytes),
-        [0, second, ..] if is_even && second != 0 => utf16(u16::from_be_bytes),
-        _ => String::from_utf8(bytes)?,
-    };
-    if text.starts_with('\u{feff}') {
-        text.remove(0);
-    }
-    // Old spreadsheets on macOS end lines with a bare carriage return.
-    Ok(if text.contains('\r') && !text.contains('\n') {
-        text.replace('\r', "\n")
+    let invalid = if has_errors {
+        text.find(char::REPLACEMENT_CHARACTER)
     } else {
-        text
-    })
+        // No header or key has a NUL. Later ones may be what a crash has left of a row.
+        text.trim_end_matches('\0')
+            .lines()
+            .next()
+            .and_then(|first| first.find('\0'))
+    };
+    let Some(position) = invalid else {
+        return Ok(text);
+    };
+
+    let line = text[..position].matches('\n').count() + 1;
+    let problem = format!("it is not text (line {line} is not UTF-8); save it again as UTF-8");
+    Err(io::Error::new(io::ErrorKind::InvalidData, problem))
 }
 
-/// Describes a decoding error, with its position and the fix.
-pub fn explain(error: &FromUtf8Error) -> String {
-    let at = error.utf8_error().valid_up_to();
-    let line = error.as_bytes()[..at]
-        .iter()
-        .filter(|byte| **byte == b'\n')
-        .count()
-        + 1;
-    format!("it is not text (byte {at}, in line {line}, is not UTF-8); save it again as UTF-8")
+/// Like [`decode`], but replaces what is not valid text.
+pub fn decode_lossy(bytes: &[u8]) -> String {
+    with_line_feeds(UTF_8.decode(bytes).0)
+}
+
+/// Like [`decode`], but a full disk may have cut the last row within a character.
+pub fn decode_appended(bytes: &[u8]) -> io::Result<String> {
+    match str::from_utf8(bytes) {
+        Err(error) if error.error_len().is_none() => decode(&bytes[..error.valid_up_to()]),
+        _ => decode(bytes),
+    }
+}
+
+/// Replaces the bare carriage returns with which old spreadsheets on macOS end their lines.
+fn with_line_feeds(text: Cow<'_, str>) -> String {
+    if text.contains('\n') {
+        text.into_owned()
+    } else {
+        text.replace('\r', "\n")
+    }
 }
 
 #[cfg(test)]
@@ -112,47 +109,50 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_encoding_gives_the_same_text() {
+    fn a_byte_order_mark_names_the_encoding() {
         let text = "a,é\n1,€\n";
-        let utf16 = |mark: &str, to: fn(u16) -> [u8; 2]| -> Vec<u8> {
-            (mark.to_owned() + text)
-                .encode_utf16()
-                .flat_map(to)
-                .collect()
-        };
+        let marked = format!("\u{feff}{text}");
+        let utf16 =
+            |to_bytes: fn(u16) -> [u8; 2]| marked.encode_utf16().flat_map(to_bytes).collect();
         for bytes in [
             text.as_bytes().to_vec(),
-            format!("\u{feff}{text}").into_bytes(),
+            marked.as_bytes().to_vec(),
             text.replace('\n', "\r").into_bytes(),
-            utf16("\u{feff}", u16::to_le_bytes),
-            utf16("\u{feff}", u16::to_be_bytes),
-            utf16("", u16::to_le_bytes),
-            utf16("", u16::to_be_bytes),
+            utf16(u16::to_le_bytes),
+            utf16(u16::to_be_bytes),
         ] {
-            assert_eq!(decode(bytes).as_deref(), Ok(text));
+            assert_eq!(decode(&bytes).unwrap(), text);
         }
     }
 
     #[test]
-    fn files_of_excel_are_read_and_binary_ones_are_not() {
-        let file = tempfile::NamedTempFile::new().unwrap();
-        fs::write(&file, b"M\xfcller \x80\r\n").unwrap();
-        assert_eq!(read(file.path()).unwrap(), "Müller €\r\n");
-        fs::write(&file, b"PK\x03\x04\xfc\0").unwrap();
-        assert!(
-            read(file.path())
-                .unwrap_err()
-                .to_string()
-                .contains("it is not text")
+    fn another_encoding_is_refused_with_its_line() {
+        for (bytes, line) in [
+            (&b"a\nM\xfcller\n"[..], 2),
+            (b"a\rb\r\x80\r", 3),
+            (b"a\0,\0b\0\n\0", 1),
+            (b"PK\x03\x04\xfc\0", 1),
+        ] {
+            assert_eq!(
+                decode(bytes).unwrap_err().to_string(),
+                format!("it is not text (line {line} is not UTF-8); save it again as UTF-8")
+            );
+        }
+    }
+
+    #[test]
+    fn a_log_keeps_its_lines_around_a_stray_byte() {
+        assert_eq!(
+            decode_lossy(b"\xef\xbb\xbfa\n\xff\nb\n"),
+            "a\n\u{fffd}\nb\n"
         );
     }
 
     #[test]
-    fn another_encoding_is_refused_with_its_line() {
-        let error = decode(b"a\nb\xe9\n".to_vec()).unwrap_err();
-        assert_eq!(
-            explain(&error),
-            "it is not text (byte 3, in line 2, is not UTF-8); save it again as UTF-8"
-        );
+    fn only_an_appended_table_may_end_within_a_character() {
+        let torn = &"a\n5 µ".as_bytes()[..5];
+        assert_eq!(decode_appended(torn).unwrap(), "a\n5 ");
+        assert!(decode(torn).is_err());
+        assert!(decode_appended(b"\xb5s\n5").is_err());
     }
 }

@@ -134,7 +134,7 @@ fn has_entry(folder: &Path, name: &str) -> bool {
 
 /// Returns whether `folder` has the `.gitignore` that a sweep writes, in whichever release.
 pub fn has_ignore_file_of_sweep(folder: &Path) -> bool {
-    bench_runner::text::read(&folder.join(".gitignore")).is_ok_and(|text| {
+    bench_runner::text::read_lossy(&folder.join(".gitignore")).is_ok_and(|text| {
         text.lines()
             .next()
             .is_some_and(|heading| heading.ends_with(" of a sweep of bench-cli."))

@@ -84,8 +84,8 @@ impl RecordedRun {
         bytes: Vec<u8>,
         workload: Option<WorkloadKind>,
     ) -> anyhow::Result<History> {
-        let text = text::decode(bytes)
-            .unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned());
+        let text = text::decode_lossy(&bytes);
+        drop(bytes);
         if edn::parse(&text).is_ok_and(|value| value.get(":valid?").is_some()) {
             let history = file.with_file_name("history.edn");
             bail!(
@@ -106,7 +106,7 @@ impl RecordedRun {
         let mut history = history::file::read_edn_of(&text, workload)
             .with_context(|| format!("{} is not a history", file.display()))?;
         if history::file::lacks_messages(&history)
-            && let Ok(text) = text::read(&file.with_file_name("history.txt"))
+            && let Ok(text) = text::read_lossy(&file.with_file_name("history.txt"))
         {
             history::file::add_messages(&mut history, &text);
         }

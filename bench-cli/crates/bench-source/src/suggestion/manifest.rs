@@ -6,7 +6,7 @@ use crate::tokens::{Language, tokens};
 
 /// Reads a manifest in any of the encodings that editors write. One that cannot be read counts as empty.
 fn read(manifest: &Path) -> String {
-    bench_runner::text::read(manifest).unwrap_or_default()
+    bench_runner::text::read_lossy(manifest).unwrap_or_default()
 }
 
 /// The tokens of a build script, without comments and quotes.

@@ -246,7 +246,8 @@ fn infer_spec<'a>(folders: impl Iterator<Item = &'a Path>) -> anyhow::Result<Opt
     let mut records = Vec::new();
     for folder in folders {
         let csv = folder.join(CSV_FILE);
-        if spec_in(folder)?.is_none() && text::read(&csv).is_ok_and(|text| has_header(&text)) {
+        if spec_in(folder)?.is_none() && text::read_lossy(&csv).is_ok_and(|text| has_header(&text))
+        {
             records.extend(csv_file::read(&csv)?.records);
         }
     }
@@ -291,7 +292,7 @@ impl SweepPart {
         inferred: Option<&SweepSpec>,
     ) -> anyhow::Result<Option<SweepPart>> {
         let csv = folder.join(CSV_FILE);
-        let text = text::read(&csv).with_context(|| {
+        let text = text::read_appended(&csv).with_context(|| {
             format!(
                 "cannot read {}: is that the folder of a shard?",
                 csv.display()

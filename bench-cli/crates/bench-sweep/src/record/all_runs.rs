@@ -141,13 +141,13 @@ pub(crate) fn read(folder: &Path) -> anyhow::Result<Option<Vec<Entry>>> {
 
 /// Returns whether `folder` has a file of this name that no sweep wrote, such as the user's own table of runs.
 pub(crate) fn is_foreign(folder: &Path) -> bool {
-    text::read(&folder.join(ALL_RUNS_FILE))
+    text::read_lossy(&folder.join(ALL_RUNS_FILE))
         .is_ok_and(|text| !text.is_empty() && Table::find(&text, &OWN_COLUMNS).is_err())
 }
 
 /// Returns whether the user has added a column to the file in `folder`, even if its rows are damaged.
 pub(crate) fn has_notes(folder: &Path) -> bool {
-    text::read(&folder.join(ALL_RUNS_FILE)).is_ok_and(|text| {
+    text::read_lossy(&folder.join(ALL_RUNS_FILE)).is_ok_and(|text| {
         Table::find(&text, &OWN_COLUMNS).is_ok_and(|table| !notes_in(&table).is_empty())
     })
 }

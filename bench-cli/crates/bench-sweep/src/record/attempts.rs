@@ -58,7 +58,7 @@ pub(crate) fn is_same_attempt(first: &RunRecord, second: &RunRecord) -> bool {
 /// Reads the replaced attempts of the sweep in `folder`. Without the file, there are none.
 pub(crate) fn read(folder: &Path) -> anyhow::Result<Vec<Replaced>> {
     let path = folder.join(ATTEMPTS_FILE);
-    let attempts = match text::read(&path) {
+    let attempts = match text::read_appended(&path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         Err(error) => Err(error.into()),
         Ok(text) => parse(&text),

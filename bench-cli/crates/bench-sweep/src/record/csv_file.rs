@@ -124,7 +124,7 @@ pub fn is_being_written(path: &Path) -> bool {
 
 /// Returns whether the file at `path` looks like a `sweep.csv`, possibly a truncated one.
 pub fn may_be_one(path: &Path) -> bool {
-    let Ok(text) = text::read(path) else {
+    let Ok(text) = text::read_lossy(path) else {
         return false;
     };
     Table::find(&text, &layout::REQUIRED).is_ok() || is_torn_header(&text)
@@ -229,7 +229,7 @@ fn parse_for_append(text: &str, path: &Path) -> anyhow::Result<Rows> {
 }
 
 fn read_text(path: &Path) -> anyhow::Result<String> {
-    text::read(path).with_context(|| format!("cannot read {}", path.display()))
+    text::read_appended(path).with_context(|| format!("cannot read {}", path.display()))
 }
 
 fn unreadable(path: &Path) -> String {

@@ -97,8 +97,8 @@ impl Metrics {
 /// If the file cannot be read, is cut off, or lacks the verdict on a run of this workload.
 pub fn read(path: &Path, workload: WorkloadKind) -> anyhow::Result<Metrics> {
     let shown = path.display();
-    let text = text::decode(read_bytes(path)?)
-        .map_err(|error| anyhow!("{shown} is not a results.edn: {}", text::explain(&error)))?;
+    let text = text::decode(&read_bytes(path)?)
+        .map_err(|error| anyhow!("{shown} is not a results.edn: {error}"))?;
     let results = results_edn::parse(&text)
         .map_err(|error| anyhow!("{shown} is not well-formed EDN: {error}"))?;
     metrics(&results, workload).map_err(|problem| {

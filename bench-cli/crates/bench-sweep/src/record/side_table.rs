@@ -285,7 +285,7 @@ fn unmatched<R>(rows: &[(RunSpec, R)], records: &[RunRecord]) -> usize {
 }
 
 fn text_of(path: &Path) -> Result<String, String> {
-    match text::read(path) {
+    match text::read_appended(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(String::new()),
         text => text.map_err(|error| error.to_string()),
     }

@@ -59,7 +59,7 @@ impl TableFile {
         let mut bytes = Vec::new();
         let text = (&self.file)
             .read_to_end(&mut bytes)
-            .and_then(|_| text::saved(bytes.clone()));
+            .and_then(|_| text::decode_appended(&bytes));
         let (parsed, own) =
             convert(&text.with_context(|| format!("cannot read {}", self.path.display()))?)?;
         self.length = bytes.len() as u64;

@@ -31,7 +31,7 @@ fn content() -> String {
 
 /// Returns whether a sweep has written `file`, and the user has not changed it.
 pub(crate) fn is_own_ignore_file(file: &Path) -> bool {
-    text::read(file).is_ok_and(|text| {
+    text::read_lossy(file).is_ok_and(|text| {
         let text = text.replace(MEASURED_HERE.trim_end(), "");
         [content().as_str(), PATTERNS]
             .iter()
@@ -42,7 +42,8 @@ pub(crate) fn is_own_ignore_file(file: &Path) -> bool {
 
 /// Returns whether the file in `folder` says that a node has been started there.
 pub(super) fn is_marked_as_measured_here(folder: &Path) -> bool {
-    text::read(&folder.join(IGNORE_FILE)).is_ok_and(|text| text.contains(MEASURED_HERE.trim_end()))
+    text::read_lossy(&folder.join(IGNORE_FILE))
+        .is_ok_and(|text| text.contains(MEASURED_HERE.trim_end()))
 }
 
 /// Like [`hide_from_git`], for a command that starts a node.

@@ -20,7 +20,7 @@ pub(crate) const RECEIPTS_FILE: &str = ".measured";
 
 /// Returns the fingerprints that `folder` has for `node_digest`, or `None` if it has no receipts at all.
 pub(crate) fn read(folder: &Path, node_digest: &str) -> Option<HashSet<String>> {
-    let text = text::read(&folder.join(RECEIPTS_FILE)).ok()?;
+    let text = text::read_lossy(&folder.join(RECEIPTS_FILE)).ok()?;
     let fingerprints = text
         .lines()
         .filter_map(|line| line.strip_prefix(node_digest));

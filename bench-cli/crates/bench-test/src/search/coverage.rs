@@ -40,7 +40,7 @@ impl Source {
     fn read(path: &Path) -> Source {
         Source::new(
             &path.to_string_lossy(),
-            &bench_runner::text::read(path).unwrap_or_default(),
+            &bench_runner::text::read_lossy(path).unwrap_or_default(),
         )
     }
 

@@ -53,7 +53,7 @@ pub(super) fn is_newer(source: &Path, program: &Path) -> bool {
 
 /// Returns the lines from which `program` was compiled, without what a formatter or a comment changes.
 fn read_source(path: &Path, program: &Path) -> Option<Vec<String>> {
-    let source = bench_runner::text::read(path)
+    let source = bench_runner::text::read_lossy(path)
         .ok()
         .filter(|_| !is_newer(path, program))?;
     Some(source.lines().map(code).collect())

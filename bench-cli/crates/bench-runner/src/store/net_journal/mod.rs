@@ -136,7 +136,7 @@ impl Recording {
 }
 
 fn sent_according_to_results(run: &Path) -> Option<i64> {
-    let results = edn::parse(&text::read(&run.join("results.edn")).ok()?).ok()?;
+    let results = edn::parse(&text::read_lossy(&run.join("results.edn")).ok()?).ok()?;
     results.at(&[":net", ":all", ":send-count"])?.as_int()
 }
 

@@ -172,10 +172,16 @@ impl StoredRun {
         if let Some(saved) = &self.saved {
             return Some(saved.workload);
         }
-        let from_results =
-            || results::workload_of(&results_edn::parse(&text::read(&self.results()).ok()?).ok()?);
+        let from_results = || {
+            results::workload_of(
+                &results_edn::parse(&text::read_lossy(&self.results()).ok()?).ok()?,
+            )
+        };
         let from_history = || {
-            history::file::workload_of(&text::read(&self.folder()?.join("history.edn")).ok()?, None)
+            history::file::workload_of(
+                &text::read_lossy(&self.folder()?.join("history.edn")).ok()?,
+                None,
+            )
         };
         from_results().or_else(from_history)
     }

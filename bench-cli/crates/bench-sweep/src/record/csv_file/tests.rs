@@ -367,7 +367,7 @@ fn a_file_in_another_form_is_left_alone_until_a_row_is_added() {
 #[test]
 fn a_row_is_not_appended_in_another_encoding_than_the_files() {
     let file = tempfile::NamedTempFile::new().unwrap();
-    let utf16: Vec<u8> = written(&[example(50, 1)])
+    let utf16: Vec<u8> = format!("\u{feff}{}", written(&[example(50, 1)]))
         .encode_utf16()
         .flat_map(u16::to_le_bytes)
         .collect();

@@ -58,7 +58,7 @@ pub enum Content {
 /// If the file is larger than a `results.edn` may be, or a figure cannot be read with certainty.
 pub(crate) fn read(path: &Path) -> anyhow::Result<Vec<SavedRun>> {
     let context = || format!("cannot import {}", path.display());
-    let text = text::saved(results::read_bytes(path)?).with_context(context)?;
+    let text = text::decode_lossy(&results::read_bytes(path)?);
     parse(&text).with_context(context)
 }
 

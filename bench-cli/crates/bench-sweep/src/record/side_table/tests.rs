@@ -165,7 +165,12 @@ fn a_file_in_another_form_is_converted_when_a_row_is_added() {
     let changes: [Change; 5] = [
         |text| text.replace(',', ";").into(),
         |text| text.trim_end().into(),
-        |text| text.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+        |text| {
+            format!("\u{feff}{text}")
+                .encode_utf16()
+                .flat_map(u16::to_le_bytes)
+                .collect()
+        },
         |text| format!("Title\n\n{text}").into(),
         |text| format!("{text}{}\n", text.lines().next().unwrap()).into(),
     ];

@@ -188,7 +188,7 @@ fn saved_text(path: &Path) -> Option<String> {
     if !path.is_file() {
         return None;
     }
-    let text = text::saved(super::results::read_bytes(path).ok()?).ok()?;
+    let text = text::decode_lossy(&super::results::read_bytes(path).ok()?);
     Some(console::strip_ansi_codes(&text).into_owned())
 }
 

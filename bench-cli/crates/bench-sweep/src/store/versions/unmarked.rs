@@ -16,6 +16,6 @@ pub(super) fn is_generated_name(name: &str) -> bool {
 /// Returns whether the sweep in `folder` was made in a folder with this `name`. Those releases left the title of its
 /// report as it was. Returns `None` if it has no report.
 pub(super) fn was_moved_from(folder: &Path, name: &str) -> Option<bool> {
-    let report = bench_runner::text::read(&folder.join("report.html")).ok()?;
+    let report = bench_runner::text::read_lossy(&folder.join("report.html")).ok()?;
     Some(report.contains(&format!(" – {name}</title>")))
 }
