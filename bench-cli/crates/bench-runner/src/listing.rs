@@ -4,6 +4,8 @@ use std::ffi::OsStr;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use walkdir::WalkDir;
+
 /// Returns whether Finder, Explorer or Dolphin writes a file of this name unasked. They also hide it, so the user
 /// can neither have meant it nor easily remove it.
 pub fn is_file_manager_metadata(name: &OsStr) -> bool {
@@ -27,6 +29,15 @@ pub fn paths(folder: &Path) -> Vec<PathBuf> {
         .filter(|entry| !is_file_manager_metadata(&entry.file_name()))
         .map(|entry| entry.path())
         .collect()
+}
+
+/// Returns the size of the file at `path`, or of all files below it. Follows no link below it, and skips what it cannot read.
+pub fn size_of(path: &Path) -> u64 {
+    let entries = WalkDir::new(path).into_iter().flatten();
+    entries
+        .filter(|entry| !entry.file_type().is_dir())
+        .filter_map(|entry| Some(entry.metadata().ok()?.len()))
+        .sum()
 }
 
 #[cfg(test)]

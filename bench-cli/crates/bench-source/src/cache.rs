@@ -127,20 +127,14 @@ fn remove(claimed: Vec<(PathBuf, fs::File)>) {
     for folder in folders {
         let name = stem(&folder);
         // The newest stays, or a large project would always be compiled anew.
-        let is_over_limit =
-            bytes > 0 && !name.starts_with("builds-") && bytes + size(&folder) > MAX_BYTES;
+        let is_over_limit = bytes > 0
+            && !name.starts_with("builds-")
+            && bytes + listing::size_of(&folder) > MAX_BYTES;
         let is_due =
             name.starts_with(&prefix_of_builds()) || is_over_limit || age(&folder) > Some(MAX_AGE);
         if !(is_due && remove_if_free(&folder)) {
-            bytes += size(&folder);
+            bytes += listing::size_of(&folder);
         }
-    }
-}
-
-fn size(path: &Path) -> u64 {
-    match path.symlink_metadata() {
-        Ok(folder) if folder.is_dir() => listing::paths(path).iter().map(|entry| size(entry)).sum(),
-        other => other.map_or(0, |file| file.len()),
     }
 }
 

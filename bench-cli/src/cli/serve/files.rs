@@ -6,6 +6,7 @@ use std::{fs, io};
 use bench_report::formats::html::index;
 use bench_runner::listing::is_file_manager_metadata;
 use bench_runner::page::FILE;
+use percent_encoding::percent_decode_str;
 
 /// The content type of HTML pages.
 pub(super) const PAGE: &str = "text/html; charset=utf-8";
@@ -37,7 +38,9 @@ pub(super) fn content_type(path: &Path) -> (&'static str, bool) {
 /// missing or must not be served.
 pub(super) fn find(root: &Path, url_path: &str) -> Option<PathBuf> {
     let mut path = root.to_owned();
-    for part in percent_decode(url_path)?
+    for part in percent_decode_str(url_path)
+        .decode_utf8()
+        .ok()?
         .split('/')
         .filter(|part| !part.is_empty() && *part != ".")
     {
@@ -50,23 +53,6 @@ pub(super) fn find(root: &Path, url_path: &str) -> Option<PathBuf> {
     // Reading a FIFO or a device could block forever.
     let may_be_shown = |path: &PathBuf| path.starts_with(root) && (path.is_dir() || path.is_file());
     path.canonicalize().ok().filter(may_be_shown)
-}
-
-/// Percent-decodes a URL path. Returns `None` for a malformed escape or invalid UTF-8.
-fn percent_decode(path: &str) -> Option<String> {
-    let mut bytes = Vec::with_capacity(path.len());
-    let mut rest = path.as_bytes();
-    while let Some((&first, others)) = rest.split_first() {
-        rest = others;
-        if first != b'%' {
-            bytes.push(first);
-            continue;
-        }
-        let (digits, others) = rest.split_at_checked(2)?;
-        bytes.push(u8::from_str_radix(std::str::from_utf8(digits).ok()?, 16).ok()?);
-        rest = others;
-    }
-    String::from_utf8(bytes).ok()
 }
 
 /// Renders a directory listing, without hidden files.

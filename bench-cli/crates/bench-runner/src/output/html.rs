@@ -8,6 +8,7 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 use super::markup::is_unprintable;
 use super::sheet::Sheet;
 use crate::spacing::evenly_spaced;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 const STYLE: &str = include_str!("style.css");
 
@@ -153,13 +154,13 @@ pub fn relative_url(path: &str) -> String {
 
 /// Percent-encodes every byte of `path` except slashes and the unreserved characters of RFC 3986.
 pub fn percent_encode(path: &str) -> String {
-    let encoded = path.bytes().map(|byte| match byte {
-        b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_' | b'.' | b'~' | b'/' => {
-            char::from(byte).to_string()
-        }
-        other => format!("%{other:02X}"),
-    });
-    encoded.collect()
+    const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
+        .remove(b'-')
+        .remove(b'_')
+        .remove(b'.')
+        .remove(b'~')
+        .remove(b'/');
+    utf8_percent_encode(path, ESCAPED).to_string()
 }
 
 /// Renders a link to `path`, which is relative to the page's folder.

@@ -268,10 +268,7 @@ pub fn is_executable(path: &Path) -> bool {
 
 /// Searches `PATH` for an executable file with this name.
 pub fn on_path(name: &str) -> Option<PathBuf> {
-    let folders = std::env::var_os("PATH")?;
-    std::env::split_paths(&folders)
-        .map(|folder| folder.join(name))
-        .find(|path| is_executable(path))
+    which::which_global(name).ok()
 }
 
 /// Reads the first [`HEAD_BYTES`] bytes of a file.

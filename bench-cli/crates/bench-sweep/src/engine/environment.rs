@@ -5,7 +5,6 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 use bench_runner::options::node::NodeCommand;
-use bench_runner::program::is_executable;
 
 /// The variables of this process, and those that a run sets on top of them.
 #[derive(Clone, Debug, Default)]
@@ -34,8 +33,8 @@ impl Environment {
 
     /// Searches the run's `PATH` for `program`.
     pub fn on_path(&self, program: &str) -> Option<PathBuf> {
-        env::split_paths(&self.get("PATH")?)
-            .map(|folder| folder.join(program))
-            .find(|path| is_executable(path))
+        which::which_in_global(program, self.get("PATH"))
+            .ok()?
+            .next()
     }
 }

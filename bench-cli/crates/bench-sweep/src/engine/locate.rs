@@ -145,10 +145,8 @@ impl Places {
     }
 
     fn all_on_path(&self, name: &str) -> impl Iterator<Item = PathBuf> {
-        let folders = self.path.iter().flat_map(env::split_paths);
-        folders
-            .map(move |folder| self.current.join(folder).join(name))
-            .filter(|candidate| is_executable(candidate))
+        let found = which::which_in_all(name.to_owned(), self.path.clone(), self.current.clone());
+        found.into_iter().flatten()
     }
 }
 

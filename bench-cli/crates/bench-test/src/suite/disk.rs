@@ -1,6 +1,5 @@
 //! Decides which runs of a test suite keep their files, and warns if those files will not fit on the disk.
 
-use std::fs;
 use std::path::Path;
 
 use bench_harness::plural::count;
@@ -11,6 +10,7 @@ use indicatif::DecimalBytes;
 use rustix::fs::statvfs;
 
 use super::{TestSuite, Verdict};
+use bench_runner::listing;
 
 /// The runs whose folders stay in the store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -59,7 +59,7 @@ impl DiskWatch {
         };
         let size = last.map_or_else(
             || estimated_size(&case.config.settings, case.config.max_operations),
-            folder_size,
+            listing::size_of,
         );
         let later = later.iter().map(|case| {
             (
@@ -130,19 +130,6 @@ fn estimated_size(settings: &Settings, max_operations: Option<u64>) -> u64 {
     };
     let reads = values * values * (values.max(1.0).log10() + 1.0);
     (BYTES_PER_RUN + BYTES_PER_OPERATION * operations + reads) as u64
-}
-
-fn folder_size(folder: &Path) -> u64 {
-    let size = |entry: fs::DirEntry| match entry.metadata() {
-        Ok(metadata) if metadata.is_dir() => folder_size(&entry.path()),
-        metadata => metadata.map_or(0, |metadata| metadata.len()),
-    };
-    fs::read_dir(folder)
-        .into_iter()
-        .flatten()
-        .flatten()
-        .map(size)
-        .sum()
 }
 
 #[cfg(test)]

@@ -235,7 +235,7 @@ impl<O: Observer> Recorder<'_, O> {
             return Ok(());
         }
         let warning = space::warning(
-            space::size_of(directory).saturating_mul(others as u64),
+            bench_runner::listing::size_of(directory).saturating_mul(others as u64),
             others,
             self.options,
         );

@@ -1,8 +1,5 @@
 //! Estimates the disk space of a sweep's runs.
 
-use std::fs;
-use std::path::Path;
-
 use bench_harness::plural::count;
 
 use super::{Keep, Options};
@@ -11,24 +8,7 @@ use crate::preflight::machine;
 use crate::record::RunRecord;
 use crate::spec::RunSpec;
 use crate::store::versions::History;
-
-/// Returns the size of the files below `directory`, without following links.
-pub(super) fn size_of(directory: &Path) -> u64 {
-    let size = |entry: fs::DirEntry| {
-        let metadata = entry.metadata().ok()?;
-        Some(if metadata.is_dir() {
-            size_of(&entry.path())
-        } else {
-            metadata.len()
-        })
-    };
-    fs::read_dir(directory)
-        .into_iter()
-        .flatten()
-        .flatten()
-        .filter_map(size)
-        .sum()
-}
+use bench_runner::listing::size_of;
 
 /// Names the size of a sweep's folder and the flag that keeps less, if the files of its runs are large.
 pub fn size_note(records: &[RunRecord], options: &Options) -> Option<String> {
