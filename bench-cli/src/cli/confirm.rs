@@ -11,7 +11,7 @@ use bench_runner::options::usage::random_seed;
 use bench_runner::output::wrap;
 use bench_runner::{errln, out, outln};
 use bench_sweep::analysis::conclusions::Grade;
-use bench_sweep::analysis::{Series, SweepRuns, View, Warning, conclude};
+use bench_sweep::analysis::{Series, View, Warning, conclude};
 use bench_sweep::campaign::confirm;
 use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::gate::{Task, exit_status};
@@ -32,6 +32,8 @@ use super::output::{answer, answer_files, artifacts, invocation};
 use super::signals::INTERRUPTED;
 use super::sweep::derived::{ensure_separate_folder, measure_derived};
 use super::sweep::read;
+use bench_sweep::store::read_runs;
+use bench_sweep::store::read_runs_with_grid;
 
 /// Repeat the configurations that a sweep recommends, and check its predictions
 #[derive(Clone, Debug, Args)]
@@ -75,7 +77,7 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
         .limits
         .for_runs(&recorded.records, recorded.spec.as_ref());
     let folder = recorded.csv.with_file_name("");
-    let runs = SweepRuns::read(&recorded);
+    let runs = read_runs(&recorded);
     args.engine.recall(&folder)?;
     let conclusions = conclude(&runs, View::new(&limits));
     let recommended = confirm::recommended(&recorded, &conclusions)?;
@@ -157,10 +159,10 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
             wrap::wrapped(&format!("warning: {warning}"), output::width())
         );
     }
-    let fresh = SweepRuns::read_folder(&directory, Some(&spec), &records);
+    let fresh = read_runs_with_grid(&directory, Some(&spec), &records);
 
     // The new runs count for the sweep's result, and may have refuted its patch.
-    let runs = SweepRuns::read(&recorded);
+    let runs = read_runs(&recorded);
     if let Err(error) = files::rewrite_all(&recorded, &runs) {
         errln!("warning: {error:#}");
     }

@@ -16,6 +16,9 @@ use clap::Args;
 use serde_json::json;
 
 use super::output::{self, invocation};
+use bench_sweep::store::compare_with_todays_code;
+use bench_sweep::store::gated_sweep;
+use bench_sweep::store::read_runs;
 
 /// The exit status of a gate that fails, distinct from those for errors.
 const FAILED: u8 = Gate::FAILED_STATUS;
@@ -55,9 +58,12 @@ impl FailIfArgs {
 
     /// Reads all runs of `sweep`, and what the conditions need to know about the code beside it.
     pub fn read_runs(&self, sweep: &StoredSweep) -> SweepRuns {
-        let mut runs = SweepRuns::read(sweep);
+        let mut runs = read_runs(sweep);
         if self.judges_unpatched() {
-            runs.compare_with_todays_code(&Path::new(".").join(sweep.csv.with_file_name("")));
+            compare_with_todays_code(
+                &mut runs,
+                &Path::new(".").join(sweep.csv.with_file_name("")),
+            );
         }
         runs
     }
@@ -71,7 +77,7 @@ impl FailIfArgs {
     ) -> Option<Gate> {
         self.given().then(|| {
             gate::conditions(
-                &adjust(GatedSweep::new(&name(sweep), sweep, conclusions.runs())),
+                &adjust(gated_sweep(&name(sweep), sweep, conclusions.runs())),
                 &self.conditions,
                 conclusions,
             )
@@ -142,8 +148,7 @@ pub(super) fn finish(
 ) -> ExitCode {
     let runs = conclusions.runs();
     let is_gated = gate.is_some();
-    let gate =
-        gate.or_else(|| gate::unexplained_failure(&GatedSweep::new(&name(sweep), sweep, runs)));
+    let gate = gate.or_else(|| gate::unexplained_failure(&gated_sweep(&name(sweep), sweep, runs)));
     let status = gate::exit_status(
         Task::Measure {
             gate: gate.as_ref(),

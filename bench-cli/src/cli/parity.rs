@@ -29,6 +29,8 @@ use super::sweep::derived::{ensure_separate_folder, measure_derived};
 use super::sweep::read;
 use super::usage::one_of;
 use bench_sweep::store::folder::Extras;
+use bench_sweep::store::gated_sweep;
+use bench_sweep::store::read_runs;
 
 /// Compare an engine's results with recorded runs of real Maelstrom
 #[derive(Clone, Debug, Args)]
@@ -128,7 +130,7 @@ pub fn run(args: &ParityArgs) -> anyhow::Result<ExitCode> {
     let recorded_runs = SweepRuns::from_rows(&reference.records);
     let measured_runs = measured
         .as_ref()
-        .map_or_else(|| SweepRuns::from_rows(&records), SweepRuns::read);
+        .map_or_else(|| SweepRuns::from_rows(&records), read_runs);
     let answer = bench_sweep::gate::parity(
         &gated(recorded.as_ref(), "the recorded runs", &recorded_runs),
         &gated(measured.as_ref(), "the new sweep", &measured_runs),
@@ -171,7 +173,7 @@ pub fn run(args: &ParityArgs) -> anyhow::Result<ExitCode> {
 fn gated<'a>(stored: Option<&'a StoredSweep>, name: &str, runs: &'a SweepRuns) -> GatedSweep<'a> {
     stored.map_or_else(
         || GatedSweep::without_plan(name, runs),
-        |sweep| GatedSweep::new(&gate::name(sweep), sweep, runs),
+        |sweep| gated_sweep(&gate::name(sweep), sweep, runs),
     )
 }
 

@@ -14,6 +14,7 @@ use bench_sweep::store::versions::differ_only_in_length;
 
 use super::output::files::Outputs;
 use super::output::fit_notes::InFolder;
+use bench_sweep::store::read_runs;
 
 pub(super) struct Sweeps {
     pub stored: Vec<StoredSweep>,
@@ -38,7 +39,7 @@ impl Sweeps {
         let first = stored[0].spec.as_ref().filter(|_| !given.is_empty());
         let given = Limits::overlaid(first.map_or(&[], |spec| &spec.limits), &given);
         Ok(Sweeps {
-            runs: stored.iter().map(SweepRuns::read).collect(),
+            runs: stored.iter().map(read_runs).collect(),
             stored,
             labels: labels(&csvs),
             axes,

@@ -14,6 +14,7 @@ use crate::common::scripts::write_shell_node;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, built_node, called, fixtures, kill, stderr, stdout};
 use crate::source_helpers::says;
+use bench_sweep::store::read_runs_so_far;
 
 const SWEEP: &str = "sweep --source . --challenge 3e --rate 50 --time-limit 6 --seed 1 --no-plots \
                      --answer-only --skip-preflight --out out";
@@ -67,7 +68,7 @@ struct Stored {
 
 impl Stored {
     fn read(place: &Place) -> Stored {
-        let runs = SweepRuns::read_so_far(&place.path("out")).unwrap();
+        let runs = read_runs_so_far(&place.path("out")).unwrap();
         let limits = runs.spec.clone().unwrap().limits;
         let conclusions = conclude(&runs, View::new(&limits));
         let proposed_ms = passing_timeout_ms(conclusions.simulated().unwrap()).unwrap();
@@ -278,7 +279,7 @@ fn slow_listed_timeouts_are_only_measured_by_maelstrom() {
         .env("MAELSTROM", fixtures().join("simulating-maelstrom"))
         .env("BENCH_CLI", called());
     assert!(command.output().unwrap().status.success());
-    let runs = SweepRuns::read_so_far(&place.path("out")).unwrap();
+    let runs = read_runs_so_far(&place.path("out")).unwrap();
     assert!(runs.simulated.is_none() && runs.grid().len() == 2);
 }
 

@@ -24,8 +24,9 @@ pub mod tables;
 #[cfg(test)]
 mod testing;
 
-use bench_sweep::analysis::{FitRange, View};
+use bench_sweep::analysis::View;
 use bench_sweep::record::RunRecord;
+use bench_sweep::spec::FitRange;
 use bench_sweep::spec::{Limits, Parameter, SweepSpec};
 
 /// The runs of a sweep, and the options for reporting on them.

@@ -3,8 +3,9 @@
 use std::path::Path;
 
 use bench_runner::output::sheet::Sheet;
-use bench_sweep::analysis::{Conclusions, FitRange, Series, SweepRuns, View, conclude};
+use bench_sweep::analysis::{Conclusions, Series, SweepRuns, View, conclude};
 use bench_sweep::record::RunRecord;
+use bench_sweep::spec::FitRange;
 use bench_sweep::spec::Limits;
 use bench_sweep::stats::median::Spread;
 

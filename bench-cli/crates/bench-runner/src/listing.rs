@@ -40,6 +40,17 @@ pub fn size_of(path: &Path) -> u64 {
         .sum()
 }
 
+/// Returns the first of `NAME-2`, `NAME-3` and so on that does not exist beside `folder`.
+pub fn free_folder_beside(folder: &Path) -> PathBuf {
+    let name = folder
+        .file_name()
+        .map_or("sweep".into(), |name| name.to_string_lossy());
+    let mut folders = (2_u32..).map(|number| folder.with_file_name(format!("{name}-{number}")));
+    folders
+        .find(|folder| !folder.exists())
+        .expect("some number is free")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -7,6 +7,8 @@ use bench_runner::challenge::{Challenge, ChallengeOutcome, ChallengeVerdict};
 use bench_runner::errln;
 use bench_runner::options::durations::milliseconds;
 use bench_runner::store::recorded::folder_of_run;
+use bench_sweep::analysis::cause::cause_of_miss;
+use bench_sweep::analysis::lateness;
 use bench_sweep::analysis::{Series, Warning};
 use bench_sweep::campaign::import::StoredRun;
 use bench_sweep::record::{Metrics, Quantile, RunRecord, results};
@@ -58,7 +60,7 @@ impl Stored {
         let cause = self
             .record
             .as_ref()
-            .and_then(|record| limits.unwrap_or_default().cause_of_miss(record));
+            .and_then(|record| cause_of_miss(&limits.unwrap_or_default(), record));
         if let Some(cause) = cause.filter(|cause| !cause.defect.is_in_timeline()) {
             errln!("{}", cause.text);
         }
@@ -81,7 +83,7 @@ impl Stored {
         let limits = challenge.name.parse::<Limits>().ok();
         limits
             .zip(self.record.as_ref())
-            .is_some_and(|(limits, record)| limits.excuse(record))
+            .is_some_and(|(limits, record)| lateness::is_excused(&limits, record))
     }
 
     /// Judges a valid run, and returns whether it meets the limits.

@@ -24,10 +24,11 @@ use bench_sweep::analysis::compare::{
 };
 use bench_sweep::analysis::conclusions::ChallengeOutcome;
 use bench_sweep::analysis::conclusions::combined::Combined;
-use bench_sweep::analysis::{FitRange, Series, SweepRuns, View, Warning, conclude, names};
+use bench_sweep::analysis::{Series, SweepRuns, View, Warning, conclude, names};
 use bench_sweep::gate::{Gate, GatedSweep, regression};
 use bench_sweep::record::Metric;
 use bench_sweep::record::RunRecord;
+use bench_sweep::spec::FitRange;
 use bench_sweep::spec::{Limits, Names, Parameter};
 use bench_sweep::store::origin::have_same_code_and_launch;
 use clap::{Args, ValueEnum};
@@ -39,6 +40,7 @@ use super::output::files::write_picture;
 use super::output::fit_notes;
 use super::sweeps::Sweeps;
 use super::{latest, output};
+use bench_sweep::store::gated_sweep;
 
 /// Show significant differences between sweeps
 #[derive(Clone, Debug, Args)]
@@ -307,7 +309,7 @@ pub(super) fn report(
         .iter()
         .zip(labels)
         .zip(runs)
-        .map(|((sweep, label), runs)| GatedSweep::new(label, sweep, runs))
+        .map(|((sweep, label), runs)| gated_sweep(label, sweep, runs))
         .collect();
     let sweeps: Vec<&[RunRecord]> = stored
         .iter()

@@ -2,7 +2,7 @@
 
 use bench_harness::results::Plots;
 use bench_runner::options::usage::UsageError;
-use bench_sweep::analysis::FitRange;
+use bench_sweep::spec::FitRange;
 use bench_sweep::spec::{Parameter, RunSpec};
 use clap::{ArgAction, Args, ValueEnum};
 

@@ -9,7 +9,10 @@ use bench_source::Source;
 use bench_sweep::campaign::sweep::{CSV_FILE, CannotResume, Existing};
 use bench_sweep::spec::defaults::{CodeChange, Inheritance, StoredDefaults, TypedCommand};
 use bench_sweep::spec::description::Description;
+use bench_sweep::store::compare_program;
+use bench_sweep::store::compare_source;
 use bench_sweep::store::folder;
+use bench_sweep::store::read_defaults;
 use bench_sweep::store::versions::{History, Version};
 
 /// The sweep that a command resumes, if there is one.
@@ -46,7 +49,7 @@ impl Resumed {
         folders.extend(history.as_ref().and_then(History::version_being_replaced));
         resumed.engine = folders.iter().find_map(|folder| folder::engine_in(folder));
         for folder in folders {
-            if let Some(defaults) = StoredDefaults::read(folder)? {
+            if let Some(defaults) = read_defaults(folder)? {
                 resumed.defaults = Some(defaults);
                 resumed.challenge = Version::challenge_in(folder);
                 resumed.folder = folder.to_path_buf();
@@ -91,8 +94,8 @@ impl Resumed {
             return Ok(CodeChange::default());
         };
         match source {
-            Some(source) => Ok(defaults.compare_source(&self.folder, history, source)),
-            None => CodeChange::of_program(&self.folder),
+            Some(source) => Ok(compare_source(&defaults, &self.folder, history, source)),
+            None => compare_program(&self.folder),
         }
     }
 

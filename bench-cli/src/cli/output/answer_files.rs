@@ -15,6 +15,8 @@ use bench_sweep::store::folder::replace_file;
 use super::artifacts::{self, ANSWER};
 use super::files::Outputs;
 use crate::cli::flags::limits::LimitArgs;
+use bench_sweep::store::read_runs_so_far;
+use bench_sweep::store::with_changed_files;
 
 /// Makes the files agree with `conclusions`. That removes the patch of a value which no longer passes.
 pub(crate) fn update(conclusions: &Conclusions<'_>, outputs: &Outputs) -> anyhow::Result<()> {
@@ -56,8 +58,8 @@ fn own_limits(runs: &SweepRuns) -> Vec<Limits> {
 pub(crate) fn withdraw_if_outdated(folder: &Path) {
     let file = folder.join(ANSWER);
     if artifacts::is_own_answer(&file)
-        && SweepRuns::read_so_far(folder)
-            .is_ok_and(|runs| !runs.with_changed_files(folder).changed_files.is_empty())
+        && read_runs_so_far(folder)
+            .is_ok_and(|runs| !with_changed_files(runs, folder).changed_files.is_empty())
         && let Err(error) = fs::remove_file(&file)
     {
         errln!(

@@ -14,6 +14,7 @@ use bench_sweep::store::versions::{Flaw, History, Member};
 
 use super::invocation;
 use super::progress::Screen;
+use bench_sweep::store::read_runs_so_far;
 
 const LAST_VERSION: &str = "the last version";
 
@@ -50,7 +51,7 @@ impl Earlier {
             if Flaw::find_replaced(&member.folder).is_some() {
                 continue;
             }
-            let Ok(runs) = SweepRuns::read_so_far(&member.folder) else {
+            let Ok(runs) = read_runs_so_far(&member.folder) else {
                 continue;
             };
             // Its rows were not measured at the values that they name.

@@ -28,6 +28,7 @@ use super::committed::{Committed, Stamps};
 use super::{absolute, answer_files, artifacts, width};
 use crate::cli::flags::display::FormatArgs;
 use crate::cli::flags::limits::LimitArgs;
+use bench_sweep::store::read_runs;
 
 /// The location of the files derived from a CSV.
 ///
@@ -275,7 +276,7 @@ pub(crate) fn rewrite_reports(folder: &Path) -> anyhow::Result<()> {
         return Ok(());
     }
     let stored = StoredSweep::read(folder)?;
-    rewrite_all(&stored, &SweepRuns::read(&stored))
+    rewrite_all(&stored, &read_runs(&stored))
 }
 
 /// Writes the outputs of a stored sweep again, for its own limits. It gets plots only if it has had some.

@@ -10,8 +10,9 @@ use bench_report::sentences::slope_remark::{LongerRuns, SlopeRemark, SweepFolder
 use bench_runner::errln;
 use bench_runner::output::terminal;
 use bench_runner::output::wrap::wrapped;
+use bench_sweep::analysis::Conclusions;
 use bench_sweep::analysis::short_grid::LongerTimeouts;
-use bench_sweep::analysis::{Conclusions, FitRange};
+use bench_sweep::spec::FitRange;
 use bench_sweep::spec::Limits;
 use bench_sweep::store::origin::is_same_node;
 

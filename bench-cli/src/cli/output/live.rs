@@ -6,13 +6,14 @@ use std::time::{Duration, Instant};
 
 use bench_report::formats::html;
 use bench_report::{RunsDone, Sweep, SweepReport};
-use bench_sweep::analysis::{SweepRuns, conclude};
+use bench_sweep::analysis::conclude;
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
 use bench_sweep::store::folder::replace_file;
 
 use super::artifacts::{self, REPORT};
 use super::files::Outputs;
 use crate::cli::flags::limits::LimitArgs;
+use bench_sweep::store::read_runs_with_grid;
 
 /// The minimum time between two updates.
 const MIN_INTERVAL: Duration = Duration::from_secs(2);
@@ -65,7 +66,7 @@ impl LiveReport {
         }
         self.next = Some(began + MIN_INTERVAL);
         let stored = StoredSweep::rows(&self.directory.join(CSV_FILE))?;
-        let runs = SweepRuns::read_folder(&self.directory, stored.spec.as_ref(), &stored.records);
+        let runs = read_runs_with_grid(&self.directory, stored.spec.as_ref(), &stored.records);
         let StoredSweep {
             csv, records, spec, ..
         } = stored;

@@ -30,9 +30,10 @@ use bench_runner::options::shell;
 use bench_runner::output::{terminal, wrap};
 use bench_runner::{out, outln};
 
-use bench_sweep::analysis::{Conclusions, FitRange, SweepRuns, View, conclude};
+use bench_sweep::analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_sweep::campaign::sweep::{Options, SweepResult, size_note};
 use bench_sweep::record::RunRecord;
+use bench_sweep::spec::FitRange;
 use bench_sweep::spec::{Limits, SweepSpec};
 
 use self::files::{Outputs, Written, write_all};
@@ -41,6 +42,9 @@ use super::flags::display::{Extent, FormatArgs};
 use super::flags::limits::LimitArgs;
 use super::gate::FailIfArgs;
 use super::signals;
+use bench_sweep::store::read_runs_so_far;
+use bench_sweep::store::read_runs_with_grid;
+use bench_sweep::store::with_changed_files;
 
 /// Formats `folder` as an absolute path.
 fn absolute(folder: &Path) -> String {
@@ -110,8 +114,10 @@ impl Reports<'_> {
         (!records.is_empty()).then(|| Rows {
             ended,
             limits: self.limits.for_runs(records, Some(spec)),
-            runs: SweepRuns::read_folder(self.directory, Some(spec), records)
-                .with_changed_files(self.directory),
+            runs: with_changed_files(
+                read_runs_with_grid(self.directory, Some(spec), records),
+                self.directory,
+            ),
             fit_range: self.formats.fit_range(),
         })
     }
@@ -165,7 +171,7 @@ impl Reports<'_> {
 
 /// Prints and stores the result of a sweep that gets no report, because it has no rows or must end at once.
 pub(crate) fn publish_answer(directory: &Path, limits: &LimitArgs) -> anyhow::Result<()> {
-    let runs = SweepRuns::read_so_far(directory)?.with_changed_files(directory);
+    let runs = with_changed_files(read_runs_so_far(directory)?, directory);
     let Some(spec) = &runs.spec else {
         return Ok(());
     };

@@ -10,7 +10,7 @@ use bench_runner::options::usage::UsageError;
 use bench_sweep::analysis::conclusions::ChallengeOutcome;
 use bench_sweep::analysis::plan::NextSteps;
 use bench_sweep::analysis::runs::NodeVariant;
-use bench_sweep::analysis::{SweepRuns, View, conclude};
+use bench_sweep::analysis::{View, conclude};
 use bench_sweep::campaign::sweep::{CSV_FILE, End, Ended, SweepResult};
 use bench_sweep::gate::unmet;
 
@@ -20,6 +20,8 @@ use crate::cli::gate;
 use crate::cli::output::progress::Screen;
 use crate::cli::output::{answer_files, invocation, provisional};
 use crate::cli::signals::INTERRUPTED;
+use bench_sweep::store::read_runs;
+use bench_sweep::store::read_runs_so_far;
 
 /// Ends a command that has failed before its runs: repeats the estimate so far, and withdraws an outdated answer.
 pub(super) fn before_runs(error: &anyhow::Error, args: &SweepArgs) {
@@ -82,7 +84,7 @@ pub(super) fn exit_status(
 
 /// Returns whether the runs in `directory` have decided any challenge.
 fn has_result(directory: &Path, args: &SweepArgs) -> bool {
-    let runs = SweepRuns::read_so_far(directory).unwrap_or_default();
+    let runs = read_runs_so_far(directory).unwrap_or_default();
     let limits = runs
         .spec
         .as_ref()
@@ -137,7 +139,7 @@ pub(super) fn finish(
     let has_named_limits = !ended.spec.limits.is_empty();
     let lacks_runs = ended.stopped;
     let stored = gate::stored(ended, directory);
-    let runs = SweepRuns::read(&stored);
+    let runs = read_runs(&stored);
     let conclusions = conclude(&runs, View::new(&limits));
 
     let gate = args

@@ -22,6 +22,7 @@ use crate::cli::output::progress::{Screen, rounded};
 use crate::cli::output::provisional::MessageWatch;
 use crate::cli::output::results::Results;
 use crate::cli::output::{answer, answer_files, artifacts, provisional, status_area};
+use bench_sweep::store::read_runs_so_far;
 
 pub(super) struct Narration<'a> {
     screen: &'a mut Screen,
@@ -373,7 +374,7 @@ impl<'a> Narration<'a> {
             return Ok(());
         }
 
-        let runs = SweepRuns::read_so_far(directory)?;
+        let runs = read_runs_so_far(directory)?;
         let conclusions = conclude(&runs, View::new(limits));
         self.update_files(&conclusions)?;
         self.unpin_withdrawn(&conclusions);

@@ -10,7 +10,7 @@ use std::time::Duration;
 use bench_runner::options::durations::DefaultUnit;
 use bench_runner::options::engine::{ClockKind, EngineKind};
 use bench_runner::{errln, outln};
-use bench_sweep::analysis::{SweepRuns, View, conclude};
+use bench_sweep::analysis::{View, conclude};
 use bench_sweep::campaign::answer;
 use bench_sweep::campaign::sweep::{CSV_FILE, Existing, Watch};
 use bench_sweep::campaign::tune::{self, Budget, Searches};
@@ -35,6 +35,7 @@ use super::output::progress::Screen;
 use super::output::{self, Reports, artifacts};
 use super::signals::{INTERRUPTED, STOPPING};
 use super::usage::one_of;
+use bench_sweep::store::read_runs_with_grid;
 
 /// Find the best configuration within limits, and confirm it
 #[derive(Clone, Debug, Args)]
@@ -262,7 +263,7 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         }
     }
 
-    let runs = SweepRuns::read_folder(&directory, Some(&searched.spec), &searched.records);
+    let runs = read_runs_with_grid(&directory, Some(&searched.spec), &searched.records);
     let task = Task::Tune {
         has_recommendation: found.iter().all(|(_, found)| found.recommended.is_some()),
     };

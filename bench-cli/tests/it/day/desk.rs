@@ -7,7 +7,7 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use bench_sweep::analysis::{SweepRuns, View, conclude};
+use bench_sweep::analysis::{View, conclude};
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::store::versions::{Flaw, History, read_named_with_paths};
 
@@ -16,6 +16,7 @@ use super::screen::{Advice, Screen, claims_change};
 use super::steps::{Engine, Git, Step, Sweep};
 use crate::common::{Place, built_node, called, copy_folder, fixtures, kill, program};
 use crate::versions::git;
+use bench_sweep::store::read_runs;
 
 /// The settings of the fixtures `sweeps/day-…` too.
 const FLAGS: &str =
@@ -759,7 +760,7 @@ impl Desk {
 
 fn verdict(status: Option<i32>, folder: &Path) -> Verdict {
     let stored = StoredSweep::read(folder).unwrap();
-    let runs = SweepRuns::read(&stored);
+    let runs = read_runs(&stored);
     let conclusions = conclude(&runs, View::new(&stored.spec.as_ref().unwrap().limits));
     let mut decisions = conclusions.decisions();
     let has_answer = decisions.all(|(_, decision)| decision.outcome().passed().is_some());

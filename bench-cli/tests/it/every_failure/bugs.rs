@@ -1,12 +1,13 @@
 //! A crash, a hang or a wrong read in any one run fails the node, however lucky all other runs are.
 
 use bench_sweep::analysis::conclusions::Grade;
-use bench_sweep::analysis::{SweepRuns, View, conclude};
+use bench_sweep::analysis::{View, conclude};
 use bench_sweep::gate::{Task, exit_status};
 
 use super::cluster::{Bug, Cluster, Mishap, Node};
 use super::commands::{LIMITS, Project};
 use crate::common::folder_in_memory;
+use bench_sweep::store::read_runs_so_far;
 
 /// Returns the result and the exit status of `sweep --answer-only`, and the number of its runs.
 fn sweep(project: &Project, mishap: Mishap) -> ((Grade, u8), usize) {
@@ -20,7 +21,7 @@ fn sweep(project: &Project, mishap: Mishap) -> ((Grade, u8), usize) {
     );
     project.find_answer(folder.path(), &cluster).unwrap();
 
-    let runs = SweepRuns::read_so_far(folder.path()).unwrap();
+    let runs = read_runs_so_far(folder.path()).unwrap();
     let conclusions = conclude(&runs, View::new(&*LIMITS));
     let status = exit_status(
         Task::Measure {

@@ -9,7 +9,7 @@ use bench_runner::options::engine::EngineKind;
 use bench_runner::options::value_list::ValueList;
 use bench_source::{Profile, Purpose, Recipe, Source};
 use bench_sweep::analysis::plan::PlanningOptions;
-use bench_sweep::analysis::{SweepRuns, View, conclude};
+use bench_sweep::analysis::{View, conclude};
 use bench_sweep::record::Metric;
 
 use bench_sweep::campaign::sweep::{
@@ -24,6 +24,7 @@ use tempfile::TempDir;
 
 use super::cluster::Cluster;
 use crate::common::{called, fixtures, program};
+use bench_sweep::store::read_runs;
 
 pub static LIMITS: LazyLock<[Limits; 1]> = LazyLock::new(|| [Limits::of_3e()]);
 
@@ -287,7 +288,7 @@ impl answer::Narrator for Strict {}
 fn confirm(options: &Options) {
     let session = bench_sweep::store::Session::begin(&options.directory).unwrap();
     let recorded = StoredSweep::read(&options.directory).unwrap();
-    let runs = SweepRuns::read(&recorded);
+    let runs = read_runs(&recorded);
     let conclusions = conclude(&runs, View::new(&*LIMITS));
     let chosen = confirm::recommended(&recorded, &conclusions).unwrap();
     let wanted: Vec<&RunSpec> = chosen.iter().map(|(_, runs)| &runs[0].run).collect();

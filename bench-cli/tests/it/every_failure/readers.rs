@@ -13,11 +13,13 @@ use bench_sweep::analysis::conclusions::combined::{Combined, Part};
 use bench_sweep::analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_sweep::campaign::confirm;
 use bench_sweep::campaign::sweep::StoredSweep;
-use bench_sweep::gate::{self, Gate, GatedSweep, Required};
+use bench_sweep::gate::{self, Gate, Required};
 use bench_sweep::record::Metric;
 
 use super::cluster::Configuration;
 use super::commands::LIMITS;
+use bench_sweep::store::gated_sweep;
+use bench_sweep::store::read_runs;
 
 const WIDTH: usize = 10_000;
 
@@ -39,7 +41,7 @@ impl Folder {
     pub fn read(path: &Path) -> Result<Folder, String> {
         let stored = StoredSweep::read(path).map_err(|error| format!("{error:#}"))?;
         Ok(Folder {
-            runs: SweepRuns::read(&stored),
+            runs: read_runs(&stored),
             stored,
         })
     }
@@ -126,8 +128,8 @@ impl Folder {
     }
 
     fn gates_of(&self, conclusions: &Conclusions<'_>, baseline: &Folder) -> Gates {
-        let before = GatedSweep::new("baseline", &baseline.stored, &baseline.runs);
-        let after = GatedSweep::new("out", &self.stored, &self.runs);
+        let before = gated_sweep("baseline", &baseline.stored, &baseline.runs);
+        let after = gated_sweep("out", &self.stored, &self.runs);
         let [threshold, unmet] = ["msgs_per_op > 1000", "unmet"].map(|condition| {
             (
                 condition,

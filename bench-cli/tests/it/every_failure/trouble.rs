@@ -6,12 +6,13 @@ use std::path::Path;
 use bench_report::formats::terminal::short;
 use bench_runner::options::engine::EngineKind;
 use bench_sweep::analysis::conclusions::Basis;
-use bench_sweep::analysis::{SweepRuns, View, conclude};
+use bench_sweep::analysis::{View, conclude};
 use bench_sweep::spec::RunSpec;
 
 use super::cluster::{Cluster, Mishap, Node};
 use super::commands::{LIMITS, Project};
 use crate::common::folder_in_memory;
+use bench_sweep::store::read_runs_so_far;
 
 const NODE: Node = Node {
     follows_topology: false,
@@ -31,7 +32,7 @@ struct Found {
 
 impl Found {
     fn read(folder: &Path) -> Found {
-        let runs = SweepRuns::read_so_far(folder).unwrap();
+        let runs = read_runs_so_far(folder).unwrap();
         let conclusions = conclude(&runs, View::new(&*LIMITS));
         let answer = conclusions.answers().remove(0);
         if let Basis::Unchecked(_) = answer.basis {
@@ -191,7 +192,7 @@ fn the_last_screen_says_why_maelstrom_could_not_check_the_result() {
         let folder = folder_in_memory();
         sweep(&project, folder.path(), mishap);
 
-        let mut runs = SweepRuns::read_so_far(folder.path()).unwrap();
+        let mut runs = read_runs_so_far(folder.path()).unwrap();
         runs.patch_base.as_mut().unwrap().sweep = "out".into();
         insta::assert_snapshot!(
             name,

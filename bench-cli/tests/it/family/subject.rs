@@ -15,7 +15,7 @@ use bench_sweep::analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_sweep::campaign::answer;
 use bench_sweep::campaign::sweep::{self, CSV_FILE, Options, StoredSweep};
 use bench_sweep::engine::{EngineResult, RunRequest, stand_in};
-use bench_sweep::gate::{self, GatedSweep};
+use bench_sweep::gate::{self};
 use bench_sweep::record::{Measured, RunRecord};
 use bench_sweep::spec::file::SpecFile;
 use bench_sweep::spec::{Limits, RunSpec};
@@ -23,6 +23,8 @@ use tempfile::TempDir;
 use test_family::{Design, Files, Recording, Timers};
 
 use crate::every_failure::commands::{Project, Strict};
+use bench_sweep::store::gated_sweep;
+use bench_sweep::store::read_runs;
 
 /// The settings and the limits of a sweep.
 #[derive(Clone, PartialEq)]
@@ -224,7 +226,7 @@ impl Subject {
             unread_latencies: 0,
         };
         Swept {
-            runs: SweepRuns::read(&stored),
+            runs: read_runs(&stored),
             stored,
             limits: [self.limits.clone()],
             _folder: folder,
@@ -250,7 +252,7 @@ impl Swept {
 
     /// Returns the exit status of `--fail-if condition`.
     pub fn exit_status(&self, condition: &str) -> u8 {
-        let gated = GatedSweep::new("out", &self.stored, &self.runs);
+        let gated = gated_sweep("out", &self.stored, &self.runs);
         let conclusions = self.conclusions();
         let gate = gate::conditions(&gated, &[condition.parse().unwrap()], &conclusions);
         gate::exit_status(gate::Task::Check(&gate), &conclusions)

@@ -3,13 +3,14 @@
 use std::fs;
 
 use bench_sweep::analysis::passing::ConfigurationVerdict;
-use bench_sweep::analysis::{SweepRuns, View, conclude};
+use bench_sweep::analysis::{View, conclude};
 use serde_json::Value;
 
 use super::truth::answer;
 use crate::common::scripts::write_node_with_timeout;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, bench, called, fixture_node, program, stderr, stdout};
+use bench_sweep::store::read_runs_so_far;
 
 /// A sweep in which the configuration at 600 ms has a given verdict, and no other passes.
 struct Case {
@@ -195,7 +196,7 @@ $valid
 }
 
 fn verdict_at_600_ms(place: &Place) -> Option<ConfigurationVerdict> {
-    let runs = SweepRuns::read_so_far(&place.path("out")).unwrap();
+    let runs = read_runs_so_far(&place.path("out")).unwrap();
     let conclusions = conclude(&runs, View::new(&runs.spec.as_ref()?.limits));
     let mut candidates = conclusions
         .decisions()

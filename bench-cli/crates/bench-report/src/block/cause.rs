@@ -5,6 +5,7 @@ use bench_sweep::analysis::conclusions::{Candidate, Conclusions, Decision, Recom
 
 use super::late;
 use crate::sentences::answer::values;
+use bench_sweep::analysis::cause::cause_of_miss;
 use bench_sweep::spec::Limits;
 
 /// Explains why nothing is recommended: by a failure, by the configuration that comes closest, or by the source's own.
@@ -79,12 +80,12 @@ fn of_candidate<'a>(candidate: &Candidate<'a>, limits: &Limits) -> Option<&'a Ex
     match candidate.failure {
         // A failure at another timeout can rule this one out, but has not happened here.
         Some(failed) if failed.run.batch_timeout == candidate.run().batch_timeout => {
-            limits.cause_of_miss(failed)
+            cause_of_miss(&limits, failed)
         }
         _ => candidate
             .runs
             .iter()
-            .find_map(|record| limits.cause_of_miss(record)),
+            .find_map(|record| cause_of_miss(&limits, record)),
     }
 }
 
@@ -102,7 +103,7 @@ fn of_short_runs<'a>(
     let short =
         short.filter(|record| record.run.configuration() == candidate.run().configuration());
     short
-        .filter_map(|record| limits.cause_of_miss(record))
+        .filter_map(|record| cause_of_miss(&limits, record))
         .find(|cause| cause.defect.is_bug() && candidate.failure.is_none())
 }
 

@@ -10,6 +10,7 @@ use super::figures::table;
 use super::{Part, Step, forecast, late, missed, sentence, the_node};
 use crate::sentences::answer::values;
 use crate::sentences::failures::brief_reason;
+use bench_sweep::analysis::cause::cause_of_miss;
 use bench_sweep::spec::Limits;
 
 pub(super) fn describe(
@@ -100,7 +101,7 @@ pub(super) fn explain_with_controls(failure: &RunRecord, sweep: &SweepRuns) -> S
         return explain(failure);
     }
 
-    let cause = Limits::default().cause_of_miss(failure);
+    let cause = cause_of_miss(&Limits::default(), failure);
     match (late::delay(failure, sweep), cause) {
         (Some(delay), Some(cause)) if !late::refutes(cause) => format!("{delay} {}", cause.text),
         (Some(delay), Some(_)) => delay,
@@ -126,7 +127,7 @@ pub(super) fn explain(failure: &RunRecord) -> String {
         failure
             .causes()
             .fatal()
-            .or(Limits::default().cause_of_miss(failure)),
+            .or(cause_of_miss(&Limits::default(), failure)),
         brief_reason(failure),
     ) {
         (Some(cause), _) => cause.text.clone(),

@@ -378,8 +378,9 @@ impl<'a> HeatMap<'a> {
 #[cfg(test)]
 mod tests {
     use bench_runner::options::value::Value;
-    use bench_sweep::analysis::{Conclusions, FitRange};
+    use bench_sweep::analysis::Conclusions;
     use bench_sweep::examples::{example, with_max};
+    use bench_sweep::spec::FitRange;
 
     use super::*;
 

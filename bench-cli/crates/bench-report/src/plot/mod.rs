@@ -85,7 +85,8 @@ pub use self::recommended::Recommended;
 pub use self::selection::{Choices, Selection};
 use crate::Picture;
 use crate::sentences::fitted_lines::has_skipped_lines;
-use bench_sweep::analysis::{Conclusions, FitRange, Series};
+use bench_sweep::analysis::{Conclusions, Series};
+use bench_sweep::spec::FitRange;
 use bench_sweep::spec::Limits;
 
 /// The input of a plot.

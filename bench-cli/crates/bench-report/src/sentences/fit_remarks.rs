@@ -57,8 +57,8 @@ fn uncertain_slope(label: &str, doubt: &Caveat, series: &Series<'_>) -> String {
 #[cfg(test)]
 mod tests {
     use bench_sweep::analysis::Conclusions;
-    use bench_sweep::analysis::FitRange;
     use bench_sweep::examples::with_max;
+    use bench_sweep::spec::FitRange;
 
     use super::*;
 

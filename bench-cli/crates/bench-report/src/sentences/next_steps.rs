@@ -13,14 +13,15 @@ use bench_sweep::analysis::cut_off::advised_recovery;
 use bench_sweep::analysis::runs::Searcher;
 use bench_sweep::analysis::short_grid::LongerTimeouts;
 use bench_sweep::analysis::warning::has_overlong_timeout;
-use bench_sweep::analysis::{Conclusions, FitRange, Series, measured_grid};
+use bench_sweep::analysis::{Conclusions, Series, measured_grid};
 use bench_sweep::record::RunRecord;
+use bench_sweep::spec::FitRange;
 use bench_sweep::spec::names::distinct;
 use bench_sweep::spec::{Limits, Parameter, RunSpec, SweepSpec, command};
-use bench_sweep::store::folder::free_folder_beside;
 
 use super::fitted_lines::has_skipped_lines;
 use super::slope_remark::LongerRuns;
+use bench_runner::listing::free_folder_beside;
 
 const TO_TUNE: &str = "To search for the longest timeout within the limits";
 

@@ -8,9 +8,10 @@ use bench_sweep::analysis::bend::{Bend, is_straight_within, median_within, range
 use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::analysis::cut_off::{self, CutOff};
 use bench_sweep::analysis::short_grid::{LongerTimeouts, ShortGrid};
-use bench_sweep::analysis::{Conclusions, FitRange, Series};
+use bench_sweep::analysis::{Conclusions, Series};
 use bench_sweep::record::Metric;
 use bench_sweep::record::Quantile;
+use bench_sweep::spec::FitRange;
 use bench_sweep::spec::Parameter;
 use bench_sweep::spec::names::distinct;
 

@@ -10,6 +10,7 @@ use bench_sweep::record::RunRecord;
 use bench_sweep::stats::median::Spread;
 
 use super::cells::spread;
+use bench_sweep::analysis::lateness;
 
 /// A recommended configuration, and the runs that were made to confirm it.
 #[derive(Clone, Debug)]
@@ -71,8 +72,7 @@ impl<'a> Confirmation<'a> {
     /// Returns whether a run failed or exceeded a limit, and the machine cannot be the cause.
     fn is_refuted(&self) -> bool {
         let limits = &self.recommended.limits;
-        limits
-            .evidence(self.runs.iter().copied())
+        lateness::evidence(limits, self.runs.iter().copied())
             .iter()
             .any(|run| !run.is_ok() || limits.are_exceeded_by(run))
     }

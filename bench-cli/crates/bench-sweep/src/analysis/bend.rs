@@ -5,10 +5,11 @@ use bench_runner::spacing::evenly_spaced;
 use super::caveat::Caveat;
 use super::conclusions::Curve;
 use super::cut_off::is_cut_off;
-use super::fit::{Fit, FitRange};
+use super::fit::Fit;
 use super::short_grid::{above_round_trip, longest_round_trip_ms};
 use super::{Series, trend};
 use crate::record::Quantile;
+use crate::spec::FitRange;
 use crate::stats::groups::Groups;
 use crate::stats::misses::Misses;
 
@@ -57,7 +58,13 @@ impl Bend {
     }
 
     fn tilt(curve: &Curve<'_>, fit: &Fit) -> Option<Bend> {
-        let above = median_within(curve, above_round_trip(&[curve], FitRange::of(fit))?)?;
+        let above = median_within(
+            curve,
+            above_round_trip(
+                &[curve],
+                FitRange::between(*fit.range().start(), *fit.range().end()),
+            )?,
+        )?;
         // Two slopes that may both be 0 can differ by any share.
         if trend::may_have_no_slope(fit) && trend::may_have_no_slope(&above) {
             return None;
@@ -100,7 +107,7 @@ fn straight_range(curves: &[&Curve<'_>], fitted: FitRange) -> Option<FitRange> {
 
 /// Returns the line that the median of `curve` would have if only `range` were fitted.
 pub fn median_within(curve: &Curve<'_>, range: FitRange) -> Option<Fit> {
-    range.fit(curve.series(), Quantile::P50).ok()
+    Fit::within(range, curve.series(), Quantile::P50).ok()
 }
 
 /// Returns whether a line through `range` alone would be close to all its runs.

@@ -6,17 +6,15 @@ use crate::record::Metric;
 use crate::record::RunRecord;
 use crate::spec::Limits;
 
-impl Limits {
-    /// Returns the defect that explains most of why `record` does not meet these limits, if its messages prove one.
-    pub fn cause_of_miss<'a>(&self, record: &'a RunRecord) -> Option<&'a Explanation> {
-        let messages = record.msgs_per_op().zip(self.bound(Metric::MsgsPerOp));
-        record.causes().lead(Miss {
-            has_failed: !record.is_ok(),
-            load_of_messages: messages.map_or(0.0, |(sent, limit)| sent / limit),
-            is_too_slow: self
-                .missed_by(&[record])
-                .iter()
-                .any(|metric| metric.is_latency()),
-        })
-    }
+/// Returns the defect that explains most of why `record` does not meet these limits, if its messages prove one.
+pub fn cause_of_miss<'a>(limits: &Limits, record: &'a RunRecord) -> Option<&'a Explanation> {
+    let messages = record.msgs_per_op().zip(limits.bound(Metric::MsgsPerOp));
+    record.causes().lead(Miss {
+        has_failed: !record.is_ok(),
+        load_of_messages: messages.map_or(0.0, |(sent, limit)| sent / limit),
+        is_too_slow: limits
+            .missed_by(&[record])
+            .iter()
+            .any(|metric| metric.is_latency()),
+    })
 }

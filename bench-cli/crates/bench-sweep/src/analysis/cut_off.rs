@@ -166,8 +166,9 @@ mod tests {
     use bench_harness::settings::{Faults, WorkloadKind};
 
     use super::*;
-    use crate::analysis::{Conclusions, FitRange};
+    use crate::analysis::Conclusions;
     use crate::examples::with_latencies;
+    use crate::spec::FitRange;
     use crate::spec::Node;
 
     /// Returns runs of `seconds` at 500 to 2000 ms, whose p95 is five timeouts.

@@ -1,15 +1,11 @@
 //! Fits a line to one latency quantile of a series, and checks how well the line fits.
 
-use std::fmt;
 use std::ops::RangeInclusive;
-use std::str::FromStr;
-
-use bench_runner::options::durations::{DefaultUnit, milliseconds, parse_duration};
-use serde::Deserialize;
 
 use super::series::Series;
 use crate::model::LatencyModel;
 use crate::record::Quantile;
+use crate::spec::FitRange;
 use crate::stats::groups::Groups;
 use crate::stats::lack_of_fit::{LackOfFit, NEGLIGIBLE};
 use crate::stats::least_squares::{FitError, Line};
@@ -20,106 +16,6 @@ use crate::stats::theil_sen::TheilSen;
 
 /// The line of each quantile of a series, or why it has none.
 pub type Fits = [(Quantile, Result<Fit, FitError>); Quantile::ALL.len()];
-
-/// The inclusive range on the horizontal axis within which lines are fitted. Durations are in milliseconds.
-#[derive(Clone, Copy, Debug, PartialEq, Deserialize)]
-#[serde(try_from = "String")]
-pub struct FitRange {
-    from: f64,
-    to: f64,
-}
-
-impl FitRange {
-    pub const ALL: FitRange = FitRange {
-        from: f64::NEG_INFINITY,
-        to: f64::INFINITY,
-    };
-
-    pub fn contains(self, x: f64) -> bool {
-        (self.from..=self.to).contains(&x)
-    }
-
-    /// Returns the range from the first to the last run of `fit`.
-    pub(super) fn of(fit: &Fit) -> FitRange {
-        FitRange {
-            from: *fit.range.start(),
-            to: *fit.range.end(),
-        }
-    }
-
-    pub(super) fn starting_at(self, from: f64) -> FitRange {
-        FitRange { from, ..self }
-    }
-
-    /// Describes the range at the start of a sentence, as in `From 300 ms on`. `unit` may be empty.
-    pub fn in_words(self, unit: &str) -> String {
-        let with_unit = |x: f64| format!("{x} {unit}").trim_end().to_owned();
-        if self.to.is_finite() {
-            format!("From {} to {}", self.from, with_unit(self.to))
-        } else {
-            format!("From {} on", with_unit(self.from))
-        }
-    }
-}
-
-impl Default for FitRange {
-    fn default() -> FitRange {
-        FitRange::ALL
-    }
-}
-
-impl FromStr for FitRange {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<FitRange, String> {
-        let ends = text.split_once("..").and_then(|(from, to)| {
-            Some((
-                parse_bound(from, FitRange::ALL.from)?,
-                parse_bound(to.trim_start_matches('='), FitRange::ALL.to)?,
-            ))
-        });
-        match ends {
-            Some((from, to)) if from < to => Ok(FitRange { from, to }),
-            _ => Err("write FROM..TO with the smaller end first, such as 300..800; one end may be left out"
-                .to_owned()),
-        }
-    }
-}
-
-impl TryFrom<String> for FitRange {
-    type Error = String;
-
-    fn try_from(text: String) -> Result<FitRange, String> {
-        text.parse()
-    }
-}
-
-/// Parses one end of a range: a number or a duration. Returns `default` if the end is left out.
-fn parse_bound(text: &str, default: f64) -> Option<f64> {
-    let text = text.trim();
-    if text.is_empty() {
-        return Some(default);
-    }
-    if let Ok(number) = text.parse::<f64>() {
-        return Some(number);
-    }
-    parse_duration(text, DefaultUnit::Milliseconds)
-        .ok()
-        .map(milliseconds)
-}
-
-impl fmt::Display for FitRange {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.from.is_finite() {
-            write!(f, "{}", self.from)?;
-        }
-        write!(f, "..")?;
-        if self.to.is_finite() {
-            write!(f, "{}", self.to)?;
-        }
-        Ok(())
-    }
-}
 
 /// The line fitted to one latency quantile of a series. All tables, plots and files show this same line.
 #[derive(Clone, Debug, PartialEq)]
@@ -144,20 +40,6 @@ pub struct Fit {
     flatness: Flatness,
     outliers: Vec<(f64, f64)>,
     slope_without_outliers: Option<f64>,
-}
-
-impl FitRange {
-    /// Fits `quantile` against the horizontal axis of `series`, over its ok runs in this range.
-    ///
-    /// # Errors
-    /// Fails if [`Line::fit`] does.
-    pub fn fit(self, series: &Series<'_>, quantile: Quantile) -> Result<Fit, FitError> {
-        let fit = Fit::from_points(&series.points(quantile), self)?;
-        Ok(Fit {
-            model: series.latency_model(quantile),
-            ..fit
-        })
-    }
 }
 
 /// Whether latency is independent of the timeout.
@@ -204,7 +86,7 @@ impl Fit {
     /// Fits a line to those `(x, latency in milliseconds)` pairs that are within `range`.
     fn from_points(all_points: &[(f64, f64)], range: FitRange) -> Result<Fit, FitError> {
         let flatness = Flatness::from_points(all_points)?;
-        let points = within(all_points, &(range.from..=range.to));
+        let points = within(all_points, &range.into());
         let line = Line::fit_hc3(&points)?;
         let groups = Groups::of(&points);
         let xs = Spread::of(points.iter().map(|point| point.0)).ok_or(FitError::OneX)?;
@@ -242,7 +124,23 @@ impl Fit {
     /// # Errors
     /// Fails if [`Line::fit`] does.
     pub fn of(series: &Series<'_>, quantile: Quantile) -> Result<Fit, FitError> {
-        FitRange::ALL.fit(series, quantile)
+        Fit::within(FitRange::ALL, series, quantile)
+    }
+
+    /// Fits `quantile` against the horizontal axis of `series`, over its ok runs in `range`.
+    ///
+    /// # Errors
+    /// Fails if [`Line::fit`] does.
+    pub fn within(
+        range: FitRange,
+        series: &Series<'_>,
+        quantile: Quantile,
+    ) -> Result<Fit, FitError> {
+        let fit = Fit::from_points(&series.points(quantile), range)?;
+        Ok(Fit {
+            model: series.latency_model(quantile),
+            ..fit
+        })
     }
 
     /// Returns the range on the horizontal axis that the line was fitted on.
@@ -377,11 +275,7 @@ mod tests {
             (all.range(), all.is_linear()),
             (&(0.0..=500.0), Some(false))
         );
-        let fit = "0.2s.."
-            .parse::<FitRange>()
-            .unwrap()
-            .fit(series, Quantile::Max)
-            .unwrap();
+        let fit = Fit::within("0.2s..".parse().unwrap(), series, Quantile::Max).unwrap();
         assert_eq!(
             (fit.range(), fit.left_out(), fit.is_linear()),
             (&(200.0..=500.0), 4, Some(true))
@@ -434,11 +328,12 @@ mod tests {
             .into_iter()
             .flat_map(|timeout| [0, 2].map(|n| run(timeout, n)))
             .collect();
-        let fit = "0..=300"
-            .parse::<FitRange>()
-            .unwrap()
-            .fit(&Series::group(&records)[0], Quantile::Max)
-            .unwrap();
+        let fit = Fit::within(
+            "0..=300".parse().unwrap(),
+            &Series::group(&records)[0],
+            Quantile::Max,
+        )
+        .unwrap();
         assert!(fit.line.slope == 0.0 && !fit.is_flat(), "{fit:?}");
     }
 

@@ -1,30 +1,17 @@
-//! Which runs are late, and what their lateness can excuse. The scheduler, verdicts, gates, `tune` and `confirm` all
+//! What the lateness of a run can excuse. The scheduler, verdicts, gates, `tune` and `confirm` all
 //! ask here.
 //!
 //! A busy machine delivers messages late, which inflates latencies. That puts in doubt only a latency that is too high
 //! by less than the lateness can add. A run on an *overloaded* machine has lost so many operations, or was so late, that
 //! its figures do not count for the node, and count against it only beyond that margin. Nothing excuses a failed run.
 
-use std::time::Duration;
-
 use bench_runner::options::durations::milliseconds;
-use bench_runner::options::engine::EngineKind;
-use bench_runner::runner::lateness::{self, MAX_HOPS};
+use bench_runner::runner::lateness::MAX_HOPS;
 
 use super::SweepRuns;
 use crate::record::Metric;
-use crate::record::{RunRecord, max_operations, min_operations};
+use crate::record::{RunRecord, max_operations};
 use crate::spec::{Limits, RunSpec};
-
-/// The lateness (p99) up to which Maelstrom's measurement is the result. Sixteen published runs from three users'
-/// machines have up to 18 ms.
-const MAX_USUAL_FOR_MAELSTROM: Duration = Duration::from_millis(20);
-
-/// The lateness (p99) at which a machine is overloaded, unless the network is slower. It doubles a hop of the challenges.
-const MIN_OVERLOAD: Duration = Duration::from_millis(100);
-
-/// The share of its operations that a late run must make. Published runs from Macs have 83 % or more.
-const MIN_SHARE_OF_OPERATIONS: f64 = 0.75;
 
 /// A simulated pass does not stand if all runs of Maelstrom exceed a limit by this factor, however late they were.
 const FAR_MISS: f64 = 2.0;
@@ -65,7 +52,7 @@ impl SweepRuns {
             .iter()
             .filter(|attempt| attempt.retried.is_none())
             .map(|attempt| attempt.record);
-        let example = last.clone().find(|record| limits.is_void(record))?;
+        let example = last.clone().find(|record| is_void(limits, record))?;
 
         let of_engine = last.filter(|record| record.run.engine == example.run.engine);
         let affected = of_engine.clone().filter(|record| {
@@ -80,49 +67,6 @@ impl SweepRuns {
             affected: affected.count(),
             total: of_engine.count(),
         })
-    }
-}
-
-fn is_usual(run: &RunSpec, p99: Duration) -> bool {
-    run.engine == EngineKind::Maelstrom && p99 <= MAX_USUAL_FOR_MAELSTROM
-}
-
-/// Returns whether `run` is late, if 1 % of its messages were delayed by `p99` or more.
-pub(crate) fn is_late(run: &RunSpec, p99: Duration) -> bool {
-    lateness::is_late(p99, run.settings.latency.mean) && !is_usual(run, p99)
-}
-
-impl RunRecord {
-    /// Returns whether a busy machine inflated the run's latencies. Older files also mark Maelstrom's usual lateness.
-    pub fn is_late(&self) -> bool {
-        self.measured.late == Some(true)
-            && !self
-                .measured
-                .timer_p99
-                .is_some_and(|p99| is_usual(&self.run, p99))
-    }
-
-    /// Returns whether resuming repeats this late run. A node that makes its own runs a little late must not be repeated for ever.
-    pub(crate) fn awaits_idle_machine(&self) -> bool {
-        const MAX_ATTEMPTS: u32 = 3;
-        self.was_overloaded()
-            || self.is_ok() && self.is_late() && self.measured.attempts < MAX_ATTEMPTS
-    }
-
-    /// Returns whether the run was correct, but so late that its latencies and its number of operations mean nothing.
-    pub fn was_overloaded(&self) -> bool {
-        let (Some(p99), Some(metrics)) = (self.measured.timer_p99, self.metrics()) else {
-            return false;
-        };
-        if !self.is_ok() || !self.is_late() || p99 <= MAX_USUAL_FOR_MAELSTROM {
-            return false;
-        }
-
-        let too_few = MIN_SHARE_OF_OPERATIONS * min_operations(self.settings());
-        p99 >= MIN_OVERLOAD.max(self.settings().latency.mean)
-            || metrics
-                .operations
-                .is_some_and(|operations| (operations as f64) < too_few)
     }
 }
 
@@ -145,64 +89,62 @@ pub(crate) fn lowest_if_punctual(metric: Metric, record: &RunRecord) -> Option<f
     Some((value - hops * late).max(0.0))
 }
 
-impl Limits {
-    /// Returns whether `record` misses the limits, but by so little that its lateness can be the cause.
-    pub fn excuse(&self, record: &RunRecord) -> bool {
-        let could_be_met = |(metric, limit): (Metric, f64)| {
-            lowest_if_punctual(metric, record).is_some_and(|low| low < limit)
-        };
-        self.are_exceeded_by(record) && self.bounds.iter().copied().all(could_be_met)
+/// Returns whether `record` misses the limits, but by so little that its lateness can be the cause.
+pub fn is_excused(limits: &Limits, record: &RunRecord) -> bool {
+    let could_be_met = |(metric, limit): (Metric, f64)| {
+        lowest_if_punctual(metric, record).is_some_and(|low| low < limit)
+    };
+    limits.are_exceeded_by(record) && limits.bounds.iter().copied().all(could_be_met)
+}
+
+/// Returns whether the machine has kept `record` from deciding anything within these limits.
+pub(crate) fn is_void(limits: &Limits, record: &RunRecord) -> bool {
+    let has_no_result = !record.is_result() && record.storm().is_none();
+    has_no_result || is_ignored(limits, record) || record.is_late() && is_excused(limits, record)
+}
+
+/// Returns whether `record` was overloaded, unless it misses a limit by more than that can explain.
+pub(crate) fn is_ignored(limits: &Limits, record: &RunRecord) -> bool {
+    if !record.was_overloaded() {
+        return false;
+    }
+    let mut latencies = limits
+        .bounds
+        .iter()
+        .copied()
+        .filter(|(metric, _)| metric.is_latency());
+    if latencies.any(|(metric, limit)| {
+        lowest_if_punctual(metric, record).is_some_and(|lowest| lowest >= limit)
+    }) {
+        return false;
     }
 
-    /// Returns whether the machine has kept `record` from deciding anything within these limits.
-    pub(crate) fn is_void(&self, record: &RunRecord) -> bool {
-        let has_no_result = !record.is_result() && record.storm().is_none();
-        has_no_result || self.ignores(record) || record.is_late() && self.excuse(record)
-    }
+    let operations = record.metrics().and_then(|metrics| metrics.operations);
+    let share = operations.map_or(1.0, |operations| {
+        (operations as f64 / max_operations(record.settings())).min(1.0)
+    });
+    let messages = record.msgs_per_op().zip(limits.msgs_per_op());
+    messages.is_none_or(|(sent, limit)| share * sent < limit)
+}
 
-    /// Returns whether `record` was overloaded, unless it misses a limit by more than that can explain.
-    pub(crate) fn ignores(&self, record: &RunRecord) -> bool {
-        if !record.was_overloaded() {
-            return false;
-        }
-        let mut latencies = self
-            .bounds
+/// Returns the runs of one configuration that count for its verdict. There may be none.
+///
+/// If lateness excuses every miss, all late runs are left out: keeping those that meet the limits would select
+/// lucky ones. Runs that say nothing about the node never count.
+pub fn evidence<'a>(
+    limits: &Limits,
+    runs: impl IntoIterator<Item = &'a RunRecord>,
+) -> Vec<&'a RunRecord> {
+    let mut runs: Vec<&RunRecord> = runs
+        .into_iter()
+        .filter(|run| run.is_result() && !is_ignored(limits, run))
+        .collect();
+    let are_excused = runs.iter().any(|run| is_excused(limits, run))
+        && runs
             .iter()
-            .copied()
-            .filter(|(metric, _)| metric.is_latency());
-        if latencies.any(|(metric, limit)| {
-            lowest_if_punctual(metric, record).is_some_and(|lowest| lowest >= limit)
-        }) {
-            return false;
-        }
-
-        let operations = record.metrics().and_then(|metrics| metrics.operations);
-        let share = operations.map_or(1.0, |operations| {
-            (operations as f64 / max_operations(record.settings())).min(1.0)
-        });
-        let messages = record.msgs_per_op().zip(self.msgs_per_op());
-        messages.is_none_or(|(sent, limit)| share * sent < limit)
-    }
-
-    /// Returns the runs of one configuration that count for its verdict. There may be none.
-    ///
-    /// If lateness excuses every miss, all late runs are left out: keeping those that meet the limits would select
-    /// lucky ones. Runs that say nothing about the node never count.
-    pub fn evidence<'a>(
-        &self,
-        runs: impl IntoIterator<Item = &'a RunRecord>,
-    ) -> Vec<&'a RunRecord> {
-        let mut runs: Vec<&RunRecord> = runs
-            .into_iter()
-            .filter(|run| run.is_result() && !self.ignores(run))
-            .collect();
-        let is_excused = runs.iter().any(|run| self.excuse(run))
-            && runs
-                .iter()
-                .all(|run| self.excuse(run) || self.are_met_by(run));
-        runs.retain(|run| !(is_excused && run.is_late()));
-        runs
-    }
+            .all(|run| is_excused(limits, run) || limits.are_met_by(run));
+    runs.retain(|run| !(are_excused && run.is_late()));
+    runs
 }
 
 /// Returns whether one of the `late` runs shared its machine with another of `all` even when it was repeated. The
@@ -226,12 +168,17 @@ pub(super) fn ran_in_parallel(late: &[&RunRecord], all: &[&RunRecord]) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
+    use bench_runner::options::engine::EngineKind;
+
     use super::*;
     use crate::analysis::advice::{Verdict, assess};
     use crate::analysis::{Series, Warning};
     use crate::examples::with_max;
     use crate::record::Metric;
     use crate::record::Status;
+    use crate::record::lateness::is_late;
 
     /// Returns runs under Maelstrom, each with its max latency and its lateness in ms. They are marked as late from
     /// 2.7 ms on, as in older files.

@@ -13,6 +13,7 @@ use super::advice::{PROOF, Verdict};
 use super::proof::Blame;
 use super::runs::Failure;
 use super::service::{Baseline, ServiceChange};
+use crate::analysis::lateness;
 use crate::record::RunRecord;
 use crate::spec::run::ConfigurationId;
 use crate::spec::{Limits, RunSpec};
@@ -134,7 +135,7 @@ fn judge_repetitions(
     runs: &[&RunRecord],
     next_run: NextRun,
 ) -> ConfigurationVerdict {
-    let evidence = limits.evidence(runs.iter().copied());
+    let evidence = lateness::evidence(limits, runs.iter().copied());
     if evidence.is_empty() {
         let has_too_many = runs.iter().any(|run| run.is_storm_beyond(limits));
         return if has_too_many {

@@ -17,13 +17,9 @@ use crate::model::{Cluster, LatencyModel, MessageModel};
 use crate::record::Metric;
 use crate::record::{Quantile, RunRecord};
 use crate::spec::names::distinct;
+use crate::spec::names::{NO_BATCHING, TIMEOUT_NOT_FOUND};
 use crate::spec::{Limits, Names, Parameter};
 use crate::stats::median::Spread;
-
-/// What tables and plots show in place of the timeout of a node that has none.
-pub const NO_BATCHING: &str = "no batching";
-/// What they show if values wait in the node, but `--source` has not found the constant that makes them wait.
-pub(crate) const TIMEOUT_NOT_FOUND: &str = "timeout not found";
 
 /// Returns what to show in place of the timeout of `runs`, which have none, or one that holds no value back.
 pub fn in_place_of_timeout(runs: &[&RunRecord]) -> &'static str {

@@ -7,8 +7,8 @@ use bench_runner::options::durations::milliseconds;
 
 use super::Series;
 use super::conclusions::Curve;
-use super::fit::FitRange;
 use crate::record::Quantile;
+use crate::spec::FitRange;
 use crate::spec::Parameter;
 
 /// A line needs this many timeouts to be told from a curve.

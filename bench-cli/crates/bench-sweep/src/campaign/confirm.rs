@@ -16,10 +16,12 @@ use crate::engine::programs::Programs;
 use crate::record::Metric;
 use crate::record::RunRecord;
 use crate::spec::{Limits, Node, RunSpec, SweepSpec};
+use crate::store::add_unless_known;
 use crate::store::attempts_table;
 use crate::store::code::{Code, Sameness};
 use crate::store::folder::{self, relocate_log};
 use crate::store::origin::Origin;
+use crate::store::read_runs_so_far;
 
 pub use crate::store::folder::CONFIRM_FOLDER;
 
@@ -178,7 +180,7 @@ pub fn keep_failures(sweep: &StoredSweep, directory: &Path) -> anyhow::Result<()
         return Ok(());
     }
     let folder = sweep.csv.with_file_name(".");
-    let fresh = SweepRuns::read_so_far(directory)?;
+    let fresh = read_runs_so_far(directory)?;
     attempts_table::inherit(&folder, &fresh, directory)?;
     attempts_table::update(&folder, |runs| {
         for row in fresh.grid() {
@@ -191,7 +193,7 @@ pub fn keep_failures(sweep: &StoredSweep, directory: &Path) -> anyhow::Result<()
             };
             relocate_log(&mut attempt.record, directory, &folder);
             if runs.is_refuted_by(attempt.borrowed()) {
-                runs.add_unless_known(attempt);
+                add_unless_known(runs, attempt);
             }
         }
     })

@@ -10,7 +10,6 @@ use bench_runner::options::start_date::StartDate;
 use bench_runner::text;
 
 use super::sweep::{CSV_FILE, SHARDS_FOLDER, SweepResult};
-use crate::analysis::SweepRuns;
 use crate::record::attempts::{self, Replaced, RetryReason, is_same_attempt};
 use crate::record::csv_file::{CsvFile, Rows};
 use crate::record::details::{self, SideTables};
@@ -24,6 +23,7 @@ use crate::store::attempts_table::{self, AttemptsTable};
 use crate::store::folder::Extras;
 use crate::store::folder::{add_details, files_in, relocate_log, spec_in, write_spec};
 use crate::store::origin::Origin;
+use crate::store::read_runs_with_grid;
 use crate::store::resume::{ensure_not_rebuilt, ensure_records_match, recorded};
 use crate::store::{replaced, series_names};
 
@@ -205,7 +205,7 @@ pub fn merge(
     for part in &parts {
         // The rows tell whether a short run has only lacked time.
         let rows = super::sweep::folder::records_in(&part.folder).unwrap_or_default();
-        let earlier = SweepRuns::read_folder(&part.folder, Some(&part.spec), &rows);
+        let earlier = read_runs_with_grid(&part.folder, Some(&part.spec), &rows);
         if earlier
             .failures()
             .iter()
@@ -214,7 +214,7 @@ pub fn merge(
             attempts_table::inherit(out, &earlier, &part.folder)?;
         }
     }
-    attempts_table::write(out, &SweepRuns::read_folder(out, Some(&spec), &records))?;
+    attempts_table::write(out, &read_runs_with_grid(out, Some(&spec), &records))?;
     let missing = missing(&spec, &grid, &records, shard_count(&parts))?;
     let builds = origins
         .iter()

@@ -27,7 +27,7 @@ pub use self::failures::{has_failed, unexplained_failure};
 pub use self::parity::parity;
 pub use self::regression::regression;
 pub use self::status::{Task, exit_status};
-pub use self::sweep::{GatedSweep, Unfinished};
+pub use self::sweep::{GatedSweep, Planned, Unfinished};
 
 /// The answer of a gate.
 #[derive(Clone, Debug, PartialEq, Eq)]

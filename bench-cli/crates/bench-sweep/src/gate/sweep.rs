@@ -14,17 +14,13 @@ use crate::analysis::grid_plan::GridPlan;
 use crate::analysis::plan::SkipReason;
 use crate::analysis::runs::{RunCount, Searcher};
 use crate::analysis::series::{Point, Series};
-use crate::campaign::tune;
-use crate::engine::Backend;
 use crate::record::RunRecord;
+use crate::spec::backend::Backend;
 use crate::spec::description::Build;
 use crate::spec::names::first_names;
-use crate::spec::shard::Shard;
+use crate::spec::shard::{SHARDS_FOLDER, Shard};
 use crate::spec::{Limits, Parameter, RunSpec, SweepSpec, command};
-use crate::store::SweepFolder;
-use crate::store::folder::Extras;
-use crate::store::folder::{SHARDS_FOLDER, StoredSweep, free_folder_beside};
-use crate::store::origin::Origin;
+use bench_runner::listing::free_folder_beside;
 use bench_runner::options::start_date::StartDate;
 
 /// The input of a gate.
@@ -42,6 +38,23 @@ pub struct GatedSweep<'a> {
     pub(super) progress: Progress,
     pub(super) build: Build,
     start_date: Option<StartDate>,
+}
+
+/// What the folder of a sweep says about its plan.
+#[derive(Debug)]
+pub struct Planned<'a> {
+    pub spec: &'a SweepSpec,
+    /// The folder, as commands name it.
+    pub folder: PathBuf,
+    /// The directory in which the node's relative path resolves, unless that is the current one.
+    pub start: Option<PathBuf>,
+    pub build: Build,
+    pub start_date: Option<StartDate>,
+    pub shard: Option<Shard>,
+    /// Whether `tune` has chosen the runs.
+    pub is_search: bool,
+    /// `None` if it cannot be read.
+    pub plan: Option<GridPlan>,
 }
 
 /// How the records of a sweep compare with its plan.
@@ -67,51 +80,46 @@ pub struct Unfinished {
 }
 
 impl<'a> GatedSweep<'a> {
-    /// Reads what was planned from the folder of `sweep`, whose attempts are `runs`. Messages call the sweep `name`.
-    pub fn new(name: &str, sweep: &'a StoredSweep, runs: &'a SweepRuns) -> GatedSweep<'a> {
-        let folder = sweep
-            .csv
-            .parent()
-            .filter(|folder| *folder != Path::new(""))
-            .unwrap_or(Path::new("."));
-        let mut gated = GatedSweep::without_plan(name, runs);
-        let Some(spec) = &sweep.spec else {
-            return GatedSweep {
-                progress: Progress::Unknown {
-                    is_torn: sweep.torn_line.is_some(),
-                },
-                ..gated
-            };
+    /// Compares `runs` with what was planned. Messages call the sweep `name`.
+    pub fn new(name: &str, runs: &'a SweepRuns, planned: Planned<'a>) -> GatedSweep<'a> {
+        let Planned {
+            spec,
+            folder,
+            start,
+            build,
+            start_date,
+            shard,
+            is_search,
+            plan,
+        } = planned;
+        let mut gated = GatedSweep {
+            spec: Some(spec),
+            folder,
+            start,
+            build,
+            start_date,
+            ..GatedSweep::without_plan(name, runs)
         };
-        let Extras {
-            build, start_date, ..
-        } = Extras::read(folder);
-        (gated.spec, gated.build, gated.start_date) = (Some(spec), build, start_date);
-        gated.start = spec
-            .start(folder)
-            .filter(|start| Some(start) != std::env::current_dir().ok().as_ref());
-        let absolute = std::path::absolute(folder)
-            .ok()
-            .filter(|_| gated.start.is_some());
-        gated.folder = absolute.unwrap_or_else(|| folder.to_owned());
-        let shard = Origin::read(folder)
-            .ok()
-            .flatten()
-            .and_then(|origin| origin.shard);
         gated.progress = match shard {
             Some(shard) if shard.count() > 1 => Progress::Shard(shard),
             // By design, `tune` runs only some of the grid.
-            _ if tune::is_search(sweep)
-                || runs.missing_data.unfinished_search == Some(Searcher::Tune) =>
-            {
+            _ if is_search || runs.missing_data.unfinished_search == Some(Searcher::Tune) => {
                 Progress::Finished
             }
             _ if runs.missing_data.skip_reason.is_some() => Progress::Finished,
             _ => gated
-                .progress_of(spec, folder)
+                .progress_of(spec, plan)
                 .unwrap_or(Progress::Unknown { is_torn: false }),
         };
         gated
+    }
+
+    /// Wraps the rows of a CSV file that has no `sweep.toml` beside it. It `is_torn` if its last row is cut off.
+    pub fn from_bare_csv(name: &str, runs: &'a SweepRuns, is_torn: bool) -> GatedSweep<'a> {
+        GatedSweep {
+            progress: Progress::Unknown { is_torn },
+            ..GatedSweep::without_plan(name, runs)
+        }
     }
 
     /// Wraps runs whose plan is unknown.
@@ -196,10 +204,9 @@ impl<'a> GatedSweep<'a> {
         ))
     }
 
-    fn progress_of(&self, spec: &SweepSpec, folder: &Path) -> anyhow::Result<Progress> {
+    fn progress_of(&self, spec: &SweepSpec, plan: Option<GridPlan>) -> anyhow::Result<Progress> {
         // If the plan cannot be read, all runs of `sweep.toml` are required.
-        let plan =
-            (SweepFolder::open(folder).plan(spec)).or_else(|_| GridPlan::whole_grid(spec))?;
+        let plan = plan.map_or_else(|| GridPlan::whole_grid(spec), Ok)?;
         let Some(RunCount { done, planned }) = plan.unfinished(self.records)? else {
             return Ok(Progress::Finished);
         };

@@ -11,11 +11,35 @@ use crate::analysis::{SweepRuns, View, conclude};
 use crate::examples::example;
 use crate::record::{RunRecord, Status};
 use crate::spec::{Limits, SweepSpec};
-use crate::store::folder::StoredSweep;
 
 mod purposes;
 
 const TIMEOUTS: [u64; 3] = [100, 200, 300];
+
+#[derive(Clone)]
+struct StoredSweep {
+    folder: PathBuf,
+    records: Vec<RunRecord>,
+    spec: Option<SweepSpec>,
+    is_torn: bool,
+}
+
+fn gated<'a>(name: &str, sweep: &'a StoredSweep, runs: &'a SweepRuns) -> GatedSweep<'a> {
+    let Some(spec) = &sweep.spec else {
+        return GatedSweep::from_bare_csv(name, runs, sweep.is_torn);
+    };
+    let planned = Planned {
+        spec,
+        folder: sweep.folder.clone(),
+        start: None,
+        build: Default::default(),
+        start_date: None,
+        shard: None,
+        is_search: false,
+        plan: None,
+    };
+    GatedSweep::new(name, runs, planned)
+}
 
 /// Returns a finished sweep in `folder`. `factor` of a timeout and a repetition scales that run's latencies.
 fn sweep(folder: &str, repetitions: u32, factor: impl Fn(u64, u32) -> f64) -> StoredSweep {
@@ -39,13 +63,11 @@ fn sweep(folder: &str, repetitions: u32, factor: impl Fn(u64, u32) -> f64) -> St
         })
     };
     let records = spec.runs().unwrap().into_iter().map(record).collect();
-    let csv = format!("{folder}/sweep.csv").into();
     StoredSweep {
-        csv,
+        folder: folder.into(),
         records,
         spec: Some(spec),
-        torn_line: None,
-        unread_latencies: 0,
+        is_torn: false,
     }
 }
 
@@ -78,8 +100,8 @@ fn compared_with(
     required: Required,
 ) -> Gate {
     let runs = [before, after].map(|sweep| SweepRuns::from_rows(&sweep.records));
-    let before = GatedSweep::new("old", before, &runs[0]);
-    let after = GatedSweep::new("new", after, &runs[1]);
+    let before = gated("old", before, &runs[0]);
+    let after = gated("new", after, &runs[1]);
     regression(
         &before,
         &[after],
@@ -100,7 +122,7 @@ fn held_to(sweep: &StoredSweep, condition: &str) -> Gate {
     })];
     let runs = SweepRuns::from_rows(&sweep.records);
     conditions(
-        &GatedSweep::new("new", sweep, &runs),
+        &gated("new", sweep, &runs),
         &[condition.parse().unwrap()],
         &conclude(&runs, View::new(&limits)),
     )
@@ -109,8 +131,8 @@ fn held_to(sweep: &StoredSweep, condition: &str) -> Gate {
 fn on_a_par(before: &StoredSweep, after: &StoredSweep) -> Gate {
     let runs = [before, after].map(|sweep| SweepRuns::from_rows(&sweep.records));
     parity(
-        &GatedSweep::new("old", before, &runs[0]),
-        &GatedSweep::new("new", after, &runs[1]),
+        &gated("old", before, &runs[0]),
+        &gated("new", after, &runs[1]),
         Required::All,
     )
 }
@@ -167,7 +189,7 @@ fn a_pass_names_what_is_worse_but_not_gated() {
     let runs = sweeps
         .each_ref()
         .map(|sweep| SweepRuns::from_rows(&sweep.records));
-    let [before, after] = [0, 1].map(|index| GatedSweep::new("one", &sweeps[index], &runs[index]));
+    let [before, after] = [0, 1].map(|index| gated("one", &sweeps[index], &runs[index]));
     let gate = regression(&before, &[after], (&options, &[]), Required::All).remove(0);
     assert_says(
         &gate,
@@ -225,7 +247,7 @@ fn missing_runs_leave_every_gate_undecided() {
         }
     }
     let torn = StoredSweep {
-        torn_line: Some(11),
+        is_torn: true,
         ..without_plan(steady("new"))
     };
     assert_says(

@@ -14,6 +14,8 @@ use super::table_file::TableFile;
 use super::{RunRecord, columns, layout};
 use crate::recent;
 
+/// The file that holds a sweep's records.
+pub const CSV_FILE: &str = "sweep.csv";
 /// A `sweep.csv` that is open for appending and locked against other sweeps.
 #[derive(Debug)]
 pub struct CsvFile {

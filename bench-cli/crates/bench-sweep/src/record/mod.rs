@@ -14,6 +14,7 @@ pub mod csv_file;
 mod cut_short;
 pub mod details;
 mod distribution;
+pub mod lateness;
 mod layout;
 mod limits_label;
 mod lines;

@@ -23,8 +23,8 @@ use toml::Spanned;
 
 use super::file::SpecFile;
 use super::{Parameter, RunSpec, SweepSpec};
-use crate::analysis::FitRange;
 use crate::recent;
+use crate::spec::FitRange;
 
 /// The `[build]` table of `sweep.toml`: how the node's program is made.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -18,12 +18,14 @@
 //!
 //! Settings, values and the syntax of lists are defined in [`bench_runner::options`].
 
+pub use self::fit_range::FitRange;
 pub(crate) mod backend;
 pub mod command;
 pub(crate) mod compatibility;
 pub mod defaults;
 pub mod description;
 pub mod file;
+mod fit_range;
 pub mod limits;
 pub mod names;
 pub mod parameter;

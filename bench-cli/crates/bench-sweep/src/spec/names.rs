@@ -5,6 +5,11 @@ use std::collections::BTreeSet;
 use super::parameter::Parameter;
 use super::run::RunSpec;
 
+/// What tables and plots show in place of the timeout of a node that has none.
+pub const NO_BATCHING: &str = "no batching";
+/// What they show if values wait in the node, but `--source` has not found the constant that makes them wait.
+pub(crate) const TIMEOUT_NOT_FOUND: &str = "timeout not found";
+
 /// The length at which [`plain_name`] truncates.
 const MAX_NAME_CHARS: usize = 60;
 

@@ -9,6 +9,9 @@ use bench_runner::as_text;
 use super::run::RunSpec;
 use super::sweep::SweepSpec;
 
+/// The subfolder that holds one directory per shard.
+pub const SHARDS_FOLDER: &str = "shards";
+
 /// One of several parts of a sweep, numbered from 1: `3/16` is the third of 16.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Shard {

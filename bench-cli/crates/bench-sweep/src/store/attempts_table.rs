@@ -23,6 +23,8 @@ use crate::analysis::runs::{
 };
 use crate::record::attempts::{self, ATTEMPTS_FILE, RetryReason};
 use crate::spec::file::SPEC_FILE;
+use crate::store::add_unless_known;
+use crate::store::read_runs_so_far;
 
 const HEADING: &str = "# What sweep.csv does not show. Gates need it, and --spec ignores it.\n";
 
@@ -258,7 +260,7 @@ pub(super) fn forget(
 
 /// Reads the sweep in `folder`, lets `change` amend it, and writes its table.
 pub(crate) fn update(folder: &Path, change: impl FnOnce(&mut SweepRuns)) -> anyhow::Result<()> {
-    let mut runs = SweepRuns::read_so_far(folder)?;
+    let mut runs = read_runs_so_far(folder)?;
     change(&mut runs);
     write(folder, &runs)
 }
@@ -280,7 +282,7 @@ pub(crate) fn inherit(folder: &Path, earlier: &SweepRuns, from: &Path) -> anyhow
                 attempt.purpose = Purpose::Inherited;
                 attempt.length = None;
             }
-            runs.add_unless_known(attempt);
+            add_unless_known(runs, attempt);
         }
     })
 }

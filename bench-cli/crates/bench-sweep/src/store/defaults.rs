@@ -14,83 +14,79 @@ use crate::spec::backend::Backend;
 use crate::spec::defaults::{CodeChange, StoredDefaults};
 use crate::spec::file::SPEC_FILE;
 
-impl StoredDefaults {
-    /// Returns `None` if `folder` has no `sweep.toml`.
-    ///
-    /// # Errors
-    /// If one of the files that describe the sweep is damaged.
-    pub fn read(folder: &Path) -> anyhow::Result<Option<StoredDefaults>> {
-        let Some(mut description) = folder::description_in(folder)? else {
-            return Ok(None);
-        };
-        ensure_spec_is_not_empty(folder)?;
-        // `sweep.toml` covers the runs of all commands, which may be more than any of them has asked for.
-        if let Some(whole) = folder::spec_in(folder)?
-            && let Some(plan) = SweepFolder::open(folder).partial_plan(&whole)?
-        {
-            description.file.repetitions = Some(plan.default_runs());
-            description.file.sample = plan.sample;
-        }
-
-        let file = &description.file;
-        let is_in_process = file.node.bin.is_none()
-            && file
-                .engine
-                .is_some_and(|engine| !Backend::new(engine, &Node::Bundled).spawns_process());
-        let attempts_table = AttemptsTable::read(folder)?.unwrap_or_default();
-        Ok(Some(StoredDefaults {
-            is_cloned: !locality::has_run_here(folder, !is_in_process),
-            description,
-            former_timeouts_ms: attempts_table.former_timeouts_ms,
-        }))
+/// Returns `None` if `folder` has no `sweep.toml`.
+///
+/// # Errors
+/// If one of the files that describe the sweep is damaged.
+pub fn read_defaults(folder: &Path) -> anyhow::Result<Option<StoredDefaults>> {
+    let Some(mut description) = folder::description_in(folder)? else {
+        return Ok(None);
+    };
+    ensure_spec_is_not_empty(folder)?;
+    // `sweep.toml` covers the runs of all commands, which may be more than any of them has asked for.
+    if let Some(whole) = folder::spec_in(folder)?
+        && let Some(plan) = SweepFolder::open(folder).partial_plan(&whole)?
+    {
+        description.file.repetitions = Some(plan.default_runs());
+        description.file.sample = plan.sample;
     }
 
-    /// Compares today's `source` with the one that this sweep, in `folder`, has measured.
-    pub fn compare_source(
-        &self,
-        folder: &Path,
-        history: &History,
-        source: &mut Source,
-    ) -> CodeChange {
-        let table = self.description.build.source.as_ref();
-        let anchors = table.map_or(&[][..], |table| &table.vary);
+    let file = &description.file;
+    let is_in_process = file.node.bin.is_none()
+        && file
+            .engine
+            .is_some_and(|engine| !Backend::new(engine, &Node::Bundled).spawns_process());
+    let attempts_table = AttemptsTable::read(folder)?.unwrap_or_default();
+    Ok(Some(StoredDefaults {
+        is_cloned: !locality::has_run_here(folder, !is_in_process),
+        description,
+        former_timeouts_ms: attempts_table.former_timeouts_ms,
+    }))
+}
 
-        let mut constants = self.constants();
-        let version_without_constants = if constants.is_empty() {
-            None
-        } else {
-            history.version_without_constants(source)
-        };
-        constants.retain(|name| !source.has_constant(name, anchors));
+/// Compares today's `source` with the one that the sweep in `folder` has measured.
+pub fn compare_source(
+    defaults: &StoredDefaults,
+    folder: &Path,
+    history: &History,
+    source: &mut Source,
+) -> CodeChange {
+    let table = defaults.description.build.source.as_ref();
+    let anchors = table.map_or(&[][..], |table| &table.vary);
 
-        CodeChange {
-            is_edited: has_measured_source(folder, source) == Some(false),
-            removed_constants: constants.into_iter().collect(),
-            version_without_constants,
-        }
+    let mut constants = defaults.constants();
+    let version_without_constants = if constants.is_empty() {
+        None
+    } else {
+        history.version_without_constants(source)
+    };
+    constants.retain(|name| !source.has_constant(name, anchors));
+
+    CodeChange {
+        is_edited: has_measured_source(folder, source) == Some(false),
+        removed_constants: constants.into_iter().collect(),
+        version_without_constants,
     }
 }
 
-impl CodeChange {
-    /// Compares today's program with the one that the sweep in `folder` has measured.
-    ///
-    /// # Errors
-    /// If `sweep.toml` is damaged.
-    pub fn of_program(folder: &Path) -> anyhow::Result<CodeChange> {
-        let is_edited = match folder::spec_in(folder)? {
-            Some(spec) => match &spec.node {
-                Node::Program(program) if !spec.has_source() => {
-                    !todays_code::replaced_programs(folder, &spec, program).is_empty()
-                }
-                _ => false,
-            },
-            None => false,
-        };
-        Ok(CodeChange {
-            is_edited,
-            ..CodeChange::default()
-        })
-    }
+/// Compares today's program with the one that the sweep in `folder` has measured.
+///
+/// # Errors
+/// If `sweep.toml` is damaged.
+pub fn compare_program(folder: &Path) -> anyhow::Result<CodeChange> {
+    let is_edited = match folder::spec_in(folder)? {
+        Some(spec) => match &spec.node {
+            Node::Program(program) if !spec.has_source() => {
+                !todays_code::replaced_programs(folder, &spec, program).is_empty()
+            }
+            _ => false,
+        },
+        None => false,
+    };
+    Ok(CodeChange {
+        is_edited,
+        ..CodeChange::default()
+    })
 }
 
 /// An empty file is valid TOML, and would describe the default sweep in place of the measured one.

@@ -22,20 +22,24 @@ use super::{SESSION_FILE, SweepFolder, add_recorded_figures, locality, removal, 
 use crate::analysis::grid_plan::GridPlan;
 use crate::analysis::plan::SkipReason;
 use crate::analysis::runs::{Check, NodeVariant};
-use crate::analysis::{FitRange, SweepRuns};
 use crate::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER};
 use crate::engine::locate::Places;
 use crate::record::attempts::ATTEMPTS_FILE;
+pub use crate::record::csv_file::CSV_FILE;
 use crate::record::csv_file::Rows;
 use crate::record::{ALL_RUNS_FILE, all_runs};
 use crate::record::{
     CAUSES_FILE, LATENCIES_FILE, ROUTES_FILE, RunRecord, TALLIES_FILE, csv_file, details,
 };
+use crate::spec::FitRange;
 use crate::spec::description::{Build, Description};
 use crate::spec::file::{SPEC_FILE, SpecFile};
 use crate::spec::names::first_names;
+pub use crate::spec::shard::SHARDS_FOLDER;
 use crate::spec::shard::Shard;
 use crate::spec::{SweepSpec, command};
+use crate::store::read_runs_so_far;
+use crate::store::with_changed_files;
 
 /// The file that records which build and shard produced a folder's runs.
 pub const ORIGIN_FILE: &str = "origin.toml";
@@ -50,16 +54,11 @@ pub(crate) const MAELSTROM_FILE: &str = "maelstrom.toml";
 /// The file that keeps the files of runs out of the user's repository.
 pub(crate) const IGNORE_FILE: &str = ".gitignore";
 
-/// The file that holds a sweep's records.
-pub const CSV_FILE: &str = "sweep.csv";
 /// The subfolder that holds one directory per run.
 pub const RUNS_FOLDER: &str = "runs";
 
 /// The subfolder of a sweep into which `confirm` writes by default.
 pub const CONFIRM_FOLDER: &str = "confirm";
-
-/// The subfolder that holds one directory per shard.
-pub const SHARDS_FOLDER: &str = "shards";
 
 /// The subfolder that holds a copy of the user's node while the sweep is running.
 pub const COPY_FOLDER: &str = "node-copy";
@@ -441,17 +440,6 @@ pub(crate) fn relocate_log(record: &mut RunRecord, folder: &Path, out: &Path) {
         .to_string();
 }
 
-/// Returns the first of `NAME-2`, `NAME-3` and so on that does not exist beside `folder`.
-pub fn free_folder_beside(folder: &Path) -> PathBuf {
-    let name = folder
-        .file_name()
-        .map_or("sweep".into(), |name| name.to_string_lossy());
-    let mut folders = (2_u32..).map(|number| folder.with_file_name(format!("{name}-{number}")));
-    folders
-        .find(|folder| !folder.exists())
-        .expect("some number is free")
-}
-
 /// Reads the records in `folder`. A sweep that was stopped before its first run ended has none.
 pub fn records_in(folder: &Path) -> anyhow::Result<Vec<RunRecord>> {
     Ok(if has_rows(folder) {
@@ -464,9 +452,7 @@ pub fn records_in(folder: &Path) -> anyhow::Result<Vec<RunRecord>> {
 /// Says why the sweep in `folder` has no row, and how to get some.
 fn without_rows(folder: &Path) -> anyhow::Error {
     let name = shell::path(folder);
-    let runs = SweepRuns::read_so_far(folder)
-        .unwrap_or_default()
-        .with_changed_files(folder);
+    let runs = with_changed_files(read_runs_so_far(folder).unwrap_or_default(), folder);
     if runs.or_simulated().missing_data.skip_reason == Some(SkipReason::Storm) {
         let at_least = runs
             .or_simulated()

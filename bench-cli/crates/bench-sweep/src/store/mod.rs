@@ -32,6 +32,11 @@
 //! `locality` whether the folder is a clone, and `resume` which runs are left. `shrink` takes runs out of a sweep. The reports,
 //! the plots, `answer.json` and `best.patch` are derived from these files, by the crate `bench-cli`.
 
+pub use self::defaults::{compare_program, compare_source, read_defaults};
+pub use self::gated::{gated_sweep, is_search};
+pub(crate) use self::reader::{add_unless_known, read_runs_in};
+pub use self::reader::{read_runs, read_runs_so_far, read_runs_with_grid, with_changed_files};
+pub use self::todays_code::compare_with_todays_code;
 pub(crate) mod attempts_table;
 pub(crate) mod checks;
 pub(crate) mod code;
@@ -39,6 +44,7 @@ pub(crate) mod copy;
 mod defaults;
 mod document;
 pub mod folder;
+mod gated;
 mod ignore;
 mod index;
 pub(crate) mod integrity;

@@ -40,69 +40,69 @@ use crate::spec::description::Description;
 use crate::spec::file::{DEFAULT_BATCH_TIMEOUTS, SPEC_FILE};
 use crate::spec::{RunSpec, SweepSpec};
 
-impl SweepRuns {
-    /// Reads everything that belongs to the rows of `sweep`. What is damaged is named in [`SweepRuns::missing_data`].
-    pub fn read(sweep: &StoredSweep) -> SweepRuns {
-        // The other files of a folder belong only to its `sweep.csv`.
-        if !sweep.csv.ends_with(CSV_FILE) {
-            return SweepRuns::from_rows(&sweep.records);
-        }
-        let directory = Path::new(".").join(sweep.csv.with_file_name(""));
-        if let Some(flaw) = Flaw::find_replaced(&directory) {
-            return Reader::read_only_rows(&directory, sweep, &flaw);
-        }
-        SweepRuns::read_folder(&directory, sweep.spec.as_ref(), &sweep.records)
-            .with_changed_files(&directory)
+/// Reads everything that belongs to the rows of `sweep`. What is damaged is named in [`SweepRuns::missing_data`].
+pub fn read_runs(sweep: &StoredSweep) -> SweepRuns {
+    // The other files of a folder belong only to its `sweep.csv`.
+    if !sweep.csv.ends_with(CSV_FILE) {
+        return SweepRuns::from_rows(&sweep.records);
     }
-
-    /// Sets [`SweepRuns::changed_files`] of the sweep in `directory`, and of its forecasts.
-    #[must_use]
-    pub fn with_changed_files(mut self, directory: &Path) -> SweepRuns {
-        let changed = self
-            .spec
-            .as_ref()
-            .map(|spec| origin::changed_files(directory, spec));
-        self.set_changed_files(&changed.unwrap_or_default());
-        self
+    let directory = Path::new(".").join(sweep.csv.with_file_name(""));
+    if let Some(flaw) = Flaw::find_replaced(&directory) {
+        return Reader::read_only_rows(&directory, sweep, &flaw);
     }
+    with_changed_files(
+        read_runs_with_grid(&directory, sweep.spec.as_ref(), &sweep.records),
+        &directory,
+    )
+}
 
-    /// Like [`SweepRuns::read`], for a `grid` that has just ended in `directory`.
-    pub fn read_folder(
-        directory: &Path,
-        spec: Option<&SweepSpec>,
-        grid: &[RunRecord],
-    ) -> SweepRuns {
-        Reader::read(
-            &SweepFolder::open(directory),
-            spec,
-            grid,
-            NodeVariant::ORIGINAL,
-        )
-    }
+/// Sets [`SweepRuns::changed_files`] of the sweep in `directory`, and of its forecasts.
+#[must_use]
+pub fn with_changed_files(mut runs: SweepRuns, directory: &Path) -> SweepRuns {
+    let changed = runs
+        .spec
+        .as_ref()
+        .map(|spec| origin::changed_files(directory, spec));
+    runs.set_changed_files(&changed.unwrap_or_default());
+    runs
+}
 
-    /// Like [`SweepRuns::read`], for a sweep that may have no rows yet.
-    pub fn read_so_far(directory: &Path) -> anyhow::Result<SweepRuns> {
-        SweepRuns::read_in(&SweepFolder::open(directory))
-    }
+/// Like [`read_runs`], for a `grid` that has just ended in `directory`.
+pub fn read_runs_with_grid(
+    directory: &Path,
+    spec: Option<&SweepSpec>,
+    grid: &[RunRecord],
+) -> SweepRuns {
+    Reader::read(
+        &SweepFolder::open(directory),
+        spec,
+        grid,
+        NodeVariant::ORIGINAL,
+    )
+}
 
-    pub(crate) fn read_in(folder: &SweepFolder) -> anyhow::Result<SweepRuns> {
-        Ok(Reader::read(
-            folder,
-            folder.spec()?.as_ref(),
-            &folder.rows()?,
-            NodeVariant::ORIGINAL,
-        ))
-    }
+/// Like [`read_runs`], for a sweep that may have no rows yet.
+pub fn read_runs_so_far(directory: &Path) -> anyhow::Result<SweepRuns> {
+    read_runs_in(&SweepFolder::open(directory))
+}
 
-    /// Adds an attempt that another file or folder has kept, unless this one has it too.
-    pub(crate) fn add_unless_known(&mut self, attempt: StoredAttempt) {
-        let record = &attempt.record;
-        let is_known = self.attempts().iter().any(|known| {
-            known.record.run.seed == record.run.seed && is_same_attempt(known.record, record)
-        });
-        if !is_known {
-            self.add_attempt(attempt);
-        }
+pub(crate) fn read_runs_in(folder: &SweepFolder) -> anyhow::Result<SweepRuns> {
+    Ok(Reader::read(
+        folder,
+        folder.spec()?.as_ref(),
+        &folder.rows()?,
+        NodeVariant::ORIGINAL,
+    ))
+}
+
+/// Adds an attempt that another file or folder has kept, unless this one has it too.
+pub(crate) fn add_unless_known(runs: &mut SweepRuns, attempt: StoredAttempt) {
+    let record = &attempt.record;
+    let is_known = runs.attempts().iter().any(|known| {
+        known.record.run.seed == record.run.seed && is_same_attempt(known.record, record)
+    });
+    if !is_known {
+        runs.add_attempt(attempt);
     }
 }
 
@@ -252,7 +252,7 @@ impl Reader<'_> {
     fn add_simulated(&mut self) {
         let part = self.folder.part(NodeVariant::SIMULATED_FOLDER);
         if part.exists() {
-            self.runs.simulated = SweepRuns::read_in(&part).ok().map(Box::new);
+            self.runs.simulated = read_runs_in(&part).ok().map(Box::new);
         }
     }
 
@@ -306,7 +306,7 @@ impl Reader<'_> {
         match self.or_note(self.folder.attempts_table()) {
             Some(mut attempts_table) => {
                 for attempt in self.or_note(attempts_table.attempts()) {
-                    self.runs.add_unless_known(attempt);
+                    add_unless_known(&mut self.runs, attempt);
                 }
                 known = known.max(attempts_table.replaced);
                 attempts_table

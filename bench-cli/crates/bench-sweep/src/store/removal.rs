@@ -11,6 +11,7 @@ use super::LEFTOVERS_FOLDER;
 use super::folder::{self, IGNORE_FILE, files_in};
 use super::manifest::{FILE, FOLDER, is_claimed};
 use crate::analysis::runs::NodeVariant;
+use bench_runner::listing::free_folder_beside;
 
 /// The subfolder of [`LEFTOVERS_FOLDER`] in which folders are deleted.
 const TRASH_FOLDER: &str = "removed";
@@ -104,7 +105,7 @@ pub fn remove_entry(path: &Path) -> anyhow::Result<()> {
 
     let parent = path.with_file_name("");
     let trash = parent.join(LEFTOVERS_FOLDER).join(TRASH_FOLDER);
-    let aside = folder::free_folder_beside(&trash.join(path.file_name().unwrap_or_default()));
+    let aside = free_folder_beside(&trash.join(path.file_name().unwrap_or_default()));
     let is_aside = fs::create_dir_all(&trash).is_ok() && fs::rename(path, &aside).is_ok();
     if is_aside && let Err(error) = fs::remove_dir_all(&aside) {
         warn_once(&format!(

@@ -19,7 +19,6 @@ use super::{
     Index, LEFTOVERS_FOLDER, SESSION_FILE, SweepFolder, is_hidden_from_git, manifest,
     renew_ignore_file, replaced,
 };
-use crate::analysis::SweepRuns;
 use crate::analysis::runs::NodeVariant;
 use crate::record::LATENCIES_FILE;
 use crate::record::RunRecord;
@@ -28,6 +27,8 @@ use crate::record::csv_file::CsvFile;
 use crate::record::details::{self, SideTables};
 use crate::record::parameter_columns::ParameterColumns;
 use crate::spec::file::SPEC_FILE;
+use crate::store::read_runs_in;
+use bench_runner::listing::free_folder_beside;
 
 /// The period in which a command adds runs to a sweep. During a session, the parts can hold runs that the record does
 /// not have yet. A session that is not saved, for example because the command was killed, stays open until a later
@@ -73,7 +74,7 @@ impl Session {
             return Ok(());
         }
         let working = SweepFolder::on_disk(root);
-        let sweep = SweepRuns::read_in(&working)?;
+        let sweep = read_runs_in(&working)?;
         let missing_data = &sweep.missing_data;
         if !missing_data.unreadable.is_empty()
             || !missing_data.deleted_files.is_empty()
@@ -262,7 +263,7 @@ impl Leftovers<'_> {
     fn new(root: &Path) -> Leftovers<'_> {
         Leftovers {
             root,
-            folder: folder::free_folder_beside(&root.join(LEFTOVERS_FOLDER).join("sweep")),
+            folder: free_folder_beside(&root.join(LEFTOVERS_FOLDER).join("sweep")),
         }
     }
 

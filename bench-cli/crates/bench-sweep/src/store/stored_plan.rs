@@ -106,40 +106,38 @@ impl SweepFolder {
             )
         })?;
         extension
-            .map(|extension| GridPlan::from_extension(whole, &extension.grid, &self.rows()?))
+            .map(|extension| plan_of_extension(whole, &extension.grid, &self.rows()?))
             .transpose()
     }
 }
 
-impl GridPlan {
-    /// Plans the `extension`, which was the last request. Of the earlier requests, only their `rows` are known.
-    pub(crate) fn from_extension(
-        whole: &SweepSpec,
-        extension: &Grid,
-        rows: &[RunRecord],
-    ) -> anyhow::Result<GridPlan> {
-        let mut plan = GridPlan::from_requests(whole, std::slice::from_ref(extension))?;
-        plan.sample = extension.sample;
-        // If no run has reached the largest number of any command, no later command has lowered it.
-        if rows
-            .iter()
-            .any(|row| row.run.repetition >= whole.grid.repetitions)
-        {
-            plan.typed_runs = extension.repetitions;
-        }
-
-        // Runs end out of order, and a run that is missing between two others was cancelled.
-        let mut ended: Vec<&RunRecord> = rows.iter().filter(|row| row.is_final(false)).collect();
-        ended.sort_by_key(|row| row.run.repetition);
-        let mut counts = HashMap::new();
-        for RunRecord { run, .. } in ended {
-            let count = counts.entry(run.configuration()).or_insert(0);
-            if run.repetition == *count + 1 {
-                *count = run.repetition;
-                plan.raise(run, run.repetition);
-            }
-        }
-        plan.keep_to_grid()?;
-        Ok(plan)
+/// Plans the `extension`, which was the last request. Of the earlier requests, only their `rows` are known.
+fn plan_of_extension(
+    whole: &SweepSpec,
+    extension: &Grid,
+    rows: &[RunRecord],
+) -> anyhow::Result<GridPlan> {
+    let mut plan = GridPlan::from_requests(whole, std::slice::from_ref(extension))?;
+    plan.sample = extension.sample;
+    // If no run has reached the largest number of any command, no later command has lowered it.
+    if rows
+        .iter()
+        .any(|row| row.run.repetition >= whole.grid.repetitions)
+    {
+        plan.typed_runs = extension.repetitions;
     }
+
+    // Runs end out of order, and a run that is missing between two others was cancelled.
+    let mut ended: Vec<&RunRecord> = rows.iter().filter(|row| row.is_final(false)).collect();
+    ended.sort_by_key(|row| row.run.repetition);
+    let mut counts = HashMap::new();
+    for RunRecord { run, .. } in ended {
+        let count = counts.entry(run.configuration()).or_insert(0);
+        if run.repetition == *count + 1 {
+            *count = run.repetition;
+            plan.raise(run, run.repetition);
+        }
+    }
+    plan.keep_to_grid()?;
+    Ok(plan)
 }

@@ -22,95 +22,97 @@ enum Today {
     Unreadable(anyhow::Error),
 }
 
-impl SweepRuns {
-    /// Notes how the node differs from the one that the sweep in `folder` has measured. This builds nothing.
-    pub fn compare_with_todays_code(&mut self, folder: &Path) {
-        let Some(spec) = self.spec.clone() else {
-            return;
-        };
-        let Node::Program(program) = &spec.node else {
-            return;
-        };
-        if !self.changed_files.is_empty() {
-            return;
-        }
+/// Notes how the node differs from the one that the sweep in `folder` has measured. This builds nothing.
+pub fn compare_with_todays_code(runs: &mut SweepRuns, folder: &Path) {
+    let Some(spec) = runs.spec.clone() else {
+        return;
+    };
+    let Node::Program(program) = &spec.node else {
+        return;
+    };
+    if !runs.changed_files.is_empty() {
+        return;
+    }
 
-        let build = build_in(folder);
-        let Some(table) = &build.source else {
-            return self.set_changed_files(&replaced_programs(folder, &spec, program));
-        };
-        match self.find_source(folder, &spec, program, &build) {
-            Today::Absent => {}
-            Today::Edited => self.set_changed_files(&["its source".to_owned()]),
-            Today::Unreadable(error) => {
-                self.missing_data.unchecked_source = Some(format!("{error:#}"))
-            }
-            Today::Found(place, provenance) => {
-                // No run has an empty list of values.
-                let values = provenance
-                    .values_in(&place, &table.vary, &self.source_values)
-                    .unwrap_or_default();
-                if values != self.source_values {
-                    if let Some(simulated) = &mut self.simulated {
-                        simulated.edited_values = Some(values.clone());
-                    }
-                    self.edited_values = Some(values);
+    let build = build_in(folder);
+    let Some(table) = &build.source else {
+        return runs.set_changed_files(&replaced_programs(folder, &spec, program));
+    };
+    match find_source(runs, folder, &spec, program, &build) {
+        Today::Absent => {}
+        Today::Edited => runs.set_changed_files(&["its source".to_owned()]),
+        Today::Unreadable(error) => runs.missing_data.unchecked_source = Some(format!("{error:#}")),
+        Today::Found(place, provenance) => {
+            // No run has an empty list of values.
+            let values = provenance
+                .values_in(&place, &table.vary, &runs.source_values)
+                .unwrap_or_default();
+            if values != runs.source_values {
+                if let Some(simulated) = &mut runs.simulated {
+                    simulated.edited_values = Some(values.clone());
                 }
+                runs.edited_values = Some(values);
             }
         }
     }
+}
 
-    fn find_source(&self, folder: &Path, spec: &SweepSpec, program: &Path, build: &Build) -> Today {
-        if !has_files_of_other_sweep(folder)
-            && let Some(stored) = stored_provenance(folder)
-            && let Some(place) = source_places(folder, program, &stored)
-                .into_iter()
-                .find(|place| stored.has_code_in(place))
-        {
-            return Today::Found(place, Box::new(stored));
-        }
-
-        let Some((measured, table)) = digest_in_spec(folder).zip(build.source.as_ref()) else {
-            return Today::Absent;
-        };
-        let patch_base = self.patch_base.as_ref().map(|base| base.source.clone());
-        let with_constants = patch_base
+fn find_source(
+    runs: &SweepRuns,
+    folder: &Path,
+    spec: &SweepSpec,
+    program: &Path,
+    build: &Build,
+) -> Today {
+    if !has_files_of_other_sweep(folder)
+        && let Some(stored) = stored_provenance(folder)
+        && let Some(place) = source_places(folder, program, &stored)
             .into_iter()
-            .chain(spec.start(folder))
-            .find(|start| {
-                let path = start.join(program);
-                path.is_file() || table.vary.iter().any(|anchor| anchor.has_file_in(&path))
-            });
-        let start = with_constants
-            .clone()
-            .or_else(|| spec.start(folder))
-            .unwrap_or_default();
-
-        let bin = table.bin.as_ref().map(|bin| start.join(bin));
-        let recipe = Recipe {
-            path: &start.join(program),
-            command: build.command(),
-            bin: bin.as_deref(),
-        };
-        let purpose = Purpose {
-            challenge: spec.limits.last().and_then(|limits| limits.challenge),
-            workload: self.grid().first().map(|row| row.settings().workload),
-        };
-        let mut source = match Source::open(recipe, purpose, Profile::Release, true) {
-            Ok(source) => source,
-            Err(error) if with_constants.is_some() => return Today::Unreadable(error),
-            Err(_) => return Today::Absent,
-        };
-        if source.select(&[], &table.vary).is_err() || !source.has_digest(&measured) {
-            return Today::Edited;
-        }
-
-        let provenance = source.provenance();
-        Today::Found(
-            provenance.folder().unwrap_or(&start).to_owned(),
-            Box::new(provenance),
-        )
+            .find(|place| stored.has_code_in(place))
+    {
+        return Today::Found(place, Box::new(stored));
     }
+
+    let Some((measured, table)) = digest_in_spec(folder).zip(build.source.as_ref()) else {
+        return Today::Absent;
+    };
+    let patch_base = runs.patch_base.as_ref().map(|base| base.source.clone());
+    let with_constants = patch_base
+        .into_iter()
+        .chain(spec.start(folder))
+        .find(|start| {
+            let path = start.join(program);
+            path.is_file() || table.vary.iter().any(|anchor| anchor.has_file_in(&path))
+        });
+    let start = with_constants
+        .clone()
+        .or_else(|| spec.start(folder))
+        .unwrap_or_default();
+
+    let bin = table.bin.as_ref().map(|bin| start.join(bin));
+    let recipe = Recipe {
+        path: &start.join(program),
+        command: build.command(),
+        bin: bin.as_deref(),
+    };
+    let purpose = Purpose {
+        challenge: spec.limits.last().and_then(|limits| limits.challenge),
+        workload: runs.grid().first().map(|row| row.settings().workload),
+    };
+    let mut source = match Source::open(recipe, purpose, Profile::Release, true) {
+        Ok(source) => source,
+        Err(error) if with_constants.is_some() => return Today::Unreadable(error),
+        Err(_) => return Today::Absent,
+    };
+    if source.select(&[], &table.vary).is_err() || !source.has_digest(&measured) {
+        return Today::Edited;
+    }
+
+    let provenance = source.provenance();
+    Today::Found(
+        provenance.folder().unwrap_or(&start).to_owned(),
+        Box::new(provenance),
+    )
 }
 
 /// Names the program of `--bin`, or the script that it interprets, if that is here and has another digest.

@@ -1,7 +1,7 @@
 //! Every remembered flag is left out, repeated and contradicted in every situation. No process is started.
 
 use bench_runner::options::usage::SOURCE_VARIABLE;
-use bench_sweep::analysis::FitRange;
+use bench_sweep::spec::FitRange;
 use bench_sweep::spec::SweepSpec;
 use bench_sweep::spec::description::Build;
 use bench_sweep::spec::file::SpecFile;

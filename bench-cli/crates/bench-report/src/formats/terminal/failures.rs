@@ -7,7 +7,7 @@ use bench_harness::plural::count;
 use bench_runner::options::shell;
 use bench_runner::output::wrap::wrapped;
 use bench_sweep::analysis::Conclusions;
-use bench_sweep::campaign::sweep::CSV_FILE;
+use bench_sweep::record::csv_file::CSV_FILE;
 
 use crate::sentences::failures::{self, Section};
 

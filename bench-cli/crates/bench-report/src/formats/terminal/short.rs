@@ -18,6 +18,7 @@ use crate::plot::Selection;
 use crate::sentences::fitted_lines;
 use crate::sentences::slope_remark::SlopeRemark;
 use crate::tables::{cells, medians};
+use bench_sweep::analysis::cause::cause_of_miss;
 
 /// The number of rows beyond which the table leaves out whole series.
 const MAX_ROWS: usize = 120;
@@ -215,7 +216,7 @@ fn warnings(conclusions: &Conclusions<'_>) -> Vec<String> {
         match (&answer.outcome, answer.basis) {
             (_, Basis::Unchecked(_)) => others.clear(),
             (ChallengeOutcome::Incorrect { failure, .. }, _)
-                if answer.limits.cause_of_miss(failure).is_some() =>
+                if cause_of_miss(&answer.limits, failure).is_some() =>
             {
                 others.retain(|warning| warning.subject != Subject::Loss)
             }

@@ -22,6 +22,7 @@
 
 use bench_harness::named;
 
+use crate::analysis::lateness;
 use crate::analysis::passing::{Judge, NextRun};
 use crate::analysis::series::{Point, Series};
 use crate::record::Metric;
@@ -176,7 +177,7 @@ pub fn assess(series: &Series<'_>, limits: &Limits) -> Vec<Assessed> {
 fn predictors<'a>(series: &Series<'a>, limits: &Limits) -> Series<'a> {
     let mut records = Vec::new();
     for runs in series.records.chunk_by(|a, b| series.x(a) == series.x(b)) {
-        let evidence = limits.evidence(runs.iter().copied());
+        let evidence = lateness::evidence(limits, runs.iter().copied());
         records.extend(if evidence.is_empty() {
             runs.to_vec()
         } else {

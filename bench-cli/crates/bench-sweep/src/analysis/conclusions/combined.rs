@@ -3,7 +3,8 @@
 
 use super::ranking::{self, Ranking};
 use super::{Conclusions, View};
-use crate::analysis::{FitRange, Series, SweepRuns};
+use crate::analysis::{Series, SweepRuns};
+use crate::spec::FitRange;
 use crate::spec::{Limits, Names, Parameter, RunSpec};
 
 /// One of several sweeps.

@@ -10,9 +10,10 @@ use crate::analysis::passing::ConfigurationVerdict;
 use crate::analysis::proof::{Blame, Proof};
 use crate::analysis::runs::{Failure, Purpose};
 use crate::analysis::series::Point;
-use crate::analysis::{Fit, FitError, FitRange, Series, SweepRuns, breakdown};
+use crate::analysis::{Fit, FitError, Series, SweepRuns, breakdown};
 use crate::record::Metric;
 use crate::record::{Quantile, RunRecord};
+use crate::spec::FitRange;
 use crate::spec::Parameter;
 
 #[derive(Clone, Debug)]
@@ -166,7 +167,7 @@ impl<'a> Curve<'a> {
             let is_listed = series.at(point.x).next().is_some();
             rows.push(Row::new(point, &measured, is_listed, sweep));
         }
-        let fits = Quantile::ALL.map(|quantile| (quantile, range.fit(&series, quantile)));
+        let fits = Quantile::ALL.map(|quantile| (quantile, Fit::within(range, &series, quantile)));
         let missing_lines = fits.each_ref().map(|(quantile, fit)| {
             let error = fit.as_ref().err()?;
             Some(NoLine::new(*error, (&series, *quantile), range, sweep))

@@ -56,9 +56,10 @@ use super::pareto::{self, Standing};
 use super::plan::Missing;
 
 use super::runs::{Failure, NodeVariant};
-use super::{Conditions, FitRange, Series, SweepRuns, Warning};
+use super::{Conditions, Series, SweepRuns, Warning};
 use crate::analysis::proof::Blame;
 use crate::record::RunRecord;
+use crate::spec::FitRange;
 
 use crate::spec::{Limits, Parameter};
 

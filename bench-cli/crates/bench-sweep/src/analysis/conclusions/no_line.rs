@@ -2,8 +2,10 @@
 
 use bench_harness::plural::count;
 
-use crate::analysis::{FitError, FitRange, Series, SweepRuns};
+use crate::analysis::Fit;
+use crate::analysis::{FitError, Series, SweepRuns};
 use crate::record::Quantile;
+use crate::spec::FitRange;
 
 /// The reason for a missing line. `Display` gives one clause.
 #[derive(Clone, Copy, Debug, PartialEq, thiserror::Error)]
@@ -34,7 +36,7 @@ impl NoLine {
             return NoLine::Runs(error);
         }
 
-        if range != FitRange::ALL && FitRange::ALL.fit(series, quantile).is_ok() {
+        if range != FitRange::ALL && Fit::within(FitRange::ALL, series, quantile).is_ok() {
             let points = series.points(quantile);
             NoLine::Range {
                 range,

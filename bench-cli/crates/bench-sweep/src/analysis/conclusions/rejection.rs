@@ -2,6 +2,7 @@
 
 use super::Candidate;
 use crate::analysis::SweepRuns;
+use crate::analysis::lateness;
 use crate::analysis::passing::ConfigurationVerdict;
 use crate::analysis::plan::check::is_inconclusive;
 use crate::analysis::runs::Check;
@@ -88,7 +89,7 @@ impl<'a> Rejection<'a> {
 impl Objection {
     /// Returns `None` for a check that was cut short before any run spoke against its configuration.
     fn new(check: &Check, limits: &Limits) -> Option<Objection> {
-        let evidence: Vec<&RunRecord> = limits.evidence(&check.runs);
+        let evidence: Vec<&RunRecord> = lateness::evidence(limits, &check.runs);
         let failed = evidence.iter().filter(|run| !run.is_ok()).count();
         if failed > 0 {
             return Some(Objection::Failed(failed));

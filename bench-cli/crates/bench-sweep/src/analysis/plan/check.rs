@@ -2,6 +2,7 @@
 
 use crate::analysis::Series;
 use crate::analysis::advice::assess;
+use crate::analysis::lateness;
 use crate::analysis::passing::{ConfigurationVerdict, Judge, NextRun};
 use crate::record::RunRecord;
 use crate::spec::Limits;
@@ -67,5 +68,5 @@ pub(crate) fn is_inconclusive(fresh: &[RunRecord], limits: &Limits) -> bool {
 }
 
 pub(super) fn awaits_repetition(record: &RunRecord, limits: &Limits) -> bool {
-    limits.is_void(record) && (!record.is_result() || record.awaits_idle_machine())
+    lateness::is_void(limits, record) && (!record.is_result() || record.awaits_idle_machine())
 }

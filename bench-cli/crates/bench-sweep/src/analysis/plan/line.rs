@@ -6,6 +6,7 @@ use bench_runner::causes::Defect;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::runner::estimate::latency_factor;
 
+use crate::analysis::lateness;
 use crate::analysis::proof::distance::is_too_near;
 use crate::analysis::runs::{Attempt, Length};
 use crate::analysis::service::{Baseline, ServiceChange};
@@ -109,7 +110,7 @@ impl<'a> Sample<'a> {
 
     /// Lists the metrics in which a whole run would reach `factor` times its limit. A late run misses no latency.
     pub(super) fn missed(&self, limits: &Limits, factor: f64) -> Vec<Metric> {
-        if limits.ignores(self.record) {
+        if lateness::is_ignored(limits, self.record) {
             return Vec::new();
         }
 
@@ -176,10 +177,9 @@ impl Line {
             ceiling_ms: f64::INFINITY,
             floor_ms: 0.0,
         };
-        for &sample in samples
-            .iter()
-            .filter(|sample| sample.record.is_result() && !limits.ignores(sample.record))
-        {
+        for &sample in samples.iter().filter(|sample| {
+            sample.record.is_result() && !lateness::is_ignored(limits, sample.record)
+        }) {
             let ms = sample.record.batch_timeout_ms().unwrap_or(0);
             if sample.spoils_forecast() {
                 line.ceiling_ms = line.ceiling_ms.min(ms as f64 / MIN_BASE);
@@ -461,7 +461,7 @@ fn best_evidence<'a>(mut samples: Vec<Sample<'a>>, limits: &Limits) -> Vec<Sampl
     if samples.iter().any(|sample| sample.length.is_none()) {
         samples.retain(|sample| sample.length.is_none());
     }
-    let evidence = limits.evidence(samples.iter().map(|sample| sample.record));
+    let evidence = lateness::evidence(limits, samples.iter().map(|sample| sample.record));
     if !evidence.is_empty() {
         samples.retain(|sample| {
             evidence

@@ -8,6 +8,7 @@ use bench_runner::judge::has_healthy_network;
 
 use super::overload::slower_runs;
 use crate::analysis::SweepRuns;
+use crate::analysis::lateness;
 use crate::analysis::passing::CLEAR_MISS;
 use crate::analysis::runs::{Attempt, NodeVariant};
 use crate::record::Metric;
@@ -128,7 +129,7 @@ impl SweepRuns {
 fn is_usable(record: &RunRecord, limits: &Limits) -> bool {
     record.is_ok()
         && !record.is_late()
-        && !limits.ignores(record)
+        && !lateness::is_ignored(limits, record)
         && has_healthy_network(record.settings())
         && record.run.batch_timeout.is_some()
         && Metric::Max.of(record).is_some()

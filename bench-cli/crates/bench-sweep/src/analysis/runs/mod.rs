@@ -20,12 +20,13 @@ pub use self::attempt::{Attempt, Length, NodeVariant, Purpose, StoredAttempt};
 pub use self::failure::{Chooser, Failure};
 pub use self::folders::patch_file;
 pub use self::partition_kind::PartitionKind;
+use super::Series;
 use super::conclusions::routes;
 use super::plan::{PlanningOptions, Revision, SkipReason};
 use super::series::routes_show_idle_timer;
-use super::{FitRange, Series};
 use crate::record::attempts::{Replaced, RetryReason};
 use crate::record::{RunRecord, Validity};
+use crate::spec::FitRange;
 use crate::spec::test_command::Repetition;
 use crate::spec::{Limits, Parameter, RunSpec, SweepSpec};
 

@@ -3,9 +3,10 @@
 use bench_runner::options::durations::milliseconds;
 
 use super::{Subject, Warning};
-use crate::analysis::fit::{Fit, FitRange, Fits};
+use crate::analysis::fit::{Fit, Fits};
 use crate::analysis::series::Series;
 use crate::record::Quantile;
+use crate::spec::FitRange;
 use crate::spec::names::first_names;
 
 /// A slow run is often an outlier in several quantiles. Those that have limits are reported first.
@@ -17,7 +18,8 @@ impl Warning {
     pub fn outliers(series: &[Series<'_>], range: FitRange) -> Vec<Warning> {
         let mut warnings = Vec::new();
         for series in series {
-            let fits = Quantile::ALL.map(|quantile| (quantile, range.fit(series, quantile)));
+            let fits =
+                Quantile::ALL.map(|quantile| (quantile, Fit::within(range, series, quantile)));
             warnings.extend(Warning::outliers_in(series, &fits));
         }
         warnings

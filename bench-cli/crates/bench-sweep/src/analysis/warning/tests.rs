@@ -1,10 +1,11 @@
 use std::time::Duration;
 
 use super::*;
-use crate::analysis::{Conclusions, FitRange};
+use crate::analysis::Conclusions;
 use crate::examples::{example, failed, late, of_program, with_max};
 use crate::record::Status;
 use crate::record::{Quantile, RunRecord};
+use crate::spec::FitRange;
 use crate::spec::Node;
 
 fn messages(records: &[RunRecord]) -> Vec<String> {

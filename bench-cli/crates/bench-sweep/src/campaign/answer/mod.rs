@@ -26,6 +26,8 @@ use crate::analysis::runs::{Length, Searcher};
 use crate::campaign::sweep::in_session;
 use crate::spec::{Limits, SweepSpec};
 use crate::store::manifest::{self, Confirmed, Manifest};
+use crate::store::read_runs_so_far;
+use crate::store::read_runs_with_grid;
 use crate::store::{Session, SweepFolder, attempts_table, reader};
 
 /// An observer that also hears what the planner has decided.
@@ -117,7 +119,7 @@ pub fn attempts_so_far(options: &Options) -> SweepRuns {
     let mut attempts = match options.existing {
         Existing::Replace => SweepRuns::default(),
         // A read error is ignored here, because the first wave reports it when it opens the folder.
-        _ => SweepRuns::read_so_far(&options.directory).unwrap_or_default(),
+        _ => read_runs_so_far(&options.directory).unwrap_or_default(),
     };
     attempts.source_values = options.kept_node.source_values();
     attempts
@@ -161,7 +163,7 @@ fn run_on_engines(
 }
 
 fn read(grid: &SweepResult, options: &Options) -> SweepRuns {
-    SweepRuns::read_folder(&options.directory, Some(&grid.spec), &grid.records)
+    read_runs_with_grid(&options.directory, Some(&grid.spec), &grid.records)
 }
 
 /// Stores the state that `sweep.csv` does not hold: the confirmations, the patches, the failures, and whether the

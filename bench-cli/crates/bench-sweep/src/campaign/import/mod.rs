@@ -226,7 +226,7 @@ impl StoredRun {
             load,
             details,
             timer_p99,
-            late: timer_p99.map(|p99| crate::analysis::lateness::is_late(run, p99)),
+            late: timer_p99.map(|p99| crate::record::lateness::is_late(run, p99)),
             ..measured_from(&outcome)
         })
     }

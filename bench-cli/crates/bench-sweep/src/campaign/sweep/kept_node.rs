@@ -21,9 +21,9 @@ use bench_runner::options::value_list::ValueList;
 use bench_runner::program::on_path;
 use bench_source::{Profile, Purpose, Source};
 
-use crate::analysis::FitRange;
 use crate::analysis::plan::TIMER;
 use crate::engine::programs::Programs;
+use crate::spec::FitRange;
 use crate::spec::description::Build;
 use crate::spec::file::DEFAULT_BATCH_TIMEOUTS;
 use crate::spec::parameter::BATCH_TIMEOUT;

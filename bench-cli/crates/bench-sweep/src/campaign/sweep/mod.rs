@@ -38,12 +38,12 @@ pub use self::space::{disk_warning, size_note};
 pub use self::stopping::{EarlyStop, IgnoredParameter, Watch};
 pub(crate) use self::stopping::{Mismatch, Script};
 use self::wave_folders::{FolderRuns, Preflight, Role, WaveFolders};
-use crate::analysis::SweepRuns;
 use crate::engine::{Engine, Execute as _, Phase};
 use crate::record::RunRecord;
 use crate::spec::MAX_RUNS;
 use crate::spec::{Names, RunSpec, SweepSpec};
 pub use crate::store::folder::{CSV_FILE, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep};
+use crate::store::read_runs_with_grid;
 pub use crate::store::resume::ended_runs;
 use crate::store::{Session, SweepFolder, attempts_table, resume};
 pub use crate::store::{folder, origin};
@@ -324,8 +324,7 @@ pub fn run_chosen(
             .iter()
             .any(|record| record.measured.attempts > 1)
     {
-        let mut runs =
-            SweepRuns::read_folder(&options.directory, Some(&sweep.spec), &sweep.records);
+        let mut runs = read_runs_with_grid(&options.directory, Some(&sweep.spec), &sweep.records);
         runs.missing_data.may_lack_answer = false;
         attempts_table::write(&options.directory, &runs)?;
     }

@@ -90,6 +90,8 @@ pub(super) fn warning(needed: u64, runs: usize, options: &Options) -> Option<Str
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use bench_runner::options::engine::EngineKind;
 
     use super::*;

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use super::{CSV_FILE, Options, kept_node, stopping};
-use crate::spec::defaults::{Inheritance, StoredDefaults};
+use crate::spec::defaults::Inheritance;
 use crate::spec::parameter::BATCH_TIMEOUT;
 use crate::spec::{Node, Parameter, SweepSpec};
 use crate::store::attempts_table;
@@ -14,6 +14,7 @@ use crate::store::code::{Code, Sameness};
 use crate::store::folder::{self, has_runs};
 use crate::store::integrity::entries_that_complete;
 use crate::store::origin::{Origin, stored_provenance};
+use crate::store::read_defaults;
 use crate::store::versions::history::{is_varied_by_only_one, settings_that_differ};
 use crate::store::versions::relocation::{discard, ensure_movable};
 use crate::store::versions::{Flaw, History, IsReport, Lock, Member, Relocation, Version};
@@ -373,7 +374,7 @@ impl WantedRuns<'_> {
 
     /// Returns whether the command asks for each timeout of `member`, apart from those that its source has had.
     fn has_all_timeouts_of(&self, member: &Member) -> bool {
-        let Ok(Some(stored)) = StoredDefaults::read(&member.folder) else {
+        let Ok(Some(stored)) = read_defaults(&member.folder) else {
             return false;
         };
         let asked = self.spec.grid.values(&Parameter::BatchTimeout);

@@ -69,7 +69,10 @@ use crate::record::Metric;
 use crate::record::RunRecord;
 use crate::spec::{Grid, Limits, Node, RunSpec, SweepSpec};
 pub use crate::store::checks::{StoredCheck, stored_checks};
-use crate::store::{SweepFolder, attempts_table, folder};
+pub use crate::store::is_search;
+use crate::store::read_runs_so_far;
+use crate::store::read_runs_with_grid;
+use crate::store::{attempts_table, folder};
 
 /// The input to a search.
 #[derive(Clone, Debug)]
@@ -253,7 +256,7 @@ fn search(
 ) -> anyhow::Result<TuneResult> {
     let mut search = Tuner::new(spec, whole, options, observer)?;
     if search.resumes() {
-        search.take_attempts(SweepRuns::read_so_far(&options.directory)?);
+        search.take_attempts(read_runs_so_far(&options.directory)?);
         search.confirmed_before = search.recall();
     }
     if let Some(given) = given {
@@ -283,22 +286,6 @@ fn search(
             stopped,
         },
     })
-}
-
-/// Returns whether `sweep` was written by a `tune` search. Such a sweep has a `check-1` folder, or more
-/// repetitions than its spec asks for.
-pub fn is_search(sweep: &StoredSweep) -> bool {
-    let repetitions = sweep
-        .spec
-        .as_ref()
-        .map_or(u32::MAX, |spec| spec.grid.repetitions);
-    !SweepFolder::open(&sweep.csv.with_file_name(""))
-        .checks()
-        .is_empty()
-        || sweep
-            .records
-            .iter()
-            .any(|record| record.run.repetition > repetitions)
 }
 
 /// A search in progress.
@@ -402,12 +389,12 @@ impl<'a> Tuner<'a> {
             crate::store::remove_entry(check)?;
         }
         self.take_attempts(match purpose {
-            Purpose::Check => SweepRuns::read_folder(
+            Purpose::Check => read_runs_with_grid(
                 &directory,
                 self.attempts.spec.as_ref(),
                 self.attempts.grid(),
             ),
-            _ => SweepRuns::read_folder(&directory, Some(&ended.spec), &ended.records),
+            _ => read_runs_with_grid(&directory, Some(&ended.spec), &ended.records),
         });
         Ok(ended.stopped)
     }

@@ -4,7 +4,6 @@ use std::ops::RangeInclusive;
 
 use super::check::Checked;
 use super::{Ending, Tuner};
-use crate::analysis::SweepRuns;
 use crate::analysis::plan::{Wave, varies_only_timeout};
 use crate::analysis::proof::{Proof, missing, prove};
 use crate::analysis::runs::NodeVariant;
@@ -12,6 +11,7 @@ use crate::campaign::answer::batches;
 use crate::campaign::sweep::wave_folders::Preflight;
 use crate::campaign::sweep::{Event, Existing, Options};
 use crate::spec::{RunSpec, SweepSpec};
+use crate::store::read_runs_with_grid;
 
 /// The timeouts that a proof has ruled out on the line of `run`.
 pub(super) struct RuledOut {
@@ -86,7 +86,7 @@ impl Tuner<'_> {
             let ended = batches::execute_for_tune(&wave, &options, Preflight::Skip, self.observer)?;
 
             let before = self.attempts.attempts().len();
-            self.take_attempts(SweepRuns::read_folder(
+            self.take_attempts(read_runs_with_grid(
                 &options.directory,
                 self.attempts.spec.as_ref(),
                 self.attempts.grid(),

@@ -37,6 +37,7 @@ use bench_runner::options::list::Choice;
 
 use super::space::{Configuration, Space};
 use crate::analysis::advice::Assessed;
+use crate::analysis::lateness;
 use crate::analysis::passing::{ConfigurationVerdict, Judge, NextRun};
 use crate::analysis::{Advice, Series};
 use crate::record::Metric;
@@ -240,7 +241,7 @@ impl Race {
     /// Returns the runs by which a candidate is held to the limits.
     fn evidence(&self, index: usize) -> Vec<&RunRecord> {
         let Candidate { records, fresh, .. } = &self.candidates[index];
-        self.limits.evidence(records.iter().chain(fresh))
+        lateness::evidence(&self.limits, records.iter().chain(fresh))
     }
 
     /// Returns a candidate's mean value of the metric that the search minimises.

@@ -7,7 +7,6 @@ use bench_harness::plural::count;
 
 use super::Tuner;
 use super::space::Configuration;
-use crate::analysis::SweepRuns;
 use crate::campaign::sweep::{self, CSV_FILE, Event, StoredSweep};
 use crate::record::RunRecord;
 use crate::record::csv_file::CsvFile;
@@ -17,6 +16,8 @@ use crate::spec::{Node, RunSpec};
 use crate::store::folder::relocate_log;
 use crate::store::integrity::Flaw;
 use crate::store::origin::Origin;
+use crate::store::read_runs;
+use crate::store::read_runs_so_far;
 use crate::store::{attempts_table, receipts};
 
 impl Tuner<'_> {
@@ -48,8 +49,8 @@ impl Tuner<'_> {
         }
         receipts::add_rows(&self.options.directory, &records)?;
         let records = self.copy(records)?;
-        attempts_table::inherit(&self.options.directory, &SweepRuns::read(given), &folder)?;
-        self.take_attempts(SweepRuns::read_so_far(&self.options.directory)?);
+        attempts_table::inherit(&self.options.directory, &read_runs(given), &folder)?;
+        self.take_attempts(read_runs_so_far(&self.options.directory)?);
         self.reused = records.iter().map(|record| record.run.identity()).collect();
         self.race.reused = records.len();
         self.observer.on(Event::Noted(&format!(

@@ -29,8 +29,8 @@ fn correct(sweep: &StoredSweep) -> SweepRuns {
 fn gates(sweep: &StoredSweep, runs: &SweepRuns) -> [Gate; 4] {
     let baseline = steady("new");
     let baseline_runs = correct(&baseline);
-    let before = GatedSweep::new("old", &baseline, &baseline_runs);
-    let after = GatedSweep::new("new", sweep, runs);
+    let before = gated("old", &baseline, &baseline_runs);
+    let after = gated("new", sweep, runs);
     let conclusions = conclude(runs, View::new(&[Limits::of_3e()]));
     let [threshold, unmet] = ["msgs_per_op > 100", "unmet"]
         .map(|condition| conditions(&after, &[condition.parse().unwrap()], &conclusions));

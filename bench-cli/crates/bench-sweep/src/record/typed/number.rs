@@ -1,6 +1,6 @@
 //! Parses numbers as people type them: with a unit, thousands separators or a decimal comma.
 
-use crate::analysis::series::{NO_BATCHING, TIMEOUT_NOT_FOUND};
+use crate::spec::names::{NO_BATCHING, TIMEOUT_NOT_FOUND};
 
 /// Returns the milliseconds in one `unit`, if it is a unit of time.
 pub(super) fn unit_in_ms(unit: &str) -> Option<f64> {

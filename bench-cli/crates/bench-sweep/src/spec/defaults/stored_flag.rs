@@ -13,7 +13,7 @@ use bench_runner::options::value_list::ValueList;
 use node::StrategyKind;
 
 use super::{StoredDefaults, includes_default_timeouts, read_timeouts, read_values, unquoted};
-use crate::analysis::FitRange;
+use crate::spec::FitRange;
 use crate::spec::command::parameter_flag;
 use crate::spec::description::{Description, SourceTable};
 use crate::spec::file::{DEFAULT_BATCH_TIMEOUTS, DEFAULT_REPETITIONS, NodeTable, SpecFile};

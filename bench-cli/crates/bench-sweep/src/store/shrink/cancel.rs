@@ -5,10 +5,10 @@ use std::path::Path;
 use bench_runner::options::list::Choice;
 
 use super::{has_shards, is_measured, timeouts};
-use crate::analysis::SweepRuns;
 use crate::analysis::grid_plan::GridPlan;
 use crate::spec::SweepSpec;
 use crate::store::attempts_table::{self, AttemptsTable};
+use crate::store::read_runs_so_far;
 use crate::store::{Session, folder};
 
 /// Returns whether the sweep in `directory` has runs that a command may cancel. A search leaves out runs by design,
@@ -17,7 +17,7 @@ use crate::store::{Session, folder};
 /// # Errors
 /// If the sweep cannot be read.
 pub fn may_cancel(directory: &Path) -> anyhow::Result<bool> {
-    let sweep = SweepRuns::read_so_far(directory)?;
+    let sweep = read_runs_so_far(directory)?;
     Ok(sweep.missing_data.unfinished_grid.is_some() && !has_shards(directory)?)
 }
 

@@ -15,17 +15,19 @@ use crate::analysis::conclusions::ChallengeOutcome;
 use crate::analysis::grid_plan::GridPlan;
 use crate::analysis::proof::Blame;
 use crate::analysis::runs::{Attempt, Purpose};
-use crate::analysis::{FitRange, SweepRuns, View, conclude};
+use crate::analysis::{SweepRuns, View, conclude};
 use crate::record::RunRecord;
 use crate::record::attempts::{self, ATTEMPTS_FILE};
 use crate::record::csv_file::CsvFile;
 use crate::record::details::SideTables;
 use crate::record::parameter_columns::ParameterColumns;
+use crate::spec::FitRange;
 use crate::spec::command::parameter_flag;
 use crate::spec::defaults::StoredDefaults;
 use crate::spec::parameter::BATCH_TIMEOUT;
 use crate::spec::{Parameter, SweepSpec};
 use crate::store::folder::{self, CSV_FILE, RUNS_FOLDER};
+use crate::store::read_runs_so_far;
 use crate::store::versions::relocation::ensure_movable;
 use crate::store::versions::{History, IsReport};
 use crate::store::{Session, SweepFolder, attempts_table, receipts, removal};
@@ -120,7 +122,7 @@ impl DroppedTimeouts {
             ))
         );
 
-        let sweep = SweepRuns::read_so_far(directory)?;
+        let sweep = read_runs_so_far(directory)?;
         let mut found = DroppedTimeouts {
             timeouts: dropped,
             remaining,
@@ -332,7 +334,7 @@ fn ensure_archived(history: &History, is_report: IsReport) -> anyhow::Result<Pat
 
 /// Identifies the runs in `folder` by their figures, their seeds and their start times.
 fn run_keys(folder: &Path) -> anyhow::Result<HashSet<impl Eq + Hash + use<>>> {
-    let sweep = SweepRuns::read_so_far(folder)?;
+    let sweep = read_runs_so_far(folder)?;
     let rows = sweep.attempts().into_iter().map(|attempt| attempt.record);
     Ok(rows
         .map(|row| {

@@ -11,6 +11,7 @@ use crate::analysis::compare::versions::NamedVersion;
 use crate::spec::Node;
 use crate::store::folder::build_in;
 use crate::store::origin::{source_places, stored_provenance};
+use crate::store::read_runs_so_far;
 
 /// The names that a version could have, the best first.
 struct Choices {
@@ -31,7 +32,7 @@ pub fn read_named(folders: &[PathBuf]) -> Vec<NamedVersion> {
 pub fn read_named_with_paths(folders: &[PathBuf]) -> Vec<(PathBuf, NamedVersion)> {
     let sweeps: Vec<(&Path, SweepRuns)> = folders
         .iter()
-        .filter_map(|folder| Some((folder.as_path(), SweepRuns::read_so_far(folder).ok()?)))
+        .filter_map(|folder| Some((folder.as_path(), read_runs_so_far(folder).ok()?)))
         .collect();
     let mut subjects = look_up_subjects(&sweeps);
 

@@ -6,10 +6,10 @@ use tokio::task::{Id, JoinError};
 
 use super::pacing::Disturbance;
 use super::{Completed, Event, Events, Job, LOG_TARGET, MAX_ATTEMPTS, Scheduler, Started};
-use crate::analysis::lateness::is_late;
 use crate::engine::{Backend, EngineResult, Execute, Interrupted};
 use crate::preflight::machine;
 use crate::record::attempts::RetryReason;
+use crate::record::lateness::is_late;
 use crate::record::{Outcome, Status};
 
 /// The id of a run's task with the run's result, or the error of a task that has panicked.

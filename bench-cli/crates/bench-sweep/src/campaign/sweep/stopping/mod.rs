@@ -24,6 +24,7 @@ use super::{Event, Existing, Observer, Options};
 use crate::analysis::SweepRuns;
 use crate::record::RunRecord;
 use crate::spec::{Node, SweepSpec};
+use crate::store::read_runs_so_far;
 use crate::store::{attempts_table, folder};
 
 /// The number of runs that must fail alike.
@@ -226,7 +227,7 @@ impl<'a, O: Observer> Watch<'a, O> {
         };
 
         super::in_session(options, || {
-            let mut runs = SweepRuns::read_so_far(&options.directory)?;
+            let mut runs = read_runs_so_far(&options.directory)?;
             runs.ignored = Some(finding);
             attempts_table::write(&options.directory, &runs)
         })

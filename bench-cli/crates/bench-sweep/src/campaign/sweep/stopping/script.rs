@@ -13,7 +13,6 @@ use bench_runner::options::usage::SOURCE_VARIABLE;
 use super::control_runs;
 use super::ignored::{can_simulate, mean, tolerance, varying};
 use super::mismatch::Mismatch;
-use crate::analysis::SweepRuns;
 use crate::campaign::sweep::Options;
 use crate::engine::jvm;
 use crate::engine::programs::Programs;
@@ -21,6 +20,7 @@ use crate::record::Metric;
 use crate::record::RunRecord;
 use crate::spec::{Parameter, RunSpec, SweepSpec};
 use crate::store::origin;
+use crate::store::read_runs_so_far;
 
 /// The number of seeds that must agree. The phases of the nodes' timers shift the latencies of a whole run.
 const CONTROL_SEEDS: u64 = 3;
@@ -308,7 +308,7 @@ pub(crate) fn is_passed_on_now(
 ) -> bool {
     // The control run is made beside the sweep's folder, since a container may not have mounted the temporary directory.
     let folder = options.directory.parent().unwrap_or(Path::new("."));
-    let sweep = SweepRuns::read_so_far(&options.directory).unwrap_or_default();
+    let sweep = read_runs_so_far(&options.directory).unwrap_or_default();
     if let Some(mismatch) = Mismatch::in_sweep(&sweep) {
         let later = control_runs::repeat(spec, &mismatch.example.run, options, folder);
         return later.is_some_and(|later| mismatch.is_gone_in(&later));

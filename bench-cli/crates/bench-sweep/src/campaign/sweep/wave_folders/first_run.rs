@@ -8,7 +8,6 @@ use bench_runner::runner::probe;
 use bench_runner::store::maelstrom_log::SilentExit;
 use jiff::Timestamp;
 
-use crate::analysis::SweepRuns;
 use crate::campaign::sweep::Options;
 use crate::campaign::sweep::checks::ensure_no_fault_of_maelstrom;
 use crate::campaign::sweep::scheduler::Job;
@@ -20,6 +19,7 @@ use crate::preflight::start::StartCheck;
 use crate::record::{Outcome, Status};
 use crate::spec::backend::Backend;
 use crate::store::folder::MAELSTROM_FILE;
+use crate::store::read_runs_so_far;
 
 /// The check that the first run of a wave completes.
 pub(super) struct FirstRun {
@@ -146,7 +146,7 @@ impl FirstRun {
             .filter_map(|file| second_of_last_change(file))
             .max();
 
-        let sweep = SweepRuns::read_so_far(&self.directory).unwrap_or_default();
+        let sweep = read_runs_so_far(&self.directory).unwrap_or_default();
         let attempts = sweep.attempts();
         attempts.iter().map(|attempt| attempt.record).any(|record| {
             record.run.backend() == Backend::Maelstrom
