@@ -150,7 +150,7 @@ test-wheel: ## Install the wheel of make dist into a new virtual environment, an
 ##@ Slower checks
 .PHONY: statistical
 statistical: ## Run the statistical tests: error rates of intervals, compare and tune, a report of 20,000 runs, and mutants
-	$(CARGO) test --release --locked --no-fail-fast -p bench-cli -p bench-sweep --lib --test it -- --ignored --show-output \
+	$(CARGO) test --release --locked --no-fail-fast -p bench-cli -p bench-data -p bench-analysis -p bench-sweep --lib --test it -- --ignored --show-output \
 		statistical sweep::large::
 	$(MAKE) mutation
 

@@ -20,7 +20,7 @@
 //!
 //! # The crates
 //!
-//! Each crate imports only those above it, and `bench_sweep` does not import `bench_test`.
+//! Each crate imports only those above it, and none of those for sweeps imports `bench_test`.
 //!
 //! | crate | job |
 //! |---|---|
@@ -30,8 +30,10 @@
 //! | [`bench_source`] | builds a user's node for each value of its constants, and computes the edits for a patch |
 //! | [`bench_test`] | tests one node: the loops of `test` and `soak` |
 //! | `bench_in_process` | a cluster of the bundled node, simulated without processes |
-//! | [`bench_sweep`] | measures many runs: specs, backends, records, statistics, tuning, shards |
-//! | [`bench_report`] | plots and reports of sweeps |
+//! | [`bench_data`] | describes the runs of a sweep: specs, records, statistics |
+//! | [`bench_analysis`] | judges them: fits, verdicts, the next step of a search, gates |
+//! | [`bench_sweep`] | makes them: the sweep's folder, backends, tuning, shards |
+//! | [`bench_report`] | plots and reports of sweeps; it does not import `bench_sweep` |
 //! | this crate | the command line ([`cli`]), and the library |
 //!
 //! # Glossary
@@ -89,11 +91,11 @@ pub use bench_test::{NodeFailure, search_node, test_node};
 /// # }
 /// ```
 pub mod sweep {
+    pub use bench_analysis::{Fit, Series};
+    pub use bench_data::record::{Quantile, RunRecord};
+    pub use bench_data::spec::{Node, SweepSpec};
     pub use bench_runner::options::engine::EngineKind;
-    pub use bench_sweep::analysis::{Fit, Series};
     pub use bench_sweep::campaign::sweep::{Event, Observer, Options, SweepResult, run};
     pub use bench_sweep::engine::programs::Programs;
-    pub use bench_sweep::record::{Quantile, RunRecord};
-    pub use bench_sweep::spec::{Node, SweepSpec};
     pub use node::StrategyKind;
 }

@@ -3,7 +3,7 @@
 #![no_main]
 
 use bench_harness::settings::WorkloadKind;
-use bench_sweep::record::results;
+use bench_data::record::results;
 use libfuzzer_sys::fuzz_target;
 
 /// Compares `results::read`, which parses with `edn-rs`, with the history reader.

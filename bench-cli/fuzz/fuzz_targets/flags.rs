@@ -8,8 +8,8 @@ use bench_runner::options::durations::{DefaultUnit, parse_duration};
 use bench_runner::options::list;
 use bench_runner::options::setting_table::SettingDef;
 use bench_runner::options::value::Value;
-use bench_sweep::spec::names::plain_name;
-use bench_sweep::spec::template::ArgsTemplate;
+use bench_data::spec::names::plain_name;
+use bench_data::spec::template::ArgsTemplate;
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|text: &str| {

@@ -1,8 +1,8 @@
 //! Maelstrom's saved output, or an excerpt: runs or an error, and none is valid unless the text says so.
 #![no_main]
 
-use bench_sweep::record::Validity;
-use bench_sweep::record::saved_output::{self, Content};
+use bench_data::record::Validity;
+use bench_data::record::saved_output::{self, Content};
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|text: &str| {

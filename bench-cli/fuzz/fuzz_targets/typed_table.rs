@@ -4,8 +4,8 @@
 use std::path::Path;
 
 use bench_report::formats::terminal;
-use bench_sweep::analysis::{SweepRuns, View, conclude};
-use bench_sweep::record::{Quantile, typed};
+use bench_analysis::{SweepRuns, View, conclude};
+use bench_data::record::{Quantile, typed};
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|text: &str| {

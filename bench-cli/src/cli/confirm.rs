@@ -3,6 +3,11 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use bench_analysis::conclusions::Grade;
+use bench_analysis::gate::{Task, exit_status};
+use bench_analysis::{Series, View, Warning, conclude};
+use bench_data::record::RunRecord;
+use bench_data::spec::SweepSpec;
 use bench_report::block::{Block, Ending};
 use bench_report::formats::markdown;
 use bench_report::sentences;
@@ -10,13 +15,8 @@ use bench_report::tables::confirmation::{self, Confirmation, LEGEND};
 use bench_runner::options::usage::random_seed;
 use bench_runner::output::wrap;
 use bench_runner::{errln, out, outln};
-use bench_sweep::analysis::conclusions::Grade;
-use bench_sweep::analysis::{Series, View, Warning, conclude};
 use bench_sweep::campaign::confirm;
 use bench_sweep::campaign::sweep::CSV_FILE;
-use bench_sweep::gate::{Task, exit_status};
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::SweepSpec;
 use bench_sweep::store::{Session, SweepFolder, folder};
 use clap::Args;
 

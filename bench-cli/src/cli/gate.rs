@@ -4,14 +4,14 @@ use std::fmt::Write as _;
 use std::path::Path;
 use std::process::ExitCode;
 
+use bench_analysis::gate::{self, Command, Condition, Doubt, Gate, GatedSweep, Required, Task};
+use bench_analysis::{Conclusions, SweepRuns};
+use bench_data::record::RunRecord;
 use bench_harness::plural::{count, were};
 use bench_report::formats::markdown::escape;
 use bench_runner::output::wrap;
 use bench_runner::{out, outln};
-use bench_sweep::analysis::{Conclusions, SweepRuns};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep, SweepResult};
-use bench_sweep::gate::{self, Command, Condition, Doubt, Gate, GatedSweep, Required, Task};
-use bench_sweep::record::RunRecord;
 use clap::Args;
 use serde_json::json;
 

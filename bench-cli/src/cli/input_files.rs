@@ -5,15 +5,15 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::bail;
+use bench_data::record::typed;
+use bench_data::spec::Parameter;
+use bench_data::spec::file::SPEC_FILE;
 use bench_runner::errln;
 use bench_runner::options::shell;
 use bench_runner::output::wrap::wrapped;
 use bench_runner::text;
 use bench_sweep::campaign::import::StoredRun;
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
-use bench_sweep::record::typed;
-use bench_sweep::spec::Parameter;
-use bench_sweep::spec::file::SPEC_FILE;
 use bench_sweep::store::folder::csv_of;
 
 use super::import::suggested_command;

@@ -3,15 +3,15 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use bench_analysis::gate::{Task, exit_status};
+use bench_analysis::{View, conclude};
+use bench_data::spec::file::SPEC_FILE;
+use bench_data::spec::names::first_names;
 use bench_harness::plural::count;
 use bench_runner::options::shell;
 use bench_runner::{errln, outln};
-use bench_sweep::analysis::{View, conclude};
 use bench_sweep::campaign::merge;
 use bench_sweep::campaign::merge::Missing;
-use bench_sweep::gate::{Task, exit_status};
-use bench_sweep::spec::file::SPEC_FILE;
-use bench_sweep::spec::names::first_names;
 use bench_sweep::store::{Session, folder};
 use clap::Args;
 

@@ -4,15 +4,15 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use anyhow::ensure;
+use bench_analysis::SweepRuns;
+use bench_analysis::gate::{Gate, GatedSweep};
+use bench_analysis::parity::Parity;
+use bench_data::record::RunRecord;
 use bench_report::formats::{data, terminal};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::out;
-use bench_sweep::analysis::SweepRuns;
-use bench_sweep::analysis::parity::Parity;
 use bench_sweep::campaign::parity::{RecordedNodes, Reference};
 use bench_sweep::campaign::sweep::StoredSweep;
-use bench_sweep::gate::{Gate, GatedSweep};
-use bench_sweep::record::RunRecord;
 use bench_sweep::store::folder::csv_of;
 use clap::Args;
 
@@ -131,7 +131,7 @@ pub fn run(args: &ParityArgs) -> anyhow::Result<ExitCode> {
     let measured_runs = measured
         .as_ref()
         .map_or_else(|| SweepRuns::from_rows(&records), read_runs);
-    let answer = bench_sweep::gate::parity(
+    let answer = bench_analysis::gate::parity(
         &gated(recorded.as_ref(), "the recorded runs", &recorded_runs),
         &gated(measured.as_ref(), "the new sweep", &measured_runs),
         args.subset.required(),

@@ -6,6 +6,8 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::bail;
+use bench_data::record::StableLatencies;
+use bench_data::spec::parameter::strategy;
 use bench_harness::checker::Validity;
 use bench_harness::plural::count;
 use bench_harness::settings::Settings;
@@ -18,8 +20,6 @@ use bench_runner::{out, outln};
 use bench_sweep::campaign::bundled_soak::{Case, CaseFailure};
 use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::engine::in_process::{SimulatedRun, Storage};
-use bench_sweep::record::StableLatencies;
-use bench_sweep::spec::parameter::strategy;
 use bench_test::flags::settings_args::SettingsArgs;
 use clap::Args;
 use node::StrategyKind;

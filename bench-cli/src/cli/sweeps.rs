@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use bench_sweep::analysis::conclusions::combined::{Combined, Part};
-use bench_sweep::analysis::{Conditions, SweepRuns, View};
+use bench_analysis::conclusions::combined::{Combined, Part};
+use bench_analysis::{Conditions, SweepRuns, View};
+use bench_data::record::RunRecord;
+use bench_data::spec::{Limits, Parameter};
 use bench_sweep::campaign::sweep::StoredSweep;
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::{Limits, Parameter};
 use bench_sweep::store::folder::csv_of;
 use bench_sweep::store::origin::is_same_node;
 use bench_sweep::store::versions::differ_only_in_length;

@@ -6,6 +6,7 @@ use std::ffi::OsString;
 use std::path::Path;
 use std::process::ExitCode;
 
+use bench_data::spec::file::SPEC_FILE;
 use bench_runner::challenge::Challenge;
 use bench_runner::errln;
 use bench_runner::error::RunError;
@@ -13,7 +14,6 @@ use bench_runner::options::shell;
 use bench_runner::options::usage::{PROGRAM, UsageError};
 use bench_runner::program::{build_instead, is_executable, on_path};
 use bench_source::NeedsBuild;
-use bench_sweep::spec::file::SPEC_FILE;
 use bench_test::flags::refusal;
 pub(super) use bench_test::flags::shared::one_of;
 use clap::error::{ContextKind, ContextValue, ErrorKind};

@@ -16,9 +16,9 @@ use std::process::{Child, Command, Output, Stdio};
 use std::sync::{Arc, Once};
 use std::time::{Duration, Instant};
 
+use bench_data::record::parameter_columns::ParameterColumns;
+use bench_data::record::{RunRecord, columns, csv_file};
 use bench_harness::results::Plots;
-use bench_sweep::record::parameter_columns::ParameterColumns;
-use bench_sweep::record::{RunRecord, columns, csv_file};
 use signal_hook::consts::{SIGHUP, SIGINT};
 use tempfile::TempDir;
 

@@ -5,7 +5,7 @@ use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::process::Stdio;
 
-use bench_sweep::record::Status;
+use bench_data::record::Status;
 
 use crate::common::built::edited_go_program;
 use crate::common::scripts::write_shell_node;

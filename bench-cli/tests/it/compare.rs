@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use bench_sweep::record::Status;
+use bench_data::record::Status;
 use predicates::prelude::*;
 
 use crate::common::{Place, assert_cli, bench, records, small_sweep, stderr, stdout, write_csv};

@@ -1,4 +1,4 @@
-//! Gates, from their flags to their exit statuses. The unit tests of `bench_sweep::gate` have the rules.
+//! Gates, from their flags to their exit statuses. The unit tests of `bench_analysis::gate` have the rules.
 
 use std::fs;
 use std::process::{Command, Output};

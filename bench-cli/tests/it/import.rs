@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use bench_sweep::record::{Quantile, RunRecord, Status};
+use bench_data::record::{Quantile, RunRecord, Status};
 
 use crate::common::{Place, fixtures, recorded, stderr, stdout};
 

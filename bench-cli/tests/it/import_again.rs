@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use bench_sweep::record::Status;
+use bench_data::record::Status;
 
 use crate::common::{Place, copy_folder, fixtures, recorded, records, stderr, stdout};
 

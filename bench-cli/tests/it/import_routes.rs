@@ -4,8 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use bench_data::record::{Metrics, RunRecord, Status};
 use bench_sweep::campaign::import;
-use bench_sweep::record::{Metrics, RunRecord, Status};
 
 use crate::common::{Place, fixtures};
 

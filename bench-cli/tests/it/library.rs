@@ -5,10 +5,10 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
+use bench_data::spec::SweepSpec;
 use bench_runner::options::engine::EngineKind;
 use bench_sweep::campaign::sweep;
 use bench_sweep::campaign::sweep::Options;
-use bench_sweep::spec::SweepSpec;
 use node::StrategyKind;
 
 use crate::common::tool::{Tool, has};

@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Command;
 use std::time::{Duration, SystemTime};
 
-use bench_sweep::record::{RunRecord, Status};
+use bench_data::record::{RunRecord, Status};
 
 use crate::common::{Place, cat, fake, fixtures, program, stderr, stdout};
 

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::fs;
 use std::process::Command;
 
-use bench_sweep::record::Status;
+use bench_data::record::Status;
 
 use crate::common::{Place, cat, fake, program, records, stderr, stdout, tools};
 

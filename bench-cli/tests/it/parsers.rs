@@ -4,16 +4,16 @@ use std::path::Path;
 use std::time::Duration;
 
 use ::bench_harness;
+use bench_analysis::{SweepRuns, View, conclude};
+use bench_data::record::csv_file;
+use bench_data::spec::names::plain_name;
+use bench_data::spec::template::ArgsTemplate;
 use bench_harness::edn;
 use bench_harness::settings::Settings;
 use bench_report::formats::terminal;
 use bench_runner::options::durations::{DefaultUnit, parse_duration};
 use bench_runner::options::list;
 use bench_runner::options::value::Value;
-use bench_sweep::analysis::{SweepRuns, View, conclude};
-use bench_sweep::record::csv_file;
-use bench_sweep::spec::names::plain_name;
-use bench_sweep::spec::template::ArgsTemplate;
 use proptest::prelude::*;
 
 use crate::{common, props};

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Output;
 use std::time::Duration;
 
-use bench_sweep::record::Quantile;
+use bench_data::record::Quantile;
 use node::StrategyKind;
 
 use crate::common::{self, bench, bench_cli, stdout};

@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashSet};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use bench_sweep::record::RunRecord;
+use bench_data::record::RunRecord;
 
 use crate::common::tool::{Tool, has};
 use crate::common::{self, bench_cli, stdout, tune_relay};

@@ -6,9 +6,9 @@ use std::collections::HashSet;
 use std::path::Path;
 use std::time::Duration;
 
+use bench_data::record::typed::parse;
+use bench_data::record::{Quantile, RunRecord};
 use bench_runner::options::durations::milliseconds;
-use bench_sweep::record::typed::parse;
-use bench_sweep::record::{Quantile, RunRecord};
 use proptest::prelude::*;
 
 /// The timeout, msgs/op, bytes/op, median and max of a run. Times are in ms.

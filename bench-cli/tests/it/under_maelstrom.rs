@@ -6,9 +6,9 @@ use std::process::{Command, Stdio};
 
 use bench_runner::options::engine::EngineKind;
 
-use bench_sweep::analysis::Conclusions;
-use bench_sweep::analysis::runs::{Attempt, Purpose};
-use bench_sweep::analysis::{SweepRuns, View, conclude};
+use bench_analysis::Conclusions;
+use bench_analysis::runs::{Attempt, Purpose};
+use bench_analysis::{SweepRuns, View, conclude};
 
 use crate::common::scripts::write_shell_node;
 use crate::common::tool::{Tool, has};

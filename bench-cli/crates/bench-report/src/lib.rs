@@ -2,7 +2,7 @@
 //!
 //! This crate is internal to bench-cli, and has no stable interface.
 //!
-//! A sweep's [`Conclusions`](bench_sweep::analysis::Conclusions) go in and text comes out. This crate only formats: clippy forbids it to group runs,
+//! A sweep's [`Conclusions`](bench_analysis::Conclusions) go in and text comes out. This crate only formats: clippy forbids it to group runs,
 //! assess limits or fit lines. Only [`plot`] reads or writes files.
 //!
 //! ```text
@@ -24,10 +24,10 @@ pub mod tables;
 #[cfg(test)]
 mod testing;
 
-use bench_sweep::analysis::View;
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::FitRange;
-use bench_sweep::spec::{Limits, Parameter, SweepSpec};
+use bench_analysis::View;
+use bench_data::record::RunRecord;
+use bench_data::spec::FitRange;
+use bench_data::spec::{Limits, Parameter, SweepSpec};
 
 /// The runs of a sweep, and the options for reporting on them.
 #[derive(Clone, Copy, Debug)]

@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
+use bench_analysis::{Conclusions, Series, SweepRuns, View, conclude};
+use bench_data::record::RunRecord;
+use bench_data::spec::FitRange;
+use bench_data::spec::Limits;
+use bench_data::stats::median::Spread;
 use bench_runner::output::sheet::Sheet;
-use bench_sweep::analysis::{Conclusions, Series, SweepRuns, View, conclude};
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::FitRange;
-use bench_sweep::spec::Limits;
-use bench_sweep::stats::median::Spread;
 
 use crate::block::Block;
 use crate::formats::{data, html, markdown, terminal};

@@ -2,17 +2,17 @@
 
 use std::path::Path;
 
+use bench_analysis::cause::cause_of_miss;
+use bench_analysis::lateness;
+use bench_analysis::{Series, Warning};
+use bench_data::record::{Metrics, Quantile, RunRecord, results};
+use bench_data::spec::{Limits, RunSpec};
 use bench_harness::checker::Validity;
 use bench_runner::challenge::{Challenge, ChallengeOutcome, ChallengeVerdict};
 use bench_runner::errln;
 use bench_runner::options::durations::milliseconds;
 use bench_runner::store::recorded::folder_of_run;
-use bench_sweep::analysis::cause::cause_of_miss;
-use bench_sweep::analysis::lateness;
-use bench_sweep::analysis::{Series, Warning};
 use bench_sweep::campaign::import::StoredRun;
-use bench_sweep::record::{Metrics, Quantile, RunRecord, results};
-use bench_sweep::spec::{Limits, RunSpec};
 use bench_test::flags::test_args::BAD_ARGUMENTS_STATUS;
 
 pub(super) struct Stored {

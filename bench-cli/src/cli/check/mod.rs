@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::Context as _;
+use bench_data::record::typed;
 use bench_harness::checker::Validity;
 use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::edn::Value;
@@ -24,7 +25,6 @@ use bench_runner::routes::{self, Routes};
 use bench_runner::store::net_journal;
 use bench_runner::store::recorded::RecordedRun;
 use bench_runner::{errln, explain, outln};
-use bench_sweep::record::typed;
 use bench_test::flags::test_args::BAD_ARGUMENTS_STATUS;
 use clap::Args;
 

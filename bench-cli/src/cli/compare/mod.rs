@@ -7,6 +7,18 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::bail;
+use bench_analysis::compare::answers::{changes, has_searched, have_comparable_rows};
+use bench_analysis::compare::{
+    CompareOptions, NEGLIGIBLE, compare, compare_bytes, new_failures, standings_of_sweeps,
+};
+use bench_analysis::conclusions::ChallengeOutcome;
+use bench_analysis::conclusions::combined::Combined;
+use bench_analysis::gate::{Gate, GatedSweep, regression};
+use bench_analysis::{Series, SweepRuns, View, Warning, conclude, names};
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::spec::FitRange;
+use bench_data::spec::{Limits, Names, Parameter};
 use bench_report::block::{Ending, MAX_BLOCKS};
 use bench_report::formats::{data, markdown};
 use bench_report::plot;
@@ -18,18 +30,6 @@ use bench_report::tables::cells;
 use bench_report::tables::comparison::{Comparison, Shown};
 use bench_runner::output::wrap::wrapped;
 use bench_runner::{errln, out, outln};
-use bench_sweep::analysis::compare::answers::{changes, has_searched, have_comparable_rows};
-use bench_sweep::analysis::compare::{
-    CompareOptions, NEGLIGIBLE, compare, compare_bytes, new_failures, standings_of_sweeps,
-};
-use bench_sweep::analysis::conclusions::ChallengeOutcome;
-use bench_sweep::analysis::conclusions::combined::Combined;
-use bench_sweep::analysis::{Series, SweepRuns, View, Warning, conclude, names};
-use bench_sweep::gate::{Gate, GatedSweep, regression};
-use bench_sweep::record::Metric;
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::FitRange;
-use bench_sweep::spec::{Limits, Names, Parameter};
 use bench_sweep::store::origin::have_same_code_and_launch;
 use clap::{Args, ValueEnum};
 
@@ -649,8 +649,8 @@ fn nothing_to_compare([(first, before), (other, after)]: [(&str, &[RunRecord]); 
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::examples::example;
-    use bench_sweep::record::Status;
+    use bench_data::examples::example;
+    use bench_data::record::Status;
 
     use super::*;
 

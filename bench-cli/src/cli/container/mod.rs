@@ -5,6 +5,7 @@ mod linux_node;
 use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
+use bench_data::spec::{Node, SweepSpec};
 use bench_runner::options::command_line::{with_flags, with_value, without_options};
 use bench_runner::options::shell;
 use bench_runner::options::usage::node_flags;
@@ -14,7 +15,6 @@ use bench_runner::system::IS_LINUX;
 use bench_source::Recipe;
 use bench_source::linux::Needs;
 use bench_source::rebuild::Rebuild;
-use bench_sweep::spec::{Node, SweepSpec};
 
 use self::linux_node::{Build, LinuxNode};
 use super::output::invocation;

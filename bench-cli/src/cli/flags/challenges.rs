@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use bench_data::spec::Limits;
+use bench_data::spec::file::SpecFile;
 use bench_runner::challenge::Challenge;
 use bench_runner::options::usage::UsageError;
 use bench_runner::options::value_list::ValueList;
-use bench_sweep::spec::Limits;
-use bench_sweep::spec::file::SpecFile;
 
 /// Returns the sweep description with the settings and limits of a challenge, or of several with equal settings.
 pub(crate) fn description(names: &str) -> Result<SpecFile, UsageError> {

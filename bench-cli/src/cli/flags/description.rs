@@ -3,21 +3,21 @@
 use std::path::{Path, PathBuf};
 use std::str::FromStr as _;
 
+use bench_analysis::plan::PlanningOptions;
+use bench_data::spec::defaults::{TypedCommand, includes_default_timeouts};
+use bench_data::spec::description::{Build, Description, SourceTable};
+use bench_data::spec::file::{
+    DEFAULT_BATCH_TIMEOUTS, DEFAULT_REPETITIONS, NodeTable, SPEC_FILE, SpecFile,
+};
+use bench_data::spec::parameter::{BATCH_TIMEOUT, STRATEGY, strategy};
+use bench_data::spec::template::{ArgsTemplate, EnvTemplate};
+use bench_data::spec::{Parameter, SweepSpec};
 use bench_harness::settings::Settings;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::usage::UsageError;
 use bench_runner::options::value_list::ValueList;
 use bench_runner::{errln, outln};
-use bench_sweep::analysis::plan::PlanningOptions;
 use bench_sweep::campaign::sweep::KeptNode;
-use bench_sweep::spec::defaults::{TypedCommand, includes_default_timeouts};
-use bench_sweep::spec::description::{Build, Description, SourceTable};
-use bench_sweep::spec::file::{
-    DEFAULT_BATCH_TIMEOUTS, DEFAULT_REPETITIONS, NodeTable, SPEC_FILE, SpecFile,
-};
-use bench_sweep::spec::parameter::{BATCH_TIMEOUT, STRATEGY, strategy};
-use bench_sweep::spec::template::{ArgsTemplate, EnvTemplate};
-use bench_sweep::spec::{Parameter, SweepSpec};
 use bench_sweep::store::folder;
 use bench_test::flags::settings_args::SettingsArgs;
 use bench_test::flags::shared::{BatcherArgs, BuildArgs, LaunchArgs, SourceArgs};

@@ -1,9 +1,9 @@
 //! The flags that control output: file formats, the horizontal axis, and verbosity.
 
+use bench_data::spec::FitRange;
+use bench_data::spec::{Parameter, RunSpec};
 use bench_harness::results::Plots;
 use bench_runner::options::usage::UsageError;
-use bench_sweep::spec::FitRange;
-use bench_sweep::spec::{Parameter, RunSpec};
 use clap::{ArgAction, Args, ValueEnum};
 
 /// How a sweep's results are written.

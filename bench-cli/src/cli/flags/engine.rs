@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use anyhow::ensure;
+use bench_data::spec::{Node, SweepSpec};
 use bench_harness::settings::Faults;
 use bench_report::sentences::heading::engine_name;
 use bench_runner::options::engine::{ClockKind, EngineKind};
@@ -16,7 +17,6 @@ use bench_sweep::engine::Backend;
 use bench_sweep::engine::locate::Places;
 use bench_sweep::engine::programs::Programs;
 use bench_sweep::preflight::maelstrom;
-use bench_sweep::spec::{Node, SweepSpec};
 use bench_sweep::store::folder;
 use bench_test::flags::shared::ClockArgs;
 use clap::Args;

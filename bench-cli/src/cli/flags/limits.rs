@@ -1,12 +1,12 @@
 //! The flags that set limits on messages and latency.
 
+use bench_analysis::conclusions::default_limits_at;
+use bench_analysis::conditions::Conditions;
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::spec::{Limits, SweepSpec};
 use bench_harness::settings::Settings;
 use bench_runner::options::usage::setting_flags;
-use bench_sweep::analysis::conclusions::default_limits_at;
-use bench_sweep::analysis::conditions::Conditions;
-use bench_sweep::record::Metric;
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::{Limits, SweepSpec};
 use bench_test::flags::shared::OwnLimitArgs;
 use clap::{ArgAction, Args};
 
@@ -132,9 +132,9 @@ pub(crate) fn why_no_verdict(records: &[RunRecord]) -> Option<String> {
 mod tests {
     use std::time::Duration;
 
+    use bench_data::examples::example;
+    use bench_data::record::RunRecord;
     use bench_harness::settings::Faults;
-    use bench_sweep::examples::example;
-    use bench_sweep::record::RunRecord;
     use clap::Parser;
 
     use super::*;

@@ -4,14 +4,14 @@
 
 use std::path::Path;
 
+use bench_data::spec::file::{NodeTable, SpecFile};
+use bench_data::spec::parameter::BATCH_TIMEOUT;
+use bench_data::spec::{Node, Parameter, SweepSpec};
 use bench_harness::settings::Settings;
 use bench_runner::errln;
 use bench_runner::options::setting_table::SettingDef;
 use bench_runner::options::usage::BATCH_TIMEOUT_VARIABLE;
 use bench_runner::options::{list, shell};
-use bench_sweep::spec::file::{NodeTable, SpecFile};
-use bench_sweep::spec::parameter::BATCH_TIMEOUT;
-use bench_sweep::spec::{Node, Parameter, SweepSpec};
 use bench_test::flags::settings_args::SettingsArgs;
 
 /// Warns that `flag` has no effect. `why` is printed directly after the words "has no effect".

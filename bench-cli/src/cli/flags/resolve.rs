@@ -1,17 +1,17 @@
 //! Combines a command with the sweep in its folder, opens the node's source, and chooses the engine.
 
+use bench_data::spec::defaults::{
+    CodeChange, Inheritance, Kind, TypedCommand, includes_default_timeouts,
+};
+use bench_data::spec::description::Description;
+use bench_data::spec::file::{DEFAULT_BATCH_TIMEOUTS, SpecFile};
+use bench_data::spec::parameter::BATCH_TIMEOUT;
+use bench_data::spec::{Parameter, SweepSpec};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::shell;
 use bench_runner::options::value_list::ValueList;
 use bench_source::Source;
 use bench_sweep::campaign::sweep::KeptNode;
-use bench_sweep::spec::defaults::{
-    CodeChange, Inheritance, Kind, TypedCommand, includes_default_timeouts,
-};
-use bench_sweep::spec::description::Description;
-use bench_sweep::spec::file::{DEFAULT_BATCH_TIMEOUTS, SpecFile};
-use bench_sweep::spec::parameter::BATCH_TIMEOUT;
-use bench_sweep::spec::{Parameter, SweepSpec};
 use bench_test::flags::settings_args::SettingsArgs;
 use bench_test::flags::shared::BuildArgs;
 

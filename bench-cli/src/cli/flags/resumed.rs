@@ -3,12 +3,12 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
+use bench_data::spec::defaults::{CodeChange, Inheritance, StoredDefaults, TypedCommand};
+use bench_data::spec::description::Description;
 use bench_runner::errln;
 use bench_runner::options::engine::EngineKind;
 use bench_source::Source;
 use bench_sweep::campaign::sweep::{CSV_FILE, CannotResume, Existing};
-use bench_sweep::spec::defaults::{CodeChange, Inheritance, StoredDefaults, TypedCommand};
-use bench_sweep::spec::description::Description;
 use bench_sweep::store::compare_program;
 use bench_sweep::store::compare_source;
 use bench_sweep::store::folder;

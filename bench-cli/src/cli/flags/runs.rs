@@ -6,12 +6,12 @@ use std::sync::{Arc, Once, OnceLock};
 use std::time::Duration;
 
 use anyhow::Context as _;
+use bench_data::spec::SweepSpec;
 use bench_runner::errln;
 use bench_runner::options::durations;
 use bench_runner::options::durations::DefaultUnit;
 use bench_runner::options::usage::UsageError;
 use bench_sweep::campaign::sweep::{Existing, Keep, KeptNode, Options};
-use bench_sweep::spec::SweepSpec;
 use bench_test::flags::settings_args::positive;
 use bench_test::flags::shared::VerbosityArgs;
 use clap::Args;

@@ -3,6 +3,11 @@
 use std::path::Path;
 
 use anyhow::{bail, ensure};
+use bench_analysis::plan::varies_only_timeout;
+use bench_data::spec::description::{Build, Description};
+use bench_data::spec::file::{DEFAULT_BATCH_TIMEOUTS, SpecFile};
+use bench_data::spec::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT};
+use bench_data::spec::{Parameter, SweepSpec};
 use bench_harness::settings::WorkloadKind;
 use bench_runner::options::command_line::{with_flags, without_options};
 use bench_runner::options::engine::EngineKind;
@@ -15,12 +20,7 @@ use bench_source::{
     Conditions, Effort, Found, Profile, Purpose, RepeatedCrash, Repository, Source, Timer,
     TimerVariable, Vary,
 };
-use bench_sweep::analysis::plan::varies_only_timeout;
 use bench_sweep::campaign::sweep::KeptNode;
-use bench_sweep::spec::description::{Build, Description};
-use bench_sweep::spec::file::{DEFAULT_BATCH_TIMEOUTS, SpecFile};
-use bench_sweep::spec::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT};
-use bench_sweep::spec::{Parameter, SweepSpec};
 use bench_sweep::store::versions::History;
 
 use super::limits::LimitArgs;

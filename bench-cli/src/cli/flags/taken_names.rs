@@ -1,13 +1,13 @@
 //! A parameter of the user's node whose name is that of a setting, or `strategy`.
 
 use anyhow::bail;
+use bench_data::spec::Parameter;
+use bench_data::spec::file::SpecFile;
 use bench_runner::errln;
 use bench_runner::options::shell;
 use bench_runner::options::usage::UsageError;
 use bench_runner::options::value_list::ValueList;
 use bench_source::{Source, Vary};
-use bench_sweep::spec::Parameter;
-use bench_sweep::spec::file::SpecFile;
 
 /// A `--param` with one of our names.
 struct TakenName<'a> {

@@ -3,14 +3,14 @@
 use std::fs;
 use std::path::Path;
 
+use bench_analysis::Conclusions;
+use bench_data::spec::RunSpec;
 use bench_report::block::{Ending, Part, Step};
 use bench_report::formats::terminal::block::{self, Style};
 use bench_report::sentences::answer::values;
 use bench_runner::options::shell;
 use bench_runner::output::terminal;
-use bench_sweep::analysis::Conclusions;
 use bench_sweep::campaign::answer::{PatchState, patch_file};
-use bench_sweep::spec::RunSpec;
 use bench_sweep::store::SweepFolder;
 use console::Color;
 

@@ -4,11 +4,11 @@ use std::fs;
 use std::path::Path;
 use std::sync::Once;
 
+use bench_analysis::conclusions::ChallengeResult;
+use bench_analysis::{Conclusions, SweepRuns, View, conclude};
+use bench_data::spec::Limits;
 use bench_report::formats::data;
 use bench_runner::errln;
-use bench_sweep::analysis::conclusions::ChallengeResult;
-use bench_sweep::analysis::{Conclusions, SweepRuns, View, conclude};
-use bench_sweep::spec::Limits;
 use bench_sweep::store::SweepFolder;
 use bench_sweep::store::folder::replace_file;
 

@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use anyhow::{Context as _, bail};
+use bench_data::spec::file::SPEC_FILE;
 use bench_report::plot;
 pub(crate) use bench_report::plot::LATENCY_FIT;
 use bench_runner::output::html;
 use bench_runner::text;
 use bench_sweep::campaign::sweep::CSV_FILE;
-use bench_sweep::spec::file::SPEC_FILE;
 use bench_sweep::store::folder::files_in;
 use bench_sweep::store::is_hidden_from_git;
 use bench_sweep::store::versions::Version;

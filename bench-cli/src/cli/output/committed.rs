@@ -8,14 +8,14 @@ use std::collections::BTreeSet;
 use std::hash::Hasher as _;
 use std::path::Path;
 
+use bench_analysis::Conclusions;
+use bench_data::record::ALL_RUNS_FILE;
+use bench_data::spec::Limits;
+use bench_data::spec::file::SPEC_FILE;
 use bench_report::block::{Ending, MAX_BLOCKS};
 use bench_report::{Picture, SweepReport};
 use bench_runner::text;
 use bench_source::TrackedFiles;
-use bench_sweep::analysis::Conclusions;
-use bench_sweep::record::ALL_RUNS_FILE;
-use bench_sweep::spec::Limits;
-use bench_sweep::spec::file::SPEC_FILE;
 use siphasher::sip::SipHasher13;
 
 use super::artifacts::{REPORT, SUMMARY};

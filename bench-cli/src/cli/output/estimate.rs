@@ -3,9 +3,9 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use bench_sweep::analysis::plan::Wave;
-use bench_sweep::analysis::runs::{Length, Purpose};
-use bench_sweep::record::RunRecord;
+use bench_analysis::plan::Wave;
+use bench_analysis::runs::{Length, Purpose};
+use bench_data::record::RunRecord;
 
 /// The number of runs that an estimate rests on. Their cost changes with the design and the timeout.
 const RECENT: usize = 6;
@@ -132,8 +132,8 @@ pub(super) fn time_left(
 
 #[cfg(test)]
 mod tests {
+    use bench_data::examples::example;
     use bench_runner::options::engine::EngineKind;
-    use bench_sweep::examples::example;
 
     use super::*;
 

@@ -2,6 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
+use bench_analysis::Conclusions;
+use bench_analysis::short_grid::LongerTimeouts;
+use bench_data::spec::FitRange;
+use bench_data::spec::Limits;
 use bench_report::formats::markdown;
 use bench_report::formats::terminal::fits;
 use bench_report::plot::Selection;
@@ -10,10 +14,6 @@ use bench_report::sentences::slope_remark::{LongerRuns, SlopeRemark, SweepFolder
 use bench_runner::errln;
 use bench_runner::output::terminal;
 use bench_runner::output::wrap::wrapped;
-use bench_sweep::analysis::Conclusions;
-use bench_sweep::analysis::short_grid::LongerTimeouts;
-use bench_sweep::spec::FitRange;
-use bench_sweep::spec::Limits;
 use bench_sweep::store::origin::is_same_node;
 
 use super::{as_argument, invocation, prose_width, width};

@@ -7,12 +7,12 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
+use bench_data::spec::FitRange;
+use bench_data::spec::{Parameter, SweepSpec, command};
 use bench_runner::listing::free_folder_beside;
 use bench_runner::options::command_line::{end_of_flags, values_of, with_flags, without_options};
 use bench_runner::options::shell;
 use bench_runner::options::usage::PROGRAM;
-use bench_sweep::spec::FitRange;
-use bench_sweep::spec::{Parameter, SweepSpec, command};
 
 /// The flags that name the output folder.
 pub(super) const FOLDER_FLAGS: [&str; 3] = ["--out", "-o", "--name"];

@@ -4,9 +4,9 @@
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use bench_analysis::conclude;
 use bench_report::formats::html;
 use bench_report::{RunsDone, Sweep, SweepReport};
-use bench_sweep::analysis::conclude;
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
 use bench_sweep::store::folder::replace_file;
 

@@ -30,11 +30,11 @@ use bench_runner::options::shell;
 use bench_runner::output::{terminal, wrap};
 use bench_runner::{out, outln};
 
-use bench_sweep::analysis::{Conclusions, SweepRuns, View, conclude};
+use bench_analysis::{Conclusions, SweepRuns, View, conclude};
+use bench_data::record::RunRecord;
+use bench_data::spec::FitRange;
+use bench_data::spec::{Limits, SweepSpec};
 use bench_sweep::campaign::sweep::{Options, SweepResult, size_note};
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::FitRange;
-use bench_sweep::spec::{Limits, SweepSpec};
 
 use self::files::{Outputs, Written, write_all};
 use self::summary::Summary;

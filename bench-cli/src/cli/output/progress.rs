@@ -5,15 +5,15 @@ use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use bench_analysis::plan::Wave;
+use bench_analysis::runs::Length;
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
 use bench_harness::plural::{are, count};
 use bench_runner::errln;
 use bench_runner::output::terminal;
-use bench_sweep::analysis::plan::Wave;
-use bench_sweep::analysis::runs::Length;
 use bench_sweep::campaign::sweep::{Event, Jobs, Observer, Pace, Plan};
 use bench_sweep::engine::Phase;
-use bench_sweep::record::Metric;
-use bench_sweep::record::RunRecord;
 use indicatif::{ProgressBar, ProgressState, ProgressStyle};
 
 use super::estimate::{Estimate, time_left};
@@ -544,7 +544,7 @@ mod tests {
 
     #[test]
     fn a_result_fits_80_columns() {
-        let record = bench_sweep::examples::example(100, 1);
+        let record = bench_data::examples::example(100, 1);
         let line = |width| {
             result_line(
                 "[12/36] node, fanout 24 100 ms #1",

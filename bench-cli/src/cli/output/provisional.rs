@@ -4,11 +4,11 @@ use std::path::PathBuf;
 use std::sync::OnceLock;
 use std::sync::mpsc::{self, Sender};
 
+use bench_data::spec::Limits;
 use bench_report::block::provisional::describe;
 use bench_runner::runner::early_count;
 use bench_runner::runner::estimate::Estimate;
 use bench_runner::{errln, listing};
-use bench_sweep::spec::Limits;
 
 use super::status_area;
 

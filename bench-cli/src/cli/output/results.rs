@@ -1,13 +1,13 @@
 //! The notes on a terminal while a sweep goes on: one for each configuration, as soon as its runs have ended.
 
+use bench_analysis::plan::Wave;
+use bench_analysis::runs::PartitionKind;
+use bench_analysis::runs::{NodeVariant, Purpose};
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::spec::Limits;
+use bench_data::spec::RunSpec;
 use bench_harness::plural::count;
-use bench_sweep::analysis::plan::Wave;
-use bench_sweep::analysis::runs::PartitionKind;
-use bench_sweep::analysis::runs::{NodeVariant, Purpose};
-use bench_sweep::record::Metric;
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::Limits;
-use bench_sweep::spec::RunSpec;
 
 /// The runs of one configuration in the current wave.
 struct Group {
@@ -145,8 +145,8 @@ fn figures(runs: &[&RunRecord], limit_sets: &[Limits]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::examples::with_max;
-    use bench_sweep::spec::Limits;
+    use bench_data::examples::with_max;
+    use bench_data::spec::Limits;
 
     use super::*;
 

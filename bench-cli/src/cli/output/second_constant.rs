@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use bench_analysis::Conclusions;
+use bench_analysis::conclusions::TuningHint;
+use bench_data::spec::{Parameter, command};
 use bench_harness::plural::enumeration;
 use bench_report::block::{Part, Step};
 use bench_runner::options::command_line::{with_flags, without_options};
 use bench_runner::options::shell;
 use bench_source::Source;
-use bench_sweep::analysis::Conclusions;
-use bench_sweep::analysis::conclusions::TuningHint;
-use bench_sweep::spec::{Parameter, command};
 
 use super::invocation;
 

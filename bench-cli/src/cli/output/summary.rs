@@ -2,6 +2,10 @@
 
 use std::path::Path;
 
+use bench_analysis::Conclusions;
+use bench_analysis::conclusions::Grade;
+use bench_analysis::conditions::Conditions;
+use bench_data::spec::Limits;
 use bench_report::block::{Ending, MAX_BLOCKS, Part, Step, grid};
 use bench_report::formats::terminal::full;
 use bench_report::formats::terminal::short::{self, Content};
@@ -11,10 +15,6 @@ use bench_report::sentences::{findings, heading};
 use bench_runner::options::shell;
 use bench_runner::output::wrap::wrapped;
 use bench_runner::{out, outln};
-use bench_sweep::analysis::Conclusions;
-use bench_sweep::analysis::conclusions::Grade;
-use bench_sweep::analysis::conditions::Conditions;
-use bench_sweep::spec::Limits;
 
 use super::files::Written;
 use super::fit_notes::{self, InFolder};

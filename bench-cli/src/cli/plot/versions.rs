@@ -2,20 +2,20 @@
 
 use std::path::{Path, PathBuf};
 
+use bench_analysis::compare::versions::NamedVersion;
+use bench_analysis::runs::NodeVariant;
+use bench_data::record::RunRecord;
+use bench_data::spec::names::first_names;
 use bench_report::plot;
 use bench_runner::errln;
 use bench_runner::options::shell;
-use bench_sweep::analysis::compare::versions::NamedVersion;
-use bench_sweep::analysis::runs::NodeVariant;
 use bench_sweep::campaign::sweep::StoredSweep;
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::names::first_names;
 use bench_sweep::store::folder::{csv_of, has_rows};
 use bench_sweep::store::versions::{Flaw, History, read_named_with_paths};
 
 use super::PlotArgs;
 use crate::cli::sweeps::{Sweeps, labels};
-use bench_sweep::spec::Limits;
+use bench_data::spec::Limits;
 
 /// Oldest first.
 #[derive(Default)]

@@ -3,11 +3,11 @@
 use std::fs;
 use std::path::Path;
 
+use bench_data::record::LATENCIES_FILE;
+use bench_data::record::{RunRecord, csv_file};
+use bench_data::spec::file::SPEC_FILE;
 use bench_report::formats::html::index::Listed;
 use bench_sweep::campaign::sweep::{CSV_FILE, RUNS_FOLDER, StoredSweep};
-use bench_sweep::record::LATENCIES_FILE;
-use bench_sweep::record::{RunRecord, csv_file};
-use bench_sweep::spec::file::SPEC_FILE;
 use bench_sweep::store::folder::spec_in;
 use bench_sweep::store::{LEFTOVERS_FOLDER, SweepFolder};
 
@@ -77,7 +77,7 @@ fn search(root: &Path, relative: &Path, depth: usize, entries: &mut Vec<Listed>)
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::record::parameter_columns::ParameterColumns;
+    use bench_data::record::parameter_columns::ParameterColumns;
 
     use super::*;
 

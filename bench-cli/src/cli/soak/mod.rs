@@ -6,14 +6,14 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
+use bench_data::spec::parameter::strategy;
+use bench_data::stats::median::Spread;
 use bench_harness::plural::count;
 use bench_report::tables::cells;
 use bench_runner::outln;
 use bench_runner::output::sheet::Sheet;
 use bench_sweep::campaign::bundled_soak;
 use bench_sweep::campaign::bundled_soak::{Case, CaseFailure, Passed};
-use bench_sweep::spec::parameter::strategy;
-use bench_sweep::stats::median::Spread;
 use bench_test::flags::search_args::SearchArgs;
 use clap::{ArgAction, Args};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};

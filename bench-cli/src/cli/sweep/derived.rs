@@ -3,11 +3,11 @@
 use std::path::Path;
 
 use anyhow::{Context as _, ensure};
+use bench_data::record::RunRecord;
+use bench_data::spec::{RunSpec, SweepSpec};
 use bench_runner::errln;
 use bench_runner::options::usage::UsageError;
 use bench_sweep::campaign::sweep::{self, CSV_FILE, Existing, KeptNode};
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::{RunSpec, SweepSpec};
 
 use super::measure;
 use crate::cli::flags::engine::EngineArgs;

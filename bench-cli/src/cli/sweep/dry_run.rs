@@ -2,19 +2,19 @@
 
 use std::process::ExitCode;
 
+use bench_analysis::plan::{NextSteps, plan};
+use bench_data::record::RunRecord;
+use bench_data::spec::{RunSpec, SweepSpec};
 use bench_harness::plural::count;
 use bench_runner::config::ensure_valid_settings;
 use bench_runner::options::engine::ClockKind;
 use bench_runner::parallel::cores;
 use bench_runner::runner::probe;
 use bench_runner::{errln, outln};
-use bench_sweep::analysis::plan::{NextSteps, plan};
 use bench_sweep::campaign::answer::simulation::Simulation;
 use bench_sweep::campaign::sweep::{Existing, Jobs, Options, StoredSweep};
 use bench_sweep::campaign::{answer, sweep};
 use bench_sweep::engine::{Backend, Engine};
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::{RunSpec, SweepSpec};
 
 use super::local::LocalSweep;
 use super::{SweepArgs, shrink, with_restart};

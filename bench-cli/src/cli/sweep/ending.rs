@@ -3,16 +3,16 @@
 use std::path::Path;
 use std::process::ExitCode;
 
+use bench_analysis::conclusions::ChallengeOutcome;
+use bench_analysis::gate::unmet;
+use bench_analysis::plan::NextSteps;
+use bench_analysis::runs::NodeVariant;
+use bench_analysis::{View, conclude};
 use bench_harness::plural::{are, count};
 use bench_runner::errln;
 use bench_runner::error::RunError;
 use bench_runner::options::usage::UsageError;
-use bench_sweep::analysis::conclusions::ChallengeOutcome;
-use bench_sweep::analysis::plan::NextSteps;
-use bench_sweep::analysis::runs::NodeVariant;
-use bench_sweep::analysis::{View, conclude};
 use bench_sweep::campaign::sweep::{CSV_FILE, End, Ended, SweepResult};
-use bench_sweep::gate::unmet;
 
 use super::local::LocalSweep;
 use super::{SweepArgs, shrink};

@@ -3,12 +3,12 @@
 use std::collections::HashSet;
 use std::path::Path;
 
+use bench_analysis::grid_plan::{GridCommand, GridPlan, PlanChange};
+use bench_data::record::RunRecord;
+use bench_data::spec::{Grid, MAX_RUNS, RunSpec, SweepSpec, command};
 use bench_harness::plural::count;
 use bench_runner::errln;
-use bench_sweep::analysis::grid_plan::{GridCommand, GridPlan, PlanChange};
 use bench_sweep::campaign::sweep::{self, Existing, Options};
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::{Grid, MAX_RUNS, RunSpec, SweepSpec, command};
 use bench_sweep::store::shrink::{
     DroppedTimeouts, is_selection, may_cancel, note_list, store_smaller_plan,
 };

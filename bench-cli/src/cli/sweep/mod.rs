@@ -18,12 +18,12 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{anyhow, bail};
+use bench_data::spec::defaults::TypedCommand;
+use bench_data::spec::{Parameter, SweepSpec};
 use bench_runner::errln;
 use bench_runner::options::engine::ClockKind;
 use bench_sweep::campaign::sweep::{CannotResume, Existing, Options, StoredSweep};
 use bench_sweep::engine::Backend;
-use bench_sweep::spec::defaults::TypedCommand;
-use bench_sweep::spec::{Parameter, SweepSpec};
 use bench_sweep::store::OtherSettings;
 use bench_sweep::store::shrink::TimeoutSelection;
 use bench_sweep::store::versions::History;

@@ -1,18 +1,18 @@
 //! What a sweep says while it runs: its progress, each answer as soon as it is known, and any change of an answer.
 
+use bench_analysis::conclusions::{Basis, ChallengeOutcome, ChallengeResult};
+use bench_analysis::plan::provisional::{first_estimate, wait_in_each_node_ms};
+use bench_analysis::plan::{NextSteps, SweepRequest, plan};
+use bench_analysis::runs::{Length, NodeVariant, Purpose};
+use bench_analysis::{Conclusions, SweepRuns, View, conclude};
+use bench_data::record::RunRecord;
+use bench_data::spec::{Limits, RunSpec};
 use bench_harness::plural::count;
 use bench_report::block::{self, Block, Ending};
 use bench_report::sentences;
 use bench_runner::options::engine::EngineKind;
-use bench_sweep::analysis::conclusions::{Basis, ChallengeOutcome, ChallengeResult};
-use bench_sweep::analysis::plan::provisional::{first_estimate, wait_in_each_node_ms};
-use bench_sweep::analysis::plan::{NextSteps, SweepRequest, plan};
-use bench_sweep::analysis::runs::{Length, NodeVariant, Purpose};
-use bench_sweep::analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_sweep::campaign::answer::{Narrator, Stage, patch_file};
 use bench_sweep::campaign::sweep::{Event, Existing, Observer};
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::{Limits, RunSpec};
 use bench_sweep::store::folder;
 
 use super::SweepArgs;

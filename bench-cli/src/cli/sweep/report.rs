@@ -1,6 +1,6 @@
 //! The tables, files and result of a sweep on this machine, however it has ended.
 
-use bench_sweep::analysis::Conclusions;
+use bench_analysis::Conclusions;
 use bench_sweep::campaign::sweep::{EarlyStop, End, Ended};
 
 use super::SweepArgs;

@@ -6,16 +6,16 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
+use bench_analysis::Series;
+use bench_analysis::plan::NextSteps;
+use bench_analysis::warning::Warning;
+use bench_data::record::csv_file;
+use bench_data::spec::shard::Shard;
 use bench_harness::plural;
 use bench_runner::errln;
 use bench_runner::options::shell;
-use bench_sweep::analysis::Series;
-use bench_sweep::analysis::plan::NextSteps;
-use bench_sweep::analysis::warning::Warning;
 use bench_sweep::campaign;
 use bench_sweep::campaign::sweep::{CSV_FILE, End, Ended};
-use bench_sweep::record::csv_file;
-use bench_sweep::spec::shard::Shard;
 use bench_sweep::supervise::stop::{Stop, StopSignal};
 
 use super::local::LocalSweep;

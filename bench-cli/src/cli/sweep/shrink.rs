@@ -3,11 +3,11 @@
 use std::path::Path;
 
 use anyhow::ensure;
+use bench_data::spec::{SweepSpec, command};
 use bench_harness::plural::count;
 use bench_runner::errln;
 use bench_runner::options::usage::UsageError;
 use bench_sweep::campaign::sweep::{Existing, Options};
-use bench_sweep::spec::{SweepSpec, command};
 use bench_sweep::store::folder;
 use bench_sweep::store::shrink::{DroppedTimeouts, is_selection, left_out_timeouts};
 use bench_sweep::store::versions::History;

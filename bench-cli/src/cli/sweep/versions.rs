@@ -2,6 +2,9 @@
 
 use std::path::Path;
 
+use bench_data::spec::defaults::Inheritance;
+use bench_data::spec::names::first_names;
+use bench_data::spec::{Node, SweepSpec};
 use bench_runner::errln;
 use bench_runner::options::engine::EngineKind;
 use bench_source::Source;
@@ -9,9 +12,6 @@ use bench_sweep::campaign::sweep::succession::{
     Archival, Reason, Succession, WantedRuns, has_script_lost_parameter, ignored_parameter,
 };
 use bench_sweep::campaign::sweep::{Existing, Options};
-use bench_sweep::spec::defaults::Inheritance;
-use bench_sweep::spec::names::first_names;
-use bench_sweep::spec::{Node, SweepSpec};
 use bench_sweep::store::folder;
 use bench_sweep::store::versions::{History, Version};
 

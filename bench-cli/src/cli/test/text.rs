@@ -4,6 +4,8 @@ use std::io::IsTerminal as _;
 use std::path::Path;
 use std::time::Duration;
 
+use bench_analysis::published;
+use bench_data::spec::Limits;
 use bench_harness::checker::Validity;
 use bench_harness::results::Plots;
 use bench_harness::settings::WorkloadKind;
@@ -17,8 +19,6 @@ use bench_runner::page::Traffic;
 use bench_runner::process::orphans;
 use bench_runner::runner::{ExecutedRun, TestResult};
 use bench_runner::{out, outln};
-use bench_sweep::analysis::published;
-use bench_sweep::spec::Limits;
 use bench_test::suite::roster::Roster;
 use bench_test::suite::{Observer, RunReport, TestCase, TestReport, TestSuite, Verdict};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};

@@ -3,14 +3,14 @@
 use std::path::Path;
 
 use anyhow::bail;
+use bench_data::spec::file::SpecFile;
+use bench_data::spec::parameter::{BATCH_TIMEOUT, STRATEGY};
+use bench_data::spec::{Limits, Parameter};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::usage::{self, UsageError};
 use bench_runner::options::value_list::ValueList;
 use bench_sweep::campaign::sweep::{CSV_FILE, Existing, KeptNode, StoredSweep};
 use bench_sweep::campaign::tune::{self, Budget, TuneSpec};
-use bench_sweep::spec::file::SpecFile;
-use bench_sweep::spec::parameter::{BATCH_TIMEOUT, STRATEGY};
-use bench_sweep::spec::{Limits, Parameter};
 
 use super::{DEFAULT_LIMIT, STRATEGIES, TuneArgs};
 use crate::cli::flags::description;

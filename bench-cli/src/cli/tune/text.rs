@@ -3,6 +3,11 @@
 use std::io::IsTerminal as _;
 use std::path::Path;
 
+use bench_analysis::advice::{Assessed, PROOF};
+use bench_analysis::{Advice, Conclusions, Series, SweepRuns, View, Warning, conclude};
+use bench_data::record::Metric;
+use bench_data::record::{ALL_RUNS_FILE, RunRecord};
+use bench_data::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
 use bench_harness::plural::count;
 use bench_report::block;
 use bench_report::sentences::next_steps::Described;
@@ -12,15 +17,10 @@ use bench_runner::options::list::Choice;
 use bench_runner::options::shell;
 use bench_runner::output::wrap;
 use bench_runner::{out, outln};
-use bench_sweep::analysis::advice::{Assessed, PROOF};
-use bench_sweep::analysis::{Advice, Conclusions, Series, SweepRuns, View, Warning, conclude};
 use bench_sweep::campaign::sweep::{Options, StoredSweep};
 use bench_sweep::campaign::tune::{
     Budget, Edge, Ending, Recommendation, Scenario, TuneResult, TuneSpec,
 };
-use bench_sweep::record::Metric;
-use bench_sweep::record::{ALL_RUNS_FILE, RunRecord};
-use bench_sweep::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
 
 use super::{MINIMIZE, has_unknown_speed};
 use crate::cli::flags::display::Extent;

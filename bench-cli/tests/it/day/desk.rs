@@ -7,7 +7,7 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use bench_sweep::analysis::{View, conclude};
+use bench_analysis::{View, conclude};
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::store::versions::{Flaw, History, read_named_with_paths};
 

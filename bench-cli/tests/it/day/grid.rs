@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use bench_sweep::record::RunRecord;
+use bench_data::record::RunRecord;
 
 use super::figures;
 use super::steps::GridStep;

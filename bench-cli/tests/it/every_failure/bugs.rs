@@ -1,8 +1,8 @@
 //! A crash, a hang or a wrong read in any one run fails the node, however lucky all other runs are.
 
-use bench_sweep::analysis::conclusions::Grade;
-use bench_sweep::analysis::{View, conclude};
-use bench_sweep::gate::{Task, exit_status};
+use bench_analysis::conclusions::Grade;
+use bench_analysis::gate::{Task, exit_status};
+use bench_analysis::{View, conclude};
 
 use super::cluster::{Bug, Cluster, Mishap, Node};
 use super::commands::{LIMITS, Project};

@@ -5,15 +5,15 @@ use std::fs;
 use std::rc::Rc;
 use std::time::Duration;
 
+use bench_data::examples::{example, with_bytes};
+use bench_data::record::Details;
+use bench_data::record::{Outcome, StableLatencies, Status};
+use bench_data::spec::RunSpec;
 use bench_harness::settings::Topology;
 use bench_runner::causes::{Causes, Defect, Explanation};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::routes::{Cost, MessageUses, Routes, Slowest};
 use bench_sweep::engine::{EngineResult, RunRequest, stand_in};
-use bench_sweep::examples::{example, with_bytes};
-use bench_sweep::record::Details;
-use bench_sweep::record::{Outcome, StableLatencies, Status};
-use bench_sweep::spec::RunSpec;
 use bench_sweep::supervise::stop::{Stop, StopSignal};
 use tokio::sync::watch;
 

@@ -15,10 +15,10 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use bench_sweep::analysis::runs::NodeVariant;
+use bench_analysis::gate::Gate;
+use bench_analysis::runs::NodeVariant;
 use bench_sweep::campaign::merge;
 use bench_sweep::campaign::sweep::Existing;
-use bench_sweep::gate::Gate;
 use tempfile::TempDir;
 
 use self::checkpoints::Checkpoints;

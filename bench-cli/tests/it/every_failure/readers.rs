@@ -3,18 +3,18 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use bench_analysis::compare::CompareOptions;
+use bench_analysis::conclusions::combined::{Combined, Part};
+use bench_analysis::gate::{self, Gate, Required};
+use bench_analysis::{Conclusions, SweepRuns, View, conclude};
+use bench_data::record::Metric;
 use bench_report::formats::terminal::block;
 use bench_report::formats::terminal::{comparison, full, short};
 use bench_report::formats::{html, markdown};
 use bench_report::sentences::{failures, findings, unfinished};
 use bench_report::{Sweep, SweepReport};
-use bench_sweep::analysis::compare::CompareOptions;
-use bench_sweep::analysis::conclusions::combined::{Combined, Part};
-use bench_sweep::analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_sweep::campaign::confirm;
 use bench_sweep::campaign::sweep::StoredSweep;
-use bench_sweep::gate::{self, Gate, Required};
-use bench_sweep::record::Metric;
 
 use super::cluster::Configuration;
 use super::commands::LIMITS;

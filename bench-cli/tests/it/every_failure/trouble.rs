@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use bench_analysis::conclusions::Basis;
+use bench_analysis::{View, conclude};
+use bench_data::spec::RunSpec;
 use bench_report::formats::terminal::short;
 use bench_runner::options::engine::EngineKind;
-use bench_sweep::analysis::conclusions::Basis;
-use bench_sweep::analysis::{View, conclude};
-use bench_sweep::spec::RunSpec;
 
 use super::cluster::{Cluster, Mishap, Node};
 use super::commands::{LIMITS, Project};

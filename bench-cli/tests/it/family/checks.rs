@@ -1,13 +1,13 @@
 //! What a sweep with shortcuts must have in common with a plain one, and with the truth about its node.
 
+use bench_analysis::gate::has_failed;
+use bench_analysis::plan::PlanningOptions;
+use bench_analysis::runs::NodeVariant as Variant;
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::spec::RunSpec;
 use bench_harness::settings::Faults;
 use bench_runner::causes::Defect;
-use bench_sweep::analysis::plan::PlanningOptions;
-use bench_sweep::analysis::runs::NodeVariant as Variant;
-use bench_sweep::gate::has_failed;
-use bench_sweep::record::Metric;
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::RunSpec;
 use test_family::{Bug, Design};
 
 use super::subject::{Size, Subject, Swept};

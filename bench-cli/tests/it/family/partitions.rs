@@ -1,10 +1,10 @@
 //! Holds a sweep's two runs with partitions against many runs with the challenge's own.
 
+use bench_analysis::conclusions::ChallengeOutcome;
+use bench_analysis::plan::PlanningOptions;
+use bench_data::spec::{Limits, RunSpec};
 use bench_harness::settings::Faults;
 use bench_runner::parallel::{cores, in_parallel};
-use bench_sweep::analysis::conclusions::ChallengeOutcome;
-use bench_sweep::analysis::plan::PlanningOptions;
-use bench_sweep::spec::{Limits, RunSpec};
 use std::sync::LazyLock;
 use test_family::{Bug, Design, Sends};
 

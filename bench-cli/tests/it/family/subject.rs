@@ -7,18 +7,18 @@ use std::path::Path;
 use std::rc::Rc;
 use std::time::Duration;
 
+use bench_analysis::gate::{self};
+use bench_analysis::plan::PlanningOptions;
+use bench_analysis::{Conclusions, SweepRuns, View, conclude};
+use bench_data::record::{Measured, RunRecord};
+use bench_data::spec::file::SpecFile;
+use bench_data::spec::{Limits, RunSpec};
 use bench_report::formats::terminal::short;
 use bench_runner::options::value_list::ValueList;
 use bench_runner::runner::{PLAN_FILE, budget};
-use bench_sweep::analysis::plan::PlanningOptions;
-use bench_sweep::analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_sweep::campaign::answer;
 use bench_sweep::campaign::sweep::{self, CSV_FILE, Options, StoredSweep};
 use bench_sweep::engine::{EngineResult, RunRequest, stand_in};
-use bench_sweep::gate::{self};
-use bench_sweep::record::{Measured, RunRecord};
-use bench_sweep::spec::file::SpecFile;
-use bench_sweep::spec::{Limits, RunSpec};
 use tempfile::TempDir;
 use test_family::{Design, Files, Recording, Timers};
 

@@ -1,10 +1,10 @@
 //! How often two answers are wrongly called different, or alike.
 
-use bench_sweep::analysis::compare::NEGLIGIBLE;
-use bench_sweep::analysis::compare::answers::pair;
-use bench_sweep::analysis::compare::step::{MAX_SEARCH_SPREAD, Significance};
-use bench_sweep::analysis::plan::PlanningOptions;
-use bench_sweep::record::Metric;
+use bench_analysis::compare::NEGLIGIBLE;
+use bench_analysis::compare::answers::pair;
+use bench_analysis::compare::step::{MAX_SEARCH_SPREAD, Significance};
+use bench_analysis::plan::PlanningOptions;
+use bench_data::record::Metric;
 use test_family::{Content, Design, Replies, Sends};
 
 use super::SMALL;

@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use bench_sweep::examples::{of_strategy, with_nodes};
-use bench_sweep::record::RunRecord;
+use bench_data::examples::{of_strategy, with_nodes};
+use bench_data::record::RunRecord;
 use node::StrategyKind;
 
 use crate::common::{self, Place, stderr, stdout};

@@ -3,8 +3,8 @@
 use std::fs;
 use std::process::Command;
 
-use bench_sweep::examples::with_max;
-use bench_sweep::record::Status;
+use bench_data::examples::with_max;
+use bench_data::record::Status;
 use node::StrategyKind;
 
 use crate::common::tool::{Tool, has};

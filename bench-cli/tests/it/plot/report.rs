@@ -4,9 +4,9 @@ use std::fs;
 use std::path::Path;
 use std::process::Output;
 
-use bench_sweep::analysis::names::describe;
-use bench_sweep::record::{Status, columns};
-use bench_sweep::spec::{Parameter, names};
+use bench_analysis::names::describe;
+use bench_data::record::{Status, columns};
+use bench_data::spec::{Parameter, names};
 use resvg::tiny_skia::Pixmap;
 
 use crate::common::browser::{chromium, opened, opened_with};

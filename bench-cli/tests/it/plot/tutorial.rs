@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use bench_sweep::record::Metric;
+use bench_data::record::Metric;
 
 use crate::common::{Place, bench, bench_with_plots, repository, stdout};
 

@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use bench_sweep::record::csv_file;
-use bench_sweep::spec::Limits;
+use bench_data::record::csv_file;
+use bench_data::spec::Limits;
 use serde_json::Value;
 
 use super::record::{assert_copy_agrees, assert_copy_resumes};

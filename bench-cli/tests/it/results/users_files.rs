@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use bench_sweep::record::Status;
+use bench_data::record::Status;
 
 use super::truth::{CORRECT, FLAGS, status};
 use crate::common::tool::{Tool, has};

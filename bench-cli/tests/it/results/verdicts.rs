@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use bench_sweep::analysis::passing::ConfigurationVerdict;
-use bench_sweep::analysis::{View, conclude};
+use bench_analysis::passing::ConfigurationVerdict;
+use bench_analysis::{View, conclude};
 use serde_json::Value;
 
 use super::truth::answer;

@@ -4,11 +4,11 @@
 use std::path::Path;
 use std::time::Duration;
 
+use bench_analysis::compare::{CompareOptions, Difference, compare};
+use bench_analysis::{Advice, Series};
+use bench_data::record::RunRecord;
+use bench_data::spec::Limits;
 use bench_runner::challenge::RunLimits;
-use bench_sweep::analysis::compare::{CompareOptions, Difference, compare};
-use bench_sweep::analysis::{Advice, Series};
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::Limits;
 
 use crate::common::{self, bench};
 

@@ -1,10 +1,10 @@
 //! False alarms and misses of `--fail-on-regression`.
 
-use bench_sweep::analysis::Series;
-use bench_sweep::analysis::SweepRuns;
-use bench_sweep::analysis::compare::CompareOptions;
-use bench_sweep::gate::{Gate, GatedSweep, Required, regression};
-use bench_sweep::record::RunRecord;
+use bench_analysis::Series;
+use bench_analysis::SweepRuns;
+use bench_analysis::compare::CompareOptions;
+use bench_analysis::gate::{Gate, GatedSweep, Required, regression};
+use bench_data::record::RunRecord;
 
 use super::{choices, summarize};
 

@@ -1,11 +1,11 @@
 //! How often each printed 95 % interval and test holds, over 300 default sweeps.
 
+use bench_analysis::advice::assess;
+use bench_analysis::{Advice, Series};
+use bench_data::record::Metric;
+use bench_data::record::{Quantile, RunRecord};
+use bench_data::spec::Limits;
 use bench_runner::challenge::RunLimits;
-use bench_sweep::analysis::advice::assess;
-use bench_sweep::analysis::{Advice, Series};
-use bench_sweep::record::Metric;
-use bench_sweep::record::{Quantile, RunRecord};
-use bench_sweep::spec::Limits;
 
 const MIN_COVERAGE: f64 = 0.92;
 

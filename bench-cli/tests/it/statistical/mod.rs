@@ -10,7 +10,7 @@ mod twins;
 use std::path::PathBuf;
 use std::process::Command;
 
-use bench_sweep::record::RunRecord;
+use bench_data::record::RunRecord;
 
 use crate::common::tool::{Tool, has};
 use crate::common::{self, bench, example_node, fixture_node, stderr};

@@ -4,11 +4,11 @@
 
 use std::time::Duration;
 
+use bench_analysis::{Fit, Line, Series};
+use bench_data::record::{Quantile, RunRecord};
+use bench_data::stats::groups::Groups;
+use bench_data::stats::median::Spread;
 use bench_runner::options::durations::milliseconds;
-use bench_sweep::analysis::{Fit, Line, Series};
-use bench_sweep::record::{Quantile, RunRecord};
-use bench_sweep::stats::groups::Groups;
-use bench_sweep::stats::median::Spread;
 use chacha20::ChaCha8Rng;
 use rand::SeedableRng as _;
 use rand::seq::IndexedRandom as _;

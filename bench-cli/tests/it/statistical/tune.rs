@@ -3,15 +3,15 @@
 
 use std::time::Duration;
 
+use bench_analysis::{Advice, Series};
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::spec::{Grid, Limits, SweepSpec};
 use bench_runner::challenge::RunLimits;
 use bench_runner::options::engine::EngineKind;
-use bench_sweep::analysis::{Advice, Series};
 use bench_sweep::campaign::sweep::Options;
 use bench_sweep::campaign::tune::{Budget, TuneSpec};
 use bench_sweep::campaign::{sweep, tune};
-use bench_sweep::record::Metric;
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::{Grid, Limits, SweepSpec};
 use node::StrategyKind;
 
 /// The number of fresh runs that evaluate a configuration.

@@ -5,9 +5,9 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
+use bench_analysis::gate::Gate;
+use bench_data::record::RunRecord;
 use bench_sweep::campaign::sweep::{self, Options, StoredSweep};
-use bench_sweep::gate::Gate;
-use bench_sweep::record::RunRecord;
 use chacha20::ChaCha8Rng;
 use rand::seq::index;
 use rand::{RngExt as _, SeedableRng as _};

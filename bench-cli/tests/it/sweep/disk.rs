@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
-use bench_sweep::record::csv_file;
+use bench_data::record::csv_file;
 
 use crate::common::tool::{Tool, has};
 use crate::common::{self, Place, stderr, tools};
@@ -147,7 +147,7 @@ fn a_full_disk_is_reported_and_leaves_no_partial_row() {
     assert!(said.contains("to resume it:\n  "), "{said}");
     let read = csv_file::read(&place.path("kept.csv")).unwrap();
     assert_eq!(read.torn_line, None);
-    let (latencies, _) = bench_sweep::record::details::read(place.0.path());
+    let (latencies, _) = bench_data::record::details::read(place.0.path());
     assert!(
         read.records
             .iter()

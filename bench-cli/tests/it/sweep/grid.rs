@@ -6,7 +6,7 @@ use std::path::Path;
 
 use crate::common::bench_with_plots;
 use crate::common::{bench, timeless};
-use bench_sweep::analysis::Series;
+use bench_analysis::Series;
 
 const GRID: &str = "sweep --engine simulated --strategy hub --batch-timeout 50,100,200 --runs 2 \
                     --node-count 5,3 --latency 20ms,10ms --loss 0,0.01 --time-limit 2s -q";

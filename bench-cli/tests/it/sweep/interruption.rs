@@ -6,7 +6,7 @@ use std::io::{BufRead as _, BufReader};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use bench_sweep::record::Status;
+use bench_data::record::Status;
 
 use crate::common::{self, Place, is_gone_soon, is_running, kill, start_stuck_sweep, stderr};
 

@@ -9,7 +9,7 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
 use crate::common::{self, Place, stderr};
-use bench_sweep::record::csv_file;
+use bench_data::record::csv_file;
 
 const NODES: usize = 25;
 

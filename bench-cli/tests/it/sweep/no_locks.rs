@@ -4,8 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use bench_sweep::record::csv_file::CsvFile;
-use bench_sweep::record::parameter_columns::ParameterColumns;
+use bench_data::record::csv_file::CsvFile;
+use bench_data::record::parameter_columns::ParameterColumns;
 
 use crate::common::tool::{Tool, has};
 use crate::common::{bench, bench_cli, records, stderr, stdout};

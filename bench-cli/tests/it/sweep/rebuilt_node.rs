@@ -40,7 +40,7 @@ fn sweep(place: &Place, change: &str, more: &[&str]) -> std::process::Output {
 
 /// Returns each run's batch timeout, whether it used the copy of the node, and its number of attempts.
 fn runs(place: &Place) -> Vec<(u64, bool, u32)> {
-    let of = |record: &bench_sweep::record::RunRecord| {
+    let of = |record: &bench_data::record::RunRecord| {
         let arguments = fs::read_to_string(
             place
                 .path("out")

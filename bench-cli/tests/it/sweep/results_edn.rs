@@ -3,10 +3,10 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use bench_data::record::results;
+use bench_data::record::results::Metrics;
+use bench_data::record::{Outcome, Status, Validity};
 use bench_harness::settings::WorkloadKind;
-use bench_sweep::record::results;
-use bench_sweep::record::results::Metrics;
-use bench_sweep::record::{Outcome, Status, Validity};
 use clojure_reader::edn::{Edn, read_string};
 
 use crate::common;
@@ -169,7 +169,7 @@ fn values_that_only_final_reads_miss_are_lost() {
     let metrics = results::read(&path, WorkloadKind::Broadcast).unwrap();
     let stable = metrics.stable.unwrap();
     let at = |max| Metrics {
-        stable: Some(bench_sweep::record::StableLatencies { max, ..stable }),
+        stable: Some(bench_data::record::StableLatencies { max, ..stable }),
         ..metrics.clone()
     };
     assert_eq!(

@@ -3,7 +3,7 @@
 use std::fs;
 use std::time::{Duration, SystemTime};
 
-use bench_sweep::record::{RunRecord, Status};
+use bench_data::record::{RunRecord, Status};
 
 use crate::common::{self, Place, bench, cat, fake, stderr, stdout};
 

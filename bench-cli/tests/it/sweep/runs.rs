@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use bench_sweep::record::{StableLatencies, Status, Validity};
+use bench_data::record::{StableLatencies, Status, Validity};
 
 use crate::common::{self, Place, bench, cat, fake, stderr, stdout};
 

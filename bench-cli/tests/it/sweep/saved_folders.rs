@@ -4,8 +4,8 @@
 use std::fs;
 use std::process::{Command, Output};
 
-use bench_sweep::record::parameter_columns::ParameterColumns;
-use bench_sweep::record::{columns, csv_file};
+use bench_data::record::parameter_columns::ParameterColumns;
+use bench_data::record::{columns, csv_file};
 use serde_json::Value as Json;
 
 use crate::common::tool::{Tool, has};

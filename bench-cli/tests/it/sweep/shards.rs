@@ -7,9 +7,9 @@ use std::path::Path;
 use std::process::{Child, ChildStderr, Command, Output, Stdio};
 use std::time::{Duration, SystemTime};
 
-use bench_sweep::record::RunRecord;
-use bench_sweep::record::csv_file::CsvFile;
-use bench_sweep::record::parameter_columns::ParameterColumns;
+use bench_data::record::RunRecord;
+use bench_data::record::csv_file::CsvFile;
+use bench_data::record::parameter_columns::ParameterColumns;
 use tempfile::TempDir;
 
 use crate::common::bench_with_plots;

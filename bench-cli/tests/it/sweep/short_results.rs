@@ -2,9 +2,9 @@
 
 use std::fs;
 
+use bench_data::record::{RunRecord, Status};
 use bench_harness::edn::{self, Value};
 use bench_sweep::campaign::import;
-use bench_sweep::record::{RunRecord, Status};
 
 use crate::common::{Place, program, recorded, stderr};
 

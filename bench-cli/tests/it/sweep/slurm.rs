@@ -12,7 +12,7 @@ use std::process::{Child, ChildStderr, Command, Output, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
-use bench_sweep::record::{Quantile, RunRecord};
+use bench_data::record::{Quantile, RunRecord};
 use tempfile::TempDir;
 
 use crate::common::tool::{Tool, has};

@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
+use bench_analysis::Series;
+use bench_data::record::columns::header;
+use bench_data::record::parameter_columns::ParameterColumns;
+use bench_data::record::typed;
 use bench_runner::options::setting_table::SettingDef;
-use bench_sweep::analysis::Series;
-use bench_sweep::record::columns::header;
-use bench_sweep::record::parameter_columns::ParameterColumns;
-use bench_sweep::record::typed;
 
 use crate::common::{Place, built_node, stderr, stdout};
 

@@ -1,6 +1,6 @@
 //! Defaults and usage errors in the first sweep of a user's own node.
 
-use bench_sweep::record::Status;
+use bench_data::record::Status;
 
 use crate::common::{Place, built_node, cat, program, stderr, stdout};
 

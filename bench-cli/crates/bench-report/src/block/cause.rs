@@ -1,12 +1,12 @@
 //! The one cause that a verdict names. The runs have counted it from their messages.
 
+use bench_analysis::conclusions::{Candidate, Conclusions, Decision, Recommendation};
 use bench_runner::causes::{Defect, Explanation};
-use bench_sweep::analysis::conclusions::{Candidate, Conclusions, Decision, Recommendation};
 
 use super::late;
 use crate::sentences::answer::values;
-use bench_sweep::analysis::cause::cause_of_miss;
-use bench_sweep::spec::Limits;
+use bench_analysis::cause::cause_of_miss;
+use bench_data::spec::Limits;
 
 /// Explains why nothing is recommended: by a failure, by the configuration that comes closest, or by the source's own.
 pub(super) fn of_miss(decision: &Decision<'_>, conclusions: &Conclusions<'_>) -> Option<String> {

@@ -1,17 +1,17 @@
 //! The block of a node that loses values, hangs or crashes.
 
-use bench_sweep::analysis::SweepRuns;
-use bench_sweep::analysis::conclusions::ChallengeResult;
-use bench_sweep::analysis::proof::Symptom;
-use bench_sweep::analysis::runs::PartitionKind;
-use bench_sweep::record::{RunRecord, Validity};
+use bench_analysis::SweepRuns;
+use bench_analysis::conclusions::ChallengeResult;
+use bench_analysis::proof::Symptom;
+use bench_analysis::runs::PartitionKind;
+use bench_data::record::{RunRecord, Validity};
 
 use super::figures::table;
 use super::{Part, Step, forecast, late, missed, sentence, the_node};
 use crate::sentences::answer::values;
 use crate::sentences::failures::brief_reason;
-use bench_sweep::analysis::cause::cause_of_miss;
-use bench_sweep::spec::Limits;
+use bench_analysis::cause::cause_of_miss;
+use bench_data::spec::Limits;
 
 pub(super) fn describe(
     failure: &RunRecord,
@@ -168,8 +168,8 @@ fn without_partitions(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::examples::failed;
-    use bench_sweep::record::Status;
+    use bench_data::examples::failed;
+    use bench_data::record::Status;
 
     use super::*;
 

@@ -1,9 +1,9 @@
 //! The figures of one or two configurations, beside their limits.
 
+use bench_analysis::conclusions::{Candidate, ChallengeResult, Decision};
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
 use bench_runner::output::sheet::Sheet;
-use bench_sweep::analysis::conclusions::{Candidate, ChallengeResult, Decision};
-use bench_sweep::record::Metric;
-use bench_sweep::record::RunRecord;
 
 use super::{Part, the_node};
 use crate::sentences::answer::values;

@@ -1,12 +1,10 @@
 //! What a batcher or another topology would give.
 
-use bench_sweep::analysis::conclusions::{
-    Candidate, ChallengeOutcome, ChallengeResult, Decision, Doubt,
-};
-use bench_sweep::analysis::plan::{SkipReason, TIMER};
-use bench_sweep::analysis::{Conclusions, SweepRuns};
-use bench_sweep::record::Metric;
-use bench_sweep::spec::RunSpec;
+use bench_analysis::conclusions::{Candidate, ChallengeOutcome, ChallengeResult, Decision, Doubt};
+use bench_analysis::plan::{SkipReason, TIMER};
+use bench_analysis::{Conclusions, SweepRuns};
+use bench_data::record::Metric;
+use bench_data::spec::RunSpec;
 
 use super::rejections;
 use super::{Part, Step, cause, failed, missed, undecided};

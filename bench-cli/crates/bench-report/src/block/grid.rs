@@ -1,10 +1,8 @@
 //! The results below a grid whose user has not asked for them. Each takes one line, and only a failure gets a block.
 
-use bench_sweep::analysis::Conclusions;
-use bench_sweep::analysis::conclusions::{
-    Candidate, ChallengeOutcome, ChallengeResult, Doubt, Miss,
-};
-use bench_sweep::record::Metric;
+use bench_analysis::Conclusions;
+use bench_analysis::conclusions::{Candidate, ChallengeOutcome, ChallengeResult, Doubt, Miss};
+use bench_data::record::Metric;
 
 use super::{Ending, MAX_BLOCKS, Part, cause, caveats, figures, undecided, untested_partitions};
 
@@ -103,10 +101,10 @@ fn short_name(candidate: &Candidate<'_>, answer: &ChallengeResult<'_, '_>) -> St
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::analysis::{SweepRuns, View, conclude};
-    use bench_sweep::examples::{failed, of_program, with_max};
-    use bench_sweep::record::{RunRecord, Status};
-    use bench_sweep::spec::Limits;
+    use bench_analysis::{SweepRuns, View, conclude};
+    use bench_data::examples::{failed, of_program, with_max};
+    use bench_data::record::{RunRecord, Status};
+    use bench_data::spec::Limits;
 
     use super::*;
 

@@ -1,8 +1,8 @@
 //! The cause of a loss whose values a control run has delivered.
 
+use bench_analysis::SweepRuns;
+use bench_data::record::{Quantile, RunRecord};
 use bench_runner::causes::{Defect, Explanation};
-use bench_sweep::analysis::SweepRuns;
-use bench_sweep::record::{Quantile, RunRecord};
 
 use crate::sentences::answer::values;
 
@@ -79,10 +79,10 @@ pub(super) fn comparison(failure: &RunRecord, sweep: &SweepRuns) -> Option<Strin
 mod tests {
     use std::time::Duration;
 
+    use bench_analysis::runs::Purpose;
+    use bench_data::examples::with_bytes;
+    use bench_data::record::Status;
     use bench_runner::options::engine::EngineKind;
-    use bench_sweep::analysis::runs::Purpose;
-    use bench_sweep::examples::with_bytes;
-    use bench_sweep::record::Status;
 
     use super::*;
 

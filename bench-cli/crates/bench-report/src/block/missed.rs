@@ -2,18 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use bench_analysis::SweepRuns;
+use bench_analysis::conclusions::{ChallengeOutcome, ChallengeResult, Decision, Remedy, Shortfall};
+use bench_analysis::crossing::Crossing;
+use bench_analysis::plan::SkipReason;
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
 use bench_harness::plural::count;
 use bench_runner::error::RunError;
 use bench_runner::runner::budget::Ending;
 use bench_runner::runner::early_count::FLOOD_MSGS_PER_OP;
-use bench_sweep::analysis::SweepRuns;
-use bench_sweep::analysis::conclusions::{
-    ChallengeOutcome, ChallengeResult, Decision, Remedy, Shortfall,
-};
-use bench_sweep::analysis::crossing::Crossing;
-use bench_sweep::analysis::plan::SkipReason;
-use bench_sweep::record::Metric;
-use bench_sweep::record::RunRecord;
 
 use super::figures::table;
 use super::{Part, cause, forecast, rejections, sentence, the_node};

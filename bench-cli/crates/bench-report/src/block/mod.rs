@@ -30,16 +30,16 @@ mod tests;
 mod undecided;
 mod unpatched;
 
-use bench_runner::options::engine::EngineKind;
-use bench_runner::output::sheet::Sheet;
-use bench_sweep::analysis::Conclusions;
-use bench_sweep::analysis::conclusions::{
+use bench_analysis::Conclusions;
+use bench_analysis::conclusions::{
     Basis, ChallengeOutcome, ChallengeResult, Doubt, Miss, TuningHint,
 };
-use bench_sweep::analysis::runs::PartitionKind;
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::Node;
-use bench_sweep::spec::names::first_names;
+use bench_analysis::runs::PartitionKind;
+use bench_data::record::RunRecord;
+use bench_data::spec::Node;
+use bench_data::spec::names::first_names;
+use bench_runner::options::engine::EngineKind;
+use bench_runner::output::sheet::Sheet;
 
 pub use self::rejections::withdrawal;
 pub use self::step::Step;

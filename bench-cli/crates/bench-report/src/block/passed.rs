@@ -1,12 +1,12 @@
 //! The block of a node that has passed.
 
-use bench_harness::plural::count;
-use bench_sweep::analysis::conclusions::{
+use bench_analysis::conclusions::{
     ChallengeResult, Decision, Grade, OPERATIONS_ON_A_MAC, Recommendation,
 };
-use bench_sweep::record::Metric;
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::Parameter;
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::spec::Parameter;
+use bench_harness::plural::count;
 
 use super::figures::{name, table};
 use super::missed;

@@ -1,11 +1,11 @@
 //! The provisional verdict after a sweep's first short run.
 
+use bench_analysis::plan::provisional::Provisional;
+use bench_data::record::Metric;
+use bench_data::spec::Limits;
 use bench_harness::plural::enumeration;
 use bench_runner::runner::early_count::EarlyCount;
 use bench_runner::runner::estimate::Estimate;
-use bench_sweep::analysis::plan::provisional::Provisional;
-use bench_sweep::record::Metric;
-use bench_sweep::spec::Limits;
 
 /// Returns one paragraph for each set of limits, or only one for a flood.
 pub fn describe(estimate: Estimate, limit_sets: &[Limits]) -> Vec<String> {
@@ -126,7 +126,7 @@ fn phrase(metric: Metric, value: f64, limits: &Limits) -> String {
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::spec::Limits;
+    use bench_data::spec::Limits;
 
     use super::*;
 

@@ -1,17 +1,17 @@
 //! Why other values than the best one are not recommended.
 
-use bench_harness::plural::{count, enumeration};
-use bench_sweep::analysis::conclusions::{
+use bench_analysis::conclusions::{
     Candidate, ChallengeOutcome, ChallengeResult, Decision, Objection, Recommendation, Rejection,
     Shortfall,
 };
-use bench_sweep::analysis::passing::ConfigurationVerdict;
-use bench_sweep::analysis::proof::SAFETY_FACTOR;
-use bench_sweep::analysis::runs::PartitionKind;
-use bench_sweep::record::Metric;
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::RunSpec;
-use bench_sweep::spec::names::distinct;
+use bench_analysis::passing::ConfigurationVerdict;
+use bench_analysis::proof::SAFETY_FACTOR;
+use bench_analysis::runs::PartitionKind;
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::spec::RunSpec;
+use bench_data::spec::names::distinct;
+use bench_harness::plural::{count, enumeration};
 
 use super::{failed, the_node};
 use crate::sentences::answer::values;

@@ -1,7 +1,7 @@
 //! How a configuration serves its clients, beside the user's code.
 
-use bench_sweep::analysis::conclusions::{Candidate, ChallengeResult};
-use bench_sweep::analysis::service::ServiceChange;
+use bench_analysis::conclusions::{Candidate, ChallengeResult};
+use bench_analysis::service::ServiceChange;
 
 use crate::sentences::answer::values;
 

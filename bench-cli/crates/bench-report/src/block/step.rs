@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
+use bench_analysis::Conclusions;
+use bench_analysis::plan::Missing;
+use bench_analysis::runs::Searcher;
+use bench_data::spec::{Limits, command};
 use bench_runner::options::shell;
 use bench_runner::options::usage::PROGRAM;
-use bench_sweep::analysis::Conclusions;
-use bench_sweep::analysis::plan::Missing;
-use bench_sweep::analysis::runs::Searcher;
-use bench_sweep::spec::{Limits, command};
 
 use crate::sentences::next_steps::limit_flags;
 

@@ -1,6 +1,6 @@
-use bench_sweep::analysis::{SweepRuns, View, conclude};
-use bench_sweep::examples::with_bytes;
-use bench_sweep::spec::Limits;
+use bench_analysis::{SweepRuns, View, conclude};
+use bench_data::examples::with_bytes;
+use bench_data::spec::Limits;
 
 /// Recommends for challenge 3e among configurations of a timeout, msgs/op and bytes/op, at 2000 operations.
 fn said(configurations: &[(u64, f64, f64)]) -> String {

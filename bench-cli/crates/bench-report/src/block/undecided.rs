@@ -1,9 +1,7 @@
 //! The block of a sweep that can say neither yes nor no.
 
+use bench_analysis::conclusions::{Candidate, ChallengeResult, Decision, Doubt, Obstacle, Trouble};
 use bench_harness::plural::count;
-use bench_sweep::analysis::conclusions::{
-    Candidate, ChallengeResult, Decision, Doubt, Obstacle, Trouble,
-};
 
 use super::figures::{name, table, table_of_runs};
 use super::{Part, failed, forecast, missed, rejections, the_node};

@@ -1,7 +1,7 @@
 //! The headline under `--fail-if unmet-without-patch`, which is about the code as it is, and not about its best patch.
 
-use bench_sweep::analysis::Conclusions;
-use bench_sweep::analysis::conclusions::{Candidate, ChallengeResult, Grade};
+use bench_analysis::Conclusions;
+use bench_analysis::conclusions::{Candidate, ChallengeResult, Grade};
 
 use super::{Ending, failed};
 use crate::sentences::answer::values;

@@ -15,10 +15,10 @@ use super::canvas::{Canvas, DrawError, Font, Position, Root, regular, shortened,
 use super::page::Page;
 use super::shapes::{self, Point};
 use super::style::{GRID, INK, Look, MUTED};
-use bench_sweep::analysis::Series;
-use bench_sweep::record::Metric;
-use bench_sweep::spec::Parameter;
-use bench_sweep::stats::median::Spread;
+use bench_analysis::Series;
+use bench_data::record::Metric;
+use bench_data::spec::Parameter;
+use bench_data::stats::median::Spread;
 
 /// The title of an axis of stable latencies.
 pub const STABLE_LATENCY: &str = "stable latency (ms)";

@@ -1,12 +1,12 @@
 //! The route of the median value at each batch timeout: its time on the network, with its wait in nodes on top.
 
 use anyhow::ensure;
+use bench_analysis::Series;
+use bench_analysis::breakdown::Breakdown;
+use bench_analysis::series::in_place_of_timeout;
+use bench_data::record::Quantile;
 use bench_harness::plural::count;
 use bench_runner::spacing::evenly_spaced;
-use bench_sweep::analysis::Series;
-use bench_sweep::analysis::breakdown::Breakdown;
-use bench_sweep::analysis::series::in_place_of_timeout;
-use bench_sweep::record::Quantile;
 use plotters::style::text_anchor::{HPos, Pos, VPos};
 
 use super::axes::{self, Axes, Axis};

@@ -4,10 +4,10 @@
 use std::collections::BTreeSet;
 
 use anyhow::ensure;
+use bench_analysis::Series;
+use bench_data::record::Distribution;
+use bench_data::stats::median::Spread;
 use bench_runner::spacing::evenly_spaced;
-use bench_sweep::analysis::Series;
-use bench_sweep::record::Distribution;
-use bench_sweep::stats::median::Spread;
 
 use super::Content;
 use super::axes::{self, Axes, Axis};
@@ -141,7 +141,7 @@ impl<'a> DistributionPanel<'a> {
             .filter_map(|point| {
                 let runs: Vec<&Distribution> = series
                     .at(point.x)
-                    .filter_map(bench_sweep::record::RunRecord::stable_distribution)
+                    .filter_map(bench_data::record::RunRecord::stable_distribution)
                     .collect();
                 Some(CumulativeCurve {
                     label: series.label(series.at(point.x).next()?),
@@ -209,8 +209,8 @@ fn look(index: usize, count: usize) -> Look {
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::examples::example;
-    use bench_sweep::record::RunRecord;
+    use bench_data::examples::example;
+    use bench_data::record::RunRecord;
 
     use super::*;
 

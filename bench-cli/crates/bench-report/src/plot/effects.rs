@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use anyhow::{bail, ensure};
-use bench_sweep::analysis::Series;
-use bench_sweep::analysis::effects::{Effects, Level, Main, Significance, Term};
-use bench_sweep::record::Metric;
-use bench_sweep::spec::{Parameter, RunSpec};
+use bench_analysis::Series;
+use bench_analysis::effects::{Effects, Level, Main, Significance, Term};
+use bench_data::record::Metric;
+use bench_data::spec::{Parameter, RunSpec};
 
 use super::Content;
 use super::axes::{self, Axes, Axis};
@@ -256,10 +256,10 @@ impl EffectPanel<'_> {
 
 #[cfg(test)]
 mod tests {
+    use bench_analysis::Series;
+    use bench_data::examples::{example, with_nodes};
+    use bench_data::record::RunRecord;
     use bench_runner::options::value::Value;
-    use bench_sweep::analysis::Series;
-    use bench_sweep::examples::{example, with_nodes};
-    use bench_sweep::record::RunRecord;
 
     use super::*;
 

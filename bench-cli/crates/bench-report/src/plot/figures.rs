@@ -1,14 +1,14 @@
 //! The plots of one sweep or of several: which ones apply, and what each shows.
 
 use anyhow::{Context as _, ensure};
+use bench_analysis::Series;
+use bench_analysis::breakdown::Breakdown;
+use bench_analysis::conclusions::Curve;
+use bench_data::record::Quantile;
+use bench_data::spec::Parameter;
+use bench_data::spec::names::plain_name;
 use bench_runner::options::usage::UsageError;
 use bench_runner::parallel::{cores, in_parallel};
-use bench_sweep::analysis::Series;
-use bench_sweep::analysis::breakdown::Breakdown;
-use bench_sweep::analysis::conclusions::Curve;
-use bench_sweep::record::Quantile;
-use bench_sweep::spec::Parameter;
-use bench_sweep::spec::names::plain_name;
 
 use super::canvas::without_notes;
 use super::fitted::Lines;

@@ -6,8 +6,8 @@ use std::path::Path;
 use std::sync::{Arc, LazyLock};
 
 use anyhow::{Context as _, anyhow, ensure};
+use bench_data::spec::names::distinct;
 use bench_runner::options::usage::UsageError;
-use bench_sweep::spec::names::distinct;
 use krilla::Document;
 use krilla::geom::Size;
 use krilla::page::PageSettings;

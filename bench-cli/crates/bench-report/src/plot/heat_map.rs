@@ -4,13 +4,13 @@
 use std::collections::BTreeSet;
 
 use anyhow::ensure;
-use bench_sweep::analysis::Series;
-use bench_sweep::analysis::advice::Verdict;
-use bench_sweep::analysis::conclusions::{Curve, Row};
-use bench_sweep::record::Metric;
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::Limits;
-use bench_sweep::stats::median::Spread;
+use bench_analysis::Series;
+use bench_analysis::advice::Verdict;
+use bench_analysis::conclusions::{Curve, Row};
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::spec::Limits;
+use bench_data::stats::median::Spread;
 use plotters::style::text_anchor::{HPos, Pos, VPos};
 
 use super::axes::truncate;
@@ -377,10 +377,10 @@ impl<'a> HeatMap<'a> {
 
 #[cfg(test)]
 mod tests {
+    use bench_analysis::Conclusions;
+    use bench_data::examples::{example, with_max};
+    use bench_data::spec::FitRange;
     use bench_runner::options::value::Value;
-    use bench_sweep::analysis::Conclusions;
-    use bench_sweep::examples::{example, with_max};
-    use bench_sweep::spec::FitRange;
 
     use super::*;
 

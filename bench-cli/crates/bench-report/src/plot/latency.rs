@@ -1,7 +1,7 @@
 //! Latency against the x parameter (usually the batch timeout), with fitted lines. One series has all its latencies in
 //! [one chart](super::fitted), and [several series](super::trade_off::several) share a chart for each latency.
 
-use bench_sweep::record::Metric;
+use bench_data::record::Metric;
 
 use super::fitted::Lines;
 use super::levels::Levels;
@@ -40,10 +40,10 @@ pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::analysis::{Conclusions, Series};
-    use bench_sweep::examples::{example, failed, of_strategy, with_max};
-    use bench_sweep::record::{Quantile, RunRecord, Status};
-    use bench_sweep::spec::Limits;
+    use bench_analysis::{Conclusions, Series};
+    use bench_data::examples::{example, failed, of_strategy, with_max};
+    use bench_data::record::{Quantile, RunRecord, Status};
+    use bench_data::spec::Limits;
     use node::StrategyKind;
 
     use super::*;
@@ -313,7 +313,7 @@ mod tests {
         let records = [
             example(50, 1),
             example(100, 1),
-            bench_sweep::examples::late(200, 1),
+            bench_data::examples::late(200, 1),
         ];
         let svg = draw(Content::of(&Series::group(&records))).unwrap();
         assert!(svg.contains("1 of 3 runs was late"));

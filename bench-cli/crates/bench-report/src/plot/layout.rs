@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use bench_analysis::{Series, names};
+use bench_data::record::RunRecord;
+use bench_data::spec::names::first_names;
 use bench_harness::plural::{count, were};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::output::wrap;
-use bench_sweep::analysis::{Series, names};
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::names::first_names;
 
 use super::canvas::{Canvas, Font, bold, regular, text_width};
 use super::fitted::Caption;

@@ -1,9 +1,9 @@
 //! Designs that have no place on the axis of the others. Each is drawn as a horizontal line.
 
-use bench_sweep::analysis::Series;
-use bench_sweep::analysis::series::in_place_of_timeout;
-use bench_sweep::record::Metric;
-use bench_sweep::spec::Parameter;
+use bench_analysis::Series;
+use bench_analysis::series::in_place_of_timeout;
+use bench_data::record::Metric;
+use bench_data::spec::Parameter;
 
 use super::canvas::{regular, shortened};
 use super::legend::{Entry, Symbol};

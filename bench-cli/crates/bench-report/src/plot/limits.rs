@@ -5,8 +5,8 @@ use super::key::{KeyEntry, KeySymbol};
 use super::recommended::Recommended;
 use super::shapes::Point;
 use super::style::{self, Colour, Look};
-use bench_sweep::record::Metric;
-use bench_sweep::spec::Limits;
+use bench_data::record::Metric;
+use bench_data::spec::Limits;
 
 const FONT_SIZE: i32 = 15;
 const DOTS: (i32, i32) = (2, 3);

@@ -19,10 +19,10 @@ use super::recommended::{self, Recommended};
 use super::runs::{self, RunPoint, note, nothing_to_draw};
 use super::side_by_side;
 use super::style::{INK, Look, MUTED};
-use bench_sweep::analysis::Series;
-use bench_sweep::model::MessageModel;
-use bench_sweep::record::Metric;
-use bench_sweep::record::RunRecord;
+use bench_analysis::Series;
+use bench_data::model::MessageModel;
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
 
 const CHART_HEIGHT: i32 = 380;
 /// Line segments per model curve.
@@ -304,9 +304,9 @@ mod tests {
     use super::*;
     use node::StrategyKind;
 
-    use bench_sweep::examples::example;
-    use bench_sweep::examples::{of_strategy, with_bytes};
-    use bench_sweep::spec::Limits;
+    use bench_data::examples::example;
+    use bench_data::examples::{of_strategy, with_bytes};
+    use bench_data::spec::Limits;
 
     #[test]
     fn bytes_have_their_limit_and_no_model() {

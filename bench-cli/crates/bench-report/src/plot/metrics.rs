@@ -2,9 +2,9 @@
 
 use std::str::FromStr;
 
-use bench_sweep::analysis::Series;
-use bench_sweep::record::Metric;
-use bench_sweep::record::Quantile;
+use bench_analysis::Series;
+use bench_data::record::Metric;
+use bench_data::record::Quantile;
 
 use crate::sentences::equation;
 

@@ -85,9 +85,9 @@ pub use self::recommended::Recommended;
 pub use self::selection::{Choices, Selection};
 use crate::Picture;
 use crate::sentences::fitted_lines::has_skipped_lines;
-use bench_sweep::analysis::{Conclusions, Series};
-use bench_sweep::spec::FitRange;
-use bench_sweep::spec::Limits;
+use bench_analysis::{Conclusions, Series};
+use bench_data::spec::FitRange;
+use bench_data::spec::Limits;
 
 /// The input of a plot.
 #[derive(Clone, Copy, Debug)]

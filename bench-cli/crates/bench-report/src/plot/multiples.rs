@@ -1,6 +1,6 @@
 //! Small multiples: splits many series into panels with shared axes, so that each panel stays readable.
 
-use bench_sweep::analysis::Series;
+use bench_analysis::Series;
 
 /// The maximum number of series in one panel.
 const MAX_SERIES: usize = 6;
@@ -49,9 +49,9 @@ fn prefix(name: &str, count: usize) -> Vec<&str> {
 
 #[cfg(test)]
 mod tests {
+    use bench_data::examples::example;
+    use bench_data::record::RunRecord;
     use bench_runner::options::value::Value;
-    use bench_sweep::examples::example;
-    use bench_sweep::record::RunRecord;
 
     use super::*;
 

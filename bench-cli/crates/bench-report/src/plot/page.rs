@@ -4,8 +4,8 @@ use std::fmt;
 use std::ops::RangeInclusive;
 use std::str::FromStr;
 
-use bench_sweep::analysis::Series;
-use bench_sweep::record::Quantile;
+use bench_analysis::Series;
+use bench_data::record::Quantile;
 
 use super::metrics::Metrics;
 use super::style::LINE;

@@ -1,6 +1,6 @@
 //! The looks of a sweep's series, chosen before `--series` hides any, so that a series looks the same in all figures.
 
-use bench_sweep::analysis::Series;
+use bench_analysis::Series;
 
 use super::multiples::rows_of_designs;
 use super::style::{self, Look};

@@ -8,10 +8,10 @@ use super::legend::{Entry, Symbol};
 use super::runs::{self, RunPoint};
 use super::shapes::Point;
 use super::style::{Colour, INK, Look, MUTED, PALE};
-use bench_sweep::analysis::conclusions::ChallengeOutcome;
-use bench_sweep::analysis::{Conclusions, Series};
-use bench_sweep::spec::Limits;
-use bench_sweep::spec::names::distinct;
+use bench_analysis::conclusions::ChallengeOutcome;
+use bench_analysis::{Conclusions, Series};
+use bench_data::spec::Limits;
+use bench_data::spec::names::distinct;
 
 pub(super) const LABEL_SIZE: i32 = 15;
 const MAX_NAME_CHARS: usize = 32;
@@ -307,9 +307,9 @@ mod tests {
     use crate::plot::{
         BREAKDOWN, BYTES, Content, EFFECTS, HEAT_MAP, LATENCY_FIT, PLOTS, TRADE_OFF,
     };
+    use bench_data::examples::{with_max, with_nodes};
+    use bench_data::record::{Distribution, RunRecord};
     use bench_runner::challenge::RunLimits;
-    use bench_sweep::examples::{with_max, with_nodes};
-    use bench_sweep::record::{Distribution, RunRecord};
 
     /// Two runs per timeout; longer timeouts cost fewer messages.
     fn swept(timeouts: &[u64]) -> Vec<RunRecord> {

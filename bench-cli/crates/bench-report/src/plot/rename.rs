@@ -2,10 +2,10 @@
 
 use std::str::FromStr;
 
+use bench_analysis::Series;
+use bench_data::spec::RunSpec;
+use bench_data::spec::names::{distinct, first_names};
 use bench_runner::options::usage::UsageError;
-use bench_sweep::analysis::Series;
-use bench_sweep::spec::RunSpec;
-use bench_sweep::spec::names::{distinct, first_names};
 
 use super::heat_map::row_labels;
 use super::short_names;
@@ -315,9 +315,9 @@ impl<'a> Renamer<'a> {
 
 #[cfg(test)]
 mod tests {
+    use bench_data::examples::{example, with_nodes};
+    use bench_data::record::RunRecord;
     use bench_runner::options::value::Value;
-    use bench_sweep::examples::{example, with_nodes};
-    use bench_sweep::record::RunRecord;
 
     use super::*;
 

@@ -4,12 +4,12 @@ use super::canvas::Note;
 use super::chart::Chart;
 use super::shapes::Point;
 use super::style::Look;
-use bench_sweep::analysis::{Series, names};
-use bench_sweep::record::Metric;
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::names::run_name;
-use bench_sweep::stats::groups::{Group, Groups};
-use bench_sweep::stats::median::Spread;
+use bench_analysis::{Series, names};
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::spec::names::run_name;
+use bench_data::stats::groups::{Group, Groups};
+use bench_data::stats::median::Spread;
 
 /// The approximate maximum number of points per plot. More would take a browser seconds to render, and would
 /// overlap anyway.

@@ -1,15 +1,15 @@
 //! What `plot` shows of one sweep or of several: which series and metrics, under which names, and with which limits.
 //! The figures, the Markdown table and the printed fits all read this one decision.
 
+use bench_analysis::conclusions::combined::Combined;
+use bench_analysis::conclusions::{Curve, default_limits_at};
+use bench_analysis::{Conclusions, Series};
+use bench_data::record::Metric;
+use bench_data::record::{Quantile, RunRecord};
+use bench_data::spec::Limits;
+use bench_data::spec::names::first_names;
 use bench_harness::plural::count;
 use bench_runner::options::usage::UsageError;
-use bench_sweep::analysis::conclusions::combined::Combined;
-use bench_sweep::analysis::conclusions::{Curve, default_limits_at};
-use bench_sweep::analysis::{Conclusions, Series};
-use bench_sweep::record::Metric;
-use bench_sweep::record::{Quantile, RunRecord};
-use bench_sweep::spec::Limits;
-use bench_sweep::spec::names::first_names;
 
 use super::Recommended;
 use super::metrics::{self, Metrics};
@@ -436,11 +436,11 @@ pub(crate) fn has_named_limits(sweep: &Conclusions<'_>) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use bench_analysis::conclusions::combined::Part;
+    use bench_analysis::{SweepRuns, View, conclude};
+    use bench_data::examples::{example, of_program, with_nodes};
+    use bench_data::spec::Parameter;
     use bench_runner::options::value::Value;
-    use bench_sweep::analysis::conclusions::combined::Part;
-    use bench_sweep::analysis::{SweepRuns, View, conclude};
-    use bench_sweep::examples::{example, of_program, with_nodes};
-    use bench_sweep::spec::Parameter;
     use node::StrategyKind;
 
     use super::*;

@@ -1,7 +1,7 @@
 //! Short names for the series of several sweeps.
 
-use bench_sweep::analysis::Series;
-use bench_sweep::spec::names::distinct;
+use bench_analysis::Series;
+use bench_data::spec::names::distinct;
 
 /// Shortens the labels of sweeps to what tells them apart. Returns them unchanged if two would become equal.
 pub(super) fn of_sweeps(labels: &[&str]) -> Vec<String> {

@@ -1,11 +1,11 @@
 //! Metrics against words, which have neither an order nor a line: a column of runs for each word.
 
 use anyhow::ensure;
-use bench_sweep::analysis::Series;
-use bench_sweep::record::Metric;
-use bench_sweep::record::{Quantile, RunRecord};
-use bench_sweep::spec::names::distinct;
-use bench_sweep::spec::{Limits, Parameter};
+use bench_analysis::Series;
+use bench_data::record::Metric;
+use bench_data::record::{Quantile, RunRecord};
+use bench_data::spec::names::distinct;
+use bench_data::spec::{Limits, Parameter};
 
 use super::Content;
 use super::axes::{self, Axes, Axis};
@@ -293,8 +293,8 @@ fn limit_lines(limits: &[Limits], metrics: &[Metric]) -> Vec<LimitLine> {
 
 #[cfg(test)]
 mod tests {
+    use bench_data::examples::example;
     use bench_runner::options::value::Value;
-    use bench_sweep::examples::example;
 
     use super::super::{latency, messages};
     use super::*;

@@ -5,8 +5,8 @@ use std::fmt;
 
 use node::StrategyKind;
 
-use bench_sweep::analysis::Series;
-use bench_sweep::record::Quantile;
+use bench_analysis::Series;
+use bench_data::record::Quantile;
 
 /// The font of all text, regular weight.
 pub const REGULAR: &[u8] = include_bytes!("../../assets/fonts/Roboto-Regular.ttf");
@@ -200,8 +200,8 @@ pub fn darker(Colour(red, green, blue): Colour) -> Colour {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use bench_sweep::examples::{of_program, of_strategy};
-    use bench_sweep::record::RunRecord;
+    use bench_data::examples::{of_program, of_strategy};
+    use bench_data::record::RunRecord;
 
     fn looks(records: &[RunRecord]) -> Vec<(String, Look)> {
         let series = Series::group(records);

@@ -2,11 +2,11 @@
 //!
 //! A version's name stands above its bars, so that a commit's subject fits into a figure that a phone can show.
 
-use bench_sweep::analysis::compare::versions::{NamedVersion, VersionAnswer};
-use bench_sweep::record::Metric;
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::Limits;
-use bench_sweep::spec::names::distinct;
+use bench_analysis::compare::versions::{NamedVersion, VersionAnswer};
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::spec::Limits;
+use bench_data::spec::names::distinct;
 use plotters::style::text_anchor::{HPos, Pos, VPos};
 
 use super::canvas::{Canvas, Font, bold, regular, shortened, text_width};
@@ -459,9 +459,9 @@ fn write_right_aligned(
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::analysis::SweepRuns;
-    use bench_sweep::examples::{failed, with_max, with_nodes};
-    use bench_sweep::record::Status;
+    use bench_analysis::SweepRuns;
+    use bench_data::examples::{failed, with_max, with_nodes};
+    use bench_data::record::Status;
     use std::sync::LazyLock;
 
     use super::*;

@@ -1,9 +1,9 @@
 //! The name of a configuration, and its figures on one line.
 
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::spec::{Parameter, RunSpec};
 use bench_harness::plural::count;
-use bench_sweep::record::Metric;
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::{Parameter, RunSpec};
 
 /// Names a configuration by what the user can set, as in `640 ms, fanout 4`.
 pub fn values(run: &RunSpec) -> String {

@@ -1,6 +1,6 @@
 //! How the bytes per operation differ between two sweeps.
 
-use bench_sweep::analysis::compare::BytesChange;
+use bench_analysis::compare::BytesChange;
 
 use super::differences::conclusion_in_words;
 

@@ -1,11 +1,11 @@
 //! How a design has changed.
 
-use bench_sweep::analysis::advice::Verdict;
-use bench_sweep::analysis::compare::NEGLIGIBLE;
-use bench_sweep::analysis::compare::answers::{Basis, Change, Side};
-use bench_sweep::analysis::compare::step::{Significance, Step};
-use bench_sweep::analysis::series::in_place_of_timeout;
-use bench_sweep::record::Metric;
+use bench_analysis::advice::Verdict;
+use bench_analysis::compare::NEGLIGIBLE;
+use bench_analysis::compare::answers::{Basis, Change, Side};
+use bench_analysis::compare::step::{Significance, Step};
+use bench_analysis::series::in_place_of_timeout;
+use bench_data::record::Metric;
 
 use crate::tables::medians;
 
@@ -174,9 +174,9 @@ fn verdict(side: &Side<'_>) -> &'static str {
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::analysis::SweepRuns;
-    use bench_sweep::analysis::compare::answers::changes;
-    use bench_sweep::examples::example;
+    use bench_analysis::SweepRuns;
+    use bench_analysis::compare::answers::changes;
+    use bench_data::examples::example;
 
     use super::*;
 
@@ -191,7 +191,7 @@ mod tests {
     fn figures_name_their_challenge_if_another_has_different_ones() {
         let sweeps = [200, 800].map(|ms| SweepRuns::from_rows(&[example(ms, 1)]));
         let mut both = Vec::new();
-        for (sweep, limits) in sweeps.iter().zip(bench_sweep::spec::Limits::challenges()) {
+        for (sweep, limits) in sweeps.iter().zip(bench_data::spec::Limits::challenges()) {
             both.extend(changes(sweep, sweep, std::slice::from_ref(&limits)).unwrap());
         }
 

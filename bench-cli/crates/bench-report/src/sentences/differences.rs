@@ -1,8 +1,8 @@
 //! The differences between sweeps in words.
 
+use bench_analysis::compare::{Conclusion, Difference, NewFailure, SIGNIFICANCE};
+use bench_data::record::Metric;
 use bench_harness::plural::count;
-use bench_sweep::analysis::compare::{Conclusion, Difference, NewFailure, SIGNIFICANCE};
-use bench_sweep::record::Metric;
 
 use crate::tables::comparison::{Comparison, Shown};
 

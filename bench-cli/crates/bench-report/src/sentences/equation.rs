@@ -1,14 +1,14 @@
 //! Formats a fitted line as text. The terminal and the plots share this code, so that they cannot disagree.
 
+use bench_analysis::caveat;
+use bench_analysis::conclusions::Curve;
+use bench_analysis::rounding::Rounded;
+use bench_analysis::{Fit, Series};
+use bench_data::record::Metric;
+use bench_data::record::Quantile;
+use bench_data::spec::Parameter;
+use bench_data::stats::least_squares::Line;
 use bench_harness::plural::count;
-use bench_sweep::analysis::caveat;
-use bench_sweep::analysis::conclusions::Curve;
-use bench_sweep::analysis::rounding::Rounded;
-use bench_sweep::analysis::{Fit, Series};
-use bench_sweep::record::Metric;
-use bench_sweep::record::Quantile;
-use bench_sweep::spec::Parameter;
-use bench_sweep::stats::least_squares::Line;
 
 /// Formats the line as `max = (1.00 ± 0.03) · timeout + (104 ± 9) ms`.
 pub(crate) fn equation(series: &Series<'_>, quantile: Quantile, fit: &Fit) -> String {
@@ -117,7 +117,7 @@ pub(crate) fn range(fit: &Fit) -> String {
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::examples::with_max;
+    use bench_data::examples::with_max;
 
     use super::*;
 

@@ -1,17 +1,17 @@
 //! Every attempt that failed, grouped by what it means and by its reason, and how many runs are ok.
 
 use crate::block::{MAX_BLOCKS, explained_runs};
+use bench_analysis::Series;
+use bench_analysis::series::Point;
+use bench_analysis::warning::{LateRows, has_overlong_timeout};
+use bench_data::record::{RunRecord, Status};
+use bench_data::spec::Names;
+use bench_data::spec::names::first_names;
 use bench_harness::plural::{are, count};
-use bench_sweep::analysis::Series;
-use bench_sweep::analysis::series::Point;
-use bench_sweep::analysis::warning::{LateRows, has_overlong_timeout};
-use bench_sweep::record::{RunRecord, Status};
-use bench_sweep::spec::Names;
-use bench_sweep::spec::names::first_names;
 
+use bench_analysis::runs::{Chooser, Failure, NodeVariant, Purpose};
+use bench_analysis::{Conclusions, SweepRuns};
 use bench_harness::plural::were;
-use bench_sweep::analysis::runs::{Chooser, Failure, NodeVariant, Purpose};
-use bench_sweep::analysis::{Conclusions, SweepRuns};
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -412,11 +412,11 @@ fn rate(records: &[&RunRecord]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::examples::{example, failed};
-    use bench_sweep::record::Status;
+    use bench_data::examples::{example, failed};
+    use bench_data::record::Status;
 
     use super::*;
-    use bench_sweep::analysis::{View, conclude};
+    use bench_analysis::{View, conclude};
 
     fn with_three_lost(reason: &str) -> RunRecord {
         failed(100, 1, Status::Invalid).with(|record| {

@@ -2,15 +2,15 @@
 
 use std::fmt;
 
-use bench_sweep::analysis::conclusions::{Candidate, ChallengeOutcome, Decision, Doubt, Scenario};
-use bench_sweep::analysis::{Conclusions, Series};
-use bench_sweep::spec::Parameter;
+use bench_analysis::conclusions::{Candidate, ChallengeOutcome, Decision, Doubt, Scenario};
+use bench_analysis::{Conclusions, Series};
+use bench_data::spec::Parameter;
 
 use super::answer;
 use super::next_steps::{self, Described};
 use crate::tables::cells;
-use bench_sweep::analysis::advice::FEWEST_MESSAGES;
-use bench_sweep::analysis::passing::ConfigurationVerdict;
+use bench_analysis::advice::FEWEST_MESSAGES;
+use bench_analysis::passing::ConfigurationVerdict;
 
 /// The recommendation for one set of limits and one combination of settings, as text. The terminal,
 /// `report.html` and `summary.md` share it.
@@ -192,11 +192,11 @@ fn verdict_ranges(decision: &Decision<'_>, series: &Series<'_>) -> String {
 
 #[cfg(test)]
 mod tests {
+    use bench_data::examples::{with_max, with_nodes};
+    use bench_data::record::RunRecord;
     use bench_runner::challenge::RunLimits;
-    use bench_sweep::examples::{with_max, with_nodes};
-    use bench_sweep::record::RunRecord;
 
-    use bench_sweep::spec::Limits;
+    use bench_data::spec::Limits;
 
     use super::*;
     use crate::testing::answers;

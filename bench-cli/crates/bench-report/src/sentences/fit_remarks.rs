@@ -1,12 +1,12 @@
 //! What a reader must know beside the equations of a series: whether there is a trend, and how well its slope is known.
 
-use bench_sweep::analysis::Series;
-use bench_sweep::analysis::caveat::Caveat;
-use bench_sweep::analysis::conclusions::Curve;
-use bench_sweep::analysis::rounding::Rounded;
-use bench_sweep::analysis::slope_doubt::SlopeDoubt;
-use bench_sweep::analysis::trend;
-use bench_sweep::record::Quantile;
+use bench_analysis::Series;
+use bench_analysis::caveat::Caveat;
+use bench_analysis::conclusions::Curve;
+use bench_analysis::rounding::Rounded;
+use bench_analysis::slope_doubt::SlopeDoubt;
+use bench_analysis::trend;
+use bench_data::record::Quantile;
 
 /// Returns the sentences about the lines of `quantiles`.
 pub(crate) fn all(curve: &Curve<'_>, quantiles: &[Quantile]) -> Vec<String> {
@@ -56,9 +56,9 @@ fn uncertain_slope(label: &str, doubt: &Caveat, series: &Series<'_>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::analysis::Conclusions;
-    use bench_sweep::examples::with_max;
-    use bench_sweep::spec::FitRange;
+    use bench_analysis::Conclusions;
+    use bench_data::examples::with_max;
+    use bench_data::spec::FitRange;
 
     use super::*;
 

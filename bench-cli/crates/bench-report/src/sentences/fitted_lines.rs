@@ -1,8 +1,8 @@
 //! The fitted lines of a sweep in words, for the top of `report.html`.
 
-use bench_sweep::analysis::Conclusions;
-use bench_sweep::analysis::conclusions::Curve;
-use bench_sweep::record::Quantile;
+use bench_analysis::Conclusions;
+use bench_analysis::conclusions::Curve;
+use bench_data::record::Quantile;
 
 use super::{equation, fit_remarks};
 

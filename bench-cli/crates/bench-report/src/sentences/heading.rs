@@ -1,9 +1,9 @@
 //! The line above a sweep's table, which says what was measured and by which engine.
 
+use bench_data::record::RunRecord;
+use bench_data::spec::Node;
+use bench_data::spec::names::distinct;
 use bench_runner::options::engine::EngineKind;
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::Node;
-use bench_sweep::spec::names::distinct;
 
 /// Names the nodes and the engines of `records`, as in `The bundled hub in simulated time`. Returns `None` if the engine is
 /// unknown, as that of a typed table is.
@@ -58,8 +58,8 @@ fn engine(record: &RunRecord) -> Option<&'static str> {
 
 #[cfg(test)]
 mod tests {
+    use bench_data::examples::of_program;
     use bench_runner::options::engine::ClockKind;
-    use bench_sweep::examples::of_program;
 
     use super::*;
 

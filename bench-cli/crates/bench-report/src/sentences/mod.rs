@@ -33,7 +33,7 @@ pub mod standings;
 pub mod unfinished;
 pub(crate) mod version;
 
-use bench_sweep::analysis::Warning;
+use bench_analysis::Warning;
 
 /// Formats a warning as a full sentence, for HTML and Markdown.
 pub fn warning(warning: &Warning) -> String {

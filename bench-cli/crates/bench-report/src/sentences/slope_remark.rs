@@ -3,17 +3,17 @@
 
 use std::time::Duration;
 
+use bench_analysis::bend::{Bend, is_straight_within, median_within, range_to_quote};
+use bench_analysis::conclusions::Curve;
+use bench_analysis::cut_off::{self, CutOff};
+use bench_analysis::short_grid::{LongerTimeouts, ShortGrid};
+use bench_analysis::{Conclusions, Series};
+use bench_data::record::Metric;
+use bench_data::record::Quantile;
+use bench_data::spec::FitRange;
+use bench_data::spec::Parameter;
+use bench_data::spec::names::distinct;
 use bench_runner::options::engine::EngineKind;
-use bench_sweep::analysis::bend::{Bend, is_straight_within, median_within, range_to_quote};
-use bench_sweep::analysis::conclusions::Curve;
-use bench_sweep::analysis::cut_off::{self, CutOff};
-use bench_sweep::analysis::short_grid::{LongerTimeouts, ShortGrid};
-use bench_sweep::analysis::{Conclusions, Series};
-use bench_sweep::record::Metric;
-use bench_sweep::record::Quantile;
-use bench_sweep::spec::FitRange;
-use bench_sweep::spec::Parameter;
-use bench_sweep::spec::names::distinct;
 
 use super::next_steps::{self, Described};
 use super::{MAX_LISTED, equation, short_list};

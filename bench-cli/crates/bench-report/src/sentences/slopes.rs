@@ -1,10 +1,10 @@
 //! The slopes of two sweeps, side by side.
 
-use bench_sweep::analysis::caveat::Caveat;
-use bench_sweep::analysis::compare::{name, pairs};
-use bench_sweep::analysis::conclusions::Curve;
-use bench_sweep::analysis::{Conclusions, caveat};
-use bench_sweep::record::Quantile;
+use bench_analysis::caveat::Caveat;
+use bench_analysis::compare::{name, pairs};
+use bench_analysis::conclusions::Curve;
+use bench_analysis::{Conclusions, caveat};
+use bench_data::record::Quantile;
 
 use super::equation;
 use crate::tables::cells::axis_title;
@@ -78,8 +78,8 @@ fn slope(curve: &Curve<'_>, quantile: Quantile, range: Option<&str>) -> Option<S
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::analysis::{SweepRuns, View, conclude};
-    use bench_sweep::examples::example;
+    use bench_analysis::{SweepRuns, View, conclude};
+    use bench_data::examples::example;
 
     use super::*;
 

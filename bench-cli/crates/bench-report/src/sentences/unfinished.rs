@@ -1,12 +1,12 @@
 //! What an unfinished sweep lacks.
 
+use bench_analysis::Conclusions;
+use bench_analysis::conclusions::default_limits_at;
+use bench_analysis::plan::Missing;
+use bench_analysis::runs::RunCount;
+use bench_data::record::RunRecord;
+use bench_data::spec::names::distinct;
 use bench_harness::plural::{count, enumeration};
-use bench_sweep::analysis::Conclusions;
-use bench_sweep::analysis::conclusions::default_limits_at;
-use bench_sweep::analysis::plan::Missing;
-use bench_sweep::analysis::runs::RunCount;
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::names::distinct;
 
 /// Says in one sentence what the sweep with this `label` lacks, or why more runs cannot help.
 pub fn sentence(label: &str, conclusions: &Conclusions<'_>) -> Option<String> {

@@ -1,10 +1,10 @@
 //! What the figure of versions says beside a version's name.
 
-use bench_sweep::analysis::compare::answers::{NoAnswer, Side};
-use bench_sweep::analysis::compare::versions::VersionAnswer;
-use bench_sweep::analysis::series::in_place_of_timeout;
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::Limits;
+use bench_analysis::compare::answers::{NoAnswer, Side};
+use bench_analysis::compare::versions::VersionAnswer;
+use bench_analysis::series::in_place_of_timeout;
+use bench_data::record::RunRecord;
+use bench_data::spec::Limits;
 
 use super::answer;
 use super::failures::brief_defect;

@@ -1,8 +1,8 @@
 //! Formats the figures in the cells of tables.
 
-use bench_sweep::analysis::Series;
-use bench_sweep::spec::Parameter;
-use bench_sweep::stats::median::Spread;
+use bench_analysis::Series;
+use bench_data::spec::Parameter;
+use bench_data::stats::median::Spread;
 use std::ops::RangeInclusive;
 
 pub(crate) fn median(spread: Option<Spread>, decimals: usize) -> String {

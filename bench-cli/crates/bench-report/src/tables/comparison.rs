@@ -1,9 +1,9 @@
 //! The differences between sweeps as a table.
 
-use bench_sweep::analysis::compare::{CompareOptions, Difference, NewFailure};
+use bench_analysis::compare::{CompareOptions, Difference, NewFailure};
 
 use crate::sentences::differences::{is_negligible, sample_sizes, verdict};
-use bench_sweep::analysis::compare::Conclusion;
+use bench_analysis::compare::Conclusion;
 use std::fmt::Write as _;
 use std::ops::Range;
 

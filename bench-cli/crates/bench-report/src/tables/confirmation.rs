@@ -1,16 +1,16 @@
 //! The table of `bench-cli confirm`: predictions for recommended configurations, next to fresh runs of them.
 
+use bench_analysis::advice::{BestConfiguration, Predicted};
 use bench_harness::plural::count;
 use bench_runner::output::sheet::Sheet;
-use bench_sweep::analysis::advice::{BestConfiguration, Predicted};
 
-use bench_sweep::analysis::Series;
-use bench_sweep::record::Metric;
-use bench_sweep::record::RunRecord;
-use bench_sweep::stats::median::Spread;
+use bench_analysis::Series;
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::stats::median::Spread;
 
 use super::cells::spread;
-use bench_sweep::analysis::lateness;
+use bench_analysis::lateness;
 
 /// A recommended configuration, and the runs that were made to confirm it.
 #[derive(Clone, Debug)]
@@ -155,10 +155,10 @@ pub const LEGEND: &str =
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::analysis::{Advice, Warning};
-    use bench_sweep::examples::{example, failed, with_max};
-    use bench_sweep::record::Status;
-    use bench_sweep::spec::Limits;
+    use bench_analysis::{Advice, Warning};
+    use bench_data::examples::{example, failed, with_max};
+    use bench_data::record::Status;
+    use bench_data::spec::Limits;
 
     use super::*;
     use crate::formats::markdown::confirmation::markdown;
@@ -197,7 +197,7 @@ mod tests {
     fn lateness_puts_a_small_miss_in_doubt_and_no_lost_value() {
         let fastest = &recommended()[1];
         let said = |max, status| {
-            let late = bench_sweep::examples::late(100, 2).with(|record| {
+            let late = bench_data::examples::late(100, 2).with(|record| {
                 record.stable_mut().max = Some(std::time::Duration::from_millis(max));
                 record.measured.status = status;
             });
@@ -234,7 +234,7 @@ mod tests {
             narrow.lines().all(|line| line.chars().count() <= 80),
             "{narrow}"
         );
-        let warnings = Warning::lateness(&Series::group(&[bench_sweep::examples::late(100, 1)]));
+        let warnings = Warning::lateness(&Series::group(&[bench_data::examples::late(100, 1)]));
         let said = markdown(&confirmations, &warnings, "bench-cli confirm x");
         for line in [
             "- 3d (",

@@ -1,8 +1,8 @@
 //! The table of how much each parameter matters.
 
+use bench_analysis::Conclusions;
+use bench_analysis::effects::Effects;
 use bench_runner::output::sheet::Sheet;
-use bench_sweep::analysis::Conclusions;
-use bench_sweep::analysis::effects::Effects;
 
 /// The legend of the table of effects.
 pub const EFFECTS_LEGEND: &str = "Share of the variance explained by each parameter and by each pairwise \

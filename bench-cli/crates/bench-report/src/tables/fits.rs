@@ -1,7 +1,7 @@
 //! The table of the fitted lines.
 
+use bench_analysis::{Conclusions, Fit, Series};
 use bench_runner::output::sheet::Sheet;
-use bench_sweep::analysis::{Conclusions, Fit, Series};
 
 use super::cells::range;
 use crate::sentences::equation;

@@ -1,10 +1,10 @@
 //! The table of the configurations on a Pareto front.
 
+use bench_analysis::pareto::Standing;
+use bench_analysis::{Conclusions, pareto};
+use bench_data::record::Quantile;
 use bench_harness::plural::are;
 use bench_runner::output::sheet::Sheet;
-use bench_sweep::analysis::pareto::Standing;
-use bench_sweep::analysis::{Conclusions, pareto};
-use bench_sweep::record::Quantile;
 
 use super::cells::{axis_title, spread};
 use super::{FRONT, Part};

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
+use bench_analysis::conclusions::{Curve, Row, RowVerdict};
+use bench_analysis::passing::ConfigurationVerdict;
+use bench_analysis::series::in_place_of_timeout;
+use bench_analysis::{Conclusions, Series};
+use bench_data::record::Metric;
+use bench_data::spec::{Limits, Parameter};
+use bench_data::stats::median::Spread;
 use bench_runner::output::sheet::Sheet;
-use bench_sweep::analysis::conclusions::{Curve, Row, RowVerdict};
-use bench_sweep::analysis::passing::ConfigurationVerdict;
-use bench_sweep::analysis::series::in_place_of_timeout;
-use bench_sweep::analysis::{Conclusions, Series};
-use bench_sweep::record::Metric;
-use bench_sweep::spec::{Limits, Parameter};
-use bench_sweep::stats::median::Spread;
 
 use super::cells::axis_title;
 use crate::plot::{Metrics, Selection};

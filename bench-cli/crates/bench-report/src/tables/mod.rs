@@ -9,9 +9,9 @@ mod front;
 pub(crate) mod medians;
 pub(crate) mod ranking;
 
+use bench_analysis::{Conclusions, Series};
+use bench_data::spec::Limits;
 use bench_runner::output::sheet::Sheet;
-use bench_sweep::analysis::{Conclusions, Series};
-use bench_sweep::spec::Limits;
 
 use crate::sentences::{self, failures};
 
@@ -116,9 +116,9 @@ mod tests {
     use std::path::Path;
     use std::time::Duration;
 
-    use bench_sweep::analysis::Series;
-    use bench_sweep::examples::{example, failed, with_max, with_nodes};
-    use bench_sweep::record::Status;
+    use bench_analysis::Series;
+    use bench_data::examples::{example, failed, with_max, with_nodes};
+    use bench_data::record::Status;
 
     use super::*;
     use crate::Sweep;

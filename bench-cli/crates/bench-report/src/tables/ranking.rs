@@ -1,12 +1,12 @@
 //! The table of several sweeps, each at its own answer.
 
+use bench_analysis::advice::Verdict;
+use bench_analysis::conclusions::ranking::{COSTS, Entry, Ranking};
+use bench_analysis::series::in_place_of_timeout;
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::spec::RunSpec;
 use bench_runner::output::sheet::Sheet;
-use bench_sweep::analysis::advice::Verdict;
-use bench_sweep::analysis::conclusions::ranking::{COSTS, Entry, Ranking};
-use bench_sweep::analysis::series::in_place_of_timeout;
-use bench_sweep::record::Metric;
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::RunSpec;
 
 use super::medians;
 use crate::sentences::failures::brief_defect;

@@ -8,20 +8,20 @@ use bench_runner::options::shell;
 use bench_runner::options::usage::UsageError;
 
 use super::sweep::{KeptNode, StoredSweep};
-use crate::analysis::advice::{AIMS, BestConfiguration};
-use crate::analysis::runs::{Purpose, StoredAttempt};
-use crate::analysis::{Conclusions, SweepRuns};
 use crate::campaign::sweep::{Mismatch, Script};
 use crate::engine::programs::Programs;
-use crate::record::Metric;
-use crate::record::RunRecord;
-use crate::spec::{Limits, Node, RunSpec, SweepSpec};
 use crate::store::add_unless_known;
 use crate::store::attempts_table;
 use crate::store::code::{Code, Sameness};
 use crate::store::folder::{self, relocate_log};
 use crate::store::origin::Origin;
 use crate::store::read_runs_so_far;
+use bench_analysis::advice::{AIMS, BestConfiguration};
+use bench_analysis::runs::{Purpose, StoredAttempt};
+use bench_analysis::{Conclusions, SweepRuns};
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::spec::{Limits, Node, RunSpec, SweepSpec};
 
 pub use crate::store::folder::CONFIRM_FOLDER;
 

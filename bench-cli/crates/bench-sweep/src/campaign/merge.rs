@@ -10,15 +10,6 @@ use bench_runner::options::start_date::StartDate;
 use bench_runner::text;
 
 use super::sweep::{CSV_FILE, SHARDS_FOLDER, SweepResult};
-use crate::record::attempts::{self, Replaced, RetryReason, is_same_attempt};
-use crate::record::csv_file::{CsvFile, Rows};
-use crate::record::details::{self, SideTables};
-use crate::record::parameter_columns::ParameterColumns;
-use crate::record::{RunRecord, csv_file};
-use crate::spec::compatibility::differences;
-use crate::spec::file::SPEC_FILE;
-use crate::spec::shard::Shard;
-use crate::spec::{Names, Node, RunSpec, SweepSpec};
 use crate::store::attempts_table::{self, AttemptsTable};
 use crate::store::folder::Extras;
 use crate::store::folder::{add_details, files_in, relocate_log, spec_in, write_spec};
@@ -26,6 +17,15 @@ use crate::store::origin::Origin;
 use crate::store::read_runs_with_grid;
 use crate::store::resume::{ensure_not_rebuilt, ensure_records_match, recorded};
 use crate::store::{replaced, series_names};
+use bench_data::record::attempts::{self, Replaced, RetryReason, is_same_attempt};
+use bench_data::record::csv_file::{CsvFile, Rows};
+use bench_data::record::details::{self, SideTables};
+use bench_data::record::parameter_columns::ParameterColumns;
+use bench_data::record::{RunRecord, csv_file};
+use bench_data::spec::compatibility::differences;
+use bench_data::spec::file::SPEC_FILE;
+use bench_data::spec::shard::Shard;
+use bench_data::spec::{Names, Node, RunSpec, SweepSpec};
 
 /// The result of merging shards.
 #[derive(Clone, Debug)]

@@ -2,7 +2,7 @@
 //!
 //! | module | what it does |
 //! |---|---|
-//! | [`sweep`] | executes every run of a [`SweepSpec`](crate::spec::SweepSpec), and saves the records |
+//! | [`sweep`] | executes every run of a [`SweepSpec`](bench_data::spec::SweepSpec), and saves the records |
 //! | `answer` | goes on from a sweep's grid to the value to use, and stores its evidence and its patch |
 //! | [`tune`] | races configurations until the best within limits is known, and checks it |
 //! | [`confirm`] | runs the configurations that a sweep recommends again |

@@ -32,10 +32,10 @@ use tokio::sync::mpsc;
 use self::child::footprint::Footprint;
 use self::locate::Launcher;
 use self::programs::Programs;
-use crate::record::{Details, Load, Outcome, Status};
-pub use crate::spec::backend::Backend;
-use crate::spec::{RunSpec, SweepSpec};
 use crate::supervise::stop::StopSignal;
+use bench_data::record::{Details, Load, Outcome, Status};
+pub use bench_data::spec::backend::Backend;
+use bench_data::spec::{RunSpec, SweepSpec};
 
 /// A run to execute.
 #[derive(Clone, Debug)]

@@ -13,7 +13,7 @@ use bench_runner::program::{Unrunnable, is_executable};
 
 use super::Backend;
 use super::locate::{Launcher, Places};
-use crate::spec::{Node, RunSpec};
+use bench_data::spec::{Node, RunSpec};
 
 /// The subcommand that runs the bundled node. Maelstrom's `--bin` takes only a path, so the subcommand is
 /// passed as the node's first argument.

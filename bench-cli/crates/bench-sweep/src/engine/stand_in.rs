@@ -14,7 +14,7 @@ use bench_runner::store::journal::Journal;
 
 use super::in_process::SimulatedRun;
 use super::{EngineResult, RunRequest};
-use crate::record::{Outcome, Status};
+use bench_data::record::{Outcome, Status};
 
 type StandIn = Box<dyn FnMut(&RunRequest) -> EngineResult>;
 

@@ -12,7 +12,7 @@ use bench_runner::store::abort::on_one_line;
 
 use super::Finding;
 use crate::engine::programs::Programs;
-use crate::spec::SweepSpec;
+use bench_data::spec::SweepSpec;
 
 /// Starts the first of `node_count` nodes and sends it `init`. The finding has
 /// [`Severity::Fault`](super::Severity::Fault) only if no run could use the node.

@@ -9,9 +9,9 @@ use super::{Finding, maelstrom};
 use crate::engine::environment::Environment;
 use crate::engine::jvm::{self, OPTION_VARIABLES};
 use crate::engine::locate::{Launcher, java_complaint};
-use crate::record::Outcome;
 use crate::supervise::process::{Exit, log_command, supervise};
 use crate::supervise::stop::StopSignal;
+use bench_data::record::Outcome;
 
 /// Java rejects an option or a jar within this time, whereas loading Maelstrom takes it many seconds.
 const QUICK_CHECK: Duration = Duration::from_millis(500);

@@ -13,18 +13,18 @@ use serde::{Deserialize, Serialize};
 use super::folder::{CSV_FILE, read_toml, relocate_log, replace_file};
 use super::stored_plan::StoredPlan;
 use super::{Index, SweepFolder, manifest};
-use crate::analysis::SweepRuns;
-use crate::analysis::conclusions::is_tried_with_partitions;
-use crate::analysis::grid_plan::GridPlan;
-use crate::analysis::plan::SkipReason;
-use crate::analysis::proof::Blame;
-use crate::analysis::runs::{
-    Attempt, IgnoredFinding, NodeVariant, Purpose, Searcher, StoredAttempt,
-};
-use crate::record::attempts::{self, ATTEMPTS_FILE, RetryReason};
-use crate::spec::file::SPEC_FILE;
 use crate::store::add_unless_known;
 use crate::store::read_runs_so_far;
+use bench_analysis::SweepRuns;
+use bench_analysis::conclusions::is_tried_with_partitions;
+use bench_analysis::grid_plan::GridPlan;
+use bench_analysis::plan::SkipReason;
+use bench_analysis::proof::Blame;
+use bench_analysis::runs::{
+    Attempt, IgnoredFinding, NodeVariant, Purpose, Searcher, StoredAttempt,
+};
+use bench_data::record::attempts::{self, ATTEMPTS_FILE, RetryReason};
+use bench_data::spec::file::SPEC_FILE;
 
 const HEADING: &str = "# What sweep.csv does not show. Gates need it, and --spec ignores it.\n";
 
@@ -335,9 +335,9 @@ fn list_files(folder: &Path) -> Vec<PathBuf> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::examples::failed;
-    use crate::record::Status;
-    use crate::record::attempts::is_same_attempt;
+    use bench_data::examples::failed;
+    use bench_data::record::Status;
+    use bench_data::record::attempts::is_same_attempt;
 
     #[test]
     fn a_failure_reads_back_whatever_its_reason_says_and_leaves_the_other_tables_alone() {

@@ -5,11 +5,11 @@ use std::path::Path;
 
 use super::SweepFolder;
 use super::code::{Code, Sameness};
-use crate::analysis::advice::{Assessed, Verdict};
-use crate::analysis::runs::RunCount;
-use crate::analysis::{Advice, Series};
-use crate::record::RunRecord;
-use crate::spec::{Limits, Names, SweepSpec};
+use bench_analysis::advice::{Assessed, Verdict};
+use bench_analysis::runs::RunCount;
+use bench_analysis::{Advice, Series};
+use bench_data::record::RunRecord;
+use bench_data::spec::{Limits, Names, SweepSpec};
 
 /// Assesses a configuration, and names it by the parameters that varied among the `searched` runs. Only the `fresh` runs
 /// of its check count: those of the search made it the winner, and so are luckier than the next run.

@@ -19,27 +19,27 @@ use super::code::Code;
 use super::receipts::RECEIPTS_FILE;
 use super::versions::{IsReport, VERSION_FILE};
 use super::{SESSION_FILE, SweepFolder, add_recorded_figures, locality, removal, series_names};
-use crate::analysis::grid_plan::GridPlan;
-use crate::analysis::plan::SkipReason;
-use crate::analysis::runs::{Check, NodeVariant};
 use crate::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER};
 use crate::engine::locate::Places;
-use crate::record::attempts::ATTEMPTS_FILE;
-pub use crate::record::csv_file::CSV_FILE;
-use crate::record::csv_file::Rows;
-use crate::record::{ALL_RUNS_FILE, all_runs};
-use crate::record::{
-    CAUSES_FILE, LATENCIES_FILE, ROUTES_FILE, RunRecord, TALLIES_FILE, csv_file, details,
-};
-use crate::spec::FitRange;
-use crate::spec::description::{Build, Description};
-use crate::spec::file::{SPEC_FILE, SpecFile};
-use crate::spec::names::first_names;
-pub use crate::spec::shard::SHARDS_FOLDER;
-use crate::spec::shard::Shard;
-use crate::spec::{SweepSpec, command};
 use crate::store::read_runs_so_far;
 use crate::store::with_changed_files;
+use bench_analysis::grid_plan::GridPlan;
+use bench_analysis::plan::SkipReason;
+use bench_analysis::runs::{Check, NodeVariant};
+use bench_data::record::attempts::ATTEMPTS_FILE;
+pub use bench_data::record::csv_file::CSV_FILE;
+use bench_data::record::csv_file::Rows;
+use bench_data::record::{ALL_RUNS_FILE, all_runs};
+use bench_data::record::{
+    CAUSES_FILE, LATENCIES_FILE, ROUTES_FILE, RunRecord, TALLIES_FILE, csv_file, details,
+};
+use bench_data::spec::FitRange;
+use bench_data::spec::description::{Build, Description};
+use bench_data::spec::file::{SPEC_FILE, SpecFile};
+use bench_data::spec::names::first_names;
+pub use bench_data::spec::shard::SHARDS_FOLDER;
+use bench_data::spec::shard::Shard;
+use bench_data::spec::{SweepSpec, command};
 
 /// The file that records which build and shard produced a folder's runs.
 pub const ORIGIN_FILE: &str = "origin.toml";
@@ -674,7 +674,7 @@ pub(crate) fn read_toml_cached<T: DeserializeOwned + Clone + 'static>(
     path: &Path,
 ) -> anyhow::Result<Option<T>> {
     read_parsed(path, |text| {
-        crate::recent::parsed(text, |text| toml::from_str(text))
+        bench_data::recent::parsed(text, |text| toml::from_str(text))
     })
 }
 

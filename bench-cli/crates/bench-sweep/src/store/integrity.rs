@@ -11,8 +11,8 @@ use super::origin::{Origin, digest_in_spec, stored_provenance};
 use super::receipts::{self, RECEIPTS_FILE};
 use super::{SweepFolder, manifest};
 use crate::engine::child::LOG_FILE;
-use crate::record::csv_file;
-use crate::spec::file::SPEC_FILE;
+use bench_data::record::csv_file;
+use bench_data::spec::file::SPEC_FILE;
 
 /// Why the runs in a folder cannot be credited to any code.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -8,10 +8,10 @@ use serde::{Deserialize, Serialize};
 
 use super::folder::{files_in, read_toml, replace_file};
 use super::integrity::has_run_logs_in_answer;
-use crate::analysis::plan::{PlanningOptions, Revision};
-use crate::analysis::runs::NodeVariant;
-use crate::spec::Limits;
-use crate::spec::file::SPEC_FILE;
+use bench_analysis::plan::{PlanningOptions, Revision};
+use bench_analysis::runs::NodeVariant;
+use bench_data::spec::Limits;
+use bench_data::spec::file::SPEC_FILE;
 
 pub(crate) const FOLDER: &str = "answer";
 pub(crate) const FILE: &str = "answer/answer.toml";

@@ -13,7 +13,7 @@
 //! | on disk | owner |
 //! |---|---|
 //! | `sweep.toml` | `folder`; its table `[attempts]` belongs to `attempts_table`, `[attempts.plan]` to `stored_plan`, and `[attempts.record]` to `index` |
-//! | `sweep.csv`, `latencies.csv`, `routes.csv`, `causes.csv`, `tallies.csv` | `folder`, in the formats of `crate::record` |
+//! | `sweep.csv`, `latencies.csv`, `routes.csv`, `causes.csv`, `tallies.csv` | `folder`, in the formats of `bench_data::record` |
 //! | `all-runs.csv` | `record`; `own_columns` keeps what the user has added |
 //! | `attempts.csv` | `replaced` |
 //! | `extension.toml`, which only earlier releases write | `stored_plan` |
@@ -27,7 +27,7 @@
 //! | `check-N/`, `confirm/` | `checks` |
 //! | `maelstrom.toml`, `runs/`, `shards/`, `node-copy/` | `folder` |
 //!
-//! `reader` turns all of them into [`SweepRuns`](crate::analysis::SweepRuns). `integrity` checks that they belong
+//! `reader` turns all of them into [`SweepRuns`](bench_analysis::SweepRuns). `integrity` checks that they belong
 //! together, `code` and `todays_code` tell which code they have measured, `defaults` what the next command may leave out,
 //! `locality` whether the folder is a clone, and `resume` which runs are left. `shrink` takes runs out of a sweep. The reports,
 //! the plots, `answer.json` and `best.patch` are derived from these files, by the crate `bench-cli`.

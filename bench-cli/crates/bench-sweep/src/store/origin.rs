@@ -20,11 +20,11 @@ use super::folder::{
 };
 use super::integrity::has_files_of_other_sweep;
 use super::versions::Version;
-use crate::record::csv_file;
-use crate::spec::file::SPEC_FILE;
-use crate::spec::names::first_names;
-use crate::spec::shard::Shard;
-use crate::spec::{Node, SweepSpec};
+use bench_data::record::csv_file;
+use bench_data::spec::file::SPEC_FILE;
+use bench_data::spec::names::first_names;
+use bench_data::spec::shard::Shard;
+use bench_data::spec::{Node, SweepSpec};
 
 /// The build and shard that produced a folder's runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

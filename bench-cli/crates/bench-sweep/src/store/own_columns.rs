@@ -10,8 +10,8 @@ use bench_runner::errln;
 
 use super::folder::replace_file;
 use super::record::fingerprint;
-use crate::record::RunRecord;
-use crate::record::all_runs::{self, ALL_RUNS_FILE, Entry};
+use bench_data::record::RunRecord;
+use bench_data::record::all_runs::{self, ALL_RUNS_FILE, Entry};
 use bench_runner::listing::free_folder_beside;
 
 /// Writes `entries`, each with the user's fields for its run. `rows` are those of `sweep.csv`.

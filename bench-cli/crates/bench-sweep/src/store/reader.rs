@@ -28,17 +28,17 @@ use super::integrity::Flaw;
 use super::manifest::{self, Confirmed, Manifest};
 use super::origin::{self, Origin};
 use super::{SweepFolder, checks};
-use crate::analysis::SweepRuns;
-use crate::analysis::conclusions::is_tried_with_partitions;
-use crate::analysis::grid_plan::GridPlan;
-use crate::analysis::runs::{
+use bench_analysis::SweepRuns;
+use bench_analysis::conclusions::is_tried_with_partitions;
+use bench_analysis::grid_plan::GridPlan;
+use bench_analysis::runs::{
     Check, Confirmation, Length, NodeVariant, PatchBase, Purpose, RunCount, Searcher, StoredAttempt,
 };
-use crate::record::RunRecord;
-use crate::record::attempts::{self, Replaced, is_same_attempt};
-use crate::spec::description::Description;
-use crate::spec::file::{DEFAULT_BATCH_TIMEOUTS, SPEC_FILE};
-use crate::spec::{RunSpec, SweepSpec};
+use bench_data::record::RunRecord;
+use bench_data::record::attempts::{self, Replaced, is_same_attempt};
+use bench_data::spec::description::Description;
+use bench_data::spec::file::{DEFAULT_BATCH_TIMEOUTS, SPEC_FILE};
+use bench_data::spec::{RunSpec, SweepSpec};
 
 /// Reads everything that belongs to the rows of `sweep`. What is damaged is named in [`SweepRuns::missing_data`].
 pub fn read_runs(sweep: &StoredSweep) -> SweepRuns {
@@ -364,7 +364,7 @@ impl Reader<'_> {
             .is_some_and(|origin| origin.shard.is_some());
         // By design, `tune` runs only some of the grid.
         let is_search = runs.tuned.is_some()
-            || spec.run_count() > crate::spec::MAX_RUNS
+            || spec.run_count() > bench_data::spec::MAX_RUNS
             || runs.missing_data.unfinished_search == Some(Searcher::Tune)
             || runs
                 .grid()

@@ -14,7 +14,7 @@ use bench_runner::text;
 use siphasher::sip::SipHasher13;
 
 use super::origin::Origin;
-use crate::record::{RunRecord, attempts};
+use bench_data::record::{RunRecord, attempts};
 
 pub(crate) const RECEIPTS_FILE: &str = ".measured";
 

@@ -10,14 +10,14 @@ use super::document::Table;
 use super::folder::{CONFIRM_FOLDER, CSV_FILE};
 use super::index::spec_table;
 use super::{Index, SweepFolder, attempts_table, checks, own_columns, receipts};
-use crate::analysis::SweepRuns;
-use crate::analysis::runs::{NodeVariant, Purpose};
-use crate::record::LATENCIES_FILE;
-use crate::record::all_runs::{self, ALL_RUNS_FILE, Entry};
-use crate::record::attempts::is_same_attempt;
-use crate::record::{Load, RunRecord, csv_file};
-use crate::spec::Node;
-use crate::spec::file::SPEC_FILE;
+use bench_analysis::SweepRuns;
+use bench_analysis::runs::{NodeVariant, Purpose};
+use bench_data::record::LATENCIES_FILE;
+use bench_data::record::all_runs::{self, ALL_RUNS_FILE, Entry};
+use bench_data::record::attempts::is_same_attempt;
+use bench_data::record::{Load, RunRecord, csv_file};
+use bench_data::spec::Node;
+use bench_data::spec::file::SPEC_FILE;
 
 /// An `all-runs.csv` that belongs to the `sweep.toml` beside it. The default has no parts.
 #[derive(Debug, Default)]

@@ -10,7 +10,7 @@ use bench_runner::errln;
 use super::LEFTOVERS_FOLDER;
 use super::folder::{self, IGNORE_FILE, files_in};
 use super::manifest::{FILE, FOLDER, is_claimed};
-use crate::analysis::runs::NodeVariant;
+use bench_analysis::runs::NodeVariant;
 use bench_runner::listing::free_folder_beside;
 
 /// The subfolder of [`LEFTOVERS_FOLDER`] in which folders are deleted.
@@ -76,10 +76,9 @@ fn is_stored_patch(file: &Path, sweep: &Path) -> bool {
     let Ok(Some(spec)) = folder::spec_in(sweep) else {
         return true;
     };
-    spec.grid
-        .axes
-        .iter()
-        .any(|(parameter, _)| stem.starts_with(&crate::spec::names::plain_name(parameter.name())))
+    spec.grid.axes.iter().any(|(parameter, _)| {
+        stem.starts_with(&bench_data::spec::names::plain_name(parameter.name()))
+    })
 }
 
 /// Removes the answer of `sweep`. The caller has checked that it has no [`foreign_files`].

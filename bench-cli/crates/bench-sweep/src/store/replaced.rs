@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 
 use super::folder::replace_file;
-use crate::record::attempts::{self, ATTEMPTS_FILE, Replaced, is_same_attempt};
-use crate::record::{ALL_RUNS_FILE, all_runs};
+use bench_data::record::attempts::{self, ATTEMPTS_FILE, Replaced, is_same_attempt};
+use bench_data::record::{ALL_RUNS_FILE, all_runs};
 
 /// Adds those of `replaced` to the file in `folder` that it does not have yet.
 pub(crate) fn store(folder: &Path, replaced: Vec<Replaced>) -> anyhow::Result<()> {
@@ -43,7 +43,7 @@ pub(crate) fn remove(folder: &Path) -> anyhow::Result<()> {
 
 /// Returns whether `file` has the columns of a sweep.
 pub(crate) fn is_ours(file: &Path) -> bool {
-    crate::record::csv_file::may_be_one(file)
+    bench_data::record::csv_file::may_be_one(file)
 }
 
 /// Renames the directory of a failed attempt to `NAME-failed`, or `NAME-failed-2` and so on. Returns the new path.

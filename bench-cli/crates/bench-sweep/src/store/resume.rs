@@ -9,10 +9,10 @@ use std::path::Path;
 use anyhow::{Context as _, bail, ensure};
 use jiff::Timestamp;
 
-use crate::record::RunRecord;
-use crate::record::columns::to_the_second;
-use crate::spec::compatibility::differences;
-use crate::spec::{Node, RunSpec, SweepSpec};
+use bench_data::record::RunRecord;
+use bench_data::record::columns::to_the_second;
+use bench_data::spec::compatibility::differences;
+use bench_data::spec::{Node, RunSpec, SweepSpec};
 
 /// The advice for a folder that holds an incompatible sweep.
 const INCOMPATIBLE_ADVICE: &str =
@@ -242,9 +242,9 @@ mod tests {
     use node::StrategyKind;
 
     use super::*;
-    use crate::examples::example;
-    use crate::record::Status;
-    use crate::spec::compatibility::covering;
+    use bench_data::examples::example;
+    use bench_data::record::Status;
+    use bench_data::spec::compatibility::covering;
 
     fn spec(timeouts: &[u64], repetitions: u32) -> SweepSpec {
         let timeouts: Vec<Duration> = timeouts

@@ -5,9 +5,9 @@ use std::path::Path;
 
 use bench_runner::options::shell;
 
-use crate::record::RunRecord;
-use crate::spec::SweepSpec;
-use crate::spec::file::SPEC_FILE;
+use bench_data::record::RunRecord;
+use bench_data::spec::SweepSpec;
+use bench_data::spec::file::SPEC_FILE;
 
 /// A name in the column `series` that the sweep does not use.
 #[derive(Debug)]

@@ -19,15 +19,15 @@ use super::{
     Index, LEFTOVERS_FOLDER, SESSION_FILE, SweepFolder, is_hidden_from_git, manifest,
     renew_ignore_file, replaced,
 };
-use crate::analysis::runs::NodeVariant;
-use crate::record::LATENCIES_FILE;
-use crate::record::RunRecord;
-use crate::record::all_runs::{self, ALL_RUNS_FILE};
-use crate::record::csv_file::CsvFile;
-use crate::record::details::{self, SideTables};
-use crate::record::parameter_columns::ParameterColumns;
-use crate::spec::file::SPEC_FILE;
 use crate::store::read_runs_in;
+use bench_analysis::runs::NodeVariant;
+use bench_data::record::LATENCIES_FILE;
+use bench_data::record::RunRecord;
+use bench_data::record::all_runs::{self, ALL_RUNS_FILE};
+use bench_data::record::csv_file::CsvFile;
+use bench_data::record::details::{self, SideTables};
+use bench_data::record::parameter_columns::ParameterColumns;
+use bench_data::spec::file::SPEC_FILE;
 use bench_runner::listing::free_folder_beside;
 
 /// The period in which a command adds runs to a sweep. During a session, the parts can hold runs that the record does

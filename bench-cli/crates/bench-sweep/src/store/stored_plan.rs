@@ -6,9 +6,9 @@ use anyhow::anyhow;
 use serde::{Deserialize, Serialize};
 
 use super::SweepFolder;
-use crate::analysis::grid_plan::GridPlan;
-use crate::record::RunRecord;
-use crate::spec::{Grid, SweepSpec};
+use bench_analysis::grid_plan::GridPlan;
+use bench_data::record::RunRecord;
+use bench_data::spec::{Grid, SweepSpec};
 use std::collections::HashMap;
 
 #[derive(Debug, PartialEq, Serialize, Deserialize)]

@@ -15,13 +15,13 @@ use super::manifest::{self, Manifest};
 use super::record::Record;
 use super::versions::{Lock, Relocation};
 use super::{Index, document, session};
-use crate::analysis::runs::{Check, patch_file};
-use crate::recent;
-use crate::record::RunRecord;
-use crate::record::attempts::{self, Replaced};
-use crate::spec::description::Description;
-use crate::spec::file::SPEC_FILE;
-use crate::spec::{RunSpec, SweepSpec};
+use bench_analysis::runs::{Check, patch_file};
+use bench_data::recent;
+use bench_data::record::RunRecord;
+use bench_data::record::attempts::{self, Replaced};
+use bench_data::spec::description::Description;
+use bench_data::spec::file::SPEC_FILE;
+use bench_data::spec::{RunSpec, SweepSpec};
 
 /// The folder of a sweep, or one of its parts. An absent file reads as empty, and a damaged one is an error.
 #[derive(Clone, Debug)]

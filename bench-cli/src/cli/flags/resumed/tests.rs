@@ -1,10 +1,10 @@
 //! Every remembered flag is left out, repeated and contradicted in every situation. No process is started.
 
+use bench_data::spec::FitRange;
+use bench_data::spec::SweepSpec;
+use bench_data::spec::description::Build;
+use bench_data::spec::file::SpecFile;
 use bench_runner::options::usage::SOURCE_VARIABLE;
-use bench_sweep::spec::FitRange;
-use bench_sweep::spec::SweepSpec;
-use bench_sweep::spec::description::Build;
-use bench_sweep::spec::file::SpecFile;
 use clap::Parser;
 
 use super::*;

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::SweepSpec;
+use bench_data::record::RunRecord;
+use bench_data::spec::SweepSpec;
 use bench_sweep::store::folder::{has_rows, spec_in};
 
 use super::ledger::{Command, Ledger, Run, list, value_of, values};

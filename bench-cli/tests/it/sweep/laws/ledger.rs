@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bench_sweep::spec::{Parameter, RunSpec, SweepSpec};
+use bench_data::spec::{Parameter, RunSpec, SweepSpec};
 
 /// The flags that list values in these tests, with their parameters.
 const LISTS: [(&str, &str); 3] = [

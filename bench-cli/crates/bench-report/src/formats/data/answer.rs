@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use bench_analysis::conclusions::{Candidate, ChallengeResult, Grade, Reason};
+use bench_data::record::Metric;
 use bench_runner::options::value::Value;
-use bench_sweep::analysis::conclusions::{Candidate, ChallengeResult, Grade, Reason};
-use bench_sweep::record::Metric;
 use serde::Serialize;
 
 /// Tells our file from one that a user's script has written, which may have the same keys.

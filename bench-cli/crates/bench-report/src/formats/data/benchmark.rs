@@ -5,15 +5,15 @@
 
 use std::collections::HashMap;
 
+use bench_analysis::Conclusions;
+use bench_data::record::Metric;
+use bench_data::record::columns::{self, Cell};
+use bench_data::record::parameter_columns::ParameterColumns;
+use bench_data::record::{Measured, RunRecord};
+use bench_data::spec::RunSpec;
+use bench_data::spec::names::distinct;
+use bench_data::stats::median::Spread;
 use bench_runner::options::engine::EngineKind;
-use bench_sweep::analysis::Conclusions;
-use bench_sweep::record::Metric;
-use bench_sweep::record::columns::{self, Cell};
-use bench_sweep::record::parameter_columns::ParameterColumns;
-use bench_sweep::record::{Measured, RunRecord};
-use bench_sweep::spec::RunSpec;
-use bench_sweep::spec::names::distinct;
-use bench_sweep::stats::median::Spread;
 use serde::Serialize;
 
 /// The end of the name of the entry that every configuration has.
@@ -128,16 +128,16 @@ fn rounded(value: f64) -> f64 {
 
 #[cfg(test)]
 mod tests {
+    use bench_analysis::{View, conclude};
+    use bench_data::examples::{example, failed};
+    use bench_data::record::Status;
     use bench_runner::options::value::Value;
-    use bench_sweep::analysis::{View, conclude};
-    use bench_sweep::examples::{example, failed};
-    use bench_sweep::record::Status;
 
     use super::*;
 
     fn values(records: &[RunRecord]) -> Vec<(String, f64)> {
         let text = json(&conclude(
-            &bench_sweep::analysis::SweepRuns::from_rows(records),
+            &bench_analysis::SweepRuns::from_rows(records),
             View::new(&[]),
         ))
         .unwrap();

@@ -1,16 +1,16 @@
 //! The differences between sweeps as JSON.
 
 use anyhow::Context as _;
-use bench_sweep::analysis::advice::Assessed;
-use bench_sweep::analysis::compare::{BytesChange, Difference, Standing, VerdictChange};
-use bench_sweep::record::Metric;
-use bench_sweep::spec::Limits;
+use bench_analysis::advice::Assessed;
+use bench_analysis::compare::{BytesChange, Difference, Standing, VerdictChange};
+use bench_data::record::Metric;
+use bench_data::spec::Limits;
 use serde_json::{Value, json};
 
 use crate::sentences::differences::{conclusion_in_words, verdict};
 use crate::sentences::standings::{Overview, Unfinished};
 use crate::tables::comparison::Comparison;
-use bench_sweep::record::stored_label;
+use bench_data::record::stored_label;
 
 /// Formats the comparisons as a JSON array. Latencies are in milliseconds; `change` and `interval` are
 /// fractions of the baseline. In a difference pooled over all x values, `x` is `null`, and `first` and `other`

@@ -9,13 +9,13 @@ mod series_keys;
 
 use std::collections::HashMap;
 
+use bench_analysis::pareto::Fronts;
+use bench_analysis::{Conclusions, Fit, Series};
+use bench_data::record::Metric;
+use bench_data::record::columns::{Cell, Column};
+use bench_data::record::parameter_columns::ParameterColumns;
+use bench_data::record::{Quantile, RunRecord, columns};
 use bench_harness::settings::WorkloadKind;
-use bench_sweep::analysis::pareto::Fronts;
-use bench_sweep::analysis::{Conclusions, Fit, Series};
-use bench_sweep::record::Metric;
-use bench_sweep::record::columns::{Cell, Column};
-use bench_sweep::record::parameter_columns::ParameterColumns;
-use bench_sweep::record::{Quantile, RunRecord, columns};
 use serde::{Serialize, Serializer};
 
 use self::series_keys::SeriesKeys;
@@ -161,9 +161,9 @@ pub(super) fn csv<N: AsRef<[u8]>>(
 
 #[cfg(test)]
 mod tests {
+    use bench_data::examples::{example, failed};
+    use bench_data::record::Status;
     use bench_runner::options::value::Value;
-    use bench_sweep::examples::{example, failed};
-    use bench_sweep::record::Status;
 
     use super::*;
     use crate::testing::summary_csv as summary;

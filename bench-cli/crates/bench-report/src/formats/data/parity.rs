@@ -1,8 +1,8 @@
 //! `parity.csv`.
 
-use bench_sweep::analysis::parity::{MedianRatio, Parity};
-use bench_sweep::record::Metric;
-use bench_sweep::record::columns::Cell;
+use bench_analysis::parity::{MedianRatio, Parity};
+use bench_data::record::Metric;
+use bench_data::record::columns::Cell;
 use node::StrategyKind;
 
 /// Renders `parity.csv`, with one row per ratio.

@@ -1,9 +1,9 @@
 //! The columns of `sweep.csv` that tell series apart, so that `fits.csv` can be joined with it.
 
-use bench_sweep::analysis::Series;
-use bench_sweep::record::columns::Cell;
-use bench_sweep::record::parameter_columns::ParameterColumns;
-use bench_sweep::record::{RunRecord, columns};
+use bench_analysis::Series;
+use bench_data::record::columns::Cell;
+use bench_data::record::parameter_columns::ParameterColumns;
+use bench_data::record::{RunRecord, columns};
 
 use super::is_key;
 
@@ -74,9 +74,9 @@ fn cell_named<'a>(cells: &'a [(String, Cell)], wanted: &str) -> Option<&'a Cell>
 mod tests {
     use std::time::Duration;
 
+    use bench_data::examples::example;
+    use bench_data::spec::Parameter;
     use bench_runner::options::value::Value;
-    use bench_sweep::examples::example;
-    use bench_sweep::spec::Parameter;
 
     use super::*;
 

@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
+use bench_analysis::Conclusions;
 use bench_runner::output::html;
 use bench_runner::output::html::prose;
-use bench_sweep::analysis::Conclusions;
 use maud::{Markup, html};
 
 use super::location::{Location, where_to_run};

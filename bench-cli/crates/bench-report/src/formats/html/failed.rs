@@ -1,10 +1,10 @@
 //! The section of `report.html` that lists failed runs, grouped by their reason.
 
+use bench_analysis::Conclusions;
+use bench_analysis::warning::Subject;
+use bench_data::record::RunRecord;
 use bench_runner::output::html;
 use bench_runner::output::html::prose;
-use bench_sweep::analysis::Conclusions;
-use bench_sweep::analysis::warning::Subject;
-use bench_sweep::record::RunRecord;
 use maud::{Markup, html};
 
 use super::runs;

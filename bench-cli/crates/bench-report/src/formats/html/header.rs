@@ -1,11 +1,11 @@
 //! The header of `report.html`: what was measured, and how far a running sweep has come.
 
+use bench_analysis::{Conclusions, Series, names};
+use bench_data::record::RunRecord;
+use bench_data::spec::Parameter;
+use bench_data::spec::names::{distinct, first_names};
 use bench_harness::plural::count;
 use bench_runner::output::html::prose;
-use bench_sweep::analysis::{Conclusions, Series, names};
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::Parameter;
-use bench_sweep::spec::names::{distinct, first_names};
 use maud::{Markup, html};
 
 use crate::sentences::failures::shown_series;

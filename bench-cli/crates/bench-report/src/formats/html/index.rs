@@ -1,9 +1,9 @@
 //! The index pages of `bench-cli serve`: the list of sweeps and tests, and directory listings.
 
+use bench_data::record::RunRecord;
 use bench_harness::plural::count;
 use bench_runner::output::html;
 use bench_runner::store::verdict::{Outcome, StoredVerdict};
-use bench_sweep::record::RunRecord;
 use maud::{Markup, html};
 
 use super::header::{heading, progress};
@@ -221,8 +221,8 @@ fn state(records: &[RunRecord], planned: Option<usize>, is_running: bool) -> Mar
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::examples::{example, failed};
-    use bench_sweep::record::Status;
+    use bench_data::examples::{example, failed};
+    use bench_data::record::Status;
 
     use super::*;
 

@@ -3,8 +3,8 @@
 
 use std::path::{Component, Path};
 
+use bench_data::spec::{Node, SweepSpec};
 use bench_source::relative;
-use bench_sweep::spec::{Node, SweepSpec};
 use maud::{Markup, html};
 
 /// The default parent of a sweep's folder.

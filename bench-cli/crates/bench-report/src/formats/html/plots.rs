@@ -1,6 +1,6 @@
 //! Decides where each plot goes in `report.html`.
 
-use bench_sweep::analysis::Conclusions;
+use bench_analysis::Conclusions;
 use maud::{Markup, html};
 
 use super::figure;

@@ -1,7 +1,7 @@
 //! `report.html`: the report of a sweep as one self-contained file, which can be mailed or printed.
 
+use bench_analysis::Conclusions;
 use bench_runner::output::html;
-use bench_sweep::analysis::Conclusions;
 use maud::{Markup, PreEscaped, html};
 
 use super::plots::{self, Plots};
@@ -128,12 +128,12 @@ fn all_runs(report: &SweepReport<'_>, conclusions: &Conclusions<'_>) -> Markup {
 mod tests {
     use std::time::Duration;
 
+    use bench_analysis::Series;
+    use bench_data::examples::{example, failed, of_program, with_nodes};
+    use bench_data::record::{RunRecord, Status};
+    use bench_data::spec::{Limits, SweepSpec};
     use bench_runner::options::engine::EngineKind;
     use bench_runner::output::html::prose;
-    use bench_sweep::analysis::Series;
-    use bench_sweep::examples::{example, failed, of_program, with_nodes};
-    use bench_sweep::record::{RunRecord, Status};
-    use bench_sweep::spec::{Limits, SweepSpec};
     use node::StrategyKind;
 
     use super::plots::MAX_PLOT_BYTES;

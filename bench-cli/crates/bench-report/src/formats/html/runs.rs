@@ -1,15 +1,15 @@
 //! The table of all runs in `report.html`, with the columns of `sweep.csv`.
 
+use bench_data::record::columns::Cell;
+use bench_data::record::parameter_columns::ParameterColumns;
+use bench_data::record::{RunRecord, columns};
+use bench_data::spec::Names;
 use bench_harness::plural::count;
 use bench_runner::explain::EXPLANATION_FILE;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::output::html;
 use bench_runner::page::FILE;
 use bench_runner::spacing::evenly_spaced;
-use bench_sweep::record::columns::Cell;
-use bench_sweep::record::parameter_columns::ParameterColumns;
-use bench_sweep::record::{RunRecord, columns};
-use bench_sweep::spec::Names;
 use maud::{Markup, html};
 
 /// The first columns, which are shown even if all runs have the same value.
@@ -139,7 +139,7 @@ fn run_page_or(record: &RunRecord, fallback: &'static str) -> &'static str {
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::examples::example;
+    use bench_data::examples::example;
 
     use super::*;
 

@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
+use bench_analysis::names;
+use bench_data::record::{RunRecord, columns};
+use bench_data::spec::names::distinct;
+use bench_data::spec::{Parameter, SweepSpec};
 use bench_runner::options::shell;
 use bench_runner::options::usage::PROGRAM;
 use bench_runner::output::html;
-use bench_sweep::analysis::names;
-use bench_sweep::record::{RunRecord, columns};
-use bench_sweep::spec::names::distinct;
-use bench_sweep::spec::{Parameter, SweepSpec};
 use maud::{Markup, html};
 
 use super::location::{Location, where_to_run};

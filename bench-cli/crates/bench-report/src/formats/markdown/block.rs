@@ -1,6 +1,6 @@
 //! The blocks of a result as Markdown.
 
-use bench_sweep::analysis::Conclusions;
+use bench_analysis::Conclusions;
 
 use super::{escape, table};
 use crate::block::{Ending, Part};

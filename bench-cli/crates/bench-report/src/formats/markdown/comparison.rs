@@ -2,9 +2,9 @@
 
 use std::fmt::Write as _;
 
+use bench_analysis::advice::describe::describe;
+use bench_analysis::conclusions::combined::Combined;
 use bench_runner::output::sheet::Sheet;
-use bench_sweep::analysis::advice::describe::describe;
-use bench_sweep::analysis::conclusions::combined::Combined;
 
 use super::escape;
 use crate::plot::Selection;

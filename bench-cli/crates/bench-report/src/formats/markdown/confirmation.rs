@@ -1,7 +1,7 @@
 //! `confirm.md`.
 
-use bench_sweep::analysis::Warning;
-use bench_sweep::spec::names::distinct;
+use bench_analysis::Warning;
+use bench_data::spec::names::distinct;
 use std::fmt::Write as _;
 
 use crate::sentences;

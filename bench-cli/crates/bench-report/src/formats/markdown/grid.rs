@@ -1,6 +1,6 @@
 //! The grid of a sweep, or of several, as Markdown that fits the column of a blog post.
 
-use bench_sweep::record::Metric;
+use bench_data::record::Metric;
 
 use super::{escape, table};
 use crate::plot::Selection;

@@ -2,10 +2,10 @@
 
 use std::fmt::Write as _;
 
+use bench_analysis::{Conclusions, names};
+use bench_data::record::RunRecord;
+use bench_data::spec::names::distinct;
 use bench_runner::output::html;
-use bench_sweep::analysis::{Conclusions, names};
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::names::distinct;
 
 use super::{escape, list, table};
 use crate::formats::html::runs;
@@ -107,9 +107,9 @@ fn link(name: &str, record: &RunRecord) -> String {
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::examples::{example, failed, of_program, with_max, with_nodes};
-    use bench_sweep::record::{RunRecord, Status};
-    use bench_sweep::spec::Limits;
+    use bench_data::examples::{example, failed, of_program, with_max, with_nodes};
+    use bench_data::record::{RunRecord, Status};
+    use bench_data::spec::Limits;
 
     use crate::Sweep;
     use crate::testing::summary;

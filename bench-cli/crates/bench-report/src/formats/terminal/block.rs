@@ -1,9 +1,9 @@
 //! The blocks of a result for a terminal.
 
+use bench_analysis::Conclusions;
 use bench_runner::output::sheet::Sheet;
 use bench_runner::output::terminal::plain;
 use bench_runner::output::wrap;
-use bench_sweep::analysis::Conclusions;
 
 use crate::block::{Ending, MAX_BLOCKS, Part, Step};
 

@@ -1,7 +1,7 @@
 //! Adjusts the table of medians in the short summary to the terminal's width, so that no row wraps.
 
+use bench_data::spec::Parameter;
 use bench_runner::output::sheet::Sheet;
-use bench_sweep::spec::Parameter;
 
 use crate::plot::{Metrics, Selection};
 use crate::tables::medians::{CORRECT, TOP_NODE_SHARE};

@@ -2,10 +2,10 @@
 
 use std::fmt::Write as _;
 
+use bench_analysis::advice::Assessed;
+use bench_analysis::conclusions::ranking::Ranking;
 use bench_runner::output::sheet::Sheet;
 use bench_runner::output::wrap::wrapped;
-use bench_sweep::analysis::advice::Assessed;
-use bench_sweep::analysis::conclusions::ranking::Ranking;
 
 use super::WIDEST;
 use crate::sentences::standings::Overview;

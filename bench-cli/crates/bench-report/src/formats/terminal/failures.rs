@@ -3,11 +3,11 @@
 use std::fmt::Write as _;
 use std::path::Path;
 
+use bench_analysis::Conclusions;
+use bench_data::record::csv_file::CSV_FILE;
 use bench_harness::plural::count;
 use bench_runner::options::shell;
 use bench_runner::output::wrap::wrapped;
-use bench_sweep::analysis::Conclusions;
-use bench_sweep::record::csv_file::CSV_FILE;
 
 use crate::sentences::failures::{self, Section};
 

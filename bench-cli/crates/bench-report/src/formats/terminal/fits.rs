@@ -1,12 +1,12 @@
 //! The fitted lines on a terminal: equations for one series, and a table with a row each for several.
 
+use bench_analysis::conclusions::Curve;
+use bench_analysis::rounding::Rounded;
+use bench_analysis::runs::NodeVariant;
+use bench_data::record::Quantile;
+use bench_data::spec::names::distinct;
 use bench_runner::output::sheet::Sheet;
 use bench_runner::output::wrap::wrapped;
-use bench_sweep::analysis::conclusions::Curve;
-use bench_sweep::analysis::rounding::Rounded;
-use bench_sweep::analysis::runs::NodeVariant;
-use bench_sweep::record::Quantile;
-use bench_sweep::spec::names::distinct;
 
 use super::columns;
 use crate::plot::{Metrics, Selection};

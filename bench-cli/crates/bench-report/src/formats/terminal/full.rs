@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
+use bench_analysis::Conclusions;
 use bench_runner::output::wrap::wrapped;
-use bench_sweep::analysis::Conclusions;
 
 use super::failures::{self, Detail};
 use crate::tables::{self, Part};

@@ -2,12 +2,12 @@
 //!
 //! Unlike a [comparison](super::comparison), this needs neither repetitions nor equal settings, and tests nothing.
 
+use bench_analysis::compare::pairs;
+use bench_analysis::conclusions::combined::Combined;
+use bench_analysis::{Conclusions, Series};
+use bench_data::record::Metric;
 use bench_runner::output::sheet::Sheet;
 use bench_runner::output::wrap::wrapped;
-use bench_sweep::analysis::compare::pairs;
-use bench_sweep::analysis::conclusions::combined::Combined;
-use bench_sweep::analysis::{Conclusions, Series};
-use bench_sweep::record::Metric;
 
 use super::fits::{self, NamedCurve};
 use crate::tables::cells::axis_title;

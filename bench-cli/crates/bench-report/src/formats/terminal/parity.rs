@@ -2,11 +2,11 @@
 
 use std::fmt::Write as _;
 
+use bench_analysis::parity::{MedianRatio, Parity};
+use bench_analysis::{SweepRuns, View, Warning, conclude};
+use bench_data::record::RunRecord;
 use bench_runner::output::sheet::Sheet;
 use bench_runner::output::wrap::wrapped;
-use bench_sweep::analysis::parity::{MedianRatio, Parity};
-use bench_sweep::analysis::{SweepRuns, View, Warning, conclude};
-use bench_sweep::record::RunRecord;
 use node::StrategyKind;
 
 use crate::tables::cells;
@@ -83,10 +83,10 @@ pub fn text<'a>(
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::analysis::parity::Tolerance;
-    use bench_sweep::examples::{late, of_strategy};
-    use bench_sweep::record::Metric;
-    use bench_sweep::stats::median::Spread;
+    use bench_analysis::parity::Tolerance;
+    use bench_data::examples::{late, of_strategy};
+    use bench_data::record::Metric;
+    use bench_data::stats::median::Spread;
 
     use super::*;
     use crate::formats::data::parity::csv;

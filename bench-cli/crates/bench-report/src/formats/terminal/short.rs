@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use bench_analysis::conclusions::Basis;
+use bench_analysis::conclusions::{ChallengeOutcome, Curve, Row};
+use bench_analysis::warning::Subject;
+use bench_analysis::{Conclusions, Warning};
+use bench_data::spec::SweepSpec;
+use bench_data::stats::median::Spread;
 use bench_runner::output::wrap::wrapped;
-use bench_sweep::analysis::conclusions::Basis;
-use bench_sweep::analysis::conclusions::{ChallengeOutcome, Curve, Row};
-use bench_sweep::analysis::warning::Subject;
-use bench_sweep::analysis::{Conclusions, Warning};
-use bench_sweep::spec::SweepSpec;
-use bench_sweep::stats::median::Spread;
 
 use super::failures::{self, Detail};
 use super::fits::{self, NamedCurve};
@@ -18,7 +18,7 @@ use crate::plot::Selection;
 use crate::sentences::fitted_lines;
 use crate::sentences::slope_remark::SlopeRemark;
 use crate::tables::{cells, medians};
-use bench_sweep::analysis::cause::cause_of_miss;
+use bench_analysis::cause::cause_of_miss;
 
 /// The number of rows beyond which the table leaves out whole series.
 const MAX_ROWS: usize = 120;
@@ -238,10 +238,10 @@ fn warnings(conclusions: &Conclusions<'_>) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use bench_data::examples::{example, failed as failed_run, late, of_strategy, with_nodes};
+    use bench_data::record::{RunRecord, Status};
+    use bench_data::spec::Limits;
     use bench_runner::options::value::Value;
-    use bench_sweep::examples::{example, failed as failed_run, late, of_strategy, with_nodes};
-    use bench_sweep::record::{RunRecord, Status};
-    use bench_sweep::spec::Limits;
     use node::StrategyKind;
 
     use super::*;

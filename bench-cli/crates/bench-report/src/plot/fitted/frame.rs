@@ -1,9 +1,9 @@
 //! The title and the footer of a figure with fitted lines. It has no subtitle, so that the charts get the room.
 
-use bench_sweep::analysis::Series;
-use bench_sweep::analysis::rounding::Rounded;
-use bench_sweep::analysis::slope_doubt::SlopeDoubt;
-use bench_sweep::record::Metric;
+use bench_analysis::Series;
+use bench_analysis::rounding::Rounded;
+use bench_analysis::slope_doubt::SlopeDoubt;
+use bench_data::record::Metric;
 
 use super::{LatencyPanel, Scales};
 use crate::plot::canvas::Canvas;

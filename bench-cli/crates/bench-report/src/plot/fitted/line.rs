@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
-use bench_sweep::analysis::rounding::Rounded;
-use bench_sweep::analysis::{Fit, Line};
+use bench_analysis::rounding::Rounded;
+use bench_analysis::{Fit, Line};
 
 use crate::plot::axes::{Axes, Axis};
 use crate::plot::chart::Chart;

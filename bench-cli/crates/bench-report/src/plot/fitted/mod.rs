@@ -8,7 +8,7 @@ mod outliers;
 mod panel;
 mod scales;
 
-use bench_sweep::analysis::conclusions::Curve;
+use bench_analysis::conclusions::Curve;
 
 pub(super) use self::caption::{Caption, SeriesRow};
 pub(super) use self::frame::Frame;

@@ -1,6 +1,6 @@
 //! Outliers in a chart. The axis is scaled to the other runs, so an outlier above it is drawn at its upper edge.
 
-use bench_sweep::record::Quantile;
+use bench_data::record::Quantile;
 
 use super::LatencyPanel;
 use crate::plot::chart::Chart;

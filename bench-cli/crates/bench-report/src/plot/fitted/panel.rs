@@ -1,11 +1,11 @@
 //! The runs, the fitted lines and the legend of one series.
 
+use bench_analysis::conclusions::{Curve, Row};
+use bench_analysis::rounding::Rounded;
+use bench_analysis::{Fit, Series};
+use bench_data::record::{Quantile, RunRecord};
 use bench_harness::plural::count;
 use bench_runner::options::durations::milliseconds;
-use bench_sweep::analysis::conclusions::{Curve, Row};
-use bench_sweep::analysis::rounding::Rounded;
-use bench_sweep::analysis::{Fit, Series};
-use bench_sweep::record::{Quantile, RunRecord};
 
 use super::caption::Equation;
 use super::{Scales, line};

@@ -1,9 +1,9 @@
 //! What the panels of one plot share: their axes and their limits.
 
-use bench_sweep::record::Metric;
-use bench_sweep::record::Quantile;
-use bench_sweep::spec::Limits;
-use bench_sweep::stats::median::Spread;
+use bench_data::record::Metric;
+use bench_data::record::Quantile;
+use bench_data::spec::Limits;
+use bench_data::stats::median::Spread;
 
 use super::LatencyPanel;
 use crate::plot::axes::{self, Axis};

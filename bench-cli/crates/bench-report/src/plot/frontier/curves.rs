@@ -1,12 +1,12 @@
 //! The measured runs: a small point per run, a large one for the median of each configuration. Lines join the
 //! medians in order of the sweep's x parameter, and a few medians are labelled.
 
+use bench_analysis::Series;
+use bench_analysis::pareto::{FrontLatency, Fronts, Standing};
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::stats::median::Spread;
 use bench_runner::spacing::evenly_spaced;
-use bench_sweep::analysis::Series;
-use bench_sweep::analysis::pareto::{FrontLatency, Fronts, Standing};
-use bench_sweep::record::Metric;
-use bench_sweep::record::RunRecord;
-use bench_sweep::stats::median::Spread;
 
 use super::{FrontierPanel, PanelLatency as _};
 use crate::plot::canvas::RADIUS;
@@ -210,7 +210,7 @@ pub(super) fn draw(
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::examples::with_max;
+    use bench_data::examples::with_max;
 
     use super::*;
 

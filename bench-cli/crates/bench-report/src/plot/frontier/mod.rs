@@ -21,15 +21,15 @@ use super::recommended::{self, Recommended};
 use super::runs::{self, nothing_to_draw};
 use super::shapes::{self, Point};
 use super::style::{Look, MUTED};
+use bench_analysis::Series;
+use bench_analysis::pareto;
+use bench_analysis::pareto::{FrontLatency, Fronts};
+use bench_analysis::published::{Published, best_known};
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::spec::limits::Limits;
+use bench_data::spec::names::distinct;
 use bench_harness::plural::{are, count};
-use bench_sweep::analysis::Series;
-use bench_sweep::analysis::pareto;
-use bench_sweep::analysis::pareto::{FrontLatency, Fronts};
-use bench_sweep::analysis::published::{Published, best_known};
-use bench_sweep::record::Metric;
-use bench_sweep::record::RunRecord;
-use bench_sweep::spec::limits::Limits;
-use bench_sweep::spec::names::distinct;
 
 const CHART_HEIGHT: i32 = 360;
 /// In a chart narrower than this many pixels, published results are not labelled.
@@ -440,11 +440,11 @@ mod tests {
     use super::*;
     use crate::plot::canvas::{Canvas, regular, text_width};
     use crate::plot::page::Page;
+    use bench_data::examples::example;
+    use bench_data::examples::{failed, with_loss, with_nodes, with_partitions};
+    use bench_data::record::{RunRecord, Status};
     use bench_harness::settings::LatencyDistribution;
     use bench_runner::challenge::RunLimits;
-    use bench_sweep::examples::example;
-    use bench_sweep::examples::{failed, with_loss, with_nodes, with_partitions};
-    use bench_sweep::record::{RunRecord, Status};
 
     /// Draws the plot with the default limits, those of the challenges.
     fn draw(series: &[Series<'_>], page: Page) -> anyhow::Result<String> {
@@ -564,7 +564,7 @@ mod tests {
     #[test]
     fn a_configuration_behind_the_front_has_no_ring() {
         let run =
-            |(timeout, repetition, max)| bench_sweep::examples::with_max(timeout, repetition, max);
+            |(timeout, repetition, max)| bench_data::examples::with_max(timeout, repetition, max);
         let mut records = [(50, 1, 500), (50, 2, 900), (100, 1, 600), (100, 2, 1000)].map(run);
         for record in &mut records {
             record.metrics_mut().msgs_per_op = Some(3.0);

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use bench_analysis::conclusions::combined::{Combined, Part};
+use bench_analysis::{SweepRuns, View};
+use bench_data::examples::with_bytes;
+use bench_data::record::{RunRecord, StableLatencies};
+use bench_data::spec::{Limits, Node};
 use bench_runner::challenge::RunLimits;
-use bench_sweep::analysis::conclusions::combined::{Combined, Part};
-use bench_sweep::analysis::{SweepRuns, View};
-use bench_sweep::examples::with_bytes;
-use bench_sweep::record::{RunRecord, StableLatencies};
-use bench_sweep::spec::{Limits, Node};
 use proptest::collection::vec;
 use proptest::prelude::*;
 

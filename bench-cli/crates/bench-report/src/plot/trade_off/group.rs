@@ -1,8 +1,8 @@
 //! A few series that share their charts, each with its own colour and marker.
 
-use bench_sweep::analysis::Series;
-use bench_sweep::record::Quantile;
-use bench_sweep::spec::names::first_names;
+use bench_analysis::Series;
+use bench_data::record::Quantile;
+use bench_data::spec::names::first_names;
 
 use super::coincidence;
 use super::scale::MetricScale;

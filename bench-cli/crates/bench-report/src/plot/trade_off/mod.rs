@@ -10,8 +10,8 @@ mod single;
 mod tests;
 
 use anyhow::ensure;
-use bench_sweep::analysis::Series;
-use bench_sweep::record::{Quantile, RunRecord};
+use bench_analysis::Series;
+use bench_data::record::{Quantile, RunRecord};
 
 use super::fitted::Lines;
 use super::levels::Levels;

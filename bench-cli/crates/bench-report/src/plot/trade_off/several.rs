@@ -1,8 +1,8 @@
 //! Several series on the same axes, with a chart for each metric. Many series get several rows of such charts.
 
 use anyhow::ensure;
-use bench_sweep::analysis::Series;
-use bench_sweep::record::{Quantile, RunRecord};
+use bench_analysis::Series;
+use bench_data::record::{Quantile, RunRecord};
 
 use super::grid::Grid;
 use super::group::Group;

@@ -1,8 +1,8 @@
 //! One series: all its latencies in one chart, alone or beside a chart of its messages.
 
 use anyhow::ensure;
-use bench_sweep::analysis::{Series, caveat};
-use bench_sweep::record::RunRecord;
+use bench_analysis::{Series, caveat};
+use bench_data::record::RunRecord;
 
 use super::scale::MetricScale;
 use super::{Charts, LONE_CHART_HEIGHT, MIN_SIDE_BY_SIDE, title};

@@ -1,7 +1,7 @@
-use bench_sweep::analysis::{SweepRuns, View, conclude};
-use bench_sweep::examples::{example, failed, with_max, with_nodes};
-use bench_sweep::record::Status;
-use bench_sweep::spec::Limits;
+use bench_analysis::{SweepRuns, View, conclude};
+use bench_data::examples::{example, failed, with_max, with_nodes};
+use bench_data::record::Status;
+use bench_data::spec::Limits;
 use node::StrategyKind;
 
 use super::*;

@@ -1,6 +1,6 @@
-use bench_sweep::analysis::{SweepRuns, View, conclude};
-use bench_sweep::examples::with_latencies;
-use bench_sweep::record::RunRecord;
+use bench_analysis::{SweepRuns, View, conclude};
+use bench_data::examples::with_latencies;
+use bench_data::record::RunRecord;
 use node::StrategyKind::{self, Direct, Hub, Tree};
 
 use super::*;

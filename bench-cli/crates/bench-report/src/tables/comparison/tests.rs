@@ -1,7 +1,7 @@
-use bench_sweep::analysis::compare::Role;
+use bench_analysis::compare::Role;
 
-use bench_sweep::analysis::compare::Conclusion;
-use bench_sweep::record::Metric;
+use bench_analysis::compare::Conclusion;
+use bench_data::record::Metric;
 
 use super::*;
 use crate::formats::data::comparison::json;

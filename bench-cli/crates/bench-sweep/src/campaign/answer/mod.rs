@@ -1,4 +1,4 @@
-//! Executes the runs that the [planner](crate::analysis::plan) asks for, until the sweep has measured its grid and
+//! Executes the runs that the [planner](bench_analysis::plan) asks for, until the sweep has measured its grid and
 //! found its *answer*: the configuration to recommend, or the finding that none meets the limits.
 //!
 //! The extra runs that the answer needs are stored in the subfolder `answer`, so `sweep.csv` and the fitted lines
@@ -19,16 +19,16 @@ pub use self::patches::PatchState;
 use self::simulation::Simulation;
 use super::sweep::{Ended, Existing, Observer, Options, SweepResult};
 use super::tune::{self, Searches};
-use crate::analysis::SweepRuns;
-use crate::analysis::plan::{NextSteps, PlanningOptions, SweepRequest};
-pub use crate::analysis::runs::patch_file;
-use crate::analysis::runs::{Length, Searcher};
 use crate::campaign::sweep::in_session;
-use crate::spec::{Limits, SweepSpec};
 use crate::store::manifest::{self, Confirmed, Manifest};
 use crate::store::read_runs_so_far;
 use crate::store::read_runs_with_grid;
 use crate::store::{Session, SweepFolder, attempts_table, reader};
+use bench_analysis::SweepRuns;
+use bench_analysis::plan::{NextSteps, PlanningOptions, SweepRequest};
+pub use bench_analysis::runs::patch_file;
+use bench_analysis::runs::{Length, Searcher};
+use bench_data::spec::{Limits, SweepSpec};
 
 /// An observer that also hears what the planner has decided.
 pub trait Narrator: Observer {

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use bench_source::{ChangedFile, Source, relative};
 
-use crate::analysis::runs::{NodeVariant, patch_file};
-use crate::record::RunRecord;
+use bench_analysis::runs::{NodeVariant, patch_file};
+use bench_data::record::RunRecord;
 
 /// How a patch stands to the source as it is now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

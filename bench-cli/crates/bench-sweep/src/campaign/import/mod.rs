@@ -22,14 +22,14 @@ pub use self::earlier::{is_import, keep_as_version};
 use super::sweep::CSV_FILE;
 use crate::engine::EngineResult;
 use crate::engine::child::stored;
-use crate::record::csv_file::CsvFile;
-use crate::record::details::SideTables;
-use crate::record::parameter_columns::ParameterColumns;
-use crate::record::saved_output::{self, Content, SavedRun, StoreFiles};
-use crate::record::{
+use bench_data::record::csv_file::CsvFile;
+use bench_data::record::details::SideTables;
+use bench_data::record::parameter_columns::ParameterColumns;
+use bench_data::record::saved_output::{self, Content, SavedRun, StoreFiles};
+use bench_data::record::{
     Measured, Outcome, RunRecord, Status, Validity, number_repetitions, results, results_edn,
 };
-use crate::spec::{Node, RunSpec};
+use bench_data::spec::{Node, RunSpec};
 
 const RESULTS_FILE: &str = "results.edn";
 const LOG_FILE: &str = "jepsen.log";
@@ -226,7 +226,7 @@ impl StoredRun {
             load,
             details,
             timer_p99,
-            late: timer_p99.map(|p99| crate::record::lateness::is_late(run, p99)),
+            late: timer_p99.map(|p99| bench_data::record::lateness::is_late(run, p99)),
             ..measured_from(&outcome)
         })
     }

@@ -5,10 +5,10 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use crate::campaign::sweep::CSV_FILE;
-use crate::record::{RunRecord, csv_file};
-use crate::spec::RunSpec;
-use crate::spec::shard::Shard;
 use crate::store::folder::{files_in, shard_folder};
+use bench_data::record::{RunRecord, csv_file};
+use bench_data::spec::RunSpec;
+use bench_data::spec::shard::Shard;
 
 /// A poller for the shards' CSV files. Rereads a file only if its length has changed.
 #[derive(Debug)]

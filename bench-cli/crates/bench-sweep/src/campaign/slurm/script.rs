@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use bench_runner::options::shell;
 
 use super::SlurmPaths;
-use crate::spec::file::SPEC_FILE;
+use bench_data::spec::file::SPEC_FILE;
 
 /// The inputs for generating a sweep's batch scripts.
 #[derive(Clone, Debug)]

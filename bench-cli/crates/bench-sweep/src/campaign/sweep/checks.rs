@@ -15,9 +15,9 @@ use crate::engine::{Backend, Engine};
 use crate::preflight;
 use crate::preflight::start::StartCheck;
 use crate::preflight::{Finding, Severity, machine, maelstrom, tools};
-use crate::spec::{Parameter, RunSpec, SweepSpec};
 use crate::store::folder;
 use crate::supervise::stop::Stop;
+use bench_data::spec::{Parameter, RunSpec, SweepSpec};
 
 const OTHER_ENGINES: &str =
     "--engine simulated and --engine embedded need neither Maelstrom nor its dependencies; ";

@@ -21,15 +21,15 @@ use bench_runner::options::value_list::ValueList;
 use bench_runner::program::on_path;
 use bench_source::{Profile, Purpose, Source};
 
-use crate::analysis::plan::TIMER;
 use crate::engine::programs::Programs;
-use crate::spec::FitRange;
-use crate::spec::description::Build;
-use crate::spec::file::DEFAULT_BATCH_TIMEOUTS;
-use crate::spec::parameter::BATCH_TIMEOUT;
-use crate::spec::{Node, RunSpec, SweepSpec};
 use crate::store::folder::COPY_FOLDER;
 use crate::store::origin::digest;
+use bench_analysis::plan::TIMER;
+use bench_data::spec::FitRange;
+use bench_data::spec::description::Build;
+use bench_data::spec::file::DEFAULT_BATCH_TIMEOUTS;
+use bench_data::spec::parameter::BATCH_TIMEOUT;
+use bench_data::spec::{Node, RunSpec, SweepSpec};
 
 /// The build of the user's node that a sweep began with. Clones share their state, so that all sweeps of one
 /// `tune` search use the same build.

@@ -39,14 +39,14 @@ pub use self::stopping::{EarlyStop, IgnoredParameter, Watch};
 pub(crate) use self::stopping::{Mismatch, Script};
 use self::wave_folders::{FolderRuns, Preflight, Role, WaveFolders};
 use crate::engine::{Engine, Execute as _, Phase};
-use crate::record::RunRecord;
-use crate::spec::MAX_RUNS;
-use crate::spec::{Names, RunSpec, SweepSpec};
 pub use crate::store::folder::{CSV_FILE, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep};
 use crate::store::read_runs_with_grid;
 pub use crate::store::resume::ended_runs;
 use crate::store::{Session, SweepFolder, attempts_table, resume};
 pub use crate::store::{folder, origin};
+use bench_data::record::RunRecord;
+use bench_data::spec::MAX_RUNS;
+use bench_data::spec::{Names, RunSpec, SweepSpec};
 
 /// The work that a sweep is about to do.
 #[derive(Clone, Copy, Debug)]

@@ -10,20 +10,20 @@ use bench_runner::process::orphans;
 use super::pending_runs::PendingRuns;
 use super::same_node::has_measured;
 use super::{CSV_FILE, Existing, Options, RUNS_FOLDER, Runs, SHARDS_FOLDER};
-use crate::analysis::grid_plan::PlanChange;
-use crate::record::RunRecord;
-use crate::record::csv_file::CsvFile;
-use crate::record::details::SideTables;
-use crate::record::parameter_columns::ParameterColumns;
-use crate::spec::description::Build;
-use crate::spec::file::SPEC_FILE;
-use crate::spec::{Node, SweepSpec};
 use crate::store::attempts_table::AttemptsTable;
 use crate::store::folder::Extras;
 use crate::store::origin::{Origin, store_provenance, stored_provenance};
 use crate::store::{
     folder, mark_as_begun_here, mark_as_measured_here, receipts, removal, replaced, series_names,
 };
+use bench_analysis::grid_plan::PlanChange;
+use bench_data::record::RunRecord;
+use bench_data::record::csv_file::CsvFile;
+use bench_data::record::details::SideTables;
+use bench_data::record::parameter_columns::ParameterColumns;
+use bench_data::spec::description::Build;
+use bench_data::spec::file::SPEC_FILE;
+use bench_data::spec::{Node, SweepSpec};
 
 /// The folder of a sweep, locked against other writers and ready to take new rows.
 pub(super) struct OpenFolder {

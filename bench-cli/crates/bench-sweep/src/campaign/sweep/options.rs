@@ -15,11 +15,11 @@ use super::kept_node::KeptNode;
 use super::scheduler::{Jobs, Memory, Overlap, Pacing, Start};
 use crate::engine::programs::Programs;
 use crate::engine::{Backend, Engine, Execute as _};
-use crate::record::Status;
-use crate::spec::shard::Shard;
-use crate::spec::{Node, RunSpec};
 use crate::store::folder::Extras;
 use crate::supervise::stop::StopSignal;
+use bench_data::record::Status;
+use bench_data::spec::shard::Shard;
+use bench_data::spec::{Node, RunSpec};
 
 /// What to do with an earlier sweep in the same folder.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -8,14 +8,14 @@ use super::open_folder::ensure_usable_folder;
 use super::same_node::{check_node, origin_of_source};
 use super::siblings::recorded_by_siblings;
 use super::{CSV_FILE, CannotResume, Existing, Options, Runs};
-use crate::analysis::grid_plan::{GridCommand, GridPlan, PlanChange};
-use crate::record::RunRecord;
-use crate::record::csv_file::{self, Rows};
-use crate::spec::{MAX_RUNS, RunSpec, SweepSpec, compatibility};
 use crate::store::integrity::Flaw;
 use crate::store::origin::Origin;
 use crate::store::resume::{self, Remaining};
 use crate::store::{SweepFolder, folder};
+use bench_analysis::grid_plan::{GridCommand, GridPlan, PlanChange};
+use bench_data::record::RunRecord;
+use bench_data::record::csv_file::{self, Rows};
+use bench_data::spec::{MAX_RUNS, RunSpec, SweepSpec, compatibility};
 
 /// The runs of a sweep that remain to be executed.
 pub(super) struct PendingRuns {

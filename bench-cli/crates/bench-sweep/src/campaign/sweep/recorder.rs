@@ -17,13 +17,13 @@ use super::stopping::{EarlyStop, StoppingRule};
 use super::{Event, Observer, Options, kept_node, space};
 use crate::engine::EngineResult;
 use crate::engine::child::{LOG_FILE, latest_store};
-use crate::record::attempts::{Replaced, RetryReason};
-use crate::record::csv_file::CsvFile;
-use crate::record::details::SideTables;
-use crate::record::{Measured, Outcome, RunRecord, Status, with_node_revision};
-use crate::spec::Node;
 use crate::store::resume::ensure_not_rebuilt;
 use crate::store::{VERSION, receipts, removal, replaced};
+use bench_data::record::attempts::{Replaced, RetryReason};
+use bench_data::record::csv_file::CsvFile;
+use bench_data::record::details::SideTables;
+use bench_data::record::{Measured, Outcome, RunRecord, Status, with_node_revision};
+use bench_data::spec::Node;
 
 /// Writes records, and reports them to the observer.
 pub(super) struct Recorder<'a, O> {

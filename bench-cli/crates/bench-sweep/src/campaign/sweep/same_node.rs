@@ -7,12 +7,12 @@ use bench_source::Source;
 
 use super::siblings::{ensure_siblings_match, siblings};
 use super::{Existing, Options, kept_node};
-use crate::record::RunRecord;
-use crate::spec::names::first_names;
-use crate::spec::{Node, SweepSpec};
 use crate::store::folder::has_runs_of_answer;
 use crate::store::origin::{Origin, stored_provenance};
 use crate::store::resume;
+use bench_data::record::RunRecord;
+use bench_data::spec::names::first_names;
+use bench_data::spec::{Node, SweepSpec};
 
 /// Fails if the user's node has changed since it made `records`. A node that is built from a source has been checked
 /// already, by [`origin_of_source`], whose result is `source_origin`.

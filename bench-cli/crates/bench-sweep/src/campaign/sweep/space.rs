@@ -5,9 +5,9 @@ use bench_harness::plural::count;
 use super::{Keep, Options};
 use crate::engine::Backend;
 use crate::preflight::machine;
-use crate::record::RunRecord;
-use crate::spec::RunSpec;
 use crate::store::versions::History;
+use bench_data::record::RunRecord;
+use bench_data::spec::RunSpec;
 use bench_runner::listing::size_of;
 
 /// Names the size of a sweep's folder and the flag that keeps less, if the files of its runs are large.
@@ -95,14 +95,14 @@ mod tests {
     use bench_runner::options::engine::EngineKind;
 
     use super::*;
-    use crate::spec::Node;
+    use bench_data::spec::Node;
 
     #[test]
     fn only_a_large_sweep_names_its_size() {
         let folder = tempfile::tempdir().unwrap();
         let options = Options::new(folder.path()).unwrap();
-        let records =
-            [crate::examples::example(50, 1).with(|run| run.measured.log = "log.txt".to_owned())];
+        let records = [bench_data::examples::example(50, 1)
+            .with(|run| run.measured.log = "log.txt".to_owned())];
         assert_eq!(size_note(&records, &options), None);
         fs::File::create(folder.path().join("log.txt"))
             .unwrap()

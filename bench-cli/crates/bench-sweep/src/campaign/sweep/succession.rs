@@ -6,9 +6,6 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use super::{CSV_FILE, Options, kept_node, stopping};
-use crate::spec::defaults::Inheritance;
-use crate::spec::parameter::BATCH_TIMEOUT;
-use crate::spec::{Node, Parameter, SweepSpec};
 use crate::store::attempts_table;
 use crate::store::code::{Code, Sameness};
 use crate::store::folder::{self, has_runs};
@@ -18,6 +15,9 @@ use crate::store::read_defaults;
 use crate::store::versions::history::{is_varied_by_only_one, settings_that_differ};
 use crate::store::versions::relocation::{discard, ensure_movable};
 use crate::store::versions::{Flaw, History, IsReport, Lock, Member, Relocation, Version};
+use bench_data::spec::defaults::Inheritance;
+use bench_data::spec::parameter::BATCH_TIMEOUT;
+use bench_data::spec::{Node, Parameter, SweepSpec};
 
 /// The runs that a command wants to make. They decide which version of a sweep it can resume.
 #[derive(Clone, Copy, Debug)]

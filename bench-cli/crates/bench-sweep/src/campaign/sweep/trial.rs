@@ -12,7 +12,7 @@ use super::scheduler::{Completed, Events, Job};
 use super::wave_folders::FolderRuns;
 use crate::engine::EngineResult;
 use crate::engine::child::LOG_FILE;
-use crate::record::{Outcome, Status, max_operations, results};
+use bench_data::record::{Outcome, Status, max_operations, results};
 
 /// Another seed changes the messages of a flood by far less than this factor.
 const MARGIN: f64 = 1.5;

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use bench_runner::options::durations::{DefaultUnit, parse_duration};
 
 use super::Tuner;
-use crate::record::RunRecord;
+use bench_data::record::RunRecord;
 
 /// A limit on the cost of a search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -120,7 +120,7 @@ impl Tuner<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::examples::example;
+    use bench_data::examples::example;
 
     #[test]
     fn runs_that_executed_in_parallel_cost_their_time_once() {

@@ -5,17 +5,17 @@ use std::path::PathBuf;
 
 use super::no_result::{ensure_results, is_spoiled};
 use super::{Ending, Recommendation, Tuner};
-use crate::analysis::advice::describe::describe;
-use crate::analysis::advice::{Assessed, Verdict};
-use crate::analysis::passing::{ConfigurationVerdict, NextRun};
-use crate::analysis::plan::Batch;
-use crate::analysis::plan::check::{FRESH_RUNS, Room, Ruling, rule};
-use crate::analysis::runs::{Check, NodeVariant, Purpose};
-use crate::analysis::{Series, Warning};
 use crate::campaign::sweep::Event;
-use crate::record::RunRecord;
-use crate::spec::{Limits, SweepSpec};
 use crate::store::checks::assess;
+use bench_analysis::advice::describe::describe;
+use bench_analysis::advice::{Assessed, Verdict};
+use bench_analysis::passing::{ConfigurationVerdict, NextRun};
+use bench_analysis::plan::Batch;
+use bench_analysis::plan::check::{FRESH_RUNS, Room, Ruling, rule};
+use bench_analysis::runs::{Check, NodeVariant, Purpose};
+use bench_analysis::{Series, Warning};
+use bench_data::record::RunRecord;
+use bench_data::spec::{Limits, SweepSpec};
 
 /// How a check has ended.
 pub(super) enum Checked {

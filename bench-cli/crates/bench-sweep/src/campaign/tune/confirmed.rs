@@ -6,12 +6,12 @@
 use std::path::Path;
 
 use super::{Recommendation, Tuner};
-use crate::analysis::advice::Assessed;
-use crate::analysis::passing::NextRun;
-use crate::analysis::runs::Check;
-use crate::record::RunRecord;
-use crate::spec::SweepSpec;
 use crate::store::checks::{assess, stored_checks};
+use bench_analysis::advice::Assessed;
+use bench_analysis::passing::NextRun;
+use bench_analysis::runs::Check;
+use bench_data::record::RunRecord;
+use bench_data::spec::SweepSpec;
 
 impl Tuner<'_> {
     /// Finds the last stored check that has confirmed a configuration which this search could recommend.

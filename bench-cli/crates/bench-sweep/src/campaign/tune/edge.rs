@@ -6,7 +6,7 @@ use bench_runner::options::list::Choice;
 use bench_runner::options::value::Value;
 
 use super::TuneSpec;
-use crate::spec::Parameter;
+use bench_data::spec::Parameter;
 
 /// An end of a parameter's range.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -56,23 +56,23 @@ pub use self::scenarios::{Scenario, Searches, run_each};
 use self::space::Space;
 use super::answer::batches;
 use super::sweep::{self, Existing, Observer, Options, StoredSweep, SweepResult};
-use crate::analysis::SweepRuns;
-use crate::analysis::advice::{Assessed, PROOF};
-use crate::analysis::passing::Judge;
-use crate::analysis::plan::check::FRESH_RUNS;
-use crate::analysis::plan::{Batch, Wave};
-use crate::analysis::runs::{Check, Purpose, Searcher};
 use crate::campaign::sweep::in_session;
 use crate::campaign::sweep::wave_folders::Preflight;
 use crate::engine::{Backend, Engine};
-use crate::record::Metric;
-use crate::record::RunRecord;
-use crate::spec::{Grid, Limits, Node, RunSpec, SweepSpec};
 pub use crate::store::checks::{StoredCheck, stored_checks};
 pub use crate::store::is_search;
 use crate::store::read_runs_so_far;
 use crate::store::read_runs_with_grid;
 use crate::store::{attempts_table, folder};
+use bench_analysis::SweepRuns;
+use bench_analysis::advice::{Assessed, PROOF};
+use bench_analysis::passing::Judge;
+use bench_analysis::plan::check::FRESH_RUNS;
+use bench_analysis::plan::{Batch, Wave};
+use bench_analysis::runs::{Check, Purpose, Searcher};
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::spec::{Grid, Limits, Node, RunSpec, SweepSpec};
 
 /// The input to a search.
 #[derive(Clone, Debug)]

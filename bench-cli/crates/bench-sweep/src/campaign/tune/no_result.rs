@@ -3,7 +3,7 @@
 use anyhow::bail;
 use bench_harness::plural::count;
 
-use crate::record::RunRecord;
+use bench_data::record::RunRecord;
 
 /// Returns whether the engine or the machine has kept `record` from a result. A storm is the node's own doing.
 pub(super) fn is_spoiled(record: &RunRecord) -> bool {

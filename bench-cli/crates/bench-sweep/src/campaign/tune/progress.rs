@@ -5,10 +5,10 @@ use std::time::Duration;
 use bench_harness::plural::count;
 
 use super::{Budget, Tuner};
-use crate::analysis::Warning;
-use crate::analysis::advice::describe::describe;
 use crate::campaign::sweep::{Event, Observer, Plan};
-use crate::record::RunRecord;
+use bench_analysis::Warning;
+use bench_analysis::advice::describe::describe;
+use bench_data::record::RunRecord;
 
 /// Passes on the events of a batch.
 pub(super) struct Relay<'a> {
@@ -105,7 +105,7 @@ impl Tuner<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::examples::example;
+    use bench_data::examples::example;
 
     #[test]
     fn estimates_follow_the_latest_runs() {

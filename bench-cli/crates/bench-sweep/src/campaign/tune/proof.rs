@@ -1,17 +1,17 @@
-//! Makes the runs that the [proof](crate::analysis::proof) of a configuration needs, and gives a rejection back to the race.
+//! Makes the runs that the [proof](bench_analysis::proof) of a configuration needs, and gives a rejection back to the race.
 
 use std::ops::RangeInclusive;
 
 use super::check::Checked;
 use super::{Ending, Tuner};
-use crate::analysis::plan::{Wave, varies_only_timeout};
-use crate::analysis::proof::{Proof, missing, prove};
-use crate::analysis::runs::NodeVariant;
 use crate::campaign::answer::batches;
 use crate::campaign::sweep::wave_folders::Preflight;
 use crate::campaign::sweep::{Event, Existing, Options};
-use crate::spec::{RunSpec, SweepSpec};
 use crate::store::read_runs_with_grid;
+use bench_analysis::plan::{Wave, varies_only_timeout};
+use bench_analysis::proof::{Proof, missing, prove};
+use bench_analysis::runs::NodeVariant;
+use bench_data::spec::{RunSpec, SweepSpec};
 
 /// The timeouts that a proof has ruled out on the line of `run`.
 pub(super) struct RuledOut {

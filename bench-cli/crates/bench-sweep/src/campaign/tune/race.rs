@@ -36,17 +36,17 @@ use std::collections::hash_map::Entry;
 use bench_runner::options::list::Choice;
 
 use super::space::{Configuration, Space};
-use crate::analysis::advice::Assessed;
-use crate::analysis::lateness;
-use crate::analysis::passing::{ConfigurationVerdict, Judge, NextRun};
-use crate::analysis::{Advice, Series};
-use crate::record::Metric;
-use crate::record::RunRecord;
-use crate::spec::run::ConfigurationId;
-use crate::spec::{Limits, RunSpec};
-use crate::stats::distribution::t_quantile;
-use crate::stats::groups::Groups;
-use crate::stats::least_squares::CONFIDENCE;
+use bench_analysis::advice::Assessed;
+use bench_analysis::lateness;
+use bench_analysis::passing::{ConfigurationVerdict, Judge, NextRun};
+use bench_analysis::{Advice, Series};
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::spec::run::ConfigurationId;
+use bench_data::spec::{Limits, RunSpec};
+use bench_data::stats::distribution::t_quantile;
+use bench_data::stats::groups::Groups;
+use bench_data::stats::least_squares::CONFIDENCE;
 
 /// The smallest relative difference, in a parameter or a metric, that is worth searching for.
 const MIN_DIFFERENCE: f64 = 0.01;

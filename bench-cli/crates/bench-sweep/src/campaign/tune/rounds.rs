@@ -8,13 +8,13 @@ use super::check::Checked;
 use super::no_result::{ensure_results, is_spoiled};
 use super::race::Next;
 use super::{Ending, Tuner};
-use crate::analysis::plan::Batch;
-use crate::analysis::plan::check::MAX_CHECKS;
-use crate::analysis::runs::{NodeVariant, Purpose};
-use crate::analysis::{Series, Warning};
 use crate::campaign::sweep::Event;
-use crate::record::RunRecord;
-use crate::spec::{RunSpec, SweepSpec};
+use bench_analysis::plan::Batch;
+use bench_analysis::plan::check::MAX_CHECKS;
+use bench_analysis::runs::{NodeVariant, Purpose};
+use bench_analysis::{Series, Warning};
+use bench_data::record::RunRecord;
+use bench_data::spec::{RunSpec, SweepSpec};
 
 /// The number of checks to reserve budget for, since the first may fail. At most half of the budget is
 /// reserved.

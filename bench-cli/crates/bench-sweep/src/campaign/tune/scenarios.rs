@@ -4,7 +4,7 @@
 use super::{Budget, Ending, TuneResult, TuneSpec, search};
 use crate::campaign::sweep::in_session;
 use crate::campaign::sweep::{Existing, Observer, Options, StoredSweep, SweepResult};
-use crate::spec::{Parameter, RunSpec};
+use bench_data::spec::{Parameter, RunSpec};
 
 /// Returns whether `parameter` is part of the scenario. The topology is only a suggestion to the node.
 fn is_given(parameter: &Parameter) -> bool {

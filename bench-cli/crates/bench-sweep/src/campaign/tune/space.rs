@@ -9,9 +9,9 @@ use bench_runner::options::value::{Number, Value};
 use bench_runner::spacing::evenly_spaced;
 use bench_source::Values;
 
-use crate::analysis::plan::timeout_step;
-use crate::spec::sample::{coordinates, sample};
-use crate::spec::{Parameter, RunSpec, SweepSpec};
+use bench_analysis::plan::timeout_step;
+use bench_data::spec::sample::{coordinates, sample};
+use bench_data::spec::{Parameter, RunSpec, SweepSpec};
 
 /// A configuration: a value for each axis of a [`Space`], in the axes' order.
 pub(super) type Configuration = Vec<Choice>;

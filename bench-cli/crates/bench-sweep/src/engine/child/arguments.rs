@@ -43,7 +43,7 @@ mod tests {
     use bench_runner::options::value_list::ValueList;
 
     use super::*;
-    use crate::spec::file::SpecFile;
+    use bench_data::spec::file::SpecFile;
 
     fn joined(args: &[OsString]) -> String {
         args.iter()

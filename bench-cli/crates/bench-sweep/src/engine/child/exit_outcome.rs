@@ -26,7 +26,7 @@ use bench_runner::store::{METRICS_FILE, maelstrom_log, termination};
 
 use super::messages::{MessageFigures, Recording};
 use super::without_results;
-use crate::record::{
+use bench_data::record::{
     Distribution, Metrics, Outcome, StableLatencies, Status, Validity, results, results_edn,
 };
 

@@ -4,7 +4,7 @@ use bench_harness::settings::Settings;
 use bench_runner::options::setting_table::SettingDef;
 use bench_runner::store::invocation::Invocation;
 
-use crate::record::{Outcome, Status};
+use bench_data::record::{Outcome, Status};
 
 /// Returns the outcome of a run whose log shows other settings than the `wanted` ones. A log that shows none is no
 /// evidence. The node's path is not compared, since a script may map paths.

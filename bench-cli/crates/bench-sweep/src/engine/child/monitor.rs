@@ -16,10 +16,10 @@ use super::heartbeat::Heartbeat;
 use super::phases::PhaseReader;
 use super::{LOG_FILE, current_store, default_deadline, latest_store};
 use crate::engine::{Backend, Engine, EngineResult, Phase, Progress, RunRequest, StopSignal};
-use crate::record::{Outcome, Status};
 use crate::supervise::process::{
     Exit, TICK, children_cpu, deprioritise, supervise_until, waits_for_terminal,
 };
+use bench_data::record::{Outcome, Status};
 
 pub(super) struct Monitor<'a> {
     engine: &'a Engine,

@@ -31,11 +31,11 @@ use crate::engine::locate::Launcher;
 use crate::engine::{
     Backend, Engine, EngineResult, Interrupted, Progress, RunRequest, StopSignal, jvm,
 };
-use crate::record::{Details, Load};
-use crate::record::{Outcome, Status};
-use crate::spec::RunSpec;
 use crate::supervise::process::Exit;
 use crate::supervise::stop::is_job_being_cancelled;
+use bench_data::record::{Details, Load};
+use bench_data::record::{Outcome, Status};
+use bench_data::spec::RunSpec;
 
 /// Why a child process has given no result.
 enum NoResult {

@@ -9,9 +9,9 @@ use bench_runner::store::recorded;
 use super::exit_outcome::{self, RunFiles};
 use super::messages::{self, MessageFigures};
 use crate::engine::{Backend, EngineResult};
-use crate::record::Details;
-use crate::record::{Outcome, StableLatencies, Status, results};
-use crate::spec::RunSpec;
+use bench_data::record::Details;
+use bench_data::record::{Outcome, StableLatencies, Status, results};
+use bench_data::spec::RunSpec;
 
 /// Judges and measures a run as a sweep would have. `folder` has its files; `None` if there is only `results`.
 pub(crate) fn measure(

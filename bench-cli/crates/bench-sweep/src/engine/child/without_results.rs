@@ -7,8 +7,8 @@ use bench_harness::settings::Settings;
 
 use super::exit_outcome::{RunFiles, excusing_plots};
 use crate::engine::locate::java_complaint;
-use crate::record::saved_output::{self, Content};
-use crate::record::{Outcome, Status, Validity};
+use bench_data::record::saved_output::{self, Content};
+use bench_data::record::{Outcome, Status, Validity};
 
 /// Classifies a run that has not crashed. `expected` is the verdict that its exit status stands for, and `error` says
 /// what is wrong with its results.

@@ -12,9 +12,9 @@ use tokio::sync::oneshot;
 
 pub use self::simulation::{SimulatedRun, Simulation, Storage, run};
 use super::{EngineResult, Interrupted, Phase, Progress, RunRequest};
-use crate::record::{Details, Distribution, Outcome, Status};
-use crate::spec::RunSpec;
 use crate::supervise::stop::{Stop, StopSignal};
+use bench_data::record::{Details, Distribution, Outcome, Status};
+use bench_data::spec::RunSpec;
 
 /// Executes a run of the bundled node on a thread of its own.
 ///
@@ -113,7 +113,7 @@ mod tests {
     use node::StrategyKind;
 
     use super::*;
-    use crate::record::Metrics;
+    use bench_data::record::Metrics;
 
     fn config(strategy: StrategyKind, batch_timeout_ms: u64) -> node::Config {
         node::Config {
@@ -243,7 +243,7 @@ mod tests {
             let printed = results::results(history, *counts, report, Plots::Skipped).pretty();
             let file = tempfile::NamedTempFile::new().unwrap();
             std::fs::write(file.path(), printed).unwrap();
-            let read = crate::record::results::read(file.path(), settings.workload).unwrap();
+            let read = bench_data::record::results::read(file.path(), settings.workload).unwrap();
             assert_eq!(
                 Metrics {
                     operation_latencies: None,

@@ -12,8 +12,8 @@ use bench_harness::{results, verdict};
 use bench_runner::store::journal::Journal;
 use node::{Node, Time};
 
-use crate::record;
-use crate::record::{Metrics, StableLatencies};
+use bench_data::record;
+use bench_data::record::{Metrics, StableLatencies};
 
 /// A finished and checked simulation.
 #[derive(Debug)]

@@ -11,26 +11,26 @@ use bench_runner::options::usage::UsageError;
 use bench_runner::options::value_list::ValueList;
 
 use super::{has_shards, has_timeout, retain_timeouts, store_smaller_plan, timeouts};
-use crate::analysis::conclusions::ChallengeOutcome;
-use crate::analysis::grid_plan::GridPlan;
-use crate::analysis::proof::Blame;
-use crate::analysis::runs::{Attempt, Purpose};
-use crate::analysis::{SweepRuns, View, conclude};
-use crate::record::RunRecord;
-use crate::record::attempts::{self, ATTEMPTS_FILE};
-use crate::record::csv_file::CsvFile;
-use crate::record::details::SideTables;
-use crate::record::parameter_columns::ParameterColumns;
-use crate::spec::FitRange;
-use crate::spec::command::parameter_flag;
-use crate::spec::defaults::StoredDefaults;
-use crate::spec::parameter::BATCH_TIMEOUT;
-use crate::spec::{Parameter, SweepSpec};
 use crate::store::folder::{self, CSV_FILE, RUNS_FOLDER};
 use crate::store::read_runs_so_far;
 use crate::store::versions::relocation::ensure_movable;
 use crate::store::versions::{History, IsReport};
 use crate::store::{Session, SweepFolder, attempts_table, receipts, removal};
+use bench_analysis::conclusions::ChallengeOutcome;
+use bench_analysis::grid_plan::GridPlan;
+use bench_analysis::proof::Blame;
+use bench_analysis::runs::{Attempt, Purpose};
+use bench_analysis::{SweepRuns, View, conclude};
+use bench_data::record::RunRecord;
+use bench_data::record::attempts::{self, ATTEMPTS_FILE};
+use bench_data::record::csv_file::CsvFile;
+use bench_data::record::details::SideTables;
+use bench_data::record::parameter_columns::ParameterColumns;
+use bench_data::spec::FitRange;
+use bench_data::spec::command::parameter_flag;
+use bench_data::spec::defaults::StoredDefaults;
+use bench_data::spec::parameter::BATCH_TIMEOUT;
+use bench_data::spec::{Parameter, SweepSpec};
 
 /// The value of `--drop-timeout`. Unlike in `--batch-timeout`, a range without a step stands for every timeout in it.
 #[derive(Clone, Debug, Default)]

@@ -13,8 +13,8 @@ pub use self::cancel::{
 pub use self::drop::{DroppedTimeouts, TimeoutSelection};
 use super::folder::SHARDS_FOLDER;
 use super::origin::Origin;
-use crate::record::RunRecord;
-use crate::spec::{Parameter, SweepSpec};
+use bench_data::record::RunRecord;
+use bench_data::spec::{Parameter, SweepSpec};
 
 fn timeouts(spec: &SweepSpec) -> &[Choice] {
     spec.grid.values(&Parameter::BatchTimeout)

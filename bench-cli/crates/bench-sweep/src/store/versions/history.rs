@@ -7,13 +7,13 @@ use bench_source::Source;
 
 use super::unmarked;
 use super::{Flaw, IsReport, Relocation, Version};
-use crate::spec::SweepSpec;
-use crate::spec::compatibility::differences;
-use crate::spec::description::SourceTable;
-use crate::spec::file::SPEC_FILE;
-use crate::spec::parameter::RUN_LENGTH;
 use crate::store::code::{Code, Sameness};
 use crate::store::folder::{self, has_runs};
+use bench_data::spec::SweepSpec;
+use bench_data::spec::compatibility::differences;
+use bench_data::spec::description::SourceTable;
+use bench_data::spec::file::SPEC_FILE;
+use bench_data::spec::parameter::RUN_LENGTH;
 
 /// A sweep's folder, and the versions before it.
 #[derive(Clone, Debug)]

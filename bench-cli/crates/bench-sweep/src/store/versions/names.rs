@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 use bench_source::{GitLog, Provenance};
 
 use super::Version;
-use crate::analysis::SweepRuns;
-use crate::analysis::compare::versions::NamedVersion;
-use crate::spec::Node;
 use crate::store::folder::build_in;
 use crate::store::origin::{source_places, stored_provenance};
 use crate::store::read_runs_so_far;
+use bench_analysis::SweepRuns;
+use bench_analysis::compare::versions::NamedVersion;
+use bench_data::spec::Node;
 
 /// The names that a version could have, the best first.
 struct Choices {

@@ -13,13 +13,13 @@ use anyhow::{Context as _, ensure};
 use serde::{Deserialize, Serialize};
 
 use super::{VERSION_FILE, Version};
-use crate::record::csv_file;
-use crate::spec::file::SPEC_FILE;
 use crate::store::copy::{STAGING_FOLDER, copy_atomically};
 use crate::store::folder::{
     self, CONFIRM_FOLDER, CSV_FILE, IGNORE_FILE, RUNS_FOLDER, read_toml, replace_file,
 };
 use crate::store::{is_own_ignore_file, manifest, remove_entry};
+use bench_data::record::csv_file;
+use bench_data::spec::file::SPEC_FILE;
 
 const JOURNAL_FILE: &str = ".moving";
 

@@ -8,8 +8,8 @@ use super::pacing::{Disturbance, Start};
 use super::{Event, Events, Job, Pace, Scheduler, Started};
 use crate::engine::Execute;
 use crate::engine::child::footprint::Footprint;
-use crate::record::{Outcome, Status};
 use crate::supervise::process::children_cpu;
+use bench_data::record::{Outcome, Status};
 
 impl<E: Execute> Scheduler<'_, E> {
     /// Records the CPU and memory usage of an active run. If its nodes hold a fixed resource, such as a port, that

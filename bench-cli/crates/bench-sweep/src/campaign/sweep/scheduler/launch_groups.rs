@@ -1,6 +1,6 @@
 //! Which runs have started together, and whether they have disturbed each other.
 
-use crate::spec::RunSpec;
+use bench_data::spec::RunSpec;
 
 #[derive(Default)]
 struct LaunchGroup<'a> {

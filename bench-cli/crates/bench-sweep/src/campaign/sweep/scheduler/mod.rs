@@ -37,10 +37,10 @@ pub(crate) use self::pacing::{Pacing, Start};
 use super::Event;
 use crate::engine::child::footprint::Footprint;
 use crate::engine::{EngineResult, Execute, Interrupted, Phase, Progress};
-use crate::record::attempts::RetryReason;
-use crate::spec::RunSpec;
 use crate::supervise::process::children_cpu;
 use crate::supervise::stop::{Stop, StopSignal};
+use bench_data::record::attempts::RetryReason;
+use bench_data::spec::RunSpec;
 
 /// The maximum number of attempts at a run that fails for reasons other than its node. A failure of the node counts
 /// as a result. Separately, a run that concurrent runs may have disturbed is normally repeated once.

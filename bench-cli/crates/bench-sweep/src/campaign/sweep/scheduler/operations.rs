@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use bench_harness::settings::Settings;
 
-use crate::record::deviation_of_operations;
+use bench_data::record::deviation_of_operations;
 
 /// By how many standard deviations a run may fall short. Maelstrom adds noise of its own, so that runs alone exceed three.
 const MAX_DEVIATIONS: f64 = 4.0;

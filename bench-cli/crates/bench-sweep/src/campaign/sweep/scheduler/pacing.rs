@@ -22,8 +22,8 @@ use super::overlap::Overlap;
 use super::usage::Usage;
 use crate::engine::Phase;
 use crate::engine::child::footprint::Footprint;
-use crate::record::attempts::RetryReason;
-use crate::spec::RunSpec;
+use bench_data::record::attempts::RetryReason;
+use bench_data::spec::RunSpec;
 
 /// The fraction of the cores that runs may use on average. Nodes work in bursts, and respond late if all
 /// cores are busy.

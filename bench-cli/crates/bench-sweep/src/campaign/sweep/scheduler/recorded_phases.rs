@@ -8,7 +8,7 @@ use bench_runner::options::engine::EngineKind;
 use super::*;
 use crate::engine::RunRequest;
 use crate::engine::child::footprint::JVM_BYTES;
-use crate::record::Outcome;
+use bench_data::record::Outcome;
 
 /// The seconds and the processor seconds of Maelstrom 0.2.4 with the bundled `tree` at 10 ms, with the settings of 3e.
 const RECORDED: [(Phase, f64, f64); 4] = [
@@ -99,7 +99,10 @@ impl Execute for Machine {
         progress: Progress,
         _: StopSignal,
     ) -> Result<EngineResult, Interrupted> {
-        let mut metrics = crate::examples::example(10, 1).measured.figures.unwrap();
+        let mut metrics = bench_data::examples::example(10, 1)
+            .measured
+            .figures
+            .unwrap();
         metrics.operations = Some(self.operations);
         for (phase, seconds, cpu) in RECORDED {
             progress.enter(phase);

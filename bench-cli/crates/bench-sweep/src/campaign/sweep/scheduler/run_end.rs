@@ -8,9 +8,9 @@ use super::pacing::Disturbance;
 use super::{Completed, Event, Events, Job, LOG_TARGET, MAX_ATTEMPTS, Scheduler, Started};
 use crate::engine::{Backend, EngineResult, Execute, Interrupted};
 use crate::preflight::machine;
-use crate::record::attempts::RetryReason;
-use crate::record::lateness::is_late;
-use crate::record::{Outcome, Status};
+use bench_data::record::attempts::RetryReason;
+use bench_data::record::lateness::is_late;
+use bench_data::record::{Outcome, Status};
 
 /// The id of a run's task with the run's result, or the error of a task that has panicked.
 type EndedTask = Result<(Id, Result<EngineResult, Interrupted>), JoinError>;

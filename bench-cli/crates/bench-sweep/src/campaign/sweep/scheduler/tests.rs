@@ -12,8 +12,8 @@ use tokio::sync::watch;
 use super::group_size::Limit;
 use super::*;
 use crate::engine::RunRequest;
-use crate::record::{Outcome, Status};
-use crate::spec::SweepSpec;
+use bench_data::record::{Outcome, Status};
+use bench_data::spec::SweepSpec;
 
 /// A fake engine. A run's batch timeout sets its duration, and certain values trigger failures.
 #[derive(Default)]
@@ -77,7 +77,10 @@ impl Execute for Mock {
             let mut running = self.running.lock().unwrap();
             let late = Duration::from_millis(if running.0 > 2 || ms == 89 { 50 } else { 0 });
             running.0 -= 1;
-            let metrics = crate::examples::example(ms, 1).measured.figures.unwrap();
+            let metrics = bench_data::examples::example(ms, 1)
+                .measured
+                .figures
+                .unwrap();
             let outcome = match ms {
                 69 if running.0 > 0 => {
                     Outcome::failed(Status::LostValues, "another cluster has emptied the file")

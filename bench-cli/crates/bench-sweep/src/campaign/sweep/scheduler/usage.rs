@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bench_harness::settings::Settings;
 
-use crate::spec::RunSpec;
+use bench_data::spec::RunSpec;
 
 /// The minimum cost of a run. Without it, lowering the budget might never make the launch groups smaller.
 const MIN_CORES: f64 = 0.01;

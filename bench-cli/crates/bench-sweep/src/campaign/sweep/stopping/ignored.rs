@@ -16,12 +16,12 @@ use bench_runner::runner::probe;
 use super::control_runs::{self, Effect};
 use super::mismatch::Mismatch;
 use super::script::{Examined, Loss, Script};
-use crate::analysis::runs::IgnoredFinding;
 use crate::campaign::sweep::{Event, Observer, Options};
 use crate::engine::Backend;
-use crate::record::Metric;
-use crate::record::RunRecord;
-use crate::spec::{Parameter, SweepSpec};
+use bench_analysis::runs::IgnoredFinding;
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::spec::{Parameter, SweepSpec};
 
 /// A parameter that the node ignores, or that a script for Maelstrom loses. `Display` explains how to pass it to the node.
 #[derive(Debug)]

@@ -8,11 +8,11 @@ use std::fmt;
 
 use bench_runner::options::engine::EngineKind;
 
-use crate::analysis::SweepRuns;
-use crate::record::Metric;
-use crate::record::RunRecord;
-use crate::spec::{Limits, RunSpec};
-use crate::stats::median::Spread;
+use bench_analysis::SweepRuns;
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::spec::{Limits, RunSpec};
+use bench_data::stats::median::Spread;
 
 /// Maelstrom confirms nothing if its msgs/op differ from the simulated ones by more than this factor.
 const MAX_RATIO: f64 = 2.0;
@@ -129,7 +129,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::examples::with_max;
+    use bench_data::examples::with_max;
 
     /// Compares a simulated run, with 1 msgs/op and a max of 500 ms at 200 ms, with one of Maelstrom.
     fn mismatch(timeout_ms: u64, messages: f64, max_ms: u64) -> Option<String> {

@@ -21,11 +21,11 @@ pub(crate) use self::mismatch::Mismatch;
 pub(crate) use self::script::Script;
 pub(super) use self::script::is_passed_on_now;
 use super::{Event, Existing, Observer, Options};
-use crate::analysis::SweepRuns;
-use crate::record::RunRecord;
-use crate::spec::{Node, SweepSpec};
 use crate::store::read_runs_so_far;
 use crate::store::{attempts_table, folder};
+use bench_analysis::SweepRuns;
+use bench_data::record::RunRecord;
+use bench_data::spec::{Node, SweepSpec};
 
 /// The number of runs that must fail alike.
 const MIN_FAILED_RUNS: usize = 3;

@@ -16,11 +16,11 @@ use super::mismatch::Mismatch;
 use crate::campaign::sweep::Options;
 use crate::engine::jvm;
 use crate::engine::programs::Programs;
-use crate::record::Metric;
-use crate::record::RunRecord;
-use crate::spec::{Parameter, RunSpec, SweepSpec};
 use crate::store::origin;
 use crate::store::read_runs_so_far;
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::spec::{Parameter, RunSpec, SweepSpec};
 
 /// The number of seeds that must agree. The phases of the nodes' timers shift the latencies of a whole run.
 const CONTROL_SEEDS: u64 = 3;

@@ -16,10 +16,10 @@ use crate::engine::jvm;
 use crate::engine::locate::Launcher;
 use crate::preflight::Finding;
 use crate::preflight::start::StartCheck;
-use crate::record::{Outcome, Status};
-use crate::spec::backend::Backend;
 use crate::store::folder::MAELSTROM_FILE;
 use crate::store::read_runs_so_far;
+use bench_data::record::{Outcome, Status};
+use bench_data::spec::backend::Backend;
 
 /// The check that the first run of a wave completes.
 pub(super) struct FirstRun {

@@ -4,9 +4,6 @@ use bench_harness::settings::node_names;
 use bench_runner::options::engine::ClockKind;
 use bench_runner::runner::probe;
 
-use crate::analysis::grid_plan::PlanChange;
-use crate::analysis::plan::Wave;
-use crate::analysis::runs::PartitionKind;
 use crate::campaign::sweep::open_folder::OpenFolder;
 use crate::campaign::sweep::pending_runs::PendingRuns;
 use crate::campaign::sweep::scheduler::Job;
@@ -14,8 +11,11 @@ use crate::campaign::sweep::{
     End, Ended, Existing, Options, Runs, SweepResult, list_jobs, validate_node,
     validate_without_engine,
 };
-use crate::spec::{Limits, RunSpec, SweepSpec};
 use crate::store::{folder, resume};
+use bench_analysis::grid_plan::PlanChange;
+use bench_analysis::plan::Wave;
+use bench_analysis::runs::PartitionKind;
+use bench_data::spec::{Limits, RunSpec, SweepSpec};
 
 pub(crate) struct FolderRuns {
     pub spec: SweepSpec,

@@ -23,10 +23,10 @@ use self::open::OpenWave;
 use super::checks::Passed;
 use super::{Ended, Event, Observer, Options, checks};
 use crate::engine::{Backend, Engine};
-use crate::spec::RunSpec;
 use crate::store::folder;
 use crate::supervise::process::children_cpu;
 use crate::supervise::stop::Stop;
+use bench_data::spec::RunSpec;
 
 /// The folders in which one wave stores its runs. All of these runs have the same engine.
 pub(crate) struct WaveFolders {

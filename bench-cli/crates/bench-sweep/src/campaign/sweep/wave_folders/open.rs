@@ -19,10 +19,10 @@ use crate::campaign::sweep::{
     measured_duration, trial,
 };
 use crate::engine::{Engine, Execute as _};
-use crate::record::RunRecord;
-use crate::spec::RunSpec;
 use crate::store::manifest;
 use crate::supervise::stop::Stop;
+use bench_data::record::RunRecord;
+use bench_data::spec::RunSpec;
 
 pub(super) struct OpenWave<'p> {
     main: OpenFolderRuns<'p>,

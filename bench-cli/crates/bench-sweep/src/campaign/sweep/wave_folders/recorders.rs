@@ -7,12 +7,12 @@ use bench_runner::options::node::NodeCommand;
 
 use super::Role;
 use super::first_run::FirstRun;
-use crate::analysis::plan::has_lost;
 use crate::campaign::sweep::recorder::Recorder;
 use crate::campaign::sweep::scheduler::{Completed, Events, Job};
 use crate::campaign::sweep::{EarlyStop, Event, Observer};
-use crate::record::RunRecord;
-use crate::record::attempts::RetryReason;
+use bench_analysis::plan::has_lost;
+use bench_data::record::RunRecord;
+use bench_data::record::attempts::RetryReason;
 
 /// The one observer of all recorders.
 pub(super) struct Shared<'a, 'o>(pub &'a RefCell<&'o mut dyn Observer>);

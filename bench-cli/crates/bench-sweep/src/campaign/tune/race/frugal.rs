@@ -5,10 +5,10 @@
 //! of a limit, where a verdict would take tens of runs.
 
 use super::{Next, Race};
-use crate::analysis::conclusions::MIN_GAIN;
-use crate::analysis::plan::AIMED_LOAD;
 use crate::campaign::tune::space::Configuration;
-use crate::record::Metric;
+use bench_analysis::conclusions::MIN_GAIN;
+use bench_analysis::plan::AIMED_LOAD;
+use bench_data::record::Metric;
 
 /// The number of runs, checks included, after which no new candidate is tried.
 const MAX_RUNS: usize = 24;

@@ -2,7 +2,7 @@
 
 use super::{MIN_DIFFERENCE, Race};
 use crate::campaign::tune::space::Configuration;
-use crate::record::Metric;
+use bench_data::record::Metric;
 
 /// The maximum number of gaps to bisect in one round.
 const MAX_GAPS: usize = 4;

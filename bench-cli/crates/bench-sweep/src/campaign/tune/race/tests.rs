@@ -7,8 +7,8 @@ use bench_runner::options::engine::EngineKind;
 use node::StrategyKind;
 
 use super::*;
-use crate::examples::example;
-use crate::spec::SweepSpec;
+use bench_data::examples::example;
+use bench_data::spec::SweepSpec;
 
 /// Runs a race on synthetic `(messages, max latency)` metrics with 2 % noise. Returns the race and its
 /// run count.

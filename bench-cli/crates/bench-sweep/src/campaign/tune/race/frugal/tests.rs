@@ -7,16 +7,16 @@ use bench_runner::options::value::Value;
 use node::StrategyKind;
 
 use super::*;
-use crate::analysis::plan::room_for_maelstrom;
-use crate::analysis::plan::tests::models::{
-    LIMITS, Model, go_node, in_groups, measure, spread, with_outliers,
-};
-use crate::analysis::plan::tests::rows::Sweep;
 use crate::campaign::tune::race::Cost;
 use crate::campaign::tune::space::Space;
-use crate::record::Metric;
-use crate::record::RunRecord;
-use crate::spec::{RunSpec, SweepSpec};
+use bench_analysis::plan::examples::models::{
+    LIMITS, Model, go_node, in_groups, measure, spread, with_outliers,
+};
+use bench_analysis::plan::examples::rows::Sweep;
+use bench_analysis::plan::room_for_maelstrom;
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::spec::{RunSpec, SweepSpec};
 
 const CHECK_RUNS: usize = 4;
 

@@ -1,0 +1,42 @@
+//! Formats an assessed configuration for the user.
+
+use super::{Assessed, Predicted};
+use bench_data::record::Metric;
+
+/// Formats the name of a configuration, followed by its [`expected`] metrics.
+pub fn describe(assessed: &Assessed) -> String {
+    format!("{}: {}", assessed.configuration(), expected(assessed))
+}
+
+/// Formats the mean and prediction interval of each metric. Omits the intervals if one exceeds 20 % of its
+/// mean: with only two runs, an interval can be many times the mean.
+pub fn expected(assessed: &Assessed) -> String {
+    const MAX_RELATIVE_MARGIN: f64 = 0.2;
+    let metrics = || Metric::LIMITED.into_iter();
+    let is_wide = |metric| {
+        let predicted = assessed.predicted(metric);
+        predicted.is_some_and(|one| {
+            one.margin
+                .is_some_and(|margin| margin > MAX_RELATIVE_MARGIN * one.mean)
+        })
+    };
+    let show_margins = !metrics().any(is_wide);
+    let metrics = metrics().filter_map(|metric| {
+        let Predicted { mean, margin } = assessed.predicted(metric)?;
+        let margin = margin.filter(|_| show_margins);
+        let shown = match (metric, margin) {
+            (Metric::MsgsPerOp, Some(margin)) => format!("{mean:.2} ± {margin:.2} msgs/op"),
+            (Metric::MsgsPerOp, None) => format!("{mean:.2} msgs/op"),
+            (_, Some(margin)) => format!("{} {mean:.0} ± {margin:.0} ms", metric.label()),
+            (_, None) => format!("{} {mean:.0} ms", metric.label()),
+        };
+        Some(shown)
+    });
+    let metrics: Vec<String> = metrics.collect();
+    let runs = match assessed.runs {
+        1 => "1 run".to_owned(),
+        runs if show_margins => format!("mean of {runs} runs ± prediction interval"),
+        runs => format!("mean of {runs} runs; another run may differ by over 20 %"),
+    };
+    format!("{} ({runs})", metrics.join(", "))
+}

@@ -1,0 +1,139 @@
+//! Suggests the batch timeouts to measure next.
+
+use bench_runner::spacing::round_down;
+
+use super::verdict::{Assessed, Verdict};
+use bench_data::record::Metric;
+use bench_data::spec::Limits;
+
+/// A suggested follow-up sweep, to resolve an unclear verdict or find a better timeout.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NextSweep {
+    /// The name of the series to extend.
+    pub series: String,
+    /// The batch timeouts in milliseconds.
+    pub timeouts_ms: Vec<u64>,
+    /// The number of runs of each timeout.
+    pub repetitions: usize,
+}
+
+/// Adjacent timeouts that differ by less than this fraction need no measurement between them.
+const MIN_RELATIVE_GAP: f64 = 0.06;
+/// The number of runs to suggest for each timeout.
+const REPETITIONS: usize = 5;
+
+/// Returns whether the gap between two timeouts is too wide to leave unmeasured.
+fn is_wide(low: u64, high: u64) -> bool {
+    high.saturating_sub(low) as f64 > MIN_RELATIVE_GAP * high as f64
+}
+
+/// Suggests the timeouts to measure next: those with an unclear verdict, those in wide gaps at the end of
+/// the passing range, and some outside the measured range. The best timeouts are at the end of that range, because
+/// longer timeouts mean fewer messages but higher latencies.
+pub(super) fn next_sweep(assessed: &[Assessed], limits: &Limits) -> Option<NextSweep> {
+    let unclear = assessed
+        .iter()
+        .filter(|assessed| assessed.verdict == Verdict::Unclear);
+    let mut timeouts: Vec<u64> = unclear.map(|assessed| assessed.timeout_ms()).collect();
+    timeouts.extend([shorter(assessed, limits), longer(assessed, limits)].concat());
+    for pair in assessed.windows(2) {
+        let (low, high) = (pair[0].timeout_ms(), pair[1].timeout_ms());
+        let high = crossing(&pair[0], &pair[1], limits).unwrap_or(high);
+        let boundary = (pair[0].verdict == Verdict::Pass) != (pair[1].verdict == Verdict::Pass);
+        if boundary && is_wide(low, high) {
+            timeouts.extend(between(low, high));
+        }
+    }
+    // A shorter timeout needs more messages than the best one that has passed.
+    if let Some(best) = cheapest_pass(assessed) {
+        timeouts.retain(|&timeout| timeout > best.timeout_ms());
+    }
+    timeouts.sort_unstable();
+    timeouts.dedup();
+    let series = assessed.first()?.series.clone();
+    (!timeouts.is_empty()).then_some(NextSweep {
+        series,
+        timeouts_ms: timeouts,
+        repetitions: REPETITIONS,
+    })
+}
+
+fn cheapest_pass(assessed: &[Assessed]) -> Option<&Assessed> {
+    let passing = assessed
+        .iter()
+        .filter(|assessed| assessed.verdict == Verdict::Pass);
+    let with_messages = passing
+        .filter_map(|assessed| Some((assessed.predicted(Metric::MsgsPerOp)?.mean, assessed)));
+    let cheapest = with_messages.min_by(|a, b| a.0.total_cmp(&b.0));
+    cheapest.map(|(_, assessed)| assessed)
+}
+
+/// Interpolates the timeout at which a latency first reaches its limit, between a timeout that passes and a
+/// longer one that fails. Measuring beyond it would only find more failures.
+fn crossing(passing: &Assessed, failing: &Assessed, limits: &Limits) -> Option<u64> {
+    if (passing.verdict, failing.verdict) != (Verdict::Pass, Verdict::Fail) {
+        return None;
+    }
+    let (low, high) = (passing.timeout_ms() as f64, failing.timeout_ms() as f64);
+    let latencies = latency_bounds(limits);
+    let crossings = latencies.filter_map(|(metric, limit)| {
+        let (below, above) = (
+            passing.predicted(metric)?.mean,
+            failing.predicted(metric)?.mean,
+        );
+        (below < limit && limit < above)
+            .then(|| (low + (high - low) * (limit - below) / (above - below)) as u64)
+    });
+    crossings.min()
+}
+
+/// Suggests longer timeouts if the longest measured one passes. Suggests none without a latency limit, since
+/// longer is then always better.
+fn longer(assessed: &[Assessed], limits: &Limits) -> Vec<u64> {
+    let longest = assessed
+        .last()
+        .filter(|last| last.verdict == Verdict::Pass)
+        .map(|last| last.timeout_ms());
+    match longest.zip(limits.timeout_bound_ms()) {
+        Some((longest @ 1.., bound)) if 2 * longest < bound => {
+            vec![longest + longest / 4, longest + longest / 2, 2 * longest]
+        }
+        Some((longest, bound)) if is_wide(longest, bound) => between(longest, bound),
+        _ => Vec::new(),
+    }
+}
+
+/// Suggests shorter timeouts if even the shortest measured one misses a latency limit.
+fn shorter(assessed: &[Assessed], limits: &Limits) -> Vec<u64> {
+    let is_slow = |shortest: &&Assessed| {
+        let mut latencies = latency_bounds(limits);
+        latencies.any(|(metric, limit)| {
+            shortest
+                .predicted(metric)
+                .is_some_and(|predicted| predicted.mean >= limit)
+        })
+    };
+    match assessed.first().filter(is_slow) {
+        Some(shortest) => shorter_than(shortest.timeout_ms(), limits),
+        None => Vec::new(),
+    }
+}
+
+/// Suggests timeouts below `slow_ms`, at which a latency has missed `limits`.
+pub fn shorter_than(slow_ms: u64, limits: &Limits) -> Vec<u64> {
+    let bound_ms = limits.timeout_bound_ms().unwrap_or(slow_ms);
+    between(0, slow_ms.min(bound_ms))
+}
+
+/// Returns about three round numbers strictly between `low` and `high`.
+pub(super) fn between(low: u64, high: u64) -> Vec<u64> {
+    let step = round_down(((high - low) as f64 / 4.0).max(1.0)).round() as u64;
+    let first = low / step * step + step;
+    (first..high).step_by(step as usize).collect()
+}
+
+fn latency_bounds(limits: &Limits) -> impl Iterator<Item = (Metric, f64)> {
+    [Metric::P50, Metric::Max]
+        .into_iter()
+        .filter_map(|metric| Some((metric, limits.bound(metric)?)))
+}

@@ -1,0 +1,199 @@
+//! Finds the counterpart of each series and configuration of a baseline in another sweep.
+//!
+//! A series is paired with the series that has the same strategy (or node) and settings. Failing that, it is paired
+//! with a series that differs only in strategy or node, or only in settings, provided that the match is unique. This
+//! allows comparing two nodes, or one node on two networks.
+
+use std::collections::HashMap;
+
+use bench_runner::options::engine::ClockKind;
+
+use super::SIGNIFICANCE;
+use crate::series::Series;
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::stats::distribution::fisher_exact;
+use bench_data::stats::groups::{Group, Groups};
+
+/// A configuration of the baseline, with its runs in both sweeps.
+#[derive(Clone, Debug)]
+pub struct Configuration<'a> {
+    /// A display name such as `hub at 100 ms`.
+    pub name: String,
+    /// The runs of the baseline and of the other sweep, which may have none.
+    pub runs: [Vec<&'a RunRecord>; 2],
+}
+
+/// The runs of a configuration that say something about the node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Counts {
+    pub ok: usize,
+    pub failed: usize,
+}
+
+impl Configuration<'_> {
+    pub fn counts(&self) -> [Counts; 2] {
+        self.runs.each_ref().map(|runs| Counts {
+            ok: runs.iter().filter(|run| run.is_ok()).count(),
+            failed: runs
+                .iter()
+                .filter(|run| run.is_result() && !run.is_ok())
+                .count(),
+        })
+    }
+
+    /// Returns whether the node fails where it never did, in all runs where some were ok, or significantly more often.
+    pub fn fails_anew(&self) -> bool {
+        let [before, after] = self.counts();
+        let is_more_often =
+            || fisher_exact((before.failed, before.ok), (after.failed, after.ok)) < SIGNIFICANCE;
+        before.ok > 0
+            && after.failed > 0
+            && (before.failed == 0 || after.ok == 0 || is_more_often())
+    }
+}
+
+/// Lists every configuration of `baseline`, whether or not `other` has it.
+pub fn configurations<'r>(baseline: &[Series<'r>], other: &[Series<'r>]) -> Vec<Configuration<'r>> {
+    let pairs = pairs(baseline, other);
+    let mut all = Vec::new();
+    for before in baseline {
+        let after = pairs
+            .iter()
+            .find(|(one, _)| one.name == before.name)
+            .map(|(_, after)| *after);
+        let series = after.map_or_else(|| before.name.clone(), |after| name(before, after));
+        all.extend(before.by_x().into_iter().map(|point| Configuration {
+            name: format!("{series} at {}", point.label),
+            runs: [
+                before.at(point.x).collect(),
+                after.iter().flat_map(|after| after.at(point.x)).collect(),
+            ],
+        }));
+    }
+    all
+}
+
+/// Pairs each baseline series with its counterpart, by the rules in the module documentation.
+pub fn pairs<'a, 'r>(
+    before: &'a [Series<'r>],
+    after: &'a [Series<'r>],
+) -> Vec<(&'a Series<'r>, &'a Series<'r>)> {
+    type Alike = fn(&Series<'_>, &Series<'_>) -> bool;
+    const RULES: [Alike; 3] = [
+        |one, other| one.name == other.name,
+        |one, other| one.settings == other.settings,
+        |one, other| one.subject == other.subject,
+    ];
+    let mut left: [Vec<&Series<'r>>; 2] = [before.iter().collect(), after.iter().collect()];
+    let mut pairs = Vec::new();
+    for alike in RULES {
+        let only = |one: &Series<'r>, among: &[&'a Series<'r>]| {
+            let mut like_it = among
+                .iter()
+                .copied()
+                .filter(|other| alike(one, other) && has_batcher(one) == has_batcher(other));
+            like_it.next().filter(|_| like_it.next().is_none())
+        };
+        let found: Vec<_> = left[0]
+            .iter()
+            .filter_map(|one| {
+                let other = only(one, &left[1])?;
+                only(other, &left[0]).map(|_| (*one, other))
+            })
+            .collect();
+        for (one, other) in &found {
+            left[0].retain(|series| series.name != one.name);
+            left[1].retain(|series| series.name != other.name);
+        }
+        pairs.extend(found);
+    }
+    // Restore the baseline's order.
+    pairs.sort_by_key(|(one, _)| before.iter().position(|series| series.name == one.name));
+    pairs
+}
+
+/// A batcher's timeout is not the node's, so such runs are no counterparts of others.
+fn has_batcher(series: &Series<'_>) -> bool {
+    series.records.iter().any(|record| record.run.has_batcher())
+}
+
+/// Returns the display name of a pair of series, such as `hub → direct`.
+pub fn name(before: &Series<'_>, after: &Series<'_>) -> String {
+    if before.name == after.name {
+        before.name.clone()
+    } else if before.settings == after.settings {
+        format!("{} → {}", before.subject, after.name)
+    } else {
+        format!("{} → {}", before.name, after.settings)
+    }
+}
+
+/// The samples of both sweeps at one timeout.
+pub struct Pair {
+    pub before: Group,
+    pub after: Group,
+}
+
+impl Pair {
+    /// Pairs the samples of one metric at each timeout that both series have.
+    pub fn all(before: &Series<'_>, after: &Series<'_>, metric: Metric) -> Vec<Pair> {
+        let [before, after] = [before, after].map(|series| Groups::of(&series.values(metric)));
+        let pair = |before: &Group| {
+            let after = after.as_slice().iter().find(|after| after.x == before.x)?;
+            Some(Pair {
+                before: before.clone(),
+                after: after.clone(),
+            })
+        };
+        before.as_slice().iter().filter_map(pair).collect()
+    }
+
+    /// Collects the *twins* at `x`, in the same order on both sides: simulated runs with equal seeds, which meet the
+    /// same operations and faults. Returns `None` if there are none.
+    pub fn of_twins(
+        before: &Series<'_>,
+        after: &Series<'_>,
+        metric: Metric,
+        x: f64,
+    ) -> Option<Pair> {
+        let keyed = |run: &RunRecord| {
+            let is_simulated =
+                run.run.backend().clock() == ClockKind::Simulated && !run.fell_back();
+            Some((
+                (run.run.seed.filter(|_| is_simulated)?, run.run.repetition),
+                metric.of(run)?,
+            ))
+        };
+        let mut later: HashMap<_, _> = after.at(x).filter_map(keyed).collect();
+        let twins = before
+            .at(x)
+            .filter_map(keyed)
+            .filter_map(|(key, y)| Some((y, later.remove(&key)?)));
+        let (before, after): (Vec<f64>, Vec<f64>) = twins.unzip();
+        (!before.is_empty()).then_some(Pair {
+            before: Group { x, ys: before },
+            after: Group { x, ys: after },
+        })
+    }
+
+    /// Returns the means of both sides; over several timeouts, the geometric means of the means.
+    pub fn means(pairs: &[Pair], metric: Metric) -> [f64; 2] {
+        let sides: [fn(&Pair) -> &Group; 2] = [|pair| &pair.before, |pair| &pair.after];
+        sides.map(|side| match pairs {
+            [pair] => side(pair).mean(),
+            _ => {
+                let logarithms = pairs
+                    .iter()
+                    .map(|pair| metric.above_zero(side(pair).mean()).ln());
+                (logarithms.sum::<f64>() / pairs.len() as f64).exp()
+            }
+        })
+    }
+
+    /// Returns the change of the means, as a fraction of the first.
+    pub fn change(pairs: &[Pair], metric: Metric) -> f64 {
+        let [before, after] = Pair::means(pairs, metric).map(|mean| metric.above_zero(mean));
+        after / before - 1.0
+    }
+}

@@ -1,0 +1,207 @@
+//! A configuration that a decision can recommend, with all its runs.
+
+use std::cmp::Ordering;
+use std::collections::HashSet;
+
+use super::Grade;
+use crate::advice::{Assessed, assess};
+use crate::passing::{ConfigurationVerdict, Judge, NextRun};
+use crate::proof::{Blame, Delay, Proof, Prover};
+use crate::runs::{Confirmation, Failure};
+use crate::service::ServiceChange;
+use crate::{Series, SweepRuns};
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::spec::{Limits, RunSpec};
+
+/// A configuration with its verdict.
+#[derive(Clone, Debug)]
+pub struct Candidate<'a> {
+    pub assessed: Assessed,
+    pub judgement: ConfigurationVerdict,
+    /// Its runs in the grid and after it. The judgement rests on all of them.
+    pub runs: Vec<&'a RunRecord>,
+    /// Its runs in the grid.
+    pub listed: Vec<&'a RunRecord>,
+    /// The first of its attempts in which the node failed, wherever that was.
+    pub failure: Option<&'a RunRecord>,
+    pub proof: Proof<'a>,
+    /// Whether its own runs were correct, and its `failure` is that of a nearby timeout which breaks the node.
+    pub is_near_failure: bool,
+    /// The runs of `confirm` on another engine, if they speak against it. They are in none of its figures.
+    pub refutation: Vec<&'a RunRecord>,
+    /// The latest check that has confirmed it within these limits.
+    pub confirmation: Option<&'a Confirmation>,
+    /// How it serves clients, beside the code as it is written.
+    pub service: Option<ServiceChange>,
+}
+
+impl<'a> Candidate<'a> {
+    /// Judges each configuration of `series`, by ascending x.
+    pub(super) fn all(
+        series: &Series<'a>,
+        limits: &Limits,
+        sweep: &'a SweepRuns,
+        failures: &[Failure<'a>],
+        prover: &Prover<'a>,
+        delays: &[Delay<'a>],
+    ) -> Vec<Candidate<'a>> {
+        let further: HashSet<*const RunRecord> = sweep
+            .further()
+            .into_iter()
+            .map(std::ptr::from_ref)
+            .collect();
+        let judge = Judge::new(failures).with_baseline(sweep);
+        let first_delays = Delay::first_of_each_series(delays);
+        let mut candidates = Vec::new();
+        for mut assessed in assess(series, limits) {
+            let runs: Vec<&RunRecord> = series.at(assessed.x).collect();
+            let mut listed = runs.clone();
+            listed.retain(|run| !further.contains(&std::ptr::from_ref(*run)));
+            let proof = prover.prove(&runs[0].run, limits);
+            let is_beyond_delay = first_delays
+                .iter()
+                .any(|delay| delay.rules_out(&runs[0].run));
+            let mut confirmation = if proof.shows_bug() || is_beyond_delay {
+                None
+            } else {
+                find_confirmation(sweep, limits, &runs[0].run)
+            };
+            let next_run = if confirmation.is_some() {
+                NextRun::Within
+            } else {
+                assessed.verdict.into()
+            };
+            let mut judgement = judge.judge(limits, &runs, next_run);
+            let mut failure = runs.iter().copied().find(|run| run.has_failed());
+            if failure.is_none() && judge.of_failures(&runs[0].run).is_some() {
+                failure = failures
+                    .iter()
+                    .find(|other| {
+                        other.blame != Blame::Machine
+                            && other.run().configuration() == runs[0].run.configuration()
+                    })
+                    .map(|other| other.attempt.record);
+            }
+            let mut is_near_failure = false;
+            if let Proof::Rejected(failed) = proof {
+                is_near_failure = failure.is_none() && prover.is_too_near(&runs[0].run, failed);
+                judgement = ConfigurationVerdict::Failed;
+                failure.get_or_insert(failed);
+            } else if proof.shows_bug() {
+                judgement = judgement.max(ConfigurationVerdict::WithinSoFar);
+            }
+
+            let mut refutation = sweep.repeated_elsewhere(&runs[0].run);
+            match judge.judge(limits, &refutation, NextRun::Unknown) {
+                elsewhere if elsewhere.is_ruled_out() => judgement = judgement.max(elsewhere),
+                _ => refutation.clear(),
+            }
+
+            if is_beyond_delay && judgement.is_within_limits() {
+                judgement = ConfigurationVerdict::BeyondDelay;
+            }
+            // Such figures are those of other values, so only a failure counts.
+            if sweep.has_script_lost_parameter() && judgement != ConfigurationVerdict::Failed {
+                judgement = ConfigurationVerdict::LostParameter;
+                confirmation = None;
+            }
+
+            assessed.verdict = judgement.verdict();
+            candidates.push(Candidate {
+                service: judge.service(&runs),
+                assessed,
+                judgement,
+                runs,
+                listed,
+                failure,
+                proof,
+                is_near_failure,
+                refutation,
+                confirmation,
+            });
+        }
+        candidates
+    }
+
+    /// Returns whether its design fails with partitions, which no timeout mends.
+    pub fn has_unfit_design(&self) -> bool {
+        matches!(
+            self.proof,
+            Proof::Faulty {
+                partition_kind: Some(_),
+                ..
+            }
+        )
+    }
+
+    /// Lists the limits that any of its runs has missed.
+    pub fn missed(&self, limits: &Limits) -> Vec<Metric> {
+        let mut missed = limits.missed_by(&[&self.runs[..], &self.refutation].concat());
+        if self.runs.iter().any(|run| run.is_storm_beyond(limits)) {
+            missed.push(Metric::MsgsPerOp);
+        }
+        Metric::ALL
+            .into_iter()
+            .filter(|metric| missed.contains(metric))
+            .collect()
+    }
+
+    /// Says how the node stands if it keeps this configuration. Unlike a recommendation, that needs only one run.
+    pub fn grade(&self) -> Grade {
+        match (self.judgement, self.proof) {
+            (ConfigurationVerdict::Failed, _) | (_, Proof::Faulty { .. }) => Grade::Failed,
+            (ConfigurationVerdict::Passed | ConfigurationVerdict::WithinSoFar, Proof::Proven) => {
+                Grade::Passed
+            }
+            (ConfigurationVerdict::Missed | ConfigurationVerdict::Mixed, _) => Grade::Missed,
+            _ => Grade::Undecided,
+        }
+    }
+
+    /// Returns one run of the configuration.
+    pub fn run(&self) -> &'a RunSpec {
+        &self.runs[0].run
+    }
+
+    /// Returns the median of `metric`, as tables show it.
+    pub fn median(&self, metric: Metric) -> Option<f64> {
+        Some(metric.spread(self.runs.iter().copied())?.median)
+    }
+
+    /// Returns the median of msgs/op, or infinity if that was not measured.
+    pub fn messages(&self) -> f64 {
+        self.median(Metric::MsgsPerOp).unwrap_or(f64::INFINITY)
+    }
+
+    /// Orders those whose runs are all within the limits first, then those that were so by luck, and each by messages.
+    pub fn cmp_cost_within_limits(&self, other: &Candidate<'_>) -> Ordering {
+        let rank = |candidate: &Candidate<'_>| match candidate.judgement {
+            verdict if verdict.is_within_limits() => 0,
+            ConfigurationVerdict::BeyondDelay => 1,
+            _ => 2,
+        };
+        rank(self)
+            .cmp(&rank(other))
+            .then(self.messages().total_cmp(&other.messages()))
+    }
+
+    /// Returns whether both are the same configuration of one decision.
+    pub fn is(&self, other: &Candidate<'_>) -> bool {
+        std::ptr::eq(self.runs[0], other.runs[0])
+    }
+}
+
+fn find_confirmation<'a>(
+    sweep: &'a SweepRuns,
+    limits: &Limits,
+    run: &RunSpec,
+) -> Option<&'a Confirmation> {
+    sweep.confirmations.iter().rev().find(|confirmation| {
+        confirmation.limits.bounds == limits.bounds
+            && confirmation
+                .runs
+                .iter()
+                .any(|fresh| fresh.run.configuration() == run.configuration())
+    })
+}

@@ -1,0 +1,293 @@
+//! One series with what follows from it: a row for each x, the fitted lines, and why they are as they are.
+
+use super::scenario::Verdicts;
+use super::{Candidate, Decision, NoLine};
+use super::{ChallengeOutcome, Doubt};
+use crate::advice::Verdict;
+use crate::cut_off::CutOff;
+use crate::fit::Fits;
+use crate::passing::ConfigurationVerdict;
+use crate::proof::{Blame, Proof};
+use crate::runs::{Failure, Purpose};
+use crate::series::Point;
+use crate::{Fit, FitError, Series, SweepRuns, breakdown};
+use bench_data::record::Metric;
+use bench_data::record::{Quantile, RunRecord};
+use bench_data::spec::FitRange;
+use bench_data::spec::Parameter;
+
+#[derive(Clone, Debug)]
+pub struct Curve<'a> {
+    series: Series<'a>,
+    /// By ascending x, including the configurations that followed the grid.
+    rows: Vec<Row<'a>>,
+    fits: Fits,
+    /// For each of `fits` that has failed, the reason.
+    missing_lines: [Option<NoLine>; Quantile::ALL.len()],
+    further: Vec<&'a RunRecord>,
+}
+
+/// One configuration of a curve.
+#[derive(Clone, Debug)]
+pub struct Row<'a> {
+    pub point: Point,
+    /// Its whole runs: those of the grid, and then those that followed it.
+    pub runs: Vec<&'a RunRecord>,
+    /// Whether the grid has the configuration.
+    pub is_listed: bool,
+    pub has_source_values: bool,
+    /// The number of its failed attempts that are not among `runs`.
+    pub other_failures: usize,
+    /// The verdict of its scenario on each of the limits.
+    pub verdicts: Vec<RowVerdict>,
+}
+
+/// How a configuration stands within one set of limits.
+#[derive(Clone, Debug, PartialEq)]
+pub struct RowVerdict {
+    pub judgement: ConfigurationVerdict,
+    /// The metrics in which any run reached its limit, in the order of a table's columns.
+    pub missed: Vec<Metric>,
+    pub is_recommended: bool,
+    /// Whether the design fails with partitions, so that the row has not passed, whatever its figures.
+    pub has_unfit_design: bool,
+    /// Whether a check or a nearby failure has rejected it, although its runs alone do not rule it out.
+    pub is_rejected: bool,
+    /// Whether it is undecided only because its runs came too close to a limit.
+    pub is_too_close: bool,
+}
+
+impl RowVerdict {
+    const UNKNOWN: RowVerdict = RowVerdict {
+        judgement: ConfigurationVerdict::NoEvidence,
+        missed: Vec::new(),
+        is_recommended: false,
+        has_unfit_design: false,
+        is_rejected: false,
+        is_too_close: false,
+    };
+
+    pub fn new(candidate: &Candidate<'_>, decision: &Decision<'_>) -> RowVerdict {
+        // Where other timeouts of the line have failed with partitions, only such runs can pass this one.
+        let is_in_doubt = matches!(candidate.proof, Proof::LacksPartitions)
+            && decision.candidates().iter().any(|other| {
+                matches!(other.proof, Proof::Rejected(_))
+                    && other.run().differs_only_in_timeout(candidate.run())
+            });
+        let judgement = match decision.outcome() {
+            // These doubts apply to every configuration.
+            ChallengeOutcome::Undecided(
+                Doubt::NoPartitions(_) | Doubt::Unexplained(_) | Doubt::NoForecast(_),
+            ) => candidate.judgement.max(ConfigurationVerdict::WithinSoFar),
+            _ if is_in_doubt => candidate.judgement.max(ConfigurationVerdict::WithinSoFar),
+            _ => candidate.judgement,
+        };
+
+        RowVerdict {
+            judgement,
+            has_unfit_design: candidate.has_unfit_design(),
+            is_rejected: decision.has_only_rejected(candidate),
+            is_too_close: decision.is_near_limit(candidate),
+            missed: candidate.missed(decision.limits()),
+            is_recommended: decision
+                .outcome()
+                .passed()
+                .is_some_and(|answer| answer.best.is(candidate)),
+        }
+    }
+
+    /// Returns the verdict of the row that stands for a whole sweep in a comparison. It is that sweep's result.
+    pub fn of_subject(subject: &Candidate<'_>, decision: &Decision<'_>) -> RowVerdict {
+        let mut verdict = RowVerdict::new(subject, decision);
+        match decision.outcome() {
+            ChallengeOutcome::Passed(_) => verdict.judgement = ConfigurationVerdict::Passed,
+            ChallengeOutcome::Incorrect {
+                partition_kind: Some(_),
+                ..
+            } => verdict.has_unfit_design = true,
+            ChallengeOutcome::Incorrect {
+                partition_kind: None,
+                ..
+            } => verdict.judgement = ConfigurationVerdict::Failed,
+            ChallengeOutcome::Missed(_) => verdict.judgement = ConfigurationVerdict::Missed,
+            ChallengeOutcome::Undecided(_) => {
+                verdict.judgement = match verdict.judgement {
+                    ConfigurationVerdict::Passed => ConfigurationVerdict::WithinSoFar,
+                    ConfigurationVerdict::Missed => ConfigurationVerdict::Mixed,
+                    open => open,
+                }
+            }
+        }
+        verdict
+    }
+
+    pub fn verdict(&self) -> Verdict {
+        if self.has_unfit_design {
+            Verdict::Fail
+        } else {
+            self.judgement.verdict()
+        }
+    }
+}
+
+impl<'a> Row<'a> {
+    fn new(point: Point, series: &Series<'a>, is_listed: bool, sweep: &SweepRuns) -> Row<'a> {
+        let runs: Vec<&RunRecord> = series.at(point.x).collect();
+        let has_source_values = sweep.has_source_values(&runs[0].run);
+        Row {
+            point,
+            runs,
+            is_listed,
+            has_source_values,
+            other_failures: 0,
+            verdicts: Vec::new(),
+        }
+    }
+
+    /// Returns whether the configuration is the answer within any of the limits.
+    pub fn is_recommended(&self) -> bool {
+        self.verdicts.iter().any(|verdict| verdict.is_recommended)
+    }
+
+    fn lacks(&self, failure: &Failure<'_>) -> bool {
+        let failed = failure.attempt.record;
+        failed.run.configuration() == self.runs[0].run.configuration()
+            && !self.runs.iter().any(|run| std::ptr::eq(*run, failed))
+    }
+}
+
+impl<'a> Curve<'a> {
+    /// Fits each quantile of `series`, which has the runs of the grid, to those within `range`.
+    pub(super) fn new(series: Series<'a>, sweep: &'a SweepRuns, range: FitRange) -> Curve<'a> {
+        let mut further = sweep.further();
+        further.retain(|record| extends(&series, record));
+        let measured = series.with_runs(&further);
+        let mut rows = Vec::new();
+        for point in measured.by_x() {
+            let is_listed = series.at(point.x).next().is_some();
+            rows.push(Row::new(point, &measured, is_listed, sweep));
+        }
+        let fits = Quantile::ALL.map(|quantile| (quantile, Fit::within(range, &series, quantile)));
+        let missing_lines = fits.each_ref().map(|(quantile, fit)| {
+            let error = fit.as_ref().err()?;
+            Some(NoLine::new(*error, (&series, *quantile), range, sweep))
+        });
+        Curve {
+            series,
+            rows,
+            fits,
+            missing_lines,
+            further,
+        }
+    }
+
+    /// Gives each row its verdicts on that many `limits`, and counts the failures that its runs do not show.
+    pub(super) fn judge_rows(
+        &mut self,
+        verdicts: &Verdicts,
+        failures: &[Failure<'a>],
+        limits: usize,
+    ) {
+        let hidden: Vec<&Failure<'a>> = failures
+            .iter()
+            .filter(|failure| failure.blame != Blame::Machine)
+            .filter(|failure| {
+                !failure.attempt.is_row() && failure.attempt.purpose != Purpose::Partitions
+            })
+            .collect();
+        for row in &mut self.rows {
+            let known = verdicts.get(&std::ptr::from_ref(row.runs[0]));
+            row.verdicts = known
+                .cloned()
+                .unwrap_or_else(|| vec![RowVerdict::UNKNOWN; limits]);
+            row.other_failures = hidden.iter().filter(|failure| row.lacks(failure)).count();
+        }
+    }
+
+    /// Returns whether `series`, of a scenario, has this curve's axis and runs.
+    pub(super) fn belongs_to(&self, series: &Series<'_>) -> bool {
+        let first = self.series.records[0];
+        self.series.axis == series.axis
+            && series
+                .x(first)
+                .is_some_and(|x| series.at(x).any(|record| std::ptr::eq(record, first)))
+    }
+
+    /// Returns a run of the source as it is written, if this curve has one.
+    pub fn as_written(&self) -> Option<&'a RunRecord> {
+        self.rows
+            .iter()
+            .find(|row| row.has_source_values)
+            .map(|row| row.runs[0])
+    }
+
+    /// Returns the runs that followed the grid. They are in no fit.
+    pub fn further(&self) -> &[&'a RunRecord] {
+        &self.further
+    }
+
+    /// Returns the runs of the grid.
+    pub fn series(&self) -> &Series<'a> {
+        &self.series
+    }
+
+    /// Returns every configuration that was measured, by ascending x.
+    pub fn rows(&self) -> &[Row<'a>] {
+        &self.rows
+    }
+
+    /// Iterates over the rows that tables show: the grid's, the recommended ones, and the source as it is written. With
+    /// neither a line nor an answer, they show all that was measured.
+    pub fn table_rows(&self) -> impl Iterator<Item = &Row<'a>> {
+        let has_line = self.rows.iter().filter(|row| row.is_listed).count() > 1;
+        let shows_all =
+            !has_line && !self.series.is_unbatched() && !self.rows.iter().any(Row::is_recommended);
+        self.rows.iter().filter(move |row| {
+            shows_all || row.is_listed || row.has_source_values || row.is_recommended()
+        })
+    }
+
+    pub fn fits(&self) -> &Fits {
+        &self.fits
+    }
+
+    pub fn fit(&self, quantile: Quantile) -> Result<&Fit, &FitError> {
+        self.fits[quantile as usize].1.as_ref()
+    }
+
+    /// Says why `quantile` has no line. Returns `None` if it has one.
+    pub fn why_no_line(&self, quantile: Quantile) -> Option<NoLine> {
+        self.missing_lines[quantile as usize]
+    }
+
+    /// Finds the rows in the median's line whose latencies the end of the run cuts off.
+    pub fn cut_off(&self) -> Option<CutOff> {
+        CutOff::find(self)
+    }
+
+    /// Iterates over the lines that could be fitted.
+    pub fn lines(&self) -> impl Iterator<Item = (Quantile, &Fit)> {
+        self.fits
+            .iter()
+            .filter_map(|(quantile, fit)| Some((*quantile, fit.as_ref().ok()?)))
+    }
+
+    /// Says in one clause what causes the latency, if the runs show that.
+    pub fn cause(&self) -> Option<String> {
+        breakdown::cause(&self.series, self.fit(Quantile::P50).ok())
+    }
+
+    /// Explains the latency in full, or says why the values could not be followed.
+    pub fn explanation(&self) -> Option<String> {
+        breakdown::explain(&self.series, self.fit(Quantile::P50).ok())
+    }
+}
+
+/// Returns whether `record` differs from the runs of `series` only along its axis.
+fn extends(series: &Series<'_>, record: &RunRecord) -> bool {
+    series.records.first().is_some_and(|first| {
+        let varying = Parameter::varying([&first.run, &record.run]);
+        first.run.engine == record.run.engine
+            && varying.iter().all(|parameter| *parameter == series.axis)
+    })
+}

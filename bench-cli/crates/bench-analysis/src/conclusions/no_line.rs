@@ -1,0 +1,52 @@
+//! Why a series has no fitted line.
+
+use bench_harness::plural::count;
+
+use crate::Fit;
+use crate::{FitError, Series, SweepRuns};
+use bench_data::record::Quantile;
+use bench_data::spec::FitRange;
+
+/// The reason for a missing line. `Display` gives one clause.
+#[derive(Clone, Copy, Debug, PartialEq, thiserror::Error)]
+pub enum NoLine {
+    /// All runs together would have a line, but those within the range are too few.
+    #[error("--fit-range {range} leaves {inside} of {} (--fit-range .. clears it)", count(*.runs, "run"))]
+    Range {
+        range: FitRange,
+        inside: usize,
+        runs: usize,
+    },
+    /// The sweep was made with `--answer-only`, and the runs of a search are in no fit.
+    #[error("the sweep has no grid yet")]
+    NoGrid,
+    #[error(transparent)]
+    Runs(FitError),
+}
+
+impl NoLine {
+    /// Finds the reason for the `error` with which a fit within `range` has failed.
+    pub(super) fn new(
+        error: FitError,
+        (series, quantile): (&Series<'_>, Quantile),
+        range: FitRange,
+        sweep: &SweepRuns,
+    ) -> NoLine {
+        if error == FitError::OneY {
+            return NoLine::Runs(error);
+        }
+
+        if range != FitRange::ALL && Fit::within(FitRange::ALL, series, quantile).is_ok() {
+            let points = series.points(quantile);
+            NoLine::Range {
+                range,
+                inside: points.iter().filter(|(x, _)| range.contains(*x)).count(),
+                runs: points.len(),
+            }
+        } else if sweep.is_only_answer() {
+            NoLine::NoGrid
+        } else {
+            NoLine::Runs(error)
+        }
+    }
+}

@@ -1,0 +1,270 @@
+//! Recognises runs that are too short for their latencies.
+//!
+//! A stable latency ends at the last read that missed the value, and the reads stop at the time limit. The latencies
+//! of the last values are therefore cut off, the more so the longer they are, and that flattens a fitted line.
+//!
+//! The true slope is not estimated here. It depends on the node's design, and only longer runs show it.
+
+use std::time::Duration;
+
+use bench_runner::options::durations::milliseconds;
+
+use crate::Series;
+use crate::conclusions::Curve;
+use crate::warning::LateRows;
+use bench_data::record::{Quantile, RunRecord};
+use bench_data::spec::parameter::RUN_LENGTH;
+use bench_data::spec::{Parameter, RunSpec};
+use bench_data::stats::median::Spread;
+
+/// A row counts as cut off if its run is shorter than this many times its p95.
+const MIN_RUN_PER_LATENCY: f64 = 5.0;
+/// The length to advise. It leaves room, because the measured p95 is itself cut off.
+const ADVISED_RUN_PER_LATENCY: f64 = 10.0;
+/// A latency above this share of the run may have been much longer than it was measured.
+const MAX_MEASURABLE_SHARE: f64 = 0.8;
+/// An advised duration is a multiple of this.
+const ADVISED_STEP: Duration = Duration::from_secs(10);
+
+/// The rows in the line of a median whose latencies are cut off.
+#[derive(Clone, Debug, PartialEq)]
+pub struct CutOff {
+    /// The values of these rows on the horizontal axis, in ascending order and with their unit.
+    pub rows: Vec<String>,
+    /// Whether all fitted rows from the first of `rows` on are cut off.
+    pub reaches_end: bool,
+    /// A length of the runs that would settle the slope.
+    pub advised_time_limit: Duration,
+}
+
+impl CutOff {
+    pub(crate) fn find(curve: &Curve<'_>) -> Option<CutOff> {
+        let series = curve.series();
+        let fit = curve.fit(Quantile::P50).ok()?;
+        let mut xs: Vec<f64> = series
+            .records
+            .iter()
+            .filter_map(|record| series.x(record))
+            .collect();
+        xs.dedup();
+        xs.retain(|x| fit.range().contains(x) && slow_latency_ms(series, *x).is_some());
+
+        let cut: Vec<f64> = xs
+            .iter()
+            .copied()
+            .filter(|x| is_cut_off(series, *x))
+            .collect();
+        let mut slowest_ms =
+            Spread::of(cut.iter().filter_map(|x| slow_latency_ms(series, *x)))?.max;
+
+        let settings = series.records[0].settings();
+        if slowest_ms > MAX_MEASURABLE_SHARE * milliseconds(settings.time_limit) {
+            // All that is known then is that the values have arrived within the recovery.
+            slowest_ms = slowest_ms.max(milliseconds(settings.recovery));
+        }
+        if let Some(late) = LateRows::find(curve) {
+            slowest_ms = slowest_ms.max(late.longest_ms);
+        }
+
+        Some(CutOff {
+            rows: (cut.iter())
+                .filter_map(|x| Some(series.axis.label(&series.at(*x).next()?.run)))
+                .collect(),
+            reaches_end: xs.ends_with(&cut),
+            advised_time_limit: round_up(ADVISED_RUN_PER_LATENCY * slowest_ms),
+        })
+    }
+}
+
+/// Returns the recovery that longer runs of `curve` need, unless theirs is enough. A latency above the recovery fails a
+/// run only if it hits one of the last values, so a correct run can have one too.
+pub fn advised_recovery(curve: &Curve<'_>) -> Option<Duration> {
+    let rows = &curve.series().records;
+    let measured = (rows.iter())
+        .filter(|row| row.is_ok())
+        .filter_map(|row| row.latency(Quantile::Max));
+    let predicted_ms = LateRows::find(curve).map(|late| late.longest_ms);
+    let longest_ms = Spread::of(measured.map(milliseconds).chain(predicted_ms))?.max;
+
+    // The factor leaves room for slower runs.
+    (longest_ms > milliseconds(rows[0].settings().recovery)).then(|| round_up(2.0 * longest_ms))
+}
+
+/// Rounds `ms` up to a duration that is easy to read in a command.
+fn round_up(ms: f64) -> Duration {
+    let steps = (ms / milliseconds(ADVISED_STEP)).ceil();
+    ADVISED_STEP.saturating_mul(steps as u32)
+}
+
+/// Returns whether the end of the run cuts off the latencies of the row at `x`.
+pub(crate) fn is_cut_off(series: &Series<'_>, x: f64) -> bool {
+    // On this axis, the effect is the very thing that the user has measured.
+    if is_time_limit(&series.axis) {
+        return false;
+    }
+    let time_limit = series
+        .at(x)
+        .next()
+        .and_then(|record| known_time_limit(&record.run));
+    let both = time_limit.zip(slow_latency_ms(series, x));
+    both.is_some_and(|(time_limit, latency_ms)| {
+        MIN_RUN_PER_LATENCY * latency_ms > milliseconds(time_limit)
+    })
+}
+
+/// Returns the time limit of a run that measures stable latencies without faults. A fault delays values for as long
+/// as it lasts, and longer runs would not change that.
+fn known_time_limit(run: &RunSpec) -> Option<Duration> {
+    let settings = &run.settings;
+    let has_faults = !settings.nemesis.faults.is_empty() || settings.message_faults.any();
+    let applies = run.has_settings() && settings.workload.has_stable_latencies() && !has_faults;
+    applies.then_some(settings.time_limit)
+}
+
+/// Returns the median over the runs at `x` of their p95, or of their max where the p95 is unknown.
+fn slow_latency_ms(series: &Series<'_>, x: f64) -> Option<f64> {
+    let of_run = |record: &RunRecord| {
+        record
+            .latency(Quantile::P95)
+            .or_else(|| record.latency(Quantile::Max))
+    };
+    Some(Spread::of(series.at(x).filter_map(of_run).map(milliseconds))?.median)
+}
+
+fn is_time_limit(parameter: &Parameter) -> bool {
+    matches!(parameter, Parameter::Setting(setting) if setting.name == "time_limit")
+}
+
+/// Returns whether `long` has measured the line of `short` in runs that cut off nothing. Rows do not tell whether two
+/// sweeps had the same code, so the caller must check that.
+pub fn is_settled_by(short: &Curve<'_>, long: &Curve<'_>) -> bool {
+    let (Ok(short_fit), Ok(long_fit)) = (short.fit(Quantile::P50), long.fit(Quantile::P50)) else {
+        return false;
+    };
+    // An unfinished series may lack the very timeouts that are cut off.
+    let covers_range = long_fit.range().contains(short_fit.range().start())
+        && long_fit.range().contains(short_fit.range().end());
+
+    let axis = &short.series().axis;
+    let [before, after] = [short, long].map(|curve| curve.series().records[0]);
+    let has_same_settings = Parameter::varying([&before.run, &after.run])
+        .iter()
+        .all(|parameter| parameter == axis || RUN_LENGTH.contains(&parameter.name()));
+
+    covers_range
+        && has_same_settings
+        && *axis == long.series().axis
+        && before.run.engine == after.run.engine
+        && before.run.has_batcher() == after.run.has_batcher()
+        && before.measured.node_revision() == after.measured.node_revision()
+        && before.settings().time_limit < after.settings().time_limit
+        && long.cut_off().is_none()
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_harness::settings::{Faults, WorkloadKind};
+
+    use super::*;
+    use crate::Conclusions;
+    use bench_data::examples::with_latencies;
+    use bench_data::spec::FitRange;
+    use bench_data::spec::Node;
+
+    /// Returns runs of `seconds` at 500 to 2000 ms, whose p95 is five timeouts.
+    fn tree(seconds: u64) -> Vec<RunRecord> {
+        [500, 800, 1000, 2000]
+            .map(|timeout| with_latencies(timeout, 5 * timeout, seconds))
+            .to_vec()
+    }
+
+    fn cut_off(records: &[RunRecord], range: &str) -> Option<CutOff> {
+        let conclusions =
+            Conclusions::from_series(Series::group(records), range.parse().unwrap(), &[]);
+        conclusions.curves()[0].cut_off()
+    }
+
+    #[test]
+    fn a_row_is_cut_off_once_its_p95_exceeds_a_fifth_of_the_run() {
+        let expected = CutOff {
+            rows: vec!["1000 ms".to_owned(), "2000 ms".to_owned()],
+            reaches_end: true,
+            advised_time_limit: Duration::from_secs(100),
+        };
+        assert_eq!(cut_off(&tree(20), ".."), Some(expected));
+        assert_eq!(cut_off(&tree(49), "..").unwrap().rows, ["2000 ms"]);
+        assert_eq!(cut_off(&tree(50), ".."), None);
+    }
+
+    #[test]
+    fn only_fitted_rows_count() {
+        let up_to_1000 = cut_off(&tree(20), "..1000").unwrap();
+        assert_eq!(up_to_1000.advised_time_limit, Duration::from_secs(50));
+        assert_eq!(cut_off(&tree(25), "..1000"), None);
+        assert_eq!(cut_off(&tree(20)[2..], ".."), None, "two runs have no line");
+    }
+
+    #[test]
+    fn a_latency_as_long_as_the_run_is_taken_to_last_the_whole_recovery() {
+        let saturated =
+            [500, 800, 1000].map(|timeout| with_latencies(timeout, 2600 + timeout / 5, 3));
+        let advised = cut_off(&saturated, "..").unwrap().advised_time_limit;
+        assert_eq!(advised, Duration::from_secs(100));
+    }
+
+    #[test]
+    fn one_slow_run_among_three_is_no_reason_for_longer_runs() {
+        let mut records = [tree(50), tree(50), tree(50)].concat();
+        records[0].stable_mut().p95 = Some(Duration::from_secs(30));
+        assert_eq!(cut_off(&records, ".."), None);
+    }
+
+    #[test]
+    fn the_max_stands_in_for_an_unknown_p95() {
+        let mut records = tree(20);
+        for record in &mut records {
+            record.stable_mut().p95 = None;
+        }
+        assert_eq!(cut_off(&records, "..").unwrap().rows[0], "800 ms");
+    }
+
+    #[test]
+    fn it_takes_stable_latencies_no_faults_and_a_known_time_limit() {
+        let changes: [fn(&mut RunSpec); 4] = [
+            |run| run.settings.nemesis.faults = Faults::partition(),
+            |run| run.settings.message_faults.loss = 0.1,
+            |run| run.settings.workload = WorkloadKind::PnCounter,
+            |run| run.settings = RunSpec::without_settings(Node::Bundled).settings,
+        ];
+        for change in changes {
+            let mut records = tree(20);
+            records
+                .iter_mut()
+                .for_each(|record| change(&mut record.run));
+            assert_eq!(cut_off(&records, ".."), None);
+        }
+    }
+
+    #[test]
+    fn only_a_whole_series_of_the_same_node_and_settings_settles_the_slope() {
+        let settled_by = |others: &[RunRecord]| {
+            let records = [&tree(20), others].concat();
+            let conclusions = Conclusions::from_series(Series::group(&records), FitRange::ALL, &[]);
+            let curves = conclusions.curves();
+            let seconds =
+                |curve: &Curve<'_>| curve.series().records[0].settings().time_limit.as_secs();
+            let short = curves.iter().find(|curve| seconds(curve) == 20).unwrap();
+            let settling = curves.iter().filter(|long| is_settled_by(short, long));
+            settling.map(seconds).max()
+        };
+        let mut fewer_nodes = tree(200);
+        fewer_nodes
+            .iter_mut()
+            .for_each(|record| record.run.settings.node_count = 5);
+
+        assert_eq!(settled_by(&[tree(60), tree(200)].concat()), Some(200));
+        assert_eq!(settled_by(&tree(30)), None);
+        assert_eq!(settled_by(&tree(200)[..3]), None);
+        assert_eq!(settled_by(&fewer_nodes), None);
+    }
+}

@@ -1,0 +1,366 @@
+//! The gate of `--fail-if`.
+
+use std::str::FromStr;
+
+use bench_harness::plural::count;
+
+use super::results::{UNMET_WITHOUT_PATCH, is_flood};
+use super::{Checks, Gate, GatedSweep, MAX_NAMED};
+use crate::conclusions::ChallengeOutcome;
+use crate::conclusions::Doubt;
+use crate::conclusions::{Candidate, Decision, Grade, Obstacle};
+use crate::passing::ConfigurationVerdict;
+use crate::plan::SkipReason;
+use crate::proof::Proof;
+use crate::{Conclusions, Threshold};
+use bench_data::record::columns::Cell;
+use bench_data::spec::SweepSpec;
+use bench_data::spec::names::first_names;
+
+const UNMET: &str = "unmet";
+const UNMET_ANYWHERE: &str = "unmet-anywhere";
+
+/// A value of `--fail-if`.
+#[derive(Clone, Debug)]
+pub enum Condition {
+    /// For at least one of the sweep's sets of limits, no configuration stays within it in all of its runs.
+    Unmet,
+    /// As `Unmet`, within at least one combination of settings.
+    UnmetAnywhere,
+    /// The code as it is written does not pass, whatever a patch would do.
+    UnmetWithoutPatch,
+    Threshold(Threshold),
+}
+
+impl Condition {
+    /// Returns whether the condition is about single runs, so that a shard can be checked by itself.
+    pub fn is_per_run(&self) -> bool {
+        matches!(self, Condition::Threshold(threshold) if threshold.is_per_run())
+    }
+}
+
+impl FromStr for Condition {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Condition, String> {
+        match text.trim().to_lowercase().as_str() {
+            UNMET => return Ok(Condition::Unmet),
+            UNMET_WITHOUT_PATCH => return Ok(Condition::UnmetWithoutPatch),
+            UNMET_ANYWHERE => return Ok(Condition::UnmetAnywhere),
+            _ => {}
+        }
+        let with_hint = |error| {
+            format!(
+                "{error}\n'{UNMET}' fails if no configuration meets the limits, '{UNMET_ANYWHERE}' if none does at some settings, \
+                 and '{UNMET_WITHOUT_PATCH}' if your code does not as it is"
+            )
+        };
+        text.parse().map(Condition::Threshold).map_err(with_hint)
+    }
+}
+
+/// Decides whether any of `conditions` holds. A failed run fails the gate too, since it has no values to check.
+pub fn conditions(
+    sweep: &GatedSweep<'_>,
+    conditions: &[Condition],
+    conclusions: &Conclusions<'_>,
+) -> Gate {
+    let mut checks = Checks::default();
+    sweep.check_progress(&mut checks);
+    sweep.doubt_uneven_runs(&mut checks);
+    if sweep.runs.missing_data.skip_reason == Some(SkipReason::OnRequest)
+        && !sweep.runs.missing_data.deleted_files.is_empty()
+    {
+        checks.doubt(
+            format!(
+                "{} has no runs at the requested timeouts or at a recommended one",
+                sweep.name
+            ),
+            [sweep.with_flags("")],
+        );
+    }
+    let is_whole = checks.doubt.is_none() && !sweep.records.is_empty();
+    let results = conclusions.answers();
+    let check = |condition: &Condition| match condition {
+        Condition::UnmetWithoutPatch => sweep.check_unpatched(&results, &mut checks),
+        Condition::Threshold(threshold) => check_threshold(sweep, threshold, is_whole, &mut checks),
+        Condition::Unmet => check_unmet(UNMET, sweep, conclusions, is_whole, &mut checks),
+        Condition::UnmetAnywhere => {
+            check_unmet(UNMET_ANYWHERE, sweep, conclusions, is_whole, &mut checks)
+        }
+    };
+    let covered = conditions.iter().map(check).collect();
+    sweep.check_failures(|_| false, &mut checks);
+    sweep.check_results(&results, &mut checks);
+    checks.close(covered)
+}
+
+fn check_threshold(
+    sweep: &GatedSweep<'_>,
+    threshold: &Threshold,
+    is_whole: bool,
+    checks: &mut Checks,
+) -> String {
+    let (name, (values, crossings)) = (threshold.name(), threshold.evaluate(sweep.records));
+    let lacking = sweep
+        .records
+        .iter()
+        .filter(|run| run.is_ok() && threshold.cell(run) == Cell::Empty)
+        .count();
+    if values == 0 && is_whole {
+        checks.failures.push(format!(
+            "{threshold} cannot be checked: no run has a value of {name}"
+        ));
+    } else if lacking > 0 {
+        checks.doubt(
+            format!("{name} is empty in {}", count(lacking, "correct run")),
+            sweep.repeated(),
+        );
+    }
+    if sweep.has_skipped_timeouts() {
+        let command = sweep.with_flags(&format!(" --runs {}", sweep.repetitions()));
+        checks.doubt(
+            format!(
+                "{} skipped some of the requested timeouts, at which {threshold} may be true",
+                sweep.name
+            ),
+            [command],
+        );
+    }
+    checks.passed += values.saturating_sub(crossings.len());
+    if !crossings.is_empty() {
+        checks.failures.push(format!(
+            "{threshold} is true:\n  {}",
+            crossings.join("\n  ")
+        ));
+    }
+    format!("{threshold} holds nowhere")
+}
+
+/// Checks `condition`, which is [`UNMET`] or [`UNMET_ANYWHERE`]. Neither uses a prediction interval, so both work in
+/// a CI job that runs each configuration only once.
+fn check_unmet(
+    condition: &str,
+    sweep: &GatedSweep<'_>,
+    conclusions: &Conclusions<'_>,
+    is_whole: bool,
+    checks: &mut Checks,
+) -> String {
+    let (mut failures, mut tolerated) = (Vec::new(), Vec::new());
+    if conclusions.limits().is_empty() {
+        failures.push("the sweep has no limits; add --limit or --max-latency".to_owned());
+    }
+    if conclusions.answers().iter().any(is_flood) {
+        failures.push("the node floods the network with messages".to_owned());
+    }
+    for (index, limits) in conclusions.limits().iter().enumerate() {
+        let decisions: Vec<&Decision<'_>> = conclusions
+            .decisions_on(index)
+            .map(|(_, decision)| decision)
+            .collect();
+        let unmet: Vec<&Decision<'_>> = decisions
+            .iter()
+            .copied()
+            .filter(|decision| !is_met(decision))
+            .collect();
+        let titles: Vec<String> = unmet
+            .iter()
+            .map(|decision| decision.title().to_owned())
+            .collect();
+        let is_met_somewhere = unmet.len() < decisions.len();
+        if is_met_somewhere && (unmet.is_empty() || condition == UNMET) {
+            let mut met = decisions.iter().filter(|decision| is_met(decision));
+            let unproven = if condition == UNMET && met.clone().any(|decision| is_proven(decision))
+            {
+                None
+            } else {
+                met.find(|decision| !is_proven(decision))
+            };
+            if let Some(decision) = unproven {
+                doubt_proof(decision, sweep, checks);
+            }
+            checks.passed += 1;
+            tolerated.extend(titles);
+            continue;
+        }
+        let mut candidates = unmet.iter().flat_map(|decision| decision.candidates());
+        if candidates.any(|candidate| candidate.judgement == ConfigurationVerdict::Flaky)
+            && !is_met_somewhere
+        {
+            sweep.doubt_all_flaky(checks);
+            continue;
+        }
+        if !is_met_somewhere
+            && unmet.iter().any(|decision| {
+                matches!(
+                    decision.outcome(),
+                    ChallengeOutcome::Undecided(Doubt::Machine(_))
+                )
+            })
+        {
+            checks.doubt(
+                format!("the runs of {} were late or have no result", sweep.name),
+                sweep.repeated(),
+            );
+            continue;
+        }
+        let missing: Vec<String> = unmet
+            .iter()
+            .filter_map(|decision| missing_metric(decision))
+            .collect();
+        // A value or a run that is missing may yet meet the limits.
+        let is_certain = if condition == UNMET {
+            missing.is_empty()
+        } else {
+            missing.len() < unmet.len()
+        };
+        let is_disproved =
+            !unmet.is_empty() && unmet.iter().all(|decision| is_disproved_by_storm(decision));
+        match missing.into_iter().next() {
+            Some(missing) if !is_certain => checks.doubt(missing, sweep.repeated()),
+            _ if !is_whole && !is_disproved => {}
+            _ if is_met_somewhere => failures.extend(
+                titles
+                    .iter()
+                    .map(|limits| format!("no configuration meets {limits}")),
+            ),
+            _ => failures.push(format!("no configuration meets {limits}")),
+        }
+    }
+    if !failures.is_empty() {
+        checks.failures.push(format!(
+            "the limits are not met:\n  {}",
+            failures.join("\n  ")
+        ));
+    }
+    let covered = "a configuration meets the limits in every run";
+    match first_names(&tolerated, MAX_NAMED) {
+        none if none.is_empty() && conclusions.scenarios().len() > 1 => {
+            format!("at all settings, {covered}")
+        }
+        none if none.is_empty() => covered.to_owned(),
+        unmet => {
+            format!(
+                "{covered}, but none meets {unmet}; to fail on that, use --fail-if {UNMET_ANYWHERE}"
+            )
+        }
+    }
+}
+
+/// Returns whether a node without a timeout was stopped with too many messages. No further run could make it pass.
+fn is_disproved_by_storm(decision: &Decision<'_>) -> bool {
+    decision.as_it_is().is_some_and(|node| {
+        node.runs
+            .iter()
+            .any(|run| run.is_storm_beyond(decision.limits()))
+    })
+}
+
+/// Unlike a pass, the gate accepts a single run. This is only about the figures.
+fn is_met(decision: &Decision<'_>) -> bool {
+    match decision.outcome() {
+        ChallengeOutcome::Passed(_) => true,
+        ChallengeOutcome::Missed(_) => false,
+        ChallengeOutcome::Incorrect { .. } | ChallengeOutcome::Undecided(_) => decision
+            .candidates()
+            .iter()
+            .any(|candidate| candidate.judgement.has_figures_within_limits()),
+    }
+}
+
+/// Returns whether the node is proven correct at a configuration that meets the limits.
+fn is_proven(decision: &Decision<'_>) -> bool {
+    decision
+        .candidates()
+        .iter()
+        .any(|candidate| candidate.grade() == Grade::Passed)
+}
+
+/// Says why the configuration that meets the limits is not proven.
+fn doubt_proof(decision: &Decision<'_>, sweep: &GatedSweep<'_>, checks: &mut Checks) {
+    let subject = decision.subject(sweep.runs);
+    if let Some(delay) = subject.and_then(|subject| decision.delay_below(subject)) {
+        return sweep.doubt_delay(delay, decision, checks);
+    }
+
+    match subject.map(|subject| subject.proof) {
+        Some(
+            Proof::Unexplained(failure) | Proof::Rejected(failure) | Proof::Faulty { failure, .. },
+        ) => {
+            sweep.doubt_unexplained(failure, checks);
+        }
+        Some(Proof::LacksPartitions) => checks.doubt(
+            format!(
+                "{} lacks the runs with partitions that {} requires",
+                sweep.name,
+                decision.title()
+            ),
+            [sweep.with_flags("")],
+        ),
+        Some(Proof::Proven) | None => checks.doubt(
+            format!(
+                "{} has proven no configuration within {}",
+                sweep.name,
+                decision.title()
+            ),
+            sweep.repeated(),
+        ),
+    }
+}
+
+/// Names a limited metric or the verdict that a configuration lacks which is otherwise within the limits.
+fn missing_metric(decision: &Decision<'_>) -> Option<String> {
+    let is_open = |Candidate { runs, .. }: &&Candidate<'_>| {
+        runs.iter()
+            .all(|run| run.is_ok() && !decision.limits().are_exceeded_by(run))
+    };
+    decision
+        .candidates()
+        .iter()
+        .filter(is_open)
+        .find_map(|candidate| match decision.obstacle(candidate) {
+            _ if candidate.runs.iter().any(|row| row.has_unknown_verdict()) => Some(format!(
+                "{} is not known to be correct",
+                candidate.assessed.configuration()
+            )),
+            Obstacle::Missing(metric) => Some(format!(
+                "{} is missing for {}",
+                metric.label(),
+                candidate.assessed.configuration()
+            )),
+            _ => None,
+        })
+}
+
+/// Returns the condition that would fail because some limits are not met, if there is one.
+pub fn unmet(conclusions: &Conclusions<'_>) -> Option<&'static str> {
+    let has_source = conclusions
+        .runs()
+        .spec
+        .as_ref()
+        .is_some_and(SweepSpec::has_source);
+    if has_source
+        && conclusions
+            .answers()
+            .iter()
+            .any(|result| result.current_grade() == Grade::Missed)
+    {
+        return Some(UNMET_WITHOUT_PATCH);
+    }
+
+    let is_met_at = |index| {
+        conclusions
+            .decisions_on(index)
+            .map(|(_, decision)| is_met(decision))
+    };
+    let mut limits = 0..conclusions.limits().len();
+    if limits
+        .clone()
+        .any(|index| !is_met_at(index).any(|is_met| is_met))
+    {
+        return Some(UNMET);
+    }
+    limits
+        .any(|index| !is_met_at(index).all(|is_met| is_met))
+        .then_some(UNMET_ANYWHERE)
+}

@@ -1,0 +1,332 @@
+//! The gate of `--fail-on-regression`.
+//!
+//! That no difference is significant does not make a pass, since few or noisy runs show nothing. A pass needs an upper
+//! confidence bound below a doubling, for each primary metric of each series.
+
+use bench_harness::plural::count;
+
+use super::baseline::Sweeps;
+use super::{Checks, Gate, GatedSweep, Required, answers};
+use crate::Series;
+use crate::SweepRuns;
+use crate::advice::{PROOF, Verdict};
+use crate::compare::answers::have_comparable_rows;
+use crate::compare::{
+    CompareOptions, Conclusion, Difference, Tested, compare_bytes, pairs, standings, tests,
+};
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::spec::Limits;
+
+/// A change of up to this many rounding steps is no doubling, however small the baseline is.
+const ROUNDING_STEPS: f64 = 2.0;
+
+/// Decides, for each of `others`, whether it is worse than `baseline`.
+pub fn regression(
+    baseline: &GatedSweep<'_>,
+    others: &[GatedSweep<'_>],
+    (options, limits): (&CompareOptions, &[Limits]),
+    required: Required,
+) -> Vec<Gate> {
+    let sweeps = Sweeps::all(baseline, others);
+    let Some(first) = sweeps.first() else {
+        return Vec::new();
+    };
+    let later: Vec<_> = sweeps.iter().map(|sweep| sweep.series[1].clone()).collect();
+    let gate = |(sweeps, tests): (&Sweeps<'_>, Vec<Tested>)| {
+        let has_skipped_runs = [sweeps.before, sweeps.after]
+            .iter()
+            .any(|sweep| sweep.runs.missing_data.skip_reason.is_some());
+        if adds_batching(sweeps)
+            || has_skipped_runs && !have_comparable_rows(sweeps.before.runs, sweeps.after.runs)
+        {
+            return answers::regression(sweeps.before, sweeps.after, options, limits);
+        }
+        let mut checks = Checks::default();
+        let shared = sweeps.check(required, &options.figures, &mut checks);
+        sweeps.doubt_fewer_runs(&shared, &mut checks);
+        sweeps.doubt_single_runs(&shared, &[1, 0], &mut checks);
+        sweeps.after.check_partitions(sweeps.before, &mut checks);
+        sweeps
+            .after
+            .check_new_faults(sweeps.before, limits, &mut checks);
+        sweeps
+            .after
+            .check_failed_operations(sweeps.before, &mut checks);
+        check_limits(sweeps, limits, &mut checks);
+        check_as_written(sweeps, (options, limits), &mut checks);
+        if limits
+            .iter()
+            .any(|limits| limits.bound(Metric::BytesPerOp).is_some())
+        {
+            check_bytes(sweeps, options.threshold, &mut checks);
+        }
+        let visible = check_values(sweeps, &tests, options, &mut checks);
+        let covered = format!(
+            "{} no worse ({}). Changes below {:.0} % can go unnoticed.",
+            subject(&options.figures),
+            count(shared.len(), "configuration"),
+            (100.0 * visible - 1e-9).ceil(),
+        );
+        checks.close(vec![covered + &ungated(&tests, options)])
+    };
+    sweeps
+        .iter()
+        .zip(tests(options, &first.series[0], &later))
+        .map(gate)
+        .collect()
+}
+
+/// Returns whether only the later source has a batch timeout, so that equal timeouts are no counterparts.
+fn adds_batching(Sweeps { before, after, .. }: &Sweeps<'_>) -> bool {
+    let (Some(old), Some(new)) = (&before.build.source, &after.build.source) else {
+        return false;
+    };
+    let lacks_timeout = old.batcher_timeouts.is_some() || before.runs.batches == Some(false);
+    lacks_timeout && old.vary.is_empty() && !new.vary.is_empty()
+}
+
+/// If the varied constants themselves have changed, gates each source at its own values. Both grids overwrite those.
+fn check_as_written(
+    Sweeps { before, after, .. }: &Sweeps<'_>,
+    question: (&CompareOptions, &[Limits]),
+    checks: &mut Checks,
+) {
+    let varies = |sweep: &GatedSweep<'_>| {
+        sweep
+            .build
+            .source
+            .as_ref()
+            .map(|table| !table.vary.is_empty())
+    };
+    if (varies(before), varies(after)) == (Some(false), Some(true)) {
+        let (before, after) = (&before.name, &after.name);
+        let missing = format!(
+            "{before} reads its batch timeout, but {after} has a constant, which the sweep overwrote"
+        );
+        return checks.doubt(missing, []);
+    }
+    let Some(change) = before.rewritten_in(after) else {
+        return;
+    };
+    let old: Vec<RunRecord> = before.runs.as_written().into_iter().cloned().collect();
+    let mut new: Vec<RunRecord> = after.runs.as_written().into_iter().cloned().collect();
+    if let Some((sweep, _)) = [(after, &new), (before, &old)]
+        .into_iter()
+        .find(|(_, runs)| runs.is_empty())
+    {
+        let resume = (!sweep.build.source_values().is_empty()).then(|| sweep.with_flags(""));
+        return checks.doubt(
+            format!(
+                "{change}, and {} has not measured its own value",
+                sweep.name
+            ),
+            resume,
+        );
+    }
+    // Runs are paired by their values.
+    for RunRecord { run, .. } in &mut new {
+        for (name, value) in before.build.source_values() {
+            match run.parameters.iter_mut().find(|(own, _)| *own == name) {
+                Some((_, own)) => *own = value,
+                None => run.batch_timeout = old[0].run.batch_timeout,
+            }
+        }
+    }
+    let [old, new] = [old, new].map(|records| SweepRuns::from_rows(&records));
+    let old = GatedSweep::without_plan(&before.name, &old).as_whole();
+    let new = GatedSweep::without_plan(&after.name, &new).as_whole();
+    match regression(&old, &[new], question, Required::All).pop() {
+        Some(Gate::Fail(reasons)) => checks.failures.push(format!(
+            "{change}, and what was {}",
+            reasons.join("; what was ")
+        )),
+        Some(Gate::Undecided(doubt)) => checks.doubt(
+            format!("{change}, and {}", doubt.missing),
+            [after, before]
+                .into_iter()
+                .filter_map(|sweep| sweep.with_runs(PROOF as u32)),
+        ),
+        _ => {}
+    }
+}
+
+/// Names the gated metrics, with the verb.
+fn subject(metrics: &[Metric]) -> String {
+    match metrics {
+        _ if metrics == CompareOptions::default().figures => "messages and latency are".to_owned(),
+        [only] => format!("{} is", only.noun()),
+        _ => {
+            metrics
+                .iter()
+                .map(|metric| metric.noun())
+                .collect::<Vec<_>>()
+                .join(" and ")
+                + " are"
+        }
+    }
+}
+
+/// Names the usual metrics that are worse, but that the baseline's limits keep out of the gate.
+fn ungated(tests: &[Tested], options: &CompareOptions) -> String {
+    let is_worse = |metric: &Metric| {
+        let mut overall = tests
+            .iter()
+            .map(|row| &row.difference)
+            .filter(|difference| difference.x.is_none());
+        !options.figures.contains(metric)
+            && overall.any(|difference| {
+                difference.figure == *metric && difference.conclusion == Conclusion::Worse
+            })
+    };
+    let worse: Vec<&str> = CompareOptions::default()
+        .figures
+        .into_iter()
+        .filter(is_worse)
+        .map(Metric::label)
+        .collect();
+    if worse.is_empty() {
+        return String::new();
+    }
+    format!(
+        " Worse, but not gated, since the baseline has no limit on it: {}.",
+        worse.join(", ")
+    )
+}
+
+/// Fails each configuration that went from `pass` to `fail`, whatever the others did.
+fn check_limits(sweeps: &Sweeps<'_>, limits: &[Limits], checks: &mut Checks) {
+    // Failed runs have been dealt with, and those of the runner must not be blamed on the node.
+    let [before, after] = sweeps
+        .series
+        .each_ref()
+        .map(|series| series.iter().map(only_ok).collect::<Vec<_>>());
+    for standing in standings(limits, &before, &after) {
+        let broken = standing
+            .changes
+            .iter()
+            .filter(|change| (change.before, change.after) == (Verdict::Pass, Verdict::Fail));
+        let limits = standing.limits;
+        checks.failures.extend(
+            broken.map(|change| format!("{} no longer meets {limits}", change.configuration)),
+        );
+    }
+}
+
+/// Checks bytes per operation. They count only if they have a limit, so that a gate that predates them keeps its answer.
+fn check_bytes(sweeps: &Sweeps<'_>, threshold: f64, checks: &mut Checks) {
+    let [before, after] = &sweeps.series;
+    let changes = compare_bytes(threshold, before, after);
+    if changes.len() < pairs(before, after).len() {
+        let has_bytes = after
+            .iter()
+            .flat_map(|series| &series.records)
+            .any(|run| run.bytes_per_op().is_some());
+        let lacking = if has_bytes {
+            &sweeps.before
+        } else {
+            &sweeps.after
+        };
+        checks.doubt(
+            "bytes/op has a limit, but was not measured in both sweeps".to_owned(),
+            lacking.repeated(),
+        );
+    }
+    for change in changes {
+        let (series, percent) = (&change.series, 100.0 * change.relative);
+        if change.conclusion == Conclusion::Worse {
+            checks
+                .failures
+                .push(format!("{series} is worse: {percent:+.1} % bytes/op"));
+        } else if change
+            .interval
+            .is_some_and(|(_, high)| high >= f64::max(1.0, 2.0 * threshold))
+        {
+            let noisy = format!(
+                "the runs of {series} are so noisy that twice the bytes could go unnoticed"
+            );
+            checks.doubt(noisy, sweeps.with_runs(PROOF as u32));
+        }
+    }
+}
+
+fn only_ok<'a>(series: &Series<'a>) -> Series<'a> {
+    Series {
+        records: series
+            .records
+            .iter()
+            .copied()
+            .filter(|run| run.is_ok())
+            .collect(),
+        ..series.clone()
+    }
+}
+
+/// Checks the tests of the primary metrics. Returns the smallest regression that would have shown in all of them.
+fn check_values(
+    sweeps: &Sweeps<'_>,
+    tests: &[Tested],
+    options: &CompareOptions,
+    checks: &mut Checks,
+) -> f64 {
+    // A user who tolerates large changes does not need runs that exclude a doubling.
+    let intolerable = f64::max(1.0, 2.0 * options.threshold);
+    let mut visible = options.threshold;
+    let (mut noisy, mut runs) = (None, 0);
+    for Tested {
+        difference,
+        place,
+        test,
+        inflation,
+    } in tests
+    {
+        let Some(test) = test.filter(|_| options.figures.contains(&difference.figure)) else {
+            continue;
+        };
+        let step = difference.means.map_or(0.0, |(before, _)| {
+            test.resolution / difference.figure.above_zero(before)
+        });
+        let is_rounding = test.upper_bound().max(intolerable) <= ROUNDING_STEPS * step;
+        let may_have_doubled = test.upper_bound() >= intolerable && !is_rounding;
+        let (metric, percent) = (difference.figure.noun(), 100.0 * difference.relative);
+        // The mean of a series can hide one configuration. That counts if it is nearer to a doubling than to no change.
+        let counts =
+            difference.is_primary() || may_have_doubled && is_nearer_to(intolerable, difference);
+        if !is_rounding {
+            // More runs can bring up a configuration that does not count yet.
+            runs = runs.max(test.runs_to_decide(intolerable));
+        }
+        if !counts {
+            continue;
+        }
+        if difference.is_regression() {
+            let worse = format!("{place} is worse: {percent:+.1} % {metric}");
+            if (1.0 + difference.relative) / inflation - 1.0 > options.threshold {
+                checks.failures.push(worse);
+            } else {
+                checks.doubt(
+                    format!("{worse}, which its late runs can explain"),
+                    sweeps.after.repeated(),
+                );
+            }
+        } else if may_have_doubled {
+            let bound = 100.0 * intolerable;
+            noisy.get_or_insert(format!(
+                "the runs of {place} are so noisy that {bound:+.0} % {metric} could go unnoticed (measured: {percent:+.0} %)"
+            ));
+        } else {
+            checks.passed += 1;
+            if !is_rounding {
+                visible = visible.max(test.detectable(options.threshold).min(intolerable));
+            }
+        }
+    }
+    if let Some(missing) = noisy {
+        checks.doubt(missing, sweeps.with_runs(runs));
+    }
+    visible
+}
+
+fn is_nearer_to(change: f64, difference: &Difference) -> bool {
+    (1.0 + difference.relative).powi(2) >= 1.0 + change
+}

@@ -1,0 +1,220 @@
+//! What the result of each challenge does to a gate.
+
+use bench_harness::settings::WorkloadKind;
+use bench_runner::judge::has_healthy_network;
+
+use super::{Checks, GatedSweep};
+use crate::conclusions::{ChallengeOutcome, ChallengeResult, Decision, Doubt, Grade, Miss};
+use crate::proof::Delay;
+use crate::service::MAX_RISE_OF_FAILURES;
+use crate::{View, conclude};
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::spec::Limits;
+use bench_data::stats::median::Spread;
+
+pub(super) const UNMET_WITHOUT_PATCH: &str = "unmet-without-patch";
+
+impl GatedSweep<'_> {
+    /// Fails for a challenge that has failed, unless the gate has named a failure already.
+    pub(super) fn check_results(&self, results: &[ChallengeResult<'_, '_>], checks: &mut Checks) {
+        for result in results {
+            match &result.outcome {
+                ChallengeOutcome::Incorrect {
+                    failure,
+                    partition_kind,
+                    ..
+                } if checks.failures.is_empty() => {
+                    let circumstance = if partition_kind.is_some() {
+                        " with partitions"
+                    } else {
+                        ""
+                    };
+                    checks.failures.push(format!(
+                        "the node fails{circumstance} ({})",
+                        self.describe_run(failure)
+                    ));
+                }
+                ChallengeOutcome::Undecided(Doubt::FarTooSlow(_)) => {
+                    checks.doubt(
+                        "Maelstrom's runs were far too slow, because of the node or of the machine"
+                            .to_owned(),
+                        [self.with_flags("")],
+                    );
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Checks that the code passes as it is. Returns what a pass would cover.
+    pub(super) fn check_unpatched(
+        &self,
+        results: &[ChallengeResult<'_, '_>],
+        checks: &mut Checks,
+    ) -> String {
+        if results.is_empty() {
+            checks
+                .failures
+                .push("the sweep has no limits; add --challenge or --max-latency".to_owned());
+        }
+        if let Some(error) = &self.runs.missing_data.unchecked_source {
+            checks.doubt(
+                format!(
+                    "cannot tell whether {} has measured today's code: {error}",
+                    self.name
+                ),
+                [],
+            );
+        }
+        if !self.runs.changed_files.is_empty() {
+            checks.doubt(
+                format!("the node has changed since {}; repeat the sweep", self.name),
+                [],
+            );
+            return String::new();
+        }
+
+        for result in results {
+            let title = result.title();
+            match result.unpatched_grade() {
+                Grade::Passed => checks.passed += 1,
+                Grade::Missed => checks
+                    .failures
+                    .push(format!("your unmodified code misses the limits of {title}")),
+                Grade::Failed => checks
+                    .failures
+                    .push(format!("your unmodified code fails {title}")),
+                Grade::Undecided if self.runs.edited_values.is_some() => {
+                    checks.doubt(
+                        format!(
+                            "{} has not proven the values that your code has now; repeat the sweep",
+                            self.name
+                        ),
+                        [],
+                    );
+                }
+                Grade::Undecided
+                    if result.current().is_none() && self.runs.source_values.is_empty() =>
+                {
+                    checks.doubt("it is unknown which of these configurations your code has; vary its constants with --source, or measure only one".to_owned(), []);
+                }
+                Grade::Undecided => self.doubt_unpatched(result, checks),
+            }
+        }
+        "your unmodified code meets the limits in every run".to_owned()
+    }
+
+    /// Says why the code as it is written has not passed.
+    fn doubt_unpatched(&self, result: &ChallengeResult<'_, '_>, checks: &mut Checks) {
+        if let Some((decision, current)) = result.decision.zip(result.current())
+            && let Some(delay) = decision.delay_below(current)
+        {
+            // No run at another timeout can clear this code.
+            return checks.doubt(describe_delay(delay), []);
+        }
+
+        let command = self.with_flags(&format!(" --fail-if {UNMET_WITHOUT_PATCH}"));
+        checks.doubt(
+            format!(
+                "your unmodified code lacks runs that {} requires",
+                result.title()
+            ),
+            [command],
+        );
+    }
+
+    /// Names the delay above which a configuration has met the limits, and the command that measures below it.
+    pub(super) fn doubt_delay(
+        &self,
+        delay: Delay<'_>,
+        decision: &Decision<'_>,
+        checks: &mut Checks,
+    ) {
+        let shorter = self.with_shorter_timeouts(&delay.record.run, decision.limits());
+        checks.doubt(describe_delay(delay), shorter);
+    }
+
+    /// Fails if the node has a bug on a healthy network, or floods it, unless it does so in `baseline` too.
+    pub(super) fn check_new_faults(
+        &self,
+        baseline: &GatedSweep<'_>,
+        limits: &[Limits],
+        checks: &mut Checks,
+    ) {
+        if let Some(fault) = self.runs.faults().first()
+            && baseline.runs.faults().is_empty()
+            && checks.failures.is_empty()
+        {
+            checks.failures.push(format!(
+                "{} fails ({}), which {} did not",
+                self.name,
+                self.describe_run(fault),
+                baseline.name
+            ));
+        }
+        if self.floods(limits) && baseline.runs.storm().is_none() {
+            checks.failures.push(format!(
+                "{} floods the network, which {} did not",
+                self.name, baseline.name
+            ));
+        }
+    }
+
+    /// Fails if a larger share of the operations fails on a healthy network than in `baseline`. They cost neither messages
+    /// nor latency, and would pass for a saving.
+    pub(super) fn check_failed_operations(&self, baseline: &GatedSweep<'_>, checks: &mut Checks) {
+        if let Some(before) = baseline.failed_share()
+            && let Some(after) = self.failed_share()
+            && after > before + MAX_RISE_OF_FAILURES
+        {
+            checks.failures.push(format!(
+                "{:.1} % of the operations of {} failed, and only {:.1} % of those of {}",
+                100.0 * after,
+                self.name,
+                100.0 * before,
+                baseline.name
+            ));
+        }
+    }
+
+    /// Returns the median share of failed operations among the correct runs of `broadcast` without faults.
+    fn failed_share(&self) -> Option<f64> {
+        let healthy = self.records.iter().filter(|record| {
+            record.is_ok()
+                && record.settings().workload == WorkloadKind::Broadcast
+                && has_healthy_network(record.settings())
+        });
+        Some(Spread::of(healthy.filter_map(RunRecord::failed_share))?.median)
+    }
+
+    fn floods(&self, limits: &[Limits]) -> bool {
+        self.runs.storm().is_some()
+            && conclude(self.runs, View::new(limits))
+                .answers()
+                .iter()
+                .any(is_flood)
+    }
+
+    pub(super) fn doubt_unexplained(&self, failure: &RunRecord, checks: &mut Checks) {
+        checks.doubt(
+            format!(
+                "a failure may be a bug of the node ({})",
+                self.describe_run(failure)
+            ),
+            [self.with_flags("")],
+        );
+    }
+}
+
+fn describe_delay(Delay { record, .. }: Delay<'_>) -> String {
+    format!(
+        "a value was delayed by {} at a timeout of {} ms, so longer timeouts meet the limits only by luck",
+        Metric::Max.show(Metric::Max.of(record).unwrap_or_default()),
+        record.batch_timeout_ms().unwrap_or_default()
+    )
+}
+
+pub(super) fn is_flood(result: &ChallengeResult<'_, '_>) -> bool {
+    matches!(result.outcome, ChallengeOutcome::Missed(Miss::Storm(_)))
+}

@@ -1,0 +1,72 @@
+//! The one rule by which fresh runs confirm a value, for `sweep`, its forecasts and `tune`.
+
+use crate::Series;
+use crate::advice::assess;
+use crate::lateness;
+use crate::passing::{ConfigurationVerdict, Judge, NextRun};
+use bench_data::record::RunRecord;
+use bench_data::spec::Limits;
+
+/// A check begins with this many runs, and grows by as many.
+pub const FRESH_RUNS: u32 = 4;
+pub(super) const MAX_FRESH_RUNS: usize = 12;
+pub const MAX_CHECKS: usize = 5;
+
+/// Which value leaves room below the limits, by all runs of a search.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Room {
+    Here,
+    Elsewhere,
+    /// The prediction interval of the fresh runs must decide.
+    Nowhere,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Ruling {
+    Confirmed,
+    NeedsMoreRuns,
+    Rejected,
+}
+
+pub fn rule(fresh: &[RunRecord], room: Room, limits: &Limits, judge: &Judge) -> Ruling {
+    let next_run = match (room, Series::group(fresh).first()) {
+        (Room::Here, _) => NextRun::Within,
+        (Room::Nowhere, Some(series)) => assess(series, limits)[0].verdict.into(),
+        _ => NextRun::Unknown,
+    };
+    let results: Vec<&RunRecord> = fresh.iter().filter(|record| record.is_result()).collect();
+    let verdict = judge.judge(limits, &results, next_run);
+    log::debug!(
+        "check of {:?} ms: {verdict:?} in {} runs, with room {room:?} and these shares of the limits: {:.3?}",
+        fresh.first().and_then(RunRecord::batch_timeout_ms),
+        results.len(),
+        limits
+            .loads(&results)
+            .iter()
+            .map(|(metric, load)| (metric.label(), load))
+            .collect::<Vec<_>>()
+    );
+    match verdict {
+        ConfigurationVerdict::Passed => Ruling::Confirmed,
+        ConfigurationVerdict::WithinSoFar
+            if room == Room::Nowhere && fresh.len() < MAX_FRESH_RUNS =>
+        {
+            Ruling::NeedsMoreRuns
+        }
+        _ => Ruling::Rejected,
+    }
+}
+
+/// Returns whether the machine has spoiled runs of a check that no other run has lost. The next command repeats them.
+pub fn is_inconclusive(fresh: &[RunRecord], limits: &Limits) -> bool {
+    let is_repeated = fresh.iter().any(|record| awaits_repetition(record, limits));
+    let runs: Vec<&RunRecord> = fresh.iter().collect();
+    is_repeated
+        && !Judge::default()
+            .judge(limits, &runs, NextRun::Unknown)
+            .is_ruled_out()
+}
+
+pub(super) fn awaits_repetition(record: &RunRecord, limits: &Limits) -> bool {
+    lateness::is_void(limits, record) && (!record.is_result() || record.awaits_idle_machine())
+}

@@ -1,0 +1,230 @@
+//! Executes plans on rows in memory.
+
+use std::time::Duration;
+
+use bench_runner::options::engine::EngineKind;
+use bench_runner::options::value::Value;
+use bench_runner::options::value_list::ValueList;
+
+use super::models::LIMITS;
+use crate::plan::{Batch, NextSteps, PlanningOptions, SkipReason, SweepRequest, plan};
+use crate::runs::{Check, Length, NodeVariant, PatchBase, Purpose, Searcher};
+use crate::{SweepRuns, View, conclude};
+use bench_data::record::RunRecord;
+use bench_data::spec::RunSpec;
+use bench_data::spec::file::{DEFAULT_BATCH_TIMEOUTS, SpecFile};
+use bench_data::spec::parameter::BATCH_TIMEOUT;
+
+pub type Measure<'a> = &'a dyn Fn(RunSpec) -> RunRecord;
+
+/// A sweep of `--source . --challenge 3e`.
+#[derive(Clone)]
+pub struct Sweep {
+    pub request: SweepRequest,
+    pub attempts: SweepRuns,
+    /// The runs of each wave so far, in words.
+    pub waves: Vec<String>,
+    /// The number of runs, and the value, when the answer was first known.
+    pub first_answer: Option<(usize, Option<u64>)>,
+    pub skip_reason: Option<SkipReason>,
+}
+
+impl Sweep {
+    /// The source has a timer of `own_ms`.
+    pub fn with_timer(own_ms: u64, seed: u64) -> Sweep {
+        Sweep::new(Some(own_ms), seed, EngineKind::Simulated)
+    }
+
+    pub fn new(own_ms: Option<u64>, seed: u64, engine: EngineKind) -> Sweep {
+        let mut file = SpecFile {
+            limits: vec![LIMITS.clone()],
+            ..SpecFile::default()
+        };
+        let mut timeouts: Vec<u64> = DEFAULT_BATCH_TIMEOUTS
+            .split(',')
+            .map(|ms| ms.parse().unwrap())
+            .chain(own_ms)
+            .collect();
+        timeouts.sort_unstable();
+        timeouts.dedup();
+        let timeouts: Vec<String> = timeouts.iter().map(u64::to_string).collect();
+        let list = if own_ms.is_some() {
+            timeouts.join(",")
+        } else {
+            "none".to_owned()
+        };
+        file.parameters
+            .insert(BATCH_TIMEOUT.to_owned(), ValueList(list));
+        file.node.bin = Some("/bin/cat".into());
+        file.node
+            .env
+            .extend(own_ms.map(|_| "FLUSH_MS={batch_timeout_ms}".parse().unwrap()));
+        let spec = file.resolve(engine, seed).unwrap();
+        let written = own_ms.map(|ms| {
+            (
+                BATCH_TIMEOUT.to_owned(),
+                Value::Duration(Duration::from_millis(ms)),
+            )
+        });
+        let mut attempts = SweepRuns::default();
+        attempts.source_values = Vec::from_iter(written);
+        attempts.spec = Some(spec.clone());
+        attempts.patch_base = own_ms.map(|_| PatchBase {
+            source: ".".into(),
+            sweep: "out".into(),
+        });
+        let mut batched = spec
+            .behind_batcher(&ValueList(DEFAULT_BATCH_TIMEOUTS.to_owned()))
+            .unwrap();
+        if own_ms.is_some() {
+            *batched.env.last_mut().unwrap() = "FLUSH={timer}".parse().unwrap();
+        }
+        let request = SweepRequest {
+            wants_whole_grid: true,
+            plan_change: None,
+            limits: vec![LIMITS.clone()],
+            planning: PlanningOptions {
+                may_choose_timeouts: true,
+                may_choose_runs: true,
+                may_choose_topology: false,
+                answer_only: false,
+            },
+            source_values: attempts.source_values.clone(),
+            can_search: true,
+            spec_with_batcher: Some(batched),
+            ends_at_failure: true,
+            proves_as_written: false,
+            earlier_answer_ms: None,
+            trial: None,
+            spec,
+        };
+        Sweep {
+            request,
+            attempts,
+            waves: Vec::new(),
+            first_answer: None,
+            skip_reason: None,
+        }
+    }
+
+    /// Adds `--answer-only`.
+    pub fn answer_only(mut self) -> Sweep {
+        self.request.planning.answer_only = true;
+        self
+    }
+
+    pub fn finished(mut self, measure: Measure<'_>) -> Sweep {
+        while self.step(usize::MAX, measure) {
+            assert!(self.waves.len() < 200, "{:#?}", self.waves);
+        }
+        self
+    }
+
+    /// Like [`Sweep::finished`], but marks the search as running, since only a running search gets all its control runs.
+    pub fn searched(mut self, measure: Measure<'_>) -> Sweep {
+        self.attempts.missing_data.unfinished_search = Some(Searcher::Sweep);
+        let mut sweep = self.finished(measure);
+        sweep.attempts.missing_data.unfinished_search = None;
+        sweep
+    }
+
+    /// Makes at most `max_runs` of the next wave. Returns whether there was one.
+    pub fn step(&mut self, max_runs: usize, measure: Measure<'_>) -> bool {
+        let NextSteps {
+            wave,
+            revisions,
+            is_answered,
+            skip_reason,
+            ..
+        } = plan(&self.request, &self.attempts).unwrap();
+        revisions
+            .iter()
+            .for_each(|revision| self.attempts.revise(revision));
+        self.skip_reason = skip_reason;
+        if is_answered && self.first_answer.is_none() {
+            self.first_answer = Some((self.run_count(), self.answer_ms()));
+        }
+        let Some(wave) = wave else { return false };
+        let batches: Vec<String> = wave.batches.iter().map(in_words).collect();
+        self.waves.push(batches.join(" + "));
+        for (batch, run) in wave.runs().take(max_runs) {
+            self.store(batch, measure(run.clone()));
+        }
+        true
+    }
+
+    fn store(&mut self, batch: &Batch, record: RunRecord) {
+        let full = Length::of(&self.request.spec.first_run().unwrap().settings);
+        let owner = if batch.is_short() {
+            NodeVariant {
+                tree4: false,
+                ..batch.variant
+            }
+        } else {
+            batch.variant
+        };
+        let runs = of_variant(&mut self.attempts, owner);
+        match batch.purpose {
+            Purpose::Probe => runs.add_probe(record, batch.variant, full, None),
+            Purpose::Grid => {
+                runs.spec = Some(batch.spec.clone());
+                runs.add_row(record);
+            }
+            Purpose::Check => {
+                let folder = batch.folder.strip_prefix(batch.variant.folder()).unwrap();
+                let earlier = runs.checks.pop_if(|check| check.folder == folder);
+                let records = earlier
+                    .into_iter()
+                    .flat_map(|check| check.runs)
+                    .chain([record])
+                    .collect();
+                runs.checks
+                    .push(Check::new(folder.to_owned(), batch.spec.clone(), records));
+            }
+            purpose => runs.add(purpose, [record]),
+        }
+    }
+
+    pub fn run_count(&self) -> usize {
+        self.attempts.attempts().len()
+    }
+
+    /// Returns the recommended timeout: the node's own, or else that of a batcher.
+    pub fn answer_ms(&self) -> Option<u64> {
+        let conclusions = conclude(&self.attempts, View::new(&self.request.limits));
+        let designs = [&conclusions].into_iter().chain(conclusions.with_batcher());
+        let mut decisions = designs.flat_map(|conclusions| conclusions.decisions());
+        decisions.find_map(|(_, decision)| decision.recommendation()?.run().batch_timeout_ms())
+    }
+}
+
+fn of_variant(sweep: &mut SweepRuns, variant: NodeVariant) -> &mut SweepRuns {
+    if sweep.variant == variant {
+        return sweep;
+    }
+    let child = if variant.batcher && !sweep.variant.batcher {
+        NodeVariant::BATCHER
+    } else {
+        variant
+    };
+    let index = sweep
+        .forecasts
+        .iter()
+        .position(|forecast| forecast.variant == child)
+        .unwrap_or_else(|| {
+            let mut forecast = SweepRuns::default();
+            forecast.variant = child;
+            sweep.forecasts.push(forecast);
+            sweep.forecasts.len() - 1
+        });
+    of_variant(&mut sweep.forecasts[index], variant)
+}
+
+fn in_words(batch: &Batch) -> String {
+    format!(
+        "{} {:?}{}",
+        batch.runs.len(),
+        batch.purpose,
+        batch.variant.suffix()
+    )
+}

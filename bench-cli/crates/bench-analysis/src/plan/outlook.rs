@@ -1,0 +1,251 @@
+//! What is expected after the next wave: the steps that an unfinished sweep lacks, and how many runs they take.
+
+use super::check::FRESH_RUNS;
+use super::forecast::{LINE_RUNS, LINE_TIMEOUTS};
+use super::steps::Planner;
+use super::{Batch, NextSteps, SweepRequest, Wave, plan};
+use crate::SweepRuns;
+use crate::conclusions::could_use_tree;
+use crate::runs::PartitionKind;
+use crate::runs::{NodeVariant, Purpose, RunCount, Searcher};
+use bench_data::spec::Limits;
+
+/// A step that is unfinished.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Missing {
+    Listed(RunCount),
+    /// The listed timeouts with a batcher.
+    Forecast(RunCount),
+    AsWritten,
+    /// The search for the best timeout, and the fresh runs that confirm its result.
+    Search,
+    Partitions,
+    Tree,
+    /// The command that was stopped knew of more runs than its folder shows.
+    Rest,
+    Confirm(RunCount),
+}
+
+impl Missing {
+    /// Lists what `sweep` lacks for an answer within `limits`. Resuming it supplies all but [`Missing::Confirm`].
+    pub fn all(sweep: &SweepRuns, limits: &[Limits]) -> Vec<Missing> {
+        let missing_data = &sweep.missing_data;
+        let request =
+            SweepRequest::stored(sweep, limits).filter(|_| missing_data.deleted_files.is_empty());
+        let answer_only = sweep.planning.is_some_and(|planning| planning.answer_only);
+        let mut missing = match (
+            missing_data.unfinished_search,
+            request.and_then(|request| plan(&request, sweep).ok()),
+        ) {
+            (Some(Searcher::Tune), _) => vec![Missing::Search],
+            (None, Some(plan)) if has_ended_by_its_own_rules(sweep, limits, &plan) => Vec::new(),
+            (_, Some(plan)) if plan.wave.is_some() => plan.missing,
+            (_, Some(plan)) if plan.is_blocked => vec![Missing::Search],
+            // Without the source, the forecast for a node with a timer cannot be planned.
+            (Some(Searcher::Sweep), _) if answer_only && !sweep.forecasts.is_empty() => {
+                vec![Missing::Rest]
+            }
+            _ if missing_data.unfinished_grid.is_some() => {
+                Vec::from_iter(missing_data.unfinished_grid.map(Missing::Listed))
+            }
+            (Some(Searcher::Sweep), _) => vec![Missing::Rest],
+            (None, _) => Vec::new(),
+        };
+        missing.extend(missing_data.unfinished_confirm.map(Missing::Confirm));
+        missing
+    }
+}
+
+impl Planner<'_> {
+    pub(super) fn into_next_steps(self, wave: Option<Wave>) -> NextSteps {
+        let mut steps: Vec<(Missing, usize)> = Vec::new();
+        if let Some(wave) = &wave {
+            steps.extend(wave.batches.iter().map(|batch| (self.step_of(batch), 0)));
+            steps.extend(self.steps_after(wave));
+        }
+        let mut missing = Vec::new();
+        for &(step, _) in &steps {
+            if !missing.contains(&step) {
+                missing.push(step);
+            }
+        }
+        NextSteps {
+            wave,
+            missing,
+            runs_after: steps.iter().map(|(_, runs)| runs).sum(),
+            revisions: Vec::new(),
+            has_runs_beyond_grid: self.request.has_runs_beyond_grid(),
+            is_answered: self.is_answered,
+            is_blocked: self.is_blocked,
+            skip_reason: self.skip_reason,
+            searched: self.searched,
+        }
+    }
+
+    fn step_of(&self, batch: &Batch) -> Missing {
+        match batch.purpose {
+            _ if batch.variant.tree4 => Missing::Tree,
+            Purpose::Grid if batch.variant.batcher => {
+                let planned = batch.spec.run_count();
+                Missing::Forecast(RunCount {
+                    done: planned - batch.runs.len(),
+                    planned,
+                })
+            }
+            Purpose::Grid => self.listed_step().0,
+            Purpose::AsWritten => Missing::AsWritten,
+            Purpose::Partitions => Missing::Partitions,
+            _ => Missing::Search,
+        }
+    }
+
+    fn listed_step(&self) -> (Missing, usize) {
+        let mut left = self.missing_listed().map_or(0, |runs| runs.len());
+        let done = self.sweep.grid().len();
+        let is_skipped =
+            self.request.planning.answer_only && self.begins_with_answer() && self.has_timeouts();
+        if is_skipped {
+            left = usize::from(self.row_as_written().is_none());
+        }
+        // The stored grid may have runs that no command has asked for.
+        let count = if is_skipped || self.skip_reason.is_some() {
+            None
+        } else {
+            self.sweep.missing_data.unfinished_grid
+        };
+        (
+            Missing::Listed(count.unwrap_or(RunCount {
+                done,
+                planned: done + left,
+            })),
+            left,
+        )
+    }
+
+    /// Guesses the later steps, each with its runs of full length.
+    fn steps_after(&self, wave: &Wave) -> Vec<(Missing, usize)> {
+        let SweepRequest {
+            planning,
+            can_search,
+            limits,
+            ..
+        } = self.request;
+        let runs_in_wave =
+            |step: fn(&Batch) -> bool| wave.runs().filter(|(batch, _)| step(batch)).count();
+        let is_checking = runs_in_wave(|batch| batch.purpose == Purpose::Check) > 0;
+        let mut steps = Vec::new();
+        let may_batch = self.batched.is_some()
+            || !self.has_timeouts()
+                && self.request.spec_with_batcher.is_some()
+                && !self.is_answered;
+        let will_search = (*can_search && self.has_timeouts() && planning.may_choose_timeouts
+            || may_batch && self.chooses_batcher_timeouts())
+            && !limits.is_empty();
+        let follows_check = wave.batches[0].purpose == Purpose::Partitions
+            && self
+                .sweep
+                .attempts()
+                .iter()
+                .any(|attempt| attempt.purpose == Purpose::Check);
+        if will_search && !self.has_finished_searching() && !is_checking && !follows_check {
+            // The last runs are those with partitions, or stand for the probes.
+            steps.push((
+                Missing::Search,
+                limits.len() * (FRESH_RUNS as usize + PartitionKind::ALL.len()),
+            ));
+        }
+        let postponed = self.postponed_partitions(wave);
+        if postponed > 0 {
+            steps.push((Missing::Partitions, postponed));
+        }
+        let (listed, left) = self.listed_step();
+        let left = left.saturating_sub(runs_in_wave(|batch| {
+            batch.purpose == Purpose::Grid && batch.variant == NodeVariant::ORIGINAL
+        }));
+        if left > 0 {
+            steps.push((listed, left));
+        }
+        let has_line = runs_in_wave(|batch| {
+            batch.variant.tree4 || batch.variant.batcher && batch.purpose == Purpose::Grid
+        }) > 0
+            || self
+                .sweep
+                .of_variant(NodeVariant::BATCHER)
+                .is_some_and(|forecast| !forecast.grid().is_empty());
+        if let Some(batched) = self
+            .request
+            .spec_with_batcher
+            .as_ref()
+            .filter(|_| may_batch && !has_line && !planning.answer_only)
+        {
+            let repetitions = if planning.may_choose_runs {
+                LINE_RUNS
+            } else {
+                batched.grid.repetitions
+            };
+            let planned = if self.chooses_batcher_timeouts() {
+                LINE_TIMEOUTS * repetitions as usize
+            } else {
+                batched.run_count()
+            };
+            steps.push((Missing::Forecast(RunCount { done: 0, planned }), planned));
+        }
+        if self.expects_tree()
+            && runs_in_wave(|batch| batch.variant.tree4 && batch.purpose == Purpose::Grid) == 0
+        {
+            steps.push((Missing::Tree, FRESH_RUNS as usize));
+        }
+        steps
+    }
+
+    /// Returns whether the answer is known, or lacks only its runs with partitions and the first row.
+    fn has_finished_searching(&self) -> bool {
+        let confirmed = self
+            .found
+            .iter()
+            .filter(|found| found.confirmed_ms.is_some())
+            .count();
+        self.is_answered || self.batched.is_none() && confirmed == self.request.limits.len()
+    }
+
+    fn expects_tree(&self) -> bool {
+        let attempts = self.sweep.attempts();
+        let first = attempts
+            .iter()
+            .map(|attempt| attempt.record)
+            .find(|record| record.is_ok());
+        self.variant_for_tree().is_some()
+            && self.request.has_runs_beyond_grid()
+            && first.is_some_and(|first| first.is_simulated() && could_use_tree(&[first]))
+    }
+}
+
+/// Returns whether an earlier release has finished `sweep`, for which `plan` would only gather more evidence.
+fn has_ended_by_its_own_rules(
+    sweep: &SweepRuns,
+    limits: &[Limits],
+    next_steps: &NextSteps,
+) -> bool {
+    let bounds = |limits: &Limits| limits.bounds.clone();
+    let has_same_limits = sweep
+        .spec
+        .as_ref()
+        .is_some_and(|spec| spec.limits.iter().map(bounds).eq(limits.iter().map(bounds)));
+    // A release that writes `freedom` into the manifest also marks an unfinished sweep.
+    let has_ended = sweep.planning.is_some()
+        || next_steps.missing == [Missing::Partitions]
+            && has_ended_without_long_partition(sweep, limits);
+    has_ended
+        && has_same_limits
+        && sweep.missing_data.unfinished_grid.is_none()
+        && next_steps.revisions.is_empty()
+}
+
+/// Earlier releases made one run with partitions, and none of a node that missed its limits for want of batches.
+fn has_ended_without_long_partition(sweep: &SweepRuns, limits: &[Limits]) -> bool {
+    let has_forecast = sweep
+        .forecasts
+        .iter()
+        .any(SweepRuns::has_run_with_partitions);
+    (sweep.has_run_with_partitions() || has_forecast) && limits.len() == 1
+}

@@ -1,0 +1,100 @@
+//! Where a search under Maelstrom starts: at what simulated time has found. Maelstrom has the last word.
+
+use super::TIMER;
+use super::check::is_inconclusive;
+use crate::conclusions::Decision;
+use crate::passing::{Judge, NextRun};
+use crate::runs::NodeVariant;
+use crate::{SweepRuns, View, conclude};
+use bench_data::record::RunRecord;
+use bench_data::spec::{Limits, RunSpec};
+
+/// Returns whether the runs of `sweep` speak against the `proposed` configuration, or have moved on to another.
+pub fn has_objection(
+    sweep: &SweepRuns,
+    variant: NodeVariant,
+    proposed: &RunSpec,
+    limits: &Limits,
+) -> bool {
+    let Some(runs) = sweep.of_variant(variant) else {
+        return false;
+    };
+
+    let mut measured: Vec<&RunRecord> = runs.rows().iter().chain(runs.further()).collect();
+    measured.retain(|record| record.run.configuration() == proposed.configuration());
+    if Judge::new(&sweep.failures())
+        .with_baseline(runs)
+        .judge(limits, &measured, NextRun::Unknown)
+        .is_ruled_out()
+    {
+        return true;
+    }
+
+    let bounds = &limits.bounds;
+    let mut checks = runs
+        .checks
+        .iter()
+        .filter(|check| check.limits.bounds == *bounds);
+    checks.any(|check| {
+        let is_open = !check.is_complete() || is_inconclusive(&check.runs, limits);
+        Some(check.timeout_ms()) != proposed.batch_timeout_ms()
+            || !is_open && !sweep.has_confirmed(variant, check)
+    })
+}
+
+fn finished(sweep: &SweepRuns) -> Option<&SweepRuns> {
+    sweep
+        .simulated
+        .as_deref()
+        .filter(|simulated| simulated.missing_data.unfinished_search.is_none())
+}
+
+/// Returns the timeout that Maelstrom checks first: the simulated answer, or else the one that came closest.
+pub(super) fn first_timeout_ms(
+    sweep: &SweepRuns,
+    variant: NodeVariant,
+    limits: &Limits,
+) -> Option<u64> {
+    let conclusions = conclude(
+        finished(sweep)?.of_variant(variant)?,
+        View::new(std::slice::from_ref(&limits)),
+    );
+    let (_, decision) = conclusions.decisions().next()?;
+    best_run(decision)?.batch_timeout_ms()
+}
+
+/// Returns the timeout of the simulated answer, if that lies in the series of `run`.
+pub(super) fn timeout_in_series_ms(
+    sweep: &SweepRuns,
+    run: &RunSpec,
+    limits: &Limits,
+) -> Option<u64> {
+    let conclusions = conclude(finished(sweep)?, View::new(std::slice::from_ref(&limits)));
+    let mut best = conclusions
+        .decisions()
+        .filter_map(|(_, decision)| best_run(decision));
+    best.find(|best| best.differs_only_in_timeout(run))?
+        .batch_timeout_ms()
+}
+
+fn best_run<'a>(decision: &Decision<'a>) -> Option<&'a RunSpec> {
+    match decision.recommendation() {
+        Some(answer) => Some(answer.run()),
+        None => Some(decision.remedy()?.witness.run()),
+    }
+}
+
+/// Returns the value that the simulated forecast has given to the node's own timer.
+pub(super) fn timer_behind_batcher(sweep: &SweepRuns) -> Option<String> {
+    let attempts = finished(sweep)?
+        .of_variant(NodeVariant::BATCHER)?
+        .attempts();
+    let (_, value) = attempts
+        .first()?
+        .record
+        .run
+        .parameters
+        .iter()
+        .find(|(name, _)| name == TIMER)?;
+    Some(value.to_string())
+}

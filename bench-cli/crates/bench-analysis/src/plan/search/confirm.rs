@@ -1,0 +1,338 @@
+//! Checks timeouts with fresh runs of full length, until one is confirmed.
+
+use std::path::{Path, PathBuf};
+
+use super::next_timeout::last_chance;
+use super::{Found, Search, full_runs_at};
+use crate::passing::CLEAR_MISS;
+use crate::passing::{Judge, NextRun};
+use crate::plan::check::{
+    FRESH_RUNS, MAX_CHECKS, Room, Ruling, awaits_repetition, is_inconclusive, rule,
+};
+use crate::plan::line::{Aim, Line, Sample, rounded_down};
+use crate::plan::wave::at_timeouts;
+use crate::plan::{Batch, Halt, Revision, Wave};
+use crate::proof::{Proof, prove};
+use crate::runs::{Check, NodeVariant, Purpose};
+use bench_data::record::RunRecord;
+use bench_data::spec::{Limits, SweepSpec};
+
+/// After so many failed checks, only the source's own timeout is left to try.
+const MAX_FAILED_CHECKS: usize = 2;
+
+impl<'a> Search<'a> {
+    /// Lists the checks in this series within these limits, oldest first.
+    pub fn checks(&self) -> Vec<&'a Check> {
+        let checks = self
+            .sweep
+            .of_variant(self.variant)
+            .into_iter()
+            .flat_map(|runs| &runs.checks);
+        let bounds = &self.limits.bounds;
+        checks
+            .filter(|check| {
+                check.limits.bounds == *bounds && check.planned().is_ok_and(|run| self.has(&run))
+            })
+            .collect()
+    }
+
+    /// Checks timeouts with fresh runs until one is confirmed, and no other is expected to be clearly better.
+    pub fn confirm(&self, mut known: Vec<Sample<'a>>) -> Result<Found, Halt> {
+        let checks = self.checks();
+        for check in &checks {
+            known.extend(self.fresh_runs(check)?.into_iter().map(Sample::whole));
+        }
+        let failures = self.sweep.failures();
+        let failed_checks = checks.iter().filter(|check| {
+            in_order(&check.runs)
+                .first()
+                .is_some_and(|run| run.has_failed())
+        });
+        let failed_checks = failed_checks.count();
+        let mut line = self.safe_line(&known, &failures)?;
+        // If the source's own timeout is too long, nothing may have been measured below the failures.
+        if self.range_ms.is_none()
+            && line
+                .points
+                .first()
+                .is_some_and(|shortest| shortest.ms > line.ceiling_ms)
+            && self.sweep.is_too_slow_as_written()
+        {
+            known.extend(self.probes_at(&[rounded_down(line.ceiling_ms)])?);
+            line = self.safe_line(&known, &failures)?;
+        }
+        let aim = self.aim(&line);
+        let judge = Judge::new(&failures).with_baseline(self.sweep);
+        let mut confirmed = Vec::new();
+        for &check in &checks {
+            if self.confirms(check, &known, &line, &judge)? {
+                confirmed.push(check);
+            }
+        }
+        confirmed.sort_by(|a, b| {
+            self.score(&line, b.timeout_ms())
+                .total_cmp(&self.score(&line, a.timeout_ms()))
+        });
+        self.ensure_stored(&checks, &confirmed)?;
+        let best = confirmed.last().map(|check| check.timeout_ms());
+        let may_go_on = failed_checks < MAX_FAILED_CHECKS + usize::from(best.is_none())
+            && checks.len() < MAX_CHECKS
+            && !self.is_starving();
+        let next = match (best, last_chance(&checks, &line)) {
+            _ if checks.is_empty()
+                && self.proposed_ms.is_some_and(|ms| self.may_work(ms, &line)) =>
+            {
+                self.proposed_ms
+            }
+            (Some(_), _) if best == self.proposed_ms => None,
+            // The failed checks have only shown that a patch is unsafe.
+            (None, _) if failed_checks == MAX_FAILED_CHECKS => self
+                .source_timeout_ms
+                .filter(|ms| self.may_pass(*ms, &line, &known)),
+            (None, Some(cautious_ms)) if self.is_safe(cautious_ms) => Some(cautious_ms),
+            (None, _) => self
+                .next_to_check(aim, &line, &known, None)
+                .filter(|ms| checks.iter().all(|check| check.timeout_ms() != *ms))
+                .or_else(|| self.clearly_shorter(&checks, &line)),
+            (Some(_), _) => self.next_to_check(aim, &line, &known, best),
+        };
+        log::debug!(
+            "search for {}: {aim:?} from {:?}; failed at {:?} ms, confirmed {best:?}, next {next:?}",
+            self.limits.title(),
+            line.points,
+            line.failed_ms
+        );
+        if let Some(ms) = best.max(next) {
+            self.repeat_single_slow_runs(ms)?;
+        }
+        // The last check may have confirmed a patch that is no better than the source's own timeout.
+        let may_go_on = may_go_on || best.is_some() && next == self.source_timeout_ms;
+        match next {
+            Some(ms) if may_go_on && checks.iter().all(|check| check.timeout_ms() != ms) => {
+                Err(Halt::Run(self.new_check(ms)?))
+            }
+            // The missing runs may have hidden the timeout that passes.
+            _ if best.is_none()
+                && known
+                    .iter()
+                    .any(|sample| awaits_repetition(sample.record, &self.limits)) =>
+            {
+                Err(Halt::Inconclusive)
+            }
+            _ => Ok(Found {
+                confirmed_ms: best,
+                aim,
+                line,
+            }),
+        }
+    }
+
+    /// Returns whether several checks behind a batcher were too slow, and one of them by far. Requests then queue in the
+    /// node while its replies wait, which no line predicts.
+    pub fn is_starving(&self) -> bool {
+        // The runs after a check's first miss depend on how many ran at a time.
+        let first_misses: Vec<&RunRecord> = self
+            .checks()
+            .into_iter()
+            .filter_map(|check| {
+                in_order(&check.runs)
+                    .into_iter()
+                    .find(|run| self.is_too_slow(run, 1.0))
+            })
+            .collect();
+        self.variant.batcher
+            && first_misses.len() >= MAX_FAILED_CHECKS
+            && first_misses
+                .iter()
+                .any(|run| self.is_too_slow(run, CLEAR_MISS))
+    }
+
+    /// Returns whether `run` has failed, or exceeds a limit on latency by `factor`.
+    pub(super) fn is_too_slow(&self, run: &RunRecord, factor: f64) -> bool {
+        run.has_failed()
+            || Sample::whole(run)
+                .missed(&self.limits, factor)
+                .iter()
+                .any(|metric| metric.is_latency())
+    }
+
+    /// Returns the runs of `check` up to its first miss. Later ones depend on how many ran at a time.
+    fn fresh_runs(&self, check: &'a Check) -> Result<Vec<&'a RunRecord>, Halt> {
+        let runs = in_order(&check.runs);
+        if let Some(count) =
+            (1..=runs.len()).find(|count| is_ruled_out(&runs[..*count], &self.limits))
+        {
+            return Ok(runs[..count].to_vec());
+        }
+        if runs.len() < check.spec.run_count() {
+            return Err(Halt::Run(self.check_wave(
+                check.spec.clone(),
+                &check.folder,
+                &check.runs,
+            )?));
+        }
+        Ok(runs)
+    }
+
+    fn confirms(
+        &self,
+        check: &Check,
+        known: &[Sample<'_>],
+        line: &Line,
+        judge: &Judge,
+    ) -> Result<bool, Halt> {
+        let ms = check.timeout_ms();
+        let is_contradicted = self.source_timeout_ms != Some(ms) && self.is_contradicted(ms, known);
+        if is_contradicted
+            || self.is_beyond_delay(ms)
+            || matches!(
+                prove(self.sweep, &check.planned()?, &self.limits),
+                Proof::Rejected(_)
+            )
+            || is_ruled_out(&full_runs_at(known, ms), &self.limits)
+        {
+            return Ok(false);
+        }
+        if is_inconclusive(&check.runs, &self.limits)
+            && !self.sweep.has_confirmed(self.variant, check)
+        {
+            return Err(Halt::Inconclusive);
+        }
+
+        match rule(&check.runs, self.room(ms, line), &self.limits, judge) {
+            Ruling::NeedsMoreRuns => {
+                let longer =
+                    at_timeouts(&check.spec, &[ms], check.spec.grid.repetitions + FRESH_RUNS);
+                Err(Halt::Run(self.check_wave(
+                    longer,
+                    &check.folder,
+                    &check.runs,
+                )?))
+            }
+            ruling => Ok(ruling == Ruling::Confirmed),
+        }
+    }
+
+    /// Returns where a safety margin below the limits can be had. The source's own timeout needs no margin: it is
+    /// rejected only if a run misses a limit, or if another timeout is better.
+    pub fn room(&self, ms: u64, line: &Line) -> Room {
+        match self.aim(line) {
+            _ if self.source_timeout_ms == Some(ms) || line.load_at(ms) < 1.0 => Room::Here,
+            Aim::Roomy(_) => Room::Elsewhere,
+            _ => Room::Nowhere,
+        }
+    }
+
+    /// Returns whether a somewhat shorter timeout was too slow. The fresh runs at `ms` were then lucky.
+    fn is_contradicted(&self, ms: u64, known: &[Sample<'_>]) -> bool {
+        let limits = &self.limits;
+        let shorter = known
+            .iter()
+            .filter(|sample| sample.length.is_none())
+            .map(|sample| sample.record);
+        let shorter = shorter.filter(|record| {
+            record
+                .batch_timeout_ms()
+                .is_some_and(|other| (ms / 2..ms).contains(&other))
+        });
+        shorter
+            .filter(|record| record.is_ok() && !record.is_late())
+            .any(|record| {
+                limits
+                    .missed_by(&[record])
+                    .iter()
+                    .any(|metric| metric.is_latency())
+            })
+    }
+
+    /// Halts unless the stored confirmations among `checks` are those that are `confirmed`, in this order.
+    fn ensure_stored(&self, checks: &[&Check], confirmed: &[&Check]) -> Result<(), Halt> {
+        let confirmed: Vec<PathBuf> = confirmed.iter().map(|check| check.folder.clone()).collect();
+        let stored = self
+            .sweep
+            .of_variant(self.variant)
+            .into_iter()
+            .flat_map(|runs| &runs.confirmations);
+        let mut stored: Vec<PathBuf> = stored
+            .map(|confirmation| confirmation.check.clone())
+            .collect();
+        stored.retain(|folder| checks.iter().any(|check| check.folder == *folder));
+        if stored == confirmed {
+            return Ok(());
+        }
+        stored.retain(|folder| !confirmed.contains(folder));
+        Err(Halt::Revise(Revision {
+            variant: self.variant,
+            limits: self.limits.clone(),
+            confirmed,
+            withdrawn: stored,
+        }))
+    }
+
+    /// Starts a check, whose seeds differ from those of the grid and of earlier checks.
+    fn new_check(&self, ms: u64) -> anyhow::Result<Wave> {
+        let number = self
+            .sweep
+            .of_variant(self.variant)
+            .map_or(0, |runs| runs.checks.len())
+            + 1;
+        let mut spec = at_timeouts(&self.spec, &[ms], FRESH_RUNS);
+        spec.seed = spec
+            .seed
+            .wrapping_sub(u64::from(FRESH_RUNS) * number as u64);
+        spec.limits = vec![self.limits.clone()];
+        self.check_wave(
+            spec,
+            &Path::new(NodeVariant::SEARCH_FOLDER).join(Check::folder_name(number)),
+            &[],
+        )
+    }
+
+    fn check_wave(
+        &self,
+        spec: SweepSpec,
+        folder: &Path,
+        done: &[RunRecord],
+    ) -> anyhow::Result<Wave> {
+        let mut runs = spec.runs()?;
+        runs.retain(|run| {
+            done.iter()
+                .all(|record| record.run.repetition != run.repetition)
+        });
+        let note = format!(
+            "Confirming {} ms{}",
+            spec.first_run()?.batch_timeout_ms().unwrap_or(0),
+            self.variant.suffix()
+        );
+        let batch = Batch::new(self.variant, Purpose::Check, spec, runs);
+        Ok(Wave::new(
+            note,
+            Batch {
+                folder: self.variant.folder().join(folder),
+                ends_at_miss: Some(self.limits.clone()),
+                ..batch
+            },
+        ))
+    }
+}
+
+/// Returns the repetitions from the first on, up to one that is missing.
+fn in_order(runs: &[RunRecord]) -> Vec<&RunRecord> {
+    (1..)
+        .map_while(|repetition| {
+            runs.iter()
+                .find(|record| record.run.repetition == repetition)
+        })
+        .collect()
+}
+
+fn is_ruled_out(runs: &[&RunRecord], limits: &Limits) -> bool {
+    Judge::default()
+        .judge(limits, runs, NextRun::Unknown)
+        .is_ruled_out()
+}
+
+/// Returns whether the `runs` of a check so far have decided against its timeout.
+pub fn has_lost(runs: &[RunRecord], limits: &Limits) -> bool {
+    is_ruled_out(&in_order(runs), limits)
+}

@@ -1,0 +1,136 @@
+//! Tries a clearly longer timeout before a search gives up, since a node that is overloaded needs one.
+
+use bench_runner::options::durations::milliseconds;
+use bench_runner::options::engine::EngineKind;
+
+use super::{Found, Search};
+use crate::passing::CLEAR_MISS;
+use crate::plan::Halt;
+use crate::plan::line::{Sample, rounded};
+use crate::plan::wave::at_timeouts;
+use crate::runs::Purpose;
+use bench_data::record::Metric;
+
+/// The factor from the longest timeout so far to the next.
+const STEP: f64 = 3.0;
+/// The smallest such factor that is worth a run.
+const MIN_STEP: f64 = 1.5;
+/// The shortest and the longest timeout to try, as shares of the longest that could meet the limits.
+const MIN_SHARE_OF_BOUND: f64 = 0.25;
+const MAX_SHARE_OF_BOUND: f64 = 0.75;
+
+impl<'a> Search<'a> {
+    /// Confirms a timeout. If none passes and a longer one shows an overload, searches on from there.
+    pub fn confirm_or_go_longer(&self, mut known: Vec<Sample<'a>>) -> Result<Found, Halt> {
+        let found = self.confirm(known.clone())?;
+        if found.confirmed_ms.is_some() {
+            return Ok(found);
+        }
+
+        let mut tried = known.clone();
+        tried.extend(self.samples(&[
+            Purpose::Grid,
+            Purpose::AsWritten,
+            Purpose::Search,
+            Purpose::Check,
+        ]));
+        let Some(longer) = self.try_longer_timeout(&tried)? else {
+            return Ok(found);
+        };
+        known.push(longer);
+        self.confirm(self.probe(known, longer.timeout_ms())?)
+    }
+
+    /// Probes ever longer timeouts than those of `known`, as long as one could show that the node is overloaded. Returns
+    /// the probe that has shown it. Halts to make the missing ones.
+    pub fn try_longer_timeout(&self, known: &[Sample<'a>]) -> Result<Option<Sample<'a>>, Halt> {
+        // A part in simulated time has had its own probes, and the timeout of a batcher overloads no node.
+        if self.sweep.simulated.is_some() || self.variant.batcher {
+            return Ok(None);
+        }
+
+        let mut tried = known.to_vec();
+        tried.retain(|sample| sample.record.is_result() && !sample.record.is_late());
+        while let Some(ms) = self.next_longer_ms(&tried) {
+            let Some(probe) = self.probes_at(&[ms])?.pop() else {
+                break;
+            };
+            if probe.record.is_ok() && tried.iter().any(|sample| self.is_overloaded(sample)) {
+                return Ok(Some(probe));
+            }
+            tried.push(probe);
+        }
+        Ok(None)
+    }
+
+    fn next_longer_ms(&self, tried: &[Sample<'_>]) -> Option<u64> {
+        let longest_ms = tried
+            .iter()
+            .filter_map(|sample| sample.record.batch_timeout_ms())
+            .max()?;
+        let (longest, shorter): (Vec<_>, Vec<_>) =
+            (tried.iter()).partition(|sample| sample.record.batch_timeout_ms() == Some(longest_ms));
+
+        // If the longest timeout is the slowest, a longer one has been tried, and has not helped.
+        let at_longest_ms = longest.iter().filter_map(median_ms).reduce(f64::min)?;
+        let at_shorter_ms = shorter.iter().filter_map(median_ms).reduce(f64::max);
+        if at_shorter_ms.is_some_and(|at_shorter_ms| at_shorter_ms <= at_longest_ms) {
+            return None;
+        }
+
+        let bound_ms = self.limits.timeout_bound_ms()? as f64;
+        let next_ms = (STEP * longest_ms as f64)
+            .clamp(MIN_SHARE_OF_BOUND * bound_ms, MAX_SHARE_OF_BOUND * bound_ms);
+        // A run of Maelstrom is dear, so it is made only for a median that no timeout within the limits explains.
+        let compared_ms = match self.run.engine {
+            EngineKind::Maelstrom => bound_ms,
+            _ => next_ms,
+        };
+        // Even without a queue, a value waits half a timeout on average, and then crosses the network.
+        let least_median_ms = compared_ms / 2.0 + milliseconds(self.run.settings.latency.mean);
+        let may_be_overloaded = |sample: &Sample<'_>| {
+            self.is_troubled(sample) && median_ms(sample).is_some_and(|ms| ms > least_median_ms)
+        };
+
+        let is_worth_a_run =
+            next_ms >= MIN_STEP * longest_ms as f64 && tried.iter().any(may_be_overloaded);
+        is_worth_a_run.then(|| rounded(next_ms))
+    }
+
+    /// Returns whether a run has lost values, or was too slow by more than the luck of its slowest value.
+    fn is_troubled(&self, sample: &Sample<'_>) -> bool {
+        let far_misses = sample.missed(&self.limits, CLEAR_MISS);
+        sample.record.has_lost_values()
+            || far_misses.iter().any(|metric| metric.is_latency())
+            || sample.missed(&self.limits, 1.0).contains(&Metric::P50)
+    }
+
+    fn is_overloaded(&self, sample: &Sample<'_>) -> bool {
+        let run = &sample.record.run;
+        if sample.record.has_lost_values() {
+            self.sweep.is_overloaded(run)
+        } else {
+            self.is_troubled(sample) && self.sweep.is_slower_than_longer_timeout(run)
+        }
+    }
+
+    /// Halts to repeat the runs below `ms` that alone show an overload, since one long pause can raise a median too.
+    pub(super) fn repeat_single_slow_runs(&self, ms: u64) -> Result<(), Halt> {
+        for slow in self.sweep.overloads_in_one_run(self.variant, &self.limits) {
+            let slow_ms = slow.batch_timeout_ms().unwrap_or(0);
+            if self.has(&slow.run) && slow_ms < ms {
+                let note = format!("Checking whether {slow_ms} ms is always too slow");
+                self.whole_runs(
+                    &at_timeouts(&self.spec, &[slow_ms], 2),
+                    Purpose::Search,
+                    &note,
+                )?;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn median_ms(sample: &Sample<'_>) -> Option<f64> {
+    sample.record.median_of_delivered().map(milliseconds)
+}

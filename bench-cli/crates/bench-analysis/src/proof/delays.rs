@@ -1,0 +1,268 @@
+//! Finds the delays that a longer timeout cannot cure.
+//!
+//! A node that now and then delivers a value seconds late does so at every timeout, and a few runs at a longer one meet
+//! the limit only by luck. But a short timeout can also overload a node. Then every run is slow, and a longer timeout
+//! helps. Only [the median](super::overload) tells the two apart.
+
+use bench_runner::judge::has_healthy_network;
+
+use super::overload::slower_runs;
+use crate::SweepRuns;
+use crate::lateness;
+use crate::passing::CLEAR_MISS;
+use crate::runs::{Attempt, NodeVariant};
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::spec::{Limits, RunSpec};
+use bench_data::stats::median::Spread;
+
+/// A run of full length on a healthy network that has missed the limit on the max latency by far.
+#[derive(Clone, Copy, Debug)]
+pub struct Delay<'a> {
+    pub record: &'a RunRecord,
+    /// Whether another run has met that limit, at this timeout or a longer one.
+    pub is_by_chance: bool,
+}
+
+impl<'a> Delay<'a> {
+    /// Keeps the delay at the shortest timeout of each series, which rules out all that the others do. `delays` ascend.
+    pub fn first_of_each_series(delays: &[Delay<'a>]) -> Vec<Delay<'a>> {
+        let mut first: Vec<Delay<'a>> = Vec::new();
+        for delay in delays {
+            if !first.iter().any(|other| other.rules_out(&delay.record.run)) {
+                first.push(*delay);
+            }
+        }
+        first
+    }
+
+    /// Returns whether `run` differs from the delayed run only by a longer timeout.
+    pub fn rules_out(&self, run: &RunSpec) -> bool {
+        has_longer_timeout(run, &self.record.run)
+    }
+}
+
+/// The usable runs of one configuration, full and short.
+struct Group<'a> {
+    attempts: Vec<Attempt<'a>>,
+    /// The spread of the max latency over the full-length runs.
+    max: Option<Spread>,
+}
+
+impl<'a> Group<'a> {
+    fn new(attempts: &[Attempt<'a>]) -> Group<'a> {
+        let mut group = Group {
+            attempts: attempts.to_vec(),
+            max: None,
+        };
+        group.max = Metric::Max.spread(group.full_runs());
+        group
+    }
+
+    fn full_runs(&self) -> impl Iterator<Item = &'a RunRecord> {
+        let full = self
+            .attempts
+            .iter()
+            .filter(|attempt| attempt.length.is_none());
+        full.map(|attempt| attempt.record)
+    }
+}
+
+/// The worst delay of a configuration.
+struct FarMiss<'a> {
+    delay: Delay<'a>,
+    /// The number of its runs which show that the timeout overloads the node, so that a longer one cures the delay.
+    overloaded_runs: usize,
+}
+
+impl SweepRuns {
+    /// Lists the worst delay of each configuration of `variant`, by ascending timeout, unless a longer timeout cures it.
+    pub fn incurable_delays(&self, variant: NodeVariant, limits: &Limits) -> Vec<Delay<'_>> {
+        let misses = self.far_misses(variant, limits).into_iter();
+        let incurable = misses.filter(|miss| miss.overloaded_runs == 0);
+        incurable.map(|miss| miss.delay).collect()
+    }
+
+    /// Lists the delayed runs that are the only evidence of their overload, here and in simulated time.
+    pub fn overloads_in_one_run(&self, variant: NodeVariant, limits: &Limits) -> Vec<&RunRecord> {
+        let in_simulated_time: Vec<FarMiss<'_>> = (self.simulated.iter())
+            .flat_map(|simulated| simulated.far_misses(variant, limits))
+            .collect();
+        let is_repeated_there = |record: &RunRecord| {
+            in_simulated_time.iter().any(|miss| {
+                miss.overloaded_runs > 0
+                    && miss.delay.record.run.configuration() == record.run.configuration()
+            })
+        };
+
+        let misses = self.far_misses(variant, limits).into_iter();
+        misses
+            .filter(|miss| miss.overloaded_runs == 1)
+            .map(|miss| miss.delay.record)
+            .filter(|record| !is_repeated_there(record))
+            .collect()
+    }
+
+    fn far_misses(&self, variant: NodeVariant, limits: &Limits) -> Vec<FarMiss<'_>> {
+        let Some(limit_ms) = limits.bound(Metric::Max) else {
+            return Vec::new();
+        };
+
+        let mut attempts = self.attempts();
+        attempts.retain(|attempt| attempt.variant == variant && is_usable(attempt.record, limits));
+
+        let mut misses = Vec::new();
+        for groups in by_series(&attempts) {
+            for (index, group) in groups.iter().enumerate() {
+                misses.extend(far_miss(group, &groups[index + 1..], limit_ms));
+            }
+        }
+        misses.sort_by_key(|miss| miss.delay.record.batch_timeout_ms());
+        misses
+    }
+}
+
+fn is_usable(record: &RunRecord, limits: &Limits) -> bool {
+    record.is_ok()
+        && !record.is_late()
+        && !lateness::is_ignored(limits, record)
+        && has_healthy_network(record.settings())
+        && record.run.batch_timeout.is_some()
+        && Metric::Max.of(record).is_some()
+}
+
+/// Returns the groups of each series, by ascending timeout.
+fn by_series<'a>(attempts: &[Attempt<'a>]) -> Vec<Vec<Group<'a>>> {
+    let mut all: Vec<Vec<Attempt<'a>>> = Vec::new();
+    for &attempt in attempts {
+        let run = &attempt.record.run;
+        let is_its_series =
+            |series: &&mut Vec<Attempt<'a>>| series[0].record.run.differs_only_in_timeout(run);
+        match all.iter_mut().rfind(is_its_series) {
+            Some(series) => series.push(attempt),
+            None => all.push(vec![attempt]),
+        }
+    }
+
+    let timeout = |attempt: &Attempt<'_>| attempt.record.run.batch_timeout;
+    let by_timeout = |mut series: Vec<Attempt<'a>>| {
+        series.sort_by_key(timeout);
+        let groups = series.chunk_by(|a, b| timeout(a) == timeout(b));
+        groups.map(Group::new).collect()
+    };
+    all.into_iter().map(by_timeout).collect()
+}
+
+fn far_miss<'a>(group: &Group<'a>, longer: &[Group<'a>], limit_ms: f64) -> Option<FarMiss<'a>> {
+    let max = group.max.filter(|max| max.max >= CLEAR_MISS * limit_ms)?;
+    let worst = group
+        .full_runs()
+        .max_by(|a, b| max_ms(a).total_cmp(&max_ms(b)))?;
+
+    let is_systematic = max.min >= limit_ms;
+    let overloaded_runs = if is_systematic {
+        slower_runs(
+            &group.attempts,
+            longer.iter().map(|other| &other.attempts[..]),
+        )
+    } else {
+        0
+    };
+
+    let mut at_longer_timeouts = longer.iter().filter_map(|other| other.max);
+    let is_by_chance = !is_systematic || at_longer_timeouts.any(|max| max.min < limit_ms);
+    Some(FarMiss {
+        delay: Delay {
+            record: worst,
+            is_by_chance,
+        },
+        overloaded_runs,
+    })
+}
+
+fn has_longer_timeout(run: &RunSpec, other: &RunSpec) -> bool {
+    run.batch_timeout > other.batch_timeout && run.differs_only_in_timeout(other)
+}
+
+fn max_ms(record: &RunRecord) -> f64 {
+    Metric::Max.of(record).unwrap_or(0.0)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::{View, conclude};
+    use bench_data::examples::example;
+
+    /// Lists the timeouts with an incurable delay among `rows` of timeout, median and max, within the limits of 3e.
+    fn delayed_ms(rows: &[(u64, u64, u64)]) -> Vec<u64> {
+        let record = |(repetition, &(ms, median, max)): (u32, &(u64, u64, u64))| {
+            example(ms, repetition).with(|record| {
+                record.stable_mut().p50 = Some(Duration::from_millis(median));
+                record.stable_mut().max = Some(Duration::from_millis(max));
+            })
+        };
+        let sweep = SweepRuns::from_rows(&Vec::from_iter((1..).zip(rows).map(record)));
+        let delays = sweep.incurable_delays(sweep.variant, &Limits::of_3e());
+        delays
+            .iter()
+            .filter_map(|delay| delay.record.batch_timeout_ms())
+            .collect()
+    }
+
+    #[test]
+    fn a_far_miss_by_chance_rules_out_longer_timeouts() {
+        let longer = (900, 450, 1000);
+        assert_eq!(
+            delayed_ms(&[(300, 150, 3000), (300, 150, 400), longer]),
+            [300]
+        );
+        assert_eq!(delayed_ms(&[(300, 150, 3000), longer]), [300]);
+    }
+
+    #[test]
+    fn a_listed_timeout_above_a_delay_does_not_pass() {
+        let rows = [300, 600].into_iter().flat_map(|ms| {
+            (1..=3).map(move |repetition| {
+                let max = if (ms, repetition) == (300, 2) {
+                    3000
+                } else {
+                    ms + 100
+                };
+                example(ms, repetition).with(|record| {
+                    record.stable_mut().p50 = Some(Duration::from_millis(ms / 2));
+                    record.stable_mut().max = Some(Duration::from_millis(max));
+                })
+            })
+        });
+        let sweep = SweepRuns::from_rows(&Vec::from_iter(rows));
+
+        let conclusions = conclude(&sweep, View::new(&[Limits::of_3e()]));
+        let answer = &conclusions.answers()[0];
+        assert!(answer.outcome.passed().is_none());
+        assert!(answer.decision.unwrap().delay_by_chance().is_some());
+    }
+
+    #[test]
+    fn a_near_miss_and_an_overload_rule_out_nothing() {
+        let longer = (340, 700, 1876);
+        assert!(delayed_ms(&[(260, 600, 2399), (260, 600, 1900), longer]).is_empty());
+        assert!(delayed_ms(&[(10, 800, 5000), (10, 750, 4000), longer]).is_empty());
+        assert!(delayed_ms(&[(10, 2500, 5000), longer]).is_empty());
+    }
+
+    #[test]
+    fn a_high_max_in_every_run_is_no_overload_unless_every_median_is_higher_too() {
+        let longer = (340, 700, 1876);
+        assert_eq!(
+            delayed_ms(&[(10, 300, 5000), (10, 300, 4000), longer]),
+            [10]
+        );
+        assert_eq!(
+            delayed_ms(&[(10, 2500, 5000), (10, 300, 4000), longer]),
+            [10]
+        );
+    }
+}

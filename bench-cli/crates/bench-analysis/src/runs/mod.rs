@@ -1,0 +1,616 @@
+//! Every attempt of a sweep, each with its purpose and its variant. This is the only input of
+//! [`conclude`](super::conclude).
+
+mod attempt;
+mod failure;
+mod folders;
+mod partition_kind;
+mod partitions;
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use bench_harness::settings::Topology;
+use bench_runner::options::usage::PROGRAM;
+use bench_runner::options::value::Value;
+use bench_runner::options::value_list::ValueList;
+use serde::{Deserialize, Serialize};
+
+pub use self::attempt::{Attempt, Length, NodeVariant, Purpose, StoredAttempt};
+pub use self::failure::{Chooser, Failure};
+pub use self::folders::patch_file;
+pub use self::partition_kind::PartitionKind;
+use crate::Series;
+use crate::conclusions::routes;
+use crate::plan::{PlanningOptions, Revision, SkipReason};
+use crate::series::routes_show_idle_timer;
+use bench_data::record::attempts::{Replaced, RetryReason};
+use bench_data::record::{RunRecord, Validity};
+use bench_data::spec::FitRange;
+use bench_data::spec::test_command::Repetition;
+use bench_data::spec::{Limits, Parameter, RunSpec, SweepSpec};
+
+/// The fresh runs of one check.
+#[derive(Clone, Debug)]
+pub struct Check {
+    /// Relative to the folder of its variant.
+    pub folder: PathBuf,
+    /// The runs that it has planned, all of one configuration.
+    pub spec: SweepSpec,
+    pub limits: Limits,
+    pub runs: Vec<RunRecord>,
+}
+
+impl Check {
+    pub fn new(folder: PathBuf, spec: SweepSpec, runs: Vec<RunRecord>) -> Check {
+        Check {
+            folder,
+            limits: spec.limits.first().cloned().unwrap_or_default(),
+            spec,
+            runs,
+        }
+    }
+
+    pub fn folder_name(number: usize) -> String {
+        format!("check-{number}")
+    }
+
+    pub fn is_complete(&self) -> bool {
+        self.runs.len() >= self.spec.run_count()
+    }
+
+    pub fn planned(&self) -> anyhow::Result<RunSpec> {
+        self.spec.first_run()
+    }
+
+    pub fn timeout_ms(&self) -> u64 {
+        self.planned()
+            .ok()
+            .and_then(|run| run.batch_timeout_ms())
+            .unwrap_or(0)
+    }
+}
+
+/// The fresh runs that have confirmed the winner of a search.
+#[derive(Clone, Debug)]
+pub struct Confirmation {
+    /// The [`Check::folder`] of those runs.
+    pub check: PathBuf,
+    pub limits: Limits,
+    /// The flags that tell this search from the others of one `tune`.
+    pub scenario: String,
+    pub runs: Vec<RunRecord>,
+}
+
+/// Where the patches of a sweep apply.
+#[derive(Clone, Debug)]
+pub struct PatchBase {
+    pub source: PathBuf,
+    /// The sweep's folder, as seen from `source`.
+    pub sweep: PathBuf,
+}
+
+/// How many of some planned runs have ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RunCount {
+    pub done: usize,
+    pub planned: usize,
+}
+
+/// A command that chooses its runs as it goes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Searcher {
+    Sweep,
+    Tune,
+}
+
+/// The finding that the node ignores a swept parameter, or does not get it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct IgnoredFinding {
+    parameter: String,
+    /// The size of the grid for which that was shown. A stored grid can only grow.
+    configurations: usize,
+    /// The digest of the user's script for Maelstrom, if that has lost the parameter.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub script: Option<String>,
+}
+
+impl IgnoredFinding {
+    pub fn new(parameter: &Parameter, spec: &SweepSpec, script: Option<String>) -> IgnoredFinding {
+        IgnoredFinding {
+            parameter: parameter.name().to_owned(),
+            configurations: spec.run_count() / spec.grid.repetitions.max(1) as usize,
+            script,
+        }
+    }
+
+    pub fn parameter(&self) -> Option<Parameter> {
+        Parameter::named(&self.parameter).ok()
+    }
+
+    /// Returns the parameter, unless `spec` has gained values since. The parameter may matter at those. Rows whose
+    /// parameter a script has lost stay wrong in any grid.
+    pub fn parameter_in(&self, spec: &SweepSpec) -> Option<Parameter> {
+        self.parameter().filter(|parameter| {
+            self.script.is_some() || *self == IgnoredFinding::new(parameter, spec, None)
+        })
+    }
+}
+
+/// The runs and files that a sweep's folder lacks, or that cannot be read.
+#[derive(Clone, Debug, Default)]
+pub struct MissingData {
+    /// Why some attempts could not be read. Any of them may have failed.
+    pub unreadable: Vec<String>,
+    /// Why the source beside the sweep could not be compared with the measured one.
+    pub unchecked_source: Option<String>,
+    /// Files that the sweep has written, and that are gone. Their failed attempts are known all the same.
+    pub deleted_files: Vec<PathBuf>,
+    /// The number of attempts that rows count, but that no file describes.
+    pub unknown_attempts: usize,
+    /// Whether runs may have followed the grid, of which a folder of an older release has kept nothing.
+    pub may_lack_answer: bool,
+
+    /// Present if the grid is unfinished.
+    pub unfinished_grid: Option<RunCount>,
+    /// Why the sweep has ended without some of its listed runs, if it has.
+    pub skip_reason: Option<SkipReason>,
+    /// Present if `confirm` is unfinished.
+    pub unfinished_confirm: Option<RunCount>,
+    /// The command that has begun a search here, and has not ended it.
+    pub unfinished_search: Option<Searcher>,
+}
+
+/// All attempts of a sweep, and what is stored about them.
+#[derive(Clone, Debug, Default)]
+pub struct SweepRuns {
+    grid: Vec<RunRecord>,
+    /// The attempts that are neither rows of `sweep.csv` nor of a check.
+    others: Vec<StoredAttempt>,
+    pub ignored: Option<IgnoredFinding>,
+    pub variant: NodeVariant,
+    /// The sweeps of other variants. Each is judged like this one.
+    pub forecasts: Vec<SweepRuns>,
+    /// The sweep in simulated time from whose answer one under Maelstrom starts. Its runs are no attempts of this one.
+    pub simulated: Option<Box<SweepRuns>>,
+    pub spec: Option<SweepSpec>,
+    /// The stored `--fit-range`, which lies on the sweep's own axis.
+    pub fit_range: FitRange,
+    /// Whether the next command would keep a `--sample`, and so measure only a part of what it lists.
+    pub is_sampled: bool,
+    /// The sweep's folder, as seen from the directory in which its node is.
+    pub folder: PathBuf,
+    pub checks: Vec<Check>,
+    /// Oldest first.
+    pub confirmations: Vec<Confirmation>,
+    /// The values of the varied constants in the node's source.
+    pub source_values: Vec<(String, Value)>,
+    /// The limits of `tune`, if the grid is its search. Only what it has confirmed is recommended for these limits.
+    pub tuned: Option<Limits>,
+    /// The sets of limits for which the search after the grid has ended, or was not needed.
+    pub searched: Vec<Limits>,
+    /// Present if the sweep varies constants of a source, and so ends in a patch.
+    pub patch_base: Option<PatchBase>,
+    pub missing_data: MissingData,
+    /// The timeouts for a batcher. Present if `--source` has found no batch timeout, so that the grid is the node as it is
+    /// written.
+    pub batcher_timeouts: Option<ValueList>,
+    /// What the user left for the sweep to choose, if that is stored.
+    pub planning: Option<PlanningOptions>,
+    /// Whether values wait for the varied timer of a source. If not, it is no batch timeout.
+    pub batches: Option<bool>,
+    /// Where the source has that timer, as `--vary` names it.
+    pub timer: Option<String>,
+    /// The answer of the version before, from which the search starts.
+    pub earlier_answer_ms: Option<u64>,
+    /// The timeouts that have rows only because the source had them before a patch.
+    pub former_timeouts_ms: BTreeSet<u64>,
+    /// The node's files that have changed since. No command can then add runs to this sweep, or repeat one.
+    pub changed_files: Vec<String>,
+    /// The values that the source has today, if a gate has looked and they differ from `written`.
+    pub edited_values: Option<Vec<(String, Value)>>,
+    /// The timeouts with which the source has not built during this command. The search avoids them.
+    pub unbuildable_ms: Vec<u64>,
+    /// Whether `sweep.toml` is from a release that stores the runs which clear the node of a failure.
+    pub keeps_controls: bool,
+}
+
+impl SweepRuns {
+    /// Returns the swept parameter that the node is known to ignore, if there is one.
+    pub fn ignored_parameter(&self) -> Option<Parameter> {
+        self.ignored.as_ref()?.parameter_in(self.spec.as_ref()?)
+    }
+
+    /// Returns whether the [ignored parameter](SweepRuns::ignored_parameter) never reached the node, because the user's
+    /// script for Maelstrom has lost it.
+    pub fn has_script_lost_parameter(&self) -> bool {
+        self.ignored
+            .as_ref()
+            .is_some_and(|finding| finding.script.is_some())
+    }
+
+    /// Returns the stored range, unless `series` have another horizontal axis than the sweep's own.
+    pub(crate) fn fit_range_for(&self, series: &[Series<'_>]) -> FitRange {
+        if self.fit_range != FitRange::ALL && self.has_axis_of(series) {
+            self.fit_range
+        } else {
+            FitRange::ALL
+        }
+    }
+
+    /// Returns whether `series` have the sweep's own horizontal axis, on which it stores a range.
+    pub fn has_axis_of(&self, series: &[Series<'_>]) -> bool {
+        let runs: Vec<&RunSpec> = self.rows().iter().map(|record| &record.run).collect();
+        let own_axis = match self.spec.as_ref().and_then(|spec| spec.axis.as_ref()) {
+            Some(axis) if !axis.has_words(&runs) => axis.clone(),
+            _ => Parameter::default_axis(runs),
+        };
+        series.iter().all(|series| series.axis == own_axis)
+    }
+
+    /// Wraps rows that are all there is, such as those of a typed table.
+    pub fn from_rows(rows: &[RunRecord]) -> SweepRuns {
+        SweepRuns {
+            grid: rows.to_vec(),
+            ..SweepRuns::default()
+        }
+    }
+
+    #[cfg(any(test, feature = "test-support"))]
+    pub fn add_row(&mut self, row: RunRecord) {
+        self.grid.push(row);
+    }
+
+    /// Adds the last attempts of runs that followed the grid.
+    pub fn add(&mut self, purpose: Purpose, records: impl IntoIterator<Item = RunRecord>) {
+        let variant = self.variant;
+        self.others
+            .extend(records.into_iter().map(|record| StoredAttempt {
+                record,
+                purpose,
+                variant,
+                retried: None,
+                length: None,
+            }));
+    }
+
+    pub fn add_replaced(&mut self, purpose: Purpose, Replaced { record, reason }: Replaced) {
+        self.others.push(StoredAttempt {
+            record,
+            purpose,
+            variant: self.variant,
+            retried: Some(reason),
+            length: None,
+        });
+    }
+
+    /// Adds an attempt to the sweep of its variant, or else to this one.
+    pub fn add_attempt(&mut self, attempt: StoredAttempt) {
+        match self
+            .forecasts
+            .iter_mut()
+            .find(|forecast| forecast.of_variant(attempt.variant).is_some())
+        {
+            Some(forecast) => forecast.add_attempt(attempt),
+            None => self.others.push(attempt),
+        }
+    }
+
+    /// Finds this sweep, or the forecast that has `variant`.
+    pub fn of_variant(&self, variant: NodeVariant) -> Option<&SweepRuns> {
+        if self.variant == variant {
+            return Some(self);
+        }
+        self.forecasts
+            .iter()
+            .find_map(|forecast| forecast.of_variant(variant))
+    }
+
+    pub fn has_confirmed(&self, variant: NodeVariant, check: &Check) -> bool {
+        let mut confirmations = self
+            .of_variant(variant)
+            .into_iter()
+            .flat_map(|runs| &runs.confirmations);
+        confirmations.any(|confirmation| confirmation.check == check.folder)
+    }
+
+    /// Returns whether the listed values were skipped at the user's request.
+    pub fn is_only_answer(&self) -> bool {
+        self.missing_data.skip_reason == Some(SkipReason::OnRequest)
+    }
+
+    /// Returns this sweep, or its part in simulated time as long as Maelstrom has measured no row.
+    pub fn or_simulated(&self) -> &SweepRuns {
+        self.simulated
+            .as_deref()
+            .filter(|_| self.grid.is_empty())
+            .unwrap_or(self)
+    }
+
+    /// Changes the confirmations of one variant.
+    pub fn revise(&mut self, revision: &Revision) {
+        if self.variant != revision.variant {
+            return self
+                .forecasts
+                .iter_mut()
+                .for_each(|forecast| forecast.revise(revision));
+        }
+        let Revision {
+            confirmed,
+            withdrawn,
+            limits,
+            ..
+        } = revision;
+        self.confirmations
+            .retain(|old| !confirmed.contains(&old.check) && !withdrawn.contains(&old.check));
+        for folder in confirmed {
+            let checks = self.checks.iter().filter(|check| check.folder == *folder);
+            self.confirmations.extend(checks.map(|check| Confirmation {
+                check: folder.clone(),
+                limits: limits.clone(),
+                scenario: String::new(),
+                runs: check.runs.clone(),
+            }));
+        }
+    }
+
+    /// Makes the paths of all logs relative to the sweep that has this one in its `subfolder`.
+    pub fn prefix_logs(&mut self, subfolder: &Path) {
+        let others = self.others.iter_mut().map(|attempt| &mut attempt.record);
+        let fresh = self.checks.iter_mut().flat_map(|check| &mut check.runs);
+        for record in self.grid.iter_mut().chain(others).chain(fresh) {
+            record.prefix_log(subfolder);
+        }
+        self.forecasts
+            .iter_mut()
+            .for_each(|forecast| forecast.prefix_logs(subfolder));
+    }
+
+    pub fn set_changed_files(&mut self, files: &[String]) {
+        self.changed_files = files.to_vec();
+        let parts = self
+            .forecasts
+            .iter_mut()
+            .chain(self.simulated.as_deref_mut());
+        parts.for_each(|part| part.set_changed_files(files));
+    }
+
+    /// Tells from the routes of the runs whether values wait for the varied timer. Returns `None` if there are none.
+    pub fn measure_batching(&self) -> Option<bool> {
+        let mut runs: Vec<&RunRecord> = self.grid.iter().chain(self.further()).collect();
+        runs.retain(|record| record.run.batch_timeout.is_some() && routes(record).is_some());
+        (!runs.is_empty()).then(|| !routes_show_idle_timer(&runs))
+    }
+
+    /// Sets [`SweepRuns::batches`]. Plots see only records, so each gets the fact too.
+    pub fn set_batching(&mut self, batches: Option<bool>) {
+        self.batches = if self.missing_data.skip_reason == Some(SkipReason::NoBatchTimeout) {
+            Some(false)
+        } else {
+            batches
+        };
+        let Some(batches) = self.batches else { return };
+        let others = self
+            .others
+            .iter_mut()
+            .filter(|attempt| attempt.variant == self.variant)
+            .map(|attempt| &mut attempt.record);
+        let fresh = self.checks.iter_mut().flat_map(|check| &mut check.runs);
+        for record in self.grid.iter_mut().chain(others).chain(fresh) {
+            record.measured.batches = Some(batches);
+        }
+    }
+
+    /// Returns the rows of `sweep.csv`, in the order in which their runs ended.
+    pub fn grid(&self) -> &[RunRecord] {
+        &self.grid
+    }
+
+    /// Returns the runs that tables and lines show: the grid, or the last check of a forecast that has no grid yet.
+    pub fn rows(&self) -> &[RunRecord] {
+        let mut checks = self
+            .checks
+            .iter()
+            .filter(|_| self.grid.is_empty() && self.variant != NodeVariant::ORIGINAL);
+        checks
+            .rfind(|check| !check.runs.is_empty())
+            .map_or(&self.grid, |check| &check.runs)
+    }
+
+    /// Adds a short run of `variant`, whose configuration has the `full` length.
+    pub fn add_probe(
+        &mut self,
+        mut record: RunRecord,
+        variant: NodeVariant,
+        full: Length,
+        retried: Option<RetryReason>,
+    ) {
+        // Earlier releases shortened the recovery too, so such values may only have been on their way.
+        if record.has_lost_values() && record.settings().recovery < full.recovery {
+            return;
+        }
+        let length = Some(Length::of(record.settings()));
+        record.run.settings.time_limit = full.operations;
+        record.run.settings.recovery = full.recovery;
+        self.others.push(StoredAttempt {
+            record,
+            purpose: Purpose::Probe,
+            variant,
+            retried,
+            length,
+        });
+    }
+
+    /// Lists the attempts of all purposes and variants.
+    pub fn attempts(&self) -> Vec<Attempt<'_>> {
+        let grid = self
+            .grid
+            .iter()
+            .map(|record| self.last_attempt(record, Purpose::Grid));
+        let of_forecasts = self.forecasts.iter().flat_map(SweepRuns::attempts);
+        grid.chain(self.attempts_beside_grid())
+            .chain(of_forecasts)
+            .collect()
+    }
+
+    fn attempts_beside_grid(&self) -> impl Iterator<Item = Attempt<'_>> {
+        let fresh = self.checks.iter().flat_map(|check| &check.runs);
+        let fresh = fresh.map(|record| self.last_attempt(record, Purpose::Check));
+        self.others.iter().map(StoredAttempt::borrowed).chain(fresh)
+    }
+
+    fn last_attempt<'a>(&self, record: &'a RunRecord, purpose: Purpose) -> Attempt<'a> {
+        Attempt {
+            record,
+            purpose,
+            variant: self.variant,
+            retried: None,
+            length: None,
+        }
+    }
+
+    /// Iterates over the last attempts of this variant that are no rows.
+    fn last_beside_grid(&self) -> impl Iterator<Item = Attempt<'_>> {
+        self.attempts_beside_grid()
+            .filter(|attempt| attempt.retried.is_none() && attempt.variant == self.variant)
+    }
+
+    /// Returns the runs that followed the grid with its settings.
+    pub fn further(&self) -> Vec<&RunRecord> {
+        self.last_beside_grid()
+            .filter(|attempt| {
+                !matches!(
+                    attempt.purpose,
+                    Purpose::Probe | Purpose::Control | Purpose::Partitions | Purpose::Inherited
+                )
+            })
+            .map(|attempt| attempt.record)
+            .filter(|record| {
+                !self
+                    .rows()
+                    .as_ptr_range()
+                    .contains(&std::ptr::from_ref(*record))
+            })
+            .collect()
+    }
+
+    /// Returns the limits that the sweep was made for, which by default are those of the challenges.
+    pub fn own_limits(&self) -> &[Limits] {
+        match &self.spec {
+            Some(spec) if !spec.limits.is_empty() => &spec.limits,
+            _ => Limits::challenges(),
+        }
+    }
+
+    /// Returns whether `attempt` is a correct run of `confirm` that has missed a limit which the sweep's own runs met.
+    pub fn is_refuted_by(&self, attempt: Attempt<'_>) -> bool {
+        if attempt.purpose != Purpose::Confirm
+            || attempt.retried.is_some()
+            || !attempt.record.is_ok()
+        {
+            return false;
+        }
+        let mut earlier: Vec<&RunRecord> = self.grid.iter().chain(self.further()).collect();
+        earlier.retain(|record| record.run.configuration() == attempt.record.run.configuration());
+        self.own_limits().iter().any(|limits| {
+            limits.are_exceeded_by(attempt.record)
+                && earlier.iter().any(|record| limits.are_met_by(record))
+        })
+    }
+
+    pub fn controls(&self) -> impl Iterator<Item = &RunRecord> {
+        self.last_beside_grid()
+            .filter(|attempt| attempt.purpose == Purpose::Control)
+            .map(|attempt| attempt.record)
+    }
+
+    /// Returns the runs in which `confirm` has repeated the configuration of `run` on another engine.
+    pub fn repeated_elsewhere(&self, run: &RunSpec) -> Vec<&RunRecord> {
+        self.last_beside_grid()
+            .filter(|attempt| attempt.purpose == Purpose::Confirm)
+            .map(|attempt| attempt.record)
+            .filter(|record| {
+                record.run.engine != run.engine && record.run.configuration() == run.configuration()
+            })
+            .collect()
+    }
+
+    /// Returns the first run of the node itself that was ended because of its messages.
+    pub fn storm(&self) -> Option<&RunRecord> {
+        let mut attempts = self.attempts();
+        attempts.retain(|attempt| {
+            attempt.variant == NodeVariant::ORIGINAL && attempt.record.storm().is_some()
+        });
+        Some(attempts.first()?.record)
+    }
+
+    /// Returns the `test` command that repeats the run of `record`, and fails if that has failed.
+    pub fn test_command(&self, record: &RunRecord) -> Option<String> {
+        let passes_maelstrom = record
+            .metrics()
+            .is_some_and(|metrics| metrics.validity == Validity::Valid);
+        let plan = if self.has_long_partition(record) {
+            Some(self.plan_of(record)?)
+        } else {
+            None
+        };
+        let is_strict = passes_maelstrom
+            && (record.has_failed() || record.causes().fatal().is_some())
+            && plan.is_none();
+
+        // The record of a short run has the settings of a full one.
+        let mut run = record.run.clone();
+        let attempt = self
+            .attempts_beside_grid()
+            .find(|attempt| std::ptr::eq(attempt.record, record));
+        if let Some(short) = attempt.and_then(|attempt| attempt.length) {
+            run.settings.time_limit = short.operations;
+        }
+
+        let spec = SweepSpec::like(self.spec.as_ref(), &[&run])?;
+        SweepSpec {
+            engine: record.run.engine,
+            ..spec
+        }
+        .repeating_test_command(
+            PROGRAM,
+            &Limits::default(),
+            Repetition {
+                seed: record.run.seed,
+                is_strict,
+                plan,
+            },
+        )
+    }
+
+    /// Returns whether `run` has the values that the node's source has.
+    pub fn has_source_values(&self, run: &RunSpec) -> bool {
+        !self.source_values.is_empty() && run.has_values(&self.source_values)
+    }
+
+    /// Returns whether the user has asked for the topology `tree4`. Otherwise, runs on that topology are a forecast.
+    pub fn lists_tree(&self) -> bool {
+        let outline = self.spec.as_ref().and_then(|spec| spec.outline().ok());
+        let rows = self.grid.iter().map(|row| &row.run);
+        rows.chain(outline.iter().flatten())
+            .any(|run| run.settings.topology == Topology::Tree4)
+    }
+
+    /// Returns the runs of the source as it is written, without those that a search chose to add.
+    pub fn as_written(&self) -> Vec<&RunRecord> {
+        let beside = self
+            .last_beside_grid()
+            .filter(|attempt| attempt.purpose == Purpose::AsWritten);
+        let records = self.grid.iter().chain(beside.map(|attempt| attempt.record));
+        records
+            .filter(|record| self.has_source_values(&record.run))
+            .collect()
+    }
+
+    /// Returns whether the sweep was to measure the source as it is written, but has no result of that.
+    pub fn lacks_as_written(&self) -> bool {
+        let is_planned = self.patch_base.is_some() && !self.source_values.is_empty();
+        is_planned && !self.as_written().iter().any(|record| record.is_result())
+    }
+}

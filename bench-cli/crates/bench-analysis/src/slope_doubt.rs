@@ -1,0 +1,28 @@
+//! The reasons for which the slope of a median cannot be quoted. The remark on the screen checks them in the same order.
+
+use crate::bend::Bend;
+use crate::conclusions::Curve;
+use crate::short_grid::ShortGrid;
+
+/// In the order in which they are asked about, since mending one may change the later ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum SlopeDoubt {
+    ShortGrid,
+    ShortRuns,
+    Bend,
+}
+
+impl SlopeDoubt {
+    /// Returns the first reason that applies to `curve`.
+    pub fn find(curve: &Curve<'_>) -> Option<SlopeDoubt> {
+        if ShortGrid::find(curve).is_some() {
+            Some(SlopeDoubt::ShortGrid)
+        } else if curve.cut_off().is_some() {
+            Some(SlopeDoubt::ShortRuns)
+        } else if Bend::find(curve).is_some() {
+            Some(SlopeDoubt::Bend)
+        } else {
+            None
+        }
+    }
+}

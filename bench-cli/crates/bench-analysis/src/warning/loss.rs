@@ -1,0 +1,205 @@
+//! Warns of runs that lost values because their batch timeout was too long, or was read in another unit.
+
+use bench_harness::plural::count;
+use bench_runner::options::engine::EngineKind;
+
+use super::{Subject, Warning};
+use crate::Series;
+use crate::conclusions::Curve;
+use crate::cut_off::advised_recovery;
+use bench_data::record::{Quantile, RunRecord};
+use bench_data::spec::names::{distinct, first_names};
+use bench_data::spec::{Node, Parameter};
+
+/// The runs of a series that lack values at timeouts where the line of the max exceeds the recovery. The final reads
+/// come too early for the last values of such a run, even if the node is correct.
+#[derive(Clone, Debug)]
+pub struct LateRows<'a> {
+    pub runs: Vec<&'a RunRecord>,
+    /// The highest latency that the line predicts for them.
+    pub longest_ms: f64,
+}
+
+impl<'a> LateRows<'a> {
+    /// Returns `None` if any run has lost values that had enough time, since the node then has a bug.
+    pub fn find(curve: &Curve<'a>) -> Option<LateRows<'a>> {
+        let series = curve.series();
+        let line = curve.fit(Quantile::Max).ok()?.line;
+        if series.axis != Parameter::BatchTimeout {
+            return None;
+        }
+
+        let mut late = LateRows {
+            runs: Vec::new(),
+            longest_ms: 0.0,
+        };
+        for &record in series.records.iter().chain(curve.further()) {
+            // An overlong timeout has a warning of its own.
+            if !record.has_lost_values() || has_overlong_timeout(record) {
+                continue;
+            }
+            let predicted_ms = line.at(series.x(record)?);
+            if predicted_ms <= record.settings().recovery.as_millis() as f64 {
+                return None;
+            }
+            late.runs.push(record);
+            late.longest_ms = late.longest_ms.max(predicted_ms);
+        }
+        (!late.runs.is_empty()).then_some(late)
+    }
+}
+
+impl Warning {
+    /// Warns if more than `share` of the runs both match `has_cause` and lost nearly all values. `why` is
+    /// appended to the message.
+    fn loss(
+        series: &Series<'_>,
+        has_cause: fn(&RunRecord) -> bool,
+        share: f64,
+        why: &str,
+    ) -> Option<Warning> {
+        let lost = series
+            .records
+            .iter()
+            .filter(|record| lost_nearly_all(record) && has_cause(record))
+            .count();
+        let runs = series.records.len();
+        (lost as f64 > share * runs as f64).then(|| {
+            let runs = count(runs, "run");
+            let text = format!(
+                "{}: nearly all values were lost in {lost} of {runs}{why}",
+                series.name
+            );
+            Warning {
+                subject: Subject::Loss,
+                text,
+            }
+        })
+    }
+
+    /// Warns if runs lost nearly all values because the batch timeout is at least as long as the run.
+    pub(super) fn long_timeout(series: &Series<'_>) -> Option<Warning> {
+        let why = " because the batch timeout is not shorter than the run. Use shorter timeouts (a number without \
+                   a unit is milliseconds) or a longer --time-limit";
+        Warning::loss(series, timeout_outlasts_run, 0.0, why)
+    }
+
+    /// Warns that the values which some runs lack may only be [late](LateRows).
+    pub(super) fn short_recovery(curve: &Curve<'_>) -> Option<Warning> {
+        const MAX_NAMED: usize = 4;
+        let late = LateRows::find(curve)?;
+        let series = curve.series();
+        let first = late.runs[0];
+
+        let timeouts = distinct(late.runs.iter().map(|record| series.label(record)));
+        let other_engine = if first.run.engine == EngineKind::Maelstrom {
+            "--engine simulated "
+        } else {
+            ""
+        };
+        let text = format!(
+            "{}: the values missing at {} may only be late, since the line of the max exceeds the {} s before the \
+             final reads; to tell, sweep in a new folder with {other_engine}--recovery {}s",
+            series.name,
+            first_names(&timeouts, MAX_NAMED),
+            first.settings().recovery.as_secs_f64(),
+            advised_recovery(curve)?.as_secs()
+        );
+        Some(Warning {
+            subject: Subject::Loss,
+            text,
+        })
+    }
+
+    /// Warns if the node appears to read milliseconds as seconds. Such a node sends no batch before the run
+    /// ends, and so loses nearly all values.
+    pub(super) fn unit(series: &Series<'_>) -> Option<Warning> {
+        let why = ". Does the node take its batch timeout in seconds? It was given milliseconds; \
+                   to pass seconds, use {batch_timeout_s} in --node-args or --node-env";
+        let with_unit = ". The node was given its batch timeout with a unit, such as 100ms; for the bare number, use \
+                         {batch_timeout_ms}";
+        Warning::loss(series, is_given_with_unit, 0.5, with_unit)
+            .or_else(|| Warning::loss(series, may_take_seconds, 0.5, why))
+    }
+}
+
+/// Returns whether a run has lost nearly all values because its batch timeout is at least as long as the run.
+pub fn has_overlong_timeout(record: &RunRecord) -> bool {
+    lost_nearly_all(record) && timeout_outlasts_run(record)
+}
+
+/// Returns whether a run failed with almost no messages between nodes, and nearly all values lost or very
+/// slow.
+fn lost_nearly_all(record: &RunRecord) -> bool {
+    const MIN_LOST_FRACTION: f64 = 0.9;
+    const MAX_MSGS_PER_OP: f64 = 0.5;
+    if record.is_ok()
+        || record
+            .msgs_per_op()
+            .is_some_and(|messages| messages > MAX_MSGS_PER_OP)
+    {
+        return false;
+    }
+    record.metrics().is_some_and(|metrics| {
+        let is_lost = || {
+            let lost = metrics.lost_count? + metrics.never_read_count?;
+            Some(lost as f64 >= MIN_LOST_FRACTION * metrics.attempt_count? as f64)
+        };
+        let median = metrics.stable.and_then(|stable| stable.p50);
+        let counts_no_values = !record.settings().workload.is_set();
+        median.is_some_and(|median| median >= record.settings().recovery)
+            || is_lost().unwrap_or(counts_no_values)
+    })
+}
+
+/// Returns whether the node's command has the batch timeout as in `100ms`, which many parsers of numbers refuse.
+fn is_given_with_unit(record: &RunRecord) -> bool {
+    let Some(timeout) = record
+        .run
+        .batch_timeout
+        .filter(|_| !timeout_outlasts_run(record))
+    else {
+        return false;
+    };
+    let mut given = record
+        .run
+        .args
+        .iter()
+        .chain(record.run.env.iter().map(|(_, value)| value));
+    matches!(record.run.node, Node::Program(_))
+        && record.run.source_flags().is_none()
+        && given.any(|word| word.ends_with(&format!("{}ms", timeout.as_millis())))
+}
+
+/// Returns whether the batch timeout is at least as long as the run.
+fn timeout_outlasts_run(record: &RunRecord) -> bool {
+    record
+        .run
+        .batch_timeout
+        .is_some_and(|timeout| timeout >= record.settings().time_limit)
+}
+
+/// Returns whether a user's node may have mistaken its batch timeout in milliseconds for seconds, which would
+/// make the timeout outlast the run. Returns `false` if the node's arguments or environment already contain
+/// the timeout in seconds.
+fn may_take_seconds(record: &RunRecord) -> bool {
+    let Some(timeout) = record.run.batch_timeout else {
+        return false;
+    };
+    let seconds = timeout.as_secs_f64().to_string();
+    let given = record
+        .run
+        .args
+        .iter()
+        .chain(record.run.env.iter().map(|(_, value)| value));
+    let is_number = |c: char| c.is_ascii_digit() || c == '.';
+    let is_given_seconds = given.into_iter().any(|word| {
+        word.split(|c| !is_number(c))
+            .any(|number| number == seconds)
+    });
+    matches!(record.run.node, Node::Program(_))
+        && record.run.source_flags().is_none()
+        && !is_given_seconds
+        && timeout < record.settings().time_limit
+        && timeout * 1000 >= record.settings().time_limit
+}

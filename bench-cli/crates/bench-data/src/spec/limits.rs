@@ -1,0 +1,390 @@
+//! Upper limits on a run's metrics, from a Gossip Glomers challenge or from the user.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::str::FromStr;
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use bench_harness::settings::Settings;
+use bench_runner::challenge::{Challenge, EfficiencyLimits, RunLimits, Stage};
+use bench_runner::options::durations::milliseconds;
+use bench_runner::options::setting_table::SettingDef;
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer, Serialize};
+
+use crate::record::Metric;
+use crate::record::RunRecord;
+use crate::spec::run::are_known;
+
+/// Exclusive upper bounds on the metrics of a run.
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+#[serde(into = "LimitsTable")]
+pub struct Limits {
+    /// The challenge whose bounds are among these, such as `3d`.
+    pub challenge: Option<&'static str>,
+    /// The settings in which the runs differ from the challenge, such as `5 nodes`.
+    pub deviations: String,
+    /// Each bound is in its metric's unit. They are in the order of [`Metric::ALL`], so equal limits have equal lists.
+    pub bounds: Vec<(Metric, f64)>,
+}
+
+impl From<RunLimits> for Limits {
+    fn from(limits: RunLimits) -> Limits {
+        Limits::default()
+            .with(Metric::MsgsPerOp, limits.msgs_per_op)
+            .with(Metric::P50, limits.median.map(milliseconds))
+            .with(Metric::Max, limits.max.map(milliseconds))
+    }
+}
+
+impl Limits {
+    /// Returns the limits of challenges 3d and 3e.
+    pub fn challenges() -> &'static [Limits; 2] {
+        static BOTH: LazyLock<[Limits; 2]> = LazyLock::new(|| [Limits::of_3d(), Limits::of_3e()]);
+        &BOTH
+    }
+
+    pub fn of_3d() -> Limits {
+        Limits::from_challenge("3d", EfficiencyLimits::CHALLENGE_3D)
+    }
+
+    pub fn of_3e() -> Limits {
+        Limits::from_challenge("3e", EfficiencyLimits::CHALLENGE_3E)
+    }
+
+    fn from_challenge(name: &'static str, limits: EfficiencyLimits) -> Limits {
+        Limits {
+            challenge: Some(name),
+            ..RunLimits::from(limits).into()
+        }
+    }
+
+    pub fn bound(&self, metric: Metric) -> Option<f64> {
+        self.bounds
+            .iter()
+            .find(|(limited, _)| *limited == metric)
+            .map(|(_, limit)| *limit)
+    }
+
+    /// Adds or replaces the bound on `metric`, if there is a `limit`.
+    #[must_use]
+    pub fn with(mut self, metric: Metric, limit: Option<f64>) -> Limits {
+        if let Some(limit) = limit {
+            self.bounds.retain(|(limited, _)| *limited != metric);
+            self.bounds.push((metric, limit));
+            self.bounds.sort_by_key(|(metric, _)| *metric);
+        }
+        self
+    }
+
+    pub fn msgs_per_op(&self) -> Option<f64> {
+        self.bound(Metric::MsgsPerOp)
+    }
+
+    pub fn median(&self) -> Option<Duration> {
+        self.bound(Metric::P50).map(from_milliseconds)
+    }
+
+    pub fn max(&self) -> Option<Duration> {
+        self.bound(Metric::Max).map(from_milliseconds)
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.bounds.is_empty()
+    }
+
+    /// Returns whether `run` is correct and below every bound. A metric that was not measured meets none.
+    pub fn are_met_by(&self, run: &RunRecord) -> bool {
+        run.is_ok()
+            && !run.has_unknown_verdict()
+            && self
+                .bounds
+                .iter()
+                .all(|(metric, limit)| metric.of(run).is_some_and(|value| value < *limit))
+    }
+
+    /// Returns whether any metric of `run` is at or above its bound. A metric that was not measured exceeds none.
+    pub fn are_exceeded_by(&self, run: &RunRecord) -> bool {
+        !self.missed_by(&[run]).is_empty()
+    }
+
+    /// Returns the highest ratio of each metric to its bound in `runs`, highest first.
+    pub fn loads(&self, runs: &[&RunRecord]) -> Vec<(Metric, f64)> {
+        let load = |&(metric, limit): &(Metric, f64)| {
+            let highest = metric.spread(runs.iter().copied())?.max;
+            Some((
+                metric,
+                if limit > 0.0 {
+                    highest / limit
+                } else {
+                    f64::INFINITY
+                },
+            ))
+        };
+        let mut loads: Vec<_> = self.bounds.iter().filter_map(load).collect();
+        loads.sort_by(|a, b| b.1.total_cmp(&a.1));
+        loads
+    }
+
+    /// Lists the metrics in which any of `runs` reaches its bound, worst first.
+    pub fn missed_by(&self, runs: &[&RunRecord]) -> Vec<Metric> {
+        self.loads(runs)
+            .into_iter()
+            .filter(|(_, load)| *load >= 1.0)
+            .map(|(metric, _)| metric)
+            .collect()
+    }
+
+    /// Names the challenge, as in `3d with 5 nodes`. Empty for the user's own bounds.
+    pub fn label(&self) -> String {
+        match self.challenge {
+            Some(name) if !self.deviations.is_empty() => format!("{name} with {}", self.deviations),
+            name => name.unwrap_or_default().to_owned(),
+        }
+    }
+
+    /// Returns a heading: the challenge with what was added to it, or else the bounds.
+    pub fn title(&self) -> String {
+        match (self.challenge, self.bound(Metric::BytesPerOp)) {
+            (None, _) => self.to_string(),
+            (_, Some(bytes)) => format!("{}, bytes/op < {bytes}", self.label()),
+            (_, None) => self.label(),
+        }
+    }
+
+    /// Lays the limits of flags, `over`, on those of a challenge or a stored sweep, which they replace. No challenge
+    /// limits bytes, so a bound on bytes alone joins the challenges instead.
+    pub fn overlaid(under: &[Limits], over: &[Limits]) -> Vec<Limits> {
+        let chosen = if over.is_empty() { under } else { over };
+        let (bytes, mut others): (Vec<&Limits>, Vec<&Limits>) = chosen.iter().partition(
+            |limits| matches!(limits.bounds[..], [(only, _)] if only == Metric::BytesPerOp),
+        );
+        if others.is_empty() {
+            others.extend(under.iter().filter(|limits| limits.challenge.is_some()));
+        }
+
+        let has_challenge = others.iter().any(|limits| limits.challenge.is_some());
+        match bytes.first() {
+            Some(bytes) if has_challenge => {
+                let limit = bytes.bound(Metric::BytesPerOp);
+                others
+                    .into_iter()
+                    .map(|limits| limits.clone().with(Metric::BytesPerOp, limit))
+                    .collect()
+            }
+            _ => chosen.to_vec(),
+        }
+    }
+
+    fn stage(&self) -> Option<&'static Stage> {
+        Challenge::find(self.challenge?).map(Challenge::last_stage)
+    }
+
+    /// Notes how `runs` differ from the challenge's settings, so that no table or plot passes them off as the challenge.
+    #[must_use]
+    pub fn at<'a>(&self, runs: impl IntoIterator<Item = &'a Settings>) -> Limits {
+        Limits {
+            deviations: self.differences(runs).join(", "),
+            ..self.clone()
+        }
+    }
+
+    /// Describes each setting in which `runs` differ from the challenge, if these are the limits of one.
+    pub fn differences<'a>(&self, runs: impl IntoIterator<Item = &'a Settings>) -> Vec<String> {
+        let Some(stage) = self.stage() else {
+            return Vec::new();
+        };
+        let mut distinct: Vec<&Settings> = runs.into_iter().filter(|run| are_known(run)).collect();
+        distinct.dedup();
+        let differing: BTreeSet<&str> = distinct
+            .iter()
+            .flat_map(|run| stage.differences(run))
+            .map(|setting| setting.name)
+            .collect();
+        let describe = |setting: &SettingDef| {
+            let labels: BTreeMap<_, _> = distinct
+                .iter()
+                .map(|run| ((setting.get)(run), setting.label_of(run)))
+                .collect();
+            let labels: Vec<String> = labels.into_values().collect();
+            match &labels[..] {
+                [first, _, .., last] => format!("{first} to {last}"),
+                _ => labels.join(" or "),
+            }
+        };
+        let settings = SettingDef::ALL
+            .iter()
+            .filter(|setting| differing.contains(setting.name));
+        settings.map(describe).collect()
+    }
+
+    /// Says that `runs` are not those of the challenge, in the words of `test`, if so.
+    pub fn disclaimer<'a>(&self, runs: impl IntoIterator<Item = &'a Settings>) -> Option<String> {
+        let (challenge, stage) = (self.challenge?, self.stage()?);
+        let runs: Vec<&Settings> = runs.into_iter().collect();
+        if !runs.iter().all(|run| are_known(run)) {
+            return Some(format!(
+                "not known to be challenge {challenge}, since the settings are unknown"
+            ));
+        }
+        let mut flags = runs
+            .iter()
+            .map(|run| stage.deviations(run, None))
+            .max_by_key(String::len)?;
+        if runs.iter().any(|run| self.is_too_short(run)) {
+            let seconds = stage.settings().time_limit.as_secs();
+            flags = format!(
+                "{flags} --time-limit {seconds}; a shorter run inflates the msgs/op of a timer"
+            );
+        }
+        (!flags.is_empty())
+            .then(|| format!("not challenge {challenge}, which has {}", flags.trim()))
+    }
+
+    /// Returns whether `run` is shorter than the challenge. A timer also ticks during the recovery, and its messages are
+    /// then divided among fewer operations.
+    pub fn is_too_short(&self, run: &Settings) -> bool {
+        are_known(run)
+            && self
+                .stage()
+                .is_some_and(|stage| run.time_limit < stage.settings().time_limit)
+    }
+
+    /// Returns the command-line flags, with their values, that select the limits in `several`. Flags can
+    /// express only one set of user-defined limits, so any further sets are dropped.
+    pub fn flags(several: &[Limits]) -> Vec<(&'static str, String)> {
+        let mut flags = Vec::new();
+
+        let challenges: Vec<&str> = several
+            .iter()
+            .filter_map(|limits| limits.challenge)
+            .collect();
+        if !challenges.is_empty() {
+            flags.push(("limit", challenges.join(",")));
+        }
+
+        if let Some(own) = several.iter().find(|limits| limits.challenge.is_none()) {
+            let own = RunLimits {
+                msgs_per_op: own.msgs_per_op(),
+                median: own.median(),
+                max: own.max(),
+            };
+            flags.extend(own.flags());
+        }
+
+        let bytes = several
+            .iter()
+            .find_map(|limits| limits.bound(Metric::BytesPerOp));
+        flags.extend(bytes.map(|limit| ("max-bytes-per-op", limit.to_string())));
+        flags
+    }
+
+    /// Returns the longest batch timeout that could meet the limits, or `None` if latency is unlimited.
+    ///
+    /// The median latency is at least half the timeout, and the maximum at least the whole timeout.
+    pub fn timeout_bound_ms(&self) -> Option<u64> {
+        let from_median = self.median().map(|median| median * 2);
+        let bound = self.max().into_iter().chain(from_median).min()?;
+        u64::try_from(bound.as_millis()).ok()
+    }
+}
+
+fn from_milliseconds(ms: f64) -> Duration {
+    Duration::from_nanos((ms * 1e6).round() as u64)
+}
+
+/// A `[[limits]]` table of `sweep.toml`: either a challenge's name or explicit limits.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct LimitsTable {
+    challenge: Option<String>,
+    msgs_per_op: Option<f64>,
+    median_ms: Option<u64>,
+    max_ms: Option<u64>,
+    bytes_per_op: Option<f64>,
+}
+
+impl<'de> Deserialize<'de> for Limits {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Limits, D::Error> {
+        let LimitsTable {
+            challenge,
+            msgs_per_op,
+            median_ms,
+            max_ms,
+            bytes_per_op,
+        } = Deserialize::deserialize(deserializer)?;
+        let [median, max] = [median_ms, max_ms].map(|ms| ms.map(Duration::from_millis));
+        let own = Limits::from(RunLimits {
+            msgs_per_op,
+            median,
+            max,
+        });
+        if challenge.is_some() && !own.is_empty() {
+            return Err(D::Error::custom(
+                "a challenge has its own limits; put yours below another [[limits]]",
+            ));
+        }
+        let limits = challenge
+            .map_or(Ok(own), |name| name.parse())
+            .map_err(D::Error::custom)?;
+        Ok(limits.with(Metric::BytesPerOp, bytes_per_op))
+    }
+}
+
+impl From<Limits> for LimitsTable {
+    fn from(limits: Limits) -> LimitsTable {
+        let bytes_per_op = limits.bound(Metric::BytesPerOp);
+        if let Some(name) = limits.challenge {
+            return LimitsTable {
+                challenge: Some(name.to_owned()),
+                bytes_per_op,
+                ..LimitsTable::default()
+            };
+        }
+        let whole_ms = |limit: Duration| limit.as_millis() as u64;
+        LimitsTable {
+            challenge: None,
+            msgs_per_op: limits.msgs_per_op(),
+            median_ms: limits.median().map(whole_ms),
+            max_ms: limits.max().map(whole_ms),
+            bytes_per_op,
+        }
+    }
+}
+
+impl FromStr for Limits {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Limits, &'static str> {
+        let challenge = Limits::challenges().iter().find(|limits| {
+            limits
+                .challenge
+                .is_some_and(|name| name.eq_ignore_ascii_case(text))
+        });
+        challenge.cloned().ok_or(
+            "choose 3d or 3e, or set limits by --max-msgs-per-op, --max-median and --max-latency",
+        )
+    }
+}
+
+impl fmt::Display for Limits {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let bound = |&(metric, limit): &(Metric, f64)| {
+            let limit = if metric == Metric::BytesPerOp {
+                limit.to_string()
+            } else {
+                metric.show(limit)
+            };
+            format!("{} < {limit}", metric.label())
+        };
+        let bounds = self.bounds.iter().map(bound).collect::<Vec<_>>().join(", ");
+        match self.challenge {
+            Some(_) => write!(f, "{} ({bounds})", self.label()),
+            None => f.write_str(&bounds),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;
