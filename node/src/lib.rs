@@ -116,7 +116,6 @@ pub mod values;
 pub mod wire;
 
 pub use config::{Config, StrategyKind, Target};
-pub use link::Header;
 pub use message::{
     Announcement, Batch, ErrorCode, Incarnation, LinkMessage, PeerId, PeerMessage, Plan, Reply,
     ReplyTo, Request, Transmit,

@@ -144,15 +144,15 @@ pub enum PeerMessage {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LinkMessage {
     /// Sequence number and acknowledgements.
-    pub header: Header,
+    pub(crate) header: Header,
     /// The values. The first has sequence number `header.seq`.
     pub values: Batch,
     /// Whether the sender timed this batch to reach the hub just before the hub's next periodic send.
-    pub aimed: bool,
+    pub(crate) aimed: bool,
     /// Whether the sender cannot reach the hub, and so needs other nodes to send it their values directly.
-    pub hub_unreachable: bool,
+    pub(crate) hub_unreachable: bool,
     /// The hub's flush schedule or the cluster's plan, if there is one to announce.
-    pub announcement: Option<Box<Announcement>>,
+    pub(crate) announcement: Option<Box<Announcement>>,
 }
 
 // Simulations allocate one of these for nearly every message, and allocators are fast up to this size.
@@ -171,7 +171,7 @@ pub struct Announcement {
     /// The time from sending this message until the hub's next flush. Set only by a hub that flushes
     /// periodically.
     #[serde(skip_serializing_if = "is_default")]
-    pub next_flush: Option<Duration>,
+    pub(crate) next_flush: Option<Duration>,
     /// The plan of an `auto` cluster, once it has been chosen.
     pub plan: Option<Plan>,
 }

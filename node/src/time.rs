@@ -27,7 +27,7 @@ impl Time {
     }
 
     /// Returns the earliest of `times`, ignoring `None` and [`Time::NEVER`].
-    pub fn earliest<const N: usize>(times: [Option<Time>; N]) -> Option<Time> {
+    pub(crate) fn earliest<const N: usize>(times: [Option<Time>; N]) -> Option<Time> {
         let earliest = times.iter().fold(Time::NEVER, |earliest, time| {
             earliest.min(time.unwrap_or(Time::NEVER))
         });

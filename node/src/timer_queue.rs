@@ -49,7 +49,7 @@ impl<D: Deadline> TimerQueue<D> {
     }
 
     /// Returns the index with the earliest deadline, if any is set.
-    pub fn first(&self) -> Option<usize> {
+    pub(crate) fn first(&self) -> Option<usize> {
         let earliest = self.earliest();
         let mut position = 1;
         while position < self.capacity() {

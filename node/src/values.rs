@@ -130,7 +130,7 @@ pub struct Values {
 
 impl Values {
     /// Adds `value` unless it is known. Returns its index in the log if it was new.
-    pub fn insert(&mut self, value: &Value) -> Option<u32> {
+    pub(crate) fn insert(&mut self, value: &Value) -> Option<u32> {
         let new = self.insert_all(std::slice::from_ref(value));
         (!new.is_empty()).then_some(new.start)
     }
@@ -146,11 +146,6 @@ impl Values {
     /// Returns the number of values.
     pub fn len(&self) -> usize {
         self.log.len()
-    }
-
-    /// Returns whether there are no values.
-    pub fn is_empty(&self) -> bool {
-        self.log.is_empty()
     }
 
     /// Returns whether `value` is known.

@@ -183,7 +183,7 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
         &directory,
         [(
             CONFIRMATION,
-            markdown::confirmation::with_failures(&confirmations, &warnings, &failed, &command),
+            markdown::confirmation::markdown(&confirmations, &warnings, &failed, &command),
         )],
     )?;
     outln!(

@@ -18,17 +18,17 @@ const TYPE: &str = "batcher_batch";
 #[serde(deny_unknown_fields)]
 pub(super) struct Envelope<'a> {
     #[serde(borrow)]
-    pub src: Cow<'a, str>,
+    pub(crate) src: Cow<'a, str>,
     #[serde(borrow)]
-    pub dest: Cow<'a, str>,
+    pub(crate) dest: Cow<'a, str>,
     #[serde(borrow)]
-    pub body: &'a RawValue,
+    pub(crate) body: &'a RawValue,
     #[serde(default, rename = "id")]
     _id: i64,
 }
 
 impl Envelope<'_> {
-    pub fn parse(line: &[u8]) -> Option<Envelope<'_>> {
+    pub(crate) fn parse(line: &[u8]) -> Option<Envelope<'_>> {
         let line = str::from_utf8(line).ok()?.trim_ascii();
         // Maelstrom ends a line at a carriage return. And serde would take a list for a struct.
         if line.contains('\r') || !line.starts_with('{') {

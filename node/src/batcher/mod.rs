@@ -36,7 +36,7 @@ type Link = (usize, usize);
 
 /// Holds what a node sends to its peers until the next tick. Times count from the start of the process.
 #[derive(Debug)]
-pub struct Batcher {
+pub(crate) struct Batcher {
     timeout: Duration,
     names: Vec<String>,
     indices: FxHashMap<String, usize>,
@@ -51,14 +51,14 @@ pub struct Batcher {
     /// Whether the start of the node's current line has been passed on already.
     is_within_line: bool,
     /// What the driver must write to the node's stdin.
-    pub to_node: Vec<u8>,
+    pub(crate) to_node: Vec<u8>,
     /// What the driver must write to its own stdout.
-    pub to_network: Vec<u8>,
+    pub(crate) to_network: Vec<u8>,
 }
 
 impl Batcher {
     /// Creates a batcher that holds each message for at most `timeout`.
-    pub fn new(timeout: Duration) -> Batcher {
+    pub(crate) fn new(timeout: Duration) -> Batcher {
         Batcher {
             timeout,
             names: Vec::new(),
@@ -76,19 +76,19 @@ impl Batcher {
     }
 
     /// Returns when [`Batcher::handle_time`] has something to send.
-    pub fn deadline(&self) -> Option<Duration> {
+    pub(crate) fn deadline(&self) -> Option<Duration> {
         self.next_tick
     }
 
     /// Releases the batches that are due at `now`.
-    pub fn handle_time(&mut self, now: Duration) {
+    pub(crate) fn handle_time(&mut self, now: Duration) {
         if self.next_tick.is_some_and(|tick| tick <= now) {
             self.send_held();
         }
     }
 
     /// Takes bytes from the network. They may end in the middle of a line.
-    pub fn handle_input(&mut self, bytes: &[u8]) {
+    pub(crate) fn handle_input(&mut self, bytes: &[u8]) {
         for piece in pieces(bytes) {
             self.unfinished_input.extend_from_slice(piece);
             if piece.ends_with(b"\n") {
@@ -98,7 +98,7 @@ impl Batcher {
     }
 
     /// Delivers the current line from the network, whether or not it has ended.
-    pub fn finish_input(&mut self) {
+    pub(crate) fn finish_input(&mut self) {
         let line = std::mem::take(&mut self.unfinished_input);
         if self.names.is_empty() {
             self.names = format::names_in_init(&line).unwrap_or_default();
@@ -127,7 +127,7 @@ impl Batcher {
     }
 
     /// Takes bytes from the node's stdout. They may end in the middle of a line.
-    pub fn handle_output(&mut self, now: Duration, bytes: &[u8]) {
+    pub(crate) fn handle_output(&mut self, now: Duration, bytes: &[u8]) {
         for piece in pieces(bytes) {
             let is_end_of_line = piece.ends_with(b"\n");
             if self.is_within_line {
@@ -147,12 +147,12 @@ impl Batcher {
     }
 
     /// Returns whether the node has begun a line that is not yet passed on.
-    pub fn has_unfinished_output(&self) -> bool {
+    pub(crate) fn has_unfinished_output(&self) -> bool {
         !self.unfinished_output.is_empty()
     }
 
     /// Passes on all that the node has written, even the start of a line. The rest of that line then follows as it is.
-    pub fn release_output(&mut self) {
+    pub(crate) fn release_output(&mut self) {
         self.send_held();
         self.is_within_line |= self.has_unfinished_output();
         self.to_network.append(&mut self.unfinished_output);

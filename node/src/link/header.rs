@@ -24,36 +24,36 @@ pub(crate) fn is_default<T: Default + PartialEq>(field: &T) -> bool {
 /// The link-level header of a message between nodes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default)]
-pub struct Header {
+pub(crate) struct Header {
     /// The sender's incarnation.
     #[serde(skip_serializing_if = "is_default")]
-    pub from: Incarnation,
+    pub(crate) from: Incarnation,
     /// The receiver's incarnation as the sender last saw it, if any. A receiver that has restarted since then
     /// ignores this message's sequence numbers and acknowledgements.
     #[serde(skip_serializing_if = "is_default")]
-    pub to: Option<Incarnation>,
+    pub(crate) to: Option<Incarnation>,
     /// The sequence number of the message's first value. Each direction of a link counts from zero.
     #[serde(skip_serializing_if = "is_default")]
-    pub seq: u64,
+    pub(crate) seq: u64,
     /// The cumulative acknowledgement: how many values the sender has received without a gap.
     #[serde(skip_serializing_if = "is_default")]
-    pub ack: u64,
+    pub(crate) ack: u64,
     /// How long ago the last acknowledged value arrived. The peer subtracts this from its round-trip sample.
     #[serde(skip_serializing_if = "is_default")]
-    pub ack_delay: Option<Duration>,
+    pub(crate) ack_delay: Option<Duration>,
     /// Whether the sender wants an acknowledgement at once.
     #[serde(skip_serializing_if = "is_default")]
-    pub ack_requested: bool,
+    pub(crate) ack_requested: bool,
     /// In a retransmission: how many retransmissions the link has sent, this one included. Otherwise zero.
     #[serde(skip_serializing_if = "is_default")]
-    pub retransmission: u64,
+    pub(crate) retransmission: u64,
     /// The highest [`Header::retransmission`] that the sender has received.
     #[serde(skip_serializing_if = "is_default")]
-    pub retransmissions_received: u64,
+    pub(crate) retransmissions_received: u64,
     /// The gap report: ranges received beyond `ack`, in ascending order. The peer retransmits the values
     /// between them.
     #[serde(skip_serializing_if = "is_default")]
-    pub received: Box<[Range<u64>]>,
+    pub(crate) received: Box<[Range<u64>]>,
 }
 
 /// A message that a link wants to send: `count` values, starting at sequence number `header.seq`.

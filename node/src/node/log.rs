@@ -65,7 +65,7 @@ impl Node {
 
     /// Reports that [`Node::unlogged`] could not be written. Applies only the waiting events without new
     /// values. Clients that sent new values get an error with the reason `why`.
-    pub fn on_log_failed(&mut self, now: Time, why: &str) {
+    pub(crate) fn on_log_failed(&mut self, now: Time, why: &str) {
         for event in self.take_waiting() {
             match event {
                 event if self.knows_all(event.values()) => self.apply(now, event),

@@ -219,7 +219,7 @@ impl Node {
     }
 
     /// Takes the pending diagnostics, such as the plan that `auto` chose, oldest first. Print them on stderr.
-    pub fn take_notices(&mut self) -> Vec<String> {
+    pub(crate) fn take_notices(&mut self) -> Vec<String> {
         std::mem::take(&mut self.notices)
     }
 

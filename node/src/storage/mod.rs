@@ -65,7 +65,7 @@ pub mod record;
 
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, Read, Write};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use self::record::Checksum;
@@ -77,15 +77,15 @@ use crate::values::Value;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Disk {
     /// The directory. Nodes may share it, since each has a file of its own.
-    pub directory: PathBuf,
+    pub(crate) directory: PathBuf,
     /// Whether to call `fsync` after each write.
-    pub fsync: bool,
+    pub(crate) fsync: bool,
 }
 
 /// A failed access to the log.
 #[derive(Debug, thiserror::Error)]
 #[error("{} {}: {error}", .action, .path.display())]
-pub struct LogError {
+pub(crate) struct LogError {
     action: &'static str,
     path: PathBuf,
     error: io::Error,
@@ -93,7 +93,7 @@ pub struct LogError {
 
 /// An open log.
 #[derive(Debug)]
-pub struct Log {
+pub(crate) struct Log {
     path: PathBuf,
     file: File,
     fsync: bool,
@@ -108,18 +108,18 @@ pub struct Log {
 
 /// The result of [`Log::open`].
 #[derive(Debug)]
-pub struct Opened {
+pub(crate) struct Opened {
     /// The log, ready for appending.
-    pub log: Log,
+    pub(crate) log: Log,
     /// The recovered state, to pass to [`Node::recover`](crate::Node::recover).
-    pub recovery: Recovery,
+    pub(crate) recovery: Recovery,
     /// A warning for the user, such as that a torn line was truncated.
-    pub notice: Option<String>,
+    pub(crate) notice: Option<String>,
 }
 
 /// Returns the current Unix time in milliseconds as an [`Incarnation`], so that each restart gets a higher
 /// number even without a log.
-pub fn incarnation_by_clock() -> Incarnation {
+pub(crate) fn incarnation_by_clock() -> Incarnation {
     let since = SystemTime::now()
         .duration_since(UNIX_EPOCH)
         .unwrap_or_default();
@@ -131,7 +131,7 @@ impl Log {
     ///
     /// # Errors
     /// If the file cannot be read or written, or if another process has locked it.
-    pub fn open(disk: &Disk, id: &str) -> Result<Opened, LogError> {
+    pub(crate) fn open(disk: &Disk, id: &str) -> Result<Opened, LogError> {
         let path = disk.directory.join(file_name(id));
         let failed = |action| {
             let path = path.clone();
@@ -212,7 +212,7 @@ impl Log {
     ///
     /// # Errors
     /// If the log cannot be written. Then none of the values is in it.
-    pub fn append(&mut self, values: &[Value]) -> Result<(), LogError> {
+    pub(crate) fn append(&mut self, values: &[Value]) -> Result<(), LogError> {
         self.append_line(&record::values(values))
     }
 
@@ -248,11 +248,6 @@ impl Log {
         Ok(())
     }
 
-    /// Returns the path of the log file.
-    pub fn path(&self) -> &Path {
-        &self.path
-    }
-
     fn error(&self, action: &'static str, error: io::Error) -> LogError {
         LogError {
             action,
@@ -276,6 +271,8 @@ fn file_name(id: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
     use super::*;
 
     fn disk(directory: &Path) -> Disk {
@@ -310,7 +307,7 @@ mod tests {
             .append(&[Value::Int(5), Value::from_json("\"a\\nb\"").unwrap()])
             .unwrap();
         first.log.append(&[Value::Int(6)]).unwrap();
-        let (before, path) = (first.recovery.incarnation, first.log.path().to_owned());
+        let (before, path) = (first.recovery.incarnation, first.log.path.clone());
         drop(first);
         let again = Log::open(&disk, "n0").unwrap();
         assert_eq!(again.recovery.start, Start::Restarted);
@@ -333,7 +330,7 @@ mod tests {
         let mut opened = Log::open(&disk, "n0").unwrap();
         opened.log.append(&[Value::Int(1)]).unwrap();
         opened.log.append(&[Value::Int(2)]).unwrap();
-        let path = opened.log.path().to_owned();
+        let path = opened.log.path.clone();
         drop(opened);
         let length = fs::metadata(&path).unwrap().len();
         OpenOptions::new()
@@ -366,7 +363,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let disk = disk(folder.path());
         let first = Log::open(&disk, "../n 0").unwrap();
-        assert_eq!(first.log.path(), folder.path().join("%2e%2e%2fn%200.log"));
+        assert_eq!(first.log.path, folder.path().join("%2e%2e%2fn%200.log"));
         let error = Log::open(&disk, "../n 0").unwrap_err().to_string();
         assert!(error.contains("another process has it open"), "{error}");
     }

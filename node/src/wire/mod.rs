@@ -98,7 +98,7 @@ pub struct Wire {
 
 impl Wire {
     /// Returns this node's name, or `None` before `init`.
-    pub fn me(&self) -> Option<&str> {
+    pub(crate) fn me(&self) -> Option<&str> {
         self.names.me()
     }
 

@@ -22,10 +22,12 @@ mod t_test;
 pub mod versions;
 
 pub use self::bytes::{BytesChange, compare_bytes};
-pub use self::pairing::Pair;
-pub use self::pairing::{Configuration, Counts, configurations, name, pairs};
+pub(crate) use self::pairing::Pair;
+pub(crate) use self::pairing::configurations;
+pub use self::pairing::{Configuration, name, pairs};
+pub(crate) use self::standing::standings;
 pub use self::standing::standings_of_sweeps;
-pub use self::standing::{Standing, VerdictChange, standings};
+pub use self::standing::{Standing, VerdictChange};
 use self::t_test::TTest;
 use crate::lateness::lowest_if_punctual;
 use crate::series::Series;
@@ -183,17 +185,17 @@ pub fn compare(
 }
 
 /// A difference with its test, which needs repetitions.
-pub struct Tested {
-    pub difference: Difference,
+pub(crate) struct Tested {
+    pub(crate) difference: Difference,
     /// The name of the series or configuration.
-    pub place: String,
-    pub test: Option<TTest>,
+    pub(crate) place: String,
+    pub(crate) test: Option<TTest>,
     /// The largest factor by which late runs can have raised the other sweep's mean; 1 without any.
-    pub inflation: f64,
+    pub(crate) inflation: f64,
 }
 
 /// Like [`compare`], with the test of each difference.
-pub fn tests(
+pub(crate) fn tests(
     options: &CompareOptions,
     baseline: &[Series<'_>],
     others: &[Vec<Series<'_>>],

@@ -41,7 +41,7 @@ impl Conditions {
     }
 
     /// Returns the strictest conditions that all runs satisfy, or `Other` if there are no runs.
-    pub fn of_all<'a>(records: impl IntoIterator<Item = &'a RunRecord>) -> Conditions {
+    pub(crate) fn of_all<'a>(records: impl IntoIterator<Item = &'a RunRecord>) -> Conditions {
         let conditions = records
             .into_iter()
             .map(|record| Conditions::of(record.settings()));
@@ -49,7 +49,7 @@ impl Conditions {
     }
 
     /// Returns whether the models in [`bench_data::model`] apply.
-    pub fn are_regular(self) -> bool {
+    pub(crate) fn are_regular(self) -> bool {
         self <= Conditions::Regular
     }
 }

@@ -6,12 +6,12 @@ use std::ops::RangeInclusive;
 use bench_runner::options::durations::milliseconds;
 
 use crate::fit::Fits;
+use crate::fit::NEGLIGIBLE;
 use crate::rounding::Rounded;
 use crate::{Fit, Series};
 use bench_data::record::Quantile;
 use bench_data::spec::{Limits, Parameter};
 use bench_data::stats::groups::{Group, Groups};
-use bench_data::stats::lack_of_fit::NEGLIGIBLE;
 
 /// How far beyond the longest measured timeout a line is trusted, as a factor.
 const MAX_REACH: f64 = 4.0;

@@ -23,7 +23,7 @@ use bench_data::stats::median::Spread;
 use bench_data::stats::regression::{Explained, NormalEquations};
 
 /// The family-wise false positive rate: the probability of reporting any effect if there is only noise.
-pub const SIGNIFICANCE: f64 = 0.05;
+pub(crate) const SIGNIFICANCE: f64 = 0.05;
 
 /// The approximate limit on columns in the design matrix, since solving takes cubic time. To stay within the
 /// limit, adjacent values of a parameter are merged into one level.
@@ -72,7 +72,7 @@ pub struct Level {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Term {
     /// The one or two parameters of the term, as indices into [`Effects::parameters`].
-    pub of: Vec<usize>,
+    pub(crate) of: Vec<usize>,
     /// The share of the variance, from 0 to 1.
     pub share: f64,
     /// The result of the term's F test.
@@ -123,7 +123,7 @@ impl Effects {
 
     /// Analyses the effects on `metric`. Returns `None` if fewer than two parameters vary among the ok runs,
     /// a value has no logarithm, or a non-numeric parameter has too many values.
-    pub fn of(series: &[Series<'_>], metric: Metric) -> Option<Effects> {
+    pub(crate) fn of(series: &[Series<'_>], metric: Metric) -> Option<Effects> {
         let records = series.iter().flat_map(|series| &series.records);
         let records: Vec<(&RunRecord, f64)> = records
             .filter_map(|&record| Some((record, metric.of(record)?)))

@@ -7,15 +7,17 @@ use bench_data::model::LatencyModel;
 use bench_data::record::Quantile;
 use bench_data::spec::FitRange;
 use bench_data::stats::groups::Groups;
-use bench_data::stats::lack_of_fit::{LackOfFit, NEGLIGIBLE};
 use bench_data::stats::least_squares::{FitError, Line};
 use bench_data::stats::median::Spread;
 use bench_data::stats::misses::{self, Misses};
 use bench_data::stats::outliers;
 use bench_data::stats::theil_sen::TheilSen;
 
+/// The relative distance within which two lines count as the same, whatever a test says.
+pub(crate) const NEGLIGIBLE: f64 = 0.05;
+
 /// The line of each quantile of a series, or why it has none.
-pub type Fits = [(Quantile, Result<Fit, FitError>); Quantile::ALL.len()];
+pub(crate) type Fits = [(Quantile, Result<Fit, FitError>); Quantile::ALL.len()];
 
 /// The line fitted to one latency quantile of a series. All tables, plots and files show this same line.
 #[derive(Clone, Debug, PartialEq)]
@@ -24,10 +26,6 @@ pub struct Fit {
     pub line: Line,
     /// The Theil–Sen line through the same runs, which is robust to outliers.
     pub robust: TheilSen,
-    /// The lack-of-fit test within [`Fit::range`]; `None` if there are too few timeouts or repetitions.
-    pub lack_of_fit: Option<LackOfFit>,
-    /// Copies of [`Fit::range`] and `line`, or `None` unless a test found latency to be linear in that range.
-    pub linear: Option<(RangeInclusive<f64>, Line)>,
     /// The line that theory predicts, for this repository's strategies.
     pub model: Option<LatencyModel>,
     range: RangeInclusive<f64>,
@@ -100,12 +98,6 @@ impl Fit {
             robust,
             slope_without_outliers: robust_slope_without(&points, &outliers),
             outliers,
-            lack_of_fit: LackOfFit::test(&points, &line),
-            linear: if is_linear == Some(true) {
-                Some((xs.min..=xs.max, line))
-            } else {
-                None
-            },
             model: None,
             range: xs.min..=xs.max,
             is_linear,
@@ -131,7 +123,7 @@ impl Fit {
     ///
     /// # Errors
     /// Fails if [`Line::fit`] does.
-    pub fn within(
+    pub(crate) fn within(
         range: FitRange,
         series: &Series<'_>,
         quantile: Quantile,
@@ -189,20 +181,20 @@ impl Fit {
     }
 
     /// Returns whether the robust line is outside the least-squares intervals, by more than [`NEGLIGIBLE`].
-    pub fn robust_disagrees(&self) -> bool {
+    pub(crate) fn robust_disagrees(&self) -> bool {
         self.robust.disagrees_with(&self.line) && self.robust_distance() > NEGLIGIBLE
     }
 
     /// Returns whether latency is independent of the timeout. That is the case if the slope is consistent
     /// with 0, and well below the 0.5 expected for the median latency of a batching node. Tolerates an
     /// outlier if there are enough runs.
-    pub fn is_flat(&self) -> bool {
+    pub(crate) fn is_flat(&self) -> bool {
         self.flatness == Flatness::Flat
     }
 
     /// Returns whether the slope is within twice its confidence margin of 0, and no test found latency to be
     /// nonlinear.
-    pub fn may_be_flat(&self) -> bool {
+    pub(crate) fn may_be_flat(&self) -> bool {
         self.flatness != Flatness::Excluded
     }
 
@@ -258,7 +250,10 @@ mod tests {
             .collect();
         let fit = Fit::of(&Series::group(&records)[0], Quantile::Max).unwrap();
         assert!(fit.is_linear() == Some(true) && !fit.robust_disagrees());
-        assert_eq!(fit.linear.unwrap().0, 50.0..=800.0);
+        assert_eq!(
+            (fit.is_linear, fit.range.clone()),
+            (Some(true), 50.0..=800.0)
+        );
         assert_eq!(fit.model.unwrap().slope, 1.0..=1.0);
     }
 
@@ -284,7 +279,10 @@ mod tests {
             (fit.line.slope, fit.line.intercept, fit.robust.slope),
             (2.0, 1.0, 2.0)
         );
-        assert_eq!(fit.linear, Some((200.0..=500.0, fit.line)));
+        assert_eq!(
+            (fit.is_linear, fit.range.clone()),
+            (Some(true), 200.0..=500.0)
+        );
     }
 
     proptest! {

@@ -28,7 +28,11 @@ pub struct Trouble<'a> {
 
 impl SweepRuns {
     /// Returns the correct runs at the configuration of `proposed`, if each of them has missed a limit on latency by far.
-    pub fn far_too_slow(&self, proposed: &RunSpec, limits: &Limits) -> Option<Vec<&RunRecord>> {
+    pub(crate) fn far_too_slow(
+        &self,
+        proposed: &RunSpec,
+        limits: &Limits,
+    ) -> Option<Vec<&RunRecord>> {
         let mut runs: Vec<&RunRecord> = self.grid().iter().chain(self.further()).collect();
         runs.retain(|record| {
             record.is_ok() && record.run.configuration() == proposed.configuration()
@@ -42,7 +46,7 @@ impl SweepRuns {
         (are_far && !runs.is_empty()).then_some(runs)
     }
 
-    pub fn trouble(&self, limits: &Limits) -> Option<Trouble<'_>> {
+    pub(crate) fn trouble(&self, limits: &Limits) -> Option<Trouble<'_>> {
         let attempts = self.attempts();
         let last = attempts
             .iter()
@@ -67,7 +71,7 @@ impl SweepRuns {
 }
 
 /// Returns the lowest value that `metric` could have had if the run had not been late.
-pub fn lowest_if_punctual(metric: Metric, record: &RunRecord) -> Option<f64> {
+pub(crate) fn lowest_if_punctual(metric: Metric, record: &RunRecord) -> Option<f64> {
     let value = metric.of(record)?;
     let Some(p99) = record
         .measured
@@ -94,13 +98,13 @@ pub fn is_excused(limits: &Limits, record: &RunRecord) -> bool {
 }
 
 /// Returns whether the machine has kept `record` from deciding anything within these limits.
-pub fn is_void(limits: &Limits, record: &RunRecord) -> bool {
+pub(crate) fn is_void(limits: &Limits, record: &RunRecord) -> bool {
     let has_no_result = !record.is_result() && record.storm().is_none();
     has_no_result || is_ignored(limits, record) || record.is_late() && is_excused(limits, record)
 }
 
 /// Returns whether `record` was overloaded, unless it misses a limit by more than that can explain.
-pub fn is_ignored(limits: &Limits, record: &RunRecord) -> bool {
+pub(crate) fn is_ignored(limits: &Limits, record: &RunRecord) -> bool {
     if !record.was_overloaded() {
         return false;
     }

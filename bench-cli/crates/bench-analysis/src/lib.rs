@@ -48,7 +48,7 @@ mod coverage;
 pub mod crossing;
 pub mod cut_off;
 pub mod effects;
-pub mod fit;
+pub(crate) mod fit;
 pub mod gate;
 pub mod grid_plan;
 pub mod lateness;
@@ -66,7 +66,7 @@ pub mod series;
 pub mod service;
 pub mod short_grid;
 pub mod slope_doubt;
-pub mod threshold;
+pub(crate) mod threshold;
 pub mod trend;
 #[cfg(test)]
 mod typed_table_tests;

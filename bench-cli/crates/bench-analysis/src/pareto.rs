@@ -25,7 +25,7 @@ use bench_data::stats::groups::Groups;
 use bench_data::stats::median::Spread;
 
 /// The minimum probability that a truly Pareto-optimal configuration is reported on the front.
-pub const CONFIDENCE: f64 = 0.95;
+pub(crate) const CONFIDENCE: f64 = 0.95;
 
 /// The latency statistic that a Pareto front trades off against messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -29,7 +29,7 @@ impl Tolerance {
         messages: 0.03,
     };
     /// The tolerance for runs in simulated time, which machine load cannot disturb.
-    pub const SIMULATED_TIME: Tolerance = Tolerance {
+    pub(crate) const SIMULATED_TIME: Tolerance = Tolerance {
         latency: 0.05,
         messages: 0.02,
     };
@@ -141,11 +141,6 @@ impl<'a> Parity<'a> {
         });
         Parity { ratios, tolerance }
     }
-
-    /// Returns whether all medians agree within the tolerance.
-    pub fn is_within(&self) -> bool {
-        self.ratios.iter().all(MedianRatio::is_within)
-    }
 }
 
 #[cfg(test)]
@@ -255,6 +250,11 @@ mod tests {
                 .iter()
                 .all(|one| one.is_within() && one.is_reliably_within())
         );
-        assert!(!Parity::of(&runs, &[sample(0, 0.0, 3.0)]).is_within());
+        assert!(
+            !Parity::of(&runs, &[sample(0, 0.0, 3.0)])
+                .ratios
+                .iter()
+                .all(MedianRatio::is_within)
+        );
     }
 }

@@ -27,7 +27,7 @@ pub enum NextRun {
 }
 
 /// A run that exceeds a limit by this factor needs no repetition.
-pub const CLEAR_MISS: f64 = 1.25;
+pub(crate) const CLEAR_MISS: f64 = 1.25;
 
 /// What the runs of a configuration show, best first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -94,7 +94,7 @@ impl Judge {
         }
     }
 
-    pub fn service(&self, repetitions: &[&RunRecord]) -> Option<ServiceChange> {
+    pub(crate) fn service(&self, repetitions: &[&RunRecord]) -> Option<ServiceChange> {
         self.baseline.compare(repetitions)
     }
 
@@ -121,7 +121,7 @@ impl Judge {
     }
 
     /// Returns what failed attempts alone say of the configuration of `run`, if it has any beside the rows.
-    pub fn of_failures(&self, run: &RunSpec) -> Option<ConfigurationVerdict> {
+    pub(crate) fn of_failures(&self, run: &RunSpec) -> Option<ConfigurationVerdict> {
         if self.failed.is_empty() {
             None
         } else {
@@ -172,12 +172,12 @@ impl ConfigurationVerdict {
     }
 
     /// Like [`ConfigurationVerdict::is_within_limits`], but also true if a delay shows that this was luck.
-    pub fn has_figures_within_limits(self) -> bool {
+    pub(crate) fn has_figures_within_limits(self) -> bool {
         self.is_within_limits() || self == ConfigurationVerdict::BeyondDelay
     }
 
     /// Returns whether the figures say nothing about the configuration.
-    pub fn lacks_evidence(self) -> bool {
+    pub(crate) fn lacks_evidence(self) -> bool {
         matches!(
             self,
             ConfigurationVerdict::NoEvidence | ConfigurationVerdict::LostParameter

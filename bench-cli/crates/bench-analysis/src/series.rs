@@ -54,7 +54,7 @@ pub struct Series<'a> {
 }
 
 /// Returns whether the node's timer holds no value back, as one for retries does not. A sweep of a source has stored that.
-pub fn has_idle_timer(runs: &[&RunRecord]) -> bool {
+pub(crate) fn has_idle_timer(runs: &[&RunRecord]) -> bool {
     match runs.first().and_then(|record| record.measured.batches) {
         Some(batches) => !batches,
         None => routes_show_idle_timer(runs),
@@ -225,7 +225,7 @@ impl<'a> Series<'a> {
 
     /// Partitions series by their settings. Each partition gets its own advice, since a user can choose a
     /// strategy and a timeout, but not the node count or the network latency.
-    pub fn by_settings(series: &[Series<'a>]) -> Vec<Vec<Series<'a>>> {
+    pub(crate) fn by_settings(series: &[Series<'a>]) -> Vec<Vec<Series<'a>>> {
         let of = |settings: String| {
             series
                 .iter()
@@ -351,7 +351,7 @@ impl<'a> Series<'a> {
     }
 
     /// Returns the strictest [`Conditions`] that all runs of the series satisfy.
-    pub fn conditions(&self) -> Conditions {
+    pub(crate) fn conditions(&self) -> Conditions {
         Conditions::of_all(self.records.iter().copied())
     }
 
@@ -370,7 +370,7 @@ impl<'a> Series<'a> {
 
     /// Returns the cluster parameters that the models take as input. Returns `None` if the models do not
     /// apply to these runs, or the axis is not the batch timeout.
-    pub fn cluster(&self) -> Option<Cluster> {
+    pub(crate) fn cluster(&self) -> Option<Cluster> {
         let applies = self.axis == Parameter::BatchTimeout && self.conditions().are_regular();
         self.records
             .first()
@@ -386,7 +386,7 @@ impl<'a> Series<'a> {
 
     /// Returns the strategy's latency model. Returns `None` if the node is not the bundled one, the models do
     /// not apply to the settings, or theory does not predict a line over the measured timeouts.
-    pub fn latency_model(&self, quantile: Quantile) -> Option<LatencyModel> {
+    pub(crate) fn latency_model(&self, quantile: Quantile) -> Option<LatencyModel> {
         let longest_ms = self
             .points(quantile)
             .iter()

@@ -12,7 +12,7 @@ use bench_data::spec::RunSpec;
 use bench_data::stats::median::Spread;
 
 /// How much the share of failed operations may rise. The refusals of a node that is starting vary by less.
-pub const MAX_RISE_OF_FAILURES: f64 = 0.05;
+pub(crate) const MAX_RISE_OF_FAILURES: f64 = 0.05;
 
 /// The share by which the number of operations may fall. Maelstrom's generator alone varies by up to a tenth.
 const MAX_DROP_OF_OPERATIONS: f64 = 0.1;
@@ -51,7 +51,7 @@ pub struct ServiceChange {
 
 impl ServiceChange {
     /// Returns whether clients are served clearly less, because they are refused or have to wait.
-    pub fn is_clearly_worse(&self) -> bool {
+    pub(crate) fn is_clearly_worse(&self) -> bool {
         self.load() > 1.0
     }
 
@@ -77,7 +77,7 @@ impl ServiceChange {
     }
 
     /// Returns the timeout between `source_timeout_ms` and `tried_ms` up to which the loss is expected to be tolerable.
-    pub fn tolerable_ms(&self, source_timeout_ms: f64, tried_ms: f64) -> f64 {
+    pub(crate) fn tolerable_ms(&self, source_timeout_ms: f64, tried_ms: f64) -> f64 {
         /// The rest is for the error of the interpolation.
         const AIMED_LOAD: f64 = 0.6;
         source_timeout_ms + (tried_ms - source_timeout_ms) * AIMED_LOAD / self.load()
@@ -86,13 +86,13 @@ impl ServiceChange {
 
 /// The runs of the code as it is written, with which other configurations are compared.
 #[derive(Clone, Debug, Default)]
-pub struct Baseline {
+pub(crate) struct Baseline {
     source_values: Vec<(String, Value)>,
     runs: Vec<RunRecord>,
 }
 
 impl Baseline {
-    pub fn new(sweep: &SweepRuns) -> Baseline {
+    pub(crate) fn new(sweep: &SweepRuns) -> Baseline {
         let mut runs = sweep.as_written();
         // Faults decide how many operations succeed, and a forecast changes no code.
         runs.retain(|record| has_healthy_network(record.settings()) && !record.run.has_batcher());
@@ -103,7 +103,7 @@ impl Baseline {
     }
 
     /// Compares the whole `runs` of one configuration. Returns `None` for the code as it is written, or if runs are lacking.
-    pub fn compare(&self, runs: &[&RunRecord]) -> Option<ServiceChange> {
+    pub(crate) fn compare(&self, runs: &[&RunRecord]) -> Option<ServiceChange> {
         let tried = &runs.first()?.run;
         if self.runs.is_empty() || tried.has_values(&self.source_values) || tried.has_batcher() {
             return None;

@@ -58,17 +58,8 @@ const COMPARISONS: [Operator; 6] = [
 ];
 
 impl Threshold {
-    /// Returns a message for each point or run that crosses the threshold. A column that is empty in every
-    /// run also counts as a crossing, since nothing could be checked.
-    pub fn crossings(&self, records: &[RunRecord]) -> Vec<String> {
-        match self.evaluate(records) {
-            (0, _) => vec![format!("no run has a value of {}", self.name())],
-            (_, crossings) => crossings,
-        }
-    }
-
     /// Returns the number of values that were checked, and a message for each that crosses the threshold.
-    pub fn evaluate(&self, records: &[RunRecord]) -> (usize, Vec<String>) {
+    pub(crate) fn evaluate(&self, records: &[RunRecord]) -> (usize, Vec<String>) {
         let values: Vec<_> = Series::group(records)
             .iter()
             .flat_map(|series| self.values(series))
@@ -81,12 +72,12 @@ impl Threshold {
     }
 
     /// Returns the heading or the column that the threshold names.
-    pub fn name(&self) -> &'static str {
+    pub(crate) fn name(&self) -> &'static str {
         self.metric
             .map_or(self.column.name, |metric| metric.label())
     }
 
-    pub fn cell(&self, record: &RunRecord) -> Cell {
+    pub(crate) fn cell(&self, record: &RunRecord) -> Cell {
         self.metric
             .map_or(self.column, |metric| {
                 metric.column(record.settings().workload)
@@ -100,7 +91,7 @@ impl Threshold {
     }
 
     /// Returns whether the threshold is about single runs, so that a part of a sweep can be checked by itself.
-    pub fn is_per_run(&self) -> bool {
+    pub(crate) fn is_per_run(&self) -> bool {
         self.scope == Aggregation::EveryRun
     }
 
@@ -382,24 +373,24 @@ mod tests {
             run(50, 3, 1.5),
             run(100, 1, 2.5),
         ];
-        let crossings = parsed("msgs_per_op > 2").crossings(&records);
+        let crossings = parsed("msgs_per_op > 2").evaluate(&records).1;
         assert_eq!(crossings.len(), 1, "{crossings:?}");
         assert_eq!(
             crossings[0],
             "msgs_per_op is 2.5 in hub at 100 ms (median of 1 run)"
         );
-        let crossings = parsed("every:msgs_per_op > 2").crossings(&records);
+        let crossings = parsed("every:msgs_per_op > 2").evaluate(&records).1;
         assert_eq!(crossings.len(), 2, "{crossings:?}");
         assert_eq!(crossings[0], "msgs_per_op is 3 in run 2 of hub at 50 ms");
-        assert!(parsed("msgs_per_op > 2.5").crossings(&records).is_empty());
-        assert_eq!(parsed("msgs_per_op >= 2.5").crossings(&records).len(), 1);
+        assert!(parsed("msgs_per_op > 2.5").evaluate(&records).1.is_empty());
+        assert_eq!(parsed("msgs_per_op >= 2.5").evaluate(&records).1.len(), 1);
     }
 
     #[test]
     fn failed_runs_count_only_among_every_run() {
         let records = [run(50, 1, 1.0), failed(50, 2, Status::Crashed)];
-        assert!(parsed("msgs_per_op > 2").crossings(&records).is_empty());
-        let crossings = parsed("every:status != ok").crossings(&records);
+        assert!(parsed("msgs_per_op > 2").evaluate(&records).1.is_empty());
+        let crossings = parsed("every:status != ok").evaluate(&records).1;
         assert_eq!(crossings, ["status is crashed in run 2 of hub at 50 ms"]);
     }
 
@@ -407,8 +398,8 @@ mod tests {
     fn a_column_without_values_does_not_pass() {
         let records = [failed(50, 1, Status::Crashed)];
         assert_eq!(
-            parsed("msgs_per_op > 2").crossings(&records),
-            ["no run has a value of msgs_per_op"]
+            parsed("msgs_per_op > 2").evaluate(&records),
+            (0, Vec::new())
         );
     }
 
@@ -420,24 +411,28 @@ mod tests {
         );
         assert!(
             parsed("every:status != OK")
-                .crossings(&[run(50, 1, 1.0)])
+                .evaluate(&[run(50, 1, 1.0)])
+                .1
                 .is_empty()
         );
         assert_eq!(
             parsed("every:status == OK")
-                .crossings(&[run(50, 1, 1.0)])
+                .evaluate(&[run(50, 1, 1.0)])
+                .1
                 .len(),
             1
         );
         assert_eq!(
             parsed("every:status == 'ok'")
-                .crossings(&[run(50, 1, 1.0)])
+                .evaluate(&[run(50, 1, 1.0)])
+                .1
                 .len(),
             1
         );
         assert!(
             parsed("every:warning != \"\"")
-                .crossings(&[run(50, 1, 1.0)])
+                .evaluate(&[run(50, 1, 1.0)])
+                .1
                 .is_empty()
         );
     }

@@ -19,7 +19,7 @@ use crate::settings::{Fault, Settings};
 
 /// What [`Generator::step`] tells the run to do next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Due {
+pub(crate) enum Due {
     /// A free client performs the workload's next operation.
     Operate,
     /// The nemesis partitions the network.
@@ -102,7 +102,7 @@ impl Stagger {
 }
 
 impl Generator {
-    pub fn new(settings: &Settings, seed: u64) -> Generator {
+    pub(crate) fn new(settings: &Settings, seed: u64) -> Generator {
         let interval = settings.nemesis.interval.as_secs_f64();
         let faults = settings.nemesis.faults;
         let process_faults: Vec<(Fault, bool)> = faults
@@ -136,7 +136,7 @@ impl Generator {
     }
 
     /// Stops generating client operations after `max` more, unless the time limit comes first.
-    pub fn limit_operations(&mut self, max: u64) {
+    pub(crate) fn limit_operations(&mut self, max: u64) {
         self.operations_left = Some(max);
         if max == 0 {
             self.clients = Stagger::NONE;
@@ -150,18 +150,18 @@ impl Generator {
 
     /// Starts the time limit at `now` unless it is already running, and returns its deadline. A run with a
     /// rate of zero must call this, since it has no first operation to start the limit.
-    pub fn start_limit(&mut self, now: Time) -> Time {
+    pub(crate) fn start_limit(&mut self, now: Time) -> Time {
         *self.cutoff.get_or_insert_with(|| now + self.time_limit)
     }
 
     /// Returns whether further client operations are scheduled, regardless of the time limit.
-    pub fn has_operations(&self) -> bool {
+    pub(crate) fn has_operations(&self) -> bool {
         self.clients.next != Time::NEVER
     }
 
     /// Returns the next step. The generator treats a returned operation or fault as done, so the caller must
     /// perform it.
-    pub fn step(&mut self, now: Time, client_is_free: bool, nemesis_is_free: bool) -> Due {
+    pub(crate) fn step(&mut self, now: Time, client_is_free: bool, nemesis_is_free: bool) -> Due {
         self.blocked |= !client_is_free;
         let client = if client_is_free {
             self.clients.next.max(now)

@@ -137,7 +137,7 @@ pub fn from_edn(value: &edn::Value) -> Value {
 
 /// Converts an object to an EDN map with keyword keys, as Maelstrom prints messages. Keys that are not valid
 /// keywords stay strings.
-pub fn record(fields: &Object) -> edn::Value {
+pub(crate) fn record(fields: &Object) -> edn::Value {
     let is_name = |key: &str| {
         let is_fit = |c: char| c.is_alphanumeric() || "-_?!*+.".contains(c);
         key.starts_with(char::is_alphabetic) && key.chars().all(is_fit)
@@ -164,7 +164,7 @@ pub fn is_whole(number: &serde_json::Number) -> bool {
 
 /// Normalizes floats so that equal values serialize identically: `1.00` becomes `1.0`. Object keys are
 /// already sorted.
-pub fn canonical(value: Value) -> Value {
+pub(crate) fn canonical(value: Value) -> Value {
     match value {
         Value::Array(items) => items.into_iter().map(canonical).collect(),
         Value::Object(fields) => fields

@@ -29,7 +29,7 @@ pub mod address;
 pub mod checker;
 pub mod edn;
 pub mod function;
-pub mod generator;
+pub(crate) mod generator;
 pub mod history;
 pub mod json;
 pub mod launch;

@@ -97,7 +97,7 @@ pub enum Reply {
 
 /// The JSON type that a field of a reply must have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Shape {
+pub(crate) enum Shape {
     /// Any value.
     Any,
     /// A whole number.
@@ -131,14 +131,14 @@ impl Shape {
 /// The error for a reply that does not match its request's schema. It holds a description of the problems.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub struct Malformed(pub String);
+pub(crate) struct Malformed(pub String);
 
 /// Validates a reply to a request of type `request`, and returns the values of the `expected` fields.
 ///
 /// # Errors
 /// If the reply has the wrong `type`, lacks an expected field, has a field of the wrong shape, or has an
 /// extra field other than `msg_id` and `in_reply_to`.
-pub fn fields<'a, const N: usize>(
+pub(crate) fn fields<'a, const N: usize>(
     body: &'a Object,
     request: &str,
     expected: [(&str, Shape); N],
@@ -187,7 +187,7 @@ pub fn short(value: &impl serde::Serialize) -> String {
 }
 
 /// Returns Maelstrom's name for an error code, and whether the error is definite: the request had no effect.
-pub fn error_meaning(code: Option<i64>) -> (&'static str, bool) {
+pub(crate) fn error_meaning(code: Option<i64>) -> (&'static str, bool) {
     match code {
         Some(0) => ("timeout", false),
         Some(1) => ("node-not-found", true),

@@ -74,7 +74,7 @@ fn history_sections<const N: usize>(
 }
 
 /// Converts a verdict to `true`, `false` or `:unknown`.
-pub fn validity(validity: Validity) -> Value {
+pub(crate) fn validity(validity: Validity) -> Value {
     match validity {
         Validity::Valid => Value::Bool(true),
         Validity::Unknown => Value::keyword("unknown"),

@@ -83,7 +83,7 @@ pub struct Picture {
     /// The name of the plot's SVG and PNG files, without the extension.
     pub name: String,
     /// A short description, also used as the text alternative for screen readers.
-    pub caption: String,
+    pub(crate) caption: String,
     /// The `<svg>` element. Pages embed it without escaping.
     pub svg: String,
 }

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 pub const COPY: &str = ".tree";
 
 /// Replaces each path into a copy with the user's own.
-pub fn with_own_paths(text: &str) -> String {
+pub(crate) fn with_own_paths(text: &str) -> String {
     let (mut own, marker) = (text.to_owned(), format!("/{COPY}/"));
     let Some(cache) = text
         .contains(&marker)

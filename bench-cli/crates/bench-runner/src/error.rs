@@ -127,7 +127,7 @@ fn is_exhausted(error: &io::Error) -> bool {
 
 impl RunError {
     /// Converts a `simtime` error that occurred in the node `name`.
-    pub fn of_node(name: &str, error: simtime::Error) -> RunError {
+    pub(crate) fn of_node(name: &str, error: simtime::Error) -> RunError {
         match error {
             simtime::Error::Start(error) => RunError::Io(error),
             // If the system lacks simulated time, no node is to blame.
@@ -185,7 +185,7 @@ impl RunError {
     }
 
     /// Returns whether a node timed out during set-up.
-    pub fn is_slow_start(&self) -> bool {
+    pub(crate) fn is_slow_start(&self) -> bool {
         matches!(
             self,
             RunError::SetUp {

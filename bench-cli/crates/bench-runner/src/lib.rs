@@ -39,7 +39,7 @@ pub mod judge;
 pub mod listing;
 pub mod options;
 pub mod output;
-pub mod output_tail;
+pub(crate) mod output_tail;
 pub mod page;
 pub mod parallel;
 pub mod process;

@@ -19,7 +19,7 @@ pub struct OutputTail {
     /// The last lines on stdout.
     pub stdout: String,
     /// The beginning of an unterminated last line on stdout, or an empty string.
-    pub unfinished: String,
+    pub(crate) unfinished: String,
     /// The last lines on stderr.
     pub stderr: String,
     /// The protocol error after which stdout was no longer read, if there was one.
@@ -59,7 +59,7 @@ impl OutputTail {
 
     /// Explains why the node's messages may not have arrived, in a phrase such as "wrote nothing to STDOUT".
     /// Returns `None` if the output shows no reason.
-    pub fn silence(&self) -> Option<String> {
+    pub(crate) fn silence(&self) -> Option<String> {
         if let Some(line) = &self.refused {
             return Some(line.what());
         }
@@ -91,7 +91,7 @@ impl OutputTail {
     }
 
     /// Returns the message and source location of the last error that the node's runtime printed on stderr.
-    pub fn last_error(&self) -> Option<String> {
+    pub(crate) fn last_error(&self) -> Option<String> {
         ErrorReport::last(&self.stderr).map(|report| report.to_string())
     }
 

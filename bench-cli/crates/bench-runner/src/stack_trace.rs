@@ -51,7 +51,7 @@ const TRACEBACK: &str = "Traceback (most recent call last)";
 
 /// An error that a node's language runtime reported. It is displayed like `panic: no peers (main.go:7)`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ErrorReport {
+pub(crate) struct ErrorReport {
     /// The line with the error message.
     what: String,
     /// Source locations as `file:line`. A data race has up to two.
@@ -76,7 +76,7 @@ impl ErrorReport {
     }
 
     /// Returns the last error report in `stderr`, which is likely the one that ended the node.
-    pub fn last(stderr: &str) -> Option<ErrorReport> {
+    pub(crate) fn last(stderr: &str) -> Option<ErrorReport> {
         // In Rust, a panic poisons the locks that its thread held. Other threads then panic because of that.
         reports(stderr)
             .into_iter()
@@ -84,7 +84,7 @@ impl ErrorReport {
     }
 
     /// Returns the first report of a race detector in a whole log.
-    pub fn first_race(log: &[u8]) -> Option<ErrorReport> {
+    pub(crate) fn first_race(log: &[u8]) -> Option<ErrorReport> {
         /// Enough for the stacks of both accesses.
         const MAX_BYTES: usize = 64 << 10;
         let starts = memchr::memmem::find_iter(log, "WARNING: ")
@@ -194,7 +194,7 @@ fn without_margin(line: &str) -> &str {
 
 /// Where an error report begins, relative to the line being examined.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ReportStart {
+pub(crate) enum ReportStart {
     /// The report begins on this line.
     Here,
     /// The line is the first stack frame, and the previous line is the error message.
@@ -203,7 +203,7 @@ pub enum ReportStart {
 
 impl ReportStart {
     /// Detects the start of an error report at `line` or at the line `before` it.
-    pub fn of(before: &str, line: &str) -> Option<ReportStart> {
+    pub(crate) fn of(before: &str, line: &str) -> Option<ReportStart> {
         let is_within = before.starts_with([' ', '\t']);
         let is_first = is_fatal_in_go(line)
             || is_race(line)
@@ -222,7 +222,7 @@ impl ReportStart {
 }
 
 /// Returns whether `line` starts a Go panic or fatal error. The stacks of all goroutines may follow.
-pub fn is_fatal_in_go(line: &str) -> bool {
+pub(crate) fn is_fatal_in_go(line: &str) -> bool {
     line.starts_with("panic: ") || line.starts_with("fatal error: ")
 }
 

@@ -11,7 +11,7 @@ pub(crate) struct Blobs {
 }
 
 impl Blobs {
-    pub fn open(repository: &Path) -> Option<Blobs> {
+    pub(crate) fn open(repository: &Path) -> Option<Blobs> {
         let mut git = Command::new("git")
             .args(["cat-file", "--batch"])
             // A partial clone would otherwise download old files.
@@ -27,7 +27,7 @@ impl Blobs {
     }
 
     /// Returns `None` if `commit` lacks the file. Its `path` starts at the top of the repository.
-    pub fn read(&mut self, commit: &str, path: &str) -> Option<Vec<u8>> {
+    pub(crate) fn read(&mut self, commit: &str, path: &str) -> Option<Vec<u8>> {
         if path.contains('\n') {
             return None;
         }

@@ -15,14 +15,14 @@ use super::{Edit, File};
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Constant {
     /// An index into the program's files.
-    pub file: usize,
-    pub span: Range<usize>,
-    pub line: usize,
+    pub(crate) file: usize,
+    pub(crate) span: Range<usize>,
+    pub(crate) line: usize,
     /// The name to which its line assigns it.
-    pub name: Option<String>,
-    pub form: Form,
+    pub(crate) name: Option<String>,
+    pub(crate) form: Form,
     /// Whether it is an argument of an annotation, a decorator or an attribute.
-    pub is_in_annotation: bool,
+    pub(crate) is_in_annotation: bool,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -199,7 +199,7 @@ fn is_time_name(name: &str) -> bool {
 
 impl Constant {
     /// Returns the constant in milliseconds, if its unit is known.
-    pub fn ms(&self) -> Option<f64> {
+    pub(crate) fn ms(&self) -> Option<f64> {
         match &self.form {
             Form::Duration { ms, .. } => Some(*ms),
             Form::Number { value, unit, .. } => Some(value * unit.as_ref()?.ms),
@@ -208,7 +208,7 @@ impl Constant {
     }
 
     /// Returns the value of a positive number whose unit is unknown.
-    pub fn bare_number(&self) -> Option<f64> {
+    pub(crate) fn bare_number(&self) -> Option<f64> {
         match self.form {
             Form::Number {
                 value, unit: None, ..
@@ -218,7 +218,7 @@ impl Constant {
     }
 
     /// Returns the constant as a value of the same type as `like`. Durations are whole milliseconds.
-    pub fn get(&self, like: &Value) -> Option<Value> {
+    pub(crate) fn get(&self, like: &Value) -> Option<Value> {
         match (&self.form, like) {
             (Form::Word(text), _) if text.ends_with(['"', '\'', '`']) => {
                 Some(Value::typed(text.trim_matches(['"', '\'', '`'])))
@@ -234,7 +234,7 @@ impl Constant {
     }
 
     /// Returns whether the constant could be a batch timeout. Shorter times poll, and longer ones outlast a run.
-    pub fn is_candidate(&self) -> bool {
+    pub(crate) fn is_candidate(&self) -> bool {
         match (self.ms(), &self.form) {
             (Some(ms), _) => (2.0..=30_000.0).contains(&ms),
             (None, Form::Number { value, .. }) => {
@@ -245,7 +245,7 @@ impl Constant {
     }
 
     /// Takes the constant as a count of units of `ms` milliseconds, as the user has said.
-    pub fn with_unit(mut self, ms: f64) -> Constant {
+    pub(crate) fn with_unit(mut self, ms: f64) -> Constant {
         if let Form::Number { unit, .. } = &mut self.form {
             *unit = unit
                 .take()
@@ -256,7 +256,7 @@ impl Constant {
     }
 
     /// Returns the edits that multiply the constant by `factor`. A whole number stays one, of at least 1.
-    pub fn scaled(&self, factor: f64) -> anyhow::Result<Vec<Edit>> {
+    pub(crate) fn scaled(&self, factor: f64) -> anyhow::Result<Vec<Edit>> {
         match (&self.form, self.ms()) {
             (Form::Number { value, .. }, ms) if factor >= 1.0 || ms.is_none() => {
                 let scaled = factor * value;
@@ -277,7 +277,7 @@ impl Constant {
     ///
     /// # Errors
     /// If the constant's type cannot hold the value exactly.
-    pub fn set(&self, value: &Value) -> anyhow::Result<Vec<Edit>> {
+    pub(crate) fn set(&self, value: &Value) -> anyhow::Result<Vec<Edit>> {
         let edit = |text: String| Edit {
             file: self.file,
             span: self.span.clone(),

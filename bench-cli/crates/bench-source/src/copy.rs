@@ -30,7 +30,12 @@ pub(crate) enum Times {
 
 impl Snapshot {
     /// Makes each entry appear below `copy`. Files that are right already are not touched.
-    pub fn write(&self, copy: &Path, edited: &Edited<'_>, times: Times) -> anyhow::Result<()> {
+    pub(crate) fn write(
+        &self,
+        copy: &Path,
+        edited: &Edited<'_>,
+        times: Times,
+    ) -> anyhow::Result<()> {
         let all = self.entries.values().filter_map(|entry| {
             if let Entry::File { modified, .. } = entry {
                 Some(*modified)
@@ -83,7 +88,7 @@ impl Snapshot {
 
     /// Removes from a `copy` of an earlier snapshot what this one lacks below `folder`, and all links, since a write
     /// must never follow one.
-    pub fn prune(
+    pub(crate) fn prune(
         &self,
         copy: &Path,
         folder: &Path,
@@ -118,7 +123,7 @@ impl Snapshot {
     }
 
     /// Makes the absolute paths of the node's own folders in `text` lead into `copy`.
-    pub fn relocated(&self, text: &str, copy: &Path) -> String {
+    pub(crate) fn relocated(&self, text: &str, copy: &Path) -> String {
         let is_in_name = |letter: char| letter.is_alphanumeric() || "._-".contains(letter);
         // A root such as `/src` may be the end of a relative path.
         let roots = self

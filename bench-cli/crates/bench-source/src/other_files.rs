@@ -27,17 +27,17 @@ const MAX_READ_BYTES: u64 = 1 << 30;
 pub(crate) struct OtherFiles {
     /// The sweep's own description and redirected output, whatever their names.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
-    pub ignored: BTreeSet<String>,
-    pub inputs: BTreeMap<String, String>,
+    pub(crate) ignored: BTreeSet<String>,
+    pub(crate) inputs: BTreeMap<String, String>,
     /// Files that the user's own build may write. A change counts, but not that they come and go.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub derived: BTreeMap<String, String>,
+    pub(crate) derived: BTreeMap<String, String>,
 }
 
 /// The other files as this command has found them.
 #[derive(Debug, Default)]
 pub(crate) struct Survey {
-    pub files: OtherFiles,
+    pub(crate) files: OtherFiles,
     /// When each file that the node reads from the user's folder was modified.
     live: BTreeMap<PathBuf, Option<SystemTime>>,
 }
@@ -50,7 +50,7 @@ enum Role {
 
 impl Survey {
     /// Covers the files of `project` that are not among the `named` ones. Ignores the file `description`.
-    pub fn new(
+    pub(crate) fn new(
         project: &Project,
         named: &BTreeMap<String, String>,
         description: Option<&Path>,

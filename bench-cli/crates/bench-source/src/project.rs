@@ -15,25 +15,25 @@ use super::{NeedsBuild, Purpose, Recipe, Repository};
 #[derive(Debug)]
 pub(crate) struct Project {
     /// The folder of `--source`. All paths here are canonical.
-    pub folder: PathBuf,
+    pub(crate) folder: PathBuf,
     /// The program's name.
-    pub name: String,
-    pub toolchain: Box<dyn Toolchain>,
+    pub(crate) name: String,
+    pub(crate) toolchain: Box<dyn Toolchain>,
     /// The source files in which constants are looked for.
-    pub code: Vec<PathBuf>,
-    pub snapshot: Snapshot,
+    pub(crate) code: Vec<PathBuf>,
+    pub(crate) snapshot: Snapshot,
 }
 
 /// The program that was found in a folder.
 pub(crate) struct Choice {
     /// The value of `--source` that names it.
-    pub path: PathBuf,
-    pub has_rivals: bool,
+    pub(crate) path: PathBuf,
+    pub(crate) has_rivals: bool,
 }
 
 impl Project {
     /// Opens the program of `recipe`. Also returns which that is, if `recipe` names only a folder above it.
-    pub fn open(
+    pub(crate) fn open(
         Recipe { path, command, bin }: Recipe<'_>,
         purpose: Purpose<'_>,
     ) -> anyhow::Result<(Project, Option<Choice>)> {
@@ -80,7 +80,7 @@ impl Project {
     }
 
     /// Opens a main file, or the folder of a Go package.
-    pub fn from_main(main: &Path) -> anyhow::Result<Project> {
+    pub(crate) fn from_main(main: &Path) -> anyhow::Result<Project> {
         match Language::from_path(main) {
             _ if main.is_dir() => Go::open(main, None),
             Some(Language::Go) => Go::open(parent(main), Some(main)),

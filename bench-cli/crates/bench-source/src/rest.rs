@@ -28,7 +28,7 @@ struct Walk<'a> {
 
 impl Snapshot {
     /// Adds whatever else lies on the way from the roots to the snapshot's files. `home` is the node's own folder.
-    pub fn add_rest(&mut self, home: &Path) {
+    pub(crate) fn add_rest(&mut self, home: &Path) {
         let on_the_way: BTreeSet<PathBuf> = self
             .entries
             .keys()
@@ -61,7 +61,7 @@ impl Snapshot {
 
     /// Adds the files whose names begin like that of `script`, such as `node.json` beside `node.py`. Nothing else
     /// in a home folder is likely to be the node's.
-    pub fn add_namesakes(&mut self, script: &Path) {
+    pub(crate) fn add_namesakes(&mut self, script: &Path) {
         let prefix = format!("{}.", tree::stem(script));
         let mut files = smallest_first(parent(script));
         files.retain(|file| {

@@ -37,20 +37,20 @@ pub(crate) enum Entry {
 /// The folder of each path is canonical.
 #[derive(Debug, Default)]
 pub(crate) struct Snapshot {
-    pub entries: BTreeMap<PathBuf, Entry>,
+    pub(crate) entries: BTreeMap<PathBuf, Entry>,
     /// The folders whose absolute paths, in the node's files, stand for their copies.
-    pub roots: BTreeSet<PathBuf>,
+    pub(crate) roots: BTreeSet<PathBuf>,
     /// What a folder has, but its copy lacks.
-    pub left_out: BTreeSet<PathBuf>,
+    pub(crate) left_out: BTreeSet<PathBuf>,
     /// The entries that are here only because they lie near the others.
-    pub unnamed: BTreeSet<PathBuf>,
+    pub(crate) unnamed: BTreeSet<PathBuf>,
     /// The files and folders that the node would read from the user's folder, although an edit may matter.
-    pub live: BTreeSet<PathBuf>,
+    pub(crate) live: BTreeSet<PathBuf>,
     size: usize,
 }
 
 impl Snapshot {
-    pub fn bytes(&self, path: &Path) -> Option<&[u8]> {
+    pub(crate) fn bytes(&self, path: &Path) -> Option<&[u8]> {
         match self.entries.get(path)? {
             Entry::File { bytes, .. } => Some(bytes),
             Entry::Link(target) => self.bytes(target),
@@ -58,7 +58,7 @@ impl Snapshot {
         }
     }
 
-    pub fn files(&self) -> impl Iterator<Item = (&PathBuf, &[u8])> {
+    pub(crate) fn files(&self) -> impl Iterator<Item = (&PathBuf, &[u8])> {
         self.entries.iter().filter_map(|(path, entry)| match entry {
             Entry::File { bytes, .. } => Some((path, &bytes[..])),
             _ => None,
@@ -66,7 +66,7 @@ impl Snapshot {
     }
 
     /// Adds a file, a folder with its content, or a link with its target. Leaves out what cannot be read.
-    pub fn add(&mut self, path: &Path) -> anyhow::Result<()> {
+    pub(crate) fn add(&mut self, path: &Path) -> anyhow::Result<()> {
         let Some((folder, name)) = parent(path).canonicalize().ok().zip(path.file_name()) else {
             return Ok(());
         };
@@ -117,13 +117,13 @@ impl Snapshot {
     }
 
     /// Returns whether a copy has `path` through a link to the user's folder. Nothing may be written there.
-    pub fn is_borrowed(&self, path: &Path) -> bool {
+    pub(crate) fn is_borrowed(&self, path: &Path) -> bool {
         path.ancestors()
             .any(|above| matches!(self.entries.get(above), Some(Entry::Borrowed)))
     }
 
     /// Adds a link alone, and returns its target.
-    pub fn add_link(&mut self, link: &Path) -> Option<PathBuf> {
+    pub(crate) fn add_link(&mut self, link: &Path) -> Option<PathBuf> {
         let (target, link) = (
             link.canonicalize().ok()?,
             parent(link).canonicalize().ok()?.join(link.file_name()?),
@@ -155,7 +155,7 @@ impl Snapshot {
     }
 
     /// Adds a folder, even if it looks generated.
-    pub fn add_content(&mut self, folder: &Path) -> anyhow::Result<()> {
+    pub(crate) fn add_content(&mut self, folder: &Path) -> anyhow::Result<()> {
         self.entries.insert(folder.to_owned(), Entry::Folder);
         for path in listing::paths(folder) {
             if tree::is_link_of_tool(&path, &self.roots) {
@@ -212,7 +212,7 @@ impl Snapshot {
     }
 
     /// Adds the manifests and the installed packages that tools find from `folder`.
-    pub fn add_manifests(&mut self, folder: &Path) -> anyhow::Result<()> {
+    pub(crate) fn add_manifests(&mut self, folder: &Path) -> anyhow::Result<()> {
         folder
             .ancestors()
             .try_for_each(|above| self.add(&above.join("node_modules")))?;
@@ -222,7 +222,7 @@ impl Snapshot {
     }
 
     /// Returns what a file of the snapshot names.
-    pub fn named_by(&self, file: &Path) -> BTreeSet<PathBuf> {
+    pub(crate) fn named_by(&self, file: &Path) -> BTreeSet<PathBuf> {
         let bytes = self.bytes(file).unwrap_or_default();
         match Language::of(file, bytes) {
             _ if is_build_file(file) => {
@@ -234,7 +234,7 @@ impl Snapshot {
     }
 
     /// Adds what `files` name, and what that names in turn.
-    pub fn add_named(&mut self, mut files: Vec<PathBuf>) -> anyhow::Result<()> {
+    pub(crate) fn add_named(&mut self, mut files: Vec<PathBuf>) -> anyhow::Result<()> {
         let mut seen = BTreeSet::new();
         while let Some(file) = files.pop() {
             for path in self

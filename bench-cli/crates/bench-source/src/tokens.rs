@@ -14,7 +14,7 @@ pub(crate) enum Language {
 }
 
 impl Language {
-    pub fn from_path(path: &Path) -> Option<Language> {
+    pub(crate) fn from_path(path: &Path) -> Option<Language> {
         Some(match path.extension()?.to_str()? {
             "go" => Language::Go,
             "rs" => Language::Rust,
@@ -34,7 +34,7 @@ impl Language {
     }
 
     /// Returns the language of a file that begins with `head`: by its extension, or else by its `#!` line.
-    pub fn of(path: &Path, head: &[u8]) -> Option<Language> {
+    pub(crate) fn of(path: &Path, head: &[u8]) -> Option<Language> {
         Language::from_path(path).or_else(|| {
             let line = String::from_utf8_lossy(
                 head.strip_prefix(b"#!")?
@@ -58,7 +58,7 @@ impl Language {
         }
     }
 
-    pub fn is_script(self) -> bool {
+    pub(crate) fn is_script(self) -> bool {
         matches!(self, Language::Python | Language::JavaScript)
     }
 }
@@ -75,11 +75,11 @@ pub(crate) enum Kind {
 
 #[derive(Clone, Debug)]
 pub(crate) struct Token<'a> {
-    pub kind: Kind,
-    pub text: &'a str,
-    pub span: Range<usize>,
+    pub(crate) kind: Kind,
+    pub(crate) text: &'a str,
+    pub(crate) span: Range<usize>,
     /// Starts at 1.
-    pub line: usize,
+    pub(crate) line: usize,
 }
 
 const GO_UNITS: [(&str, f64); 5] = [

@@ -135,13 +135,13 @@ pub struct Anchor {
 /// A constant that takes the values of a parameter.
 #[derive(Clone, Debug)]
 pub(crate) struct Varied {
-    pub parameter: String,
-    pub constant: Constant,
+    pub(crate) parameter: String,
+    pub(crate) constant: Constant,
     unit: Option<String>,
 }
 
 impl Varied {
-    pub fn new(parameter: &str, constant: &Constant, unit: Option<&str>) -> Varied {
+    pub(crate) fn new(parameter: &str, constant: &Constant, unit: Option<&str>) -> Varied {
         let ms = UNITS.iter().find(|(name, _)| Some(*name) == unit);
         let constant = ms.map_or_else(
             || constant.clone(),

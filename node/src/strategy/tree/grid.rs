@@ -35,12 +35,12 @@ impl TreeGrid {
     }
 
     /// Returns the root of the tree.
-    pub fn leader(&self) -> PeerId {
+    pub(crate) fn leader(&self) -> PeerId {
         self.leader
     }
 
     /// Returns the nodes to which `node` forwards values.
-    pub fn children(&self, node: PeerId) -> Vec<PeerId> {
+    pub(crate) fn children(&self, node: PeerId) -> Vec<PeerId> {
         let (row, column) = self.cell(node);
         let (middle_row, spine) = self.cell(self.leader);
         let left = (column <= spine && column > 0).then(|| node.0 - 1);

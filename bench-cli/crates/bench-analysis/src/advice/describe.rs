@@ -10,7 +10,7 @@ pub fn describe(assessed: &Assessed) -> String {
 
 /// Formats the mean and prediction interval of each metric. Omits the intervals if one exceeds 20 % of its
 /// mean: with only two runs, an interval can be many times the mean.
-pub fn expected(assessed: &Assessed) -> String {
+pub(crate) fn expected(assessed: &Assessed) -> String {
     const MAX_RELATIVE_MARGIN: f64 = 0.2;
     let metrics = || Metric::LIMITED.into_iter();
     let is_wide = |metric| {

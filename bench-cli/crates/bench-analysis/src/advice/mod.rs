@@ -5,14 +5,15 @@ mod next_sweep;
 mod verdict;
 
 pub use next_sweep::NextSweep;
-pub use verdict::{Assessed, PROOF, Predicted, Verdict, assess, is_evidence};
+pub(crate) use verdict::is_evidence;
+pub use verdict::{Assessed, PROOF, Predicted, Verdict, assess};
 
 use crate::compare::NEGLIGIBLE;
 use crate::series::Series;
 use bench_data::record::Metric;
 use bench_data::spec::{Limits, Parameter};
 use next_sweep::next_sweep;
-pub use next_sweep::shorter_than;
+pub(crate) use next_sweep::shorter_than;
 
 pub const FEWEST_MESSAGES: &str = "fewest messages";
 
@@ -36,7 +37,7 @@ pub struct BestConfiguration {
 /// The result of checking every configuration of a sweep against one set of limits.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Advice {
-    pub limits: Limits,
+    pub(crate) limits: Limits,
     /// Every timeout (or value on another horizontal axis) of every series, with its verdict.
     pub assessed: Vec<Assessed>,
     /// Suggested follow-up sweeps; empty if more runs would not help. If any configuration passes, a sweep is

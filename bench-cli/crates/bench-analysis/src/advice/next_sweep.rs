@@ -120,7 +120,7 @@ fn shorter(assessed: &[Assessed], limits: &Limits) -> Vec<u64> {
 }
 
 /// Suggests timeouts below `slow_ms`, at which a latency has missed `limits`.
-pub fn shorter_than(slow_ms: u64, limits: &Limits) -> Vec<u64> {
+pub(crate) fn shorter_than(slow_ms: u64, limits: &Limits) -> Vec<u64> {
     let bound_ms = limits.timeout_bound_ms().unwrap_or(slow_ms);
     between(0, slow_ms.min(bound_ms))
 }

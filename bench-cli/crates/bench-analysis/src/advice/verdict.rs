@@ -137,7 +137,7 @@ pub const PROOF: usize = 19;
 
 /// Returns whether a run counts towards a verdict whatever the limits are. A run in which a busy machine delivered
 /// messages late may be left out, unless it failed.
-pub fn is_evidence(record: &RunRecord) -> bool {
+pub(crate) fn is_evidence(record: &RunRecord) -> bool {
     record.is_result() && !(record.is_ok() && record.is_late())
 }
 

@@ -26,7 +26,7 @@ pub struct Side<'a> {
 /// A design at the configuration that stands for it.
 #[derive(Clone, Debug)]
 pub struct DesignAtBest<'a> {
-    pub side: Side<'a>,
+    pub(crate) side: Side<'a>,
     /// Its recommended timeout, or else that of its forecast.
     pub timeout_ms: Option<u64>,
 }
@@ -151,7 +151,7 @@ impl<'a> DesignAtBest<'a> {
 }
 
 /// Says why `decision`, which is that of `sweep` within `limits`, is no answer. Returns `None` if it is one.
-pub fn lack_of_answer(
+pub(crate) fn lack_of_answer(
     decision: &Decision<'_>,
     sweep: &SweepRuns,
     limits: &Limits,

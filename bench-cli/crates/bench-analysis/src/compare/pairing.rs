@@ -19,20 +19,20 @@ use bench_data::stats::groups::{Group, Groups};
 #[derive(Clone, Debug)]
 pub struct Configuration<'a> {
     /// A display name such as `hub at 100 ms`.
-    pub name: String,
+    pub(crate) name: String,
     /// The runs of the baseline and of the other sweep, which may have none.
-    pub runs: [Vec<&'a RunRecord>; 2],
+    pub(crate) runs: [Vec<&'a RunRecord>; 2],
 }
 
 /// The runs of a configuration that say something about the node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Counts {
-    pub ok: usize,
-    pub failed: usize,
+pub(crate) struct Counts {
+    pub(crate) ok: usize,
+    pub(crate) failed: usize,
 }
 
 impl Configuration<'_> {
-    pub fn counts(&self) -> [Counts; 2] {
+    pub(crate) fn counts(&self) -> [Counts; 2] {
         self.runs.each_ref().map(|runs| Counts {
             ok: runs.iter().filter(|run| run.is_ok()).count(),
             failed: runs
@@ -43,7 +43,7 @@ impl Configuration<'_> {
     }
 
     /// Returns whether the node fails where it never did, in all runs where some were ok, or significantly more often.
-    pub fn fails_anew(&self) -> bool {
+    pub(crate) fn fails_anew(&self) -> bool {
         let [before, after] = self.counts();
         let is_more_often =
             || fisher_exact((before.failed, before.ok), (after.failed, after.ok)) < SIGNIFICANCE;
@@ -54,7 +54,10 @@ impl Configuration<'_> {
 }
 
 /// Lists every configuration of `baseline`, whether or not `other` has it.
-pub fn configurations<'r>(baseline: &[Series<'r>], other: &[Series<'r>]) -> Vec<Configuration<'r>> {
+pub(crate) fn configurations<'r>(
+    baseline: &[Series<'r>],
+    other: &[Series<'r>],
+) -> Vec<Configuration<'r>> {
     let pairs = pairs(baseline, other);
     let mut all = Vec::new();
     for before in baseline {
@@ -130,14 +133,14 @@ pub fn name(before: &Series<'_>, after: &Series<'_>) -> String {
 }
 
 /// The samples of both sweeps at one timeout.
-pub struct Pair {
-    pub before: Group,
-    pub after: Group,
+pub(crate) struct Pair {
+    pub(crate) before: Group,
+    pub(crate) after: Group,
 }
 
 impl Pair {
     /// Pairs the samples of one metric at each timeout that both series have.
-    pub fn all(before: &Series<'_>, after: &Series<'_>, metric: Metric) -> Vec<Pair> {
+    pub(crate) fn all(before: &Series<'_>, after: &Series<'_>, metric: Metric) -> Vec<Pair> {
         let [before, after] = [before, after].map(|series| Groups::of(&series.values(metric)));
         let pair = |before: &Group| {
             let after = after.as_slice().iter().find(|after| after.x == before.x)?;
@@ -151,7 +154,7 @@ impl Pair {
 
     /// Collects the *twins* at `x`, in the same order on both sides: simulated runs with equal seeds, which meet the
     /// same operations and faults. Returns `None` if there are none.
-    pub fn of_twins(
+    pub(crate) fn of_twins(
         before: &Series<'_>,
         after: &Series<'_>,
         metric: Metric,
@@ -178,7 +181,7 @@ impl Pair {
     }
 
     /// Returns the means of both sides; over several timeouts, the geometric means of the means.
-    pub fn means(pairs: &[Pair], metric: Metric) -> [f64; 2] {
+    pub(crate) fn means(pairs: &[Pair], metric: Metric) -> [f64; 2] {
         let sides: [fn(&Pair) -> &Group; 2] = [|pair| &pair.before, |pair| &pair.after];
         sides.map(|side| match pairs {
             [pair] => side(pair).mean(),
@@ -192,7 +195,7 @@ impl Pair {
     }
 
     /// Returns the change of the means, as a fraction of the first.
-    pub fn change(pairs: &[Pair], metric: Metric) -> f64 {
+    pub(crate) fn change(pairs: &[Pair], metric: Metric) -> f64 {
         let [before, after] = Pair::means(pairs, metric).map(|mean| metric.above_zero(mean));
         after / before - 1.0
     }

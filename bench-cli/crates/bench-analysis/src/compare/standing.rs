@@ -33,7 +33,7 @@ pub struct VerdictChange {
 
 /// Returns a standing for each of `limits`. Results under different settings do not compete, so a sweep with
 /// several combinations of settings gets a standing for each.
-pub fn standings(
+pub(crate) fn standings(
     limits: &[Limits],
     baseline: &[Series<'_>],
     other: &[Series<'_>],

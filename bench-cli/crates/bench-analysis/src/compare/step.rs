@@ -24,7 +24,7 @@ pub struct Step {
     pub after: f64,
     pub significance: Significance,
     /// The largest relative rise that the runs leave possible, if they have repetitions.
-    pub upper_bound: Option<f64>,
+    pub(crate) upper_bound: Option<f64>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -117,7 +117,7 @@ impl Step {
                 || test(self.metric, change, factor).is_some_and(|test| test.p() >= SIGNIFICANCE))
     }
 
-    pub fn is_regression(&self) -> bool {
+    pub(crate) fn is_regression(&self) -> bool {
         self.significance == Significance::BeyondNoise && self.after > self.before
     }
 }

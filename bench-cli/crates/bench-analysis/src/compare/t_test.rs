@@ -17,7 +17,7 @@ const POWER: f64 = 0.95;
 
 /// A test of whether a ratio differs from 1.
 #[derive(Clone, Copy, Debug)]
-pub struct TTest {
+pub(crate) struct TTest {
     /// The logarithm of the ratio.
     pub(super) change: f64,
     /// The standard error of `change`.
@@ -30,7 +30,7 @@ pub struct TTest {
     /// The p-value below which the change is significant, given the other tests of its family.
     pub(super) level: f64,
     /// The step to which the values were rounded.
-    pub resolution: f64,
+    pub(crate) resolution: f64,
 }
 
 /// Relative values whose variance is pooled with that of other samples.
@@ -140,7 +140,7 @@ impl TTest {
 
     /// Returns the number of runs per timeout with which any change is either significant or shown to be below
     /// `intolerable`, if the noise stays as it is.
-    pub fn runs_to_decide(self, intolerable: f64) -> u32 {
+    pub(crate) fn runs_to_decide(self, intolerable: f64) -> u32 {
         const MAX_RUNS: u32 = 1000;
         let decides = |runs: &u32| {
             let runs = f64::from(*runs);
@@ -176,13 +176,13 @@ impl TTest {
     }
 
     /// Returns the upper end of the relative change's [`CONFIDENCE`] interval, without correction.
-    pub fn upper_bound(self) -> f64 {
+    pub(crate) fn upper_bound(self) -> f64 {
         (self.change + self.margin(0.5 + CONFIDENCE / 2.0)).exp_m1()
     }
 
     /// Returns the smallest relative change that runs like these would show to be significant and above `threshold`,
     /// and that they exclude.
-    pub fn detectable(self, threshold: f64) -> f64 {
+    pub(crate) fn detectable(self, threshold: f64) -> f64 {
         let needed = self.margin(1.0 - self.level / 2.0).max(threshold.ln_1p());
         (needed + self.margin(POWER))
             .exp_m1()

@@ -22,12 +22,12 @@ pub struct Candidate<'a> {
     /// Its runs in the grid and after it. The judgement rests on all of them.
     pub runs: Vec<&'a RunRecord>,
     /// Its runs in the grid.
-    pub listed: Vec<&'a RunRecord>,
+    pub(crate) listed: Vec<&'a RunRecord>,
     /// The first of its attempts in which the node failed, wherever that was.
     pub failure: Option<&'a RunRecord>,
-    pub proof: Proof<'a>,
+    pub(crate) proof: Proof<'a>,
     /// Whether its own runs were correct, and its `failure` is that of a nearby timeout which breaks the node.
-    pub is_near_failure: bool,
+    pub(crate) is_near_failure: bool,
     /// The runs of `confirm` on another engine, if they speak against it. They are in none of its figures.
     pub refutation: Vec<&'a RunRecord>,
     /// The latest check that has confirmed it within these limits.
@@ -148,7 +148,7 @@ impl<'a> Candidate<'a> {
     }
 
     /// Says how the node stands if it keeps this configuration. Unlike a recommendation, that needs only one run.
-    pub fn grade(&self) -> Grade {
+    pub(crate) fn grade(&self) -> Grade {
         match (self.judgement, self.proof) {
             (ConfigurationVerdict::Failed, _) | (_, Proof::Faulty { .. }) => Grade::Failed,
             (ConfigurationVerdict::Passed | ConfigurationVerdict::WithinSoFar, Proof::Proven) => {
@@ -175,7 +175,7 @@ impl<'a> Candidate<'a> {
     }
 
     /// Orders those whose runs are all within the limits first, then those that were so by luck, and each by messages.
-    pub fn cmp_cost_within_limits(&self, other: &Candidate<'_>) -> Ordering {
+    pub(crate) fn cmp_cost_within_limits(&self, other: &Candidate<'_>) -> Ordering {
         let rank = |candidate: &Candidate<'_>| match candidate.judgement {
             verdict if verdict.is_within_limits() => 0,
             ConfigurationVerdict::BeyondDelay => 1,

@@ -35,7 +35,7 @@ pub struct Row<'a> {
     pub runs: Vec<&'a RunRecord>,
     /// Whether the grid has the configuration.
     pub is_listed: bool,
-    pub has_source_values: bool,
+    pub(crate) has_source_values: bool,
     /// The number of its failed attempts that are not among `runs`.
     pub other_failures: usize,
     /// The verdict of its scenario on each of the limits.
@@ -67,7 +67,7 @@ impl RowVerdict {
         is_too_close: false,
     };
 
-    pub fn new(candidate: &Candidate<'_>, decision: &Decision<'_>) -> RowVerdict {
+    pub(crate) fn new(candidate: &Candidate<'_>, decision: &Decision<'_>) -> RowVerdict {
         // Where other timeouts of the line have failed with partitions, only such runs can pass this one.
         let is_in_doubt = matches!(candidate.proof, Proof::LacksPartitions)
             && decision.candidates().iter().any(|other| {
@@ -97,7 +97,7 @@ impl RowVerdict {
     }
 
     /// Returns the verdict of the row that stands for a whole sweep in a comparison. It is that sweep's result.
-    pub fn of_subject(subject: &Candidate<'_>, decision: &Decision<'_>) -> RowVerdict {
+    pub(crate) fn of_subject(subject: &Candidate<'_>, decision: &Decision<'_>) -> RowVerdict {
         let mut verdict = RowVerdict::new(subject, decision);
         match decision.outcome() {
             ChallengeOutcome::Passed(_) => verdict.judgement = ConfigurationVerdict::Passed,
@@ -247,7 +247,7 @@ impl<'a> Curve<'a> {
         })
     }
 
-    pub fn fits(&self) -> &Fits {
+    pub(crate) fn fits(&self) -> &Fits {
         &self.fits
     }
 

@@ -29,7 +29,7 @@ pub const OPERATIONS_ON_A_MAC: u64 = 1654;
 
 /// The answer to "which configuration should I use?".
 #[derive(Clone, Copy, Debug)]
-pub enum Choice<'d, 'a> {
+pub(crate) enum Choice<'d, 'a> {
     /// It passes with the fewest messages.
     Best(&'d Candidate<'a>),
     /// Configurations pass, but the batch timeout has no effect, so they differ only by chance.
@@ -58,12 +58,12 @@ pub enum Obstacle {
 /// The runs of one scenario, and what is known about their sweep.
 pub(super) struct Evidence<'e, 'a> {
     /// They include the runs that followed the grid.
-    pub series: &'e [Series<'a>],
+    pub(crate) series: &'e [Series<'a>],
     /// The settings that tell the scenario from the others.
-    pub labels: &'e [String],
-    pub curves: &'e [Curve<'a>],
-    pub sweep: &'a SweepRuns,
-    pub failures: &'e [Failure<'a>],
+    pub(crate) labels: &'e [String],
+    pub(crate) curves: &'e [Curve<'a>],
+    pub(crate) sweep: &'a SweepRuns,
+    pub(crate) failures: &'e [Failure<'a>],
 }
 
 #[derive(Clone, Debug)]
@@ -243,7 +243,7 @@ impl<'a> Decision<'a> {
     }
 
     /// Returns the delay at a shorter timeout that keeps `candidate` from passing, if there is one.
-    pub fn delay_below(&self, candidate: &Candidate<'_>) -> Option<Delay<'a>> {
+    pub(crate) fn delay_below(&self, candidate: &Candidate<'_>) -> Option<Delay<'a>> {
         let mut delays = self.delays.iter().copied();
         delays.find(|delay| delay.rules_out(candidate.run()))
     }
@@ -257,7 +257,7 @@ impl<'a> Decision<'a> {
     }
 
     /// Returns the best configuration by its figures, which the planner then tries with partitions.
-    pub fn recommendation(&self) -> Option<&Recommendation<'a>> {
+    pub(crate) fn recommendation(&self) -> Option<&Recommendation<'a>> {
         self.recommendation.as_ref()
     }
 
@@ -291,7 +291,7 @@ impl<'a> Decision<'a> {
     }
 
     /// Returns the [subject](Decision::subject), if all its runs were correct and within the limits.
-    pub fn within_limits_so_far(&self, sweep: &SweepRuns) -> Option<&Candidate<'a>> {
+    pub(crate) fn within_limits_so_far(&self, sweep: &SweepRuns) -> Option<&Candidate<'a>> {
         self.subject(sweep)
             .filter(|subject| subject.judgement.is_within_limits())
     }
@@ -408,7 +408,7 @@ impl<'a> Decision<'a> {
     }
 
     /// Returns whether a node without a timeout sends more than any sensible algorithm, so that `test` warns of it.
-    pub fn is_storm(&self) -> bool {
+    pub(crate) fn is_storm(&self) -> bool {
         self.as_it_is().is_some_and(|node| {
             let most = message_storm::most_per_operation(node.run().settings.node_count);
             node.median(Metric::MsgsPerOp)
@@ -465,7 +465,7 @@ impl<'a> Decision<'a> {
     }
 
     /// Returns what the verdicts alone suggest. [`Decision::recommendation`] also prefers what is confirmed or written.
-    pub fn choice(&self) -> Choice<'_, 'a> {
+    pub(crate) fn choice(&self) -> Choice<'_, 'a> {
         match self.best {
             Some(_) if self.is_indifferent => Choice::Indifferent,
             Some(best) => Choice::Best(&self.candidates[best]),

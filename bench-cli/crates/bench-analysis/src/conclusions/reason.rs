@@ -54,7 +54,7 @@ pub enum Reason {
 }
 
 impl Reason {
-    pub fn from_failure(failure: &RunRecord) -> Reason {
+    pub(crate) fn from_failure(failure: &RunRecord) -> Reason {
         match Symptom::of(failure) {
             Symptom::Hang => Reason::Hangs,
             Symptom::Crash => Reason::Crashes,

@@ -14,7 +14,7 @@ use bench_data::spec::{Node, RunSpec, SweepSpec};
 pub const MIN_GAIN: f64 = 0.03;
 
 /// The saving that a single run can show. Single runs of one configuration differ by less.
-pub const CLEAR_GAIN: f64 = 0.1;
+pub(crate) const CLEAR_GAIN: f64 = 0.1;
 
 /// The configuration to use.
 #[derive(Clone, Debug)]

@@ -97,7 +97,7 @@ impl<'a> Remedy<'a> {
                 .contains(&Metric::MsgsPerOp)
     }
 
-    pub fn rules_out_all_timeouts(&self) -> bool {
+    pub(crate) fn rules_out_all_timeouts(&self) -> bool {
         self.shortfall >= Shortfall::Both
     }
 }
@@ -167,7 +167,7 @@ fn missed_without_waiting(candidate: &Candidate<'_>, limits: &Limits) -> Option<
 }
 
 /// Returns whether values have travelled along the suggested topology in all `runs`, and `tree4` has fewer hops.
-pub fn could_use_tree(runs: &[&RunRecord]) -> bool {
+pub(crate) fn could_use_tree(runs: &[&RunRecord]) -> bool {
     !runs.is_empty()
         && runs
             .iter()
@@ -181,7 +181,7 @@ fn has_deep_topology(run: &RunRecord) -> bool {
 }
 
 /// Returns the routes of a run, unless faults may have caused detours.
-pub fn routes(run: &RunRecord) -> Option<&Routes> {
+pub(crate) fn routes(run: &RunRecord) -> Option<&Routes> {
     if !run.settings().nemesis.faults.is_empty() || run.settings().message_faults.loss > 0.0 {
         return None;
     }

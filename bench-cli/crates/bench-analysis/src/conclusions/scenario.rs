@@ -13,7 +13,6 @@ use bench_data::spec::{Limits, Names, RunSpec};
 /// The runs that share one combination of settings.
 #[derive(Clone, Debug)]
 pub struct Scenario<'a> {
-    labels: Vec<String>,
     series: Vec<Series<'a>>,
     pub(super) decisions: Vec<Decision<'a>>,
 }
@@ -57,18 +56,9 @@ impl<'a> Scenario<'a> {
                 .iter()
                 .map(|limits| Decision::new(limits, &evidence))
                 .collect();
-            scenarios.push(Scenario {
-                labels,
-                series,
-                decisions,
-            });
+            scenarios.push(Scenario { series, decisions });
         }
         scenarios
-    }
-
-    /// Lists the settings that tell this scenario from the others; empty if it is the only one.
-    pub fn name(&self) -> String {
-        self.labels.join(", ")
     }
 
     /// Returns one of its runs, for the engine and the settings.
@@ -82,7 +72,7 @@ impl<'a> Scenario<'a> {
     }
 
     /// Returns a decision for each of the limits.
-    pub fn decisions(&self) -> &[Decision<'a>] {
+    pub(crate) fn decisions(&self) -> &[Decision<'a>] {
         &self.decisions
     }
 }

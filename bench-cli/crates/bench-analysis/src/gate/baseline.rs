@@ -27,14 +27,14 @@ pub enum Required {
 
 /// A baseline and a later sweep, with their series named alike.
 pub(super) struct Sweeps<'a> {
-    pub before: &'a GatedSweep<'a>,
-    pub after: &'a GatedSweep<'a>,
-    pub series: [Vec<Series<'a>>; 2],
+    pub(crate) before: &'a GatedSweep<'a>,
+    pub(crate) after: &'a GatedSweep<'a>,
+    pub(crate) series: [Vec<Series<'a>>; 2],
 }
 
 impl<'a> Sweeps<'a> {
     /// Pairs the baseline with each of `others`.
-    pub fn all(before: &'a GatedSweep<'a>, others: &'a [GatedSweep<'a>]) -> Vec<Sweeps<'a>> {
+    pub(crate) fn all(before: &'a GatedSweep<'a>, others: &'a [GatedSweep<'a>]) -> Vec<Sweeps<'a>> {
         let records = others.iter().flat_map(|other| other.records);
         let names = Names::among_sweeps(
             before
@@ -56,7 +56,7 @@ impl<'a> Sweeps<'a> {
 
     /// Checks that both sweeps are finished, and that each required configuration has all `metrics` and fails no more
     /// often than before. Returns the configurations that have ok runs in both sweeps.
-    pub fn check(
+    pub(crate) fn check(
         &self,
         required: Required,
         metrics: &[Metric],
@@ -100,7 +100,7 @@ impl<'a> Sweeps<'a> {
 
     /// Returns the commands that give both sweeps at least `runs` repetitions, and the shorter one twice as many as it
     /// has. More runs of one sweep alone leave the other's noise, and have no twins.
-    pub fn with_runs(&self, runs: u32) -> Vec<super::Command> {
+    pub(crate) fn with_runs(&self, runs: u32) -> Vec<super::Command> {
         let runs = runs
             .max(MIN_RUNS)
             .max(2 * self.before.repetitions().min(self.after.repetitions()));
@@ -120,7 +120,7 @@ impl<'a> Sweeps<'a> {
     }
 
     /// Without a plan of its own, a sweep is held to that of the baseline: the rows that it lacks may have failed.
-    pub fn doubt_fewer_runs(&self, shared: &[Configuration<'a>], checks: &mut Checks) {
+    pub(crate) fn doubt_fewer_runs(&self, shared: &[Configuration<'a>], checks: &mut Checks) {
         let is_short = |configuration: &&Configuration<'_>| {
             configuration.runs[1].len() < configuration.runs[0].len()
         };
@@ -204,7 +204,7 @@ impl<'a> Sweeps<'a> {
 
     /// Raises a doubt if a configuration has a single ok run in one of the sweeps with these indices, since one run
     /// shows no noise.
-    pub fn doubt_single_runs(
+    pub(crate) fn doubt_single_runs(
         &self,
         shared: &[Configuration<'a>],
         sides: &[usize],

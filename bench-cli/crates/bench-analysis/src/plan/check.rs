@@ -58,7 +58,7 @@ pub fn rule(fresh: &[RunRecord], room: Room, limits: &Limits, judge: &Judge) -> 
 }
 
 /// Returns whether the machine has spoiled runs of a check that no other run has lost. The next command repeats them.
-pub fn is_inconclusive(fresh: &[RunRecord], limits: &Limits) -> bool {
+pub(crate) fn is_inconclusive(fresh: &[RunRecord], limits: &Limits) -> bool {
     let is_repeated = fresh.iter().any(|record| awaits_repetition(record, limits));
     let runs: Vec<&RunRecord> = fresh.iter().collect();
     is_repeated

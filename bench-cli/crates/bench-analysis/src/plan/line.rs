@@ -33,21 +33,21 @@ const FAILURE_RADIUS: f64 = 1.04;
 /// A run in the series.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Sample<'a> {
-    pub record: &'a RunRecord,
+    pub(crate) record: &'a RunRecord,
     /// Present for a short run.
-    pub length: Option<Length>,
+    pub(crate) length: Option<Length>,
 }
 
 /// What the runs at one timeout show. Each load is a share of its limit, and 1 leaves no room.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Point {
-    pub ms: f64,
+    pub(crate) ms: f64,
     /// The highest load on a latency.
-    pub latency: f64,
+    pub(crate) latency: f64,
     /// The highest load on messages or bytes.
-    pub cost: f64,
-    pub messages: f64,
-    pub median_ms: f64,
+    pub(crate) cost: f64,
+    pub(crate) messages: f64,
+    pub(crate) median_ms: f64,
 }
 
 /// The timeout that the line points to.
@@ -65,15 +65,15 @@ pub(super) enum Aim {
 #[derive(Clone, Debug)]
 pub(super) struct Line {
     /// By ascending timeout.
-    pub points: Vec<Point>,
+    pub(crate) points: Vec<Point>,
     /// The timeouts at which the node has failed.
-    pub failed_ms: Vec<f64>,
+    pub(crate) failed_ms: Vec<f64>,
     /// Those of them that are shown to have caused their failure.
-    pub breaking_ms: Vec<f64>,
+    pub(crate) breaking_ms: Vec<f64>,
     /// Longer timeouts are not tried, since one has [spoiled the forecast](Sample::spoils_forecast), lost values or served less.
-    pub ceiling_ms: f64,
+    pub(crate) ceiling_ms: f64,
     /// No shorter timeout is tried, since one has lost values or served less, unlike the source's own, longer one.
-    pub floor_ms: f64,
+    pub(crate) floor_ms: f64,
 }
 
 impl Aim {

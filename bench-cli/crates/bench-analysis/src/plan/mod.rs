@@ -61,7 +61,7 @@ use serde::{Deserialize, Serialize};
 pub use self::forecast::TIMER;
 pub use self::line::{AIMED_LOAD, room_for_maelstrom, timeout_step};
 pub use self::outlook::Missing;
-pub use self::proposal::has_objection;
+pub(crate) use self::proposal::has_objection;
 pub use self::search::has_lost;
 use self::steps::Planner;
 pub use self::wave::{Batch, Wave};
@@ -126,7 +126,7 @@ pub struct NextSteps {
     /// `None` if the sweep is finished or blocked.
     pub wave: Option<Wave>,
     /// The unfinished steps of the sweep: that of `wave`, and those of the waves expected after it.
-    pub missing: Vec<Missing>,
+    pub(crate) missing: Vec<Missing>,
     /// The number of runs of full length that are expected after `wave`.
     pub runs_after: usize,
     /// The changes to the stored confirmations that the attempts call for, in order.
@@ -314,7 +314,7 @@ impl SweepRequest {
     }
 
     /// Reconstructs the request of a stored sweep, but with these `limits`. Returns `None` if no spec is stored.
-    pub fn stored(attempts: &SweepRuns, limits: &[Limits]) -> Option<SweepRequest> {
+    pub(crate) fn stored(attempts: &SweepRuns, limits: &[Limits]) -> Option<SweepRequest> {
         let spec = attempts.spec.clone()?;
         let has_defaults = spec.has_default_timeouts()
             || attempts

@@ -28,7 +28,7 @@ pub enum Missing {
 
 impl Missing {
     /// Lists what `sweep` lacks for an answer within `limits`. Resuming it supplies all but [`Missing::Confirm`].
-    pub fn all(sweep: &SweepRuns, limits: &[Limits]) -> Vec<Missing> {
+    pub(crate) fn all(sweep: &SweepRuns, limits: &[Limits]) -> Vec<Missing> {
         let missing_data = &sweep.missing_data;
         let request =
             SweepRequest::stored(sweep, limits).filter(|_| missing_data.deleted_files.is_empty());

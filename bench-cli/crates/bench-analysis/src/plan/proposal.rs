@@ -10,7 +10,7 @@ use bench_data::record::RunRecord;
 use bench_data::spec::{Limits, RunSpec};
 
 /// Returns whether the runs of `sweep` speak against the `proposed` configuration, or have moved on to another.
-pub fn has_objection(
+pub(crate) fn has_objection(
     sweep: &SweepRuns,
     variant: NodeVariant,
     proposed: &RunSpec,

@@ -15,18 +15,18 @@ use bench_data::spec::{Limits, Parameter, RunSpec, SweepSpec};
 
 /// One walk through the steps.
 pub(super) struct Planner<'a> {
-    pub request: &'a SweepRequest,
-    pub sweep: &'a SweepRuns,
+    pub(crate) request: &'a SweepRequest,
+    pub(crate) sweep: &'a SweepRuns,
     /// The first run of the node as it is written.
-    pub initial_run: Option<Sample<'a>>,
+    pub(crate) initial_run: Option<Sample<'a>>,
     /// How the searches along the node's own timeout have ended.
-    pub found: Vec<Found>,
-    pub is_answered: bool,
-    pub is_blocked: bool,
-    pub skip_reason: Option<SkipReason>,
-    pub searched: Vec<NodeVariant>,
+    pub(crate) found: Vec<Found>,
+    pub(crate) is_answered: bool,
+    pub(crate) is_blocked: bool,
+    pub(crate) skip_reason: Option<SkipReason>,
+    pub(crate) searched: Vec<NodeVariant>,
     /// The node behind a batcher, once it is known that it gets that forecast.
-    pub batched: Option<SweepSpec>,
+    pub(crate) batched: Option<SweepSpec>,
 }
 
 impl<'a> Planner<'a> {

@@ -80,7 +80,7 @@ impl Batch {
     }
 
     /// Like [`Batch::new`], for runs that differ from those of `spec` in their values or settings.
-    pub fn like(
+    pub(crate) fn like(
         variant: NodeVariant,
         purpose: Purpose,
         spec: &SweepSpec,

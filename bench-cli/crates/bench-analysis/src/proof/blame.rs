@@ -29,7 +29,7 @@ pub enum Blame {
 }
 
 impl Blame {
-    pub fn is_value(self) -> bool {
+    pub(crate) fn is_value(self) -> bool {
         matches!(self, Blame::Configuration | Blame::Parameters)
     }
 }
@@ -96,7 +96,7 @@ impl Symptom {
 
 impl Failure<'_> {
     /// Returns whether the failure speaks against the configuration of `run`, which has no added partitions.
-    pub fn concerns(&self, run: &RunSpec) -> bool {
+    pub(crate) fn concerns(&self, run: &RunSpec) -> bool {
         let failed = self.run();
         let partitioned = self
             .partition_kind()
@@ -131,7 +131,7 @@ impl Failure<'_> {
 
 impl SweepRuns {
     /// Blames `attempt`. `last` is the last attempt of the same run, if that has failed too.
-    pub fn blame(&self, attempt: Attempt<'_>, last: Option<Attempt<'_>>) -> Blame {
+    pub(crate) fn blame(&self, attempt: Attempt<'_>, last: Option<Attempt<'_>>) -> Blame {
         self.finding(attempt, last.unwrap_or(attempt)).0
     }
 
@@ -251,7 +251,7 @@ impl SweepRuns {
     }
 
     /// Returns whether the sweep makes the runs that can clear its node.
-    pub fn has_control_runs(&self) -> bool {
+    pub(crate) fn has_control_runs(&self) -> bool {
         self.variant == NodeVariant::ORIGINAL
             && self.spec.as_ref().is_some_and(is_tried_with_partitions)
     }
@@ -346,7 +346,7 @@ impl SweepRuns {
     }
 
     /// Lists the failures that are blamed on the node: those on a healthy network first, and of these the unmodified code's.
-    pub fn node_failures(&self) -> Vec<Failure<'_>> {
+    pub(crate) fn node_failures(&self) -> Vec<Failure<'_>> {
         let mut node_failures = self.failures_and_hangs();
         node_failures.retain(|failure| failure.blame == Blame::Node);
         node_failures.sort_by_key(|failure| self.precedence(failure));
@@ -381,7 +381,7 @@ impl SweepRuns {
     }
 
     /// Iterates over the failures with partitions that no tried value explains.
-    pub fn failed_with_partitions(&self) -> impl Iterator<Item = Attempt<'_>> {
+    pub(crate) fn failed_with_partitions(&self) -> impl Iterator<Item = Attempt<'_>> {
         self.failures()
             .into_iter()
             .filter(|failure| {

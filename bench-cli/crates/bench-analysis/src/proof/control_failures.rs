@@ -13,7 +13,7 @@ use bench_data::record::RunRecord;
 
 impl SweepRuns {
     /// Lists the control runs that have crashed or hung, except those that have reproduced the crash which they examine.
-    pub fn failed_controls(&self) -> Vec<&RunRecord> {
+    pub(crate) fn failed_controls(&self) -> Vec<&RunRecord> {
         let mut candidates = self
             .controls()
             .filter(|control| is_fatal(control))
@@ -55,7 +55,7 @@ impl SweepRuns {
 
     /// Gives a control run the length of the other runs in its series, so that it can be compared with them. Returns any
     /// other `record` as it is.
-    pub fn with_usual_length<'r>(&self, record: &'r RunRecord) -> Cow<'r, RunRecord> {
+    pub(crate) fn with_usual_length<'r>(&self, record: &'r RunRecord) -> Cow<'r, RunRecord> {
         if !self.controls().any(|control| std::ptr::eq(control, record)) {
             return Cow::Borrowed(record);
         }

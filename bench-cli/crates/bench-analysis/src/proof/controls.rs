@@ -155,7 +155,7 @@ impl SweepRuns {
         failure.blame == Blame::Unexplained || !self.has_finished_search()
     }
 
-    pub fn has_finished_search(&self) -> bool {
+    pub(crate) fn has_finished_search(&self) -> bool {
         self.planning.is_some() && self.missing_data.unfinished_search.is_none()
     }
 
@@ -349,7 +349,7 @@ impl SweepRuns {
     }
 
     /// Moves the blame from the node to the values of `--param`, in each series where these are shown to break it.
-    pub fn blame_parameters(&self, failures: &mut [Failure<'_>]) {
+    pub(crate) fn blame_parameters(&self, failures: &mut [Failure<'_>]) {
         let before = failures.to_vec();
         let mut examined: Vec<&RunSpec> = Vec::new();
         for fault in before

@@ -21,12 +21,12 @@ use bench_data::stats::median::Spread;
 pub struct Delay<'a> {
     pub record: &'a RunRecord,
     /// Whether another run has met that limit, at this timeout or a longer one.
-    pub is_by_chance: bool,
+    pub(crate) is_by_chance: bool,
 }
 
 impl<'a> Delay<'a> {
     /// Keeps the delay at the shortest timeout of each series, which rules out all that the others do. `delays` ascend.
-    pub fn first_of_each_series(delays: &[Delay<'a>]) -> Vec<Delay<'a>> {
+    pub(crate) fn first_of_each_series(delays: &[Delay<'a>]) -> Vec<Delay<'a>> {
         let mut first: Vec<Delay<'a>> = Vec::new();
         for delay in delays {
             if !first.iter().any(|other| other.rules_out(&delay.record.run)) {
@@ -37,7 +37,7 @@ impl<'a> Delay<'a> {
     }
 
     /// Returns whether `run` differs from the delayed run only by a longer timeout.
-    pub fn rules_out(&self, run: &RunSpec) -> bool {
+    pub(crate) fn rules_out(&self, run: &RunSpec) -> bool {
         has_longer_timeout(run, &self.record.run)
     }
 }
@@ -77,14 +77,18 @@ struct FarMiss<'a> {
 
 impl SweepRuns {
     /// Lists the worst delay of each configuration of `variant`, by ascending timeout, unless a longer timeout cures it.
-    pub fn incurable_delays(&self, variant: NodeVariant, limits: &Limits) -> Vec<Delay<'_>> {
+    pub(crate) fn incurable_delays(&self, variant: NodeVariant, limits: &Limits) -> Vec<Delay<'_>> {
         let misses = self.far_misses(variant, limits).into_iter();
         let incurable = misses.filter(|miss| miss.overloaded_runs == 0);
         incurable.map(|miss| miss.delay).collect()
     }
 
     /// Lists the delayed runs that are the only evidence of their overload, here and in simulated time.
-    pub fn overloads_in_one_run(&self, variant: NodeVariant, limits: &Limits) -> Vec<&RunRecord> {
+    pub(crate) fn overloads_in_one_run(
+        &self,
+        variant: NodeVariant,
+        limits: &Limits,
+    ) -> Vec<&RunRecord> {
         let in_simulated_time: Vec<FarMiss<'_>> = (self.simulated.iter())
             .flat_map(|simulated| simulated.far_misses(variant, limits))
             .collect();

@@ -18,13 +18,13 @@ use bench_data::spec::RunSpec;
 pub const SAFETY_FACTOR: f64 = 2.0;
 
 /// Returns whether `ms` is too near to a timeout that breaks the node.
-pub fn is_too_near(ms: f64, breaking_ms: f64) -> bool {
+pub(crate) fn is_too_near(ms: f64, breaking_ms: f64) -> bool {
     ms * SAFETY_FACTOR > breaking_ms && ms < breaking_ms * SAFETY_FACTOR
 }
 
 /// The timeouts that one failure shows to be unsafe, although their own runs may have been correct.
 pub(super) struct Exclusion<'a> {
-    pub failed: &'a RunRecord,
+    pub(crate) failed: &'a RunRecord,
     /// That run, with the length of the others in its series.
     run: RunSpec,
     partition_kind: Option<PartitionKind>,
@@ -98,7 +98,7 @@ impl SweepRuns {
 
     /// Returns on which side of the working timeouts a breaking run lies. Values that spread too slowly need no
     /// correct run to show that their timeout is too long.
-    pub fn side_of_breaking(&self, failed: &RunRecord) -> Ordering {
+    pub(crate) fn side_of_breaking(&self, failed: &RunRecord) -> Ordering {
         self.side_of(failed).unwrap_or(Ordering::Greater)
     }
 

@@ -19,7 +19,7 @@ const RUNS: usize = 2;
 impl SweepRuns {
     /// Returns how the timeout of `failed` compares with those that work, or `None` if it cannot explain the failure.
     /// It is `Equal` if it lies between them.
-    pub fn side_of(&self, failed: &RunRecord) -> Option<Ordering> {
+    pub(crate) fn side_of(&self, failed: &RunRecord) -> Option<Ordering> {
         let failed = &*self.with_usual_length(failed);
         let timeout = failed.run.batch_timeout?;
         let is_own = self.has_source_values(&failed.run);
@@ -146,7 +146,7 @@ impl SweepRuns {
     }
 
     /// Returns whether both control runs for `failed` have failed in the same way.
-    pub fn is_made_certain(&self, failed: &RunRecord) -> bool {
+    pub(crate) fn is_made_certain(&self, failed: &RunRecord) -> bool {
         if self.controls().next().is_none() || self.side_of(failed).is_none() {
             return false;
         }

@@ -236,7 +236,7 @@ pub fn wave(
 }
 
 /// Divides `runs`, which try configurations of `spec`, among their folders.
-pub fn batches(
+pub(crate) fn batches(
     variant: NodeVariant,
     spec: &SweepSpec,
     runs: &[RunSpec],

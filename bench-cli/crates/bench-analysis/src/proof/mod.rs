@@ -27,7 +27,7 @@ mod chance_tests;
 mod control_failures;
 mod controls;
 mod delays;
-pub mod distance;
+pub(crate) mod distance;
 mod extremes;
 mod late_values;
 pub mod missing;
@@ -35,7 +35,7 @@ mod overload;
 mod own_timeout;
 mod stored_controls;
 #[cfg(test)]
-pub mod tests;
+pub(crate) mod tests;
 
 pub use self::blame::{Blame, Symptom};
 pub use self::delays::Delay;
@@ -64,7 +64,7 @@ pub enum Proof<'a> {
 
 impl Proof<'_> {
     /// Returns whether the node fails even on a healthy network.
-    pub fn shows_bug(self) -> bool {
+    pub(crate) fn shows_bug(self) -> bool {
         matches!(
             self,
             Proof::Faulty {
@@ -81,7 +81,7 @@ pub fn prove<'a>(sweep: &'a SweepRuns, run: &RunSpec, limits: &Limits) -> Proof<
 }
 
 /// Judges the failures of a sweep once, for a caller that proves many configurations.
-pub struct Prover<'a> {
+pub(crate) struct Prover<'a> {
     sweep: &'a SweepRuns,
     /// The failures and hangs of the sweep's own variant. Those that say most about the node come first.
     failures: Vec<Failure<'a>>,
@@ -89,7 +89,7 @@ pub struct Prover<'a> {
 }
 
 impl<'a> Prover<'a> {
-    pub fn new(sweep: &'a SweepRuns) -> Prover<'a> {
+    pub(crate) fn new(sweep: &'a SweepRuns) -> Prover<'a> {
         let mut failures = sweep.failures_and_hangs();
         let exclusions = failures
             .iter()
@@ -106,7 +106,7 @@ impl<'a> Prover<'a> {
     }
 
     /// Does the same as [`prove`].
-    pub fn prove(&self, run: &RunSpec, limits: &Limits) -> Proof<'a> {
+    pub(crate) fn prove(&self, run: &RunSpec, limits: &Limits) -> Proof<'a> {
         for failure in self.failures.iter().filter(|failure| failure.concerns(run)) {
             let record = failure.attempt.record;
             let partition_kind = failure.partition_kind();
@@ -142,7 +142,7 @@ impl<'a> Prover<'a> {
     }
 
     /// Returns whether `failed` has a breaking timeout, from which `run` does not keep its distance.
-    pub fn is_too_near(&self, run: &RunSpec, failed: &RunRecord) -> bool {
+    pub(crate) fn is_too_near(&self, run: &RunSpec, failed: &RunRecord) -> bool {
         self.exclusions.iter().any(|exclusion| {
             std::ptr::eq(exclusion.failed, failed) && exclusion.is_too_near(run, self.sweep)
         })

@@ -42,7 +42,7 @@ impl SweepRuns {
     }
 
     /// Returns whether the runs at the timeout of `run` are slower than those at some longer one.
-    pub fn is_slower_than_longer_timeout(&self, run: &RunSpec) -> bool {
+    pub(crate) fn is_slower_than_longer_timeout(&self, run: &RunSpec) -> bool {
         let (mut here, mut longer) = self.here_and_longer(run);
         here.retain(|attempt| attempt.purpose != Purpose::Control);
         longer.sort_by_key(|attempt| attempt.record.run.batch_timeout);

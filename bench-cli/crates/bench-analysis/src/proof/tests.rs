@@ -13,8 +13,8 @@ use bench_data::examples::of_program;
 use bench_data::record::Status;
 use bench_data::spec::{Node, SweepSpec};
 
-pub static LIMITS: LazyLock<Limits> = LazyLock::new(|| Limits::of_3e());
-pub const OWN_MS: u64 = 200;
+pub(crate) static LIMITS: LazyLock<Limits> = LazyLock::new(|| Limits::of_3e());
+pub(crate) const OWN_MS: u64 = 200;
 const OWN_FANOUT: u64 = 4;
 
 fn with_fanout(fanout: u64, ms: u64, status: Status) -> RunRecord {
@@ -26,7 +26,7 @@ fn with_fanout(fanout: u64, ms: u64, status: Status) -> RunRecord {
     })
 }
 
-pub fn row(ms: u64, status: Status) -> RunRecord {
+pub(crate) fn row(ms: u64, status: Status) -> RunRecord {
     with_fanout(OWN_FANOUT, ms, status)
 }
 
@@ -48,7 +48,7 @@ fn idle(status: Status) -> RunRecord {
 }
 
 /// Returns the sweep of a source that is proven correct with its own values.
-pub fn proven() -> SweepRuns {
+pub(crate) fn proven() -> SweepRuns {
     let own = row(OWN_MS, Status::Ok);
     let mut sweep = SweepRuns::from_rows(
         &[1, 2, 3].map(|number| own.clone().with(|record| record.run.repetition = number)),

@@ -116,7 +116,7 @@ impl Length {
     }
 
     /// Returns for how long a timer ticks, for each second of operations.
-    pub fn stretch(self) -> f64 {
+    pub(crate) fn stretch(self) -> f64 {
         (self.operations + self.recovery).div_duration_f64(self.operations)
     }
 }
@@ -175,7 +175,7 @@ impl Attempt<'_> {
     }
 
     /// Returns whether the attempt says something about the node as it is now.
-    pub fn is_result(self) -> bool {
+    pub(crate) fn is_result(self) -> bool {
         match self.retried {
             Some(RetryReason::SlowStart | RetryReason::NoResult | RetryReason::Rebuilt) => false,
             // Users repeat such runs after mending their flags or the machine.

@@ -15,7 +15,7 @@ pub struct Failure<'a> {
     pub blame: Blame,
     pub chooser: Chooser,
     /// Whether the same run was attempted again, and did not fail then.
-    pub did_not_repeat: bool,
+    pub(crate) did_not_repeat: bool,
 }
 
 /// Who has chosen the configuration of a run. The exit status covers the user's, whatever is to blame for a failure.
@@ -49,13 +49,13 @@ impl Failure<'_> {
     }
 
     /// Returns the partitions that the sweep has added to the run.
-    pub fn partition_kind(&self) -> Option<PartitionKind> {
+    pub(crate) fn partition_kind(&self) -> Option<PartitionKind> {
         self.attempt
             .has_added_partitions()
             .then(|| PartitionKind::of(self.run()))
     }
 
-    pub fn run(&self) -> &RunSpec {
+    pub(crate) fn run(&self) -> &RunSpec {
         &self.attempt.record.run
     }
 }
@@ -69,7 +69,7 @@ impl SweepRuns {
     }
 
     /// Lists the failures, and the runs that have the status `ok` although a node may have hung.
-    pub fn failures_and_hangs(&self) -> Vec<Failure<'_>> {
+    pub(crate) fn failures_and_hangs(&self) -> Vec<Failure<'_>> {
         let mut attempts = self.attempts();
         let controls = self.failed_controls();
         attempts.retain(|attempt| attempt.has_failed_or_hung(&controls));
@@ -135,7 +135,7 @@ impl SweepRuns {
 
 impl Attempt<'_> {
     /// Returns whether the sweep has added partitions to the run. Only such runs have control runs with faults.
-    pub fn has_added_partitions(self) -> bool {
+    pub(crate) fn has_added_partitions(self) -> bool {
         let has_faults = !self.record.settings().nemesis.faults.is_empty();
         self.purpose == Purpose::Partitions || self.purpose == Purpose::Control && has_faults
     }

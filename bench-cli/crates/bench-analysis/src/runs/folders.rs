@@ -72,7 +72,7 @@ impl NodeVariant {
         })
     }
 
-    pub fn folder_of(self, purpose: Purpose) -> PathBuf {
+    pub(crate) fn folder_of(self, purpose: Purpose) -> PathBuf {
         match purpose {
             Purpose::Probe => self.folder().join(NodeVariant::PROBES_FOLDER),
             Purpose::Control => self.folder().join(NodeVariant::CONTROLS_FOLDER),

@@ -37,7 +37,7 @@ pub struct Check {
     pub folder: PathBuf,
     /// The runs that it has planned, all of one configuration.
     pub spec: SweepSpec,
-    pub limits: Limits,
+    pub(crate) limits: Limits,
     pub runs: Vec<RunRecord>,
 }
 
@@ -55,15 +55,15 @@ impl Check {
         format!("check-{number}")
     }
 
-    pub fn is_complete(&self) -> bool {
+    pub(crate) fn is_complete(&self) -> bool {
         self.runs.len() >= self.spec.run_count()
     }
 
-    pub fn planned(&self) -> anyhow::Result<RunSpec> {
+    pub(crate) fn planned(&self) -> anyhow::Result<RunSpec> {
         self.spec.first_run()
     }
 
-    pub fn timeout_ms(&self) -> u64 {
+    pub(crate) fn timeout_ms(&self) -> u64 {
         self.planned()
             .ok()
             .and_then(|run| run.batch_timeout_ms())
@@ -258,7 +258,7 @@ impl SweepRuns {
     }
 
     #[cfg(any(test, feature = "test-support"))]
-    pub fn add_row(&mut self, row: RunRecord) {
+    pub(crate) fn add_row(&mut self, row: RunRecord) {
         self.grid.push(row);
     }
 
@@ -307,7 +307,7 @@ impl SweepRuns {
             .find_map(|forecast| forecast.of_variant(variant))
     }
 
-    pub fn has_confirmed(&self, variant: NodeVariant, check: &Check) -> bool {
+    pub(crate) fn has_confirmed(&self, variant: NodeVariant, check: &Check) -> bool {
         let mut confirmations = self
             .of_variant(variant)
             .into_iter()
@@ -408,7 +408,7 @@ impl SweepRuns {
     }
 
     /// Returns the runs that tables and lines show: the grid, or the last check of a forecast that has no grid yet.
-    pub fn rows(&self) -> &[RunRecord] {
+    pub(crate) fn rows(&self) -> &[RunRecord] {
         let mut checks = self
             .checks
             .iter()
@@ -519,14 +519,14 @@ impl SweepRuns {
         })
     }
 
-    pub fn controls(&self) -> impl Iterator<Item = &RunRecord> {
+    pub(crate) fn controls(&self) -> impl Iterator<Item = &RunRecord> {
         self.last_beside_grid()
             .filter(|attempt| attempt.purpose == Purpose::Control)
             .map(|attempt| attempt.record)
     }
 
     /// Returns the runs in which `confirm` has repeated the configuration of `run` on another engine.
-    pub fn repeated_elsewhere(&self, run: &RunSpec) -> Vec<&RunRecord> {
+    pub(crate) fn repeated_elsewhere(&self, run: &RunSpec) -> Vec<&RunRecord> {
         self.last_beside_grid()
             .filter(|attempt| attempt.purpose == Purpose::Confirm)
             .map(|attempt| attempt.record)
@@ -609,7 +609,7 @@ impl SweepRuns {
     }
 
     /// Returns whether the sweep was to measure the source as it is written, but has no result of that.
-    pub fn lacks_as_written(&self) -> bool {
+    pub(crate) fn lacks_as_written(&self) -> bool {
         let is_planned = self.patch_base.is_some() && !self.source_values.is_empty();
         is_planned && !self.as_written().iter().any(|record| record.is_result())
     }

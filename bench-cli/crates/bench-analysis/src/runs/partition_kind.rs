@@ -15,10 +15,10 @@ pub enum PartitionKind {
 }
 
 impl PartitionKind {
-    pub const ALL: [PartitionKind; 2] = [PartitionKind::Short, PartitionKind::Long];
+    pub(crate) const ALL: [PartitionKind; 2] = [PartitionKind::Short, PartitionKind::Long];
 
     /// Tells the kind of a run that [`PartitionKind::apply`] has returned.
-    pub fn of(run: &RunSpec) -> PartitionKind {
+    pub(crate) fn of(run: &RunSpec) -> PartitionKind {
         if run.settings.nemesis.interval == run.settings.time_limit {
             PartitionKind::Long
         } else {
@@ -54,7 +54,7 @@ impl PartitionKind {
     }
 
     /// Returns whether `partitioned` tries the series of `run`, at any timeout.
-    pub fn tries_series(partitioned: &RunSpec, run: &RunSpec) -> bool {
+    pub(crate) fn tries_series(partitioned: &RunSpec, run: &RunSpec) -> bool {
         PartitionKind::of(partitioned)
             .apply(run)
             .is_some_and(|run| partitioned.differs_only_in_timeout(&run))

@@ -28,13 +28,13 @@ impl SweepRuns {
     }
 
     /// Returns whether any configuration has been tried with `partition_kind`.
-    pub fn has_tried(&self, partition_kind: PartitionKind) -> bool {
+    pub(crate) fn has_tried(&self, partition_kind: PartitionKind) -> bool {
         self.attempts_with_partitions()
             .any(|attempt| PartitionKind::of(&attempt.record.run) == partition_kind)
     }
 
     /// Returns whether the runs with partitions were all made, but only `sweep.toml` has their failures, as in a clone.
-    pub fn has_only_record_of_partitions(&self) -> bool {
+    pub(crate) fn has_only_record_of_partitions(&self) -> bool {
         let mut gone = self.missing_data.deleted_files.iter();
         self.missing_data.unfinished_search.is_none()
             && gone.any(|file| {
@@ -45,7 +45,7 @@ impl SweepRuns {
     }
 
     /// Returns whether the run is gone that would tell whether `failure` is the fault of the node or of the tried value.
-    pub fn has_lost_reference(&self, failure: &RunRecord) -> bool {
+    pub(crate) fn has_lost_reference(&self, failure: &RunRecord) -> bool {
         let mut others = self
             .attempts_with_partitions()
             .map(|attempt| &attempt.record.run);
@@ -77,7 +77,7 @@ impl SweepRuns {
     }
 
     /// Finds an attempt whose timeout is longer than a partition, so that its batches may have missed them all.
-    pub fn slower_than_partitions(&self) -> Option<Attempt<'_>> {
+    pub(crate) fn slower_than_partitions(&self) -> Option<Attempt<'_>> {
         self.attempts_with_partitions().find(|attempt| {
             let run = &attempt.record.run;
             run.batch_timeout
@@ -88,7 +88,7 @@ impl SweepRuns {
     /// Returns the repetition that the configuration of `run`, which has partitions, still needs.
     ///
     /// Clients that wait for a peer stop at the first partition, so such a node needs several runs.
-    pub fn next_with_partitions(&self, run: &RunSpec) -> Option<u32> {
+    pub(crate) fn next_with_partitions(&self, run: &RunSpec) -> Option<u32> {
         let Some(record) = self.partitioned(run) else {
             return Some(1);
         };
@@ -108,7 +108,7 @@ impl SweepRuns {
     }
 
     /// Finds an attempt with partitions at the configuration of `run`: one that has failed, or else the last.
-    pub fn partitioned(&self, run: &RunSpec) -> Option<&RunRecord> {
+    pub(crate) fn partitioned(&self, run: &RunSpec) -> Option<&RunRecord> {
         let last = self
             .attempts_with_partitions()
             .filter(|attempt| attempt.retried.is_none());
@@ -120,7 +120,7 @@ impl SweepRuns {
     }
 
     /// Returns whether the configuration that `run` measures without faults was correct with each kind of partitions.
-    pub fn has_passed_partitions(&self, run: &RunSpec) -> bool {
+    pub(crate) fn has_passed_partitions(&self, run: &RunSpec) -> bool {
         PartitionKind::ALL.iter().all(|partition_kind| {
             partition_kind
                 .apply(run)
@@ -130,7 +130,7 @@ impl SweepRuns {
     }
 
     /// Lists the configurations that were correct in the partitions of `run`.
-    pub fn survivors_of(&self, run: &RunSpec) -> Vec<&RunSpec> {
+    pub(crate) fn survivors_of(&self, run: &RunSpec) -> Vec<&RunSpec> {
         self.attempts_with_partitions()
             .map(|attempt| &attempt.record.run)
             .filter(|other| other.settings == run.settings && other.seed.is_some())
@@ -139,13 +139,13 @@ impl SweepRuns {
     }
 
     /// Returns whether the node has no timeout of its own that could serve as a reference.
-    pub fn compares_with_shorter_timeout(&self) -> bool {
+    pub(crate) fn compares_with_shorter_timeout(&self) -> bool {
         self.variant == NodeVariant::ORIGINAL && self.source_values.is_empty()
             || self.is_too_slow_as_written()
     }
 
     /// Returns whether the source's own timeout is so long that it misses every limit on latency, even without faults.
-    pub fn is_too_slow_as_written(&self) -> bool {
+    pub(crate) fn is_too_slow_as_written(&self) -> bool {
         let limits = self.own_limits();
         let mut healthy = self.attempts();
         healthy.retain(|attempt| {
@@ -166,7 +166,7 @@ impl SweepRuns {
     }
 
     /// Returns the longest timeout that has met the same kind of partitions as `run`, in its series.
-    pub fn longest_with_partitions_ms(&self, run: &RunSpec) -> u64 {
+    pub(crate) fn longest_with_partitions_ms(&self, run: &RunSpec) -> u64 {
         let tried = self
             .attempts_with_partitions()
             .map(|attempt| &attempt.record.run);

@@ -34,7 +34,7 @@ impl Warning {
     }
 
     /// Warns if the node appears to ignore its batch timeout.
-    pub fn flat(series: &Series<'_>) -> Option<Warning> {
+    pub(crate) fn flat(series: &Series<'_>) -> Option<Warning> {
         is_flat(series).then(|| {
             let advice = if series.records.iter().any(|record| record.run.has_batcher()) {
                 let why = ": the messages were not batched. The batcher holds only strict JSON between two nodes; a stray comma is \
@@ -97,7 +97,7 @@ fn timeout_carrier(series: &Series<'_>) -> Option<String> {
 /// Returns whether neither the latency nor the message count of the series `name` depends on the batch
 /// timeout. No timeout should be recommended for such a series, since the differences between timeouts are
 /// only noise.
-pub fn ignores_timeout(series: &[Series<'_>], name: &str) -> bool {
+pub(crate) fn ignores_timeout(series: &[Series<'_>], name: &str) -> bool {
     series
         .iter()
         .any(|series| series.name == name && is_flat(series) && !messages_vary(series))

@@ -17,7 +17,7 @@ use bench_data::spec::{Node, Parameter};
 pub struct LateRows<'a> {
     pub runs: Vec<&'a RunRecord>,
     /// The highest latency that the line predicts for them.
-    pub longest_ms: f64,
+    pub(crate) longest_ms: f64,
 }
 
 impl<'a> LateRows<'a> {

@@ -12,7 +12,7 @@ mod timing;
 
 use std::fmt;
 
-pub use self::ignored_timeout::ignores_timeout;
+pub(crate) use self::ignored_timeout::ignores_timeout;
 use self::ignored_timeout::is_flat;
 pub use self::loss::{LateRows, has_overlong_timeout};
 use crate::caveat::{self, Caveat};

@@ -100,22 +100,10 @@ impl Cluster {
     /// With `λ` values per second at a node, `1 / (1 + λ·W)` of all values open a window. So the result is 1
     /// up to `W = q / (1 − q) / λ`. For the median that is `n/b`, with `b` broadcasts per second over `n`
     /// nodes.
-    pub fn one_hop_wait(&self, window: Duration, q: f64) -> f64 {
+    pub(crate) fn one_hop_wait(&self, window: Duration, q: f64) -> f64 {
         let values_per_second = self.broadcast_rate() / self.node_count as f64;
         let others = 1.0 - 1.0 / (1.0 + values_per_second * window.as_secs_f64());
         if others <= q { 1.0 } else { q / others }
-    }
-
-    /// Returns the median time until every node has a value, if the node that accepted it sends directly to
-    /// all others. Each batch is sent `window` after its first value arrived.
-    pub fn one_hop_median(&self, window: Duration) -> Duration {
-        self.latency + window.mul_f64(self.one_hop_wait(window, share(Quantile::P50)))
-    }
-
-    /// Returns the median time until every node has a value, if values pass through a hub that flushes every
-    /// `period`.
-    pub fn two_hops_median(&self, period: Duration) -> Duration {
-        2 * self.latency + period / 2
     }
 }
 
@@ -180,13 +168,5 @@ mod tests {
             [1, 2, 4, 9, 25, 26, 100].map(tree_hops),
             [1.0, 2.0, 3.0, 3.0, 5.0, 7.0, 11.0]
         );
-    }
-
-    #[test]
-    fn medians_are_those_of_the_waits() {
-        assert_eq!(C.one_hop_median(ms(200)), ms(300));
-        // λ·W = 4: one value in five waits the whole window, and the median wait is 0.5 / 0.8 of the window.
-        assert_eq!(C.one_hop_median(ms(2000)), ms(1350));
-        assert_eq!(C.two_hops_median(ms(400)), ms(400));
     }
 }

@@ -28,20 +28,20 @@ use super::Cluster;
 impl Cluster {
     /// Returns the messages per operation if each node sends its values directly to all other nodes. Each
     /// batch is sent `window` after its first value arrived, so a window of zero means no batching.
-    pub fn one_hop(&self, window: Duration) -> f64 {
+    pub(crate) fn one_hop(&self, window: Duration) -> f64 {
         cost_model::one_hop(self, window) / self.rate
     }
 
     /// Returns the messages per operation if values pass through a hub (the first node), and all nodes flush
     /// once per `period`.
-    pub fn two_hops_on_a_period(&self, period: Duration) -> f64 {
+    pub(crate) fn two_hops_on_a_period(&self, period: Duration) -> f64 {
         cost_model::two_hops_on_a_period(self, period) / self.rate
     }
 
     /// Returns the messages per operation if values pass through a hub, and each node sends a batch a fixed
     /// delay after its first value arrived. `window` is the sum of the delays at the leaf and at the hub, and
     /// is split between them so as to minimise messages.
-    pub fn two_hops_on_first_values(&self, window: Duration) -> f64 {
+    pub(crate) fn two_hops_on_first_values(&self, window: Duration) -> f64 {
         // Try evenly spaced splits, because the cost has many local minima: one for each client turn that
         // fits in the leaf's window.
         const STEPS: u32 = 200;
@@ -55,7 +55,7 @@ impl Cluster {
 
     /// Returns the messages per operation if values pass through a hub. This is the lower of
     /// `two_hops_on_a_period` and `two_hops_on_first_values`.
-    pub fn two_hops(&self, window: Duration) -> f64 {
+    pub(crate) fn two_hops(&self, window: Duration) -> f64 {
         self.two_hops_on_a_period(window)
             .min(self.two_hops_on_first_values(window))
     }

@@ -7,7 +7,7 @@ use super::{RunRecord, Status};
 impl RunRecord {
     /// Leaves only the count of messages to a row whose clients f8b020d3 stopped early. That release marked it by a
     /// warning: `it was cut short after 5.6 of 10 s, since its 7500 messages already miss the limit`.
-    pub fn void_if_cut_short(&mut self) {
+    pub(crate) fn void_if_cut_short(&mut self) {
         let warning = self.warning().unwrap_or_default().to_lowercase();
         let Some((_, rest)) = warning.split_once("it was cut short after ") else {
             return;

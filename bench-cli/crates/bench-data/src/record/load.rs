@@ -7,8 +7,8 @@ use super::RunRecord;
 /// The columns `bytes_per_op` and `busiest_share`.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Load {
-    pub bytes_per_op: Option<f64>,
-    pub busiest_share: Option<f64>,
+    pub(crate) bytes_per_op: Option<f64>,
+    pub(crate) busiest_share: Option<f64>,
 }
 
 // Neither a ratio of counts nor a cell of `sweep.csv` is ever NaN.

@@ -74,7 +74,7 @@ pub fn max_operations(settings: &Settings) -> f64 {
 }
 
 /// Returns a number of operations that every run with these settings reaches, unless its clients are held up.
-pub fn min_operations(settings: &Settings) -> f64 {
+pub(crate) fn min_operations(settings: &Settings) -> f64 {
     operations_at(settings, -5.0)
 }
 

@@ -88,7 +88,7 @@ impl ParameterColumns {
     }
 
     /// Picks the parameter columns out of a file's column names.
-    pub fn among<'a>(names: impl IntoIterator<Item = &'a str>) -> ParameterColumns {
+    pub(crate) fn among<'a>(names: impl IntoIterator<Item = &'a str>) -> ParameterColumns {
         ParameterColumns(
             names
                 .into_iter()

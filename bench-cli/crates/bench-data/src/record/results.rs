@@ -58,11 +58,11 @@ pub struct Metrics {
 
 impl Metrics {
     /// Counts the operations that were refused, or got no valid answer in time.
-    pub fn failed_operations(&self) -> Option<u64> {
+    pub(crate) fn failed_operations(&self) -> Option<u64> {
         self.fail_count?.checked_add(self.info_count?)
     }
 
-    pub fn failed_share(&self) -> Option<f64> {
+    pub(crate) fn failed_share(&self) -> Option<f64> {
         Some(self.failed_operations()? as f64 / self.operations?.max(1) as f64)
     }
 

@@ -32,7 +32,7 @@ pub(super) fn set_variables(run: &mut RunSpec, variables: impl Iterator<Item = (
 /// The table `[node]` as `sweep.toml` has it.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields, expecting = "a table [node]")]
-pub struct StoredNodeTable {
+pub(crate) struct StoredNodeTable {
     bin: Option<PathBuf>,
     label: Option<String>,
     args: Option<ArgsTemplate>,

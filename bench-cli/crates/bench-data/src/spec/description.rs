@@ -222,7 +222,7 @@ impl Description {
     }
 
     /// Returns whether the parameter `name` is the horizontal axis of this stored sweep, by choice or by default.
-    pub fn has_axis(&self, name: &str) -> bool {
+    pub(crate) fn has_axis(&self, name: &str) -> bool {
         let Ok(spec) = self.resolve(EngineKind::Simulated, 0) else {
             return false;
         };

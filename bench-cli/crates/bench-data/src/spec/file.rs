@@ -417,7 +417,7 @@ fn grid(
 }
 
 /// Converts a grid to the `[parameters]` table, keeping each value's original spelling.
-pub fn parameters(grid: &Grid) -> BTreeMap<String, ValueList> {
+pub(crate) fn parameters(grid: &Grid) -> BTreeMap<String, ValueList> {
     let list = |values: &[Choice]| {
         // Among several values, a comma within a set of faults would begin another value.
         let text = |choice: &Choice| match values {

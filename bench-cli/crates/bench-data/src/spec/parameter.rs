@@ -129,7 +129,7 @@ impl Parameter {
     }
 
     /// Pairs `value` with its command-line spelling.
-    pub fn choice(&self, value: Value) -> Choice {
+    pub(crate) fn choice(&self, value: Value) -> Choice {
         match self {
             Parameter::Setting(setting) => Choice {
                 text: setting.text(&value),

@@ -208,7 +208,7 @@ impl RunSpec {
 }
 
 /// The node count that marks all settings but the workload as unknown. No run has so few nodes.
-pub const UNKNOWN_NODE_COUNT: usize = 0;
+pub(crate) const UNKNOWN_NODE_COUNT: usize = 0;
 
 pub fn are_known(settings: &Settings) -> bool {
     settings.node_count != UNKNOWN_NODE_COUNT

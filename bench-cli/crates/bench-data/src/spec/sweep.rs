@@ -59,7 +59,7 @@ pub struct Grid {
 
 impl Grid {
     /// Creates a grid with a single point, `settings`, and one repetition.
-    pub fn of(settings: &Settings) -> Grid {
+    pub(crate) fn of(settings: &Settings) -> Grid {
         let axis = |setting: &'static SettingDef| {
             let parameter = Parameter::Setting(setting);
             let value = parameter.choice((setting.get)(settings));
@@ -434,7 +434,7 @@ impl SweepSpec {
 
     /// Returns this sweep with the smallest sample that includes every configuration of `parts`. Returns `None` if that
     /// sample would have more runs than a sweep may have.
-    pub fn with_sample_including(mut self, parts: &[&SweepSpec]) -> Option<SweepSpec> {
+    pub(crate) fn with_sample_including(mut self, parts: &[&SweepSpec]) -> Option<SweepSpec> {
         let mut required = Vec::new();
         for part in parts {
             for point in part.points() {

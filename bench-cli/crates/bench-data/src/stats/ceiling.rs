@@ -70,13 +70,13 @@ struct SlowGroup {
     /// Descending.
     group: Group,
     /// Whether faster runs were left out.
-    pub has_faster: bool,
+    pub(crate) has_faster: bool,
 }
 
 impl SlowGroup {
     /// Finds the slow group of each configuration that has runs. A gap must exceed the pooled noise.
     /// Otherwise the slower of two noisy runs would set the level, and the noise would count twice.
-    pub fn of_each(runs: &[Vec<f64>]) -> Vec<Option<SlowGroup>> {
+    pub(crate) fn of_each(runs: &[Vec<f64>]) -> Vec<Option<SlowGroup>> {
         let narrow: Vec<_> = runs
             .iter()
             .map(|values| SlowGroup::new(values.clone(), MIN_GAP))
@@ -102,13 +102,13 @@ impl SlowGroup {
         })
     }
 
-    pub fn level(&self) -> f64 {
+    pub(crate) fn level(&self) -> f64 {
         self.group.mean()
     }
 
     /// Returns the value that a further run should stay below. The noise is pooled over the similar ones of `all`,
     /// which includes this group. `bias` is a relative error that is independent of the noise.
-    pub fn ceiling<'a>(&self, all: impl Iterator<Item = &'a SlowGroup>, bias: f64) -> f64 {
+    pub(crate) fn ceiling<'a>(&self, all: impl Iterator<Item = &'a SlowGroup>, bias: f64) -> f64 {
         let margin = (DEVIATIONS * self.noise(all)).hypot(bias);
         (self.level() * (1.0 + margin)).max(self.group.ys[0] * (1.0 + bias / 2.0))
     }

@@ -8,7 +8,7 @@ use statrs::distribution::{
 };
 
 /// Returns the inverse CDF of the standard normal distribution.
-pub fn normal_quantile(probability: f64) -> f64 {
+pub(crate) fn normal_quantile(probability: f64) -> f64 {
     Normal::standard().inverse_cdf(probability)
 }
 
@@ -56,7 +56,7 @@ pub fn fisher_exact(before: (usize, usize), after: (usize, usize)) -> f64 {
 
 /// Sums independent estimates of variance, each with its degrees of freedom. Returns the sum, and its degrees of
 /// freedom by the equation of Welch and Satterthwaite.
-pub fn satterthwaite(terms: &[(f64, f64)]) -> (f64, f64) {
+pub(crate) fn satterthwaite(terms: &[(f64, f64)]) -> (f64, f64) {
     let sum: f64 = terms.iter().map(|(variance, _)| variance).sum();
     let spread: f64 = terms
         .iter()

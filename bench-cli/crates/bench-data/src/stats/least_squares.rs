@@ -38,9 +38,9 @@ pub struct Line {
     /// Standard error of the slope.
     pub slope_error: f64,
     /// Standard error of the intercept.
-    pub intercept_error: f64,
+    pub(crate) intercept_error: f64,
     /// Standard deviation of the points about the line.
-    pub residual_deviation: f64,
+    pub(crate) residual_deviation: f64,
     /// The number of points.
     pub count: usize,
     mean_x: f64,
@@ -198,8 +198,30 @@ fn sum_over(points: &[(f64, f64)], term: impl Fn(f64, f64) -> f64) -> f64 {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::*;
+
+    /// A made-up sweep: three runs at each timeout, about y = x + 200.
+    pub(in crate::stats) const SWEEP: [(f64, f64); 18] = [
+        (50.0, 251.0),
+        (50.0, 262.0),
+        (50.0, 247.0),
+        (100.0, 301.0),
+        (100.0, 309.0),
+        (100.0, 290.0),
+        (200.0, 412.0),
+        (200.0, 398.0),
+        (200.0, 405.0),
+        (400.0, 603.0),
+        (400.0, 590.0),
+        (400.0, 611.0),
+        (600.0, 815.0),
+        (600.0, 800.0),
+        (600.0, 793.0),
+        (800.0, 1002.0),
+        (800.0, 1011.0),
+        (800.0, 985.0),
+    ];
 
     /// NIST StRD, linear regression, data set Norris (36 points, as x and y).
     const NORRIS: [(f64, f64); 36] = [
@@ -274,7 +296,7 @@ mod tests {
     /// R: `f <- lm(y ~ x)`, `confint(f)` and `predict(f, data.frame(x = 300), interval = "confidence")`
     #[test]
     fn intervals_and_bands_match_r() {
-        let line = Line::fit(&crate::stats::lack_of_fit::tests::SWEEP).unwrap();
+        let line = Line::fit(&SWEEP).unwrap();
         close(line.slope, 0.9968017593465288);
         close(line.r_squared, 0.9990285680646916);
         close(line.residual_deviation, 8.949087152025012);
@@ -320,7 +342,7 @@ mod tests {
     /// `f.get_prediction({"x": [300]}).conf_int()`
     #[test]
     fn hc3_intervals_and_bands_match_statsmodels() {
-        let line = Line::fit_hc3(&crate::stats::lack_of_fit::tests::SWEEP).unwrap();
+        let line = Line::fit_hc3(&SWEEP).unwrap();
         for (actual, expected) in [
             (line.slope_margin(), 0.0204134112102),
             (line.intercept_margin(), 7.09735878869),

@@ -3,7 +3,6 @@
 pub mod ceiling;
 pub mod distribution;
 pub mod groups;
-pub mod lack_of_fit;
 pub mod least_squares;
 pub mod median;
 pub mod misses;

@@ -8,7 +8,7 @@
 use super::distribution::normal_quantile;
 
 /// The probability that the interval holds the true factor.
-pub const CONFIDENCE: f64 = 0.95;
+pub(crate) const CONFIDENCE: f64 = 0.95;
 /// The largest number of pairs for which the exact distribution is computed, which takes quadratic time.
 /// Larger samples use the normal approximation, whose error of half a rank is negligible at that size.
 const MAX_EXACT_PAIRS: usize = 2_500;

@@ -47,7 +47,7 @@ impl TheilSen {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::stats::lack_of_fit::tests::SWEEP;
+    use crate::stats::least_squares::tests::SWEEP;
 
     /// R: `o <- outer(y, y, "-") / outer(x, x, "-"); k <- median(o[lower.tri(o) & outer(x, x, "-") != 0])`,
     /// `median(y - k * x)`

@@ -17,7 +17,7 @@ const TEMPLATES: &str = include_str!("../../data/anomaly-texts.txt");
 
 /// The anomaly types of the Kafka and transaction workloads, one per line, in the order in which they are
 /// reported: causes before their effects, and cycles last.
-pub const CAUSES_FIRST: &str = include_str!("../../data/anomaly-order.txt");
+pub(crate) const CAUSES_FIRST: &str = include_str!("../../data/anomaly-order.txt");
 
 /// The anomaly types that claim less than a wrong value. Each line has a [`Claim`], a colon and types.
 const CLAIMS: &str = include_str!("../../data/anomaly-claims.txt");
@@ -159,7 +159,9 @@ impl Counterexample {
 }
 
 /// Keeps the first counterexample with each title, and counts the later ones in its `others` field.
-pub fn merged(counterexamples: impl IntoIterator<Item = Counterexample>) -> Vec<Counterexample> {
+pub(crate) fn merged(
+    counterexamples: impl IntoIterator<Item = Counterexample>,
+) -> Vec<Counterexample> {
     let mut merged: Vec<Counterexample> = Vec::new();
     for counterexample in counterexamples {
         match merged

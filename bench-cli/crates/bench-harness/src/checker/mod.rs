@@ -29,7 +29,7 @@ pub struct Report {
     /// The share of successful operations.
     pub availability: AvailabilityReport,
     /// The operations that crashed their client.
-    pub exceptions: Exceptions,
+    pub(crate) exceptions: Exceptions,
     /// The result of the workload's own checker.
     pub workload: WorkloadResult,
 }
@@ -52,7 +52,7 @@ pub struct WorkloadResult {
     /// The result of the `set-full` checker, for `broadcast` and `g-set`.
     pub set: Option<SetFull>,
     /// Further entries for the `:workload` map in `results.edn`.
-    pub details: Vec<(&'static str, Value)>,
+    pub(crate) details: Vec<(&'static str, Value)>,
     /// One counterexample for each anomaly type found, causes before their effects.
     pub stories: Vec<Counterexample>,
     /// Further remarks for the node's author, as sentences without a full stop.
@@ -63,7 +63,7 @@ pub struct WorkloadResult {
 
 impl WorkloadResult {
     /// Creates a result without counterexamples or notes.
-    pub fn new(
+    pub(crate) fn new(
         validity: Validity,
         details: impl IntoIterator<Item = (&'static str, Value)>,
     ) -> WorkloadResult {
@@ -76,7 +76,7 @@ impl WorkloadResult {
 
     /// Creates the result for a history that cannot be checked. `reason` becomes its `:error` and its only
     /// note.
-    pub fn unknown(reason: &str) -> WorkloadResult {
+    pub(crate) fn unknown(reason: &str) -> WorkloadResult {
         let error = ("error", Value::Str(reason.to_owned()));
         WorkloadResult::new(Validity::Unknown, [error]).with(None, [reason.to_owned()])
     }
@@ -100,7 +100,7 @@ impl WorkloadResult {
 
     /// Replaces the counterexamples and the notes.
     #[must_use]
-    pub fn with(
+    pub(crate) fn with(
         self,
         counterexamples: impl IntoIterator<Item = Counterexample>,
         notes: impl IntoIterator<Item = String>,
@@ -113,7 +113,7 @@ impl WorkloadResult {
     }
 
     /// Checks the history of a set workload (`broadcast` or `g-set`).
-    pub fn of_set(history: &History) -> WorkloadResult {
+    pub(crate) fn of_set(history: &History) -> WorkloadResult {
         let set = set_full::check(history);
         let counterexample = set_counterexample::first_lost(history, &set);
         let is_unread =
@@ -203,7 +203,7 @@ impl Stats {
     }
 
     /// Returns `Valid` if every type of operation succeeded at least once.
-    pub fn validity(&self) -> Validity {
+    pub(crate) fn validity(&self) -> Validity {
         Validity::of(self.never_successful().next().is_none())
     }
 }
@@ -236,16 +236,16 @@ impl AvailabilityReport {
 
 /// The operations that crashed their client.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Exceptions {
+pub(crate) struct Exceptions {
     /// The number of crashed operations.
-    pub count: u64,
+    pub(crate) count: u64,
     /// The history index of the first crashed operation's completion.
-    pub example: Option<u32>,
+    pub(crate) example: Option<u32>,
 }
 
 impl Exceptions {
     /// Counts the operations in a history that ended with an exception.
-    pub fn of(history: &History) -> Exceptions {
+    pub(crate) fn of(history: &History) -> Exceptions {
         let mut exceptions = Exceptions::default();
         for (index, event) in history.events().iter().enumerate() {
             let failure = event
@@ -289,7 +289,7 @@ pub fn missed_by_final_reads(history: &History) -> usize {
 }
 
 /// Returns the values whose broadcasts were acknowledged.
-pub fn acknowledged(history: &History) -> impl Iterator<Item = Element> + '_ {
+pub(crate) fn acknowledged(history: &History) -> impl Iterator<Item = Element> + '_ {
     history
         .events()
         .iter()
@@ -327,7 +327,7 @@ pub fn operation_latencies(history: &History) -> Option<Quantiles> {
 
 /// Returns messages per operation as `(all messages, messages between servers)`, or `None` if there were no
 /// operations.
-pub fn messages_per_operation(counts: MessageCounts, operations: u64) -> Option<(f32, f32)> {
+pub(crate) fn messages_per_operation(counts: MessageCounts, operations: u64) -> Option<(f32, f32)> {
     let all = ratio(counts.clients.sent + counts.servers.sent, operations)?;
     Some((all, ratio(counts.servers.sent, operations)?))
 }

@@ -28,17 +28,17 @@ use crate::history::{Element, History, LogId, OpType, OpValue, Process};
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct SetFull {
     /// The verdict: invalid if any value was lost, and unknown if no value is stable.
-    pub validity: Validity,
+    pub(crate) validity: Validity,
     /// The number of values that clients tried to add.
     pub attempts: usize,
     /// The number of stable values.
-    pub stable: usize,
+    pub(crate) stable: usize,
     /// The values that were acknowledged or read at some point, but that the last reads did not return.
     pub lost: Vec<Element>,
     /// Values that were neither stable nor lost.
-    pub never_read: Vec<Element>,
+    pub(crate) never_read: Vec<Element>,
     /// The stable values that some read failed to return after they had been acknowledged or read.
-    pub stale: Vec<Element>,
+    pub(crate) stale: Vec<Element>,
     /// The stale values with the longest latencies, longest first, at most eight.
     pub worst_stale: Vec<Stale>,
     /// Quantiles of the stable latencies, in milliseconds. `None` if no value is stable.
@@ -46,7 +46,7 @@ pub struct SetFull {
     /// The stable latency of each stable value, in milliseconds, in ascending order.
     pub sorted_stable_latencies: Vec<u64>,
     /// Quantiles of the time from when a lost value became known until a read last saw it, in milliseconds.
-    pub lost_latencies: Option<Quantiles>,
+    pub(crate) lost_latencies: Option<Quantiles>,
 }
 
 /// A value that some read failed to return after the value had been acknowledged or read.
@@ -54,11 +54,11 @@ pub struct SetFull {
 pub struct Stale {
     pub element: Element,
     /// The time from when the value became known until it was stable, in milliseconds.
-    pub stable_latency: u64,
+    pub(crate) stable_latency: u64,
     /// The history index of the first completion that acknowledged or returned the value.
-    pub known: u32,
+    pub(crate) known: u32,
     /// The history index of the invocation of the last read that missed the value, if any did.
-    pub last_absent: Option<u32>,
+    pub(crate) last_absent: Option<u32>,
 }
 
 /// Order statistics of latencies, in the unit of the input.
@@ -73,7 +73,7 @@ pub struct Quantiles {
 
 impl Quantiles {
     /// Sorts `values` in place and returns their quantiles, or `None` if `values` is empty.
-    pub fn of(values: &mut [u64]) -> Option<Quantiles> {
+    pub(crate) fn of(values: &mut [u64]) -> Option<Quantiles> {
         values.sort_unstable();
         let at = |point| quantile(values, point);
         Some(Quantiles {

@@ -16,7 +16,7 @@ pub enum Validity {
 
 impl Validity {
     /// Returns `Valid` if `holds` is true, otherwise `Invalid`.
-    pub const fn of(holds: bool) -> Validity {
+    pub(crate) const fn of(holds: bool) -> Validity {
         if holds {
             Validity::Valid
         } else {

@@ -43,7 +43,7 @@ pub enum Value {
 
 impl Value {
     /// Creates a keyword. `name` has no leading colon.
-    pub const fn keyword(name: &'static str) -> Value {
+    pub(crate) const fn keyword(name: &'static str) -> Value {
         Value::Keyword(Cow::Borrowed(name))
     }
 
@@ -112,6 +112,6 @@ impl Value {
 }
 
 /// Converts to the `f64` that prints with the same digits: `0.1`, not `0.10000000149011612`.
-pub fn shortest(value: f32) -> f64 {
+pub(crate) fn shortest(value: f32) -> f64 {
     value.to_string().parse().unwrap_or(f64::from(value))
 }

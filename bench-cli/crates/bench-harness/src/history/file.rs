@@ -13,7 +13,7 @@ use crate::function::Function;
 use crate::settings::{InvalidSetting, WorkloadKind};
 
 /// Converts the event at `index` to Maelstrom's EDN map, with `function` as its `:f`.
-pub fn event(history: &History, index: u32, function: &'static str) -> Value {
+pub(crate) fn event(history: &History, index: u32, function: &'static str) -> Value {
     let event = history.event(index);
     let process = match event.process {
         Process::Client(number) => Value::Int(i64::from(number)),
@@ -43,7 +43,7 @@ pub fn event(history: &History, index: u32, function: &'static str) -> Value {
 }
 
 /// Converts the event at `index` to a tagged `jepsen.history.Op`, as it appears in `results.edn`.
-pub fn operation(history: &History, index: u32) -> Value {
+pub(crate) fn operation(history: &History, index: u32) -> Value {
     let function = history.event(index).function.name();
     Value::Tagged(
         "jepsen.history.Op",
@@ -141,9 +141,9 @@ pub fn write_event(
 #[error("line {line}: {problem}")]
 pub struct HistoryError {
     /// The line, counted from 1.
-    pub line: usize,
+    pub(crate) line: usize,
     /// A description of the error.
-    pub problem: String,
+    pub(crate) problem: String,
 }
 
 /// Parses `history.edn`, inferring the workload from its operations.

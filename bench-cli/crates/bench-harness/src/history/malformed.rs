@@ -9,7 +9,7 @@ use crate::payload::short;
 pub struct MalformedReply {
     pub node: String,
     /// The request's `type`.
-    pub request: String,
+    pub(crate) request: String,
     /// The reply's body as JSON.
     pub body: String,
     /// What is wrong with the body, as in [`Malformed`](crate::payload::Malformed).

@@ -129,17 +129,17 @@ impl From<Value> for OpValue {
 
 /// An operation that a client or the nemesis invokes.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Invocation {
-    pub function: Function,
+pub(crate) struct Invocation {
+    pub(crate) function: Function,
     /// The argument, such as the value to broadcast.
-    pub value: OpValue,
+    pub(crate) value: OpValue,
     /// Whether the history marks the operation as final, such as a read after the recovery.
-    pub is_final: bool,
+    pub(crate) is_final: bool,
 }
 
 impl Invocation {
     /// Creates an invocation that is not marked as final.
-    pub const fn new(function: Function, value: OpValue) -> Invocation {
+    pub(crate) const fn new(function: Function, value: OpValue) -> Invocation {
         Invocation {
             function,
             value,
@@ -152,13 +152,13 @@ impl Invocation {
 #[derive(Clone, Debug, PartialEq)]
 pub struct OperationError {
     /// The event's `:exception` in Maelstrom's format, if the client crashed.
-    pub exception: Option<Value>,
+    pub(crate) exception: Option<Value>,
     /// The event's `:error` in Maelstrom's format.
     pub error: Value,
 }
 
 /// The error keyword that Maelstrom records when a request times out.
-pub const TIMED_OUT: &str = "net-timeout";
+pub(crate) const TIMED_OUT: &str = "net-timeout";
 
 impl OperationError {
     /// Creates the error for a client crash in the form of Maelstrom's exceptions, without the JVM stack
@@ -195,7 +195,7 @@ impl OperationError {
     }
 
     /// Returns the request type and a description of the problems if the reply was malformed.
-    pub fn malformed_reply(&self) -> Option<(&str, &str)> {
+    pub(crate) fn malformed_reply(&self) -> Option<(&str, &str)> {
         match (self.data(":request")?, self.data(":problems")?) {
             (Value::Str(request), Value::Str(problems)) => Some((request, problems)),
             _ => None,
@@ -243,7 +243,7 @@ impl Op {
 
     /// Returns whether this is a successful Kafka poll whose result is missing, as in Maelstrom 0.2.3's
     /// histories.
-    pub fn lacks_messages(&self) -> bool {
+    pub(crate) fn lacks_messages(&self) -> bool {
         let poll = self
             .value
             .edn()
@@ -354,12 +354,12 @@ impl History {
     }
 
     /// Appends an event.
-    pub fn push(&mut self, event: Op) {
+    pub(crate) fn push(&mut self, event: Op) {
         self.events.push(event);
     }
 
     /// Records an invocation and returns its index.
-    pub fn invoke(&mut self, time: u64, process: Process, operation: Invocation) -> u32 {
+    pub(crate) fn invoke(&mut self, time: u64, process: Process, operation: Invocation) -> u32 {
         let invocation = self.next_index();
         let kind = if process == Process::Nemesis {
             OpType::Info
@@ -386,7 +386,7 @@ impl History {
 
     /// Records the completion of the operation invoked at index `invocation`. If `value` is `None`, the
     /// completion repeats the invocation's value.
-    pub fn complete(
+    pub(crate) fn complete(
         &mut self,
         time: u64,
         invocation: u32,
@@ -410,12 +410,12 @@ impl History {
     }
 
     /// Returns the index that the next event will get.
-    pub fn next_index(&self) -> u32 {
+    pub(crate) fn next_index(&self) -> u32 {
         self.events.len() as u32
     }
 
     /// Converts a value to an element, interning it unless it is a small integer.
-    pub fn element(&mut self, value: &Value) -> Element {
+    pub(crate) fn element(&mut self, value: &Value) -> Element {
         if let Some(small) = value.as_int().and_then(Element::from_int) {
             return small;
         }
@@ -455,7 +455,7 @@ impl History {
 
     /// Stores the result of a read. If `elements` starts with the log of the process's previous read, that
     /// log is extended and shared. Otherwise a new log is created.
-    pub fn add_read(&mut self, process: Process, elements: &[Element]) -> ReadValue {
+    pub(crate) fn add_read(&mut self, process: Process, elements: &[Element]) -> ReadValue {
         let len = elements.len() as u32;
         if let Some(&log) = self.last_read.get(&process) {
             let known = &mut self.logs[log.0 as usize];
@@ -471,7 +471,7 @@ impl History {
     }
 
     /// Stores the JSON array that a read of a set returned. Anything but an array gives [`OpValue::Nil`].
-    pub fn set_read(&mut self, process: u32, elements: &Json) -> OpValue {
+    pub(crate) fn set_read(&mut self, process: u32, elements: &Json) -> OpValue {
         let Json::Array(items) = elements else {
             return OpValue::Nil;
         };

@@ -3,6 +3,6 @@
 //!
 //! [`crate::generator`] schedules the faults, and [`crate::run`] applies them.
 
-pub mod partition;
-pub mod targets;
+pub(crate) mod partition;
+pub(crate) mod targets;
 pub mod timeline;

@@ -5,11 +5,11 @@ use crate::named;
 use crate::rng_streams::RngStream;
 
 /// A partition as Jepsen describes it: a list that pairs each node with the senders whose messages it drops.
-pub type Grudge = Vec<(NodeId, Vec<NodeId>)>;
+pub(crate) type Grudge = Vec<(NodeId, Vec<NodeId>)>;
 
 /// The kinds of partition that Jepsen's combined nemesis chooses from. All are equally likely.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum PartitionKind {
+pub(crate) enum PartitionKind {
     /// One node is isolated from the rest.
     One,
     /// Less than a third of the nodes is split from the rest.
@@ -26,7 +26,7 @@ named!(PartitionKind, "partition",
 
 impl PartitionKind {
     /// Draws a random partition of this kind for a cluster of `nodes` nodes.
-    pub fn grudge(self, nodes: usize, rng: &mut RngStream) -> Grudge {
+    pub(crate) fn grudge(self, nodes: usize, rng: &mut RngStream) -> Grudge {
         let mut order: Vec<NodeId> = (0..nodes as u32).map(NodeId).collect();
         if self == PartitionKind::MajoritiesRing {
             return if nodes <= 5 {

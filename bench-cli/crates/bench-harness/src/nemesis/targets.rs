@@ -7,7 +7,7 @@ use crate::rng_streams::RngStream;
 
 /// How many nodes a kill or a pause affects. The nemesis picks each variant with equal probability.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Targets {
+pub(crate) enum Targets {
     /// Any number of nodes from one to all, each number equally likely.
     Some,
     /// One node.
@@ -29,7 +29,7 @@ named!(Targets, "target",
 
 impl Targets {
     /// Returns the `:value` of the nemesis's invocation: a keyword, or nil for [`Targets::Some`].
-    pub fn edn(self) -> Value {
+    pub(crate) fn edn(self) -> Value {
         if self == Targets::Some {
             Value::Nil
         } else {
@@ -38,7 +38,7 @@ impl Targets {
     }
 
     /// Draws the target nodes at random from a cluster of `nodes` nodes.
-    pub fn choose(self, nodes: usize, rng: &mut RngStream) -> Vec<NodeId> {
+    pub(crate) fn choose(self, nodes: usize, rng: &mut RngStream) -> Vec<NodeId> {
         let mut order: Vec<NodeId> = (0..nodes as u32).map(NodeId).collect();
         if self == Targets::All {
             return order;

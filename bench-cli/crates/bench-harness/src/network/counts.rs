@@ -39,7 +39,7 @@ pub struct Delays {
 impl MessageCounts {
     /// Adds the counts of messages sent to services. `request_delays` stays unchanged.
     #[must_use]
-    pub fn with_services(mut self, services: MessageCounts) -> MessageCounts {
+    pub(crate) fn with_services(mut self, services: MessageCounts) -> MessageCounts {
         self.clients.add(services.clients);
         self.servers.add(services.servers);
         self

@@ -85,7 +85,7 @@ impl DelayDistribution {
 #[derive(Debug, Deserialize)]
 pub struct HostDelays {
     /// How much longer than requested a thread that delivers messages sleeps.
-    pub overshoot: DelayDistribution,
+    pub(crate) overshoot: DelayDistribution,
     /// The delay from a node's timer deadline until the node acts on it.
     pub timer: DelayDistribution,
     quiet: StageDelays,
@@ -160,18 +160,18 @@ impl RecentDeliveries {
 /// This matters when the timers of a sender and a receiver fire at almost the same time: a tenth of a
 /// millisecond then decides whether two messages end up in one batch.
 #[derive(Clone, Copy, Debug)]
-pub struct DeliveryTiming {
+pub(crate) struct DeliveryTiming {
     /// The delay from sending a message to an idle node until its delivery thread takes the message. The
     /// thread then sleeps for the rest of the latency, rounded down to whole milliseconds. Any nonzero delay
     /// therefore turns a latency of 100 ms into a sleep of 99 ms.
-    pub take_delay: Duration,
+    pub(crate) take_delay: Duration,
     /// How much longer than requested a sleep takes.
-    pub overshoot: Option<&'static DelayDistribution>,
+    pub(crate) overshoot: Option<&'static DelayDistribution>,
 }
 
 impl DeliveryTiming {
     /// Returns the timing of real Maelstrom at this noise level.
-    pub fn maelstrom(noise: Noise) -> DeliveryTiming {
+    pub(crate) fn maelstrom(noise: Noise) -> DeliveryTiming {
         DeliveryTiming {
             take_delay: Self::TAKE_DELAY,
             overshoot: Some(&HostDelays::of(noise).overshoot),
@@ -190,7 +190,7 @@ impl DeliveryTiming {
 /// intervals. Their density below 1 ms is proportional to the delay's distribution function, and the share of
 /// intervals above 2/rate gives its tail. The table is based on 23,268 intervals from 12 runs. The mean delay
 /// was 0.31 ms (0.06 to 0.70 ms in single runs), which lowers a rate of 100 op/s to 97.
-pub static DISPATCH_LATENESS: DelayDistribution = DelayDistribution([
+pub(crate) static DISPATCH_LATENESS: DelayDistribution = DelayDistribution([
     50, 65, 80, 110, 170, 250, 400, 800, 1_800, 3_000, 10_000, 19_000, 20_000,
 ]);
 
@@ -199,7 +199,7 @@ pub static DISPATCH_LATENESS: DelayDistribution = DelayDistribution([
 /// The table holds for up to 100 op/s. Five published runs of `unique-ids` with 3 nodes at 1,000 op/s issued
 /// 24,838, 24,902, 27,311, 27,796 and 28,203 of 30,000 operations. Their mean lateness was thus 0.06 to 0.21
 /// ms, including waits for busy clients. Scaling by the inverse square root of the rate gives 0.1 ms.
-pub fn dispatch_lateness_share(rate: f64) -> f64 {
+pub(crate) fn dispatch_lateness_share(rate: f64) -> f64 {
     const MEASURED_AT: f64 = 100.0;
     (MEASURED_AT / rate).sqrt().min(1.0)
 }

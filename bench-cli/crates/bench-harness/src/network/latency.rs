@@ -18,7 +18,7 @@ impl Latency {
     ///
     /// Uniform latencies range from 0 up to, but not including, twice the mean. Exponential ones are rounded
     /// down to whole milliseconds.
-    pub fn after(self, sent: Time, rng: &mut RngStream) -> Time {
+    pub(crate) fn after(self, sent: Time, rng: &mut RngStream) -> Time {
         let mean = u64::try_from(self.mean.as_millis()).unwrap_or(u64::MAX);
         let millis = match self.distribution {
             LatencyDistribution::Constant => mean,
@@ -43,7 +43,7 @@ impl Latency {
 
     /// Returns a lower bound on the time until delivery. A message can arrive up to a millisecond early,
     /// because the delivery thread rounds its sleep down to whole milliseconds.
-    pub fn shortest(self) -> Duration {
+    pub(crate) fn shortest(self) -> Duration {
         self.minimum().saturating_sub(Duration::from_millis(1))
     }
 }

@@ -142,7 +142,12 @@ struct InFlight<M> {
 
 impl<M: Clone> Network<M> {
     /// Creates a network of `nodes` nodes without partitions.
-    pub fn new(nodes: usize, latency: Latency, timing: DeliveryTiming, seed: u64) -> Network<M> {
+    pub(crate) fn new(
+        nodes: usize,
+        latency: Latency,
+        timing: DeliveryTiming,
+        seed: u64,
+    ) -> Network<M> {
         let inbox = || Inbox {
             waiting: VecDeque::new(),
             taken: None,
@@ -167,7 +172,7 @@ impl<M: Clone> Network<M> {
     }
 
     /// Empties the network at the end of a run. Returns the dropped messages and those still in flight.
-    pub fn take_lost(&mut self, now: Time) -> Vec<Lost<M>> {
+    pub(crate) fn take_lost(&mut self, now: Time) -> Vec<Lost<M>> {
         for dest in (0..self.inboxes.len() as u32).map(NodeId) {
             self.empty(now, dest, Loss::Ended);
         }
@@ -232,12 +237,12 @@ impl<M: Clone> Network<M> {
         ));
     }
 
-    pub fn counts(&self) -> MessageCounts {
+    pub(crate) fn counts(&self) -> MessageCounts {
         self.counts
     }
 
     /// Sends a message to a node. A message from another node may be lost or duplicated at random.
-    pub fn send(&mut self, now: Time, src: Address, dest: NodeId, payload: M) {
+    pub(crate) fn send(&mut self, now: Time, src: Address, dest: NodeId, payload: M) {
         let id = self.count_sent(src, Address::Node(dest));
         if matches!(src, Address::Node(_)) && self.faults.any() {
             if self.rng.chance(self.faults.loss) {
@@ -306,12 +311,12 @@ impl<M: Clone> Network<M> {
     }
 
     /// Returns the time of the next delivery, or [`Time::NEVER`].
-    pub fn next_deadline(&self) -> Time {
+    pub(crate) fn next_deadline(&self) -> Time {
         self.wake_ups.earliest().0
     }
 
     /// Removes and returns the next message that is due by `now`, if any.
-    pub fn poll_delivery(&mut self, now: Time) -> Option<Delivery<M>> {
+    pub(crate) fn poll_delivery(&mut self, now: Time) -> Option<Delivery<M>> {
         let dest = NodeId(self.wake_ups.due((now, u64::MAX))? as u32);
         let taken = self.inboxes[dest.index()].taken.take();
         let Scheduled { due, message, .. } =
@@ -349,13 +354,13 @@ impl<M: Clone> Network<M> {
 
     /// Suspends delivery to a node that is not reading its input, until [`Network::resume`]. A message that
     /// the delivery thread has already taken is still delivered.
-    pub fn pause(&mut self, node: NodeId) {
+    pub(crate) fn pause(&mut self, node: NodeId) {
         self.inboxes[node.index()].is_paused = true;
     }
 
     /// Handles the death of a node's process: suspends delivery and drops the message being delivered. Queued
     /// messages stay until [`Network::restart`].
-    pub fn kill(&mut self, now: Time, node: NodeId) {
+    pub(crate) fn kill(&mut self, now: Time, node: NodeId) {
         let inbox = &mut self.inboxes[node.index()];
         inbox.is_paused = true;
         let taken = inbox.take_scheduled();
@@ -364,13 +369,13 @@ impl<M: Clone> Network<M> {
     }
 
     /// Handles the restart of a killed node: drops its queued messages and resumes delivery.
-    pub fn restart(&mut self, now: Time, node: NodeId) {
+    pub(crate) fn restart(&mut self, now: Time, node: NodeId) {
         self.empty(now, node, Loss::Killed);
         self.resume(now, node);
     }
 
     /// Resumes delivery to a paused node.
-    pub fn resume(&mut self, now: Time, node: NodeId) {
+    pub(crate) fn resume(&mut self, now: Time, node: NodeId) {
         let inbox = &mut self.inboxes[node.index()];
         inbox.is_paused = false;
         if inbox.taken.is_none() {
@@ -444,7 +449,7 @@ impl<M: Clone> Network<M> {
 
     /// Counts a message as sent and returns its ID. Messages to clients have no latency, so the network only
     /// counts them.
-    pub fn count_sent(&mut self, src: Address, dest: Address) -> u64 {
+    pub(crate) fn count_sent(&mut self, src: Address, dest: Address) -> u64 {
         match (src, dest) {
             (Address::Client(_), _) | (_, Address::Client(_)) => self.counts.clients.sent += 1,
             _ => self.counts.servers.sent += 1,

@@ -235,16 +235,7 @@ impl<P: Payload> Run<P> {
         self.traffic.total()
     }
 
-    /// Returns the messages that were dropped or are still in flight. Call this when the run is over.
-    pub fn take_lost(&mut self, now: Time) -> Vec<Lost<P>> {
-        self.network
-            .take_lost(now)
-            .into_iter()
-            .chain(self.services.take_lost(now))
-            .collect()
-    }
-
-    /// Returns what [`Run::take_lost`] would, and leaves the messages in flight.
+    /// Returns the messages that were dropped or are still in flight.
     pub fn lost(&self, now: Time) -> Vec<Lost<P>> {
         self.network
             .clone()
@@ -319,7 +310,7 @@ impl<P: Payload> Run<P> {
             }
             Address::Service(service) => {
                 let fate = self.fire_at_send(now, src, dest, &payload);
-                self.services.send_with(now, (src, service), payload, fate);
+                self.services.send(now, (src, service), payload, fate);
             }
             Address::Client(client) => {
                 let copy = self.awaits_triggers().then(|| payload.clone());

@@ -301,7 +301,7 @@ impl FaultAction {
 
     /// Returns whether the action refers to the triggering message, or to its sender or receiver. Such an
     /// action cannot be used with [`Trigger::At`], which involves no message.
-    pub fn needs_message(&self) -> bool {
+    pub(crate) fn needs_message(&self) -> bool {
         self.is_on_message()
             || self
                 .targets()
@@ -310,7 +310,7 @@ impl FaultAction {
     }
 
     /// Returns the nodes that the action names, in order.
-    pub fn targets(&self) -> Vec<Target> {
+    pub(crate) fn targets(&self) -> Vec<Target> {
         match self {
             FaultAction::Isolate { node, .. }
             | FaultAction::IsolateOnly { node, .. }

@@ -16,7 +16,7 @@ use crate::workload::{Threads, Turn};
 impl Plan {
     /// Draws operations from the workload's generator, at `settings.rate` until `settings.time_limit`. Their
     /// times are whole milliseconds.
-    pub fn generate_operations(settings: &Settings, seed: u64) -> Vec<PlannedOperation> {
+    pub(crate) fn generate_operations(settings: &Settings, seed: u64) -> Vec<PlannedOperation> {
         let mut generator = Generator::new(
             &Settings {
                 nemesis: Nemesis::default(),

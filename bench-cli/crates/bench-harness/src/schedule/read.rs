@@ -16,9 +16,9 @@ use crate::settings::Settings;
 #[error("line {line}: {problem}")]
 pub struct PlanError {
     /// The line number, starting at 1.
-    pub line: usize,
+    pub(crate) line: usize,
     /// A message that says what is wrong and how to fix it.
-    pub problem: String,
+    pub(crate) problem: String,
 }
 
 impl Plan {

@@ -37,7 +37,7 @@ impl Plan {
 
 impl PlannedOperation {
     /// Formats the entry as a line of the text format.
-    pub fn to_text(&self) -> String {
+    pub(crate) fn to_text(&self) -> String {
         let start = format!(
             "{}  client {}  {}",
             duration(self.at),

@@ -44,7 +44,7 @@ use crate::settings::Latency;
 
 /// The state of all four services.
 #[derive(Debug)]
-pub struct Stores {
+pub(crate) struct Stores {
     linearizable: BTreeMap<String, Json>,
     sequential: Sequential,
     eventual: Eventual,
@@ -54,7 +54,7 @@ pub struct Stores {
 
 impl Stores {
     /// Creates empty stores that draw their random choices from `rng`.
-    pub fn new(rng: RngStream) -> Stores {
+    pub(crate) fn new(rng: RngStream) -> Stores {
         Stores {
             linearizable: BTreeMap::new(),
             sequential: Sequential::default(),
@@ -66,7 +66,7 @@ impl Stores {
 
     /// Applies a request from `client` and returns the reply, or `None` if the service does not support its
     /// type.
-    pub fn handle(
+    pub(crate) fn handle(
         &mut self,
         service: Service,
         client: Address,
@@ -141,7 +141,7 @@ pub struct Services<P> {
 }
 
 impl<P: Payload> Services<P> {
-    pub fn new(latency: Latency, timing: DeliveryTiming, seed: u64) -> Services<P> {
+    pub(crate) fn new(latency: Latency, timing: DeliveryTiming, seed: u64) -> Services<P> {
         let mut rng = RngStream::new(seed, Purpose::Services);
         let network = Network::new(Service::ALL.len(), latency, timing, rng.bits());
         Services {
@@ -161,18 +161,6 @@ impl<P: Payload> Services<P> {
         self.streams = Some(StableStreams::new(seed));
     }
 
-    /// See [`Network::send_with`].
-    pub(crate) fn send_with(
-        &mut self,
-        now: Time,
-        (src, service): (Address, Service),
-        payload: P,
-        fate: Fate,
-    ) {
-        self.network
-            .send_with(now, (src, NodeId(service as u32)), P::kind, payload, fate);
-    }
-
     /// See [`Network::next_release`].
     pub(crate) fn next_release(&self) -> Time {
         self.network.next_release()
@@ -184,16 +172,11 @@ impl<P: Payload> Services<P> {
     }
 
     /// Returns the counts of messages sent to services. The nodes' network counts the replies.
-    pub fn counts(&self) -> MessageCounts {
+    pub(crate) fn counts(&self) -> MessageCounts {
         self.network.counts()
     }
 
-    /// Removes and returns the requests that are still in flight at the end of the run.
-    pub fn take_lost(&mut self, now: Time) -> impl Iterator<Item = Lost<P>> {
-        self.network.take_lost(now).into_iter().map(to_service)
-    }
-
-    /// Returns what [`Services::take_lost`] would, and leaves the requests in flight.
+    /// Returns the requests that were dropped or are still in flight.
     pub(super) fn lost(&self, now: Time) -> impl Iterator<Item = Lost<P>> + use<P> {
         self.network
             .clone()
@@ -226,16 +209,24 @@ impl<P: Payload> Services<P> {
     }
 
     /// Returns the time at which the next request is due, or [`Time::NEVER`].
-    pub fn next_deadline(&self) -> Time {
+    pub(crate) fn next_deadline(&self) -> Time {
         self.network.next_deadline()
     }
 
-    pub fn send(&mut self, now: Time, src: Address, service: Service, payload: P) {
-        self.network.send(now, src, NodeId(service as u32), payload);
+    /// See [`Network::send_with`].
+    pub(crate) fn send(
+        &mut self,
+        now: Time,
+        (src, service): (Address, Service),
+        payload: P,
+        fate: Fate,
+    ) {
+        self.network
+            .send_with(now, (src, NodeId(service as u32)), P::kind, payload, fate);
     }
 
     /// Handles the next request that is due by `now`, and returns it with the service's reply.
-    pub fn poll(&mut self, now: Time) -> Option<Served<P>> {
+    pub(crate) fn poll(&mut self, now: Time) -> Option<Served<P>> {
         let Delivery {
             src,
             dest,

@@ -32,7 +32,7 @@ const ALIASES: [(&str, &str); 10] = [
 
 impl ConsistencyModels {
     /// Returns the models' canonical names.
-    pub fn names(&self) -> &[&'static str] {
+    pub(crate) fn names(&self) -> &[&'static str] {
         &self.0
     }
 

@@ -39,7 +39,7 @@ named!(Fault, "fault", Partition => "partition", Kill => "kill", Pause => "pause
 
 impl FaultKind {
     /// The kinds that the random nemesis can inject.
-    pub const OF_NEMESIS: &[FaultKind] = &[
+    pub(crate) const OF_NEMESIS: &[FaultKind] = &[
         FaultKind::Partition,
         FaultKind::Kill,
         FaultKind::Pause,

@@ -3,9 +3,9 @@
 //! Command-line flags, CSV columns and Maelstrom's arguments all derive from these types. Names follow
 //! Maelstrom's options.
 
-pub mod consistency_models;
+pub(crate) mod consistency_models;
 mod faults;
-pub mod workload_kind;
+pub(crate) mod workload_kind;
 
 use std::fmt;
 use std::hash::{Hash, Hasher};
@@ -129,7 +129,7 @@ pub enum Concurrency {
 
 impl Concurrency {
     /// Returns the total number of clients for `node_count` nodes.
-    pub fn among(self, node_count: usize) -> usize {
+    pub(crate) fn among(self, node_count: usize) -> usize {
         match self {
             Concurrency::Clients(clients) => clients,
             Concurrency::PerNode(clients) => clients * node_count,

@@ -45,7 +45,7 @@ impl WorkloadKind {
     }
 
     /// Returns whether clients send only numbers, so that a string in a reply indicates a bug.
-    pub fn has_only_numbers(self) -> bool {
+    pub(crate) fn has_only_numbers(self) -> bool {
         !matches!(
             self,
             WorkloadKind::Echo | WorkloadKind::UniqueIds | WorkloadKind::Kafka
@@ -82,7 +82,7 @@ impl WorkloadKind {
     }
 
     /// Returns the field of `read_ok` that lists the set's elements, or `None` if the workload has no set.
-    pub fn elements_field(self) -> Option<&'static str> {
+    pub(crate) fn elements_field(self) -> Option<&'static str> {
         match self {
             WorkloadKind::Broadcast => Some("messages"),
             WorkloadKind::GSet => Some("value"),
@@ -92,7 +92,7 @@ impl WorkloadKind {
 
     /// Infers the workload from one operation. Several workloads have reads, so for a read the type of
     /// `value` is used to tell them apart. Returns `None` if the operation is ambiguous.
-    pub fn of_operation(function: Function, value: &Value) -> Option<WorkloadKind> {
+    pub(crate) fn of_operation(function: Function, value: &Value) -> Option<WorkloadKind> {
         Some(match (function, value) {
             (Function::Broadcast, _) => WorkloadKind::Broadcast,
             (Function::Echo, _) => WorkloadKind::Echo,

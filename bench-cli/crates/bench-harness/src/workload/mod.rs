@@ -21,7 +21,7 @@ use std::fmt;
 use std::time::Duration;
 
 pub(crate) use self::turn::Threads;
-pub use self::turn::Turn;
+pub(crate) use self::turn::Turn;
 use crate::checker::WorkloadResult;
 use crate::checker::counterexample::Counterexample;
 use crate::function::Function;
@@ -33,7 +33,7 @@ use crate::settings::workload_kind::WorkloadKind;
 use crate::settings::{InvalidSetting, Settings};
 
 /// The client side of a workload: generates operations, turns them into requests, and interprets the replies.
-pub trait Workload: fmt::Debug {
+pub(crate) trait Workload: fmt::Debug {
     /// Returns the request, such as `topology`, that each node receives after `init`, if the workload has
     /// one.
     fn set_up(&self, _names: &[String]) -> Option<Call> {
@@ -88,18 +88,18 @@ pub trait Workload: fmt::Debug {
 
 /// The context in which [`Workload::last`] generates a thread's next final operation.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct FinalTurn {
+pub(crate) struct FinalTurn {
     /// The thread's index.
-    pub thread: usize,
+    pub(crate) thread: usize,
     /// The number of final operations that the thread has completed.
-    pub done: usize,
+    pub(crate) done: usize,
     /// The time since the end of the recovery period, which follows the main phase.
-    pub elapsed: Duration,
+    pub(crate) elapsed: Duration,
 }
 
 /// The next step of a client's operation.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Step {
+pub(crate) enum Step {
     /// Send this request and wait for the reply.
     Ask(Call),
     /// Complete the operation successfully. With `None`, the completion repeats the invocation's value.
@@ -110,20 +110,20 @@ pub enum Step {
 
 /// The context in which [`Workload::answered`] interprets a reply.
 #[derive(Debug)]
-pub struct Caller<'a> {
+pub(crate) struct Caller<'a> {
     /// The client's process number.
-    pub process: u32,
+    pub(crate) process: u32,
     /// The `type` of the request that was answered.
-    pub request: &'static str,
+    pub(crate) request: &'static str,
     /// The pending operation.
-    pub operation: &'a Invocation,
+    pub(crate) operation: &'a Invocation,
     /// The history recorded so far. It also stores the lists that reads return.
-    pub history: &'a mut History,
+    pub(crate) history: &'a mut History,
 }
 
 /// How a workload's clients record an error reply or a timeout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ErrorPolicy {
+pub(crate) enum ErrorPolicy {
     /// The completion records the error. Its type is `:fail` if the error is definite or the function is
     /// idempotent, and `:info` otherwise.
     Recorded {
@@ -138,7 +138,7 @@ pub enum ErrorPolicy {
 impl WorkloadKind {
     /// Creates the workload's clients. This may draw random numbers, so call it before the operation
     /// generator makes any other use of `rng`.
-    pub fn clients(self, settings: &Settings, rng: &mut RngStream) -> Box<dyn Workload> {
+    pub(crate) fn clients(self, settings: &Settings, rng: &mut RngStream) -> Box<dyn Workload> {
         match self {
             WorkloadKind::Broadcast => Box::new(set::Set::new(Some(settings.topology), rng)),
             WorkloadKind::Echo => Box::new(echo::Echo),
@@ -190,7 +190,7 @@ impl WorkloadKind {
     }
 
     /// Runs the workload's checker on a history.
-    pub fn check(self, history: &History, settings: &Settings) -> WorkloadResult {
+    pub(crate) fn check(self, history: &History, settings: &Settings) -> WorkloadResult {
         let models = &settings.consistency_models;
         match self {
             WorkloadKind::Broadcast | WorkloadKind::GSet => WorkloadResult::of_set(history),

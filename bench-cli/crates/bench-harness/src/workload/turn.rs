@@ -14,9 +14,9 @@ pub(crate) trait Threads: fmt::Debug {
 
 /// The state of the client threads when an operation is due. At least one thread is free.
 #[derive(Debug)]
-pub struct Turn<'a> {
+pub(crate) struct Turn<'a> {
     /// The current time.
-    pub now: Time,
+    pub(crate) now: Time,
     pub(crate) threads: &'a dyn Threads,
     /// The thread whose turn it is.
     pub(crate) next: usize,
@@ -24,18 +24,18 @@ pub struct Turn<'a> {
 
 impl Turn<'_> {
     /// Returns the next free thread in round-robin order.
-    pub fn first(&self) -> usize {
+    pub(crate) fn first(&self) -> usize {
         self.first_among(|_| true)
             .expect("an operation is due only when a thread is free")
     }
 
     /// Returns the thread's current process number, which changes after each crash.
-    pub fn process(&self, thread: usize) -> u32 {
+    pub(crate) fn process(&self, thread: usize) -> u32 {
         self.threads.process(thread)
     }
 
     /// Returns the next free thread in round-robin order that satisfies `predicate`.
-    pub fn first_among(&self, predicate: impl Fn(usize) -> bool) -> Option<usize> {
+    pub(crate) fn first_among(&self, predicate: impl Fn(usize) -> bool) -> Option<usize> {
         let from_here = self.next..self.threads.count();
         let mut in_turn = from_here.chain(0..self.next.min(self.threads.count()));
         in_turn.find(|&thread| self.threads.is_free(thread) && predicate(thread))

@@ -61,10 +61,10 @@ pub struct Ending {
 pub struct Block {
     /// The limits and the scenario, as in `3d with 5 nodes`.
     question: String,
-    pub title: String,
+    pub(crate) title: String,
     pub verdict: &'static str,
     /// Begins with a space or a comma, unless it or the verdict is empty.
-    pub reason: String,
+    pub(crate) reason: String,
     pub parts: Vec<Part>,
 }
 

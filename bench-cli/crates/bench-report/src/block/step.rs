@@ -40,7 +40,7 @@ impl Step {
         }
     }
 
-    pub fn label(&self) -> &'static str {
+    pub(crate) fn label(&self) -> &'static str {
         match self {
             Step::Apply(_) => "Apply",
             Step::Replay(_) => "Replay",
@@ -76,7 +76,7 @@ impl Step {
     }
 
     /// Returns the command for a reader in the node's folder, or its obstacle.
-    pub fn in_report(&self, conclusions: &Conclusions<'_>) -> String {
+    pub(crate) fn in_report(&self, conclusions: &Conclusions<'_>) -> String {
         let runs = conclusions.runs();
         let folder = runs
             .patch_base

@@ -21,14 +21,14 @@ use bench_data::spec::Parameter;
 use bench_data::stats::median::Spread;
 
 /// The title of an axis of stable latencies.
-pub const STABLE_LATENCY: &str = "stable latency (ms)";
+pub(crate) const STABLE_LATENCY: &str = "stable latency (ms)";
 /// The title of an axis that shows message counts.
-pub const MESSAGES: &str = "msgs/op (messages per operation)";
+pub(crate) const MESSAGES: &str = "msgs/op (messages per operation)";
 
 /// Pixels to the left of a chart for the labels and the title of its vertical axis.
-pub const LEFT: i32 = 64;
+pub(crate) const LEFT: i32 = 64;
 /// Pixels below a chart for the labels and the title of its horizontal axis.
-pub const BELOW: i32 = 60;
+pub(crate) const BELOW: i32 = 60;
 /// Pixels that a tick label may extend past the chart's right edge. A figure for a paper is cropped there.
 const MAX_PROTRUSION: i32 = 3;
 /// Pixels that the title of a vertical axis may extend past each of its ends. The figure's title may be just above.
@@ -63,12 +63,12 @@ struct Tick {
 
 /// The range, scale, ticks and title of an axis.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Axis {
+pub(crate) struct Axis {
     scale: Scale,
     /// The lower end of the range.
-    pub start: f64,
+    pub(crate) start: f64,
     /// The upper end of the range.
-    pub end: f64,
+    pub(crate) end: f64,
     ticks: Vec<Tick>,
     /// The axis title, or an empty string for none.
     title: String,
@@ -76,7 +76,7 @@ pub struct Axis {
 
 impl Axis {
     /// Creates a linear axis from 0 to 5 % above `largest`, with up to eight round ticks.
-    pub fn linear(largest: f64) -> Axis {
+    pub(crate) fn linear(largest: f64) -> Axis {
         let end = if largest > 0.0 { largest * 1.05 } else { 1.0 };
         Axis::new(Scale::Linear, (0.0, end), even_ticks(0.0, end))
     }
@@ -158,7 +158,7 @@ impl Axis {
 
     /// Creates a logarithmic axis around the positive `values`, or around 1 to 10 if there are none. The
     /// lowest tick is at or below the smallest value, so that every value can be read off.
-    pub fn logarithmic(values: impl IntoIterator<Item = f64>) -> Axis {
+    pub(crate) fn logarithmic(values: impl IntoIterator<Item = f64>) -> Axis {
         const PADDING: f64 = 1.25;
         let values = values
             .into_iter()
@@ -175,7 +175,7 @@ impl Axis {
     }
 
     /// Creates a categorical axis whose labels are `words`, placed at positions 0, 1, 2 and so on.
-    pub fn words(words: impl IntoIterator<Item = String>) -> Axis {
+    pub(crate) fn words(words: impl IntoIterator<Item = String>) -> Axis {
         let tick = |(index, label)| Tick {
             value: f64::from(index),
             label,
@@ -209,7 +209,7 @@ impl Axis {
     }
 
     /// Sets the title, appending `, log scale` if the axis is logarithmic.
-    pub fn titled(self, title: impl Into<String>) -> Axis {
+    pub(crate) fn titled(self, title: impl Into<String>) -> Axis {
         let scale = if self.scale == Scale::Logarithmic {
             ", log scale"
         } else {
@@ -251,7 +251,7 @@ impl Axis {
     }
 
     /// Returns `count + 1` values from `start` to `end` that are evenly spaced on the page.
-    pub fn steps(&self, count: u32) -> impl Iterator<Item = f64> {
+    pub(crate) fn steps(&self, count: u32) -> impl Iterator<Item = f64> {
         let (from, to) = (self.position(self.start), self.position(self.end));
         (0..=count)
             .map(move |step| self.value_at(from + (to - from) * f64::from(step) / f64::from(count)))
@@ -375,31 +375,31 @@ fn group_thousands(value: f64) -> String {
 
 /// A chart's plotting area in pixels, and its two axes.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Axes {
+pub(crate) struct Axes {
     /// The left edge, excluding tick labels.
-    pub left: i32,
+    pub(crate) left: i32,
     /// The top edge.
-    pub top: i32,
+    pub(crate) top: i32,
     /// The width, excluding tick labels.
-    pub width: i32,
+    pub(crate) width: i32,
     /// The height, excluding tick labels.
-    pub height: i32,
+    pub(crate) height: i32,
     /// The horizontal axis.
-    pub x: Axis,
+    pub(crate) x: Axis,
     /// The vertical axis.
-    pub y: Axis,
+    pub(crate) y: Axis,
 }
 
 impl Axes {
     /// Converts data values to pixels. A point outside the axes is clamped to the edge.
-    pub fn at(&self, x: f64, y: f64) -> Position {
+    pub(crate) fn at(&self, x: f64, y: f64) -> Position {
         let x = AxisCoord(&self.x).map(&x, (to_units(self.left), to_units(self.left + self.width)));
         let y = AxisCoord(&self.y).map(&y, (to_units(self.top + self.height), to_units(self.top)));
         (to_pixels(x), to_pixels(y))
     }
 
     /// Returns whether both values are within the ranges of their axes.
-    pub fn contains(&self, x: f64, y: f64) -> bool {
+    pub(crate) fn contains(&self, x: f64, y: f64) -> bool {
         self.x.contains(x) && self.y.contains(y)
     }
 
@@ -412,7 +412,7 @@ impl Axes {
     }
 
     /// Draws the grid, the axes, their labels and their titles.
-    pub fn draw(&self, canvas: &mut Canvas) {
+    pub(crate) fn draw(&self, canvas: &mut Canvas) {
         let (x, y) = (&self.x, &self.y);
         let (x_labels, shifted) = self.x_labels();
         let label = |ticks: &[Tick], value: f64| {

@@ -30,7 +30,7 @@ const LAST_WAIT: Colour = Colour(0xe0, 0x8e, 0x5a);
 ///
 /// # Errors
 /// If no run has routes.
-pub fn draw(Content { series, page, .. }: Content<'_>) -> anyhow::Result<String> {
+pub(crate) fn draw(Content { series, page, .. }: Content<'_>) -> anyhow::Result<String> {
     let panels = panels(series);
     ensure!(
         !panels.is_empty(),

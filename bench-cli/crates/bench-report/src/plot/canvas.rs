@@ -19,12 +19,12 @@ use super::backend::{MAX_COORDINATE, SvgBackend, to_units};
 use super::key::KeyEntry;
 use super::overlaps::{self, Mark, Plotted, Rect};
 use super::page::Page;
-pub use super::shapes::RADIUS;
+pub(crate) use super::shapes::RADIUS;
 use super::shapes::{self, Element};
-use super::style::{BOLD, Colour, FAMILIES, FAMILY, INK, LINE, Look, REGULAR};
+use super::style::{BOLD, Colour, FAMILIES, FAMILY, LINE, Look, REGULAR};
 
 /// `(x, y)` in pixels from the top left corner.
-pub type Position = (f64, f64);
+pub(crate) type Position = (f64, f64);
 
 /// The radius of a tooltip's hover target.
 const NOTE_RADIUS: f64 = 6.0;
@@ -34,11 +34,11 @@ const STAR_RADIUS: f64 = 5.0;
 
 /// The tooltip of a point.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Note {
+pub(crate) struct Note {
     /// The name of the run that the point shows, if any. The report uses it to highlight the run's table row.
-    pub run: Option<String>,
+    pub(crate) run: Option<String>,
     /// The tooltip's text.
-    pub text: String,
+    pub(crate) text: String,
 }
 
 /// The start of every tooltip element.
@@ -61,7 +61,7 @@ impl CoordTranslate for PixelCoord {
 
 /// An SVG document being drawn.
 #[derive(Debug, Default)]
-pub struct Canvas {
+pub(crate) struct Canvas {
     elements: String,
     /// Tooltip elements. They come last in the file, so that no other element takes their hover events.
     notes: String,
@@ -78,7 +78,12 @@ pub struct Canvas {
 
 impl Canvas {
     /// Draws a plot of `width` × `height` pixels for a page and returns its SVG.
-    pub fn draw(page: Page, (width, height): (i32, i32), draw: impl FnOnce(&mut Canvas)) -> String {
+    #[cfg(test)]
+    pub(crate) fn draw(
+        page: Page,
+        (width, height): (i32, i32),
+        draw: impl FnOnce(&mut Canvas),
+    ) -> String {
         let mut canvas = Canvas::new(page, width);
         draw(&mut canvas);
         canvas.finish(page, (width, height))
@@ -172,7 +177,7 @@ impl Canvas {
     }
 
     /// Adds a tooltip at a position. PNG and PDF output omits it.
-    pub fn note(&mut self, (x, y): Position, note: &Note) {
+    pub(crate) fn note(&mut self, (x, y): Position, note: &Note) {
         let run = note
             .run
             .as_ref()
@@ -186,7 +191,7 @@ impl Canvas {
     }
 
     /// Writes left-aligned text, vertically centred on `y`. Shortens a text that would leave the page.
-    pub fn write(&mut self, (x, y): (i32, i32), text: &str, font: Font, colour: Colour) {
+    pub(crate) fn write(&mut self, (x, y): (i32, i32), text: &str, font: Font, colour: Colour) {
         let room = self
             .right_edge
             .map_or(f64::INFINITY, |edge| edge - f64::from(x));
@@ -201,7 +206,7 @@ impl Canvas {
     }
 
     /// Draws a marker with a white rim, which keeps overlapping points apart.
-    pub fn marker(&mut self, at: Position, look: Look, radius: f64) {
+    pub(crate) fn marker(&mut self, at: Position, look: Look, radius: f64) {
         self.add([shapes::marker(at, look, radius)]);
     }
 
@@ -215,15 +220,11 @@ impl Canvas {
     }
 
     /// Draws the ring that marks a point as being on the Pareto front.
-    pub fn ring(&mut self, at: Position) {
+    pub(crate) fn ring(&mut self, at: Position) {
         self.add([shapes::ring(at)]);
     }
 
-    /// Draws the small star that marks a recommended value above a chart, and in a legend.
-    pub fn star(&mut self, at: Position) {
-        self.coloured_star(at, INK);
-    }
-
+    /// Draws the small star that marks a recommended value above a chart.
     pub(super) fn coloured_star(&mut self, at: Position, colour: Colour) {
         self.add([shapes::star(at, colour)]);
         self.mark_star(at);
@@ -243,27 +244,27 @@ impl Canvas {
     }
 
     /// Draws a polyline in the colour and dash pattern of `look`.
-    pub fn path(&mut self, corners: &[Position], look: Look, width: f64) {
+    pub(crate) fn path(&mut self, corners: &[Position], look: Look, width: f64) {
         self.add(shapes::line(corners, look, width));
     }
 
     /// Draws a solid polyline.
-    pub fn line(&mut self, corners: &[Position], colour: Colour, width: f64) {
+    pub(crate) fn line(&mut self, corners: &[Position], colour: Colour, width: f64) {
         self.path(corners, Look::solid(colour), width);
     }
 
     /// Fills the rectangle between two opposite corners.
-    pub fn shade(&mut self, corners: [Position; 2], colour: Colour, opacity: f64) {
+    pub(crate) fn shade(&mut self, corners: [Position; 2], colour: Colour, opacity: f64) {
         self.add([shapes::rectangle(corners, colour, opacity)]);
     }
 
     /// Fills a polygon.
-    pub fn fill(&mut self, corners: &[Position], colour: Colour, opacity: f64) {
+    pub(crate) fn fill(&mut self, corners: &[Position], colour: Colour, opacity: f64) {
         self.add([shapes::polygon(corners.to_vec(), colour, opacity)]);
     }
 
     /// Draws the cross that marks a result published by someone else.
-    pub fn cross(&mut self, at: Position) {
+    pub(crate) fn cross(&mut self, at: Position) {
         self.add([shapes::cross(at)]);
     }
 }
@@ -278,14 +279,14 @@ pub(super) fn without_notes(svg: &str) -> Cow<'_, str> {
 
 /// A size and weight of the bundled font.
 #[derive(Clone, Copy, Debug)]
-pub struct Font {
+pub(crate) struct Font {
     /// The line height in pixels.
     size: i32,
     is_bold: bool,
 }
 
 /// Returns the regular font with a line height of `size` pixels.
-pub const fn regular(size: i32) -> Font {
+pub(crate) const fn regular(size: i32) -> Font {
     Font {
         size,
         is_bold: false,
@@ -293,7 +294,7 @@ pub const fn regular(size: i32) -> Font {
 }
 
 /// Returns the bold font with a line height of `size` pixels.
-pub const fn bold(size: i32) -> Font {
+pub(crate) const fn bold(size: i32) -> Font {
     Font {
         size,
         is_bold: true,
@@ -332,7 +333,7 @@ pub(super) fn has_glyph(letter: char) -> bool {
 }
 
 /// Measures text in pixels, ignoring kerning.
-pub fn text_width(text: &str, font: Font) -> f64 {
+pub(crate) fn text_width(text: &str, font: Font) -> f64 {
     measure(text, font.em(), font.is_bold)
 }
 

@@ -29,7 +29,7 @@ const MAX_CURVES: usize = 7;
 ///
 /// # Errors
 /// If no run has a latency distribution.
-pub fn draw(
+pub(crate) fn draw(
     Content {
         series,
         recommended,

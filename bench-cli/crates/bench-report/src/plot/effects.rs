@@ -33,7 +33,7 @@ const MEDIAN_RADIUS: f64 = 2.0;
 ///
 /// # Errors
 /// If no run is ok, or fewer than two parameters vary.
-pub fn draw(Content { series, page, .. }: Content<'_>) -> anyhow::Result<String> {
+pub(crate) fn draw(Content { series, page, .. }: Content<'_>) -> anyhow::Result<String> {
     let rows = Effects::all(series);
     let Some(first) = rows.first() else {
         if series

@@ -45,7 +45,7 @@ const OUTLINES: [Look; 3] = [
 type Cell = (i32, i32);
 
 /// Returns whether the series form a grid of a size that a heat map can show.
-pub fn has_heat_map(series: &[Series<'_>]) -> bool {
+pub(crate) fn has_heat_map(series: &[Series<'_>]) -> bool {
     Series::share_axis(series)
         && [series.len(), columns(series).len()]
             .iter()

@@ -7,7 +7,7 @@ use super::style::{Colour, MUTED, WHITE};
 
 /// The bounds of a chart, and the obstacles that its labels must avoid.
 #[derive(Debug, Default)]
-pub struct Labels {
+pub(crate) struct Labels {
     bounds: Rect,
     labels: Vec<Rect>,
     points: Vec<Rect>,
@@ -29,12 +29,12 @@ impl Labels {
         }
     }
 
-    pub fn from_axes(axes: &Axes) -> Labels {
+    pub(crate) fn from_axes(axes: &Axes) -> Labels {
         Labels::new((axes.left, axes.top, axes.width, axes.height))
     }
 
     /// Keeps later labels at least `radius` pixels from a point.
-    pub fn avoid(&mut self, point: Position, radius: f64) {
+    pub(crate) fn avoid(&mut self, point: Position, radius: f64) {
         self.points.push(Rect::around(point, radius));
     }
 
@@ -51,7 +51,7 @@ impl Labels {
     }
 
     /// Prevents labels that are placed later from covering the polyline through `corners`.
-    pub fn avoid_line(&mut self, corners: &[Position]) {
+    pub(crate) fn avoid_line(&mut self, corners: &[Position]) {
         self.lines.extend(
             corners
                 .windows(2)
@@ -67,7 +67,7 @@ impl Labels {
 
     /// Writes a label just inside the top right corner of an area, or else as near to that as possible. Returns
     /// `false` and writes nothing if there is no free space.
-    pub fn write_in_corner(
+    pub(crate) fn write_in_corner(
         &mut self,
         canvas: &mut Canvas,
         (right, top): Position,
@@ -90,7 +90,7 @@ impl Labels {
 
     /// Writes a label as near to `point` as possible, at most `reach` pixels away, with a leader line unless
     /// it is adjacent. Returns `false` and writes nothing if there is no free space.
-    pub fn write(
+    pub(crate) fn write(
         &mut self,
         canvas: &mut Canvas,
         (point, reach): (Position, f64),

@@ -28,7 +28,7 @@ pub(crate) fn render(content: Content<'_>, lines: Lines<'_>) -> anyhow::Result<S
 ///
 /// # Errors
 /// If no run is ok.
-pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
+pub(crate) fn draw(content: Content<'_>) -> anyhow::Result<String> {
     let conclusions = content.conclusions();
     let lines = Lines {
         curves: conclusions.curves(),

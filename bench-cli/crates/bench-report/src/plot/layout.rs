@@ -15,13 +15,13 @@ use super::page::Page;
 use super::style::{INK, MUTED};
 
 /// Pixels between the plot's edges and its contents, and between charts side by side.
-pub const MARGIN: i32 = 28;
+pub(crate) const MARGIN: i32 = 28;
 /// The width of a plot with one column of charts, in pixels. Its text can still be read on a phone.
 pub(super) const COLUMN: i32 = 560;
 /// The width in pixels at which a typical footer fits on one line.
-pub const FOOTER_WIDTH: i32 = 800;
+pub(crate) const FOOTER_WIDTH: i32 = 800;
 /// Pixels for the title of one of several charts.
-pub const CHART_TITLE: i32 = 30;
+pub(crate) const CHART_TITLE: i32 = 30;
 /// Pixels between the contents and the middle of the footer's first line.
 const FOOTER_GAP: i32 = 24;
 /// Pixels for each line of the footer.
@@ -37,14 +37,14 @@ pub(super) const SEPARATOR: &str = "  ·  ";
 
 /// The text around a plot's charts.
 #[derive(Clone, Debug)]
-pub struct Layout<'a> {
+pub(crate) struct Layout<'a> {
     /// The output size, and whether to show the text at all.
-    pub page: Page,
-    pub title: &'a str,
+    pub(crate) page: Page,
+    pub(crate) title: &'a str,
     /// Lines that explain how to read the plot. Long lines are wrapped and empty ones skipped.
-    pub subtitle: &'a [&'a str],
+    pub(crate) subtitle: &'a [&'a str],
     /// The settings that all runs share.
-    pub footer: String,
+    pub(crate) footer: String,
 }
 
 impl Layout<'_> {
@@ -69,7 +69,7 @@ impl Layout<'_> {
     /// Draws the title, subtitle and footer around an area of `width` × `height` pixels, and returns the SVG.
     /// `contents` fills that area. Its left edge is at [`MARGIN`], and its top edge is passed as an argument,
     /// because it depends on how the subtitle wraps.
-    pub fn draw(&self, size: (i32, i32), contents: impl FnOnce(&mut Canvas, i32)) -> String {
+    pub(crate) fn draw(&self, size: (i32, i32), contents: impl FnOnce(&mut Canvas, i32)) -> String {
         self.draw_with_footer_gap(FOOTER_GAP, size, contents)
     }
 
@@ -188,7 +188,7 @@ fn wrap_footer(footer: &str, font: Font, width: i32) -> Vec<String> {
 }
 
 /// Returns the width of the contents in pixels: `screen` on a screen, the column's width on paper.
-pub fn width(page: Page, screen: i32) -> i32 {
+pub(crate) fn width(page: Page, screen: i32) -> i32 {
     page.width().map_or(screen, |width| width - 2 * MARGIN)
 }
 
@@ -201,7 +201,7 @@ pub(super) fn adaptive_width(page: Page, screen: i32) -> i32 {
 }
 
 /// Returns a chart's height in pixels: `screen` on a screen, 3/4 of `width` on paper, or what fills the page's height.
-pub fn height(page: Page, width: i32, screen: i32) -> i32 {
+pub(crate) fn height(page: Page, width: i32, screen: i32) -> i32 {
     match (page.chart_height, page.width()) {
         (Some(height), _) => height,
         (None, None) => screen,
@@ -210,12 +210,12 @@ pub fn height(page: Page, width: i32, screen: i32) -> i32 {
 }
 
 /// Writes a title above the chart whose top left corner is at `(left, top)`.
-pub fn chart_title(canvas: &mut Canvas, (left, top): (i32, i32), title: &str) {
+pub(crate) fn chart_title(canvas: &mut Canvas, (left, top): (i32, i32), title: &str) {
     canvas.write((left, top - 14), title, bold(16), INK);
 }
 
 /// Formats the settings and engines of the runs as a footer.
-pub fn settings<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> String {
+pub(crate) fn settings<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> String {
     let (measured, typed): (Vec<&Series<'_>>, Vec<_>) = series
         .into_iter()
         .partition(|series| series.records.iter().any(|record| record.run.has_engine()));

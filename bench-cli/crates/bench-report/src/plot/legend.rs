@@ -14,16 +14,9 @@ const SAMPLE: i32 = 44;
 
 /// The symbol of a legend entry.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Symbol {
+pub(crate) enum Symbol {
     /// A measured series: a line with a marker.
     Series(Look),
-    /// A model's curve above its uncertainty band.
-    Model {
-        /// The style of the curve.
-        look: Look,
-        /// The band's opacity, from 0 to 1.
-        band: f64,
-    },
     /// Points without a line.
     Points(Look),
     /// A line without points.
@@ -42,9 +35,7 @@ impl Symbol {
     /// Returns the width of the symbol and the gap after it, in pixels.
     const fn width(self) -> i32 {
         match self {
-            Symbol::Series(_) | Symbol::Model { .. } | Symbol::Line(_) | Symbol::Area(_) => {
-                SAMPLE + 8
-            }
+            Symbol::Series(_) | Symbol::Line(_) | Symbol::Area(_) => SAMPLE + 8,
             Symbol::Points(_) | Symbol::Others => 18,
             Symbol::Front => 22,
             Symbol::Recommended => 26,
@@ -65,10 +56,6 @@ impl Symbol {
         let (right, centre) = (left + f64::from(SAMPLE), (left + 6.0, middle));
         match self {
             Symbol::Series(look) => sample(canvas, (x, y), look),
-            Symbol::Model { look, band } => {
-                canvas.shade([(left, middle), (right, middle + 8.0)], MUTED, band);
-                canvas.path(&[(left, middle), (right, middle)], look, 1.3);
-            }
             Symbol::Points(look) => canvas.marker(centre, look, RADIUS),
             Symbol::Line(look) => canvas.path(&[(left, middle), (right, middle)], look, 1.3),
             Symbol::Front => canvas.ring(centre),
@@ -82,7 +69,7 @@ impl Symbol {
 }
 
 /// Draws a line of [`SAMPLE`] pixels with a marker, starting at `(x, y)`.
-pub fn sample(canvas: &mut Canvas, (x, y): (i32, i32), look: Look) {
+pub(crate) fn sample(canvas: &mut Canvas, (x, y): (i32, i32), look: Look) {
     let (left, right, y) = (f64::from(x), f64::from(x + SAMPLE), f64::from(y));
     canvas.path(&[(left, y), (right, y)], look, 2.0);
     canvas.marker((f64::midpoint(left, right), y), look, RADIUS);
@@ -90,12 +77,12 @@ pub fn sample(canvas: &mut Canvas, (x, y): (i32, i32), look: Look) {
 
 /// A symbol and its explanation.
 #[derive(Clone, Debug)]
-pub struct Entry {
-    pub symbol: Symbol,
+pub(crate) struct Entry {
+    pub(crate) symbol: Symbol,
     /// The text after the symbol.
-    pub name: String,
+    pub(crate) name: String,
     /// Grey text after the name; may be empty.
-    pub remark: String,
+    pub(crate) remark: String,
 }
 
 impl Entry {
@@ -103,7 +90,7 @@ impl Entry {
     const BEFORE_REMARK: i32 = 14;
 
     /// Creates an entry without a remark.
-    pub fn new(symbol: Symbol, name: impl Into<String>) -> Entry {
+    pub(crate) fn new(symbol: Symbol, name: impl Into<String>) -> Entry {
         Entry {
             symbol,
             name: name.into(),
@@ -153,7 +140,7 @@ impl Entry {
 
 /// Entries laid out in lines.
 #[derive(Clone, Debug)]
-pub struct Legend {
+pub(crate) struct Legend {
     /// Each entry with its x offset in pixels and its line number.
     entries: Vec<(Entry, (i32, i32))>,
     lines: i32,
@@ -161,7 +148,7 @@ pub struct Legend {
 
 impl Legend {
     /// Lays out one entry per line.
-    pub fn column(entries: impl IntoIterator<Item = Entry>) -> Legend {
+    pub(crate) fn column(entries: impl IntoIterator<Item = Entry>) -> Legend {
         let entries: Vec<_> = entries
             .into_iter()
             .zip(0..)
@@ -179,7 +166,7 @@ impl Legend {
     }
 
     /// Lays out entries side by side, wrapping at `width` pixels.
-    pub fn row(entries: impl IntoIterator<Item = Entry>, width: i32) -> Legend {
+    pub(crate) fn row(entries: impl IntoIterator<Item = Entry>, width: i32) -> Legend {
         let (mut x, mut line) = (0, 0);
         let mut placed = Vec::new();
         for entry in entries.into_iter().map(|entry| entry.within(width)) {
@@ -197,12 +184,12 @@ impl Legend {
     }
 
     /// Returns the height in pixels, including the gap below.
-    pub fn height(&self) -> i32 {
+    pub(crate) fn height(&self) -> i32 {
         self.lines * LINE + BELOW
     }
 
     /// Draws the legend with its top left corner at `(left, top)`.
-    pub fn draw(&self, canvas: &mut Canvas, (left, top): (i32, i32)) {
+    pub(crate) fn draw(&self, canvas: &mut Canvas, (left, top): (i32, i32)) {
         for (entry, (x, line)) in &self.entries {
             entry.draw(canvas, (left + x, top + line * LINE + LINE / 2));
         }

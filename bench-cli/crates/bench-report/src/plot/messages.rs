@@ -32,7 +32,7 @@ const STEPS: u32 = 200;
 ///
 /// # Errors
 /// If no run is ok.
-pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
+pub(crate) fn draw(content: Content<'_>) -> anyhow::Result<String> {
     render(content, "Messages", Metric::MsgsPerOp)
 }
 
@@ -40,7 +40,7 @@ pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
 ///
 /// # Errors
 /// If no run has them.
-pub fn draw_bytes(content: Content<'_>) -> anyhow::Result<String> {
+pub(crate) fn draw_bytes(content: Content<'_>) -> anyhow::Result<String> {
     ensure!(
         !content.series.iter().all(Series::is_forecast),
         "bytes are not forecast, since a batcher changes no body"

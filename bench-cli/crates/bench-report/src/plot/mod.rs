@@ -36,13 +36,13 @@
 //!
 //! The font is bundled, so the same runs give the same bytes on every machine.
 
-pub mod axes;
+pub(crate) mod axes;
 mod backend;
 mod breakdown;
-pub mod canvas;
+pub(crate) mod canvas;
 mod chart;
-pub mod distribution;
-pub mod effects;
+pub(crate) mod distribution;
+pub(crate) mod effects;
 mod figures;
 mod file;
 mod fitted;
@@ -51,9 +51,9 @@ mod heat_map;
 pub mod height;
 mod key;
 mod labels;
-pub mod latency;
-pub mod layout;
-pub mod legend;
+pub(crate) mod latency;
+pub(crate) mod layout;
+pub(crate) mod legend;
 mod levels;
 mod limits;
 mod messages;
@@ -70,18 +70,17 @@ mod shapes;
 mod short_names;
 mod side_by_side;
 pub mod store;
-pub mod style;
+pub(crate) mod style;
 pub(crate) mod trade_off;
 pub mod versions;
 
 pub use self::figures::Figures;
 pub use self::file::{check_output, write};
 pub use self::file::{font_warning, is_written};
-pub use self::heat_map::has_heat_map;
 pub use self::metrics::Metrics;
 use self::page::Page;
 use self::palette::{NO_PALETTE, Palette};
-pub use self::recommended::Recommended;
+pub(crate) use self::recommended::Recommended;
 pub use self::selection::{Choices, Selection};
 use crate::Picture;
 use crate::sentences::fitted_lines::has_skipped_lines;
@@ -93,20 +92,20 @@ use bench_data::spec::Limits;
 #[derive(Clone, Copy, Debug)]
 pub struct Content<'a> {
     /// The runs, grouped into series.
-    pub series: &'a [Series<'a>],
+    pub(crate) series: &'a [Series<'a>],
     /// The limits on messages and latency to show.
-    pub limits: &'a [Limits],
+    pub(crate) limits: &'a [Limits],
     /// The configurations to mark.
-    pub recommended: &'a [Recommended],
+    pub(crate) recommended: &'a [Recommended],
     /// The output size.
-    pub page: Page,
+    pub(crate) page: Page,
     /// The looks that the series have in their whole sweep.
     palette: &'a Palette,
 }
 
 impl<'a> Content<'a> {
     /// Creates content for a screen, without limits or recommendations.
-    pub const fn of(series: &'a [Series<'a>]) -> Content<'a> {
+    pub(crate) const fn of(series: &'a [Series<'a>]) -> Content<'a> {
         Content {
             series,
             limits: &[],
@@ -149,13 +148,13 @@ pub(crate) const FRONTIER: &str = "frontier";
 pub(crate) const BREAKDOWN: &str = "latency-breakdown";
 
 /// The file name of the effects plot, which needs two varying parameters.
-pub const EFFECTS: &str = "effects";
+pub(crate) const EFFECTS: &str = "effects";
 
 /// The file name of the distribution plot, which needs the stable latencies in `latencies.csv`.
-pub const DISTRIBUTION: &str = "latency-distribution";
+pub(crate) const DISTRIBUTION: &str = "latency-distribution";
 
 /// The file name of the heat map; see [`has_heat_map`].
-pub const HEAT_MAP: &str = "heat-map";
+pub(crate) const HEAT_MAP: &str = "heat-map";
 
 /// Every plot of a sweep. New plots are added at the end.
 pub const PLOTS: &[PlotKind] = &[

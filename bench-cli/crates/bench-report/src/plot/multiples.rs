@@ -7,7 +7,7 @@ const MAX_SERIES: usize = 6;
 
 /// Splits the series into panels, keeping their order. Groups series whose names share a prefix (their first
 /// parameters). If that gives too many or too large panels, fills each panel in turn instead.
-pub fn multiples<'s, 'a>(series: &'s [Series<'a>]) -> Vec<&'s [Series<'a>]> {
+pub(crate) fn multiples<'s, 'a>(series: &'s [Series<'a>]) -> Vec<&'s [Series<'a>]> {
     if series.len() <= MAX_SERIES {
         return vec![series];
     }

@@ -33,7 +33,7 @@ const MIN_SCALED_PIXELS: i32 = 720;
 pub struct Page {
     paper: Option<Paper>,
     /// Whether to draw the title, subtitle and footer.
-    pub is_titled: bool,
+    pub(crate) is_titled: bool,
     /// Whether to draw the published results of other people's nodes.
     pub(super) has_others: bool,
     /// Whether the user wants the parameter on a logarithmic axis.
@@ -68,7 +68,7 @@ struct Paper {
 
 impl Page {
     /// A screen, with title, subtitle and footer.
-    pub const SCREEN: Page = Page::screen(true);
+    pub(crate) const SCREEN: Page = Page::screen(true);
 
     /// Creates a page for a screen, where each plot chooses its own width.
     pub const fn screen(is_titled: bool) -> Page {
@@ -267,7 +267,7 @@ impl Page {
     }
 
     /// Returns the plot's width in pixels before cropping, or `None` if the plot may choose it.
-    pub fn width(self) -> Option<i32> {
+    pub(crate) fn width(self) -> Option<i32> {
         let Some(paper) = self.paper else {
             return self
                 .pixel_width
@@ -386,7 +386,7 @@ impl fmt::Display for Height {
 ///
 /// # Errors
 /// If the text is malformed, or the width is not between 1 and 2000 mm.
-pub fn width(text: &str) -> Result<f64, String> {
+pub(crate) fn width(text: &str) -> Result<f64, String> {
     let invalid = || format!("{text:?} is not a width; write 84mm, 8.4cm, 3.3in or 240pt");
     let digits = text
         .find(|c: char| !c.is_ascii_digit() && c != '.')

@@ -1,9 +1,7 @@
 //! The configurations that a sweep recommends, each marked by a star.
 
-use super::canvas::{Canvas, Position};
 use super::chart::Chart;
 use super::key::{KeyEntry, KeySymbol};
-use super::labels::Labels;
 use super::legend::{Entry, Symbol};
 use super::runs::{self, RunPoint};
 use super::shapes::Point;
@@ -20,7 +18,7 @@ const OPEN_STAR_RADIUS: f64 = 13.0;
 
 /// The configuration with the fewest messages among those that meet the limits, or a cheaper one that may meet them.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Recommended {
+pub(crate) struct Recommended {
     /// The name of the configuration's series.
     pub(super) series: String,
     /// The configuration's x value.
@@ -115,7 +113,7 @@ impl Recommended {
     }
 
     /// Returns the legend entry, if any of `series` has a recommended configuration.
-    pub fn entry<'a>(
+    pub(crate) fn entry<'a>(
         all: &[Recommended],
         series: impl IntoIterator<Item = &'a Series<'a>>,
     ) -> Option<Entry> {
@@ -139,20 +137,13 @@ impl Recommended {
     }
 
     /// Finds the recommendation for a series at an x value.
-    pub fn at<'a>(
+    pub(crate) fn at<'a>(
         all: &'a [Recommended],
         series: &Series<'_>,
         x: Option<f64>,
     ) -> Option<&'a Recommended> {
         all.iter()
             .find(|one| one.series == series.name && Some(one.x) == x)
-    }
-
-    /// Draws a star at a position, and a label if there is free space.
-    pub fn draw(&self, canvas: &mut Canvas, labels: &mut Labels, at: Position) {
-        labels.reserve_star(at);
-        labels.write(canvas, (at, f64::INFINITY), &self.label, LABEL_SIZE, INK);
-        canvas.star_around(at, self.colour(), OPEN_STAR_RADIUS);
     }
 
     /// Labels the star at a point, or else in the legend. `names` are those of all series in the chart.
@@ -212,7 +203,7 @@ pub(super) struct Guide {
 
 impl Guide {
     /// Returns a guide for each value of the `stars`. A value that is recommended for several series is black.
-    pub fn all<'r>(stars: impl Iterator<Item = (&'r Recommended, Colour)>) -> Vec<Guide> {
+    pub(crate) fn all<'r>(stars: impl Iterator<Item = (&'r Recommended, Colour)>) -> Vec<Guide> {
         let mut guides: Vec<Guide> = Vec::new();
         for (star, colour) in stars {
             match guides.iter_mut().find(|guide| guide.x == star.x) {
@@ -225,7 +216,7 @@ impl Guide {
     }
 
     /// Draws the vertical line, below all runs that are drawn later.
-    pub fn draw_line(self, chart: &mut Chart<'_>) {
+    pub(crate) fn draw_line(self, chart: &mut Chart<'_>) {
         let colour = if self.colour == INK {
             MUTED
         } else {
@@ -241,7 +232,7 @@ impl Guide {
     }
 
     /// Draws the star above the chart. There, it hides no run, and lies on no limit.
-    pub fn draw_star(self, chart: &mut Chart<'_>) {
+    pub(crate) fn draw_star(self, chart: &mut Chart<'_>) {
         /// Pixels between the top of the chart and the centre of a star.
         const RISE: f64 = 7.0;
         let (x, top) = chart.position((self.x, chart.axes.y.end));
@@ -273,7 +264,11 @@ pub(super) fn reserve(chart: &mut Chart<'_>, stars: &[(&Recommended, Point)]) {
 
 /// Draws a star for each recommended configuration, at the median of its runs. If a series occurs in `groups`
 /// more than once, uses its first entry.
-pub fn mark(chart: &mut Chart<'_>, all: &[Recommended], groups: &[(&Series<'_>, &[RunPoint<'_>])]) {
+pub(crate) fn mark(
+    chart: &mut Chart<'_>,
+    all: &[Recommended],
+    groups: &[(&Series<'_>, &[RunPoint<'_>])],
+) {
     let names: Vec<&str> = groups
         .iter()
         .map(|(series, _)| series.name.as_str())

@@ -67,7 +67,7 @@ impl FromStr for Rename {
 ///
 /// # Errors
 /// If a rename has no effect, or two series would get the same name.
-pub fn apply(renames: &[Rename], series: &mut [Series<'_>]) -> Result<(), UsageError> {
+pub(crate) fn apply(renames: &[Rename], series: &mut [Series<'_>]) -> Result<(), UsageError> {
     let mut renamer = Renamer::new(renames);
     let mut names: Vec<String> = series
         .iter()

@@ -16,15 +16,15 @@ use bench_data::stats::median::Spread;
 const MAX_POINTS: usize = 1500;
 
 #[derive(Clone, Copy, Debug)]
-pub struct RunPoint<'a> {
+pub(crate) struct RunPoint<'a> {
     /// The run's data coordinates.
-    pub at: Point,
-    pub record: &'a RunRecord,
+    pub(crate) at: Point,
+    pub(crate) record: &'a RunRecord,
 }
 
 impl<'a> RunPoint<'a> {
     /// Returns the runs of a series whose `metric` is positive, as a logarithmic axis requires.
-    pub fn all(series: &'a Series<'_>, metric: Metric) -> Vec<RunPoint<'a>> {
+    pub(crate) fn all(series: &'a Series<'_>, metric: Metric) -> Vec<RunPoint<'a>> {
         // A batcher changes no body, so its bytes are not those of a node that batches.
         if metric == Metric::BytesPerOp && series.is_forecast() {
             return Vec::new();
@@ -35,13 +35,16 @@ impl<'a> RunPoint<'a> {
 }
 
 /// Divides [`MAX_POINTS`] among `groups` groups of points.
-pub fn points_per_group(groups: usize) -> usize {
+pub(crate) fn points_per_group(groups: usize) -> usize {
     (MAX_POINTS / groups.max(1)).max(10)
 }
 
 /// Returns a subtitle line saying that some points are omitted, if any size in `groups` exceeds `max_points`.
 /// Otherwise returns an empty string.
-pub fn thinning_notice(groups: impl IntoIterator<Item = usize>, max_points: usize) -> &'static str {
+pub(crate) fn thinning_notice(
+    groups: impl IntoIterator<Item = usize>,
+    max_points: usize,
+) -> &'static str {
     if groups.into_iter().any(|points| points > max_points) {
         "Too many runs to draw: nearby runs share one point."
     } else {
@@ -50,7 +53,7 @@ pub fn thinning_notice(groups: impl IntoIterator<Item = usize>, max_points: usiz
 }
 
 /// Returns the median of the runs at each x value.
-pub fn medians(runs: &[RunPoint<'_>]) -> Vec<Point> {
+pub(crate) fn medians(runs: &[RunPoint<'_>]) -> Vec<Point> {
     let points: Vec<Point> = runs.iter().map(|run| run.at).collect();
     let median = |group: &Group| Some((group.x, Spread::of(group.ys.iter().copied())?.median));
     Groups::of(&points)
@@ -61,7 +64,7 @@ pub fn medians(runs: &[RunPoint<'_>]) -> Vec<Point> {
 }
 
 /// Draws a marker with a tooltip for each run, thinned to `max_points`, and keeps later labels off the markers.
-pub fn draw(
+pub(crate) fn draw(
     chart: &mut Chart<'_>,
     (look, radius, max_points): (Look, f64, usize),
     runs: &[RunPoint<'_>],
@@ -91,7 +94,7 @@ pub(super) fn add_tooltips(
 }
 
 /// Returns the tooltip of a run.
-pub fn note(series: &Series<'_>, record: &RunRecord) -> Note {
+pub(crate) fn note(series: &Series<'_>, record: &RunRecord) -> Note {
     let Series {
         axis,
         subject,
@@ -105,7 +108,7 @@ pub fn note(series: &Series<'_>, record: &RunRecord) -> Note {
 }
 
 /// Returns the error message for series without any drawable run.
-pub fn nothing_to_draw<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> String {
+pub(crate) fn nothing_to_draw<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> String {
     let records: Vec<&RunRecord> = series
         .into_iter()
         .flat_map(|series| series.records.iter().copied())

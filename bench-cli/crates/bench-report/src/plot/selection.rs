@@ -45,14 +45,14 @@ impl Choices<'_> {
 #[derive(Clone, Debug)]
 pub(crate) struct ShownSeries<'a> {
     /// The series of `curve`, under the user's name.
-    pub series: Series<'a>,
-    pub curve: Curve<'a>,
+    pub(crate) series: Series<'a>,
+    pub(crate) curve: Curve<'a>,
     /// The index of its sweep, among those that are shown together.
-    pub sweep: usize,
+    pub(crate) sweep: usize,
     /// Other names by which `--series` may choose it: that before `--rename`, and that of its sweep.
     aliases: Vec<String>,
     /// Whether its sweep has shown that the node's timer holds no value back.
-    pub has_idle_timer: bool,
+    pub(crate) has_idle_timer: bool,
 }
 
 impl<'a> ShownSeries<'a> {
@@ -70,7 +70,7 @@ impl<'a> ShownSeries<'a> {
     }
 
     /// Returns the series with the runs that followed its grid.
-    pub fn extended(&self) -> Series<'a> {
+    pub(crate) fn extended(&self) -> Series<'a> {
         self.series.with_runs(self.curve.further())
     }
 

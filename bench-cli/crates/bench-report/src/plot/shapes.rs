@@ -16,7 +16,7 @@ use super::backend::{SvgBackend, to_units};
 use super::style::{CRIMSON, Colour, INK, Look, Marker, PALE, WHITE};
 
 /// The default radius of a marker.
-pub const RADIUS: f64 = 4.2;
+pub(crate) const RADIUS: f64 = 4.2;
 
 /// The distance from the centre of a marker to its farthest corner, in radii.
 pub(super) const MAX_EXTENT: f64 = 1.3;

@@ -9,19 +9,19 @@ use bench_analysis::Series;
 use bench_data::record::Quantile;
 
 /// The font of all text, regular weight.
-pub const REGULAR: &[u8] = include_bytes!("../../assets/fonts/Roboto-Regular.ttf");
+pub(crate) const REGULAR: &[u8] = include_bytes!("../../assets/fonts/Roboto-Regular.ttf");
 /// The font of titles.
-pub const BOLD: &[u8] = include_bytes!("../../assets/fonts/Roboto-Bold.ttf");
+pub(crate) const BOLD: &[u8] = include_bytes!("../../assets/fonts/Roboto-Bold.ttf");
 /// The height of a line of text in ems.
-pub const LINE: f64 = 1.24;
+pub(crate) const LINE: f64 = 1.24;
 /// The font's family name.
-pub const FAMILY: &str = "Roboto";
+pub(crate) const FAMILY: &str = "Roboto";
 /// The SVG `font-family` list: the bundled font, followed by fallbacks for viewers that lack it.
-pub const FAMILIES: &str = "Roboto, 'Helvetica Neue', Arial, sans-serif";
+pub(crate) const FAMILIES: &str = "Roboto, 'Helvetica Neue', Arial, sans-serif";
 
 /// Red, green and blue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Colour(pub u8, pub u8, pub u8);
+pub(crate) struct Colour(pub u8, pub u8, pub u8);
 
 impl fmt::Display for Colour {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -30,19 +30,19 @@ impl fmt::Display for Colour {
 }
 
 /// The background.
-pub const WHITE: Colour = Colour(0xff, 0xff, 0xff);
+pub(crate) const WHITE: Colour = Colour(0xff, 0xff, 0xff);
 /// The colour of text.
-pub const INK: Colour = Colour(0x22, 0x22, 0x22);
+pub(crate) const INK: Colour = Colour(0x22, 0x22, 0x22);
 /// The colour of secondary text and of axis lines.
-pub const MUTED: Colour = Colour(0x59, 0x59, 0x59);
+pub(crate) const MUTED: Colour = Colour(0x59, 0x59, 0x59);
 /// The colour of points in the background.
-pub const PALE: Colour = Colour(0xa8, 0xa8, 0xa8);
+pub(crate) const PALE: Colour = Colour(0xa8, 0xa8, 0xa8);
 /// The colour of grid lines.
-pub const GRID: Colour = Colour(0xe3, 0xe3, 0xe3);
+pub(crate) const GRID: Colour = Colour(0xe3, 0xe3, 0xe3);
 
 /// The shape of a point.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Marker {
+pub(crate) enum Marker {
     Circle,
     Square,
     /// A square rotated by 45°.
@@ -54,13 +54,13 @@ pub enum Marker {
 /// The style of a curve. The first few curves of a plot differ in colour, marker and dash pattern, so any one
 /// of the three distinguishes them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Look {
+pub(crate) struct Look {
     /// The curve's colour. Most series use the colour-blind-safe Okabe–Ito palette.
-    pub colour: Colour,
+    pub(crate) colour: Colour,
     /// The points' shape.
-    pub marker: Marker,
+    pub(crate) marker: Marker,
     /// Length of dashes and of the gaps between them; `None` for a solid line.
-    pub dash: Option<(i32, i32)>,
+    pub(crate) dash: Option<(i32, i32)>,
 }
 
 impl Look {
@@ -87,7 +87,7 @@ pub(super) const CRIMSON: Colour = Colour(0xb3, 0x12, 0x3f);
 const INDIGO: Colour = Colour(0x45, 0x45, 0xd0);
 
 /// Returns the look of a quantile. The median and the maximum have the two colours that differ most.
-pub const fn of(quantile: Quantile) -> Look {
+pub(crate) const fn of(quantile: Quantile) -> Look {
     let (colour, marker) = match quantile {
         Quantile::P50 => (BLUE, Marker::Circle),
         Quantile::P95 => (PINK, Marker::Square),
@@ -103,7 +103,7 @@ pub const fn of(quantile: Quantile) -> Look {
 
 /// Assigns looks to the series of one plot. The first series of a strategy gets that strategy's look, which
 /// is the same in every plot. The other series get the remaining colours, the strongest first. A single series is solid.
-pub fn of_series<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> Vec<Look> {
+pub(crate) fn of_series<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> Vec<Look> {
     let series: Vec<&Series<'_>> = series.into_iter().collect();
     let has_timeouts = !series.iter().all(|series| series.is_unbatched());
 
@@ -139,7 +139,7 @@ pub fn of_series<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> Vec<Lo
 }
 
 /// Returns the fixed look of a strategy, if it has one.
-pub const fn of_strategy(strategy: StrategyKind) -> Option<Look> {
+pub(crate) const fn of_strategy(strategy: StrategyKind) -> Option<Look> {
     let (colour, marker, dash) = match strategy {
         StrategyKind::Tree => (VERMILION, Marker::Triangle, Some((12, 4))),
         StrategyKind::Hub => (BLUE, Marker::Circle, None),
@@ -179,12 +179,16 @@ fn of_other(index: usize, colours: &[Colour], first_pattern: usize) -> Look {
 const MAX_COLOURS: usize = 8;
 
 /// The light end of the sequential colour scale.
-pub const LIGHT: Colour = Colour(0x8f, 0xb8, 0xde);
+pub(crate) const LIGHT: Colour = Colour(0x8f, 0xb8, 0xde);
 /// The dark end of the sequential colour scale.
-pub const DARK: Colour = Colour(0x12, 0x2a, 0x54);
+pub(crate) const DARK: Colour = Colour(0x12, 0x2a, 0x54);
 
 /// Interpolates linearly between two colours; `share` runs from 0 to 1.
-pub fn between(Colour(r, g, b): Colour, Colour(red, green, blue): Colour, share: f64) -> Colour {
+pub(crate) fn between(
+    Colour(r, g, b): Colour,
+    Colour(red, green, blue): Colour,
+    share: f64,
+) -> Colour {
     let mix = |from: u8, to: u8| {
         (f64::from(from) + (f64::from(to) - f64::from(from)) * share).round() as u8
     };
@@ -192,7 +196,7 @@ pub fn between(Colour(r, g, b): Colour, Colour(red, green, blue): Colour, share:
 }
 
 /// Darkens a colour enough for small text on white.
-pub fn darker(Colour(red, green, blue): Colour) -> Colour {
+pub(crate) fn darker(Colour(red, green, blue): Colour) -> Colour {
     let [red, green, blue] = [red, green, blue].map(|part| (f64::from(part) * 0.72) as u8);
     Colour(red, green, blue)
 }

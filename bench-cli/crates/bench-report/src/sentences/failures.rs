@@ -18,17 +18,17 @@ use std::path::Path;
 /// Failed attempts that mean the same for the sweep.
 pub(crate) struct Section<'a> {
     /// Without final punctuation.
-    pub heading: String,
-    pub groups: Vec<FailureGroup<'a>>,
+    pub(crate) heading: String,
+    pub(crate) groups: Vec<FailureGroup<'a>>,
 }
 
 /// Attempts that failed with the same status and reason.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct FailureGroup<'a> {
-    pub status: Status,
-    pub reason: &'a str,
+    pub(crate) status: Status,
+    pub(crate) reason: &'a str,
     /// The name and the record of each attempt, in the order in which they ended.
-    pub runs: Vec<(String, &'a RunRecord)>,
+    pub(crate) runs: Vec<(String, &'a RunRecord)>,
 }
 
 /// The sections, in the order in which they are shown.

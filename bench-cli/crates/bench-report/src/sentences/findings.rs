@@ -17,11 +17,11 @@ use bench_analysis::passing::ConfigurationVerdict;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Answer {
     /// The heading, such as `What meets 3d (…)`.
-    pub question: String,
+    pub(crate) question: String,
     /// The best configurations, then one line per series with the x values that pass, fail or are unclear.
     pub findings: Vec<String>,
     /// Whether any measured configuration passes.
-    pub is_met: bool,
+    pub(crate) is_met: bool,
     /// Suggested follow-up sweeps, each as a pair of its purpose and its command.
     pub next: Vec<(String, String)>,
 }

@@ -36,7 +36,7 @@ pub(crate) mod version;
 use bench_analysis::Warning;
 
 /// Formats a warning as a full sentence, for HTML and Markdown.
-pub fn warning(warning: &Warning) -> String {
+pub(crate) fn warning(warning: &Warning) -> String {
     format!("Warning: {warning}.")
 }
 

@@ -37,10 +37,10 @@ pub struct SlopeRemark {
 #[derive(Clone, Copy, Debug)]
 pub struct LongerRuns<'s> {
     /// The series that needs them most.
-    pub series: &'s Series<'s>,
-    pub time_limit: Duration,
+    pub(crate) series: &'s Series<'s>,
+    pub(crate) time_limit: Duration,
     /// The range to fit them on.
-    pub range: FitRange,
+    pub(crate) range: FitRange,
 }
 
 /// What the remark needs to know about the sweeps of a [`Selection`]. Each sweep is named by its index.
@@ -114,7 +114,7 @@ impl SlopeRemark {
     }
 
     /// Joins the finding and the advice.
-    pub fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         match &self.advice {
             Some(advice) => format!("{} {advice}", self.finding),
             None => self.finding.clone(),

@@ -29,7 +29,7 @@ pub fn spread(spread: Option<Spread>, decimals: usize) -> String {
 }
 
 /// Formats a range as `1–2`, or as one number if both ends round to the same value.
-pub fn range(range: &RangeInclusive<f64>, decimals: usize) -> String {
+pub(crate) fn range(range: &RangeInclusive<f64>, decimals: usize) -> String {
     let (start, end) = (
         format!("{:.decimals$}", range.start()),
         format!("{:.decimals$}", range.end()),

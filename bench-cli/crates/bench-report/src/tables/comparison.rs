@@ -36,7 +36,7 @@ pub enum Shown {
 
 impl Comparison<'_> {
     /// Counts the primary differences that are significantly worse, plus the configurations that newly fail.
-    pub fn regressions(&self) -> usize {
+    pub(crate) fn regressions(&self) -> usize {
         self.worse() + self.failures.len()
     }
 

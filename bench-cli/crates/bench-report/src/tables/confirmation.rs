@@ -4,7 +4,6 @@ use bench_analysis::advice::{BestConfiguration, Predicted};
 use bench_harness::plural::count;
 use bench_runner::output::sheet::Sheet;
 
-use bench_analysis::Series;
 use bench_data::record::Metric;
 use bench_data::record::RunRecord;
 use bench_data::stats::median::Spread;
@@ -22,15 +21,6 @@ pub struct Confirmation<'a> {
 }
 
 impl<'a> Confirmation<'a> {
-    /// Pairs a recommendation with the runs in `series` that have its configuration.
-    pub fn new(recommended: &'a BestConfiguration, series: &[Series<'a>]) -> Confirmation<'a> {
-        Confirmation {
-            recommended,
-            runs: recommended.assessed.runs(series),
-            earlier: &[],
-        }
-    }
-
     /// Pairs a recommendation with those of the `fresh` runs that have the configuration of its `earlier` ones.
     pub fn from_runs(
         recommended: &'a BestConfiguration,
@@ -155,6 +145,7 @@ pub const LEGEND: &str =
 
 #[cfg(test)]
 mod tests {
+    use bench_analysis::Series;
     use bench_analysis::{Advice, Warning};
     use bench_data::examples::{example, failed, with_max};
     use bench_data::record::Status;
@@ -162,6 +153,17 @@ mod tests {
 
     use super::*;
     use crate::formats::markdown::confirmation::markdown;
+
+    impl<'a> Confirmation<'a> {
+        /// Pairs a recommendation with the runs in `series` that have its configuration.
+        fn new(recommended: &'a BestConfiguration, series: &[Series<'a>]) -> Confirmation<'a> {
+            Confirmation {
+                recommended,
+                runs: recommended.assessed.runs(series),
+                earlier: &[],
+            }
+        }
+    }
 
     fn recommended() -> Vec<BestConfiguration> {
         let records =
@@ -235,7 +237,7 @@ mod tests {
             "{narrow}"
         );
         let warnings = Warning::lateness(&Series::group(&[bench_data::examples::late(100, 1)]));
-        let said = markdown(&confirmations, &warnings, "bench-cli confirm x");
+        let said = markdown(&confirmations, &warnings, &[], "bench-cli confirm x");
         for line in [
             "- 3d (",
             "- Warning: hub: in 1 of 1 run this machine was too busy",

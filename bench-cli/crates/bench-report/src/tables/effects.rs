@@ -5,7 +5,7 @@ use bench_analysis::effects::Effects;
 use bench_runner::output::sheet::Sheet;
 
 /// The legend of the table of effects.
-pub const EFFECTS_LEGEND: &str = "Share of the variance explained by each parameter and by each pairwise \
+pub(crate) const EFFECTS_LEGEND: &str = "Share of the variance explained by each parameter and by each pairwise \
     interaction (ANOVA of logarithms; strongest term first); noise: not significant (F test, 5 % \
     after Bonferroni's correction). If a parameter has very many values, adjacent ones are grouped.";
 

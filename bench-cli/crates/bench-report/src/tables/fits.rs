@@ -71,7 +71,7 @@ fn fit_cells(fit: &Fit) -> [String; 10] {
 }
 
 /// Returns the legend of the table of fits.
-pub fn fits_legend(series: &[Series<'_>]) -> String {
+pub(crate) fn fits_legend(series: &[Series<'_>]) -> String {
     let axis = series
         .first()
         .map_or_else(String::new, |series| series.axis.words());

@@ -15,7 +15,7 @@ use super::cells::axis_title;
 use crate::plot::{Metrics, Selection};
 
 /// The title of the column that compares measured messages with the message model.
-pub const ABOVE_MODEL: &str = "vs. theory";
+pub(crate) const ABOVE_MODEL: &str = "vs. theory";
 
 /// The title of the column with the largest share of the messages that one node sends or receives.
 pub(crate) const TOP_NODE_SHARE: &str = "top node's share";

@@ -24,14 +24,14 @@ const NOTES: &str = "Notes";
 
 /// A table with its legend. The terminal, `report.html` and `summary.md` all show the same parts.
 #[derive(Clone, Debug)]
-pub struct Part {
-    pub title: &'static str,
+pub(crate) struct Part {
+    pub(crate) title: &'static str,
     /// The table, which may have no rows.
-    pub sheet: Sheet,
+    pub(crate) sheet: Sheet,
     /// The explanation of the columns, shown below the table.
-    pub legend: String,
+    pub(crate) legend: String,
     /// Limits, warnings or counts of ok runs, shown as a list below the legend.
-    pub remarks: Vec<String>,
+    pub(crate) remarks: Vec<String>,
 }
 
 /// Builds the tables of a sweep: medians, Pareto front, effects and fits. The last part holds the warnings

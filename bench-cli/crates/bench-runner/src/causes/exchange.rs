@@ -25,32 +25,32 @@ type Link = (NodeId, NodeId);
 
 /// A message between nodes that is no reply. Times are in nanoseconds.
 pub(super) struct Request<'a> {
-    pub link: Link,
-    pub kind: Cow<'a, str>,
-    pub sent: u64,
-    pub has_msg_id: bool,
+    pub(crate) link: Link,
+    pub(crate) kind: Cow<'a, str>,
+    pub(crate) sent: u64,
+    pub(crate) has_msg_id: bool,
     /// Whether its body has a list of several items.
-    pub has_list: bool,
-    pub arrived: Option<u64>,
+    pub(crate) has_list: bool,
+    pub(crate) arrived: Option<u64>,
     /// When its reply has arrived.
-    pub answered: Option<u64>,
+    pub(crate) answered: Option<u64>,
     /// When a message has arrived that seems to confirm it, although that has no `in_reply_to`.
-    pub confirmed: Option<u64>,
+    pub(crate) confirmed: Option<u64>,
     /// Whether it is such a message itself.
     is_confirmation: bool,
     /// A hash of its body without the `msg_id`.
-    pub content: u64,
+    pub(crate) content: u64,
     /// The indices of the sender's last request: to any node, on this link, and on this link with this content.
-    pub last_of_node: Option<usize>,
-    pub last_on_link: Option<usize>,
-    pub last_copy: Option<usize>,
+    pub(crate) last_of_node: Option<usize>,
+    pub(crate) last_on_link: Option<usize>,
+    pub(crate) last_copy: Option<usize>,
     /// The number of its earlier copies on this link.
     earlier_copies: usize,
     /// When the first reply to one of those has arrived.
     first_answered: Option<u64>,
     /// Whether a newer request of its type has used the link since its first copy. A node that sends its whole state, or
     /// all that is unconfirmed, repeats only its latest message.
-    pub is_overtaken: bool,
+    pub(crate) is_overtaken: bool,
 }
 
 impl Request<'_> {
@@ -65,18 +65,18 @@ impl Request<'_> {
 #[derive(Default)]
 pub(super) struct Exchanges<'a> {
     /// In the order in which they were sent.
-    pub requests: Vec<Request<'a>>,
+    pub(crate) requests: Vec<Request<'a>>,
     /// With the replies.
-    pub message_count: usize,
+    pub(crate) message_count: usize,
     /// The same, but a batch counts once.
-    pub network_count: usize,
-    pub to_self_count: usize,
+    pub(crate) network_count: usize,
+    pub(crate) to_self_count: usize,
     /// Twice the median time on the network.
-    pub round_trip: u64,
+    pub(crate) round_trip: u64,
     /// [`REACTION`], widened by how late this run's messages were. Under Maelstrom, its pipes count in a reaction.
-    pub reaction: u64,
+    pub(crate) reaction: u64,
     /// Whether most nodes pass on their first value as it arrives, and not on a tick.
-    pub sends_at_once: bool,
+    pub(crate) sends_at_once: bool,
     /// When each node has received each content, in order.
     arrivals: FxHashMap<(NodeId, u64), Vec<u64>>,
     /// When each node has received replies, in order.

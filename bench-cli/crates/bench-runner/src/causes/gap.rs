@@ -9,9 +9,9 @@ use rustc_hash::FxHashSet;
 /// The first acknowledged value that some nodes never showed.
 pub(super) struct Gap {
     /// The node that got it from a client.
-    pub origin: NodeId,
+    pub(crate) origin: NodeId,
     /// The nodes that no value of `origin` has reached.
-    pub unreached: Vec<NodeId>,
+    pub(crate) unreached: Vec<NodeId>,
 }
 
 impl Gap {

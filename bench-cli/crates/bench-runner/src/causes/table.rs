@@ -108,14 +108,14 @@ pub(super) const TABLE: [Row; 11] = [
 ];
 
 pub(super) struct Run<'a> {
-    pub history: &'a History,
-    pub journal: &'a Journal,
-    pub exchanges: Exchanges<'a>,
-    pub routes: Option<&'a Routes>,
+    pub(crate) history: &'a History,
+    pub(crate) journal: &'a Journal,
+    pub(crate) exchanges: Exchanges<'a>,
+    pub(crate) routes: Option<&'a Routes>,
     /// The first lost value, if all messages were recorded.
-    pub loss: Option<&'a Counterexample>,
+    pub(crate) loss: Option<&'a Counterexample>,
     /// The same by the final reads.
-    pub gap: Option<Gap>,
+    pub(crate) gap: Option<Gap>,
 }
 
 struct Count {

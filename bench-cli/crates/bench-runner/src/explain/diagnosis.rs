@@ -24,7 +24,7 @@ type NodeTails = [(String, OutputTail)];
 
 /// Describes the operations that failed, and quotes the last output of a node on which they failed. Returns
 /// an empty string if nothing failed.
-pub fn diagnose(history: &History, report: &Report, nodes: &NodeTails) -> String {
+pub(crate) fn diagnose(history: &History, report: &Report, nodes: &NodeTails) -> String {
     let mut text = String::new();
     let (mut suspect, mut first_failed) = (None, None);
     for Failures {

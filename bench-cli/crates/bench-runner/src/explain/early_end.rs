@@ -12,7 +12,7 @@ use bench_harness::settings::Settings;
 use crate::store::journal::Journal;
 
 /// The kind of counterexample for a run that ended while a value was still propagating.
-pub const TOO_SHORT: &str = "run-too-short";
+pub(crate) const TOO_SHORT: &str = "run-too-short";
 
 /// The same after the whole recovery of a challenge, which is the node's fault.
 const TOO_SLOW: &str = "spreads-too-slowly";

@@ -115,7 +115,7 @@ fn is_expected(workload: WorkloadKind, error: &str) -> bool {
 
 /// Returns whether the nemesis kept `node` paused at any time at or after `since`, which is in nanoseconds on
 /// the history's clock.
-pub fn was_stopped(history: &History, node: &str, since: u64) -> bool {
+pub(crate) fn was_stopped(history: &History, node: &str, since: u64) -> bool {
     timeline::periods(history)
         .iter()
         .any(|one| one.fault == Fault::Pause && one.hits(node) && one.ended >= since)

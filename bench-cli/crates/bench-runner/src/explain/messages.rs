@@ -20,7 +20,7 @@ use crate::store::journal::{Journal, Message, plain};
 const MAX_EXCERPT_CHARS: usize = 100;
 
 /// Returns advice on a counterexample, including what the journal reveals about its cause.
-pub fn advice(
+pub(crate) fn advice(
     history: &History,
     counterexample: &Counterexample,
     journal: Option<&Journal>,

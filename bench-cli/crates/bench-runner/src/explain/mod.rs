@@ -6,7 +6,7 @@
 //! - `silence` finds nodes that stopped answering, and where their threads wait.
 //! - [`early_end`] and [`retries`] recognise runs that were too short, and premature retransmissions.
 
-pub mod diagnosis;
+pub(crate) mod diagnosis;
 pub mod early_end;
 pub mod failures;
 pub(crate) mod goroutines;
@@ -14,7 +14,7 @@ mod messages;
 mod page;
 pub mod performer;
 mod picture;
-pub mod retries;
+pub(crate) mod retries;
 pub(crate) mod silence;
 pub(crate) mod spread;
 mod stale_read;

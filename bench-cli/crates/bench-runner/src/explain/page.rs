@@ -11,7 +11,7 @@ use crate::store::journal::Journal;
 
 /// Renders a counterexample: its operations as a table, and its diagram. `with_headline` adds the headline and
 /// the advice, which the page header already shows for the first counterexample.
-pub fn section(
+pub(crate) fn section(
     history: &History,
     counterexample: &Counterexample,
     journal: Option<&Journal>,

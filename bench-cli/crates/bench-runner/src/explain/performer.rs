@@ -132,7 +132,7 @@ pub(super) fn of_duplicate(
 }
 
 /// Explains which node used a stale register value or lost a write, with advice.
-pub fn in_words(
+pub(crate) fn in_words(
     history: &History,
     counterexample: &Counterexample,
     journal: &Journal,

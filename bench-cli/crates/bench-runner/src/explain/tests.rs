@@ -10,7 +10,7 @@ use super::*;
 
 /// Builds a history on three nodes. Each event is a time in milliseconds, a process, a type, a function and a
 /// value.
-pub fn history(workload: WorkloadKind, events: &[(u64, u8, &str, &str, &str)]) -> History {
+pub(crate) fn history(workload: WorkloadKind, events: &[(u64, u8, &str, &str, &str)]) -> History {
     let line = |(index, (ms, process, kind, function, value)): (
         usize,
         &(u64, u8, &str, &str, &str),
@@ -27,7 +27,7 @@ pub fn history(workload: WorkloadKind, events: &[(u64, u8, &str, &str, &str)]) -
 
 /// Builds a journal of messages that took 1 ms. Each is a sender, a receiver, a send time in milliseconds and
 /// a body.
-pub fn journal(messages: &[(u32, u32, u64, String)]) -> Journal {
+pub(crate) fn journal(messages: &[(u32, u32, u64, String)]) -> Journal {
     let mut journal = Journal::default();
     for (src, dest, sent, body) in messages {
         let link = (Address::Node(NodeId(*src)), Address::Node(NodeId(*dest)));
@@ -38,7 +38,7 @@ pub fn journal(messages: &[(u32, u32, u64, String)]) -> Journal {
 }
 
 /// Like [`journal`], but a partition drops every message.
-pub fn journal_across_cut(messages: &[(u32, u32, u64, String)]) -> Journal {
+pub(crate) fn journal_across_cut(messages: &[(u32, u32, u64, String)]) -> Journal {
     let lost = messages.iter().map(|(src, dest, sent, body)| Lost {
         src: Address::Node(NodeId(*src)),
         dest: Address::Node(NodeId(*dest)),

@@ -41,7 +41,8 @@ pub enum Weight {
 }
 
 impl Circumstance {
-    pub const ALL: [Circumstance; 9] = {
+    #[cfg(test)]
+    pub(crate) const ALL: [Circumstance; 9] = {
         use Circumstance::*;
         [
             SmallRun,
@@ -57,7 +58,7 @@ impl Circumstance {
     };
 
     /// Returns whether a correct node can have a finding with this cause under this circumstance.
-    pub const fn explains(self, cause: &Cause) -> bool {
+    pub(crate) const fn explains(self, cause: &Cause) -> bool {
         use Cause::*;
         let is_timeout = matches!(cause, NeverSucceeded | Availability | NoFinalRead);
         let is_absence = is_timeout || matches!(cause, Omission(_) | MissingValues);
@@ -82,7 +83,7 @@ impl Circumstance {
         }
     }
 
-    pub const fn weight(self) -> Weight {
+    pub(crate) const fn weight(self) -> Weight {
         use Circumstance::*;
         match self {
             SmallRun | UnknownNodes => Weight::Expected,
@@ -92,7 +93,7 @@ impl Circumstance {
     }
 
     /// Returns a clause that can follow "but".
-    pub const fn reason(self) -> &'static str {
+    pub(crate) const fn reason(self) -> &'static str {
         match self {
             Circumstance::SmallRun => "the run is too small to tell",
             Circumstance::UnknownNodes => "the number of nodes is unknown",

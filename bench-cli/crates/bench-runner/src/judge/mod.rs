@@ -38,7 +38,7 @@ pub use self::unanswered::has_healthy_network;
 use crate::error::{RunError, with_path};
 
 /// The file in a run's directory that lists its findings.
-pub const FINDINGS_FILE: &str = "findings.json";
+pub(crate) const FINDINGS_FILE: &str = "findings.json";
 
 /// The findings of one run, causes before their effects.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

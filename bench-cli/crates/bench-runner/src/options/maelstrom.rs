@@ -6,7 +6,7 @@ use bench_harness::settings::{Latency, Settings};
 
 /// Returns the default settings of `maelstrom test`. Only the workload differs: Maelstrom's default is
 /// `lin-kv`.
-pub fn default_settings() -> Settings {
+pub(crate) fn default_settings() -> Settings {
     Settings {
         node_count: 5,
         rate: 5.0,

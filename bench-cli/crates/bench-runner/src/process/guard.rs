@@ -59,7 +59,7 @@ impl Drop for Guard {
 
 /// Tells the guard that a process group has begun (`+`) or ended (`-`). If this process dies in between, the
 /// guard kills the group.
-pub fn report(change: char, group: Pid) {
+pub(crate) fn report(change: char, group: Pid) {
     if let Some(pipe) = lock().as_mut() {
         // Write each line in one call. An error means that the guard was killed, which only matters if this
         // process gets SIGKILL too.

@@ -10,7 +10,7 @@ pub mod group;
 pub mod guard;
 pub mod init;
 pub mod lines;
-pub mod node_log;
+pub(crate) mod node_log;
 pub mod orphans;
 mod real;
 mod startup;

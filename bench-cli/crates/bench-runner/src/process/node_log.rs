@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use crate::error::with_path;
 
 /// The maximum size of a node's log, in bytes. The beginning is kept, since it shows how a failure started.
-pub const MAX_LOG_BYTES: u64 = 64 << 20;
+pub(crate) const MAX_LOG_BYTES: u64 = 64 << 20;
 
 /// The note at the end of a truncated file.
 const TRUNCATION_NOTE: &str =
@@ -25,7 +25,7 @@ pub(crate) struct NodeLog {
 
 /// How much of a write the log kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum LogWrite {
+pub(crate) enum LogWrite {
     /// All of the bytes were written.
     Complete,
     /// This write reached the size limit and was cut short. Later writes are discarded.

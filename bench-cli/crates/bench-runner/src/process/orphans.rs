@@ -64,7 +64,7 @@ pub fn end_run(directory: &Path) {
 }
 
 /// Kills the processes of all runs of `supervisor`, the [`identity`] of a process that is exiting or dead.
-pub fn end_all_of(supervisor: &str) {
+pub(crate) fn end_all_of(supervisor: &str) {
     end_all(|other, _| other == supervisor);
 }
 
@@ -99,7 +99,7 @@ pub fn end(folder: &Path) -> Option<String> {
 
 /// Returns `pid:start-time:pid-namespace`, which identifies a live process despite PID reuse and containers.
 /// The string contains no spaces. Returns `None` if the process has exited, or outside Linux.
-pub fn identity(process: u32) -> Option<String> {
+pub(crate) fn identity(process: u32) -> Option<String> {
     let stat = fs::read_to_string(procfs()?.join(format!("{process}/stat"))).ok()?;
     // The command name, in parentheses, may contain any character. The state follows it, and the start time
     // is field 22.

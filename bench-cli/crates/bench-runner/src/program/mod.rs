@@ -52,7 +52,7 @@ const COMPILED: [(&str, &str, &str); 9] = [
 ];
 
 /// Returns the temporary directory, in which Maelstrom runs nodes. Here they get a new folder in it for each run.
-pub fn working_directory() -> PathBuf {
+pub(crate) fn working_directory() -> PathBuf {
     std::env::temp_dir()
 }
 

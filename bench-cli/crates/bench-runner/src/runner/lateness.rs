@@ -13,10 +13,10 @@ use crate::store::journal::Journal;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Lateness {
     /// The number of delayed messages.
-    pub count: usize,
-    pub p50: Duration,
+    pub(crate) count: usize,
+    pub(crate) p50: Duration,
     pub p99: Duration,
-    pub max: Duration,
+    pub(crate) max: Duration,
 }
 
 /// The lateness (p99) that the runner allows itself: that of real Maelstrom on the machine that the runner was
@@ -74,7 +74,7 @@ impl Lateness {
     }
 
     /// Returns a warning if deliveries were too late for a network with this mean latency. See [`is_late`].
-    pub fn warning(&self, latency: Duration) -> Option<String> {
+    pub(crate) fn warning(&self, latency: Duration) -> Option<String> {
         is_late(self.p99, latency).then(|| {
             format!(
                 "WARN messages were delivered up to {:.1} ms late (p99; {:.1} ms at most): this machine is too busy, \

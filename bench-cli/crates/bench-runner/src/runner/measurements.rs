@@ -11,7 +11,7 @@ pub struct Measurements {
     /// The number of operations that clients invoked.
     pub operations: u64,
     /// The number of messages between nodes, and between nodes and services.
-    pub server_messages: u64,
+    pub(crate) server_messages: u64,
     /// How long values took to become visible to all reads, in milliseconds. Only set workloads measure this.
     pub stable_latencies: Option<Quantiles>,
 }

@@ -26,7 +26,7 @@ pub mod early_count;
 pub mod estimate;
 mod examined;
 mod files;
-pub mod flood;
+pub(crate) mod flood;
 mod forwarding;
 mod growth;
 pub mod hold;
@@ -91,8 +91,6 @@ pub struct TestResult {
     pub directory: PathBuf,
     /// The messages sent during the run.
     pub journal: Journal,
-    /// How late messages were delivered.
-    pub lateness: Lateness,
     /// Counterexamples for the anomalies that the checker found.
     pub stories: Vec<Counterexample>,
     /// A warning about a violated guarantee that, as under Maelstrom, does not make the run invalid.
@@ -166,16 +164,8 @@ impl ExecutedRun {
     }
 }
 
-/// Executes one run and writes its files. Nodes that cannot run in simulated time run in real time instead.
-///
-/// # Errors
-/// If the node cannot be run or dies, if files cannot be written, or if the run is interrupted. The store
-/// then has the history until that moment, but no `results.edn`.
-pub fn run(spec: &TestConfig) -> Result<TestResult, RunError> {
-    execute(spec, &RunControl::default(), &mut |_| ()).result
-}
-
-/// Executes one run as [`run`] does, and reports which clock was used.
+/// Executes one run and writes its files. Nodes that cannot run in simulated time run in real time instead. If a node dies
+/// or the run is interrupted, the store has the history until that moment, but no `results.edn`.
 ///
 /// If `spec` asks for simulated time, calls `on_clock` once the clock is final: with `None` for simulated
 /// time, or with the reason for falling back. The run's log reaches the terminal only after that call.
@@ -397,7 +387,6 @@ fn record(
             history,
             directory: store.path().to_owned(),
             journal: stats.journal,
-            lateness: stats.lateness,
             stories: counterexamples,
             overlooked: report.workload.overlooked,
             cause,

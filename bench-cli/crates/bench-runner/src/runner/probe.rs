@@ -102,7 +102,7 @@ pub fn can_simulate() -> Result<(), String> {
 /// Checks that an idle node can run in simulated time. The error says why it cannot.
 ///
 /// A node that fails to start or to answer passes this check, since simulated time is not the cause.
-pub fn simulates(node: &NodeCommand) -> Result<(), String> {
+pub(crate) fn simulates(node: &NodeCommand) -> Result<(), String> {
     // Busy-polling is only detected after a second without messages.
     let idle = Settings {
         workload: WorkloadKind::Echo,

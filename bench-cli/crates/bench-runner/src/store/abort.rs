@@ -24,7 +24,7 @@ impl From<&RunError> for AbortReason {
 
 impl AbortReason {
     /// Converts the reason to the content of [`METRICS_FILE`](crate::store::METRICS_FILE).
-    pub fn to_edn(&self) -> Value {
+    pub(crate) fn to_edn(&self) -> Value {
         let fields = [
             ("reason", Value::Str(self.reason.clone())),
             ("slow-start", Value::Bool(self.is_slow_start)),

@@ -121,7 +121,7 @@ impl Invocation {
     }
 
     /// Returns the node's arguments: the words that are not a flag or its value, and all after `--`.
-    pub fn node_args(&self) -> Vec<String> {
+    pub(crate) fn node_args(&self) -> Vec<String> {
         let options = self
             .command
             .iter()

@@ -17,7 +17,7 @@ use serde_json::Value as Json;
 use crate::wire::breach::{self, Breach};
 
 /// The estimated memory overhead of a stored message or line, in bytes.
-pub const OVERHEAD: usize = 128;
+pub(crate) const OVERHEAD: usize = 128;
 
 /// The journal's memory limit. A run of a Gossip Glomers challenge needs about a fifth of this.
 pub(super) const MAX_BYTES: usize = 256 << 20;
@@ -70,7 +70,7 @@ pub struct Message<S = NodeId> {
 
 impl Message {
     /// Returns whether the message is a reply, that is, has an `in_reply_to` field.
-    pub fn is_answer(&self) -> bool {
+    pub(crate) fn is_answer(&self) -> bool {
         self.body.contains("\"in_reply_to\"")
     }
 
@@ -157,7 +157,7 @@ impl Journal {
     }
 
     /// Records lost messages, until the journal is full. `text` converts a payload to its JSON body.
-    pub fn lose<P>(
+    pub(crate) fn lose<P>(
         &mut self,
         lost: impl IntoIterator<Item = Lost<P>>,
         text: impl Fn(P) -> Arc<str>,
@@ -304,7 +304,7 @@ impl Journal {
     }
 
     /// Marks the journal as incomplete, because a node's stdout is no longer read.
-    pub fn stop_reading(&mut self) {
+    pub(crate) fn stop_reading(&mut self) {
         self.has_gaps = true;
     }
 
@@ -315,7 +315,7 @@ impl Journal {
 
     /// Iterates over the messages that contain all `values`, in the order sent. Two values are taken as a key
     /// and its value, which must appear together.
-    pub fn about(&self, values: &[Json]) -> impl Iterator<Item = &Message> {
+    pub(crate) fn about(&self, values: &[Json]) -> impl Iterator<Item = &Message> {
         self.matching(values, |body, texts| match texts {
             [key, value] => has_together(body, key, value),
             texts => texts.iter().all(|text| has(body, text, false)),
@@ -324,7 +324,7 @@ impl Journal {
 
     /// Iterates over the messages that contain a counterexample's values and were sent during its operations.
     /// Other messages are excluded because the same values may mean something else at other times.
-    pub fn of_counterexample<'a>(
+    pub(crate) fn of_counterexample<'a>(
         &'a self,
         history: &History,
         counterexample: &'a Counterexample,
@@ -364,7 +364,7 @@ impl Journal {
 
     /// Returns the last successful request that stored `values` in a service, and the later `write` to the
     /// same key that replaced them.
-    pub fn overwritten<'a>(&'a self, values: &'a [Json]) -> Option<[&'a Message; 2]> {
+    pub(crate) fn overwritten<'a>(&'a self, values: &'a [Json]) -> Option<[&'a Message; 2]> {
         let is_done = |message: &&Message, by: &str| {
             message
                 .reply
@@ -389,7 +389,7 @@ impl Journal {
 
     /// Finds the first lost update in a key-value service. Returns one node's `write` or `cas`, and the
     /// `write` with which another node replaced it after a stale read.
-    pub fn overwritten_unread(&self) -> Option<[&Message; 2]> {
+    pub(crate) fn overwritten_unread(&self) -> Option<[&Message; 2]> {
         let mut served: Vec<&Message> = self
             .messages
             .iter()
@@ -432,7 +432,7 @@ impl Journal {
     }
 
     /// Returns whether any message contains all `values`, even as substrings of strings.
-    pub fn mentions(&self, values: &[Json]) -> bool {
+    pub(crate) fn mentions(&self, values: &[Json]) -> bool {
         let has_all =
             |body: &Json, texts: &[String]| texts.iter().all(|text| has(body, text, true));
         self.matching(values, has_all).next().is_some()
@@ -456,7 +456,7 @@ fn sort_and_rebase<S, P: Payload>(messages: &mut [Message<S>], run: &Run<P>) {
 }
 
 /// Fields that hold protocol counters or timestamps. Searches for a workload's values skip them.
-pub const COUNTERS: [&str; 12] = [
+pub(crate) const COUNTERS: [&str; 12] = [
     "msg_id",
     "in_reply_to",
     "version",
@@ -472,7 +472,7 @@ pub const COUNTERS: [&str; 12] = [
 ];
 
 /// Formats a JSON value, without quotes if it is a string, so that `3` and `"3"` compare equal.
-pub fn plain(value: &Json) -> String {
+pub(crate) fn plain(value: &Json) -> String {
     value
         .as_str()
         .map_or_else(|| value.to_string(), str::to_owned)

@@ -28,7 +28,7 @@ const WARNINGS_SHOWN: usize = 20;
 const VALUES_SHOWN: usize = 100;
 
 /// The log of one run.
-pub struct Log {
+pub(crate) struct Log {
     file: BufWriter<File>,
     pub(crate) verbosity: Verbosity,
     warnings: usize,
@@ -45,7 +45,7 @@ pub struct Log {
 }
 
 impl Log {
-    pub fn create(path: &Path, verbosity: Verbosity) -> io::Result<Log> {
+    pub(crate) fn create(path: &Path, verbosity: Verbosity) -> io::Result<Log> {
         Ok(Log {
             file: BufWriter::new(File::create(path)?),
             verbosity,
@@ -73,12 +73,12 @@ impl Log {
 
     /// Buffers terminal output until [`Log::release`]. Does nothing if the terminal shows the nodes' messages
     /// or stderr, because the buffer could then grow without limit.
-    pub fn hold(&mut self) {
+    pub(crate) fn hold(&mut self) {
         self.held = (!self.verbosity.shows_traffic()).then(Vec::new);
     }
 
     /// Prints the buffered lines, and stops buffering.
-    pub fn release(&mut self) {
+    pub(crate) fn release(&mut self) {
         self.held
             .take()
             .into_iter()
@@ -105,21 +105,21 @@ impl Log {
         }
     }
 
-    pub fn first_warning(&self) -> Option<&str> {
+    pub(crate) fn first_warning(&self) -> Option<&str> {
         self.first_warning.as_deref()
     }
 
-    pub fn last_warning(&self) -> Option<&str> {
+    pub(crate) fn last_warning(&self) -> Option<&str> {
         self.last_warning.as_deref()
     }
 
     /// Returns the nodes whose stdout is no longer read, each with its protocol error.
-    pub fn refused(&self) -> &[(String, ProtocolError)] {
+    pub(crate) fn refused(&self) -> &[(String, ProtocolError)] {
         &self.refused
     }
 
     /// Records a node's protocol error, and warns that its stdout is no longer read.
-    pub fn refuse(&mut self, node: &str, line: &ProtocolError) -> io::Result<()> {
+    pub(crate) fn refuse(&mut self, node: &str, line: &ProtocolError) -> io::Result<()> {
         self.warn(&format!(
             "Node {node} {}\n{}\nAs under Maelstrom, nothing more is read from this node's STDOUT.",
             line.what(),
@@ -135,24 +135,24 @@ impl Log {
     }
 
     /// Writes a line to the log and the terminal.
-    pub fn line(&mut self, text: &str) -> io::Result<()> {
+    pub(crate) fn line(&mut self, text: &str) -> io::Result<()> {
         self.write("INFO", text, true)
     }
 
     /// Writes a line to the log only.
-    pub fn quiet_line(&mut self, text: &str) -> io::Result<()> {
+    pub(crate) fn quiet_line(&mut self, text: &str) -> io::Result<()> {
         self.write("INFO", text, false)
     }
 
     /// Writes an event of the history to the log only.
-    pub fn event(&mut self, history: &History, event: &Op) -> io::Result<()> {
+    pub(crate) fn event(&mut self, history: &History, event: &Op) -> io::Result<()> {
         write!(self.file, "INFO [{}] ", now())?;
         history::file::write_event(history, event, VALUES_SHOWN, &mut self.file)?;
         writeln!(self.file)
     }
 
     /// Writes a warning to the log. The terminal shows the first [`WARNINGS_SHOWN`].
-    pub fn warn(&mut self, text: &str) -> io::Result<()> {
+    pub(crate) fn warn(&mut self, text: &str) -> io::Result<()> {
         if self.is_muted {
             return Ok(());
         }

@@ -12,7 +12,7 @@ use crate::options::setting_table::SettingDef;
 
 const FILE: &str = "settings.edn";
 /// The key of the batcher's timeout in ms, which only a run with `--batcher` has.
-pub const BATCHER_KEY: &str = "batcher-ms";
+pub(crate) const BATCHER_KEY: &str = "batcher-ms";
 
 /// Writes a map from each flag's name to its value, as typed on a command line.
 pub(crate) fn write(store: &Store, config: &TestConfig) -> io::Result<()> {

@@ -40,17 +40,17 @@ impl From<&str> for Body {
 
 /// A message that a node wrote.
 #[derive(Debug, PartialEq)]
-pub struct NodeMessage<'a> {
+pub(crate) struct NodeMessage<'a> {
     /// The sender's name, as claimed by the message.
-    pub src: Cow<'a, str>,
+    pub(crate) src: Cow<'a, str>,
     /// The name of the receiver.
-    pub dest: Cow<'a, str>,
-    pub body: Body,
+    pub(crate) dest: Cow<'a, str>,
+    pub(crate) body: Body,
 }
 
 /// Why a line is not a message.
 #[derive(Debug, thiserror::Error)]
-pub enum BadLine {
+pub(crate) enum BadLine {
     /// The line does not begin with a JSON value.
     #[error("not well-formed JSON: {0}")]
     NotJson(#[from] NotJson),
@@ -75,7 +75,7 @@ struct Envelope<'a> {
 }
 
 /// Parses a line of a node's stdout. Fails if Maelstrom would reject the line.
-pub fn parse_line(line: &str) -> Result<NodeMessage<'_>, BadLine> {
+pub(crate) fn parse_line(line: &str) -> Result<NodeMessage<'_>, BadLine> {
     if !may_be_too_deep(line)
         && let Ok(envelope) = serde_json::from_str::<Envelope<'_>>(line)
         && envelope.body.get().starts_with('{')
@@ -141,7 +141,7 @@ fn from_fields(mut message: Object) -> Result<NodeMessage<'static>, BadLine> {
 }
 
 /// Formats a message for a node's stdin, including the newline.
-pub fn line(id: u64, src: &str, dest: &str, body: &Body) -> String {
+pub(crate) fn line(id: u64, src: &str, dest: &str, body: &Body) -> String {
     let mut line = String::with_capacity(64 + body.0.len());
     line.extend([r#"{"id":"#, itoa::Buffer::new().format(id)]);
     for (key, name) in [(r#","src":"#, src), (r#","dest":"#, dest)] {

@@ -4,4 +4,4 @@
 pub(crate) mod breach;
 pub mod message;
 pub mod names;
-pub mod protocol_error;
+pub(crate) mod protocol_error;

@@ -5,13 +5,13 @@ use rustc_hash::FxHashMap;
 
 /// Maps between names and addresses. Nodes have configurable names; clients are `c0`, `c1` and so on.
 #[derive(Debug)]
-pub struct AddressBook {
+pub(crate) struct AddressBook {
     names: Vec<String>,
     by_name: FxHashMap<String, NodeId>,
 }
 
 impl AddressBook {
-    pub fn new(names: &[String]) -> AddressBook {
+    pub(crate) fn new(names: &[String]) -> AddressBook {
         AddressBook {
             names: names.to_vec(),
             by_name: names.iter().cloned().zip((0..).map(NodeId)).collect(),
@@ -19,17 +19,17 @@ impl AddressBook {
     }
 
     /// Iterates over all nodes in index order.
-    pub fn nodes(&self) -> impl Iterator<Item = NodeId> + Clone + use<> {
+    pub(crate) fn nodes(&self) -> impl Iterator<Item = NodeId> + Clone + use<> {
         (0..self.names.len() as u32).map(NodeId)
     }
 
     /// Returns the node's name.
-    pub fn of(&self, node: NodeId) -> &str {
+    pub(crate) fn of(&self, node: NodeId) -> &str {
         &self.names[node.index()]
     }
 
     /// Resolves the name of a node, client or service. A client need not exist: the network checks that.
-    pub fn address(&self, name: &str) -> Option<Address> {
+    pub(crate) fn address(&self, name: &str) -> Option<Address> {
         let node = || self.by_name.get(name).map(|&node| Address::Node(node));
         let service = || name.parse().ok().map(Address::Service);
         node()
@@ -38,7 +38,7 @@ impl AddressBook {
     }
 
     /// Returns the name of a node, client or service.
-    pub fn name(&self, address: Address) -> String {
+    pub(crate) fn name(&self, address: Address) -> String {
         match address {
             Address::Node(node) => self.of(node).to_owned(),
             Address::Client(_) | Address::Service(_) => address.to_string(),

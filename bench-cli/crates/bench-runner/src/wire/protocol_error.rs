@@ -13,7 +13,7 @@ const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// Why a line on a node's stdout cannot be delivered as a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ProtocolError {
+pub(crate) enum ProtocolError {
     /// The line is empty or blank.
     Empty,
     /// The line begins with a byte order mark.
@@ -42,7 +42,7 @@ pub enum ProtocolError {
 
 impl ProtocolError {
     /// Classifies a line that failed to parse.
-    pub fn because(line: &str, problem: &BadLine) -> ProtocolError {
+    pub(crate) fn because(line: &str, problem: &BadLine) -> ProtocolError {
         let shown = shortened(line);
         match problem {
             _ if line.trim().is_empty() => ProtocolError::Empty,
@@ -70,7 +70,7 @@ impl ProtocolError {
 
     /// Describes what the node did, as a phrase to follow its name, such as "printed an empty line to
     /// STDOUT".
-    pub fn what(&self) -> String {
+    pub(crate) fn what(&self) -> String {
         match self {
             ProtocolError::Empty => "printed an empty line to STDOUT".to_owned(),
             ProtocolError::ByteOrderMark => {
@@ -111,7 +111,7 @@ impl ProtocolError {
     }
 
     /// Returns advice on fixing the error.
-    pub fn advice(&self) -> &'static str {
+    pub(crate) fn advice(&self) -> &'static str {
         match self {
             ProtocolError::Empty | ProtocolError::NotJson(_) | ProtocolError::NoMessage(_) => {
                 "Print only messages to STDOUT, and everything else to STDERR."
@@ -140,7 +140,7 @@ impl ProtocolError {
 }
 
 /// Truncates a line to 500 characters for display, and notes its full size.
-pub fn shortened(line: &str) -> String {
+pub(crate) fn shortened(line: &str) -> String {
     const MAX_CHARS: usize = 500;
     // If colour codes are all that spoils a message, they must be seen.
     let plain = without_colours(line);

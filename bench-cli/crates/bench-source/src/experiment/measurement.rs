@@ -41,14 +41,14 @@ const QUICK_START: [(&str, &str); 2] = [
 /// How msgs/op and the stable latency differ between two runs, as logarithms of ratios.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Cost {
-    pub messages: f64,
-    pub latency: f64,
+    pub(crate) messages: f64,
+    pub(crate) latency: f64,
     /// Whether both runs have sent the same messages at the same times.
-    pub is_nil: bool,
+    pub(crate) is_nil: bool,
 }
 
 impl Cost {
-    pub fn between(before: &Figures, after: &Figures) -> Cost {
+    pub(crate) fn between(before: &Figures, after: &Figures) -> Cost {
         let latencies = before.log_latency().zip(after.log_latency());
         Cost {
             messages: after.log_messages() - before.log_messages(),
@@ -58,7 +58,7 @@ impl Cost {
     }
 
     /// Returns the change in the other direction.
-    pub fn reversed(self) -> Cost {
+    pub(crate) fn reversed(self) -> Cost {
         Cost {
             messages: -self.messages,
             latency: -self.latency,
@@ -67,7 +67,7 @@ impl Cost {
     }
 
     /// Batching trades messages for latency, so changes in the other direction do not count.
-    pub fn size(self) -> f64 {
+    pub(crate) fn size(self) -> f64 {
         (-self.messages).max(0.0) + self.latency.max(0.0)
     }
 }
@@ -139,8 +139,8 @@ pub(super) struct Figures {
     /// The mean time at which the messages between nodes were sent. `None` if the run was stopped.
     mean_send_ms: Option<f64>,
     /// How long values wait in each node, if they do.
-    pub wait_ms: Option<u64>,
-    pub estimate: Estimate,
+    pub(crate) wait_ms: Option<u64>,
+    pub(crate) estimate: Estimate,
 }
 
 impl Figures {

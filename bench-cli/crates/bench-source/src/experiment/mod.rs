@@ -104,7 +104,7 @@ impl Found {
 /// The change of the [`Cost`] when a constant gets longer.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Effect<'a> {
-    pub constant: &'a Constant,
+    pub(crate) constant: &'a Constant,
     change: Cost,
     /// How many doublings the change stands for. Constants compete by their effect for each doubling.
     doublings: f64,
@@ -190,7 +190,7 @@ impl<'a> Effect<'a> {
             && saves_as_much
     }
 
-    pub fn describe(&self) -> String {
+    pub(crate) fn describe(&self) -> String {
         let percent = |change: f64| format!("{:+.0} %", 100.0 * change.exp_m1());
         format!(
             "if longer: msgs/op {}, latency {}",

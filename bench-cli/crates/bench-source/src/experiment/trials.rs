@@ -84,14 +84,14 @@ impl Trial<'_> {
 /// The run of the node with which its variants are compared.
 pub(super) struct Baseline<'a> {
     trial: Trial<'a>,
-    pub figures: Figures,
+    pub(crate) figures: Figures,
     /// Real time, if the node cannot be simulated.
-    pub clock: ClockKind,
+    pub(crate) clock: ClockKind,
 }
 
 impl Baseline<'_> {
     /// Returns after how many milliseconds the run was stopped, if the nodes flooded the network.
-    pub fn flood_ms(&self) -> Option<u64> {
+    pub(crate) fn flood_ms(&self) -> Option<u64> {
         match self.figures.estimate {
             Estimate::Flood(message_count) => Some(message_count.elapsed_ms),
             Estimate::Early(_) | Estimate::Figures { .. } => None,
@@ -99,7 +99,7 @@ impl Baseline<'_> {
     }
 
     /// Returns whether values may still have been waiting for `constant` when the run ended.
-    pub fn may_have_ended_before(&self, constant: &Constant) -> bool {
+    pub(crate) fn may_have_ended_before(&self, constant: &Constant) -> bool {
         let is_valid = matches!(
             self.figures.estimate,
             Estimate::Figures { is_valid: true, .. }

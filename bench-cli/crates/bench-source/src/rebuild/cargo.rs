@@ -12,10 +12,10 @@ use super::relative;
 /// How to build a Rust program again for Linux.
 pub(super) struct CargoBuild {
     /// The folder of the workspace.
-    pub root: PathBuf,
-    pub arguments: String,
+    pub(crate) root: PathBuf,
+    pub(crate) arguments: String,
     /// The program that the build writes.
-    pub bin: PathBuf,
+    pub(crate) bin: PathBuf,
 }
 
 impl CargoBuild {

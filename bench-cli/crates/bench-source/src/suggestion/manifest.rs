@@ -13,7 +13,7 @@ fn read(manifest: &Path) -> String {
 pub(super) struct BuildScript(Vec<String>);
 
 impl BuildScript {
-    pub fn read(file: &Path, line_comment: &'static str) -> BuildScript {
+    pub(crate) fn read(file: &Path, line_comment: &'static str) -> BuildScript {
         let text = read(file);
         let tokens = tokens(&text, Language::Other(false, line_comment));
         BuildScript(
@@ -24,19 +24,19 @@ impl BuildScript {
         )
     }
 
-    pub fn mentions(&self, part: &str) -> bool {
+    pub(crate) fn mentions(&self, part: &str) -> bool {
         self.0.iter().any(|token| token.contains(part))
     }
 
     /// Returns the tokens around `key`, up to the nearest square brackets.
-    pub fn list_with(&self, key: &str) -> BuildScript {
+    pub(crate) fn list_with(&self, key: &str) -> BuildScript {
         let mut lists = self.0.split(|token| token == "[" || token == "]");
         let list = lists.find(|list| list.iter().any(|token| token == key));
         BuildScript(list.unwrap_or_default().to_vec())
     }
 
     /// Returns the token after the first occurrence of `prefix`.
-    pub fn after(&self, prefix: &[&str]) -> Option<&str> {
+    pub(crate) fn after(&self, prefix: &[&str]) -> Option<&str> {
         let found = self
             .0
             .windows(prefix.len() + 1)
@@ -49,7 +49,7 @@ impl BuildScript {
 pub(super) struct XmlElements(Vec<(String, String)>);
 
 impl XmlElements {
-    pub fn read(file: &Path) -> XmlElements {
+    pub(crate) fn read(file: &Path) -> XmlElements {
         let text = read(file);
         let Ok(document) = roxmltree::Document::parse(&text) else {
             return XmlElements(Vec::new());
@@ -71,14 +71,14 @@ impl XmlElements {
     }
 
     /// Iterates over the texts of the elements whose paths end in `suffix`.
-    pub fn texts(&self, suffix: &str) -> impl Iterator<Item = &str> {
+    pub(crate) fn texts(&self, suffix: &str) -> impl Iterator<Item = &str> {
         self.0
             .iter()
             .filter(move |(path, _)| path.ends_with(suffix))
             .map(|(_, text)| text.as_str())
     }
 
-    pub fn text(&self, suffix: &str) -> Option<&str> {
+    pub(crate) fn text(&self, suffix: &str) -> Option<&str> {
         self.texts(suffix).next()
     }
 }

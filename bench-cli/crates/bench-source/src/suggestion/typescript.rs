@@ -20,7 +20,7 @@ pub(crate) struct TsConfig {
 
 impl TsConfig {
     /// Finds the project of a file in JavaScript or TypeScript.
-    pub fn above(file: &Path) -> Option<TsConfig> {
+    pub(crate) fn above(file: &Path) -> Option<TsConfig> {
         if Language::from_path(file) != Some(Language::JavaScript) {
             return None;
         }
@@ -47,12 +47,12 @@ impl TsConfig {
         })
     }
 
-    pub fn generates(&self, file: &Path) -> bool {
+    pub(crate) fn generates(&self, file: &Path) -> bool {
         self.out_dir != self.folder && file.starts_with(&self.out_dir)
     }
 
     /// Returns whether `file` is TypeScript that nothing here can start as it is.
-    pub fn must_compile(&self, file: &Path) -> bool {
+    pub(crate) fn must_compile(&self, file: &Path) -> bool {
         let text = tree::read(file);
         let first_line = text.lines().next().unwrap_or_default().trim_end();
         let names_runner =

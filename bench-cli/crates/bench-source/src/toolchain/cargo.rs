@@ -139,7 +139,7 @@ fn binaries(folder: &Path, files: &[PathBuf]) -> Vec<PathBuf> {
 
 impl Cargo {
     /// Describes the binary whose main file is `file`, or else the only binary of its package.
-    pub fn open(file: &Path) -> anyhow::Result<Project> {
+    pub(crate) fn open(file: &Path) -> anyhow::Result<Project> {
         let Metadata {
             mut packages,
             workspace_root,

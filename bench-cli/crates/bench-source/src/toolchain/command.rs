@@ -39,7 +39,7 @@ pub(crate) struct UserCommand {
 
 impl UserCommand {
     /// Returns where `--build` runs: in the current folder if that contains the `source`, and otherwise in `source`.
-    pub fn working_directory(source: &Path) -> std::io::Result<PathBuf> {
+    pub(crate) fn working_directory(source: &Path) -> std::io::Result<PathBuf> {
         let here = std::env::current_dir()?.canonicalize()?;
         Ok(if source.starts_with(&here) {
             here
@@ -48,7 +48,7 @@ impl UserCommand {
         })
     }
 
-    pub fn open(path: &Path, command: Option<&str>, bin: &Path) -> anyhow::Result<Project> {
+    pub(crate) fn open(path: &Path, command: Option<&str>, bin: &Path) -> anyhow::Result<Project> {
         let folder = if path.is_file() { parent(path) } else { path }.to_owned();
         let root = UserCommand::working_directory(&folder)?;
         let bin = resolve_against(&root, bin);

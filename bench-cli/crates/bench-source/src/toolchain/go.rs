@@ -67,7 +67,7 @@ fn compiled(folder: &Path) -> Vec<PathBuf> {
 
 impl Go {
     /// Describes the package in `folder`. If several of its files have a `main`, that of `file` counts.
-    pub fn open(folder: &Path, file: Option<&Path>) -> anyhow::Result<Project> {
+    pub(crate) fn open(folder: &Path, file: Option<&Path>) -> anyhow::Result<Project> {
         let mut files = compiled(folder);
         let ignored = file.filter(|file| !files.iter().any(|other| other == file));
         files.extend(ignored.map(Path::to_owned));

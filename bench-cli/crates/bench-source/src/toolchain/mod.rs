@@ -70,14 +70,14 @@ pub(crate) trait Toolchain: Debug + Send + Sync {
 
 /// One build of a project.
 pub(crate) struct Build<'a> {
-    pub project: &'a Project,
-    pub profile: Profile,
-    pub cache: &'a Path,
-    pub edited: Edited<'a>,
+    pub(crate) project: &'a Project,
+    pub(crate) profile: Profile,
+    pub(crate) cache: &'a Path,
+    pub(crate) edited: Edited<'a>,
     /// Whether the program should run from the user's own files. Nothing is edited then.
-    pub in_place: bool,
+    pub(crate) in_place: bool,
     /// The program to write. Its folder belongs to this build.
-    pub program: &'a Path,
+    pub(crate) program: &'a Path,
 }
 
 impl Build<'_> {

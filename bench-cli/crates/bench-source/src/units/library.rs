@@ -49,7 +49,7 @@ impl Code<'_> {
     }
 
     /// Returns the unit of a literal such as C++'s `200ms`.
-    pub fn chrono_literal_ms(&self, index: usize) -> Option<f64> {
+    pub(crate) fn chrono_literal_ms(&self, index: usize) -> Option<f64> {
         if !self.may_be_cpp() {
             return None;
         }

@@ -12,26 +12,26 @@ use super::tokens::{Kind, Language, Token};
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Unit {
     /// What the number 1 stands for.
-    pub ms: f64,
+    pub(crate) ms: f64,
     /// The edits after which the number counts milliseconds, if they change nothing else.
-    pub rescale: Option<Vec<Edit>>,
+    pub(crate) rescale: Option<Vec<Edit>>,
 }
 
 impl Unit {
-    pub const fn fixed(ms: f64) -> Unit {
+    pub(crate) const fn fixed(ms: f64) -> Unit {
         Unit { ms, rescale: None }
     }
 }
 
 /// The tokens of one file.
 pub(crate) struct Code<'a> {
-    pub language: Language,
-    pub tokens: Vec<Token<'a>>,
+    pub(crate) language: Language,
+    pub(crate) tokens: Vec<Token<'a>>,
 }
 
 /// The tokens of a program's files.
 pub(crate) struct Program<'a> {
-    pub files: Vec<Code<'a>>,
+    pub(crate) files: Vec<Code<'a>>,
     /// The file and the index of each occurrence of a name.
     uses: HashMap<&'a str, Vec<(usize, usize)>>,
 }
@@ -54,15 +54,15 @@ pub(crate) fn is_among(words: &str, word: &str) -> bool {
 
 impl<'a> Code<'a> {
     /// Returns the text of a token, or `""` beyond either end.
-    pub fn text(&self, index: usize) -> &'a str {
+    pub(crate) fn text(&self, index: usize) -> &'a str {
         self.tokens.get(index).map_or("", |token| token.text)
     }
 
-    pub fn before(&self, index: usize) -> &'a str {
+    pub(crate) fn before(&self, index: usize) -> &'a str {
         self.text(index.wrapping_sub(1))
     }
 
-    pub fn kind(&self, index: usize) -> Kind {
+    pub(crate) fn kind(&self, index: usize) -> Kind {
         self.tokens
             .get(index)
             .map_or(Kind::Symbol, |token| token.kind)
@@ -122,7 +122,7 @@ impl<'a> Code<'a> {
     }
 
     /// Widens `range` to the product around it. Returns the first token of each other operand, and whether it divides.
-    pub fn product(&self, range: &mut Range<usize>) -> Vec<(usize, bool)> {
+    pub(crate) fn product(&self, range: &mut Range<usize>) -> Vec<(usize, bool)> {
         let mut operands = Vec::new();
         while is_among("* /", self.text(range.end)) {
             operands.push((range.end + 1, self.text(range.end) == "/"));
@@ -161,7 +161,7 @@ impl<'a> Code<'a> {
     }
 
     /// Returns the name to which the line assigns the expression that contains `index`.
-    pub fn owner(&self, index: usize) -> Option<usize> {
+    pub(crate) fn owner(&self, index: usize) -> Option<usize> {
         if self.follows_definition(index) {
             return Some(index - 1);
         }
@@ -194,7 +194,7 @@ impl<'a> Code<'a> {
     }
 
     /// Returns whether `index` is an argument in `@Name(…)`, `[Name(…)]` or `#[name(…)]`, or an Elixir attribute.
-    pub fn is_in_annotation(&self, index: usize) -> bool {
+    pub(crate) fn is_in_annotation(&self, index: usize) -> bool {
         if self.text(index.wrapping_sub(2)) == "@" {
             return self.follows_definition(index);
         }
@@ -220,7 +220,7 @@ impl<'a> Code<'a> {
 }
 
 impl<'a> Program<'a> {
-    pub fn new(files: Vec<Code<'a>>) -> Program<'a> {
+    pub(crate) fn new(files: Vec<Code<'a>>) -> Program<'a> {
         let mut uses: HashMap<&str, Vec<(usize, usize)>> = HashMap::new();
         for (file, code) in files.iter().enumerate() {
             for (index, token) in code
@@ -250,7 +250,7 @@ impl<'a> Program<'a> {
     }
 
     /// Returns the unit of the expression in `range`. `followed` has the names that led to it.
-    pub fn unit(
+    pub(crate) fn unit(
         &self,
         file: usize,
         mut range: Range<usize>,

@@ -9,30 +9,30 @@ use bench_runner::options::node::NodeCommand;
 /// The variables of this process, and those that a run sets on top of them.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Environment {
-    pub of_node: Vec<(String, String)>,
+    pub(crate) of_node: Vec<(String, String)>,
 }
 
 impl Environment {
-    pub fn from_node(node: &NodeCommand) -> Environment {
+    pub(crate) fn from_node(node: &NodeCommand) -> Environment {
         Environment {
             of_node: node.env.iter().cloned().collect(),
         }
     }
 
-    pub fn get(&self, name: &str) -> Option<OsString> {
+    pub(crate) fn get(&self, name: &str) -> Option<OsString> {
         self.node_value(name)
             .map(OsString::from)
             .or_else(|| env::var_os(name))
     }
 
     /// Returns the value that the run sets. The last one counts, as in the child process.
-    pub fn node_value(&self, name: &str) -> Option<&str> {
+    pub(crate) fn node_value(&self, name: &str) -> Option<&str> {
         let (_, value) = self.of_node.iter().rfind(|(key, _)| key == name)?;
         Some(value)
     }
 
     /// Searches the run's `PATH` for `program`.
-    pub fn on_path(&self, program: &str) -> Option<PathBuf> {
+    pub(crate) fn on_path(&self, program: &str) -> Option<PathBuf> {
         which::which_in_global(program, self.get("PATH"))
             .ok()?
             .next()

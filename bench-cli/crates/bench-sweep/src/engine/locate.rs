@@ -20,7 +20,7 @@ pub struct Launcher {
     /// The executable: Maelstrom's wrapper script, or `java`.
     pub program: PathBuf,
     /// The arguments before `test`.
-    pub leading_args: Vec<OsString>,
+    pub(crate) leading_args: Vec<OsString>,
     /// Maelstrom's path and how it was found, for messages.
     pub shown: String,
 }
@@ -29,13 +29,13 @@ pub struct Launcher {
 #[derive(Clone, Debug, Default)]
 pub struct Places {
     /// The value of `--maelstrom`.
-    pub flag: Option<PathBuf>,
+    pub(crate) flag: Option<PathBuf>,
     /// `MAELSTROM` in the environment.
     pub variable: Option<PathBuf>,
     /// The value of `PATH`.
-    pub path: Option<OsString>,
+    pub(crate) path: Option<OsString>,
     /// The folder to search for `./maelstrom/maelstrom`.
-    pub current: PathBuf,
+    pub(crate) current: PathBuf,
 }
 
 impl Places {
@@ -169,7 +169,7 @@ impl Launcher {
     }
 
     /// Returns the command `maelstrom test --help`.
-    pub fn help(&self) -> Command {
+    pub(crate) fn help(&self) -> Command {
         let mut command = Command::new(&self.program);
         command
             .args(&self.leading_args)
@@ -184,7 +184,7 @@ impl Launcher {
     }
 
     /// Returns Maelstrom's jar: the one in the arguments, or else `lib/maelstrom.jar` next to the script.
-    pub fn jar(&self) -> Option<PathBuf> {
+    pub(crate) fn jar(&self) -> Option<PathBuf> {
         let named = self.leading_args.iter().map(Path::new);
         let named =
             named.filter(|path| path.extension().is_some_and(|extension| extension == "jar"));
@@ -216,7 +216,7 @@ pub(crate) const PROPERTIES: &str = "META-INF/maven/maelstrom/maelstrom/pom.prop
 ///
 /// # Errors
 /// If the file is not a readable jar.
-pub fn version(jar: &Path) -> io::Result<Option<String>> {
+pub(crate) fn version(jar: &Path) -> io::Result<Option<String>> {
     /// The maximum number of bytes to read. The file normally holds only five short lines.
     const MAX_PROPERTIES_BYTES: u64 = 4 << 10;
     let mut archive = ZipArchive::new(File::open(jar)?)?;
@@ -236,7 +236,7 @@ pub fn version(jar: &Path) -> io::Result<Option<String>> {
 }
 
 /// Extracts from Java's output the reason why Maelstrom did not start.
-pub fn java_complaint(output: &str) -> String {
+pub(crate) fn java_complaint(output: &str) -> String {
     if output.trim().is_empty() {
         return "it printed nothing".to_owned();
     }

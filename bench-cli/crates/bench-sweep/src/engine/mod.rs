@@ -4,7 +4,7 @@
 //! [`bench_runner::runner`], in real or simulated time). [`in_process`] simulates the bundled node in this
 //! process. [`programs`] finds the executables to spawn, and [`locate`] finds Maelstrom.
 
-pub mod child;
+pub(crate) mod child;
 pub(crate) mod environment;
 pub mod in_process;
 pub(crate) mod jvm;
@@ -42,12 +42,12 @@ use bench_data::spec::{RunSpec, SweepSpec};
 pub struct RunRequest {
     pub run: RunSpec,
     /// The program that runs as a node.
-    pub node: NodeCommand,
+    pub(crate) node: NodeCommand,
     /// The run's own directory. Exists and is empty if the backend [spawns a
     /// process](Backend::spawns_process).
     pub directory: PathBuf,
     /// The wall-clock time after which the run is killed. With [`Duration::MAX`], it is killed only if it hangs.
-    pub deadline: Duration,
+    pub(crate) deadline: Duration,
 }
 
 /// The error for a run that was stopped on request before it measured anything.
@@ -113,7 +113,7 @@ impl From<Outcome> for EngineResult {
 }
 
 /// The scheduler's interface to an engine.
-pub trait Execute: Send + Sync + 'static {
+pub(crate) trait Execute: Send + Sync + 'static {
     fn kind(&self) -> EngineKind;
 
     /// Returns the deadline for `run` when `--run-timeout` is not given.
@@ -186,11 +186,6 @@ impl Engine {
         }
     }
 
-    /// Returns the engine's version, or an empty string if it is unknown.
-    pub fn version(&self) -> &str {
-        &self.version
-    }
-
     /// Returns the engine version to store in the rows of `spec`. If the node's program runs in simulated time, the
     /// version includes the simulator's revision.
     pub(crate) fn version_of(&self, spec: &SweepSpec) -> String {
@@ -208,7 +203,7 @@ impl Engine {
     }
 
     /// Estimates the wall-clock duration of `run`.
-    pub fn expected_duration(&self, run: &RunSpec) -> Duration {
+    pub(crate) fn expected_duration(&self, run: &RunSpec) -> Duration {
         let settings = &run.settings;
         let operations = settings.rate * settings.time_limit.as_secs_f64();
         let nodes = settings.node_count as f64;
@@ -241,7 +236,7 @@ impl Engine {
     ///
     /// The embedded runner and its nodes mostly sleep. A simulation keeps one core busy, and so does Maelstrom's JVM
     /// while it starts.
-    pub fn default_jobs(&self) -> NonZeroUsize {
+    pub(crate) fn default_jobs(&self) -> NonZeroUsize {
         let cores = cores();
         match self.kind {
             EngineKind::Embedded => cores.saturating_mul(EMBEDDED_JOBS_PER_CORE),
@@ -302,7 +297,7 @@ named!(Phase, "phase",
 
 /// The channel on which an engine reports the phases of one run.
 #[derive(Clone, Debug)]
-pub struct Progress {
+pub(crate) struct Progress {
     run: usize,
     sender: mpsc::UnboundedSender<(usize, Phase)>,
     is_low_priority_requested: Arc<AtomicBool>,
@@ -313,7 +308,7 @@ pub struct Progress {
 
 impl Progress {
     /// Creates a reporter that tags each phase with the index `run`.
-    pub fn new(run: usize, sender: mpsc::UnboundedSender<(usize, Phase)>) -> Progress {
+    pub(crate) fn new(run: usize, sender: mpsc::UnboundedSender<(usize, Phase)>) -> Progress {
         Progress {
             run,
             sender,
@@ -344,7 +339,7 @@ impl Progress {
     }
 
     /// Reports that the run has entered `phase`.
-    pub fn enter(&self, phase: Phase) {
+    pub(crate) fn enter(&self, phase: Phase) {
         // The receiver is dropped when a sweep is aborted, which must not fail the run.
         let _ = self.sender.send((self.run, phase));
     }

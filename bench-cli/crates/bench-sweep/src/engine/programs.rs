@@ -73,7 +73,7 @@ impl Programs {
     /// # Errors
     /// If that is the current executable and [`declare_startable`] was not called. A program that only links
     /// this library would run its own `main` again, recursively.
-    pub fn startable(&self) -> anyhow::Result<&Path> {
+    pub(crate) fn startable(&self) -> anyhow::Result<&Path> {
         let is_other = std::env::current_exe().is_ok_and(|own| own != self.bench_cli);
         ensure!(
             is_other || IS_STARTABLE.load(Ordering::Relaxed),
@@ -102,7 +102,7 @@ impl Programs {
     ///
     /// # Errors
     /// If the node's program is missing or not executable, or as [`Programs::unchecked_node_command`].
-    pub fn node_command(&self, run: &RunSpec) -> anyhow::Result<NodeCommand> {
+    pub(crate) fn node_command(&self, run: &RunSpec) -> anyhow::Result<NodeCommand> {
         if let Node::Program(program) = &run.node
             && let Some(problem) = Unrunnable::of_file(program)
         {
@@ -116,7 +116,7 @@ impl Programs {
     ///
     /// # Errors
     /// If the current directory is unknown, or bench-cli is needed but not [startable](Programs::startable).
-    pub fn unchecked_node_command(&self, run: &RunSpec) -> anyhow::Result<NodeCommand> {
+    pub(crate) fn unchecked_node_command(&self, run: &RunSpec) -> anyhow::Result<NodeCommand> {
         let mut command = match (run.backend(), &run.node) {
             // This command is only a placeholder, since the node runs inside the current process.
             (Backend::InProcess, _) => NodeCommand {
@@ -145,7 +145,7 @@ impl Programs {
     ///
     /// # Errors
     /// If bench-cli is needed but not [startable](Programs::startable).
-    pub fn bundled(&self) -> anyhow::Result<NodeCommand> {
+    pub(crate) fn bundled(&self) -> anyhow::Result<NodeCommand> {
         let neighbour = self
             .bench_cli
             .with_file_name(format!("glomers-node{}", std::env::consts::EXE_SUFFIX));

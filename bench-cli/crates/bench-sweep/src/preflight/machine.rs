@@ -56,7 +56,7 @@ pub(crate) fn free_bytes(directory: &Path) -> std::io::Result<u64> {
 }
 
 /// Returns whether the file system of `directory` lacks space for even the shortest run.
-pub fn is_full(directory: &Path) -> bool {
+pub(crate) fn is_full(directory: &Path) -> bool {
     /// The minimum free space for a run. Even a one-second run writes more than this.
     const MIN_FREE_BYTES: u64 = 64 << 10;
     rustix::fs::statvfs(directory)

@@ -7,7 +7,7 @@ use crate::engine::locate;
 use crate::engine::locate::Launcher;
 
 /// The Maelstrom version that bench-cli's measurements were validated against.
-pub const EXPECTED: &str = "0.2.4";
+pub(crate) const EXPECTED: &str = "0.2.4";
 
 /// Checks that Maelstrom's jar is readable and has the [`EXPECTED`] version.
 pub fn check(launcher: &Launcher) -> Finding {

@@ -63,7 +63,7 @@ impl Finding {
 
     /// Lowers the severity to at most [`Severity::Note`].
     #[must_use]
-    pub fn softened(self) -> Finding {
+    pub(crate) fn softened(self) -> Finding {
         Finding {
             severity: self.severity.min(Severity::Note),
             ..self

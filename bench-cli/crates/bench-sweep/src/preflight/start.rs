@@ -32,7 +32,7 @@ pub(crate) struct StartCheck {
 }
 
 impl StartCheck {
-    pub fn new(launcher: &Launcher, environment: &Environment) -> StartCheck {
+    pub(crate) fn new(launcher: &Launcher, environment: &Environment) -> StartCheck {
         StartCheck {
             launcher: jvm::tuned(launcher, environment),
             environment: environment.clone(),
@@ -40,18 +40,18 @@ impl StartCheck {
     }
 
     /// Returns whether Maelstrom is behind a script of the user's, whose first run is its check.
-    pub fn is_users_script(&self) -> bool {
+    pub(crate) fn is_users_script(&self) -> bool {
         jvm::is_users_script(&self.launcher)
     }
 
     /// Returns whether the node's own variables choose the JVM or its options.
-    pub fn depends_on_node_env(&self) -> bool {
+    pub(crate) fn depends_on_node_env(&self) -> bool {
         let mut names = OPTION_VARIABLES.iter().chain(&["PATH"]);
         names.any(|name| self.environment.node_value(name).is_some())
     }
 
     /// Returns whether Maelstrom fails at once. Does not wait for it to load.
-    pub async fn fails_at_once(&self, stop: StopSignal) -> bool {
+    pub(crate) async fn fails_at_once(&self, stop: StopSignal) -> bool {
         if self.is_users_script() {
             return false;
         }
@@ -66,7 +66,7 @@ impl StartCheck {
     }
 
     /// Waits until Maelstrom has printed its help. If it fails instead, finds out what is to blame.
-    pub fn run(&self) -> Finding {
+    pub(crate) fn run(&self) -> Finding {
         let Some(output) = output_if_failed(self.help()) else {
             return Finding::fine("java", "starts Maelstrom");
         };
@@ -83,7 +83,7 @@ impl StartCheck {
     }
 
     /// Finds out whether Java or its variables have made the engine fail in the `first` run.
-    pub fn after_failure(&self, first: &Outcome) -> Finding {
+    pub(crate) fn after_failure(&self, first: &Outcome) -> Finding {
         if !self.is_users_script() {
             return self.run();
         }

@@ -31,24 +31,24 @@ const HEADING: &str = "# What sweep.csv does not show. Gates need it, and --spec
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct AttemptsTable {
-    pub unfinished: Option<Searcher>,
+    pub(crate) unfinished: Option<Searcher>,
     #[serde(rename = "abridged")]
-    pub skip_reason: Option<SkipReason>,
-    pub ignored: Option<IgnoredFinding>,
+    pub(crate) skip_reason: Option<SkipReason>,
+    pub(crate) ignored: Option<IgnoredFinding>,
     /// See [`SweepRuns::batches`] and [`SweepRuns::timer`].
-    pub batches: Option<bool>,
-    pub timer: Option<String>,
+    pub(crate) batches: Option<bool>,
+    pub(crate) timer: Option<String>,
     /// See [`SweepRuns::former_timeouts_ms`].
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
-    pub former_timeouts_ms: BTreeSet<u64>,
+    pub(crate) former_timeouts_ms: BTreeSet<u64>,
     /// The last typed list of timeouts, if all of them were new.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub added_timeouts: Vec<String>,
+    pub(crate) added_timeouts: Vec<String>,
     /// The number of attempts that rows of `sweep.csv` have replaced. Those that failed are in `failed`.
-    pub replaced: usize,
+    pub(crate) replaced: usize,
     /// The other files that have attempts, or say what they mean.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub files: Vec<PathBuf>,
+    pub(crate) files: Vec<PathBuf>,
     /// One attempt for each configuration and way of failing.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     failed: Vec<Entry>,
@@ -58,8 +58,8 @@ pub(crate) struct AttemptsTable {
     /// The correct runs of `confirm` that have missed a limit.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     missed: Vec<Entry>,
-    pub plan: Option<StoredPlan>,
-    pub record: Option<Index>,
+    pub(crate) plan: Option<StoredPlan>,
+    pub(crate) record: Option<Index>,
 }
 
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
@@ -74,7 +74,7 @@ struct Entry {
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct InSpecFile<T> {
-    pub attempts: Option<T>,
+    pub(crate) attempts: Option<T>,
 }
 
 impl Entry {
@@ -105,13 +105,13 @@ impl Entry {
 
 impl AttemptsTable {
     /// Reads the table of the sweep in `folder`. Sweeps of older releases have none, nor do those that need none.
-    pub fn read(folder: &Path) -> anyhow::Result<Option<AttemptsTable>> {
+    pub(crate) fn read(folder: &Path) -> anyhow::Result<Option<AttemptsTable>> {
         Ok(read_toml(&folder.join(SPEC_FILE))?
             .and_then(|file: InSpecFile<AttemptsTable>| file.attempts))
     }
 
     /// Returns `table` with `plan` in place of its own. `None` stands for the whole grid.
-    pub fn with_plan(
+    pub(crate) fn with_plan(
         table: Option<AttemptsTable>,
         plan: Option<&GridPlan>,
     ) -> anyhow::Result<Option<AttemptsTable>> {
@@ -123,7 +123,7 @@ impl AttemptsTable {
         }))
     }
 
-    pub fn attempts(&self) -> anyhow::Result<Vec<StoredAttempt>> {
+    pub(crate) fn attempts(&self) -> anyhow::Result<Vec<StoredAttempt>> {
         let failed: anyhow::Result<_> = self
             .failed
             .iter()

@@ -38,17 +38,15 @@ pub(crate) fn assess<'a>(
 
 /// A check that is stored in the folder of a search.
 #[derive(Clone, Debug)]
-pub struct StoredCheck {
+pub(crate) struct StoredCheck {
     /// The name of the check's folder.
-    pub folder: String,
-    /// The configuration, with the predictions from the runs of the check.
-    pub configuration: Assessed,
-    pub is_confirmed: bool,
+    pub(crate) folder: String,
+    pub(crate) is_confirmed: bool,
 }
 
 /// Reads the checks of the search in `directory`, whose own runs are `searched`, and assesses them as the
 /// search did. A folder that holds no search has none.
-pub fn stored_checks(
+pub(crate) fn stored_checks(
     directory: &Path,
     searched: &[RunRecord],
     limits: &Limits,
@@ -70,7 +68,6 @@ pub fn stored_checks(
         };
         Some(StoredCheck {
             folder,
-            configuration,
             is_confirmed,
         })
     };

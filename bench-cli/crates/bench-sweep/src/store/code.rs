@@ -41,7 +41,7 @@ pub(crate) enum Code<'a> {
 }
 
 impl Code<'_> {
-    pub fn read(folder: &Path) -> Code<'static> {
+    pub(crate) fn read(folder: &Path) -> Code<'static> {
         match Origin::claimed(folder) {
             Ok(origin) => Code::Measured {
                 folder: folder.to_owned(),
@@ -53,14 +53,14 @@ impl Code<'_> {
     }
 
     /// Says which of the files that identify the code in `folder` cannot be read.
-    pub fn damage_in(folder: &Path) -> Option<anyhow::Error> {
+    pub(crate) fn damage_in(folder: &Path) -> Option<anyhow::Error> {
         Origin::read(folder)
             .and(read_toml::<Provenance>(&folder.join(SOURCE_FILE)))
             .err()
     }
 
     /// Compares the code of a folder with `later` code.
-    pub fn compare(&self, later: &Code<'_>) -> Sameness {
+    pub(crate) fn compare(&self, later: &Code<'_>) -> Sameness {
         let Code::Measured {
             folder,
             provenance,

@@ -17,7 +17,7 @@ pub(super) enum Value {
 }
 
 impl Value {
-    pub fn text(text: &str) -> Value {
+    pub(crate) fn text(text: &str) -> Value {
         Value::Other(text.into())
     }
 }

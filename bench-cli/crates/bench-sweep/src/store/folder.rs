@@ -61,7 +61,7 @@ pub const RUNS_FOLDER: &str = "runs";
 pub const CONFIRM_FOLDER: &str = "confirm";
 
 /// The subfolder that holds a copy of the user's node while the sweep is running.
-pub const COPY_FOLDER: &str = "node-copy";
+pub(crate) const COPY_FOLDER: &str = "node-copy";
 
 /// Returns the path of a sweep's CSV, given either the sweep's folder or one of its two tables of runs.
 pub fn csv_of(path: &Path) -> PathBuf {
@@ -505,13 +505,13 @@ pub fn spec_in(folder: &Path) -> anyhow::Result<Option<SweepSpec>> {
 }
 
 /// Like [`spec_in`], but returns all that the file stores, to be laid under a command's flags.
-pub fn description_in(folder: &Path) -> anyhow::Result<Option<Description>> {
+pub(crate) fn description_in(folder: &Path) -> anyhow::Result<Option<Description>> {
     let path = folder.join(SPEC_FILE);
     path.exists().then(|| Description::read(&path)).transpose()
 }
 
 /// Returns how the node of the sweep in `folder` was built, as far as that is stored.
-pub fn build_in(folder: &Path) -> Build {
+pub(crate) fn build_in(folder: &Path) -> Build {
     Extras::read(folder).build
 }
 
@@ -521,7 +521,7 @@ pub struct Extras {
     pub build: Build,
     /// `None` if no file has decided it.
     pub start_date: Option<StartDate>,
-    pub fit_range: FitRange,
+    pub(crate) fit_range: FitRange,
 }
 
 impl Extras {

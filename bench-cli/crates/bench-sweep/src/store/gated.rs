@@ -48,7 +48,7 @@ pub fn gated_sweep<'a>(name: &str, sweep: &'a StoredSweep, runs: &'a SweepRuns) 
 
 /// Returns whether `sweep` was written by a `tune` search. Such a sweep has a `check-1` folder, or more
 /// repetitions than its spec asks for.
-pub fn is_search(sweep: &StoredSweep) -> bool {
+pub(crate) fn is_search(sweep: &StoredSweep) -> bool {
     let repetitions = sweep
         .spec
         .as_ref()

@@ -21,34 +21,34 @@ pub(crate) const FILE: &str = "answer/answer.toml";
 #[serde(default)]
 pub(crate) struct Manifest {
     /// The folder in which the patches apply, if there are any.
-    pub source: Option<PathBuf>,
+    pub(crate) source: Option<PathBuf>,
     /// The answer of the version before, from which the search starts.
-    pub earlier_answer_ms: Option<u64>,
+    pub(crate) earlier_answer_ms: Option<u64>,
     /// The limits of `tune`, if it has made the folder.
-    pub tuned: Option<Limits>,
+    pub(crate) tuned: Option<Limits>,
     /// What the user left for the sweep to choose.
     #[serde(rename = "freedom")]
-    pub planning: Option<PlanningOptions>,
+    pub(crate) planning: Option<PlanningOptions>,
     /// Oldest first.
-    pub confirmed: Vec<Confirmed>,
+    pub(crate) confirmed: Vec<Confirmed>,
     /// The limits within which the search after the grid has ended, or was not needed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub searched: Vec<Limits>,
+    pub(crate) searched: Vec<Limits>,
 }
 
 /// A configuration that fresh runs have confirmed.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Confirmed {
     /// The folder of those runs.
-    pub check: PathBuf,
+    pub(crate) check: PathBuf,
     /// The flags that tell this search of `tune` from others in the folder.
     #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub scenario: String,
-    pub limits: Limits,
+    pub(crate) scenario: String,
+    pub(crate) limits: Limits,
 }
 
 impl Manifest {
-    pub fn read(sweep: &Path) -> anyhow::Result<Option<Manifest>> {
+    pub(crate) fn read(sweep: &Path) -> anyhow::Result<Option<Manifest>> {
         if sweep.join(FILE).exists() {
             read_toml(&sweep.join(FILE))
         } else {
@@ -57,7 +57,7 @@ impl Manifest {
     }
 
     /// Changes the manifest of `sweep`, or writes the first. That marks the folder `answer` as the sweep's.
-    pub fn update(sweep: &Path, change: impl FnOnce(&mut Manifest)) -> anyhow::Result<()> {
+    pub(crate) fn update(sweep: &Path, change: impl FnOnce(&mut Manifest)) -> anyhow::Result<()> {
         let mut manifest = Manifest::read(sweep)?.unwrap_or_default();
         change(&mut manifest);
         let folder = sweep.join(FOLDER);
@@ -72,7 +72,7 @@ impl Manifest {
         replace_file(&file, &toml::to_string(&manifest)?)
     }
 
-    pub fn revise(
+    pub(crate) fn revise(
         &mut self,
         Revision {
             confirmed,
@@ -94,14 +94,14 @@ impl Manifest {
     }
 
     /// Notes that the searches within `limits` have ended. Only their bounds tell limits apart.
-    pub fn end_search(&mut self, limits: &[Limits]) {
+    pub(crate) fn end_search(&mut self, limits: &[Limits]) {
         self.searched
             .retain(|searched| limits.iter().all(|limits| limits.bounds != searched.bounds));
         self.searched.extend_from_slice(limits);
     }
 
     /// Makes `confirmed` the latest confirmation.
-    pub fn confirm(&mut self, confirmed: Confirmed) {
+    pub(crate) fn confirm(&mut self, confirmed: Confirmed) {
         self.confirmed.retain(|earlier| *earlier != confirmed);
         self.confirmed.push(confirmed);
     }

@@ -29,23 +29,23 @@ use bench_data::spec::{Node, SweepSpec};
 /// The build and shard that produced a folder's runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Origin {
+pub(crate) struct Origin {
     /// A hash of the programs that produced the runs. It covers bench-cli and the node, or only the node if
     /// `is_whole` is set.
-    pub build: String,
+    pub(crate) build: String,
     /// A hash of only the user's node, so it does not change when bench-cli is upgraded. `None` in files from
     /// earlier versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub node: Option<String>,
+    pub(crate) node: Option<String>,
     /// A digest of the node's script, if the node's program is an interpreter.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub script: Option<String>,
+    pub(crate) script: Option<String>,
     /// The shard that the folder holds; `None` for an unsharded or merged sweep.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub shard: Option<Shard>,
+    pub(crate) shard: Option<Shard>,
     /// Whether the sweep was never divided into shards.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_whole: bool,
+    pub(crate) is_whole: bool,
 }
 
 /// Hashes the contents of `programs`. Digests are stored, so the hash must be stable across Rust versions.
@@ -78,7 +78,7 @@ fn checksum(program: &Path) -> anyhow::Result<String> {
 
 impl Origin {
     /// Creates the origin of an unsharded sweep of the user's node, by hashing the node and its script.
-    pub fn of_node(node: &Path, script: Option<&Path>) -> anyhow::Result<Origin> {
+    pub(crate) fn of_node(node: &Path, script: Option<&Path>) -> anyhow::Result<Origin> {
         let script = script.map(|script| digest(&[script])).transpose()?;
         Ok(Origin {
             script,
@@ -98,7 +98,7 @@ impl Origin {
 
     /// Creates the origin of a shard or a merged sweep, by hashing `bench_cli` and `node`. `node` is `None`
     /// if runs start no process. For a user's node, `users` is the result of [`Origin::of_node`].
-    pub fn of(
+    pub(crate) fn of(
         bench_cli: &Path,
         node: Option<&Path>,
         users: Option<Origin>,
@@ -117,7 +117,7 @@ impl Origin {
     }
 
     /// Reads the `origin.toml` in `folder`. Returns `None` if the file does not exist.
-    pub fn read(folder: &Path) -> anyhow::Result<Option<Origin>> {
+    pub(crate) fn read(folder: &Path) -> anyhow::Result<Option<Origin>> {
         read_toml(&folder.join(ORIGIN_FILE))
     }
 
@@ -146,7 +146,7 @@ impl Origin {
     }
 
     /// Writes `origin.toml` in `folder`, atomically.
-    pub fn write(&self, folder: &Path) -> anyhow::Result<()> {
+    pub(crate) fn write(&self, folder: &Path) -> anyhow::Result<()> {
         replace_file(&folder.join(ORIGIN_FILE), &toml::to_string(self)?)
     }
 

@@ -22,15 +22,15 @@ use bench_data::spec::file::SPEC_FILE;
 /// An `all-runs.csv` that belongs to the `sweep.toml` beside it. The default has no parts.
 #[derive(Debug, Default)]
 pub(super) struct Record {
-    pub index: Index,
+    pub(crate) index: Index,
     /// The sweep's own spec, from which those of the parts differ.
-    pub spec: Table,
+    pub(crate) spec: Table,
     entries: Vec<Entry>,
 }
 
 impl Record {
     /// Returns `None` if `all-runs.csv` is absent.
-    pub fn read(root: &Path, index: Index) -> anyhow::Result<Option<Record>> {
+    pub(crate) fn read(root: &Path, index: Index) -> anyhow::Result<Option<Record>> {
         let Some(entries) = all_runs::read(root)? else {
             return Ok(None);
         };
@@ -46,14 +46,14 @@ impl Record {
         }))
     }
 
-    pub fn entries_of(&self, part: &Path) -> impl Iterator<Item = &Entry> {
+    pub(crate) fn entries_of(&self, part: &Path) -> impl Iterator<Item = &Entry> {
         self.entries
             .iter()
             .filter(move |entry| entry.stored_in.iter().any(|folder| folder == part))
     }
 
     /// Returns whether the `sweep.csv` in `root` has only rows of this record.
-    pub fn has_all_rows(&self, root: &Path) -> bool {
+    pub(crate) fn has_all_rows(&self, root: &Path) -> bool {
         let known: HashSet<String> = self
             .entries_of(Path::new(""))
             .map(|entry| fingerprint(&entry.record))

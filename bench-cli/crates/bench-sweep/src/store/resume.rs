@@ -37,11 +37,11 @@ impl OtherSettings {
 #[derive(Debug)]
 pub(crate) struct Remaining {
     /// The runs to execute, in grid order.
-    pub runs: Vec<RunSpec>,
+    pub(crate) runs: Vec<RunSpec>,
     /// The number of earlier attempts at each of `runs`.
-    pub tried: Vec<u32>,
+    pub(crate) tried: Vec<u32>,
     /// The number of planned runs that are already done.
-    pub done: usize,
+    pub(crate) done: usize,
 }
 
 /// Returns the runs among `records` that resuming repeats.
@@ -68,7 +68,10 @@ pub(crate) fn recorded(records: &[RunRecord]) -> HashMap<RunSpec, &RunRecord> {
 }
 
 /// Returns the runs that resuming skips, with their records.
-pub fn ended_runs(records: &[RunRecord], retry_failed: bool) -> HashMap<RunSpec, &RunRecord> {
+pub(crate) fn ended_runs(
+    records: &[RunRecord],
+    retry_failed: bool,
+) -> HashMap<RunSpec, &RunRecord> {
     let mut ended = recorded(records);
     ended.retain(|_, record| record.is_final(retry_failed));
     ended

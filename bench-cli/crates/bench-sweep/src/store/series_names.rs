@@ -18,7 +18,7 @@ pub(crate) struct ReplacedName {
 
 impl ReplacedName {
     /// Says how to get the name that the table at `csv` has.
-    pub fn warning(&self, csv: &Path) -> String {
+    pub(crate) fn warning(&self, csv: &Path) -> String {
         let ReplacedName { in_table, in_spec } = self;
         format!(
             "{} calls a series {in_table:?}, but its name comes from {SPEC_FILE}, and stays {in_spec:?}. To rename it, repeat \

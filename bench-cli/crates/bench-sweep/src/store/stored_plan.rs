@@ -29,7 +29,7 @@ struct StoredRequest {
 
 impl StoredPlan {
     /// Returns `None` if the grid says it all.
-    pub fn new(plan: &GridPlan) -> anyhow::Result<Option<StoredPlan>> {
+    pub(crate) fn new(plan: &GridPlan) -> anyhow::Result<Option<StoredPlan>> {
         if plan.is_whole_grid() {
             return Ok(None);
         }

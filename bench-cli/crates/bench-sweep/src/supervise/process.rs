@@ -27,7 +27,7 @@ pub(crate) const TICK: Duration = Duration::from_millis(200);
 
 /// How a supervised process ended.
 #[derive(Debug)]
-pub enum Exit {
+pub(crate) enum Exit {
     /// The process exited without the supervisor's intervention.
     Ended(ExitStatus),
     /// The process was killed at its deadline.
@@ -41,7 +41,7 @@ pub enum Exit {
 ///
 /// # Errors
 /// If the process cannot be started.
-pub async fn supervise(
+pub(crate) async fn supervise(
     command: Command,
     deadline: Duration,
     stop: StopSignal,
@@ -148,7 +148,7 @@ pub(crate) fn to_pid(id: u32) -> Option<Pid> {
 }
 
 /// Returns the CPU time (user and system) of all reaped descendants of this process.
-pub fn children_cpu() -> Duration {
+pub(crate) fn children_cpu() -> Duration {
     let Ok(usage) = getrusage(UsageWho::RUSAGE_CHILDREN) else {
         return Duration::ZERO;
     };

@@ -30,7 +30,7 @@ impl StopSignal {
     }
 
     /// Returns a signal that never fires.
-    pub fn never() -> StopSignal {
+    pub(crate) fn never() -> StopSignal {
         StopSignal(watch::channel(Stop::No).1)
     }
 
@@ -40,7 +40,7 @@ impl StopSignal {
     }
 
     /// Waits until `level` or a more urgent stop is requested. Cancel-safe.
-    pub async fn at_least(&mut self, level: Stop) {
+    pub(crate) async fn at_least(&mut self, level: Stop) {
         if self.0.wait_for(|current| *current >= level).await.is_err() {
             // The sender is gone, so no request can come.
             std::future::pending::<()>().await;

@@ -20,7 +20,7 @@ use std::time::Duration;
 #[command(mut_arg("node_args", |flag| flag.requires("program")), mut_arg("node_env", |flag| flag.requires("program")))]
 #[command(group(ArgGroup::new("program").args(["bin", "source"]).multiple(true)))]
 #[command(mut_arg("vary", |flag| flag.requires("source")))]
-pub struct NodeArgs {
+pub(crate) struct NodeArgs {
     #[command(flatten)]
     pub(super) source: SourceArgs,
     #[command(flatten)]
@@ -41,7 +41,7 @@ impl NodeArgs {
     /// Returns the node's command. `trailing` are the arguments after `--`, which come last.
     ///
     /// Braces are plain text unless a parameter is given, so that a node's arguments can be JSON.
-    pub fn command(&self, bin: &Path, trailing: &[String]) -> anyhow::Result<NodeCommand> {
+    pub(crate) fn command(&self, bin: &Path, trailing: &[String]) -> anyhow::Result<NodeCommand> {
         let LaunchArgs {
             node_args,
             node_env,

@@ -37,7 +37,7 @@ pub struct SearchArgs {
     pub bin: Option<PathBuf>,
     /// Challenge of Gossip Glomers that the node solves, such as 5b
     #[arg(long, value_name = "NAME", requires = "program")]
-    pub challenge: Option<String>,
+    pub(crate) challenge: Option<String>,
     /// How long to search [default for your node: 5m]
     #[arg(long = "for", value_name = "TIME", value_parser = |text: &str| positive(text, DefaultUnit::Seconds))]
     pub time: Option<Duration>,
@@ -291,6 +291,7 @@ mod tests {
                 let words: Vec<_> = words[2..].iter().map(Into::into).collect();
                 let config = Invocation::parse(&words)
                     .expect("flags")
+                    .0
                     .suite
                     .cases
                     .remove(0)

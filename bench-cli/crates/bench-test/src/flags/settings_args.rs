@@ -62,7 +62,7 @@ pub fn with_lists(arg: Arg) -> Arg {
 
 /// Sets the short and long help of `arg`. Both show the setting's default value, which is read from
 /// `default`.
-pub fn described(arg: Arg, setting: &SettingDef, default: &Settings) -> Arg {
+pub(crate) fn described(arg: Arg, setting: &SettingDef, default: &Settings) -> Arg {
     let short = setting
         .help
         .split_once("; ")

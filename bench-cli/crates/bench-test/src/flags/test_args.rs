@@ -97,15 +97,11 @@ impl Invocation {
                 args.build.run(args.verbosity.quiet).map_err(failed)?;
             }
         }
-        Invocation::parse_with_roster(arguments)
+        Invocation::parse(arguments)
     }
 
     /// Parses the arguments that follow `test`.
-    pub fn parse(arguments: &[OsString]) -> Result<Invocation, EarlyExit> {
-        Invocation::parse_with_roster(arguments).and_then(ensure_complete)
-    }
-
-    fn parse_with_roster(arguments: &[OsString]) -> Result<(Invocation, Roster), EarlyExit> {
+    pub(crate) fn parse(arguments: &[OsString]) -> Result<(Invocation, Roster), EarlyExit> {
         let typed = arguments;
         let (replay, _) = split_flag(arguments, "--replay");
         let replay = replay

@@ -51,9 +51,9 @@ pub struct Explorer {
     /// The maximum number of runs for shrinking. `None` selects a budget by the kind of node.
     pub shrink_runs: Option<u64>,
     /// Stalls and coverage include the dependencies whose source paths contain one of these.
-    pub included: Vec<String>,
+    pub(crate) included: Vec<String>,
     /// The tactics that are switched off.
-    pub without: Vec<&'static str>,
+    pub(crate) without: Vec<&'static str>,
 }
 
 pub struct Exploration {
@@ -124,7 +124,7 @@ impl Session<'_> {
 }
 
 impl Explorer {
-    pub fn new(search: Search) -> Explorer {
+    pub(crate) fn new(search: Search) -> Explorer {
         Explorer {
             search,
             challenge: None,

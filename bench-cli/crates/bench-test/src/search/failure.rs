@@ -8,13 +8,9 @@ use bench_harness::history::{History, Op, OpType};
 use bench_harness::nemesis::timeline;
 use bench_harness::network::Loss;
 use bench_harness::schedule::Plan;
-use bench_harness::settings::{Settings, WorkloadKind};
-use bench_harness::verdict;
+use bench_harness::settings::WorkloadKind;
 use bench_runner::challenge::{Challenge, Stage};
-use bench_runner::error::RunError;
-use bench_runner::judge::{
-    Cause, Circumstance, Class, Evidence, Findings, Judgement, Policy, judge,
-};
+use bench_runner::judge::{Cause, Circumstance, Class, Judgement, Policy, judge};
 use bench_runner::runner::{ExecutedRun, TestResult};
 use bench_runner::store::journal::Message;
 
@@ -29,8 +25,6 @@ pub struct Failure {
     /// The causes of the findings that fail the run. Shrinking preserves the first.
     pub(super) causes: Vec<Cause>,
     pub(super) is_of_register: bool,
-    /// What is wrong and why, for the case that the run cannot be repeated.
-    pub explanation: String,
     /// The number of client operations, excluding the final ones after recovery. 0 if a node crashed.
     pub operations: usize,
     /// The number of partitions, kills and pauses that the nemesis injected.
@@ -112,7 +106,6 @@ impl Failure {
         Failure {
             causes,
             is_of_register: false,
-            explanation: String::new(),
             operations: 0,
             faults: 0,
             plan: None,
@@ -126,24 +119,14 @@ impl Failure {
 
     /// Returns the failure of a run that has failed, without its size and plans.
     fn from_judgement(judgement: &Judgement) -> Option<Failure> {
-        let lead = judgement
-            .lead()
-            .filter(|_| !judgement.failures().is_empty())?;
+        if judgement.failures().is_empty() || judgement.lead().is_none() {
+            return None;
+        }
         let causes = judgement
             .failures()
             .iter()
             .map(|finding| finding.cause.clone());
-        // The evidence of an anomaly or a crash begins with its headline.
-        let is_whole = !lead.title.is_empty() || matches!(lead.cause, Cause::Crash | Cause::SetUp);
-        let explanation = if is_whole {
-            lead.evidence.clone()
-        } else {
-            format!("{}\n{}", lead.sentence, lead.evidence)
-        };
-        Some(Failure {
-            explanation,
-            ..Failure::new(causes.collect())
-        })
+        Some(Failure::new(causes.collect()))
     }
 
     /// Returns how a run of a search failed, if it did.
@@ -201,11 +184,6 @@ impl Failure {
         self.plan.as_ref().map_or(0, |plan| plan.stalls.len())
     }
 
-    /// Returns the run's report if it ran in real time. To get the report of a simulated run, repeat the run.
-    pub fn report(&self) -> Option<&RunReport> {
-        self.report.as_deref()
-    }
-
     /// Returns whether only `test --strict` fails the run for its first cause.
     pub(super) fn needs_strict(&self) -> bool {
         self.causes
@@ -219,21 +197,6 @@ impl Failure {
             self.causes.first(),
             Some(Cause::NeverSucceeded | Cause::NoFinalRead | Cause::Limits)
         )
-    }
-
-    /// Judges a run by its result alone.
-    pub(super) fn from_run(
-        run: &Result<TestResult, RunError>,
-        settings: &Settings,
-    ) -> Option<Failure> {
-        let findings = match run {
-            Ok(result) => Findings::read(&result.directory).unwrap_or_else(|| {
-                let report = verdict::check(&result.history, settings);
-                Findings::from_history(&result.history, settings, &report, &result.stories, None)
-            }),
-            Err(error) => Findings::from_error(error),
-        };
-        Failure::from_judgement(&judge(&Evidence::aborted(findings), Policy::SEARCH))
     }
 
     /// Returns whether a node crashed, or could not be set up.

@@ -14,14 +14,14 @@ use crate::suite::{RunReport, TestCase};
 /// A run whose files are still in their scratch folder.
 pub(super) struct ScratchRun {
     /// The test that repeats the run.
-    pub case: TestCase,
-    pub run: ExecutedRun,
-    pub folder: TemporaryFolder,
+    pub(crate) case: TestCase,
+    pub(crate) run: ExecutedRun,
+    pub(crate) folder: TemporaryFolder,
 }
 
 impl ScratchRun {
     /// Moves the run into the store in `directory`, with its plan and its page. If that fails, the report says so.
-    pub fn store(mut self, directory: &Path) -> RunReport {
+    pub(crate) fn store(mut self, directory: &Path) -> RunReport {
         let kept: io::Result<()> = self.run.keep(self.folder.path(), directory);
         let mut report = RunReport::new(&self.case, &self.run);
         match kept {
@@ -113,7 +113,7 @@ impl Ledger {
     }
 
     /// Returns the number of runs so far.
-    pub fn runs(&self) -> u64 {
+    pub(crate) fn runs(&self) -> u64 {
         self.passed
             + self.partial.runs
             + self.doubted.runs

@@ -36,18 +36,14 @@ use std::time::Duration;
 use bench_harness::results::Plots;
 use bench_harness::settings::{Fault, Settings, node_names};
 use bench_runner::config::{TestConfig, Verbosity, empty_data_folder};
-use bench_runner::error::RunError;
 use bench_runner::options::engine::ClockKind;
 use bench_runner::options::node::NodeCommand;
-use bench_runner::program::folder::temporary_folder;
-use bench_runner::runner::TestResult;
-use rustix::process::Signal;
 
 pub use self::coverage::LineCoverage;
 pub use self::explorer::{Exploration, Explorer, FirstFailure, Progress};
 pub use self::failure::Failure;
 pub use self::ledger::{Ledger, SearchAnswer, Tally};
-pub use self::tactics::tactic_named;
+pub(crate) use self::tactics::tactic_named;
 pub use self::trial::Trial;
 use crate::suite::{Keep, TestCase, TestSuite};
 
@@ -59,30 +55,17 @@ pub struct Search {
     /// The workload, the largest node count, and the faults that the node must tolerate.
     pub settings: Settings,
     /// The names of the settings that every trial takes unchanged from `settings`.
-    pub fixed: BTreeSet<&'static str>,
+    pub(crate) fixed: BTreeSet<&'static str>,
     /// Whether trials start with the full cluster, because the node may not work in a smaller one.
-    pub has_all_nodes: bool,
+    pub(crate) has_all_nodes: bool,
     /// The seed from which all trials are drawn.
-    pub seed: u64,
+    pub(crate) seed: u64,
     /// The maximum number of trials.
-    pub runs: Option<u64>,
+    pub(crate) runs: Option<u64>,
     /// How long to look for a failure. Shrinking it takes extra time.
-    pub time: Option<Duration>,
+    pub(crate) time: Option<Duration>,
     /// The number of parallel runs. It does not affect which failure is found.
-    pub jobs: NonZeroUsize,
-}
-
-#[derive(Debug)]
-pub struct SearchResult {
-    /// How many runs passed.
-    pub passed: u64,
-    /// The number of flaky runs, which failed once but did not fail in the same way when repeated. Such a run is `found`
-    /// all the same.
-    pub unsteady: u64,
-    /// The failure, if one was found.
-    pub found: Option<ShrunkFailure>,
-    /// The signal that ended the search early.
-    pub signal: Option<Signal>,
+    pub(crate) jobs: NonZeroUsize,
 }
 
 /// A failing trial, before and after shrinking.
@@ -111,40 +94,6 @@ pub enum SearchStage<'a> {
 }
 
 impl Search {
-    /// Runs trials until one fails, and shrinks it. Calls `watch` after each run.
-    ///
-    /// # Errors
-    /// If the program cannot be run, or the runner fails.
-    pub fn run(&self, watch: &mut dyn FnMut(SearchStage<'_>)) -> Result<SearchResult, RunError> {
-        let folder = temporary_folder()?;
-        let Exploration {
-            ledger,
-            first,
-            found,
-            signal,
-            ..
-        } = Explorer::new(self.clone()).run(folder.path(), &mut |progress| {
-            if let Progress::Stage(stage) = progress {
-                watch(stage);
-            }
-        })?;
-        let unsteady = first
-            .is_some_and(|first| first.has_recurred == Some(false))
-            .into();
-        if found
-            .as_ref()
-            .is_some_and(|found| found.first.failure.report().is_some())
-        {
-            let _kept = folder.keep();
-        }
-        Ok(SearchResult {
-            passed: ledger.passed,
-            unsteady,
-            found,
-            signal,
-        })
-    }
-
     /// Returns a test suite that repeats a failing trial and keeps the run's files in `directory`.
     pub fn suite(&self, failed: &FailedTrial, directory: &Path) -> TestSuite {
         let failure = &failed.failure;
@@ -162,7 +111,7 @@ impl Search {
     }
 
     /// Returns the runner's configuration for a trial whose store is in `directory`.
-    pub fn spec(&self, trial: &Trial, directory: &Path) -> TestConfig {
+    pub(crate) fn spec(&self, trial: &Trial, directory: &Path) -> TestConfig {
         // A node that must survive kills may count on its folder in all runs.
         let has_kills =
             trial.settings.nemesis.faults.contains(Fault::Kill) || trial.output_kill.is_some();
@@ -186,18 +135,5 @@ impl Search {
             },
             plots: Plots::Skipped,
         }
-    }
-}
-
-impl ShrunkFailure {
-    /// Returns whether `run` failed in the same way as the smallest trial.
-    pub fn is_like(&self, run: Result<TestResult, RunError>) -> bool {
-        self.is_like_run(&run)
-    }
-
-    /// Like [`ShrunkFailure::is_like`], but borrows the run.
-    pub fn is_like_run(&self, run: &Result<TestResult, RunError>) -> bool {
-        let FailedTrial { trial, failure } = &self.smallest;
-        Failure::from_run(run, &trial.settings).is_some_and(|found| found.is_like(failure))
     }
 }

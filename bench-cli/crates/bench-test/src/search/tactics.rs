@@ -20,7 +20,7 @@ const OTHERS: [&str; 9] = [
 ];
 
 /// Returns the tactic with this name.
-pub fn tactic_named(name: &str) -> Result<&'static str, UsageError> {
+pub(crate) fn tactic_named(name: &str) -> Result<&'static str, UsageError> {
     let all: Vec<_> = OTHERS.into_iter().chain(aimed::rule_names()).collect();
     let unknown = || {
         UsageError::new(format!(

@@ -29,15 +29,15 @@ pub struct Trial {
     /// Network, workload and faults.
     pub settings: Settings,
     /// The maximum number of client operations, excluding the final ones after recovery.
-    pub operations: Option<u64>,
+    pub(crate) operations: Option<u64>,
     /// The point at which to kill a node, if any.
-    pub output_kill: Option<CrashPoint>,
-    pub seed: u64,
+    pub(crate) output_kill: Option<CrashPoint>,
+    pub(crate) seed: u64,
 }
 
 impl Search {
     /// Draws the trial with index `number`. The first trials are the mildest.
-    pub fn draw(&self, number: u64) -> Trial {
+    pub(crate) fn draw(&self, number: u64) -> Trial {
         /// The number of trials at each intensity level at the start of a search, while the level rises.
         const TRIALS_PER_LEVEL: u64 = 8;
         /// The number of intensity levels. Level 0 is the mildest.

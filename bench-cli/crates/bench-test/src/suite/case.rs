@@ -28,21 +28,21 @@ pub struct TestCase {
     pub name: String,
     pub challenge: Option<(&'static Challenge, &'static Stage)>,
     /// Limits that each run must meet, in addition to the challenge's.
-    pub limits: RunLimits,
+    pub(crate) limits: RunLimits,
     pub config: TestConfig,
     /// The number of runs.
     pub count: u64,
     /// Whether findings of safety and liveness fail the run even if Maelstrom would pass it. They do so in any plan.
-    pub strict: bool,
+    pub(crate) strict: bool,
     /// A fixed schedule of operations and faults to use instead of randomly generated ones.
-    pub plan: Option<Arc<Plan>>,
+    pub(crate) plan: Option<Arc<Plan>>,
     /// Why the plan may no longer test what it was made for.
-    pub unverified: Option<Finding>,
+    pub(crate) unverified: Option<Finding>,
 }
 
 impl TestCase {
     /// Returns a single run without a challenge.
-    pub fn new(config: TestConfig) -> TestCase {
+    pub(crate) fn new(config: TestConfig) -> TestCase {
         TestCase {
             name: String::new(),
             challenge: None,
@@ -155,7 +155,7 @@ impl TestCase {
 
     /// Returns the shell command that repeats the runs of this case. `program` is the name used to invoke
     /// bench-cli.
-    pub fn command(&self, program: &str) -> String {
+    pub(crate) fn command(&self, program: &str) -> String {
         self.command_with(
             program,
             [self.flags(), self.config.node.start_date.differing_flag()].concat(),
@@ -179,7 +179,7 @@ impl TestCase {
     }
 
     /// Returns the content of the plan file, if this case has a plan.
-    pub fn plan_text(&self) -> Option<String> {
+    pub(crate) fn plan_text(&self) -> Option<String> {
         let (plan, mut flags) = (self.plan.as_ref()?, self.flags());
         if self.has_data_folder() && !plan.kills_nodes() {
             flags.extend(["--node-env".to_owned(), format!("{DATA_VARIABLE}=")]);

@@ -14,7 +14,7 @@ use bench_runner::listing;
 
 /// The runs whose folders stay in the store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Keep {
+pub(crate) enum Keep {
     All,
     Failed,
     None,

@@ -22,7 +22,7 @@ const MAX_ENTRIES: usize = 4;
 
 /// Describes the injected stalls, message faults and clock offsets that took effect during a run. Returns an
 /// empty string if there were none.
-pub fn describe(plan: &Plan, run: &ExecutedRun) -> String {
+pub(crate) fn describe(plan: &Plan, run: &ExecutedRun) -> String {
     let (injections, config) = (&run.injections, &run.spec);
     let names = &config.names;
     let quoted = active_stalls::select(run, MAX_ENTRIES);

@@ -23,17 +23,18 @@ use bench_runner::store;
 
 pub use self::case::TestCase;
 use self::disk::DiskWatch;
-pub use self::disk::Keep;
+pub(crate) use self::disk::Keep;
 pub use self::report::{RunReport, TestReport};
-pub use self::verdict::{CRASHED_STATUS, STALE_STATUS, Verdict};
+pub(crate) use self::verdict::STALE_STATUS;
+pub use self::verdict::{CRASHED_STATUS, Verdict};
 
 /// The runs of one test command.
 #[derive(Clone, Debug)]
 pub struct TestSuite {
     pub cases: Vec<TestCase>,
     /// Whether runs that pass get a `run.html`, too.
-    pub pages_for_passing_runs: bool,
-    pub keep: Keep,
+    pub(crate) pages_for_passing_runs: bool,
+    pub(crate) keep: Keep,
 }
 
 /// Receives progress callbacks while a suite runs. The methods are listed in the order in which they are

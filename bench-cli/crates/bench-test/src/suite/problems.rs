@@ -35,7 +35,7 @@ const ERROR_WORDS: [&str; 12] = [
 
 /// Returns the paragraphs that explain what went wrong in a run, with the likely causes first. Returns no
 /// paragraphs if nothing went wrong.
-pub fn paragraphs(
+pub(crate) fn paragraphs(
     config: &TestConfig,
     result: &TestResult,
     measured: &Measurements,
@@ -68,7 +68,7 @@ pub(super) fn paragraphs_with(traffic: Option<String>, result: &TestResult) -> V
 }
 
 /// Returns warnings that the run's results may be unreliable. They do not affect the verdict.
-pub fn warnings(run: &ExecutedRun, result: &TestResult) -> Vec<String> {
+pub(crate) fn warnings(run: &ExecutedRun, result: &TestResult) -> Vec<String> {
     let (config, measured, settings) = (&run.spec, &run.measurements, &run.spec.settings);
     // Excess traffic overloads the machine and makes timers fire late. Warn about late timers only if the
     // traffic does not already explain them.
@@ -198,7 +198,7 @@ pub(super) fn message_storm_warning(msgs_per_op: f64, nodes: usize) -> Option<St
 }
 
 /// Writes `run.html` into the folder of the run, and returns its path.
-pub fn write_page(
+pub(crate) fn write_page(
     heading: &str,
     title: &str,
     preface: &str,

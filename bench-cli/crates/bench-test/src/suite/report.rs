@@ -33,7 +33,7 @@ impl TestReport {
         self.runs.iter().find(|run| run.verdict != Verdict::Passed)
     }
 
-    pub fn exit_status(&self) -> u8 {
+    pub(crate) fn exit_status(&self) -> u8 {
         let interrupted = self.runs.last().filter(|run| run.signal.is_some());
         interrupted
             .or(self.failure())

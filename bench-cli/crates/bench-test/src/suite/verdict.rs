@@ -8,7 +8,7 @@ use bench_runner::runner::FAILED_STATUS;
 pub const CRASHED_STATUS: u8 = 255;
 
 /// The exit status of a replay whose plan no longer tests the node.
-pub const STALE_STATUS: u8 = 3;
+pub(crate) const STALE_STATUS: u8 = 3;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {

@@ -22,7 +22,7 @@ const MAX_FAILED_CHECKS: usize = 2;
 
 impl<'a> Search<'a> {
     /// Lists the checks in this series within these limits, oldest first.
-    pub fn checks(&self) -> Vec<&'a Check> {
+    pub(crate) fn checks(&self) -> Vec<&'a Check> {
         let checks = self
             .sweep
             .of_variant(self.variant)
@@ -37,7 +37,7 @@ impl<'a> Search<'a> {
     }
 
     /// Checks timeouts with fresh runs until one is confirmed, and no other is expected to be clearly better.
-    pub fn confirm(&self, mut known: Vec<Sample<'a>>) -> Result<Found, Halt> {
+    pub(crate) fn confirm(&self, mut known: Vec<Sample<'a>>) -> Result<Found, Halt> {
         let checks = self.checks();
         for check in &checks {
             known.extend(self.fresh_runs(check)?.into_iter().map(Sample::whole));
@@ -129,7 +129,7 @@ impl<'a> Search<'a> {
 
     /// Returns whether several checks behind a batcher were too slow, and one of them by far. Requests then queue in the
     /// node while its replies wait, which no line predicts.
-    pub fn is_starving(&self) -> bool {
+    pub(crate) fn is_starving(&self) -> bool {
         // The runs after a check's first miss depend on how many ran at a time.
         let first_misses: Vec<&RunRecord> = self
             .checks()
@@ -215,7 +215,7 @@ impl<'a> Search<'a> {
 
     /// Returns where a safety margin below the limits can be had. The source's own timeout needs no margin: it is
     /// rejected only if a run misses a limit, or if another timeout is better.
-    pub fn room(&self, ms: u64, line: &Line) -> Room {
+    pub(crate) fn room(&self, ms: u64, line: &Line) -> Room {
         match self.aim(line) {
             _ if self.source_timeout_ms == Some(ms) || line.load_at(ms) < 1.0 => Room::Here,
             Aim::Roomy(_) => Room::Elsewhere,

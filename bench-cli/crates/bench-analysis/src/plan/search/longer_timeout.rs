@@ -21,7 +21,7 @@ const MAX_SHARE_OF_BOUND: f64 = 0.75;
 
 impl<'a> Search<'a> {
     /// Confirms a timeout. If none passes and a longer one shows an overload, searches on from there.
-    pub fn confirm_or_go_longer(&self, mut known: Vec<Sample<'a>>) -> Result<Found, Halt> {
+    pub(crate) fn confirm_or_go_longer(&self, mut known: Vec<Sample<'a>>) -> Result<Found, Halt> {
         let found = self.confirm(known.clone())?;
         if found.confirmed_ms.is_some() {
             return Ok(found);
@@ -43,7 +43,10 @@ impl<'a> Search<'a> {
 
     /// Probes ever longer timeouts than those of `known`, as long as one could show that the node is overloaded. Returns
     /// the probe that has shown it. Halts to make the missing ones.
-    pub fn try_longer_timeout(&self, known: &[Sample<'a>]) -> Result<Option<Sample<'a>>, Halt> {
+    pub(crate) fn try_longer_timeout(
+        &self,
+        known: &[Sample<'a>],
+    ) -> Result<Option<Sample<'a>>, Halt> {
         // A part in simulated time has had its own probes, and the timeout of a batcher overloads no node.
         if self.sweep.simulated.is_some() || self.variant.batcher {
             return Ok(None);

@@ -25,35 +25,35 @@ use bench_data::spec::{Limits, RunSpec, SweepSpec};
 /// The runs of one variant that differ only in their timeout, and the limits within which the best is wanted.
 pub(super) struct Search<'a> {
     /// All attempts, of every variant.
-    pub sweep: &'a SweepRuns,
-    pub variant: NodeVariant,
+    pub(crate) sweep: &'a SweepRuns,
+    pub(crate) variant: NodeVariant,
     /// It has one value of each parameter but the timeout.
-    pub spec: SweepSpec,
+    pub(crate) spec: SweepSpec,
     /// Any run of `spec`.
-    pub run: RunSpec,
-    pub limits: Limits,
+    pub(crate) run: RunSpec,
+    pub(crate) limits: Limits,
     /// The timeout of the node's source.
-    pub source_timeout_ms: Option<u64>,
+    pub(crate) source_timeout_ms: Option<u64>,
     /// The answer of the version before. It stays unless another is clearly better, so that equal code gets equal figures.
-    pub earlier_ms: Option<u64>,
+    pub(crate) earlier_ms: Option<u64>,
     /// The timeout that the search in simulated time has found. If a check confirms it, the search is over.
-    pub proposed_ms: Option<u64>,
+    pub(crate) proposed_ms: Option<u64>,
     /// The listed timeouts, if the search must stay between them.
-    pub range_ms: Option<(u64, u64)>,
+    pub(crate) range_ms: Option<(u64, u64)>,
     /// The shortest timeout with a delay that a longer timeout cannot cure.
-    pub delayed_ms: Option<u64>,
+    pub(crate) delayed_ms: Option<u64>,
 }
 
 /// How a search has ended.
 #[derive(Clone, Debug)]
 pub(super) struct Found {
-    pub confirmed_ms: Option<u64>,
-    pub aim: Aim,
-    pub line: Line,
+    pub(crate) confirmed_ms: Option<u64>,
+    pub(crate) aim: Aim,
+    pub(crate) line: Line,
 }
 
 impl<'a> Search<'a> {
-    pub fn new(
+    pub(crate) fn new(
         sweep: &'a SweepRuns,
         variant: NodeVariant,
         spec: SweepSpec,
@@ -106,7 +106,7 @@ impl<'a> Search<'a> {
     }
 
     /// Lists the last attempts in the series that have one of `purposes`.
-    pub fn samples(&self, purposes: &[Purpose]) -> Vec<Sample<'a>> {
+    pub(crate) fn samples(&self, purposes: &[Purpose]) -> Vec<Sample<'a>> {
         let mut attempts = self.sweep.attempts();
         attempts.retain(|attempt| attempt.retried.is_none() && attempt.variant == self.variant);
         attempts
@@ -115,7 +115,7 @@ impl<'a> Search<'a> {
     }
 
     /// Returns the result of the `short` run, if it has been made.
-    pub fn short_sample(&self, short: &RunSpec) -> Option<Sample<'a>> {
+    pub(crate) fn short_sample(&self, short: &RunSpec) -> Option<Sample<'a>> {
         self.samples(&[Purpose::Probe]).into_iter().find(|sample| {
             sample.record.run.batch_timeout == short.batch_timeout
                 && sample
@@ -124,7 +124,7 @@ impl<'a> Search<'a> {
         })
     }
 
-    pub fn aim(&self, line: &Line) -> Aim {
+    pub(crate) fn aim(&self, line: &Line) -> Aim {
         if let Some((shortest, longest)) = self.range_ms {
             return line.aim(shortest, longest);
         }
@@ -142,7 +142,7 @@ impl<'a> Search<'a> {
     }
 
     /// Returns the runs of `spec`. Halts to make the missing ones, for `purpose`.
-    pub fn whole_runs(
+    pub(crate) fn whole_runs(
         &self,
         spec: &SweepSpec,
         purpose: Purpose,

@@ -15,7 +15,7 @@ const MAX_PROBE_WAVES: usize = 3;
 
 impl<'a> Search<'a> {
     /// Probes around `center_ms`, and then nearer to where the line points. Returns `known` with the probes.
-    pub fn probe(
+    pub(crate) fn probe(
         &self,
         mut known: Vec<Sample<'a>>,
         center_ms: f64,
@@ -86,7 +86,7 @@ impl<'a> Search<'a> {
                 .is_none_or(|bound| ms <= bound)
     }
 
-    pub fn probes_at(&self, timeouts_ms: &[u64]) -> Result<Vec<Sample<'a>>, Halt> {
+    pub(crate) fn probes_at(&self, timeouts_ms: &[u64]) -> Result<Vec<Sample<'a>>, Halt> {
         let mut samples = Vec::new();
         let mut missing = Vec::new();
         for full in self.buildable_runs(&at_timeouts(&self.spec, timeouts_ms, 1))? {
@@ -126,7 +126,7 @@ impl<'a> Search<'a> {
 
     /// Returns a full run at the most promising timeout if `probes` suggest that no timeout passes. Short runs alone
     /// are not enough to conclude that.
-    pub fn second_opinion(&self, probes: &[Sample<'a>]) -> Result<Option<Sample<'a>>, Halt> {
+    pub(crate) fn second_opinion(&self, probes: &[Sample<'a>]) -> Result<Option<Sample<'a>>, Halt> {
         let mut line = Line::new(probes, &self.limits);
         self.stay_on_correct_side(&mut line, probes);
         let aim = self.aim(&line);

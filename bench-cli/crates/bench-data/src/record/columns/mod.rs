@@ -31,7 +31,7 @@ pub struct Column {
     /// The name in the header, with a unit suffix where applicable.
     pub name: &'static str,
     /// The unit, such as `ms`, or the type of the fields, such as `text`.
-    pub unit: &'static str,
+    pub(crate) unit: &'static str,
     access: Access,
     /// Whether the column was added after the positions of `param_` columns were fixed.
     follows_parameters: bool,

@@ -148,7 +148,7 @@ impl StoredDefaults {
 
 impl StoredFlag {
     /// Returns the words that would give this value on a command line.
-    pub fn words(&self) -> Vec<String> {
+    pub(crate) fn words(&self) -> Vec<String> {
         let flag = |name: &str, value: String| vec![format!("--{name}"), value];
         match self {
             StoredFlag::Source(path) => flag("source", shell::path_argument(path)),
@@ -179,7 +179,11 @@ impl StoredFlag {
     }
 
     /// Returns whether the flag is worth naming: without it, `description` would get other runs or figures.
-    pub fn differs_from_default(&self, description: &Description, stored: &StoredDefaults) -> bool {
+    pub(crate) fn differs_from_default(
+        &self,
+        description: &Description,
+        stored: &StoredDefaults,
+    ) -> bool {
         let file = &description.file;
         match self {
             // The build command of a program is only stored for `--spec`. A resumed sweep does not run it.
@@ -200,7 +204,7 @@ impl StoredFlag {
         }
     }
 
-    pub fn apply(self, description: &mut Description) {
+    pub(crate) fn apply(self, description: &mut Description) {
         let Description {
             file,
             build,

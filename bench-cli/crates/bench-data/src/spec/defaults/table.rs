@@ -36,7 +36,7 @@ pub enum Kind {
 }
 
 impl StoredFlag {
-    pub fn kind(&self) -> Kind {
+    pub(crate) fn kind(&self) -> Kind {
         match self {
             StoredFlag::Timeouts(_)
             | StoredFlag::Runs(_)
@@ -136,7 +136,7 @@ pub(super) enum Reason {
 impl Reason {
     /// Returns whether the same code may then be started in another way. Typed variables that replace the stored ones
     /// may be a mistake, which the sweep refuses.
-    pub fn permits_new_version(&self) -> bool {
+    pub(crate) fn permits_new_version(&self) -> bool {
         !matches!(self, Reason::NotRebuilt | Reason::OtherVariables)
     }
 }

@@ -128,7 +128,7 @@ impl<P: Payload> Run<P> {
     }
 
     /// Returns whether the node has been killed and not yet restarted.
-    pub fn is_dead(&self, node: NodeId) -> bool {
+    pub(crate) fn is_dead(&self, node: NodeId) -> bool {
         self.faults.nodes[node.index()].process == ProcessState::Dead
     }
 

@@ -5,16 +5,16 @@ use crate::settings::Settings;
 
 /// A single read or write within a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct MicroOperation {
-    pub key: i64,
+pub(crate) struct MicroOperation {
+    pub(crate) key: i64,
     /// The value to write, or `None` for a read.
-    pub written: Option<i64>,
+    pub(crate) written: Option<i64>,
 }
 
 /// Generates transactions over a pool of keys, and retires a key after `max_writes_per_key` writes. No value
 /// is written to a key twice.
 #[derive(Debug)]
-pub struct TxnGenerator {
+pub(crate) struct TxnGenerator {
     /// The active keys, each with the last value written to it. Each entry is twice as likely to be chosen as
     /// the one before it.
     pool: Vec<(i64, i64)>,
@@ -24,7 +24,7 @@ pub struct TxnGenerator {
 }
 
 impl TxnGenerator {
-    pub fn new(settings: &Settings) -> TxnGenerator {
+    pub(crate) fn new(settings: &Settings) -> TxnGenerator {
         let next_key = settings.key_count as i64;
         TxnGenerator {
             pool: (0..next_key).map(|key| (key, 0)).collect(),
@@ -35,14 +35,14 @@ impl TxnGenerator {
     }
 
     /// Generates a transaction of 1 to `max_txn_length` micro-operations.
-    pub fn transaction(&mut self, rng: &mut RngStream) -> Vec<MicroOperation> {
+    pub(crate) fn transaction(&mut self, rng: &mut RngStream) -> Vec<MicroOperation> {
         (0..=rng.below(self.max_length))
             .map(|_| self.micro_operation(rng))
             .collect()
     }
 
     /// Generates a read or a write with equal probability.
-    pub fn micro_operation(&mut self, rng: &mut RngStream) -> MicroOperation {
+    pub(crate) fn micro_operation(&mut self, rng: &mut RngStream) -> MicroOperation {
         loop {
             let is_read = rng.below(2) == 0;
             let from_end = rng.bits().trailing_zeros() as usize;

@@ -13,7 +13,7 @@ mod tests;
 use serde_json::Value as Json;
 
 pub(super) use self::check::check;
-pub use self::generator::{MicroOperation, TxnGenerator};
+pub(crate) use self::generator::{MicroOperation, TxnGenerator};
 use super::prelude::*;
 use crate::settings::consistency_models::ConsistencyModels;
 

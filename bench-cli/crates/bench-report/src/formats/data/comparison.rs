@@ -12,15 +12,8 @@ use crate::sentences::standings::{Overview, Unfinished};
 use crate::tables::comparison::Comparison;
 use bench_data::record::stored_label;
 
-/// Formats the comparisons as a JSON array. Latencies are in milliseconds; `change` and `interval` are
-/// fractions of the baseline. In a difference pooled over all x values, `x` is `null`, and `first` and `other`
-/// are geometric means.
-pub fn json(comparisons: &[Comparison<'_>]) -> anyhow::Result<String> {
-    let text =
-        serde_json::to_string_pretty(&comparisons.iter().map(json_value).collect::<Vec<_>>());
-    Ok(text.context("the differences cannot be written as JSON")? + "\n")
-}
-
+/// Converts a comparison. Latencies are in milliseconds; `change` and `interval` are fractions of the baseline. In a
+/// difference pooled over all x values, `x` is `null`, and `first` and `other` are geometric means.
 pub(crate) fn json_value(comparison: &Comparison<'_>) -> serde_json::Value {
     let difference = |difference: &Difference| {
         json!({
@@ -47,7 +40,7 @@ pub(crate) fn json_value(comparison: &Comparison<'_>) -> serde_json::Value {
 }
 
 impl Overview<'_> {
-    /// Formats the comparisons as [`json()`] does, with the keys `best`, `changed_verdicts` and `unfinished` added to each.
+    /// Formats the comparisons as a JSON array, each with the keys `best`, `changed_verdicts` and `unfinished`.
     /// The key `gate` of each comparison has its element of `gates`, and `bytes` that of `bytes`, or `null`.
     pub fn json(&self, gates: &[Value], bytes: &[Value]) -> anyhow::Result<String> {
         let mut all = Vec::new();

@@ -14,7 +14,7 @@ pub(super) struct SeriesKeys {
 }
 
 impl SeriesKeys {
-    pub fn new(all_series: &[&Series<'_>]) -> SeriesKeys {
+    pub(crate) fn new(all_series: &[&Series<'_>]) -> SeriesKeys {
         let records = all_series.iter().flat_map(|series| &series.records);
         let parameters = ParameterColumns::of(records.map(|record| &record.run));
 
@@ -35,7 +35,7 @@ impl SeriesKeys {
     }
 
     /// Returns the values of `series`, with the names and in the order of `sweep.csv`.
-    pub fn cells(&self, series: &Series<'_>) -> Vec<(String, Cell)> {
+    pub(crate) fn cells(&self, series: &Series<'_>) -> Vec<(String, Cell)> {
         let mut cells = configuration(series.records[0], &self.parameters);
         cells.retain(|(name, _)| self.names.contains(name));
         cells

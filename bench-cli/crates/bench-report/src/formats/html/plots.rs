@@ -16,13 +16,13 @@ pub(super) const MAX_PLOT_BYTES: usize = 2_000_000;
 /// The plots of a report. None is in more than one field.
 pub(super) struct Plots<'a> {
     /// The plot beside the result.
-    pub main: Option<&'a Picture>,
+    pub(crate) main: Option<&'a Picture>,
     /// The layout of `main` for a narrow screen.
-    pub stacked: Option<&'a Picture>,
-    pub messages: Option<&'a Picture>,
-    pub versions: Option<&'a Picture>,
-    pub frontier: Option<&'a Picture>,
-    pub others: Vec<&'a Picture>,
+    pub(crate) stacked: Option<&'a Picture>,
+    pub(crate) messages: Option<&'a Picture>,
+    pub(crate) versions: Option<&'a Picture>,
+    pub(crate) frontier: Option<&'a Picture>,
+    pub(crate) others: Vec<&'a Picture>,
 }
 
 impl<'a> Plots<'a> {

@@ -7,13 +7,9 @@ use std::fmt::Write as _;
 use crate::sentences;
 use crate::tables::confirmation::{Confirmation, LEGEND, sheet};
 
-/// Formats the table as Markdown, followed by the limits, the warnings and the `command` that produced it.
-pub fn markdown(confirmations: &[Confirmation<'_>], warnings: &[Warning], command: &str) -> String {
-    with_failures(confirmations, warnings, &[], command)
-}
-
-/// Like [`markdown`], with a sentence for each kind of `failed` run.
-pub fn with_failures(
+/// Formats the table as Markdown, followed by the limits, a sentence for each kind of `failed` run, the warnings and the
+/// `command` that produced it.
+pub fn markdown(
     confirmations: &[Confirmation<'_>],
     warnings: &[Warning],
     failed: &[String],

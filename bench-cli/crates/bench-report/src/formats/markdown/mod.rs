@@ -11,7 +11,7 @@ use bench_runner::output::sheet::Sheet;
 use crate::sentences::slope_remark::SlopeRemark;
 
 /// Formats `sheet` as a Markdown table, with numeric columns aligned right.
-pub fn table(sheet: &Sheet) -> String {
+pub(crate) fn table(sheet: &Sheet) -> String {
     let line = |cells: &[String]| {
         let cells: Vec<String> = cells.iter().map(|cell| escape(cell)).collect();
         format!("| {} |\n", cells.join(" | "))

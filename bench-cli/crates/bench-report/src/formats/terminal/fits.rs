@@ -17,8 +17,8 @@ const R_SQUARED: &str = "R²";
 
 /// A series, with the name that tells it from the others on the screen.
 pub(crate) struct NamedCurve<'a> {
-    pub name: String,
-    pub curve: &'a Curve<'a>,
+    pub(crate) name: String,
+    pub(crate) curve: &'a Curve<'a>,
 }
 
 /// Names each series of `selection`, without the name of a node that all of them share.

@@ -23,16 +23,16 @@ const NOTE_FONT: Font = regular(14);
 
 /// A row in the table of equations: a series with its lines, or one line of the only series, which then has no name.
 pub(in crate::plot) struct SeriesRow {
-    pub look: Look,
-    pub name: String,
-    pub equations: Vec<Equation>,
+    pub(crate) look: Look,
+    pub(crate) name: String,
+    pub(crate) equations: Vec<Equation>,
 }
 
 #[derive(Clone, PartialEq)]
 pub(in crate::plot) struct Equation {
-    pub text: String,
+    pub(crate) text: String,
     /// R², or nothing if the line has too few runs.
-    pub quality: String,
+    pub(crate) quality: String,
 }
 
 struct PlacedText {
@@ -60,7 +60,7 @@ pub(in crate::plot) struct Caption {
 }
 
 impl Caption {
-    pub fn new(width: i32) -> Caption {
+    pub(crate) fn new(width: i32) -> Caption {
         Caption {
             width,
             texts: Vec::new(),
@@ -71,7 +71,7 @@ impl Caption {
     }
 
     /// Adds a line with the name of the only series.
-    pub fn add_heading(&mut self, name: &str) {
+    pub(crate) fn add_heading(&mut self, name: &str) {
         self.write(
             &shortened(name, NAME_FONT, self.width.into()),
             NAME_FONT,
@@ -80,12 +80,12 @@ impl Caption {
         self.end_line();
     }
 
-    pub fn add_note(&mut self, symbol: Option<KeySymbol>, text: &str) {
+    pub(crate) fn add_note(&mut self, symbol: Option<KeySymbol>, text: &str) {
         self.add(symbol, text, NOTE_FONT, MUTED);
     }
 
     /// Adds the `rows`, with the equations in columns. These stand below the names if they do not fit beside them.
-    pub fn add_table(&mut self, rows: &[SeriesRow]) {
+    pub(crate) fn add_table(&mut self, rows: &[SeriesRow]) {
         let indent = SAMPLE_WIDTH + SYMBOL_GAP;
         let names_end = indent + with_gap(widest(rows.iter().map(|row| &row.name), NAME_FONT), GAP);
         let equations = rows.iter().flat_map(|row| &row.equations);
@@ -183,16 +183,16 @@ impl Caption {
         }
     }
 
-    pub fn line_count(&self) -> usize {
+    pub(crate) fn line_count(&self) -> usize {
         self.texts.last().map_or(0, |text| text.line as usize + 1)
     }
 
-    pub fn height(&self) -> i32 {
+    pub(crate) fn height(&self) -> i32 {
         self.line_count() as i32 * LINE_HEIGHT
     }
 
     /// Returns the width that the entries take.
-    pub fn used_width(&self) -> i32 {
+    pub(crate) fn used_width(&self) -> i32 {
         let ends = self
             .texts
             .iter()
@@ -200,7 +200,7 @@ impl Caption {
         ends.max().unwrap_or(0)
     }
 
-    pub fn draw(&self, canvas: &mut Canvas, (left_edge, top): (i32, i32)) {
+    pub(crate) fn draw(&self, canvas: &mut Canvas, (left_edge, top): (i32, i32)) {
         let middle = top + LINE_HEIGHT / 2;
         for &PlacedSymbol { left, line, symbol } in &self.symbols {
             let at = (left_edge + left, middle + line * LINE_HEIGHT);

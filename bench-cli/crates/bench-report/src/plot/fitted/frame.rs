@@ -21,7 +21,7 @@ pub(in crate::plot) struct Frame {
 }
 
 impl Frame {
-    pub fn new(
+    pub(crate) fn new(
         page: Page,
         title: String,
         series: &[Series<'_>],
@@ -48,7 +48,7 @@ impl Frame {
     }
 
     /// Draws the figure as SVG. `contents` fills an area of this size, and gets its top edge.
-    pub fn draw(&self, size: (i32, i32), contents: impl FnOnce(&mut Canvas, i32)) -> String {
+    pub(crate) fn draw(&self, size: (i32, i32), contents: impl FnOnce(&mut Canvas, i32)) -> String {
         let layout = Layout {
             page: self.page,
             title: &self.title,

@@ -24,13 +24,13 @@ pub(in crate::plot) struct Inset {
 
 impl Inset {
     /// Creates an empty caption that is as wide as an inset in `axes` may be.
-    pub fn caption_for(axes: &Axes) -> Caption {
+    pub(crate) fn caption_for(axes: &Axes) -> Caption {
         Caption::new(axes.width - 2 * MARGIN)
     }
 
     /// Finds a free place for the `equations`, by letting `draw` fill a scratch chart. Rising lines leave room at the top
     /// left and at the bottom right, so those sides are tried first. Returns `None` if there is no room.
-    pub fn place(
+    pub(crate) fn place(
         equations: Caption,
         axes: &Axes,
         draw: impl FnOnce(&mut Chart<'_>),
@@ -65,7 +65,7 @@ impl Inset {
     }
 
     /// Draws the equations on a white ground, which hides the grid.
-    pub fn draw(&self, chart: &mut Chart<'_>) {
+    pub(crate) fn draw(&self, chart: &mut Chart<'_>) {
         let corner = (chart.axes.left + self.left, chart.axes.top + self.top);
         let ground = surroundings(corner, (self.caption.used_width(), self.caption.height()));
         let far_corner = (ground.left + ground.width, ground.top + ground.height);

@@ -23,9 +23,9 @@ use super::{Content, Recommended};
 #[derive(Clone, Copy)]
 pub(crate) struct Lines<'a> {
     /// The fitted lines of each series.
-    pub curves: &'a [Curve<'a>],
-    pub levels: &'a Levels<'a>,
-    pub palette: &'a Palette,
+    pub(crate) curves: &'a [Curve<'a>],
+    pub(crate) levels: &'a Levels<'a>,
+    pub(crate) palette: &'a Palette,
 }
 
 /// Creates a panel for each series, and the scales that they share. The panels keep only the stars of the limits

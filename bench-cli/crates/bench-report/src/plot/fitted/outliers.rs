@@ -24,7 +24,7 @@ impl LatencyPanel<'_> {
     }
 
     /// Writes the latency beside the slowest outliers, and puts an arrowhead on all that are above the axis.
-    pub fn label_outliers(&self, chart: &mut Chart<'_>, quantile: Quantile, look: Look) {
+    pub(crate) fn label_outliers(&self, chart: &mut Chart<'_>, quantile: Quantile, look: Look) {
         let colour = style::darker(look.colour);
         for (index, &point) in self.outliers(quantile).iter().enumerate() {
             if point.1 > chart.axes.y.end {
@@ -37,7 +37,7 @@ impl LatencyPanel<'_> {
     }
 
     /// Says which lines include outliers, and which slope the other runs have.
-    pub fn outlier_remarks(&self) -> Vec<String> {
+    pub(crate) fn outlier_remarks(&self) -> Vec<String> {
         let mut remarks = Vec::new();
         for (quantile, fit) in self.curve.lines() {
             if let Some(slope) = fit.slope_without_outliers()

@@ -30,23 +30,23 @@ const CROSS_CLEARANCE: f64 = 7.0;
 /// How the runs of a series are drawn.
 #[derive(Clone, Copy)]
 pub(in crate::plot) struct Markers<'m> {
-    pub look: Look,
-    pub radius: f64,
-    pub open: &'m [OpenMarker],
-    pub max_points: usize,
+    pub(crate) look: Look,
+    pub(crate) radius: f64,
+    pub(crate) open: &'m [OpenMarker],
+    pub(crate) max_points: usize,
 }
 
 /// A parameter value at which the markers of several series coincide. This series is drawn there as a larger outline
 /// around the other markers, so that all of them stay visible.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(in crate::plot) struct OpenMarker {
-    pub x: f64,
+    pub(crate) x: f64,
     /// The number of other markers inside.
-    pub level: u32,
+    pub(crate) level: u32,
 }
 
 impl Markers<'_> {
-    pub fn new(look: Look, max_points: usize) -> Markers<'static> {
+    pub(crate) fn new(look: Look, max_points: usize) -> Markers<'static> {
         Markers {
             look,
             radius: RADIUS,
@@ -77,11 +77,11 @@ impl Markers<'_> {
 
 pub(in crate::plot) struct LatencyPanel<'a> {
     /// The series of `curve`, perhaps under another name.
-    pub series: &'a Series<'a>,
-    pub curve: &'a Curve<'a>,
+    pub(crate) series: &'a Series<'a>,
+    pub(crate) curve: &'a Curve<'a>,
     /// In ascending order.
-    pub quantiles: Vec<Quantile>,
-    pub recommended: Vec<Recommended>,
+    pub(crate) quantiles: Vec<Quantile>,
+    pub(crate) recommended: Vec<Recommended>,
 }
 
 impl<'a> LatencyPanel<'a> {
@@ -103,7 +103,7 @@ impl<'a> LatencyPanel<'a> {
     }
 
     /// Iterates over the runs of the sweep's grid, and then over the follow-up runs that were made after the grid.
-    pub fn records(&self) -> impl Iterator<Item = &'a RunRecord> {
+    pub(crate) fn records(&self) -> impl Iterator<Item = &'a RunRecord> {
         self.series
             .records
             .iter()
@@ -111,18 +111,18 @@ impl<'a> LatencyPanel<'a> {
             .copied()
     }
 
-    pub fn has_runs(&self) -> bool {
+    pub(crate) fn has_runs(&self) -> bool {
         self.latencies().next().is_some()
     }
 
     /// Iterates over the x of every mark, including those of failed runs.
-    pub fn xs(&self) -> impl Iterator<Item = f64> {
+    pub(crate) fn xs(&self) -> impl Iterator<Item = f64> {
         self.records().filter_map(|record| self.series.x(record))
     }
 
     /// Iterates over the latencies that the y axis must cover. Outliers are left out, since they would squeeze the
     /// other points into a narrow strip.
-    pub fn latencies(&self) -> impl Iterator<Item = f64> {
+    pub(crate) fn latencies(&self) -> impl Iterator<Item = f64> {
         self.quantiles.iter().flat_map(|&quantile| {
             let mut runs = self.runs(latency(quantile));
             runs.retain(|run| !self.outliers(quantile).contains(&run.at));
@@ -131,12 +131,12 @@ impl<'a> LatencyPanel<'a> {
     }
 
     /// Returns the values that [`LatencyPanel::draw_runs`] draws for `metric`.
-    pub fn values(&self, metric: impl Fn(&RunRecord) -> Option<f64>) -> Vec<f64> {
+    pub(crate) fn values(&self, metric: impl Fn(&RunRecord) -> Option<f64>) -> Vec<f64> {
         self.runs(metric).iter().map(|run| run.at.1).collect()
     }
 
     /// Returns a point for each correct run that has `metric`.
-    pub fn runs(&self, metric: impl Fn(&RunRecord) -> Option<f64>) -> Vec<RunPoint<'a>> {
+    pub(crate) fn runs(&self, metric: impl Fn(&RunRecord) -> Option<f64>) -> Vec<RunPoint<'a>> {
         self.points(self.records(), metric)
     }
 
@@ -157,7 +157,7 @@ impl<'a> LatencyPanel<'a> {
     }
 
     /// Names the series, and counts its runs. If a range leaves runs out of the lines, only the others count.
-    pub fn title(&self) -> String {
+    pub(crate) fn title(&self) -> String {
         let mut records: Vec<&RunRecord> = self.records().collect();
         if let Some(fit) = self.shown_fits().find(|fit| fit.left_out() > 0) {
             records.clone_from(&self.series.records);
@@ -185,7 +185,7 @@ impl<'a> LatencyPanel<'a> {
     }
 
     /// Draws the limits, the fitted lines, the runs, and the stars that mark recommended values.
-    pub fn draw(&self, chart: &mut Chart<'_>, scales: &Scales) {
+    pub(crate) fn draw(&self, chart: &mut Chart<'_>, scales: &Scales) {
         // Each layer covers those before it: lines, then runs, then labels.
         for limit in &scales.lines {
             limit.draw(chart);
@@ -218,13 +218,13 @@ impl<'a> LatencyPanel<'a> {
     }
 
     /// Returns the recommended values, for a chart that has only this series.
-    pub fn guides(&self) -> Vec<Guide> {
+    pub(crate) fn guides(&self) -> Vec<Guide> {
         Guide::all(self.recommended.iter().map(|star| (star, INK)))
     }
 
     /// Draws the white rims that set the runs off from the lines. All rims of a chart must come before its first marker,
     /// or they cut the markers of nearby runs into fragments.
-    pub fn draw_rims(
+    pub(crate) fn draw_rims(
         &self,
         chart: &mut Chart<'_>,
         metric: impl Fn(&RunRecord) -> Option<f64>,
@@ -241,13 +241,18 @@ impl<'a> LatencyPanel<'a> {
     }
 
     /// Like [`LatencyPanel::draw_runs`], with hollow markers for the runs that were not used in the fit.
-    pub fn draw_latencies(&self, chart: &mut Chart<'_>, quantile: Quantile, markers: Markers<'_>) {
+    pub(crate) fn draw_latencies(
+        &self,
+        chart: &mut Chart<'_>,
+        quantile: Quantile,
+        markers: Markers<'_>,
+    ) {
         let runs = self.runs(latency(quantile));
         self.draw_markers(chart, &runs, &self.hollow_points(quantile), markers);
     }
 
     /// Draws a point for each run, and a frame around each late one. Call [`LatencyPanel::draw_rims`] first.
-    pub fn draw_runs(
+    pub(crate) fn draw_runs(
         &self,
         chart: &mut Chart<'_>,
         metric: impl Fn(&RunRecord) -> Option<f64>,
@@ -296,7 +301,7 @@ impl<'a> LatencyPanel<'a> {
     }
 
     /// Draws a cross on the x axis for each configuration with a failed run, since a failed run has no value to plot.
-    pub fn draw_failures(&self, chart: &mut Chart<'_>) {
+    pub(crate) fn draw_failures(&self, chart: &mut Chart<'_>) {
         for row in self.failed_rows() {
             let at = (row.point.x, chart.axes.y.start);
             chart.draw([shapes::failure(at)]);
@@ -306,14 +311,14 @@ impl<'a> LatencyPanel<'a> {
 
     /// Labels each recommended parameter value below its star. The value that the user's source code has is labelled
     /// at its point on the highest quantile shown, unless it is a recommended value.
-    pub fn label_values(&self, chart: &mut Chart<'_>) {
+    pub(crate) fn label_values(&self, chart: &mut Chart<'_>) {
         if let Some(&highest) = self.quantiles.last() {
             self.label_values_on(chart, &self.runs(latency(highest)));
         }
     }
 
     /// Like [`LatencyPanel::label_values`], on the points of any metric.
-    pub fn label_values_on(&self, chart: &mut Chart<'_>, runs: &[RunPoint<'_>]) {
+    pub(crate) fn label_values_on(&self, chart: &mut Chart<'_>, runs: &[RunPoint<'_>]) {
         let as_written = self.curve.as_written();
         let own_x = as_written.and_then(|record| self.series.x(record));
 
@@ -350,7 +355,7 @@ impl<'a> LatencyPanel<'a> {
         }
     }
 
-    pub fn failed_rows(&self) -> impl Iterator<Item = &'a Row<'a>> {
+    pub(crate) fn failed_rows(&self) -> impl Iterator<Item = &'a Row<'a>> {
         self.curve
             .rows()
             .iter()
@@ -372,7 +377,7 @@ impl<'a> LatencyPanel<'a> {
     }
 
     /// Returns the equation of a line with its R², or says why the latency has no line.
-    pub fn equation(&self, quantile: Quantile) -> Equation {
+    pub(crate) fn equation(&self, quantile: Quantile) -> Equation {
         let without_quality = |text| Equation {
             text,
             quality: String::new(),
@@ -402,7 +407,7 @@ impl<'a> LatencyPanel<'a> {
     }
 
     /// Explains the symbols of a chart with these `axes`.
-    pub fn symbols(&self, axes: &Axes) -> Vec<(KeySymbol, String)> {
+    pub(crate) fn symbols(&self, axes: &Axes) -> Vec<(KeySymbol, String)> {
         let mut entries = Vec::new();
         if let Some(star) = Recommended::entry(&self.recommended, [self.series]) {
             entries.push((KeySymbol::Star(INK), star.name));
@@ -437,12 +442,12 @@ impl<'a> LatencyPanel<'a> {
     }
 
     /// Iterates over the lines that the panel draws.
-    pub fn shown_fits(&self) -> impl Iterator<Item = &Fit> {
+    pub(crate) fn shown_fits(&self) -> impl Iterator<Item = &Fit> {
         (self.quantiles.iter()).filter_map(|&quantile| self.curve.fit(quantile).ok())
     }
 
     /// Explains the hollow and the framed markers, if there are any.
-    pub fn symbols_of_runs(&self) -> Vec<(KeySymbol, String)> {
+    pub(crate) fn symbols_of_runs(&self) -> Vec<(KeySymbol, String)> {
         let mut entries = Vec::new();
         let has_hollow_markers =
             (self.quantiles.iter()).any(|&quantile| !self.hollow_points(quantile).is_empty());
@@ -463,7 +468,7 @@ impl<'a> LatencyPanel<'a> {
         entries
     }
 
-    pub fn meaning_of_cross(&self) -> &'static str {
+    pub(crate) fn meaning_of_cross(&self) -> &'static str {
         if self.records().all(RunRecord::is_result) {
             "a run failed"
         } else {
@@ -471,7 +476,7 @@ impl<'a> LatencyPanel<'a> {
         }
     }
 
-    pub fn remarks(&self, scales: &Scales) -> Vec<String> {
+    pub(crate) fn remarks(&self, scales: &Scales) -> Vec<String> {
         let mut remarks = Vec::from_iter(self.outlier_remarks());
         remarks.extend(scales.remarks());
         remarks

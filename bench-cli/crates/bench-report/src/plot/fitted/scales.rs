@@ -27,21 +27,21 @@ const LIMITED: [(Metric, Quantile); 2] =
     [(Metric::P50, Quantile::P50), (Metric::Max, Quantile::Max)];
 
 pub(in crate::plot) struct Scales {
-    pub x: Axis,
-    pub y: Axis,
+    pub(crate) x: Axis,
+    pub(crate) y: Axis,
     /// The lowest x of the runs, and their lowest latency.
-    pub lowest: Point,
+    pub(crate) lowest: Point,
     /// The one set of limits that is shown. The lines of several would hide the runs.
-    pub limits: Option<Limits>,
+    pub(crate) limits: Option<Limits>,
     /// The limits and levels that fit on the vertical axis.
-    pub lines: Vec<LimitLine>,
+    pub(crate) lines: Vec<LimitLine>,
     /// Those that are too high to draw.
     above: Vec<LimitLine>,
     names_lines_above: bool,
     /// The most points to draw for one metric of one panel.
-    pub max_points: usize,
+    pub(crate) max_points: usize,
     /// Whether the user wants every metric on a logarithmic axis.
-    pub has_log_y: bool,
+    pub(crate) has_log_y: bool,
     /// Whether a latency of 0 lies at the lower edge of such an axis.
     has_zero_on_edge: bool,
 }
@@ -116,12 +116,12 @@ impl Scales {
     }
 
     /// Returns whether a limit or a level at this latency is only named, and not drawn.
-    pub fn is_above(&self, latency_ms: f64) -> bool {
+    pub(crate) fn is_above(&self, latency_ms: f64) -> bool {
         latency_ms > self.y.end || self.above.iter().any(|line| line.value == latency_ms)
     }
 
     /// Names the limits and levels that are too high to draw, and explains where a latency of 0 is.
-    pub fn remarks(&self) -> Vec<String> {
+    pub(crate) fn remarks(&self) -> Vec<String> {
         let labels: Vec<&str> = self.above.iter().map(|line| line.label.as_str()).collect();
         let mut remarks = Vec::new();
         if self.names_lines_above && !labels.is_empty() {

@@ -43,7 +43,7 @@ const UNNAMED_CLEARANCE: f64 = 14.0;
 ///
 /// # Errors
 /// If no run is ok.
-pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
+pub(crate) fn draw(content: Content<'_>) -> anyhow::Result<String> {
     let Content { series, page, .. } = content;
     let scene = Scene::new(content)?;
     let latency = Series::latency_name(series);

@@ -48,7 +48,7 @@ fn a_label_beyond_the_page_fails() {
 fn a_star_on_a_label_fails() {
     Canvas::draw(Page::SCREEN, (200, 60), |canvas| {
         canvas.write((5, 10), "3d: max < 600 ms", regular(15), INK);
-        canvas.star((40.0, 12.0));
+        canvas.coloured_star((40.0, 12.0), crate::plot::style::INK);
     });
 }
 

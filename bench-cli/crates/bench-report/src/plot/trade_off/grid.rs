@@ -35,7 +35,7 @@ pub(super) struct Grid {
 }
 
 impl Grid {
-    pub fn new(page: Page, width: i32, charts: i32, groups: usize) -> Grid {
+    pub(crate) fn new(page: Page, width: i32, charts: i32, groups: usize) -> Grid {
         let is_narrow = width < MIN_TWO_COLUMNS;
         let columns = match charts {
             _ if is_narrow => 1,
@@ -59,7 +59,7 @@ impl Grid {
         }
     }
 
-    pub fn with_stars(self, has_stars: bool) -> Grid {
+    pub(crate) fn with_stars(self, has_stars: bool) -> Grid {
         let star_row = if has_stars { STAR_ROW } else { 0 };
         Grid { star_row, ..self }
     }
@@ -78,17 +78,17 @@ impl Grid {
         self.chart_height + below
     }
 
-    pub fn height(&self) -> i32 {
+    pub(crate) fn height(&self) -> i32 {
         let upper_rows = (self.rows() - 1) * self.row_height();
         TOP_GAP + self.star_row + upper_rows + self.chart_height + axes::BELOW
     }
 
-    pub fn is_in_first_row(&self, index: i32) -> bool {
+    pub(crate) fn is_in_first_row(&self, index: i32) -> bool {
         index < self.columns
     }
 
     /// Places the chart at `index`, in a group that begins at `top`.
-    pub fn axes(&self, index: i32, top: i32, x: &Axis, y: &Axis) -> Axes {
+    pub(crate) fn axes(&self, index: i32, top: i32, x: &Axis, y: &Axis) -> Axes {
         let row = index / self.columns;
         let x = match x.clone() {
             x if row + 1 == self.rows() => x,

@@ -26,7 +26,7 @@ pub(super) struct Group<'p, 'a> {
 }
 
 impl<'p, 'a> Group<'p, 'a> {
-    pub fn all(panels: &'p [LatencyPanel<'a>], palette: &Palette) -> Vec<Group<'p, 'a>> {
+    pub(crate) fn all(panels: &'p [LatencyPanel<'a>], palette: &Palette) -> Vec<Group<'p, 'a>> {
         let series: Vec<Series<'_>> = panels.iter().map(|panel| panel.series.clone()).collect();
 
         let mut remaining = panels.iter();
@@ -44,7 +44,7 @@ impl<'p, 'a> Group<'p, 'a> {
     }
 
     /// Draws one metric of all members.
-    pub fn draw(&self, chart: &mut Chart<'_>, scale: &MetricScale, max_points: usize) {
+    pub(crate) fn draw(&self, chart: &mut Chart<'_>, scale: &MetricScale, max_points: usize) {
         for limit in &scale.lines {
             limit.draw(chart);
         }
@@ -89,12 +89,12 @@ impl<'p, 'a> Group<'p, 'a> {
         LimitLine::label_all(&scale.lines, chart);
     }
 
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.members.len()
     }
 
     /// Returns the recommended values, each in the colour of its series.
-    pub fn guides(&self) -> Vec<Guide> {
+    pub(crate) fn guides(&self) -> Vec<Guide> {
         let stars = self
             .members
             .iter()
@@ -103,7 +103,7 @@ impl<'p, 'a> Group<'p, 'a> {
     }
 
     /// Returns for each member where its markers must surround those of others.
-    pub fn open_markers(&self, scale: &MetricScale, axes: &Axes) -> Vec<Vec<OpenMarker>> {
+    pub(crate) fn open_markers(&self, scale: &MetricScale, axes: &Axes) -> Vec<Vec<OpenMarker>> {
         let mut medians = Vec::new();
         for (panel, _) in &self.members {
             medians.push(runs::medians(&panel.runs(|record| scale.metric.of(record))));
@@ -112,7 +112,7 @@ impl<'p, 'a> Group<'p, 'a> {
     }
 
     /// Names the group by what the names of its members share, or else by its first and its last member.
-    pub fn heading(&self) -> String {
+    pub(crate) fn heading(&self) -> String {
         let names: Vec<&str> = (self.members.iter())
             .map(|(panel, _)| panel.series.name.as_str())
             .collect();
@@ -132,7 +132,7 @@ impl<'p, 'a> Group<'p, 'a> {
     }
 
     /// Returns the name of each member, with those of its equations that are about one of `quantiles`.
-    pub fn rows(&self, quantiles: &[Quantile]) -> Vec<SeriesRow> {
+    pub(crate) fn rows(&self, quantiles: &[Quantile]) -> Vec<SeriesRow> {
         let mut rows = Vec::new();
         for &(panel, look) in &self.members {
             let shown = panel
@@ -152,7 +152,7 @@ impl<'p, 'a> Group<'p, 'a> {
     }
 
     /// Adds the notes that concern only one member.
-    pub fn add_notes(&self, caption: &mut Caption) {
+    pub(crate) fn add_notes(&self, caption: &mut Caption) {
         for &(panel, look) in &self.members {
             add_notes(caption, panel, look);
         }

@@ -17,18 +17,22 @@ const MAX_LIMIT_FACTOR: f64 = 3.0;
 const MAX_LINEAR_RATIO: f64 = 15.0;
 
 pub(super) struct MetricScale {
-    pub metric: Metric,
+    pub(crate) metric: Metric,
     /// `None` for messages, to which no line is fitted.
-    pub quantile: Option<Quantile>,
-    pub axis: Axis,
+    pub(crate) quantile: Option<Quantile>,
+    pub(crate) axis: Axis,
     /// The lowest x of the runs, and their lowest value on `axis`.
-    pub lowest: Point,
-    pub lines: Vec<LimitLine>,
+    pub(crate) lowest: Point,
+    pub(crate) lines: Vec<LimitLine>,
 }
 
 impl MetricScale {
     /// Creates the scale of a latency. All latencies share one axis, so that their slopes can be compared.
-    pub fn from_quantile(quantile: Quantile, scales: &Scales, levels: &Levels<'_>) -> MetricScale {
+    pub(crate) fn from_quantile(
+        quantile: Quantile,
+        scales: &Scales,
+        levels: &Levels<'_>,
+    ) -> MetricScale {
         let metric = metrics::of(quantile);
         let mut lines = LimitLine::all(scales.limits.as_slice(), metric, MUTED);
         lines.extend(levels.lines(metric, "", INK));
@@ -43,7 +47,7 @@ impl MetricScale {
         }
     }
 
-    pub fn from_messages(
+    pub(crate) fn from_messages(
         panels: &[LatencyPanel<'_>],
         scales: &Scales,
         levels: &Levels<'_>,

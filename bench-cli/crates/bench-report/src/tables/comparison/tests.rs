@@ -4,7 +4,7 @@ use bench_analysis::compare::Conclusion;
 use bench_data::record::Metric;
 
 use super::*;
-use crate::formats::data::comparison::json;
+use crate::formats::data::comparison::json_value;
 use crate::formats::markdown::comparison::markdown;
 use crate::formats::terminal::comparison::text;
 use crate::formats::terminal::comparison::{is_whole, table};
@@ -272,8 +272,10 @@ fn changes_are_per_cent_as_in_the_table() {
 #[test]
 fn json_has_numbers_and_nulls() {
     let differences = differences();
-    let text = json(&[comparison(&differences, &CompareOptions::default())]);
-    let read: serde_json::Value = serde_json::from_str(&text.expect("JSON")).expect("JSON");
+    let read = serde_json::json!([json_value(&comparison(
+        &differences,
+        &CompareOptions::default()
+    ))]);
     assert_eq!(read[0]["regressions"], 1);
     let [worse, single] = [&read[0]["differences"][0], &read[0]["differences"][1]];
     assert_eq!(

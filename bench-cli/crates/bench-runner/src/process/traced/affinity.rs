@@ -17,7 +17,7 @@ mod platform {
     /// its current core without a lease.
     const MAX_TENANTS: usize = 8;
 
-    pub struct Core {
+    pub(crate) struct Core {
         number: usize,
         /// A socket bound to an abstract name, which reserves the core. The kernel releases the name even if
         /// this process is killed.
@@ -26,7 +26,7 @@ mod platform {
 
     /// Leases up to `count` cores that no other thread has leased. If there are none, shares the core with
     /// the fewest leases.
-    pub fn lease(count: usize) -> Vec<Core> {
+    pub(crate) fn lease(count: usize) -> Vec<Core> {
         let Ok(allowed) = sched_getaffinity(None) else {
             return Vec::new();
         };
@@ -68,7 +68,7 @@ mod platform {
 
     /// A guard that pins the current thread, and the programs that it starts, to one core until it is
     /// dropped.
-    pub struct Pinned {
+    pub(crate) struct Pinned {
         _core: Option<Core>,
         previous: Option<CpuSet>,
     }
@@ -76,7 +76,7 @@ mod platform {
     impl Pinned {
         /// Pins the current thread to `core`. The affinity is unchanged if `core` is `None` or the call
         /// fails.
-        pub fn new(core: Option<Core>) -> Pinned {
+        pub(crate) fn new(core: Option<Core>) -> Pinned {
             let previous = sched_getaffinity(None).ok();
             if let Some(core) = &core {
                 let mut only = CpuSet::new();
@@ -125,16 +125,16 @@ mod platform {
 /// Stubs for systems other than Linux, which do not support simulated time and so have no threads to pin.
 #[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
 mod platform {
-    pub enum Core {}
+    pub(crate) enum Core {}
 
-    pub fn lease(_count: usize) -> Vec<Core> {
+    pub(crate) fn lease(_count: usize) -> Vec<Core> {
         Vec::new()
     }
 
-    pub struct Pinned;
+    pub(crate) struct Pinned;
 
     impl Pinned {
-        pub fn new(_core: Option<Core>) -> Pinned {
+        pub(crate) fn new(_core: Option<Core>) -> Pinned {
             Pinned
         }
     }

@@ -18,13 +18,13 @@ pub use simtime::ensure_valid_environment;
 use simtime::{Error, Stack, Stall, Stream};
 
 pub(crate) use self::timed_program::StallLog;
-pub use self::timed_program::Start;
+pub(crate) use self::timed_program::Start;
 use self::timed_program::{Activity, Event, TimedProgram};
 use self::workers::Worker;
-pub use self::workers::Workers;
+pub(crate) use self::workers::Workers;
 
 /// The driver's handle to a program that a worker thread executes in simulated time.
-pub struct SimulatedProcess {
+pub(crate) struct SimulatedProcess {
     worker: Worker,
     /// The events that the clock has not reached, each with the time at which it becomes visible.
     events: VecDeque<(Time, Event)>,
@@ -71,7 +71,7 @@ impl SimulatedProcess {
     }
 
     /// Lets the program run in the background until it first blocks.
-    pub fn begin(&mut self) {
+    pub(crate) fn begin(&mut self) {
         self.advance_to(self.next_wake);
     }
 
@@ -151,7 +151,7 @@ impl SimulatedProcess {
 
     /// Returns the next time at which the program may wake or its output becomes readable, or
     /// [`Time::NEVER`].
-    pub fn next_deadline(&self) -> Time {
+    pub(crate) fn next_deadline(&self) -> Time {
         self.events
             .front()
             .map_or(Time::NEVER, |(at, _)| *at)
@@ -159,7 +159,7 @@ impl SimulatedProcess {
     }
 
     /// Runs the program up to `now`. Returns whether it has written output, consumed input or exited.
-    pub fn run(&mut self, now: Time) -> Result<bool, Error> {
+    pub(crate) fn run(&mut self, now: Time) -> Result<bool, Error> {
         if self.next_wake <= now {
             self.collect()?;
             if self.next_wake <= now {
@@ -248,7 +248,7 @@ impl SimulatedProcess {
 
     /// Arranges to kill the program after `outputs` more outputs, just before the next one. `None` cancels
     /// this.
-    pub fn kill_after(&mut self, outputs: Option<u64>) -> Result<(), Error> {
+    pub(crate) fn kill_after(&mut self, outputs: Option<u64>) -> Result<(), Error> {
         self.act(self.next_wake, move |program| program.kill_after(outputs));
         self.collect()
     }

@@ -77,7 +77,7 @@ pub(super) struct TimedProgram {
 
 /// The parameters for starting a program in simulated time.
 #[derive(Clone)]
-pub struct Start {
+pub(crate) struct Start {
     pub(crate) node: NodeId,
     pub(crate) machine: Machine,
     /// The number of nodes that start at the same time and so compete for CPU time.

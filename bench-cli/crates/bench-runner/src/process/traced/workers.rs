@@ -86,7 +86,7 @@ struct Remote {
 
 /// The threads that execute the simulated programs of one run.
 #[derive(Default)]
-pub struct Workers {
+pub(crate) struct Workers {
     local: Rc<RefCell<Executor>>,
     remotes: Vec<(Remote, JoinHandle<()>)>,
     /// The cores for threads that have not been spawned yet.

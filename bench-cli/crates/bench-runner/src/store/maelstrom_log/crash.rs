@@ -22,7 +22,7 @@ const CRASHED: &str = "Test crashed!\n";
 const UNNAMED: &str = "?";
 
 /// Returns the crash that a Maelstrom log reports, if any.
-pub fn reported_crash(log: &Path) -> Option<String> {
+pub(crate) fn reported_crash(log: &Path) -> Option<String> {
     crash_in(&tail(log).ok()?.replace("\r\n", "\n"), log.parent()?)
 }
 
@@ -49,7 +49,7 @@ fn describe_crash(log: &str, directory: Option<&Path>) -> Option<String> {
 }
 
 /// Like [`crash_in`], but only if the process of a node has ended.
-pub fn node_crash_in(log: &str, directory: &Path) -> Option<String> {
+pub(crate) fn node_crash_in(log: &str, directory: &Path) -> Option<String> {
     crash_status(log)?;
     crash_in(log, directory)
 }

@@ -10,9 +10,8 @@ use std::path::Path;
 pub use crash::crash_in_text;
 pub(super) use crash::crash_status;
 pub use crash::{LaunchFailure, SilentExit, launch_failure, silent_exit};
-pub use crash::{
-    blames_node, crash_in, exception_in, is_slow_start, node_crash_in, reported_crash,
-};
+pub use crash::{blames_node, crash_in, exception_in, is_slow_start};
+pub(crate) use crash::{node_crash_in, reported_crash};
 pub(crate) use refusals::refusals;
 
 /// The log's name in a run's folder.

@@ -12,7 +12,7 @@ use super::source::Source;
 
 /// Files of package `main` in one folder.
 pub(super) struct Files {
-    pub folder: PathBuf,
+    pub(crate) folder: PathBuf,
     sources: BTreeMap<String, Source>,
 }
 

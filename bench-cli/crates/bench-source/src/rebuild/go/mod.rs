@@ -27,11 +27,11 @@ const VARIABLES: [(&str, &str); 5] = [
 /// How to build a Go program again for Linux.
 #[derive(Debug, PartialEq)]
 pub(super) struct GoBuild {
-    pub command: String,
+    pub(crate) command: String,
     /// The folder of the sources or their module, if the build needs a C compiler for Linux.
-    pub cgo_root: Option<PathBuf>,
+    pub(crate) cgo_root: Option<PathBuf>,
     /// What the executable does not record and the user must check, in the imperative.
-    pub checks: Vec<String>,
+    pub(crate) checks: Vec<String>,
 }
 
 impl GoBuild {

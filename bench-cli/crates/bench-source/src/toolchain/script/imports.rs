@@ -33,13 +33,13 @@ fn begins_import(line: &str) -> bool {
 pub(super) struct Modules(HashMap<String, BTreeSet<PathBuf>>);
 
 impl Modules {
-    pub fn new(files: impl IntoIterator<Item = PathBuf>) -> Modules {
+    pub(crate) fn new(files: impl IntoIterator<Item = PathBuf>) -> Modules {
         let mut modules = Modules::default();
         modules.extend(files);
         modules
     }
 
-    pub fn extend(&mut self, files: impl IntoIterator<Item = PathBuf>) {
+    pub(crate) fn extend(&mut self, files: impl IntoIterator<Item = PathBuf>) {
         for file in files {
             let is_package = ["__init__", "index"].contains(&&*stem(&file));
             self.0
@@ -49,12 +49,12 @@ impl Modules {
         }
     }
 
-    pub fn files(&self) -> impl Iterator<Item = &PathBuf> {
+    pub(crate) fn files(&self) -> impl Iterator<Item = &PathBuf> {
         self.0.values().flatten()
     }
 
     /// Returns the modules that `file` imports. Of those with the same name, the nearest counts.
-    pub fn imported_by(&self, file: &Path) -> Vec<PathBuf> {
+    pub(crate) fn imported_by(&self, file: &Path) -> Vec<PathBuf> {
         let nearness = |module: &&PathBuf| {
             module
                 .components()

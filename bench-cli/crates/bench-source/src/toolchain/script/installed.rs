@@ -29,11 +29,11 @@ print(json.dumps({"path": path, "editable": editable}))
 #[derive(Debug, Default, Deserialize)]
 pub(super) struct Installed {
     path: Vec<PathBuf>,
-    pub editable: Vec<PathBuf>,
+    pub(crate) editable: Vec<PathBuf>,
 }
 
 impl Installed {
-    pub fn ask(interpreter: &str) -> Installed {
+    pub(crate) fn ask(interpreter: &str) -> Installed {
         if !interpreter
             .rsplit('/')
             .next()
@@ -57,7 +57,7 @@ impl Installed {
 
     /// Returns Python's path in its own order, quoted for a shell, with the editable packages in `copy`. Returns
     /// nothing if there are none.
-    pub fn search_path(&self, copy: &Path) -> String {
+    pub(crate) fn search_path(&self, copy: &Path) -> String {
         let redirected = |entry: &PathBuf| {
             if self.editable.contains(entry) {
                 within(copy, entry)

@@ -86,7 +86,7 @@ fn path_variable(language: Language) -> &'static str {
 }
 
 impl Script {
-    pub fn open(script: &Path) -> anyhow::Result<Project> {
+    pub(crate) fn open(script: &Path) -> anyhow::Result<Project> {
         let language = Language::of(script, read(script).as_bytes())
             .with_context(|| start::unknown_language(script))?;
         let interpreter = start::interpreter(script, language)?;

@@ -109,7 +109,7 @@ pub(super) fn unknown_language(script: &Path) -> UsageError {
 
 /// A function that `pyproject.toml` installs as a command.
 pub(super) struct EntryPoint {
-    pub file: PathBuf,
+    pub(crate) file: PathBuf,
     /// The folder from which `module` is imported.
     base: PathBuf,
     module: String,

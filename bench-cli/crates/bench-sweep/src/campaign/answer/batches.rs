@@ -26,7 +26,11 @@ pub(super) struct SweepWave<'a> {
 }
 
 impl<'a> SweepWave<'a> {
-    pub fn new(wave: &Wave, request: &'a SweepRequest, options: &'a Options) -> SweepWave<'a> {
+    pub(crate) fn new(
+        wave: &Wave,
+        request: &'a SweepRequest,
+        options: &'a Options,
+    ) -> SweepWave<'a> {
         let mut sweep_wave = SweepWave {
             request,
             options,
@@ -51,7 +55,7 @@ impl<'a> SweepWave<'a> {
 
     /// Adds the stored runs that must be retried when the sweep is resumed, such as those without a result. Only the
     /// first wave of a command calls this. Of the grid's rows, it takes those that the command asks for.
-    pub fn add_retries(&mut self, attempts: &SweepRuns) -> anyhow::Result<()> {
+    pub(crate) fn add_retries(&mut self, attempts: &SweepRuns) -> anyhow::Result<()> {
         let Options {
             directory,
             existing,
@@ -93,7 +97,7 @@ impl<'a> SweepWave<'a> {
         Ok(())
     }
 
-    pub fn has_runs(&self) -> bool {
+    pub(crate) fn has_runs(&self) -> bool {
         self.in_subfolders
             .iter()
             .chain([&self.grid])
@@ -101,7 +105,7 @@ impl<'a> SweepWave<'a> {
     }
 
     /// Executes the runs, one engine after the other, and returns the sweep's rows.
-    pub fn execute(
+    pub(crate) fn execute(
         mut self,
         preflight: Preflight,
         observer: &mut dyn Observer,

@@ -12,19 +12,19 @@ use anyhow::{Context as _, ensure};
 /// An error reported by a Slurm command.
 #[derive(Debug, thiserror::Error)]
 #[error("{program} refuses: {words}")]
-pub struct SlurmError {
+pub(crate) struct SlurmError {
     program: &'static str,
     /// Slurm's error message, joined into one line.
-    pub words: String,
+    pub(crate) words: String,
 }
 
 /// One task of a job array, or a plain job.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Task {
+pub(crate) struct Task {
     /// The job ID, which all tasks of an array share.
-    pub job: u32,
+    pub(crate) job: u32,
     /// The state that `squeue` reports, such as `RUNNING`.
-    pub state: String,
+    pub(crate) state: String,
 }
 
 /// The terminal task states. In any other state, a task is running or waiting.
@@ -60,18 +60,18 @@ impl Task {
     }
 
     /// Returns whether the task has ended, successfully or not.
-    pub fn is_over(&self) -> bool {
+    pub(crate) fn is_over(&self) -> bool {
         TERMINAL_STATES.contains(&self.state.as_str())
     }
 }
 
 /// A job that Slurm has accepted.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Submitted {
+pub(crate) struct Submitted {
     /// The job ID.
-    pub job: u32,
+    pub(crate) job: u32,
     /// The cluster, if `sbatch` printed one, as it does with `--clusters` or in a federation.
-    pub cluster: Option<String>,
+    pub(crate) cluster: Option<String>,
 }
 
 /// Submits a batch script. If `after` is given, the new job runs on the same cluster, and starts once `after`
@@ -79,7 +79,7 @@ pub struct Submitted {
 ///
 /// # Errors
 /// If `sbatch` is missing or rejects the script.
-pub fn submit(script: &Path, after: Option<&Submitted>) -> anyhow::Result<Submitted> {
+pub(crate) fn submit(script: &Path, after: Option<&Submitted>) -> anyhow::Result<Submitted> {
     let mut sbatch = Command::new(SBATCH);
     sbatch.arg("--parsable");
     if let Some(Submitted { job, cluster }) = after {
@@ -118,7 +118,7 @@ pub fn find_sbatch() -> anyhow::Result<()> {
 ///
 /// # Errors
 /// If `squeue` is missing or cannot reach the controller.
-pub fn tasks(jobs: &[u32], cluster: Option<&str>) -> anyhow::Result<Vec<Task>> {
+pub(crate) fn tasks(jobs: &[u32], cluster: Option<&str>) -> anyhow::Result<Vec<Task>> {
     const PROGRAM: &str = "squeue";
     let jobs = jobs
         .iter()
@@ -144,7 +144,7 @@ pub fn tasks(jobs: &[u32], cluster: Option<&str>) -> anyhow::Result<Vec<Task>> {
 }
 
 /// Cancels a job. A failure is only logged.
-pub fn cancel(Submitted { job, cluster }: &Submitted) {
+pub(crate) fn cancel(Submitted { job, cluster }: &Submitted) {
     const PROGRAM: &str = "scancel";
     let mut scancel = Command::new(PROGRAM);
     if let Err(error) = output(

@@ -12,19 +12,19 @@ use crate::store::folder::{files_in, read_toml, replace_file};
 #[serde(deny_unknown_fields)]
 pub struct SlurmJobs {
     /// The number of shards that the sweep is divided into.
-    pub shards: u32,
+    pub(crate) shards: u32,
     /// The ID of the job array. Each task executes the shard whose number equals the task's index.
     pub array: u32,
     /// The ID of the job that merges the shards.
     pub merge: u32,
     /// The cluster that runs the jobs; `None` for the local cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub cluster: Option<String>,
+    pub(crate) cluster: Option<String>,
 }
 
 impl SlurmJobs {
     /// Reads the jobs of the sweep in `folder`. Returns `None` if none were ever submitted.
-    pub fn read(folder: &Path) -> anyhow::Result<Option<SlurmJobs>> {
+    pub(crate) fn read(folder: &Path) -> anyhow::Result<Option<SlurmJobs>> {
         read_toml(&SlurmPaths(folder).jobs())
     }
 
@@ -57,12 +57,12 @@ pub struct SlurmPaths<'a>(pub &'a Path);
 
 impl SlurmPaths<'_> {
     /// Returns the subfolder that holds all Slurm files.
-    pub fn slurm(self) -> PathBuf {
+    pub(crate) fn slurm(self) -> PathBuf {
         self.0.join("slurm")
     }
 
     /// Returns the path of the file with the submitted job IDs.
-    pub fn jobs(self) -> PathBuf {
+    pub(crate) fn jobs(self) -> PathBuf {
         self.slurm().join("job.toml")
     }
 

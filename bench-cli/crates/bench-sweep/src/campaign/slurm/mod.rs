@@ -10,7 +10,7 @@
 //! The jobs do not depend on the process that submitted them, which may detach and reattach.
 
 pub mod client;
-pub mod job;
+pub(crate) mod job;
 mod rows;
 pub mod script;
 

@@ -109,7 +109,7 @@ impl Scripts {
 }
 
 /// Formats ascending numbers for `--array`, such as `1-3,7`.
-pub fn ranges(numbers: &[u32]) -> String {
+pub(crate) fn ranges(numbers: &[u32]) -> String {
     let runs = numbers.chunk_by(|a, b| a + 1 == *b);
     let shown = runs.map(|run| match run {
         [only] => only.to_string(),

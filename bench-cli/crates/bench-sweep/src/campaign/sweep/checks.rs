@@ -25,7 +25,7 @@ const OTHER_ENGINES: &str =
 /// Problems that would make every run fail.
 #[derive(Debug, thiserror::Error)]
 #[error("{}\n{others}--skip-preflight starts the runs anyway", shown(.faults))]
-pub struct PreflightError {
+pub(crate) struct PreflightError {
     faults: Vec<Finding>,
     /// A hint about an engine that avoids the problems, or `""`.
     others: &'static str,
@@ -95,9 +95,9 @@ fn mixed((parameter, values): &(Parameter, Vec<Choice>)) -> Option<Finding> {
 #[derive(Default)]
 pub(super) struct Passed {
     /// The findings that are only informational.
-    pub notes: Vec<Finding>,
+    pub(crate) notes: Vec<Finding>,
     /// The check that has not waited for Maelstrom to load. The first run completes it.
-    pub unfinished: Option<StartCheck>,
+    pub(crate) unfinished: Option<StartCheck>,
 }
 
 /// Runs the preflight checks.

@@ -122,9 +122,9 @@ pub(super) fn script(node: &NodeCommand) -> Option<PathBuf> {
 /// The program that a run is to start.
 #[derive(Debug)]
 pub(super) struct Current {
-    pub program: PathBuf,
+    pub(crate) program: PathBuf,
     /// Whether this is the first run to start the copy, so that the user should be warned.
-    pub is_first_copy: bool,
+    pub(crate) is_first_copy: bool,
 }
 
 impl KeptNode {

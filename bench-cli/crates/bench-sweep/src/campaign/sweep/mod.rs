@@ -41,7 +41,7 @@ use self::wave_folders::{FolderRuns, Preflight, Role, WaveFolders};
 use crate::engine::{Engine, Execute as _, Phase};
 pub use crate::store::folder::{CSV_FILE, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep};
 use crate::store::read_runs_with_grid;
-pub use crate::store::resume::ended_runs;
+pub(crate) use crate::store::resume::ended_runs;
 use crate::store::{Session, SweepFolder, attempts_table, resume};
 pub use crate::store::{folder, origin};
 use bench_data::record::RunRecord;
@@ -202,7 +202,7 @@ pub fn validate_without_engine(spec: &SweepSpec, options: &Options) -> anyhow::R
 }
 
 /// Like [`validate`], but without the limit on the number of runs, for use with [`run_chosen`].
-pub fn validate_chosen(spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
+pub(crate) fn validate_chosen(spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
     validate_node(spec, options)?;
     Engine::new(spec.engine, &options.programs).map(drop)
 }
@@ -220,7 +220,7 @@ fn validate_node(spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
 }
 
 /// Estimates the average duration of one of `runs`.
-pub fn expected_duration(engine: &Engine, runs: &[RunSpec]) -> Duration {
+pub(crate) fn expected_duration(engine: &Engine, runs: &[RunSpec]) -> Duration {
     let all: Duration = runs.iter().map(|run| engine.expected_duration(run)).sum();
     all.checked_div(u32::try_from(runs.len()).unwrap_or(u32::MAX))
         .unwrap_or_default()

@@ -27,17 +27,17 @@ use bench_data::spec::{Node, SweepSpec};
 
 /// The folder of a sweep, locked against other writers and ready to take new rows.
 pub(super) struct OpenFolder {
-    pub pending: PendingRuns,
-    pub csv: CsvFile,
-    pub latencies: Option<SideTables>,
-    pub records: Vec<RunRecord>,
+    pub(crate) pending: PendingRuns,
+    pub(crate) csv: CsvFile,
+    pub(crate) latencies: Option<SideTables>,
+    pub(crate) records: Vec<RunRecord>,
     /// Warnings about the state of the folder, to show before the first run.
-    pub warnings: Vec<String>,
+    pub(crate) warnings: Vec<String>,
 }
 
 impl OpenFolder {
     /// Creates the sweep's directory and files, or opens the existing ones to resume.
-    pub fn open(
+    pub(crate) fn open(
         spec: &SweepSpec,
         runs: &Runs,
         plan_change: Option<&PlanChange>,

@@ -20,14 +20,14 @@ use bench_data::spec::{MAX_RUNS, RunSpec, SweepSpec, compatibility};
 /// The runs of a sweep that remain to be executed.
 pub(super) struct PendingRuns {
     /// The spec, extended to cover the runs already in the folder.
-    pub spec: SweepSpec,
+    pub(crate) spec: SweepSpec,
     /// The part of `spec` that all commands have asked for. `None` stands for the whole grid.
-    pub plan: Option<GridPlan>,
-    pub remaining: Remaining,
+    pub(crate) plan: Option<GridPlan>,
+    pub(crate) remaining: Remaining,
     /// How many runs were asked for.
-    pub planned: usize,
+    pub(crate) planned: usize,
     /// The content of `origin.toml`, if that file needs writing.
-    pub origin: Option<Origin>,
+    pub(crate) origin: Option<Origin>,
 }
 
 /// The spec of a command, joined with the one that its folder has stored.

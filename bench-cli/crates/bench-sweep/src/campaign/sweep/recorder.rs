@@ -27,26 +27,26 @@ use bench_data::spec::Node;
 
 /// Writes records, and reports them to the observer.
 pub(super) struct Recorder<'a, O> {
-    pub engine_version: String,
-    pub latencies: Option<SideTables>,
-    pub csv: &'a mut CsvFile,
-    pub options: &'a Options,
-    pub keeps_node_logs: bool,
+    pub(crate) engine_version: String,
+    pub(crate) latencies: Option<SideTables>,
+    pub(crate) csv: &'a mut CsvFile,
+    pub(crate) options: &'a Options,
+    pub(crate) keeps_node_logs: bool,
     /// The number of attempts at each run before the sweep was resumed, by run index.
-    pub tried: &'a [u32],
+    pub(crate) tried: &'a [u32],
     /// The number of pending runs, for the disk space check. The check runs once and resets this to zero.
-    pub runs_for_space_check: usize,
-    pub records: Vec<RunRecord>,
+    pub(crate) runs_for_space_check: usize,
+    pub(crate) records: Vec<RunRecord>,
     /// The indices of the runs that this recorder has saved.
-    pub saved: HashSet<usize>,
-    pub rule: Option<StoppingRule<'a>>,
+    pub(crate) saved: HashSet<usize>,
+    pub(crate) rule: Option<StoppingRule<'a>>,
     /// Why `rule` has stopped the sweep.
-    pub early_stop: Option<EarlyStop>,
-    pub observer: O,
+    pub(crate) early_stop: Option<EarlyStop>,
+    pub(crate) observer: O,
 }
 
 impl<O: Observer> Recorder<'_, O> {
-    pub fn node(&mut self, index: usize, job: &Job) -> anyhow::Result<NodeCommand> {
+    pub(crate) fn node(&mut self, index: usize, job: &Job) -> anyhow::Result<NodeCommand> {
         let current = self.options.kept_node.current(&job.node.bin, Some(index))?;
         if current.is_first_copy {
             self.observer.on(Event::Warned(&format!(
@@ -60,7 +60,7 @@ impl<O: Observer> Recorder<'_, O> {
         })
     }
 
-    pub fn keep_failed_files(&mut self, index: usize, job: &Job) -> anyhow::Result<()> {
+    pub(crate) fn keep_failed_files(&mut self, index: usize, job: &Job) -> anyhow::Result<()> {
         if !self.saved.contains(&index) && self.tried[index] == 0 {
             return Ok(());
         }
@@ -78,7 +78,7 @@ impl<O: Observer> Recorder<'_, O> {
         Ok(())
     }
 
-    pub fn discarded(
+    pub(crate) fn discarded(
         &mut self,
         index: usize,
         job: &Job,
@@ -101,7 +101,7 @@ impl<O: Observer> Recorder<'_, O> {
         self.observer.on(Event::Abandoned(index))
     }
 
-    pub fn completed(
+    pub(crate) fn completed(
         &mut self,
         index: usize,
         job: &Job,

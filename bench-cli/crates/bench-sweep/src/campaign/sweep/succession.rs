@@ -58,7 +58,7 @@ pub struct Succession<'h> {
     /// The entries that git has brought into the folder, if the `restored` version lacks just those.
     pub entries_from_git: Vec<PathBuf>,
     /// Whether the sweep in the folder is removed instead of archived, because it has no finished run.
-    pub removes_empty_sweep: bool,
+    pub(crate) removes_empty_sweep: bool,
     /// Describes the version that the command is about to measure. It reserves the folder once that is vacated.
     pub successor: Version,
 }
@@ -395,7 +395,7 @@ impl WantedRuns<'_> {
 
     /// Returns whether the sweep in `directory` has measured the node as it is now. That is unknown of shards and old
     /// folders.
-    pub fn has_measured(
+    pub(crate) fn has_measured(
         &self,
         directory: &Path,
         stored: &SweepSpec,

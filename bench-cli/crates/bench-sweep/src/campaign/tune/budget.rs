@@ -38,7 +38,7 @@ impl FromStr for Budget {
 impl Budget {
     /// Estimates how many runs fit in the budget, if `jobs` runs execute in parallel and a single run takes
     /// the time `each`.
-    pub fn runs(self, jobs: usize, each: Duration) -> usize {
+    pub(crate) fn runs(self, jobs: usize, each: Duration) -> usize {
         match self {
             Budget::Runs(runs) => runs,
             Budget::Time(time) => {

@@ -59,8 +59,6 @@ use super::sweep::{self, Existing, Observer, Options, StoredSweep, SweepResult};
 use crate::campaign::sweep::in_session;
 use crate::campaign::sweep::wave_folders::Preflight;
 use crate::engine::{Backend, Engine};
-pub use crate::store::checks::{StoredCheck, stored_checks};
-pub use crate::store::is_search;
 use crate::store::read_runs_so_far;
 use crate::store::read_runs_with_grid;
 use crate::store::{attempts_table, folder};
@@ -138,7 +136,7 @@ pub struct Outlook {
     /// How many runs execute in parallel.
     pub jobs: usize,
     /// The estimated duration of one run.
-    pub each: Duration,
+    pub(crate) each: Duration,
 }
 
 /// Returns the default number of runs per check. Runs in real time are slow, so they get only four.
@@ -235,7 +233,7 @@ pub fn run(
 ///
 /// # Errors
 /// As [`run`].
-pub fn run_from(
+pub(crate) fn run_from(
     spec: &TuneSpec,
     given: Option<&StoredSweep>,
     options: &Options,

@@ -12,11 +12,11 @@ use bench_data::record::RunRecord;
 
 /// Passes on the events of a batch.
 pub(super) struct Relay<'a> {
-    pub observer: &'a mut dyn Observer,
+    pub(crate) observer: &'a mut dyn Observer,
     /// The measured duration of a run, which replaces the estimated one.
-    pub each: Option<Duration>,
+    pub(crate) each: Option<Duration>,
     /// A batch without runs only opens the folder, and has no progress to show.
-    pub has_runs: bool,
+    pub(crate) has_runs: bool,
 }
 
 impl Observer for Relay<'_> {

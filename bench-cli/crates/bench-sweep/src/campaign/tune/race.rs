@@ -57,12 +57,12 @@ const REFUTE_RADIUS: (f64, f64) = (0.003, 0.04);
 /// A configuration with its runs.
 #[derive(Clone, Debug)]
 pub(super) struct Candidate {
-    pub point: Configuration,
-    pub records: Vec<RunRecord>,
+    pub(crate) point: Configuration,
+    pub(crate) records: Vec<RunRecord>,
     /// The verdict and predictions, based on the runs of this candidate and its neighbours.
-    pub assessed: Option<Assessed>,
+    pub(crate) assessed: Option<Assessed>,
     /// Whether this candidate, or one very close to it, failed a check.
-    pub is_refuted: bool,
+    pub(crate) is_refuted: bool,
     /// The runs of its checks, if they can be compared with those of the race.
     fresh: Vec<RunRecord>,
     /// For each limit, the ratio to it that a further run should stay below.
@@ -92,21 +92,21 @@ pub(super) enum Cost {
 
 /// The state of a race: the candidates and their runs so far.
 pub(super) struct Race {
-    pub space: Space,
+    pub(crate) space: Space,
     limits: Limits,
-    pub judge: Judge,
+    pub(crate) judge: Judge,
     metric: Metric,
     /// The maximum number of runs per candidate. A candidate that has no verdict after that many runs is too
     /// close to a limit to be recommended.
     most: u32,
-    pub candidates: Vec<Candidate>,
+    pub(crate) candidates: Vec<Candidate>,
     indices: HashMap<ConfigurationId, usize>,
     noise: Option<RunScatter>,
     cost: Cost,
     /// How many of the candidates' runs come from an earlier sweep.
-    pub reused: usize,
+    pub(crate) reused: usize,
     /// The number of runs spent on checks.
-    pub checked: usize,
+    pub(crate) checked: usize,
     /// The runs that refuted checks have added to the usual number of runs.
     extra_runs: usize,
 }

@@ -30,7 +30,7 @@ pub(super) struct Deadline {
 }
 
 impl Deadline {
-    pub fn new(of_run: Duration) -> Deadline {
+    pub(crate) fn new(of_run: Duration) -> Deadline {
         Deadline {
             of_run,
             stage: Stage::Spawned,
@@ -39,7 +39,7 @@ impl Deadline {
     }
 
     /// Returns whether the deadline has expired, and counts the `tick` until the next call.
-    pub fn poll(
+    pub(crate) fn poll(
         &mut self,
         tick: Duration,
         has_launched: bool,
@@ -59,18 +59,18 @@ impl Deadline {
     }
 
     /// Returns the limit of the present stage.
-    pub fn limit(&self) -> Duration {
+    pub(crate) fn limit(&self) -> Duration {
         match self.stage {
             Stage::Loading => self.of_run.saturating_add(LOADING_ALLOWANCE),
             Stage::Spawned | Stage::Launched => self.of_run,
         }
     }
 
-    pub fn has_launched(&self) -> bool {
+    pub(crate) fn has_launched(&self) -> bool {
         self.stage == Stage::Launched
     }
 
-    pub fn is_loading(&self) -> bool {
+    pub(crate) fn is_loading(&self) -> bool {
         self.stage == Stage::Loading
     }
 }

@@ -20,10 +20,10 @@ const MEASURED_SHARE: f64 = 0.9;
 #[derive(Clone, Debug)]
 pub(crate) struct Footprint {
     /// The average number of cores that the JVM and the nodes keep busy.
-    pub cores: f64,
-    pub memory_bytes: u64,
+    pub(crate) cores: f64,
+    pub(crate) memory_bytes: u64,
     /// Something that a node holds, and that the same node of another run would want too, such as `port 8080`.
-    pub fixed_resource: Option<String>,
+    pub(crate) fixed_resource: Option<String>,
 }
 
 pub(super) struct Meter {
@@ -42,7 +42,7 @@ enum State {
 }
 
 impl Meter {
-    pub fn new(time_limit: Duration, run_folder: &Path) -> Meter {
+    pub(crate) fn new(time_limit: Duration, run_folder: &Path) -> Meter {
         Meter {
             time_limit,
             // The kernel names an open file by its canonical path.
@@ -54,7 +54,7 @@ impl Meter {
     }
 
     /// Follows the run whose first process is `leader`. Returns its footprint once, by the end of its operations.
-    pub fn poll(&mut self, leader: u32, phase: Phase) -> Option<Footprint> {
+    pub(crate) fn poll(&mut self, leader: u32, phase: Phase) -> Option<Footprint> {
         match self.state {
             State::Waiting if phase == Phase::Operations => {
                 let cpu_before = ProcessTree::read(leader).cpu();

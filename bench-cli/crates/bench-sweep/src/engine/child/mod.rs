@@ -30,12 +30,12 @@ pub(crate) use self::exit_outcome::silent_exit_in;
 pub(super) use self::spawn_maelstrom::default_deadline;
 
 /// The file in a run's directory that captures the child's stdout and stderr.
-pub const LOG_FILE: &str = "log.txt";
+pub(crate) const LOG_FILE: &str = "log.txt";
 
 /// The folder in a run's directory where nodes keep state that must survive a kill.
-pub const DATA_FOLDER: &str = "data";
+pub(crate) const DATA_FOLDER: &str = "data";
 /// The folder in a run's directory where the engine writes the history and results.
-pub const STORE_FOLDER: &str = "store";
+pub(crate) const STORE_FOLDER: &str = "store";
 
 /// Returns the folder with the history and results of the finished run in `directory`.
 pub(crate) fn latest_store(directory: &Path) -> PathBuf {

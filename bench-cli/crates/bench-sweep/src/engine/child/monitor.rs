@@ -40,7 +40,7 @@ pub(super) struct Monitor<'a> {
 
 impl<'a> Monitor<'a> {
     /// Reports that the run is starting. Its log file must exist.
-    pub fn start(
+    pub(crate) fn start(
         engine: &'a Engine,
         request: &'a RunRequest,
         progress: Progress,
@@ -67,7 +67,11 @@ impl<'a> Monitor<'a> {
     }
 
     /// Spawns `command`, and waits until it and all its nodes have ended.
-    pub async fn supervise(&mut self, command: Command, stop: StopSignal) -> io::Result<Exit> {
+    pub(crate) async fn supervise(
+        &mut self,
+        command: Command,
+        stop: StopSignal,
+    ) -> io::Result<Exit> {
         let tick = match self.backend {
             // In real time, the next run of a launch group waits for this run's set-up.
             Backend::Runner(ClockKind::Real) => TICK / 10,
@@ -132,7 +136,7 @@ impl<'a> Monitor<'a> {
 
     /// Returns the result of a run that was killed, since it would not have ended in time. The result's reason says
     /// whether a script or a busy machine is the likely cause.
-    pub fn explain_kill(&self) -> EngineResult {
+    pub(crate) fn explain_kill(&self) -> EngineResult {
         if self.waits_for_terminal {
             let reason = "it wants to read from the terminal, as for a password, which a run in the background cannot. \
                           If it calls sudo, run sudo -v in this terminal first";

@@ -114,7 +114,7 @@ impl Engine {
     }
 
     /// Returns a shell command that repeats `run` from any directory, or `None` for an in-process run.
-    pub fn command_line(&self, run: &RunSpec, node: &NodeCommand) -> Option<String> {
+    pub(crate) fn command_line(&self, run: &RunSpec, node: &NodeCommand) -> Option<String> {
         if self.backend(run) == Backend::InProcess {
             return None;
         }

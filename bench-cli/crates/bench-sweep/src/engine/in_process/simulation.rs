@@ -79,7 +79,7 @@ pub struct Simulation {
 
 impl Simulation {
     /// Creates a simulation at time zero, with no node launched yet.
-    pub fn new(settings: &Settings, config: node::Config, seed: u64) -> Simulation {
+    pub(crate) fn new(settings: &Settings, config: node::Config, seed: u64) -> Simulation {
         Simulation {
             cluster: bench_in_process::Simulation::new(settings, config, seed),
         }
@@ -87,7 +87,7 @@ impl Simulation {
 
     /// Records every message in a journal.
     #[must_use]
-    pub fn with_journal(self) -> Simulation {
+    pub(crate) fn with_journal(self) -> Simulation {
         Simulation {
             cluster: self.cluster.with_journal(),
         }
@@ -95,7 +95,7 @@ impl Simulation {
 
     /// Selects whether the nodes' values survive a kill.
     #[must_use]
-    pub fn with_storage(self, storage: Storage) -> Simulation {
+    pub(crate) fn with_storage(self, storage: Storage) -> Simulation {
         match storage {
             Storage::Log => self,
             Storage::Memory => Simulation {
@@ -105,7 +105,7 @@ impl Simulation {
     }
 
     /// Returns the nodes that have been launched and not killed.
-    pub fn nodes(&self) -> impl Iterator<Item = &Node> {
+    pub(crate) fn nodes(&self) -> impl Iterator<Item = &Node> {
         self.cluster.nodes()
     }
 
@@ -113,31 +113,31 @@ impl Simulation {
     ///
     /// # Errors
     /// If a node does not answer during set-up.
-    pub fn run_to_end(&mut self) -> Result<(), SetupError> {
+    pub(crate) fn run_to_end(&mut self) -> Result<(), SetupError> {
         self.cluster.run_to_end()
     }
 
     /// Keeps the nodes running for up to `timeout` after the end of the run. Returns whether all became idle.
-    pub fn settle(&mut self, timeout: Duration) -> bool {
+    pub(crate) fn settle(&mut self, timeout: Duration) -> bool {
         self.cluster.settle(timeout)
     }
 
     /// Returns the values whose broadcast was acknowledged or that appeared in a read.
-    pub fn known_to_clients(&self) -> impl Iterator<Item = node::Value> + '_ {
+    pub(crate) fn known_to_clients(&self) -> impl Iterator<Item = node::Value> + '_ {
         self.cluster.known_to_clients()
     }
 
-    pub fn now(&self) -> Time {
+    pub(crate) fn now(&self) -> Time {
         self.cluster.now()
     }
 
     /// Returns the number of messages sent so far.
-    pub fn message_counts(&self) -> MessageCounts {
+    pub(crate) fn message_counts(&self) -> MessageCounts {
         self.cluster.message_counts()
     }
 
     /// Ends the simulation and checks its history.
-    pub fn finish(self, settings: &Settings) -> SimulatedRun {
+    pub(crate) fn finish(self, settings: &Settings) -> SimulatedRun {
         let counts = self.message_counts();
         let (history, journal) = self.cluster.finish();
         let report = verdict::check(&history, settings);

@@ -33,7 +33,7 @@ pub struct History {
 #[derive(Clone, Debug)]
 pub struct Member {
     pub folder: PathBuf,
-    pub version: Version,
+    pub(crate) version: Version,
     pub spec: SweepSpec,
     /// Whether bench-cli is known to have moved it aside. Any other is only shown and compared with.
     pub is_moved_aside: bool,

@@ -23,5 +23,6 @@ pub use self::history::{History, Member, differ_only_in_length};
 pub use self::lock::Lock;
 pub use self::names::{read_named, read_named_with_paths};
 pub use self::relocation::{IsReport, Relocation};
-pub use self::version::{VERSION_FILE, Version};
+pub(crate) use self::version::VERSION_FILE;
+pub use self::version::Version;
 pub use super::integrity::Flaw;

@@ -9,7 +9,7 @@ use super::history::is_numbered;
 use crate::store::folder::{self, read_toml, replace_file};
 use crate::store::origin::Origin;
 
-pub const VERSION_FILE: &str = "version.toml";
+pub(crate) const VERSION_FILE: &str = "version.toml";
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]

@@ -26,7 +26,10 @@ pub(super) struct Programs {
 }
 
 impl Programs {
-    pub fn build(args: &TestArgs, challenges: &[&'static Challenge]) -> anyhow::Result<Programs> {
+    pub(crate) fn build(
+        args: &TestArgs,
+        challenges: &[&'static Challenge],
+    ) -> anyhow::Result<Programs> {
         let has_own_build = args.bin.is_some() || args.build.command.is_some();
         if challenges.len() > 1
             && !has_own_build

@@ -14,6 +14,7 @@ fn parse(line: &str) -> Result<Invocation, EarlyExit> {
             .map(OsString::from)
             .collect::<Vec<_>>(),
     )
+    .and_then(ensure_complete)
 }
 
 fn parsed(line: &str) -> Result<TestConfig, String> {

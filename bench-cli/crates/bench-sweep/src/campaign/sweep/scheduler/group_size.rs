@@ -5,8 +5,8 @@ use std::fmt;
 #[derive(Debug, PartialEq)]
 pub(super) struct NextGroup {
     /// The positions of its runs in the queue.
-    pub positions: Vec<usize>,
-    pub limit: Limit,
+    pub(crate) positions: Vec<usize>,
+    pub(crate) limit: Limit,
 }
 
 /// What keeps a group from being larger.

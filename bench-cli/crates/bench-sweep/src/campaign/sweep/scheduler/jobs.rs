@@ -24,7 +24,7 @@ pub struct Jobs {
 
 impl Jobs {
     /// Creates a fixed limit on parallel runs, which is not adjusted to the nodes' CPU usage.
-    pub const fn fixed(jobs: NonZeroUsize) -> Jobs {
+    pub(crate) const fn fixed(jobs: NonZeroUsize) -> Jobs {
         Jobs {
             most: jobs,
             now: Some(jobs),

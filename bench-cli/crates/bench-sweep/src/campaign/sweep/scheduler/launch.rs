@@ -18,7 +18,7 @@ use crate::store::remove_entry;
 pub(super) struct Hold(PathBuf);
 
 impl Hold {
-    pub fn new(directory: &Path) -> anyhow::Result<Hold> {
+    pub(crate) fn new(directory: &Path) -> anyhow::Result<Hold> {
         let file = directory.join(hold::FILE);
         fs::write(&file, "").with_context(|| format!("cannot write {}", file.display()))?;
         Ok(Hold(file))

@@ -18,42 +18,42 @@ pub(super) struct LaunchGroups<'a> {
 }
 
 impl<'a> LaunchGroups<'a> {
-    pub fn new() -> LaunchGroups<'a> {
+    pub(crate) fn new() -> LaunchGroups<'a> {
         LaunchGroups {
             all: vec![LaunchGroup::default()],
             first_at_this_pace: 0,
         }
     }
 
-    pub fn latest(&self) -> usize {
+    pub(crate) fn latest(&self) -> usize {
         self.all.len() - 1
     }
 
-    pub fn runs(&self, group: usize) -> &[&'a RunSpec] {
+    pub(crate) fn runs(&self, group: usize) -> &[&'a RunSpec] {
         &self.all[group].runs
     }
 
     /// Adds a run to the latest group or to the next.
-    pub fn join(&mut self, group: usize, run: &'a RunSpec) {
+    pub(crate) fn join(&mut self, group: usize, run: &'a RunSpec) {
         self.all.resize_with(group + 1, LaunchGroup::default);
         self.all[group].runs.push(run);
     }
 
-    pub fn mark_disturbed(&mut self, group: usize) {
+    pub(crate) fn mark_disturbed(&mut self, group: usize) {
         self.all[group].is_disturbed = true;
     }
 
-    pub fn is_undisturbed(&self, group: usize) -> bool {
+    pub(crate) fn is_undisturbed(&self, group: usize) -> bool {
         !self.all[group].is_disturbed
     }
 
     /// Records that concurrency was reduced. Groups that have already started ran at the old level, so their results
     /// must not be used to judge the new level.
-    pub fn slow_down(&mut self) {
+    pub(crate) fn slow_down(&mut self) {
         self.first_at_this_pace = self.all.len();
     }
 
-    pub fn has_present_pace(&self, group: usize) -> bool {
+    pub(crate) fn has_present_pace(&self, group: usize) -> bool {
         group >= self.first_at_this_pace
     }
 }

@@ -20,7 +20,7 @@ pub(crate) struct Memory {
 }
 
 impl Memory {
-    pub fn new(free_bytes: u64) -> Memory {
+    pub(crate) fn new(free_bytes: u64) -> Memory {
         Memory {
             free_bytes,
             run_bytes: JVM_BYTES,
@@ -28,7 +28,7 @@ impl Memory {
     }
 
     /// Measures the free memory, within the limits of a container or of a cluster's job.
-    pub fn measure() -> Memory {
+    pub(crate) fn measure() -> Memory {
         let mut system = System::new();
         system.refresh_memory();
         let on_machine = if cfg!(target_os = "macos") {

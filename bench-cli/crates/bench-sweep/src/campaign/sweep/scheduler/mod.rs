@@ -52,34 +52,34 @@ const LOG_TARGET: &str = module_path!();
 /// The result and timing of a finished run.
 #[derive(Clone, Debug)]
 pub(super) struct Completed {
-    pub finished: EngineResult,
+    pub(crate) finished: EngineResult,
     /// The wall-clock time at which the last attempt started.
-    pub started_at: jiff::Timestamp,
+    pub(crate) started_at: jiff::Timestamp,
     /// The duration of the last attempt.
-    pub duration: Duration,
+    pub(crate) duration: Duration,
     /// The number of attempts, including the last.
-    pub attempts: u32,
+    pub(crate) attempts: u32,
     /// Whether the machine was too busy to deliver the run's messages on time.
-    pub is_late: bool,
+    pub(crate) is_late: bool,
     /// Why the run was repeated, if this attempt replaces an earlier one that the scheduler has already reported as
     /// completed.
-    pub retries: Option<RetryReason>,
+    pub(crate) retries: Option<RetryReason>,
 }
 
 /// A run that is to be executed.
 #[derive(Clone, Debug)]
 pub(super) struct Job {
-    pub run: RunSpec,
+    pub(crate) run: RunSpec,
     /// The command that starts a node.
-    pub node: NodeCommand,
+    pub(crate) node: NodeCommand,
     /// The run's name, unique within the sweep.
-    pub name: String,
+    pub(crate) name: String,
     /// The run's directory, which is emptied before each attempt.
-    pub directory: PathBuf,
+    pub(crate) directory: PathBuf,
     /// The number of messages at which the run is cut short.
-    pub max_messages: Option<u64>,
+    pub(crate) max_messages: Option<u64>,
     /// Whether the run follows a plan with a long partition, instead of drawing its operations and faults.
-    pub has_long_partition: bool,
+    pub(crate) has_long_partition: bool,
 }
 
 /// Callbacks from the scheduler. Jobs are identified by their index in the job list.
@@ -134,13 +134,13 @@ pub(super) trait Events {
 #[derive(Clone, Debug)]
 pub(super) struct Schedule {
     /// The initial number of concurrent runs, and the rules for starting them.
-    pub pacing: Pacing,
+    pub(crate) pacing: Pacing,
     /// The CPU time needed to start one node, which is subtracted from the measured cost of a run.
-    pub start_cost: Duration,
+    pub(crate) start_cost: Duration,
     /// The time after which a run is killed; `None` to derive it from the run's settings.
-    pub deadline: Option<Duration>,
+    pub(crate) deadline: Option<Duration>,
     /// The latest time at which a run may start; `None` if there is no such limit.
-    pub latest_start: Option<Instant>,
+    pub(crate) latest_start: Option<Instant>,
 }
 
 /// Executes `jobs` roughly in order, until all have ended or `stop` is signalled. Returns the final [`Pacing`], so

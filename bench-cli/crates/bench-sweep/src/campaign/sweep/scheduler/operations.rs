@@ -14,13 +14,13 @@ const MAX_DEVIATIONS: f64 = 4.0;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Operations {
-    pub made: u64,
-    pub planned: u64,
+    pub(crate) made: u64,
+    pub(crate) planned: u64,
 }
 
 impl Operations {
     /// Returns `None` if faults may have held up the clients.
-    pub fn new(made: u64, settings: &Settings) -> Option<Operations> {
+    pub(crate) fn new(made: u64, settings: &Settings) -> Option<Operations> {
         let planned = (settings.rate * settings.time_limit.as_secs_f64()) as u64;
         (planned > 0 && settings.nemesis.faults.is_empty()).then_some(Operations { made, planned })
     }
@@ -31,13 +31,13 @@ impl Operations {
 pub(super) struct OperationsAlone(BTreeMap<u64, f64>);
 
 impl OperationsAlone {
-    pub fn count(&mut self, Operations { made, planned }: Operations) {
+    pub(crate) fn count(&mut self, Operations { made, planned }: Operations) {
         let lowest = self.0.entry(planned).or_insert(1.0);
         *lowest = lowest.min(made as f64 / planned as f64);
     }
 
     /// Returns whether a run alone would have made clearly more.
-    pub fn exceed(&self, Operations { made, planned }: Operations) -> bool {
+    pub(crate) fn exceed(&self, Operations { made, planned }: Operations) -> bool {
         let lowest_of_all = self.0.values().copied().fold(1.0, f64::min);
         let share = self.0.get(&planned).copied().unwrap_or(lowest_of_all);
         let deviation = deviation_of_operations(planned as f64);

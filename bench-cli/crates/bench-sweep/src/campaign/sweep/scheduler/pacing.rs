@@ -55,10 +55,10 @@ pub(crate) enum Start {
 /// A run in progress.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Active {
-    pub group: usize,
-    pub phase: Phase,
+    pub(crate) group: usize,
+    pub(crate) phase: Phase,
     /// Whether the next launch group may start although this run is still active.
-    pub is_quiet: bool,
+    pub(crate) is_quiet: bool,
 }
 
 /// A problem in a run that concurrent runs may have caused.
@@ -86,12 +86,12 @@ impl Disturbance {
 /// sweeps of one search hand this state from one to the next.
 #[derive(Clone, Debug)]
 pub(crate) struct Pacing {
-    pub jobs: Jobs,
-    pub start: Start,
-    pub overlap: Overlap,
+    pub(crate) jobs: Jobs,
+    pub(crate) start: Start,
+    pub(crate) overlap: Overlap,
     /// Whether a run that fails in parallel with other runs is retried alone. This is the case if the scheduler chose
     /// the concurrency, and not the user with `--jobs`: the scheduler's choice must not make a correct node fail.
-    pub retries_failures_alone: bool,
+    pub(crate) retries_failures_alone: bool,
     /// `None` if the size of a group is fixed.
     usage: Option<Usage>,
     /// The highest lateness of a late run that had the machine to itself.
@@ -106,7 +106,7 @@ pub(crate) struct Pacing {
 
 impl Pacing {
     /// Creates the pacing for runs that do not disturb each other, and so need no launch groups.
-    pub fn new(jobs: Jobs) -> Pacing {
+    pub(crate) fn new(jobs: Jobs) -> Pacing {
         let usage = jobs
             .now
             .is_none()
@@ -126,7 +126,7 @@ impl Pacing {
     }
 
     /// Creates the pacing for Maelstrom runs when `--jobs` is not given.
-    pub fn for_maelstrom(cores: NonZeroUsize, memory: Memory) -> Pacing {
+    pub(crate) fn for_maelstrom(cores: NonZeroUsize, memory: Memory) -> Pacing {
         let most = cores.min(memory.max_runs());
         let now = (most == NonZeroUsize::MIN).then_some(most);
         Pacing {

@@ -40,7 +40,7 @@ pub(super) struct Usage {
 
 impl Usage {
     /// Starts without measurements. A launch group may use `budget` cores.
-    pub fn new(budget: f64) -> Usage {
+    pub(crate) fn new(budget: f64) -> Usage {
         Usage {
             measured: HashMap::new(),
             budget,
@@ -51,14 +51,14 @@ impl Usage {
         }
     }
 
-    pub fn count(&mut self, run: &RunSpec, cores: f64) {
+    pub(crate) fn count(&mut self, run: &RunSpec, cores: f64) {
         let by_timeout = self.measured.entry(run.settings.clone()).or_default();
         let runs = by_timeout.0.entry(run.batch_timeout).or_default();
         runs.push(cores.max(MIN_CORES));
     }
 
     /// Returns whether a run with the same settings and timeout has been measured.
-    pub fn has_measured(&self, run: &RunSpec) -> bool {
+    pub(crate) fn has_measured(&self, run: &RunSpec) -> bool {
         self.measured
             .get(&run.settings)
             .is_some_and(|by_timeout| by_timeout.0.contains_key(&run.batch_timeout))
@@ -66,7 +66,7 @@ impl Usage {
 
     /// Estimates the cores of a run from those with its settings. Until there is one, the most expensive settings of
     /// at least its size stand in, so that a grid of latencies need not measure each of them alone.
-    pub fn cores_of(&self, run: &RunSpec) -> Option<f64> {
+    pub(crate) fn cores_of(&self, run: &RunSpec) -> Option<f64> {
         if let Some(by_timeout) = self.measured.get(&run.settings) {
             return by_timeout.estimate(run.batch_timeout);
         }
@@ -77,13 +77,13 @@ impl Usage {
             .reduce(f64::max)
     }
 
-    pub fn budget(&self) -> f64 {
+    pub(crate) fn budget(&self) -> f64 {
         self.budget
     }
 
     /// Fills a group with those of the `next` runs that fit, and returns their positions. The first is always among
     /// them, or an expensive run would wait for ever. A run of unknown cost shares a group with no other.
-    pub fn pack<'a>(&self, next: impl Iterator<Item = &'a RunSpec>) -> Vec<usize> {
+    pub(crate) fn pack<'a>(&self, next: impl Iterator<Item = &'a RunSpec>) -> Vec<usize> {
         let mut left = self.budget;
         let mut chosen = Vec::new();
         for (position, run) in next.enumerate() {
@@ -97,7 +97,7 @@ impl Usage {
     }
 
     /// Lowers the budget after `group` was disturbed, so that only `fewer` runs of that cost fit into a group.
-    pub fn lower_budget(&mut self, group: &[&RunSpec], fewer: usize) {
+    pub(crate) fn lower_budget(&mut self, group: &[&RunSpec], fewer: usize) {
         let cores: f64 = group.iter().filter_map(|run| self.cores_of(run)).sum();
         // Half a run is to spare, or the noise in the estimates would cost a second run.
         let share = (fewer as f64 + 0.5) / group.len() as f64;
@@ -111,7 +111,7 @@ impl Usage {
 
     /// Undoes the last reduction of the budget after enough undisturbed groups, since the load from other programs may
     /// have ended. Whenever the restored budget causes another disturbance, the next attempt waits four times as long.
-    pub fn count_undisturbed_group(&mut self) {
+    pub(crate) fn count_undisturbed_group(&mut self) {
         self.undisturbed += 1;
         if self.undisturbed >= self.needed
             && let Some(budget) = self.earlier.pop()

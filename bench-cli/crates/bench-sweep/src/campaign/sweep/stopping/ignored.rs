@@ -167,7 +167,7 @@ pub(super) struct Suspect {
 }
 
 impl Suspect {
-    pub fn all(spec: &SweepSpec) -> Vec<Suspect> {
+    pub(crate) fn all(spec: &SweepSpec) -> Vec<Suspect> {
         let of_node = |parameter: &&Parameter| match parameter {
             Parameter::BatchTimeout => !spec.has_batcher,
             other => matches!(other, Parameter::User(_)),
@@ -182,7 +182,7 @@ impl Suspect {
     }
 
     /// Returns the parameter if `records`, with control runs if need be, show that the node ignores it.
-    pub fn examine(
+    pub(crate) fn examine(
         &mut self,
         spec: &SweepSpec,
         options: &Options,
@@ -222,7 +222,7 @@ impl Suspect {
     }
 
     /// Returns the parameter if `records`, with control runs if need be, show that `script` does not pass it on.
-    pub fn examine_script(
+    pub(crate) fn examine_script(
         &mut self,
         script: &Script,
         spec: &SweepSpec,
@@ -242,7 +242,7 @@ impl Suspect {
 
     /// Returns the parameter if the stored `finding` is about it, and still holds. If the grid has grown, control runs
     /// decide.
-    pub fn recall(
+    pub(crate) fn recall(
         &mut self,
         finding: &IgnoredFinding,
         spec: &SweepSpec,
@@ -326,7 +326,7 @@ pub(super) enum Evidence {
 }
 
 impl Evidence {
-    pub fn new(spec: &SweepSpec, parameter: &Parameter, records: &[RunRecord]) -> Evidence {
+    pub(crate) fn new(spec: &SweepSpec, parameter: &Parameter, records: &[RunRecord]) -> Evidence {
         let axes: Vec<&Parameter> = varying(spec).collect();
         let of_pair = |a: &RunRecord, b: &RunRecord| {
             let is_pair = axes

@@ -21,7 +21,7 @@ const MAX_RATIO: f64 = 2.0;
 #[derive(Clone, Debug)]
 pub(crate) struct Mismatch {
     /// A run of Maelstrom.
-    pub example: RunRecord,
+    pub(crate) example: RunRecord,
     under_maelstrom: Count,
     simulated: Count,
 }
@@ -54,7 +54,7 @@ impl Count {
 
 impl Mismatch {
     /// Compares the runs of Maelstrom in `sweep` with those of its search in simulated time.
-    pub fn in_sweep(sweep: &SweepRuns) -> Option<Mismatch> {
+    pub(crate) fn in_sweep(sweep: &SweepRuns) -> Option<Mismatch> {
         let mut attempts = sweep.simulated.as_deref()?.attempts();
         attempts.extend(sweep.attempts());
         // A short run has other messages per operation.
@@ -66,7 +66,7 @@ impl Mismatch {
     }
 
     /// Compares the whole runs of both engines among `records`.
-    pub fn among<'a>(
+    pub(crate) fn among<'a>(
         records: impl Iterator<Item = &'a RunRecord> + Clone,
         limits: &[Limits],
     ) -> Option<Mismatch> {
@@ -106,7 +106,7 @@ impl Mismatch {
     }
 
     /// Returns whether `later`, another run of Maelstrom with the same values, agrees with simulated time.
-    pub fn is_gone_in(&self, later: &RunRecord) -> bool {
+    pub(crate) fn is_gone_in(&self, later: &RunRecord) -> bool {
         later.is_ok()
             && Count::median(&[later]).is_some_and(|count| !count.is_far_from(self.simulated))
     }

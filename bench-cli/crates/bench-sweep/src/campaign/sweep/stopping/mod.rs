@@ -89,7 +89,7 @@ pub(super) struct StoppingRule<'a> {
 
 impl<'a> StoppingRule<'a> {
     /// Creates the rule for a sweep of a user's node. It never stops a shard, or a sweep without preflight checks.
-    pub fn new(spec: &'a SweepSpec, options: &'a Options) -> StoppingRule<'a> {
+    pub(crate) fn new(spec: &'a SweepSpec, options: &'a Options) -> StoppingRule<'a> {
         let applies = options.preflight && options.shard.is_none() && spec.node != Node::Bundled;
         let suspects = if applies {
             Suspect::all(spec)
@@ -109,7 +109,7 @@ impl<'a> StoppingRule<'a> {
 
     /// Returns why the sweep should make no further run, if an earlier command has found that the node ignores a
     /// parameter. More runs must not decide that anew: sooner or later, two of them differ by chance.
-    pub fn resume(
+    pub(crate) fn resume(
         &mut self,
         records: &[RunRecord],
         observer: &mut dyn Observer,
@@ -130,7 +130,7 @@ impl<'a> StoppingRule<'a> {
 
     /// Returns why the sweep should stop, if it should. `records` include those from before it was resumed. The
     /// last is that of the run that has just ended, and `cause` is why that run failed.
-    pub fn check(
+    pub(crate) fn check(
         &mut self,
         records: &[RunRecord],
         cause: Option<&Cause>,

@@ -47,14 +47,14 @@ const REPAIRED: f64 = 1.5;
 /// A script of the user's that starts Maelstrom.
 #[derive(Clone, Debug)]
 pub(crate) struct Script {
-    pub path: PathBuf,
+    pub(crate) path: PathBuf,
     /// Identifies the script's text.
-    pub digest: String,
+    pub(crate) digest: String,
 }
 
 impl Script {
     /// Returns the script that makes the runs of `spec`, if there is one.
-    pub fn find(spec: &SweepSpec, programs: &Programs) -> Option<Script> {
+    pub(crate) fn find(spec: &SweepSpec, programs: &Programs) -> Option<Script> {
         if spec.engine != EngineKind::Maelstrom {
             return None;
         }
@@ -73,7 +73,7 @@ pub(super) struct Loss {
     /// The path is unknown if the script is gone.
     path: Option<PathBuf>,
     /// The digest of the script that has made the runs.
-    pub digest: String,
+    pub(crate) digest: String,
     variables: Vec<String>,
     /// Whether the arguments, or the choice of a build, may carry the parameter.
     has_arguments: bool,
@@ -82,7 +82,7 @@ pub(super) struct Loss {
 }
 
 impl Loss {
-    pub fn new(script: Option<&Script>, digest: &str, run: &RunSpec) -> Loss {
+    pub(crate) fn new(script: Option<&Script>, digest: &str, run: &RunSpec) -> Loss {
         let mut variables = Vec::new();
         for (name, _) in run.environment() {
             // Only bench-cli reads that one.
@@ -101,7 +101,7 @@ impl Loss {
         }
     }
 
-    pub fn with_mismatch(self, mismatch: Mismatch) -> Loss {
+    pub(crate) fn with_mismatch(self, mismatch: Mismatch) -> Loss {
         Loss {
             mismatch: Some(Box::new(mismatch)),
             ..self
@@ -109,7 +109,7 @@ impl Loss {
     }
 
     /// Writes the cause and its remedies, as whole lines.
-    pub fn explain(&self, parameter: &Parameter, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    pub(crate) fn explain(&self, parameter: &Parameter, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let script = match &self.path {
             Some(path) => format!("the script {}", shell::path(path)),
             None => "the script for Maelstrom".to_owned(),
@@ -277,7 +277,7 @@ pub(super) struct Examined(Vec<[RunSpec; 2]>);
 
 impl Examined {
     /// Returns whether `records`, with control runs if need be, show that the script loses `parameter`.
-    pub fn find_loss(
+    pub(crate) fn find_loss(
         &mut self,
         spec: &SweepSpec,
         parameter: &Parameter,

@@ -32,11 +32,15 @@ pub(super) struct FirstRun {
     had_worked: OnceCell<bool>,
     has_hung: bool,
     /// Whether a run has shown if the set-up works.
-    pub is_decided: bool,
+    pub(crate) is_decided: bool,
 }
 
 impl FirstRun {
-    pub fn new(launcher: Launcher, directory: &Path, unfinished: Option<StartCheck>) -> FirstRun {
+    pub(crate) fn new(
+        launcher: Launcher,
+        directory: &Path,
+        unfinished: Option<StartCheck>,
+    ) -> FirstRun {
         FirstRun {
             launcher,
             directory: directory.to_owned(),
@@ -48,7 +52,7 @@ impl FirstRun {
     }
 
     /// Fails if every run would end like that of `job`. Otherwise returns its `outcome`, with what is known of the set-up.
-    pub fn examine(
+    pub(crate) fn examine(
         &mut self,
         job: &Job,
         outcome: Outcome,

@@ -18,14 +18,14 @@ use bench_analysis::runs::PartitionKind;
 use bench_data::spec::{Limits, RunSpec, SweepSpec};
 
 pub(crate) struct FolderRuns {
-    pub spec: SweepSpec,
-    pub runs: Runs,
+    pub(crate) spec: SweepSpec,
+    pub(crate) runs: Runs,
     /// `None` if the command asks for the whole grid of `spec`.
-    pub plan_change: Option<PlanChange>,
-    pub role: Role,
-    pub options: Options,
+    pub(crate) plan_change: Option<PlanChange>,
+    pub(crate) role: Role,
+    pub(crate) options: Options,
     /// Whether a run that is ok keeps the logs of its nodes, which may be most of its files.
-    pub keeps_node_logs: bool,
+    pub(crate) keeps_node_logs: bool,
 }
 
 /// What the runs in a folder are for.

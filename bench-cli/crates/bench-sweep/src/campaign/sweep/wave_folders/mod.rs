@@ -32,8 +32,8 @@ use bench_data::spec::RunSpec;
 pub(crate) struct WaveFolders {
     /// The folder whose rows are returned to the caller, and whose options decide how many runs execute in parallel.
     /// In a sweep, this is the top folder.
-    pub main: FolderRuns,
-    pub others: Vec<FolderRuns>,
+    pub(crate) main: FolderRuns,
+    pub(crate) others: Vec<FolderRuns>,
 }
 
 /// Whether a wave begins with the checks for problems that would make every run fail.
@@ -44,7 +44,7 @@ pub(crate) enum Preflight {
 }
 
 impl Preflight {
-    pub fn from_options(options: &Options) -> Preflight {
+    pub(crate) fn from_options(options: &Options) -> Preflight {
         if options.preflight {
             Preflight::Check
         } else {
@@ -62,7 +62,7 @@ struct PendingFolder<'a> {
 impl WaveFolders {
     /// Executes the runs that are not done yet, and returns how the main folder has ended. `directory` is the folder that
     /// the user has named.
-    pub fn execute(
+    pub(crate) fn execute(
         &self,
         directory: &Path,
         preflight: Preflight,

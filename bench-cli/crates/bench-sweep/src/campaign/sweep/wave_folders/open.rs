@@ -44,7 +44,10 @@ struct Queue {
 }
 
 impl<'p> OpenWave<'p> {
-    pub fn open(wave_folders: &'p WaveFolders, directory: &Path) -> anyhow::Result<OpenWave<'p>> {
+    pub(crate) fn open(
+        wave_folders: &'p WaveFolders,
+        directory: &Path,
+    ) -> anyhow::Result<OpenWave<'p>> {
         // The main folder comes first, since `--force` removes the subfolders when it is opened.
         let main = OpenFolderRuns::open(&wave_folders.main, directory)?;
         let others = wave_folders
@@ -57,7 +60,7 @@ impl<'p> OpenWave<'p> {
         })
     }
 
-    pub async fn run(
+    pub(crate) async fn run(
         mut self,
         engine: &Arc<Engine>,
         first_run: Option<FirstRun>,

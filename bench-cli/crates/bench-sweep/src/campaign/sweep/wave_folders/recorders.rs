@@ -31,21 +31,21 @@ pub(super) enum Owner {
 }
 
 pub(super) struct FolderRecorder<'a, O> {
-    pub role: Role,
-    pub recorder: Recorder<'a, O>,
+    pub(crate) role: Role,
+    pub(crate) recorder: Recorder<'a, O>,
 }
 
 pub(super) struct Recorders<'a, O> {
-    pub main: FolderRecorder<'a, O>,
-    pub others: Vec<FolderRecorder<'a, O>>,
-    pub owners: Vec<Owner>,
+    pub(crate) main: FolderRecorder<'a, O>,
+    pub(crate) others: Vec<FolderRecorder<'a, O>>,
+    pub(crate) owners: Vec<Owner>,
     /// Present if these are runs of Maelstrom, and its set-up is checked.
-    pub first_run: Option<FirstRun>,
+    pub(crate) first_run: Option<FirstRun>,
 }
 
 impl<'a, O> Recorders<'a, O> {
     /// Returns the rows of the main folder, and why it has ended early, if it has.
-    pub fn into_main_result(self) -> (Vec<RunRecord>, Option<EarlyStop>) {
+    pub(crate) fn into_main_result(self) -> (Vec<RunRecord>, Option<EarlyStop>) {
         (self.main.recorder.records, self.main.recorder.early_stop)
     }
 
