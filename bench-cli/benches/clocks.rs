@@ -20,9 +20,8 @@ use std::{env, fmt, fs, thread};
 
 use anyhow::{Context as _, ensure};
 use bench_data::record::StableLatencies;
-use bench_harness::edn;
 use bench_harness::edn::Value;
-use bench_harness::history;
+use bench_harness::{edn, history};
 
 /// With five runs per clock, the ranges of equal distributions are disjoint in 2 of 252 comparisons.
 const MIN_RUNS: usize = 5;

@@ -104,8 +104,9 @@ impl<D: Deadline> TimerQueue<D> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use proptest::prelude::*;
+
+    use super::*;
 
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(256))]

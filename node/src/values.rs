@@ -144,6 +144,7 @@ impl Values {
     }
 
     /// Returns the number of values.
+    #[expect(clippy::len_without_is_empty, reason = "nothing asks")]
     pub fn len(&self) -> usize {
         self.log.len()
     }

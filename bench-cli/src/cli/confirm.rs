@@ -17,7 +17,7 @@ use bench_runner::output::wrap;
 use bench_runner::{errln, out, outln};
 use bench_sweep::campaign::confirm;
 use bench_sweep::campaign::sweep::CSV_FILE;
-use bench_sweep::store::{Session, SweepFolder, folder};
+use bench_sweep::store::{Session, SweepFolder, folder, read_runs, read_runs_with_grid};
 use clap::Args;
 
 use super::flags::description::{ensure_same_working_directory, seed_in};
@@ -27,13 +27,10 @@ use super::flags::runs::RunArgs;
 use super::gate::{UNDECIDED, print_killed};
 use super::output;
 use super::output::artifacts::CONFIRMATION;
-use super::output::files;
-use super::output::{answer, answer_files, artifacts, invocation};
+use super::output::{answer, answer_files, artifacts, files, invocation};
 use super::signals::INTERRUPTED;
 use super::sweep::derived::{ensure_separate_folder, measure_derived};
 use super::sweep::read;
-use bench_sweep::store::read_runs;
-use bench_sweep::store::read_runs_with_grid;
 
 /// Repeat the configurations that a sweep recommends, and check its predictions
 #[derive(Clone, Debug, Args)]

@@ -12,13 +12,11 @@ use bench_report::formats::markdown::escape;
 use bench_runner::output::wrap;
 use bench_runner::{out, outln};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep, SweepResult};
+use bench_sweep::store::{compare_with_todays_code, gated_sweep, read_runs};
 use clap::Args;
 use serde_json::json;
 
 use super::output::{self, invocation};
-use bench_sweep::store::compare_with_todays_code;
-use bench_sweep::store::gated_sweep;
-use bench_sweep::store::read_runs;
 
 /// The exit status of a gate that fails, distinct from those for errors.
 const FAILED: u8 = Gate::FAILED_STATUS;

@@ -139,8 +139,8 @@ pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
     let own = args.challenge.and_then(|it| {
         Limits::challenges()
             .iter()
+            .find(|&limits| limits.challenge == Some(it.name))
             .cloned()
-            .find(|limits| limits.challenge == Some(it.name))
     });
     let limits = args.limits.over(own.as_slice(), &records);
     let sweep = Sweep {

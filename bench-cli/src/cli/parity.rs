@@ -13,7 +13,8 @@ use bench_runner::options::engine::EngineKind;
 use bench_runner::out;
 use bench_sweep::campaign::parity::{RecordedNodes, Reference};
 use bench_sweep::campaign::sweep::StoredSweep;
-use bench_sweep::store::folder::csv_of;
+use bench_sweep::store::folder::{Extras, csv_of};
+use bench_sweep::store::{gated_sweep, read_runs};
 use clap::Args;
 
 use super::flags::description::seed_in;
@@ -28,9 +29,6 @@ use super::signals::INTERRUPTED;
 use super::sweep::derived::{ensure_separate_folder, measure_derived};
 use super::sweep::read;
 use super::usage::one_of;
-use bench_sweep::store::folder::Extras;
-use bench_sweep::store::gated_sweep;
-use bench_sweep::store::read_runs;
 
 /// Compare an engine's results with recorded runs of real Maelstrom
 #[derive(Clone, Debug, Args)]

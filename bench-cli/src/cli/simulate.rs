@@ -15,7 +15,7 @@ use bench_harness::{checker, history, results};
 use bench_runner::options::durations::{DefaultUnit, parse_duration};
 use bench_runner::options::usage::UsageError;
 use bench_runner::output::wrap;
-use bench_runner::page::{FILE, RunPage, Traffic};
+use bench_runner::page::{FILE, Highlights, RunPage, Traffic};
 use bench_runner::{out, outln};
 use bench_sweep::campaign::bundled_soak::{Case, CaseFailure};
 use bench_sweep::campaign::sweep::CSV_FILE;
@@ -26,7 +26,6 @@ use node::StrategyKind;
 
 use super::flags::no_effect;
 use super::output::{artifacts, prose_width};
-use bench_runner::page::Highlights;
 
 /// The names of the files written into `--out`.
 const HISTORY: &str = "history.edn";

@@ -10,11 +10,11 @@ use bench_data::spec::{Limits, Parameter};
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::store::folder::csv_of;
 use bench_sweep::store::origin::is_same_node;
+use bench_sweep::store::read_runs;
 use bench_sweep::store::versions::differ_only_in_length;
 
 use super::output::files::Outputs;
 use super::output::fit_notes::InFolder;
-use bench_sweep::store::read_runs;
 
 pub(super) struct Sweeps {
     pub stored: Vec<StoredSweep>,
@@ -83,7 +83,12 @@ impl Sweeps {
                     let is_missing = |challenge: &Limits| {
                         others.contains(&challenge) && !first.contains(challenge)
                     };
-                    all.extend(Limits::challenges().iter().cloned().filter(is_missing));
+                    all.extend(
+                        Limits::challenges()
+                            .iter()
+                            .filter(|&x| is_missing(x))
+                            .cloned(),
+                    );
                     if all.len() > first.len() {
                         all.sort_by_key(|limits| limits.challenge);
                     }

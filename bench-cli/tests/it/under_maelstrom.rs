@@ -4,17 +4,15 @@ use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::process::{Command, Stdio};
 
-use bench_runner::options::engine::EngineKind;
-
-use bench_analysis::Conclusions;
 use bench_analysis::runs::{Attempt, Purpose};
-use bench_analysis::{SweepRuns, View, conclude};
+use bench_analysis::{Conclusions, SweepRuns, View, conclude};
+use bench_runner::options::engine::EngineKind;
+use bench_sweep::store::read_runs_so_far;
 
 use crate::common::scripts::write_shell_node;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, built_node, called, fixtures, kill, stderr, stdout};
 use crate::source_helpers::says;
-use bench_sweep::store::read_runs_so_far;
 
 const SWEEP: &str = "sweep --source . --challenge 3e --rate 50 --time-limit 6 --seed 1 --no-plots \
                      --answer-only --skip-preflight --out out";

@@ -67,9 +67,8 @@ mod tests;
 use std::collections::{VecDeque, vec_deque};
 use std::time::Duration;
 
-pub(crate) use self::header::Header;
 pub use self::header::Incarnation;
-pub(crate) use self::header::{AckedPacket, HeaderInfo, Packet, is_default};
+pub(crate) use self::header::{AckedPacket, Header, HeaderInfo, Packet, is_default};
 use self::receiver::Receiver;
 use self::round_trip::RoundTrip;
 use self::sender::{Segment, Sender};

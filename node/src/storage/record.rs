@@ -90,8 +90,9 @@ pub(crate) fn values(values: &[Value]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use proptest::prelude::*;
+
+    use super::*;
 
     /// Encodes a log with one line per batch.
     fn log(batches: &[Vec<Value>]) -> Vec<u8> {

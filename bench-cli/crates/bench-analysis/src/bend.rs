@@ -1,5 +1,9 @@
 //! Recognises a median that bends, and finds the range in which it is straight.
 
+use bench_data::record::Quantile;
+use bench_data::spec::FitRange;
+use bench_data::stats::groups::Groups;
+use bench_data::stats::misses::Misses;
 use bench_runner::spacing::evenly_spaced;
 
 use crate::caveat::Caveat;
@@ -8,10 +12,6 @@ use crate::cut_off::is_cut_off;
 use crate::fit::Fit;
 use crate::short_grid::{above_round_trip, longest_round_trip_ms};
 use crate::{Series, trend};
-use bench_data::record::Quantile;
-use bench_data::spec::FitRange;
-use bench_data::stats::groups::Groups;
-use bench_data::stats::misses::Misses;
 
 /// A line needs this many x to be told from a curve.
 const MIN_XS: usize = 3;

@@ -1,13 +1,12 @@
 //! Explains the latency of a series by the routes of its values.
 
+use bench_data::record::{Metric, RunRecord};
+use bench_data::spec::Parameter;
+use bench_data::stats::median::Spread;
 use bench_harness::settings::{Faults, Settings};
 use bench_runner::routes::{self, MessageUses, Routes, RoutesResult};
 
 use crate::{Fit, Series};
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
-use bench_data::spec::Parameter;
-use bench_data::stats::median::Spread;
 
 /// The route of the median value in one configuration. Each part is the median over the runs.
 #[derive(Clone, Debug, PartialEq)]
@@ -256,11 +255,11 @@ fn unseen(series: &Series<'_>, all: &[Breakdown]) -> Option<String> {
 mod tests {
     use std::time::Duration;
 
+    use bench_data::examples::example;
+    use bench_data::record::Quantile;
     use bench_runner::routes::{Cost, Slowest};
 
     use super::*;
-    use bench_data::examples::example;
-    use bench_data::record::Quantile;
 
     /// Returns two runs at each default timeout, whose values take two hops and 200 ms on the network.
     fn swept(medians: [u64; 6], waits: [u64; 6], last_wait_percent: u64) -> Vec<RunRecord> {

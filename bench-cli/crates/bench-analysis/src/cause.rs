@@ -1,10 +1,8 @@
 //! The cause of a run's failure, or of a limit that it misses.
 
-use bench_runner::causes::{Explanation, Miss};
-
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
+use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::Limits;
+use bench_runner::causes::{Explanation, Miss};
 
 /// Returns the defect that explains most of why `record` does not meet these limits, if its messages prove one.
 pub fn cause_of_miss<'a>(limits: &Limits, record: &'a RunRecord) -> Option<&'a Explanation> {

@@ -3,11 +3,12 @@
 use std::fmt;
 use std::ops::RangeInclusive;
 
-use crate::fit::{Fit, within};
-use crate::{Line, Series};
 use bench_data::record::Quantile;
 use bench_data::stats::groups::{Group, Groups};
 use bench_data::stats::misses::Misses;
+
+use crate::fit::{Fit, within};
+use crate::{Line, Series};
 
 /// What limits a line. `Display` gives one short clause, such as
 /// `not linear below 300 ms (at 50 ms: mean 446 ms, fitted 313 ms)`.
@@ -169,9 +170,10 @@ pub fn constant(series: &Series<'_>, quantile: Quantile) -> Option<f64> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use bench_data::examples::with_max;
     use bench_data::record::RunRecord;
+
+    use super::*;
 
     /// Returns the caveat for the latencies of the runs at each timeout.
     fn said<const RUNS: usize>(runs: &[(u64, [u64; RUNS])]) -> Option<String> {

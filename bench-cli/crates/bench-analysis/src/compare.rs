@@ -21,19 +21,18 @@ pub mod step;
 mod t_test;
 pub mod versions;
 
-pub use self::bytes::{BytesChange, compare_bytes};
-pub(crate) use self::pairing::Pair;
-pub(crate) use self::pairing::configurations;
-pub use self::pairing::{Configuration, name, pairs};
-pub(crate) use self::standing::standings;
-pub use self::standing::standings_of_sweeps;
-pub use self::standing::{Standing, VerdictChange};
-use self::t_test::TTest;
-use crate::lateness::lowest_if_punctual;
-use crate::series::Series;
 use bench_data::record::Metric;
 use bench_data::spec::Limits;
 use bench_data::stats::groups::Group;
+
+pub use self::bytes::{BytesChange, compare_bytes};
+pub use self::pairing::{Configuration, name, pairs};
+pub(crate) use self::pairing::{Pair, configurations};
+pub(crate) use self::standing::standings;
+pub use self::standing::{Standing, VerdictChange, standings_of_sweeps};
+use self::t_test::TTest;
+use crate::lateness::lowest_if_punctual;
+use crate::series::Series;
 
 /// The significance level: the accepted probability of any false positive in a family of tests. It is low
 /// because comparisons may run every night.

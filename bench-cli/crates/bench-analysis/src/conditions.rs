@@ -1,10 +1,9 @@
 //! Decides from the settings of runs which models, limits and published results apply to them.
 
-use bench_harness::settings::{LatencyDistribution, Settings};
-
 use bench_data::model::Cluster;
 use bench_data::record::RunRecord;
 use bench_data::spec::run::are_known;
+use bench_harness::settings::{LatencyDistribution, Settings};
 
 /// A classification of a run's settings, strictest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -67,10 +66,10 @@ pub(crate) fn cluster(settings: &Settings) -> Cluster {
 mod tests {
     use std::time::Duration;
 
+    use bench_data::examples::{example, with_loss};
     use bench_harness::settings::{Concurrency, Faults, WorkloadKind};
 
     use super::*;
-    use bench_data::examples::{example, with_loss};
 
     fn with(change: impl FnOnce(&mut Settings)) -> Conditions {
         let mut settings = Settings::default();

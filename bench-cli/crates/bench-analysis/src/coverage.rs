@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use bench_data::record::RunRecord;
+use bench_data::spec::Node;
 use bench_harness::plural::count;
 use bench_runner::judge::few_operations;
 use bench_runner::options::engine::{ClockKind, EngineKind};
 
 use crate::series::Series;
 use crate::warning::{Subject, Warning};
-use bench_data::record::RunRecord;
-use bench_data::spec::Node;
 
 impl Warning {
     /// Warns about each series whose node did something wrong in runs that are ok.
@@ -108,8 +108,9 @@ impl Warning {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use bench_data::examples::example;
+
+    use super::*;
 
     #[test]
     fn a_third_of_the_operations_is_far_too_few_and_nine_tenths_are_not() {

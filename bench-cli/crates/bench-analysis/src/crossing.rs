@@ -3,15 +3,14 @@
 use std::fmt;
 use std::ops::RangeInclusive;
 
-use bench_runner::options::durations::milliseconds;
-
-use crate::fit::Fits;
-use crate::fit::NEGLIGIBLE;
-use crate::rounding::Rounded;
-use crate::{Fit, Series};
 use bench_data::record::Quantile;
 use bench_data::spec::{Limits, Parameter};
 use bench_data::stats::groups::{Group, Groups};
+use bench_runner::options::durations::milliseconds;
+
+use crate::fit::{Fits, NEGLIGIBLE};
+use crate::rounding::Rounded;
+use crate::{Fit, Series};
 
 /// How far beyond the longest measured timeout a line is trusted, as a factor.
 const MAX_REACH: f64 = 4.0;
@@ -199,13 +198,14 @@ impl fmt::Display for Crossing {
 
 #[cfg(test)]
 mod tests {
-    use bench_runner::challenge::RunLimits;
     use std::time::Duration;
 
-    use crate::{View, conclude};
     use bench_data::examples::with_max;
     use bench_data::record::RunRecord;
     use bench_data::spec::Limits;
+    use bench_runner::challenge::RunLimits;
+
+    use crate::{View, conclude};
 
     fn said(latency: fn(u64) -> u64, limit_ms: u64) -> Option<String> {
         let run = |timeout: u64, n: u32| {

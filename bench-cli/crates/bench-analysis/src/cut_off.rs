@@ -7,15 +7,15 @@
 
 use std::time::Duration;
 
+use bench_data::record::{Quantile, RunRecord};
+use bench_data::spec::parameter::RUN_LENGTH;
+use bench_data::spec::{Parameter, RunSpec};
+use bench_data::stats::median::Spread;
 use bench_runner::options::durations::milliseconds;
 
 use crate::Series;
 use crate::conclusions::Curve;
 use crate::warning::LateRows;
-use bench_data::record::{Quantile, RunRecord};
-use bench_data::spec::parameter::RUN_LENGTH;
-use bench_data::spec::{Parameter, RunSpec};
-use bench_data::stats::median::Spread;
 
 /// A row counts as cut off if its run is shorter than this many times its p95.
 const MIN_RUN_PER_LATENCY: f64 = 5.0;
@@ -163,13 +163,12 @@ pub fn is_settled_by(short: &Curve<'_>, long: &Curve<'_>) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use bench_data::examples::with_latencies;
+    use bench_data::spec::{FitRange, Node};
     use bench_harness::settings::{Faults, WorkloadKind};
 
     use super::*;
     use crate::Conclusions;
-    use bench_data::examples::with_latencies;
-    use bench_data::spec::FitRange;
-    use bench_data::spec::Node;
 
     /// Returns runs of `seconds` at 500 to 2000 ms, whose p95 is five timeouts.
     fn tree(seconds: u64) -> Vec<RunRecord> {

@@ -11,16 +11,15 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use bench_runner::options::value::Value;
-
-use crate::series::Series;
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
+use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{Parameter, RunSpec};
 use bench_data::stats::distribution::f_tail;
 use bench_data::stats::groups::Group;
 use bench_data::stats::median::Spread;
 use bench_data::stats::regression::{Explained, NormalEquations};
+use bench_runner::options::value::Value;
+
+use crate::series::Series;
 
 /// The family-wise false positive rate: the probability of reporting any effect if there is only noise.
 pub(crate) const SIGNIFICANCE: f64 = 0.05;
@@ -471,12 +470,12 @@ fn verdict(
 
 #[cfg(test)]
 mod tests {
+    use bench_data::examples::example;
     use bench_runner::options::value::Value;
     use chacha20::ChaCha8Rng;
     use rand::{RngExt as _, SeedableRng as _};
 
     use super::*;
-    use bench_data::examples::example;
 
     /// Returns a run with parameters `a`, `b` and `c`, and exp(`log`) messages per operation.
     fn run([a, b, c]: [usize; 3], repetition: u32, log: f64) -> RunRecord {

@@ -2,7 +2,6 @@
 
 use std::ops::RangeInclusive;
 
-use crate::series::Series;
 use bench_data::model::LatencyModel;
 use bench_data::record::Quantile;
 use bench_data::spec::FitRange;
@@ -12,6 +11,8 @@ use bench_data::stats::median::Spread;
 use bench_data::stats::misses::{self, Misses};
 use bench_data::stats::outliers;
 use bench_data::stats::theil_sen::TheilSen;
+
+use crate::series::Series;
 
 /// The relative distance within which two lines count as the same, whatever a test says.
 pub(crate) const NEGLIGIBLE: f64 = 0.05;
@@ -234,13 +235,13 @@ pub(crate) fn within(points: &[(f64, f64)], range: &RangeInclusive<f64>) -> Vec<
 
 #[cfg(test)]
 mod tests {
+    use bench_data::examples::with_max;
+    use bench_data::record::RunRecord;
+    use bench_data::spec::Node;
     use node::StrategyKind;
     use proptest::prelude::*;
 
     use super::*;
-    use bench_data::examples::with_max;
-    use bench_data::record::RunRecord;
-    use bench_data::spec::Node;
 
     #[test]
     fn a_straight_line_is_trusted() {

@@ -5,11 +5,12 @@
 
 use std::collections::{HashMap, HashSet};
 
-pub use self::change::{GridCommand, PlanChange};
-use crate::runs::RunCount;
 use bench_data::record::RunRecord;
 use bench_data::spec::run::ConfigurationId;
 use bench_data::spec::{Grid, Parameter, RunSpec, SweepSpec};
+
+pub use self::change::{GridCommand, PlanChange};
+use crate::runs::RunCount;
 
 mod change;
 #[cfg(test)]

@@ -5,13 +5,12 @@
 //! by less than the lateness can add. A run on an *overloaded* machine has lost so many operations, or was so late, that
 //! its figures do not count for the node, and count against it only beyond that margin. Nothing excuses a failed run.
 
+use bench_data::record::{Metric, RunRecord, max_operations};
+use bench_data::spec::{Limits, RunSpec};
 use bench_runner::options::durations::milliseconds;
 use bench_runner::runner::lateness::MAX_HOPS;
 
 use crate::SweepRuns;
-use bench_data::record::Metric;
-use bench_data::record::{RunRecord, max_operations};
-use bench_data::spec::{Limits, RunSpec};
 
 /// A simulated pass does not stand if all runs of Maelstrom exceed a limit by this factor, however late they were.
 const FAR_MISS: f64 = 2.0;
@@ -170,15 +169,14 @@ pub(crate) fn ran_in_parallel(late: &[&RunRecord], all: &[&RunRecord]) -> bool {
 mod tests {
     use std::time::Duration;
 
+    use bench_data::examples::with_max;
+    use bench_data::record::lateness::is_late;
+    use bench_data::record::{Metric, Status};
     use bench_runner::options::engine::EngineKind;
 
     use super::*;
     use crate::advice::{Verdict, assess};
     use crate::{Series, Warning};
-    use bench_data::examples::with_max;
-    use bench_data::record::Metric;
-    use bench_data::record::Status;
-    use bench_data::record::lateness::is_late;
 
     /// Returns runs under Maelstrom, each with its max latency and its lateness in ms. They are marked as late from
     /// 2.7 ms on, as in older files.

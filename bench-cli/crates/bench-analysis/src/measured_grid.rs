@@ -5,12 +5,12 @@
 
 use std::collections::HashMap;
 
-use bench_runner::options::list::Choice;
-
-use crate::Series;
 use bench_data::record::RunRecord;
 use bench_data::spec::run::ConfigurationId;
 use bench_data::spec::{Grid, RunSpec, SweepSpec};
+use bench_runner::options::list::Choice;
+
+use crate::Series;
 
 /// Narrows the grid of `spec` to a part that has no gap in `rows`. It has all of the `needed` series, and as many other
 /// series as were measured at the same values.

@@ -3,14 +3,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use bench_data::record::{Quantile, RunRecord};
+use bench_data::spec::Parameter;
+use bench_data::spec::names::distinct;
 use bench_harness::settings::Settings;
 use bench_runner::options::durations::milliseconds;
 use bench_runner::options::setting_table::{SettingDef, ValueKind};
 use bench_runner::options::value::Value;
-
-use bench_data::record::{Quantile, RunRecord};
-use bench_data::spec::Parameter;
-use bench_data::spec::names::distinct;
 
 /// Compares the series, settings and parameters of two sweeps. For each one that differs, returns the
 /// formatted values of both sweeps.
@@ -169,8 +168,9 @@ pub fn describe(settings: &str, record: &RunRecord) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use bench_data::examples::{example, with_nodes};
+
+    use super::*;
 
     #[test]
     fn a_description_names_the_run_and_its_measurements() {

@@ -13,16 +13,15 @@
 
 use std::collections::{HashMap, HashSet};
 
-use bench_harness::settings::Settings;
-use bench_runner::options::engine::EngineKind;
-
-use crate::series::{Point, Series};
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
+use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::RunSpec;
 use bench_data::stats::distribution::t_quantile;
 use bench_data::stats::groups::Groups;
 use bench_data::stats::median::Spread;
+use bench_harness::settings::Settings;
+use bench_runner::options::engine::EngineKind;
+
+use crate::series::{Point, Series};
 
 /// The minimum probability that a truly Pareto-optimal configuration is reported on the front.
 pub(crate) const CONFIDENCE: f64 = 0.95;
@@ -278,13 +277,13 @@ impl MetricStats {
 mod tests {
     use std::time::Duration;
 
+    use bench_data::examples::{example, failed, of_strategy, with_nodes};
+    use bench_data::record::Status;
+    use bench_data::stats::distribution::t_two_sided;
     use node::StrategyKind;
     use proptest::prelude::*;
 
     use super::*;
-    use bench_data::examples::{example, failed, of_strategy, with_nodes};
-    use bench_data::record::Status;
-    use bench_data::stats::distribution::t_two_sided;
 
     /// Returns a run with the given metrics. Its maximum latency is twice the median.
     fn run(timeout: u64, repetition: u32, msgs: f64, median: u64) -> RunRecord {

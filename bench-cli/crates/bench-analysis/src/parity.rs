@@ -1,16 +1,15 @@
 //! Checks that an engine reproduces the results of a reference engine, such as real Maelstrom. Series are
 //! paired as in [`compare`](super::compare), and their medians must agree within a tolerance.
 
+use bench_data::record::{Metric, RunRecord};
+use bench_data::spec::Names;
+use bench_data::stats::median::Spread;
+use bench_data::stats::rank_interval::ratio_interval;
 use bench_runner::options::engine::ClockKind;
 use node::StrategyKind;
 
 use crate::compare::{Pair, pairs};
 use crate::series::Series;
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
-use bench_data::spec::Names;
-use bench_data::stats::median::Spread;
-use bench_data::stats::rank_interval::ratio_interval;
 
 /// How far an engine's medians may differ from those of the recorded reference runs, as fractions of the
 /// latter.
@@ -147,11 +146,11 @@ impl<'a> Parity<'a> {
 mod tests {
     use std::time::Duration;
 
+    use bench_data::examples::{example, failed};
+    use bench_data::record::{StableLatencies, Status};
     use bench_runner::options::engine::EngineKind;
 
     use super::*;
-    use bench_data::examples::{example, failed};
-    use bench_data::record::{StableLatencies, Status};
 
     fn sample(timeout_ms: u64, msgs_per_op: f64, ms: f64) -> RunRecord {
         example(timeout_ms, 1).with(|record| {

@@ -8,15 +8,15 @@
 
 use std::collections::HashMap;
 
-use crate::SweepRuns;
-use crate::advice::{PROOF, Verdict};
-use crate::lateness;
-use crate::proof::Blame;
-use crate::runs::Failure;
-use crate::service::{Baseline, ServiceChange};
 use bench_data::record::RunRecord;
 use bench_data::spec::run::ConfigurationId;
 use bench_data::spec::{Limits, RunSpec};
+
+use crate::advice::{PROOF, Verdict};
+use crate::proof::Blame;
+use crate::runs::Failure;
+use crate::service::{Baseline, ServiceChange};
+use crate::{SweepRuns, lateness};
 
 /// Where the next run of a configuration is expected, relative to the limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -225,9 +225,10 @@ impl From<Verdict> for NextRun {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use bench_data::examples::{failed, with_max};
     use bench_data::record::Status;
+
+    use super::*;
 
     /// Judges runs with these max latencies, and then `others`, by the limits of 3d: max < 600 ms.
     fn judged(max_ms: &[u64], others: &[RunRecord], next_run: NextRun) -> ConfigurationVerdict {

@@ -1,11 +1,10 @@
 //! Other people's results for challenges 3d and 3e, each with a source. Includes both the numbers that the
 //! authors published and our own measurements of their nodes on one machine.
 
+use bench_data::spec::Limits;
 use bench_runner::options::durations::milliseconds;
 use bench_runner::options::engine::EngineKind;
 use serde::Deserialize;
-
-use bench_data::spec::Limits;
 
 const CSV: &str = include_str!("../data/peers.csv");
 

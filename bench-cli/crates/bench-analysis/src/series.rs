@@ -3,6 +3,11 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
+use bench_data::model::{Cluster, LatencyModel, MessageModel};
+use bench_data::record::{Metric, Quantile, RunRecord};
+use bench_data::spec::names::{NO_BATCHING, TIMEOUT_NOT_FOUND, distinct};
+use bench_data::spec::{Limits, Names, Parameter};
+use bench_data::stats::median::Spread;
 use bench_harness::settings::WorkloadKind;
 use bench_runner::options::durations::milliseconds;
 use bench_runner::options::setting_table::SettingDef;
@@ -13,13 +18,6 @@ use crate::conclusions::routes;
 use crate::conditions;
 use crate::conditions::Conditions;
 use crate::plan::provisional::wait_in_each_node_ms;
-use bench_data::model::{Cluster, LatencyModel, MessageModel};
-use bench_data::record::Metric;
-use bench_data::record::{Quantile, RunRecord};
-use bench_data::spec::names::distinct;
-use bench_data::spec::names::{NO_BATCHING, TIMEOUT_NOT_FOUND};
-use bench_data::spec::{Limits, Names, Parameter};
-use bench_data::stats::median::Spread;
 
 /// Returns what to show in place of the timeout of `runs`, which have none, or one that holds no value back.
 pub fn in_place_of_timeout(runs: &[&RunRecord]) -> &'static str {
@@ -516,9 +514,10 @@ impl Point {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use bench_data::examples::{example, failed, of_program, of_strategy, with_nodes};
     use bench_data::record::Status;
+
+    use super::*;
 
     fn names(records: &[RunRecord]) -> Vec<String> {
         Series::group(records)

@@ -3,13 +3,13 @@
 //! An operation that a node refuses, or that a waiting client never starts, costs neither messages nor stable latency.
 //! No limit notices it, and it would pass for a saving.
 
+use bench_data::record::{RunRecord, deviation_of_operations};
+use bench_data::spec::RunSpec;
+use bench_data::stats::median::Spread;
 use bench_runner::judge::has_healthy_network;
 use bench_runner::options::value::Value;
 
 use crate::SweepRuns;
-use bench_data::record::{RunRecord, deviation_of_operations};
-use bench_data::spec::RunSpec;
-use bench_data::stats::median::Spread;
 
 /// How much the share of failed operations may rise. The refusals of a node that is starting vary by less.
 pub(crate) const MAX_RISE_OF_FAILURES: f64 = 0.05;

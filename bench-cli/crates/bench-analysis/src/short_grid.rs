@@ -3,13 +3,12 @@
 //! Up to a round trip, latency depends on how timers and messages happen to line up. A line through such timeouts may
 //! look straight, but its slope does not tell what a longer timeout costs.
 
+use bench_data::record::Quantile;
+use bench_data::spec::{FitRange, Parameter};
 use bench_runner::options::durations::milliseconds;
 
 use crate::Series;
 use crate::conclusions::Curve;
-use bench_data::record::Quantile;
-use bench_data::spec::FitRange;
-use bench_data::spec::Parameter;
 
 /// A line needs this many timeouts to be told from a curve.
 const MIN_LONG_TIMEOUTS: usize = 3;
@@ -144,10 +143,11 @@ fn fitted_timeouts_above(round_trip_ms: f64, curve: &Curve<'_>) -> Vec<f64> {
 mod tests {
     use std::time::Duration;
 
-    use super::*;
-    use crate::Conclusions;
     use bench_data::examples::{failed, with_latencies};
     use bench_data::record::{RunRecord, Status};
+
+    use super::*;
+    use crate::Conclusions;
 
     fn runs(timeouts: &[u64], latency_ms: u64) -> Vec<RunRecord> {
         let mut records = Vec::new();

@@ -8,15 +8,14 @@ use std::cmp::Ordering;
 use std::fmt;
 use std::str::FromStr;
 
+use bench_data::record::columns::{Cell, Column};
+use bench_data::record::{Metric, RunRecord, columns};
+use bench_data::stats::median::Spread;
 use bench_harness::plural::count;
 use bench_harness::settings::WorkloadKind;
 use bench_runner::options::value::Value;
 
 use crate::Series;
-use bench_data::record::Metric;
-use bench_data::record::columns::{Cell, Column};
-use bench_data::record::{RunRecord, columns};
-use bench_data::stats::median::Spread;
 
 /// A condition such as `msgs_per_op > 2`. The sweep fails if any of its results satisfies the condition.
 #[derive(Clone, Debug)]
@@ -290,9 +289,10 @@ impl fmt::Display for Threshold {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use bench_data::examples::{example, failed};
     use bench_data::record::Status;
+
+    use super::*;
 
     fn parsed(text: &str) -> Threshold {
         text.parse()

@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
-use crate::Series;
 use bench_data::record::typed::{TypedTable, parse};
+
+use crate::Series;
 
 fn table(text: &str) -> TypedTable {
     parse(text, Path::new("table.csv")).unwrap_or_else(|error| panic!("{text}: {error}"))

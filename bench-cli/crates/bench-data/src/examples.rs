@@ -7,8 +7,7 @@ use bench_harness::settings::{Faults, Settings};
 use bench_runner::options::engine::EngineKind;
 use node::StrategyKind;
 
-use crate::record::{Details, Load};
-use crate::record::{Measured, Metrics, RunRecord, StableLatencies, Status};
+use crate::record::{Details, Load, Measured, Metrics, RunRecord, StableLatencies, Status};
 use crate::spec::{Node, RunSpec};
 
 /// Returns an [`example`] whose maximum stable latency is `max_ms`.

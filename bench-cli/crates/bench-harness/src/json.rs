@@ -183,8 +183,9 @@ pub(crate) fn canonical(value: Value) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use proptest::prelude::*;
+
+    use super::*;
 
     fn text(input: &str) -> String {
         first_value(input).map_or_else(

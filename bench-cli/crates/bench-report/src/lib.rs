@@ -26,8 +26,7 @@ mod testing;
 
 use bench_analysis::View;
 use bench_data::record::RunRecord;
-use bench_data::spec::FitRange;
-use bench_data::spec::{Limits, Parameter, SweepSpec};
+use bench_data::spec::{FitRange, Limits, Parameter, SweepSpec};
 
 /// The runs of a sweep, and the options for reporting on them.
 #[derive(Clone, Copy, Debug)]

@@ -4,8 +4,7 @@ use std::path::Path;
 
 use bench_analysis::{Conclusions, Series, SweepRuns, View, conclude};
 use bench_data::record::RunRecord;
-use bench_data::spec::FitRange;
-use bench_data::spec::Limits;
+use bench_data::spec::{FitRange, Limits};
 use bench_data::stats::median::Spread;
 use bench_runner::output::sheet::Sheet;
 

@@ -43,23 +43,21 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, Once, OnceLock};
 
 use anyhow::Context as _;
-use bench_runner::errln;
 use bench_runner::options::shell;
 use bench_runner::options::template::{BATCH_TIMEOUT, EnvTemplate};
 use bench_runner::options::usage::{SOURCE_VARIABLE, UsageError};
 use bench_runner::options::value::Value;
-use bench_runner::signals;
+use bench_runner::{errln, signals};
 
 pub use self::cache::clean_up;
-pub use self::commit::Commit;
-pub use self::commit::TrackedFiles;
+pub use self::commit::{Commit, TrackedFiles};
 use self::constant::Constant;
-pub use self::experiment::{Conditions, Effort, Found, Timer};
-pub use self::experiment::{CorrectTrial, RepeatedCrash, StoppedTrial, TimerVariable};
+pub use self::experiment::{
+    Conditions, CorrectTrial, Effort, Found, RepeatedCrash, StoppedTrial, Timer, TimerVariable,
+};
 pub use self::git_log::GitLog;
 use self::other_files::Survey;
-use self::project::Choice;
-use self::project::Project;
+use self::project::{Choice, Project};
 pub use self::provenance::Provenance;
 pub use self::purpose::Purpose;
 pub use self::repository::Repository;

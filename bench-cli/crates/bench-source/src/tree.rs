@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use anyhow::ensure;
-
 use bench_runner::listing;
 
 /// More files than any node has: the folder is probably a home directory.

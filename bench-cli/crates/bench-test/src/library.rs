@@ -11,8 +11,7 @@ use clap::Parser;
 
 use crate::flags::refusal;
 use crate::flags::search_args::SearchArgs;
-use crate::flags::test_args::Invocation;
-use crate::flags::test_args::ensure_complete;
+use crate::flags::test_args::{Invocation, ensure_complete};
 use crate::search::{Exploration, SearchAnswer};
 use crate::suite::{Keep, RunReport, TestSuite};
 

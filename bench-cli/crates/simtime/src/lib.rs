@@ -78,8 +78,7 @@ pub use machine::{Machine, Schedule};
 pub use paths::PathUse;
 pub use platform::{Program, check, has_fixed_addresses};
 pub use shortcut::Shortcut;
-pub use stall::Stack;
-pub use stall::{Location, ParseLocationError, Site, Stall, StallEvent};
+pub use stall::{Location, ParseLocationError, Site, Stack, Stall, StallEvent};
 
 /// The most real CPU time that a thread may use between traced system calls. Beyond it the simulation ends,
 /// since the thread probably spins on a variable that only another thread can change. A machine as slow as

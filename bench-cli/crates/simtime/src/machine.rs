@@ -7,8 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
-use crate::disk::FileId;
-use crate::disk::{Disk, LostChange, Unreachable};
+use crate::disk::{Disk, FileId, LostChange, Unreachable};
 use crate::paths::{Intent, PathTable, PathUse};
 use crate::shortcut::{self, Shortcut};
 use crate::trace_folder::TraceFolder;

@@ -3,8 +3,7 @@
 use std::path::Path;
 
 use bench_analysis::cause::cause_of_miss;
-use bench_analysis::lateness;
-use bench_analysis::{Series, Warning};
+use bench_analysis::{Series, Warning, lateness};
 use bench_data::record::{Metrics, Quantile, RunRecord, results};
 use bench_data::spec::{Limits, RunSpec};
 use bench_harness::checker::Validity;
@@ -54,9 +53,7 @@ impl Stored {
 
     /// Prints the cause of a failure or of a missed limit, unless the timeline of a lost value has it.
     fn explain(&self, challenge: Option<&Challenge>) {
-        let limits = challenge
-            .and_then(|challenge| challenge.name.parse::<Limits>().ok())
-            .map(|limits| limits);
+        let limits = challenge.and_then(|challenge| challenge.name.parse::<Limits>().ok());
         let cause = self
             .record
             .as_ref()

@@ -15,21 +15,19 @@ use bench_analysis::conclusions::ChallengeOutcome;
 use bench_analysis::conclusions::combined::Combined;
 use bench_analysis::gate::{Gate, GatedSweep, regression};
 use bench_analysis::{Series, SweepRuns, View, Warning, conclude, names};
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
-use bench_data::spec::FitRange;
-use bench_data::spec::{Limits, Names, Parameter};
+use bench_data::record::{Metric, RunRecord};
+use bench_data::spec::{FitRange, Limits, Names, Parameter};
 use bench_report::block::{Ending, MAX_BLOCKS};
 use bench_report::formats::{data, markdown};
 use bench_report::plot;
-use bench_report::plot::Figures;
-use bench_report::plot::{Choices, Selection};
+use bench_report::plot::{Choices, Figures, Selection};
 use bench_report::sentences::standings::{Overview, Unfinished};
 use bench_report::sentences::{bytes, change, failures, slopes, unfinished};
 use bench_report::tables::cells;
 use bench_report::tables::comparison::{Comparison, Shown};
 use bench_runner::output::wrap::wrapped;
 use bench_runner::{errln, out, outln};
+use bench_sweep::store::gated_sweep;
 use bench_sweep::store::origin::have_same_code_and_launch;
 use clap::{Args, ValueEnum};
 
@@ -40,7 +38,6 @@ use super::output::files::write_picture;
 use super::output::fit_notes;
 use super::sweeps::Sweeps;
 use super::{latest, output};
-use bench_sweep::store::gated_sweep;
 
 /// Show significant differences between sweeps
 #[derive(Clone, Debug, Args)]

@@ -1,6 +1,7 @@
 //! A comparison on a terminal: the table of differences, the verdict, and then what that table does not show.
 
 use bench_analysis::advice::Assessed;
+use bench_analysis::advice::describe::describe;
 use bench_analysis::conclusions::combined::Combined;
 use bench_report::formats::terminal::{self as text, comparison};
 use bench_report::plot::{Choices, Selection};
@@ -13,7 +14,6 @@ use bench_runner::output::wrap::wrapped;
 use super::CompareArgs;
 use crate::cli::output::{fit_notes, prose_width, width};
 use crate::cli::sweeps::Sweeps;
-use bench_analysis::advice::describe::describe;
 
 /// The number of lines after which the first has left a small terminal.
 const SCREEN_LINES: usize = 20;

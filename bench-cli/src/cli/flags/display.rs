@@ -1,7 +1,6 @@
 //! The flags that control output: file formats, the horizontal axis, and verbosity.
 
-use bench_data::spec::FitRange;
-use bench_data::spec::{Parameter, RunSpec};
+use bench_data::spec::{FitRange, Parameter, RunSpec};
 use bench_harness::results::Plots;
 use bench_runner::options::usage::UsageError;
 use clap::{ArgAction, Args, ValueEnum};

@@ -2,8 +2,7 @@
 
 use bench_analysis::conclusions::default_limits_at;
 use bench_analysis::conditions::Conditions;
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
+use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{Limits, SweepSpec};
 use bench_harness::settings::Settings;
 use bench_runner::options::usage::setting_flags;

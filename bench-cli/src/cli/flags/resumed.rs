@@ -9,11 +9,8 @@ use bench_runner::errln;
 use bench_runner::options::engine::EngineKind;
 use bench_source::Source;
 use bench_sweep::campaign::sweep::{CSV_FILE, CannotResume, Existing};
-use bench_sweep::store::compare_program;
-use bench_sweep::store::compare_source;
-use bench_sweep::store::folder;
-use bench_sweep::store::read_defaults;
 use bench_sweep::store::versions::{History, Version};
+use bench_sweep::store::{compare_program, compare_source, folder, read_defaults};
 
 /// The sweep that a command resumes, if there is one.
 #[derive(Debug, Default)]
@@ -94,7 +91,7 @@ impl Resumed {
             return Ok(CodeChange::default());
         };
         match source {
-            Some(source) => Ok(compare_source(&defaults, &self.folder, history, source)),
+            Some(source) => Ok(compare_source(defaults, &self.folder, history, source)),
             None => compare_program(&self.folder),
         }
     }

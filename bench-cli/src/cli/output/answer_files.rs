@@ -9,14 +9,12 @@ use bench_analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_data::spec::Limits;
 use bench_report::formats::data;
 use bench_runner::errln;
-use bench_sweep::store::SweepFolder;
 use bench_sweep::store::folder::replace_file;
+use bench_sweep::store::{SweepFolder, read_runs_so_far, with_changed_files};
 
 use super::artifacts::{self, ANSWER};
 use super::files::Outputs;
 use crate::cli::flags::limits::LimitArgs;
-use bench_sweep::store::read_runs_so_far;
-use bench_sweep::store::with_changed_files;
 
 /// Makes the files agree with `conclusions`. That removes the patch of a value which no longer passes.
 pub(crate) fn update(conclusions: &Conclusions<'_>, outputs: &Outputs) -> anyhow::Result<()> {

@@ -2,19 +2,18 @@
 
 use std::path::Path;
 
-use bench_report::sentences::{answer, change};
-use bench_runner::options::shell;
-
 use bench_analysis::compare::answers::{Basis, DesignAtBest, NoAnswer, Unpaired, changes};
 use bench_analysis::{Conclusions, SweepRuns};
 use bench_data::spec::Limits;
 use bench_report::block::{Ending, Part, Step};
+use bench_report::sentences::{answer, change};
+use bench_runner::options::shell;
 use bench_sweep::campaign::sweep::succession::WantedRuns;
+use bench_sweep::store::read_runs_so_far;
 use bench_sweep::store::versions::{Flaw, History, Member};
 
 use super::invocation;
 use super::progress::Screen;
-use bench_sweep::store::read_runs_so_far;
 
 const LAST_VERSION: &str = "the last version";
 

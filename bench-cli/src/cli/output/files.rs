@@ -5,8 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
 use bench_analysis::{Conclusions, SweepRuns, conclude};
-use bench_data::record::LATENCIES_FILE;
-use bench_data::record::{ALL_RUNS_FILE, ROUTES_FILE, RunRecord};
+use bench_data::record::{ALL_RUNS_FILE, LATENCIES_FILE, ROUTES_FILE, RunRecord};
 use bench_data::spec::Node;
 use bench_harness::results::Plots;
 use bench_report::formats::data::{self, benchmark};
@@ -18,7 +17,7 @@ use bench_runner::{errln, out, text};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
 use bench_sweep::store::folder::replace_file;
 use bench_sweep::store::versions::{History, read_named};
-use bench_sweep::store::{SweepFolder, is_hidden_from_git, renew_ignore_file};
+use bench_sweep::store::{SweepFolder, is_hidden_from_git, read_runs, renew_ignore_file};
 
 use super::artifacts::{
     BENCHMARK, FIGURE_FORMATS, FIGURES, FITS_CSV, JSON, PICTURE_FORMATS, REPORT, SUMMARY,
@@ -28,7 +27,6 @@ use super::committed::{Committed, Stamps};
 use super::{absolute, answer_files, artifacts, width};
 use crate::cli::flags::display::FormatArgs;
 use crate::cli::flags::limits::LimitArgs;
-use bench_sweep::store::read_runs;
 
 /// The location of the files derived from a CSV.
 ///

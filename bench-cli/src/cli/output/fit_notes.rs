@@ -4,8 +4,7 @@ use std::path::{Path, PathBuf};
 
 use bench_analysis::Conclusions;
 use bench_analysis::short_grid::LongerTimeouts;
-use bench_data::spec::FitRange;
-use bench_data::spec::Limits;
+use bench_data::spec::{FitRange, Limits};
 use bench_report::formats::markdown;
 use bench_report::formats::terminal::fits;
 use bench_report::plot::Selection;

@@ -7,8 +7,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use bench_data::spec::FitRange;
-use bench_data::spec::{Parameter, SweepSpec, command};
+use bench_data::spec::{FitRange, Parameter, SweepSpec, command};
 use bench_runner::listing::free_folder_beside;
 use bench_runner::options::command_line::{end_of_flags, values_of, with_flags, without_options};
 use bench_runner::options::shell;

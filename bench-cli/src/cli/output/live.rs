@@ -9,11 +9,11 @@ use bench_report::formats::html;
 use bench_report::{RunsDone, Sweep, SweepReport};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
 use bench_sweep::store::folder::replace_file;
+use bench_sweep::store::read_runs_with_grid;
 
 use super::artifacts::{self, REPORT};
 use super::files::Outputs;
 use crate::cli::flags::limits::LimitArgs;
-use bench_sweep::store::read_runs_with_grid;
 
 /// The minimum time between two updates.
 const MIN_INTERVAL: Duration = Duration::from_secs(2);

@@ -20,6 +20,9 @@ mod ticker;
 
 use std::path::{Component, Path, PathBuf};
 
+use bench_analysis::{Conclusions, SweepRuns, View, conclude};
+use bench_data::record::RunRecord;
+use bench_data::spec::{FitRange, Limits, SweepSpec};
 use bench_harness::results::Plots;
 use bench_report::Sweep;
 use bench_report::block::{Ending, MAX_BLOCKS, Part, Step};
@@ -29,12 +32,8 @@ use bench_report::sentences::findings::Answer;
 use bench_runner::options::shell;
 use bench_runner::output::{terminal, wrap};
 use bench_runner::{out, outln};
-
-use bench_analysis::{Conclusions, SweepRuns, View, conclude};
-use bench_data::record::RunRecord;
-use bench_data::spec::FitRange;
-use bench_data::spec::{Limits, SweepSpec};
 use bench_sweep::campaign::sweep::{Options, SweepResult, size_note};
+use bench_sweep::store::{read_runs_so_far, read_runs_with_grid, with_changed_files};
 
 use self::files::{Outputs, Written, write_all};
 use self::summary::Summary;
@@ -42,9 +41,6 @@ use super::flags::display::{Extent, FormatArgs};
 use super::flags::limits::LimitArgs;
 use super::gate::FailIfArgs;
 use super::signals;
-use bench_sweep::store::read_runs_so_far;
-use bench_sweep::store::read_runs_with_grid;
-use bench_sweep::store::with_changed_files;
 
 /// Formats `folder` as an absolute path.
 fn absolute(folder: &Path) -> String {

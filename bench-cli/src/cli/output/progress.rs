@@ -7,8 +7,7 @@ use std::time::{Duration, Instant};
 
 use bench_analysis::plan::Wave;
 use bench_analysis::runs::Length;
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
+use bench_data::record::{Metric, RunRecord};
 use bench_harness::plural::{are, count};
 use bench_runner::errln;
 use bench_runner::output::terminal;

@@ -1,12 +1,9 @@
 //! The notes on a terminal while a sweep goes on: one for each configuration, as soon as its runs have ended.
 
 use bench_analysis::plan::Wave;
-use bench_analysis::runs::PartitionKind;
-use bench_analysis::runs::{NodeVariant, Purpose};
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
-use bench_data::spec::Limits;
-use bench_data::spec::RunSpec;
+use bench_analysis::runs::{NodeVariant, PartitionKind, Purpose};
+use bench_data::record::{Metric, RunRecord};
+use bench_data::spec::{Limits, RunSpec};
 use bench_harness::plural::count;
 
 /// The runs of one configuration in the current wave.

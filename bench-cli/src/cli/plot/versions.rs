@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use bench_analysis::compare::versions::NamedVersion;
 use bench_analysis::runs::NodeVariant;
 use bench_data::record::RunRecord;
+use bench_data::spec::Limits;
 use bench_data::spec::names::first_names;
 use bench_report::plot;
 use bench_runner::errln;
@@ -15,7 +16,6 @@ use bench_sweep::store::versions::{Flaw, History, read_named_with_paths};
 
 use super::PlotArgs;
 use crate::cli::sweeps::{Sweeps, labels};
-use bench_data::spec::Limits;
 
 /// Oldest first.
 #[derive(Default)]

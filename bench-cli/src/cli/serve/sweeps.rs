@@ -3,8 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use bench_data::record::LATENCIES_FILE;
-use bench_data::record::{RunRecord, csv_file};
+use bench_data::record::{LATENCIES_FILE, RunRecord, csv_file};
 use bench_data::spec::file::SPEC_FILE;
 use bench_report::formats::html::index::Listed;
 use bench_sweep::campaign::sweep::{CSV_FILE, RUNS_FOLDER, StoredSweep};

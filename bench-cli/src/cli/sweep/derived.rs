@@ -8,6 +8,7 @@ use bench_data::spec::{RunSpec, SweepSpec};
 use bench_runner::errln;
 use bench_runner::options::usage::UsageError;
 use bench_sweep::campaign::sweep::{self, CSV_FILE, Existing, KeptNode};
+use bench_sweep::store::folder::Extras;
 
 use super::measure;
 use crate::cli::flags::engine::EngineArgs;
@@ -15,7 +16,6 @@ use crate::cli::flags::runs::RunArgs;
 use crate::cli::output::invocation::Commands;
 use crate::cli::output::progress::Screen;
 use crate::cli::signals;
-use bench_sweep::store::folder::Extras;
 
 /// Executes a derived sweep, or only its `chosen` runs, and returns the records.
 /// Without `out`, it uses a temporary folder.

@@ -13,6 +13,7 @@ use bench_runner::errln;
 use bench_runner::error::RunError;
 use bench_runner::options::usage::UsageError;
 use bench_sweep::campaign::sweep::{CSV_FILE, End, Ended, SweepResult};
+use bench_sweep::store::{read_runs, read_runs_so_far};
 
 use super::local::LocalSweep;
 use super::{SweepArgs, shrink};
@@ -20,8 +21,6 @@ use crate::cli::gate;
 use crate::cli::output::progress::Screen;
 use crate::cli::output::{answer_files, invocation, provisional};
 use crate::cli::signals::INTERRUPTED;
-use bench_sweep::store::read_runs;
-use bench_sweep::store::read_runs_so_far;
 
 /// Ends a command that has failed before its runs: repeats the estimate so far, and withdraws an outdated answer.
 pub(super) fn before_runs(error: &anyhow::Error, args: &SweepArgs) {

@@ -3,25 +3,23 @@
 use std::path::PathBuf;
 
 use bench_analysis::grid_plan::PlanChange;
+use bench_analysis::plan::{NextSteps, SkipReason, SweepRequest};
+use bench_data::spec::defaults::{Inheritance, includes_default_timeouts};
 use bench_data::spec::description::Description;
 use bench_data::spec::parameter::BATCH_TIMEOUT;
+use bench_data::spec::shard::Shard;
+use bench_data::spec::{Node, Parameter, SweepSpec};
 use bench_runner::errln;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::shell;
 use bench_runner::options::usage::random_seed;
 use bench_runner::output::terminal;
+use bench_sweep::campaign::answer;
+use bench_sweep::campaign::sweep::succession::ignored_parameter;
 use bench_sweep::campaign::sweep::{self, Ended, Existing, Options, SweepResult};
 use bench_sweep::store::shrink::DroppedTimeouts;
 use bench_sweep::store::versions::{History, Lock, Version};
 use bench_sweep::store::{SweepFolder, folder};
-
-use bench_analysis::plan::{NextSteps, SkipReason, SweepRequest};
-use bench_sweep::campaign::answer;
-use bench_sweep::campaign::sweep::succession::ignored_parameter;
-
-use bench_data::spec::defaults::{Inheritance, includes_default_timeouts};
-use bench_data::spec::shard::Shard;
-use bench_data::spec::{Node, Parameter, SweepSpec};
 use bench_sweep::supervise::stop::Stop;
 
 use super::narration::Narration;

@@ -13,7 +13,7 @@ use bench_report::sentences;
 use bench_runner::options::engine::EngineKind;
 use bench_sweep::campaign::answer::{Narrator, Stage, patch_file};
 use bench_sweep::campaign::sweep::{Event, Existing, Observer};
-use bench_sweep::store::folder;
+use bench_sweep::store::{folder, read_runs_so_far};
 
 use super::SweepArgs;
 use super::local::LocalSweep;
@@ -22,7 +22,6 @@ use crate::cli::output::progress::{Screen, rounded};
 use crate::cli::output::provisional::MessageWatch;
 use crate::cli::output::results::Results;
 use crate::cli::output::{answer, answer_files, artifacts, provisional, status_area};
-use bench_sweep::store::read_runs_so_far;
 
 pub(super) struct Narration<'a> {
     screen: &'a mut Screen,

@@ -6,8 +6,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, bail};
 use bench_analysis::SweepRuns;
-use bench_data::record::LATENCIES_FILE;
-use bench_data::record::{CAUSES_FILE, ROUTES_FILE, TALLIES_FILE};
+use bench_data::record::{CAUSES_FILE, LATENCIES_FILE, ROUTES_FILE, TALLIES_FILE};
 use bench_data::spec::file::SPEC_FILE;
 use bench_harness::plural::count;
 use bench_runner::options::usage::random_seed;

@@ -15,13 +15,14 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Once;
 
-use super::container;
 use bench_runner::options::node::NodeCommand;
 use bench_runner::process::orphans;
 use bench_runner::runner::probe;
 use bench_runner::{errln, out};
 use bench_test::flags::test_args::{EarlyExit, Invocation, TestFormat};
 use bench_test::suite::roster::Roster;
+
+use super::container;
 
 /// Runs the command with the arguments that follow its name.
 pub fn main(arguments: impl Iterator<Item = OsString>) -> ExitCode {

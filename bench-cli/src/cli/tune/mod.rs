@@ -18,7 +18,7 @@ use bench_sweep::campaign::answer;
 use bench_sweep::campaign::sweep::{CSV_FILE, Existing, Watch};
 use bench_sweep::campaign::tune::{self, Budget, Searches};
 use bench_sweep::engine::Backend;
-use bench_sweep::store::SweepFolder;
+use bench_sweep::store::{SweepFolder, read_runs_with_grid};
 use bench_sweep::supervise::stop::Stop;
 use bench_test::flags::settings_args::{self, SettingsArgs};
 use bench_test::flags::shared::BuildArgs;
@@ -35,7 +35,6 @@ use super::output::progress::Screen;
 use super::output::{self, Reports, artifacts};
 use super::signals::{INTERRUPTED, STOPPING};
 use super::usage::one_of;
-use bench_sweep::store::read_runs_with_grid;
 
 /// Find the best configuration within limits, and confirm it
 #[derive(Clone, Debug, Args)]

@@ -5,8 +5,7 @@ use std::path::Path;
 
 use bench_analysis::advice::{Assessed, PROOF};
 use bench_analysis::{Advice, Conclusions, Series, SweepRuns, View, Warning, conclude};
-use bench_data::record::Metric;
-use bench_data::record::{ALL_RUNS_FILE, RunRecord};
+use bench_data::record::{ALL_RUNS_FILE, Metric, RunRecord};
 use bench_data::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
 use bench_harness::plural::count;
 use bench_report::block;

@@ -9,6 +9,7 @@ use std::process::Command;
 
 use bench_analysis::{View, conclude};
 use bench_sweep::campaign::sweep::StoredSweep;
+use bench_sweep::store::read_runs;
 use bench_sweep::store::versions::{Flaw, History, read_named_with_paths};
 
 use super::grid::Grid;
@@ -16,7 +17,6 @@ use super::screen::{Advice, Screen, claims_change};
 use super::steps::{Engine, Git, Step, Sweep};
 use crate::common::{Place, built_node, called, copy_folder, fixtures, kill, program};
 use crate::versions::git;
-use bench_sweep::store::read_runs;
 
 /// The settings of the fixtures `sweeps/day-…` too.
 const FLAGS: &str =

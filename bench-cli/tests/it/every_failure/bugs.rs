@@ -3,11 +3,11 @@
 use bench_analysis::conclusions::Grade;
 use bench_analysis::gate::{Task, exit_status};
 use bench_analysis::{View, conclude};
+use bench_sweep::store::read_runs_so_far;
 
 use super::cluster::{Bug, Cluster, Mishap, Node};
 use super::commands::{LIMITS, Project};
 use crate::common::folder_in_memory;
-use bench_sweep::store::read_runs_so_far;
 
 /// Returns the result and the exit status of `sweep --answer-only`, and the number of its runs.
 fn sweep(project: &Project, mishap: Mishap) -> ((Grade, u8), usize) {

@@ -6,8 +6,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use bench_data::examples::{example, with_bytes};
-use bench_data::record::Details;
-use bench_data::record::{Outcome, StableLatencies, Status};
+use bench_data::record::{Details, Outcome, StableLatencies, Status};
 use bench_data::spec::RunSpec;
 use bench_harness::settings::Topology;
 use bench_runner::causes::{Causes, Defect, Explanation};

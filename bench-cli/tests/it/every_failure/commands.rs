@@ -8,23 +8,22 @@ use std::sync::LazyLock;
 use bench_analysis::plan::PlanningOptions;
 use bench_analysis::{View, conclude};
 use bench_data::record::Metric;
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::value_list::ValueList;
-use bench_source::{Profile, Purpose, Recipe, Source};
-
 use bench_data::spec::description::{Build, SourceTable};
 use bench_data::spec::file::{DEFAULT_BATCH_TIMEOUTS, SpecFile};
 use bench_data::spec::{Limits, RunSpec, SweepSpec};
+use bench_runner::options::engine::EngineKind;
+use bench_runner::options::value_list::ValueList;
+use bench_source::{Profile, Purpose, Recipe, Source};
 use bench_sweep::campaign::sweep::{
     self, Event, Existing, KeptNode, Observer, Options, StoredSweep,
 };
 use bench_sweep::campaign::tune::TuneSpec;
 use bench_sweep::campaign::{answer, confirm, tune};
+use bench_sweep::store::read_runs;
 use tempfile::TempDir;
 
 use super::cluster::Cluster;
 use crate::common::{called, fixtures, program};
-use bench_sweep::store::read_runs;
 
 pub static LIMITS: LazyLock<[Limits; 1]> = LazyLock::new(|| [Limits::of_3e()]);
 

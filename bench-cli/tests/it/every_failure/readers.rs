@@ -8,18 +8,16 @@ use bench_analysis::conclusions::combined::{Combined, Part};
 use bench_analysis::gate::{self, Gate, Required};
 use bench_analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_data::record::Metric;
-use bench_report::formats::terminal::block;
-use bench_report::formats::terminal::{comparison, full, short};
+use bench_report::formats::terminal::{block, comparison, full, short};
 use bench_report::formats::{html, markdown};
 use bench_report::sentences::{failures, findings, unfinished};
 use bench_report::{Sweep, SweepReport};
 use bench_sweep::campaign::confirm;
 use bench_sweep::campaign::sweep::StoredSweep;
+use bench_sweep::store::{gated_sweep, read_runs};
 
 use super::cluster::Configuration;
 use super::commands::LIMITS;
-use bench_sweep::store::gated_sweep;
-use bench_sweep::store::read_runs;
 
 const WIDTH: usize = 10_000;
 

@@ -8,11 +8,11 @@ use bench_analysis::{View, conclude};
 use bench_data::spec::RunSpec;
 use bench_report::formats::terminal::short;
 use bench_runner::options::engine::EngineKind;
+use bench_sweep::store::read_runs_so_far;
 
 use super::cluster::{Cluster, Mishap, Node};
 use super::commands::{LIMITS, Project};
 use crate::common::folder_in_memory;
-use bench_sweep::store::read_runs_so_far;
 
 const NODE: Node = Node {
     follows_topology: false,

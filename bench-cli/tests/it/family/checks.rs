@@ -3,8 +3,7 @@
 use bench_analysis::gate::has_failed;
 use bench_analysis::plan::PlanningOptions;
 use bench_analysis::runs::NodeVariant as Variant;
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
+use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::RunSpec;
 use bench_harness::settings::Faults;
 use bench_runner::causes::Defect;

@@ -8,15 +8,16 @@ mod sample;
 mod subject;
 mod versions;
 
+use std::sync::LazyLock;
+
+use bench_data::record::Metric;
 use bench_data::spec::Limits;
 use bench_runner::causes::Defect;
 use bench_runner::parallel::{cores, in_parallel};
-use std::sync::LazyLock;
 use test_family::{Bug, Content, Design, Replies, Sends};
 
 use self::checks::Examination;
 use self::subject::Size;
-use bench_data::record::Metric;
 
 /// The smallest runs whose initial run and probes are short.
 static SMALL: LazyLock<Size> = LazyLock::new(|| Size {

@@ -1,11 +1,12 @@
 //! Holds a sweep's two runs with partitions against many runs with the challenge's own.
 
+use std::sync::LazyLock;
+
 use bench_analysis::conclusions::ChallengeOutcome;
 use bench_analysis::plan::PlanningOptions;
 use bench_data::spec::{Limits, RunSpec};
 use bench_harness::settings::Faults;
 use bench_runner::parallel::{cores, in_parallel};
-use std::sync::LazyLock;
 use test_family::{Bug, Design, Sends};
 
 use super::sample;

@@ -19,12 +19,11 @@ use bench_runner::runner::{PLAN_FILE, budget};
 use bench_sweep::campaign::answer;
 use bench_sweep::campaign::sweep::{self, CSV_FILE, Options, StoredSweep};
 use bench_sweep::engine::{EngineResult, RunRequest, stand_in};
+use bench_sweep::store::{gated_sweep, read_runs};
 use tempfile::TempDir;
 use test_family::{Design, Files, Recording, Timers};
 
 use crate::every_failure::commands::{Project, Strict};
-use bench_sweep::store::gated_sweep;
-use bench_sweep::store::read_runs;
 
 /// The settings and the limits of a sweep.
 #[derive(Clone, PartialEq)]

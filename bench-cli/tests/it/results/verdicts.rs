@@ -4,13 +4,13 @@ use std::fs;
 
 use bench_analysis::passing::ConfigurationVerdict;
 use bench_analysis::{View, conclude};
+use bench_sweep::store::read_runs_so_far;
 use serde_json::Value;
 
 use super::truth::answer;
 use crate::common::scripts::write_node_with_timeout;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, bench, called, fixture_node, program, stderr, stdout};
-use bench_sweep::store::read_runs_so_far;
 
 /// A sweep in which the configuration at 600 ms has a given verdict, and no other passes.
 struct Case {

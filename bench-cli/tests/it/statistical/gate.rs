@@ -1,9 +1,8 @@
 //! False alarms and misses of `--fail-on-regression`.
 
-use bench_analysis::Series;
-use bench_analysis::SweepRuns;
 use bench_analysis::compare::CompareOptions;
 use bench_analysis::gate::{Gate, GatedSweep, Required, regression};
+use bench_analysis::{Series, SweepRuns};
 use bench_data::record::RunRecord;
 
 use super::{choices, summarize};

@@ -2,8 +2,7 @@
 
 use bench_analysis::advice::assess;
 use bench_analysis::{Advice, Series};
-use bench_data::record::Metric;
-use bench_data::record::{Quantile, RunRecord};
+use bench_data::record::{Metric, Quantile, RunRecord};
 use bench_data::spec::Limits;
 use bench_runner::challenge::RunLimits;
 

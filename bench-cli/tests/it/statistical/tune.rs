@@ -4,8 +4,7 @@
 use std::time::Duration;
 
 use bench_analysis::{Advice, Series};
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
+use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{Grid, Limits, SweepSpec};
 use bench_runner::challenge::RunLimits;
 use bench_runner::options::engine::EngineKind;

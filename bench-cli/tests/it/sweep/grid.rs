@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-use crate::common::bench_with_plots;
-use crate::common::{bench, timeless};
 use bench_analysis::Series;
+
+use crate::common::{bench, bench_with_plots, timeless};
 
 const GRID: &str = "sweep --engine simulated --strategy hub --batch-timeout 50,100,200 --runs 2 \
                     --node-count 5,3 --latency 20ms,10ms --loss 0,0.01 --time-limit 2s -q";

@@ -8,8 +8,9 @@ use std::path::Path;
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
-use crate::common::{self, Place, stderr};
 use bench_data::record::csv_file;
+
+use crate::common::{self, Place, stderr};
 
 const NODES: usize = 25;
 

@@ -3,9 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use bench_data::record::results;
 use bench_data::record::results::Metrics;
-use bench_data::record::{Outcome, Status, Validity};
+use bench_data::record::{Outcome, Status, Validity, results};
 use bench_harness::settings::WorkloadKind;
 use clojure_reader::edn::{Edn, read_string};
 

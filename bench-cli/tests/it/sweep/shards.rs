@@ -12,9 +12,10 @@ use bench_data::record::csv_file::CsvFile;
 use bench_data::record::parameter_columns::ParameterColumns;
 use tempfile::TempDir;
 
-use crate::common::bench_with_plots;
 use crate::common::tool::{Tool, has};
-use crate::common::{bench, bench_cli, called, program, records, stderr, stdout, timeless};
+use crate::common::{
+    bench, bench_cli, bench_with_plots, called, program, records, stderr, stdout, timeless,
+};
 
 /// Two batch timeouts, three repetitions.
 const SWEEP: &str = "sweep --engine simulated --strategy hub --batch-timeout 100,200 --runs 3 \

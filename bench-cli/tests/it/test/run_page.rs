@@ -8,7 +8,7 @@ use bench_harness::address::{Address, NodeId};
 use bench_harness::checker::Validity;
 use bench_harness::history::History;
 use bench_harness::settings::WorkloadKind;
-use bench_runner::page::{RunPage, Traffic};
+use bench_runner::page::{Highlights, RunPage, Traffic};
 use bench_runner::store::journal::Journal;
 use node::Time;
 use serde_json::{Value as Json, json};
@@ -16,7 +16,6 @@ use serde_json::{Value as Json, json};
 use crate::common::browser::{chromium, opened_with};
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, fixtures};
-use bench_runner::page::Highlights;
 
 /// Opens a page 1,000 pixels wide and runs `deeds`, the body of an async JavaScript function. Returns the
 /// object `seen` that it fills, or `None` without Chromium.

@@ -1,7 +1,8 @@
 //! Formats an assessed configuration for the user.
 
-use super::{Assessed, Predicted};
 use bench_data::record::Metric;
+
+use super::{Assessed, Predicted};
 
 /// Formats the name of a configuration, followed by its [`expected`] metrics.
 pub fn describe(assessed: &Assessed) -> String {

@@ -4,16 +4,16 @@ pub mod describe;
 mod next_sweep;
 mod verdict;
 
+use bench_data::record::Metric;
+use bench_data::spec::{Limits, Parameter};
 pub use next_sweep::NextSweep;
+use next_sweep::next_sweep;
+pub(crate) use next_sweep::shorter_than;
 pub(crate) use verdict::is_evidence;
 pub use verdict::{Assessed, PROOF, Predicted, Verdict, assess};
 
 use crate::compare::NEGLIGIBLE;
 use crate::series::Series;
-use bench_data::record::Metric;
-use bench_data::spec::{Limits, Parameter};
-use next_sweep::next_sweep;
-pub(crate) use next_sweep::shorter_than;
 
 pub const FEWEST_MESSAGES: &str = "fewest messages";
 
@@ -51,7 +51,7 @@ impl Advice {
     pub fn on(series: &[Series<'_>], limits: &Limits) -> Advice {
         let assessed = series
             .iter()
-            .flat_map(|series| assess(series, &limits))
+            .flat_map(|series| assess(series, limits))
             .collect();
         Advice::from_assessed(series, limits, assessed)
     }
@@ -82,7 +82,7 @@ impl Advice {
         let promising = by_series
             .filter(|assessed| best.as_ref().is_none_or(|best| *best == assessed[0].series));
         advice.next = promising
-            .filter_map(|assessed| next_sweep(assessed, &limits))
+            .filter_map(|assessed| next_sweep(assessed, limits))
             .collect();
         advice
     }
@@ -141,13 +141,14 @@ impl Advice {
 
 #[cfg(test)]
 mod tests {
-    use bench_runner::challenge::RunLimits;
     use std::time::Duration;
+
+    use bench_data::examples::{example, with_max};
+    use bench_data::record::{RunRecord, Status};
+    use bench_runner::challenge::RunLimits;
 
     use super::next_sweep::between;
     use super::*;
-    use bench_data::examples::{example, with_max};
-    use bench_data::record::{RunRecord, Status};
 
     /// Returns three runs per timeout, with about 2 % noise.
     fn records(timeouts: &[u64]) -> Vec<RunRecord> {

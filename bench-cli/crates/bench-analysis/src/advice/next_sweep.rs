@@ -1,10 +1,10 @@
 //! Suggests the batch timeouts to measure next.
 
+use bench_data::record::Metric;
+use bench_data::spec::Limits;
 use bench_runner::spacing::round_down;
 
 use super::verdict::{Assessed, Verdict};
-use bench_data::record::Metric;
-use bench_data::spec::Limits;
 
 /// A suggested follow-up sweep, to resolve an unclear verdict or find a better timeout.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -20,17 +20,16 @@
 //! The bounds assume roughly normal noise, which is false for a metric with rare outliers. So a timeout never
 //! passes if any run reached a limit, and always passes with [`PROOF`] runs that are all below the limits.
 
+use bench_data::record::{Metric, RunRecord};
+use bench_data::spec::Limits;
+use bench_data::stats::distribution::t_quantile;
+use bench_data::stats::groups::Groups;
+use bench_data::stats::least_squares::CONFIDENCE;
 use bench_harness::named;
 
 use crate::lateness;
 use crate::passing::{Judge, NextRun};
 use crate::series::{Point, Series};
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
-use bench_data::spec::Limits;
-use bench_data::stats::distribution::t_quantile;
-use bench_data::stats::groups::Groups;
-use bench_data::stats::least_squares::CONFIDENCE;
 
 /// Whether a configuration meets limits. Tables, advice, report and summary all show this verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -251,9 +250,10 @@ fn next_run(predicted: Option<Predicted>, limit: f64) -> NextRun {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use bench_data::examples::{example, with_bytes, with_max};
     use bench_data::record::Status;
+
+    use super::*;
 
     fn verdict_with(max_ms: u64, runs: u32, change: fn(&mut RunRecord)) -> Verdict {
         let mut records: Vec<RunRecord> =
@@ -277,9 +277,7 @@ mod tests {
         let verdict = |records: &[RunRecord], limit| {
             assess(
                 &Series::group(records)[0],
-                &Limits::default()
-                    .with(Metric::BytesPerOp, Some(limit))
-                    .into(),
+                &Limits::default().with(Metric::BytesPerOp, Some(limit)),
             )[0]
             .verdict
         };

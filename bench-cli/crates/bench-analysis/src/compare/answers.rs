@@ -5,16 +5,15 @@
 
 use std::collections::BTreeSet;
 
-use super::step::Step;
+use bench_data::record::{Metric, RunRecord};
+use bench_data::spec::{Limits, RunSpec};
 
+use super::step::Step;
 use crate::conclusions::{Candidate, Decision, RowVerdict};
 use crate::plan::SkipReason;
 use crate::runs::PartitionKind;
 use crate::series::has_idle_timer;
 use crate::{Conclusions, SweepRuns, View, conclude};
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
-use bench_data::spec::{Limits, RunSpec};
 
 /// A design at one configuration.
 #[derive(Clone, Debug)]
@@ -224,7 +223,7 @@ pub fn pair<'a>(
         }
     }
     let [old, new] =
-        [before, after].map(|sweep| conclude(sweep, View::new(std::slice::from_ref(&limits))));
+        [before, after].map(|sweep| conclude(sweep, View::new(std::slice::from_ref(limits))));
     let have_like_scopes = match [before, after].map(scope) {
         [Scope::None, _] | [_, Scope::None] => true,
         [old, new] => old == new,
@@ -239,23 +238,22 @@ pub fn pair<'a>(
         && !failed
             .iter()
             .any(|partition_kind| before.has_tried(*partition_kind));
-    let unpaired = match [&old, &new]
-        .map(|conclusions| DesignAtBest::from_conclusions(conclusions, &limits))
-    {
-        [Ok(old), Ok(new)] if have_like_scopes => {
-            return Ok(Change {
-                limits: limits.clone(),
-                basis: Basis::Answers,
-                before: old.side,
-                after: new.side,
-                control,
-                has_harder_check,
-            });
-        }
-        [Err(lack), _] => Unpaired::Before(lack),
-        [_, Err(lack)] => Unpaired::After(lack),
-        [Ok(_), Ok(_)] => Unpaired::Timeouts,
-    };
+    let unpaired =
+        match [&old, &new].map(|conclusions| DesignAtBest::from_conclusions(conclusions, limits)) {
+            [Ok(old), Ok(new)] if have_like_scopes => {
+                return Ok(Change {
+                    limits: limits.clone(),
+                    basis: Basis::Answers,
+                    before: old.side,
+                    after: new.side,
+                    control,
+                    has_harder_check,
+                });
+            }
+            [Err(lack), _] => Unpaired::Before(lack),
+            [_, Err(lack)] => Unpaired::After(lack),
+            [Ok(_), Ok(_)] => Unpaired::Timeouts,
+        };
     let [before, after] = control.ok_or(unpaired)?;
     Ok(Change {
         limits: limits.clone(),

@@ -2,9 +2,10 @@
 //!
 //! The tests are a family of their own, so they change no p-value of another metric.
 
+use bench_data::record::Metric;
+
 use super::{CompareOptions, Conclusion, Tested, compare_metric, holm_correct, pairs};
 use crate::Series;
-use bench_data::record::Metric;
 
 /// The change of bytes per operation in one series. The fields are those of a [`Difference`](super::Difference).
 #[derive(Clone, Debug, PartialEq)]

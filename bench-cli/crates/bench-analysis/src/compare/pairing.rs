@@ -6,14 +6,13 @@
 
 use std::collections::HashMap;
 
+use bench_data::record::{Metric, RunRecord};
+use bench_data::stats::distribution::fisher_exact;
+use bench_data::stats::groups::{Group, Groups};
 use bench_runner::options::engine::ClockKind;
 
 use super::SIGNIFICANCE;
 use crate::series::Series;
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
-use bench_data::stats::distribution::fisher_exact;
-use bench_data::stats::groups::{Group, Groups};
 
 /// A configuration of the baseline, with its runs in both sweeps.
 #[derive(Clone, Debug)]

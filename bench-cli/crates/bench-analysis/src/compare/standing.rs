@@ -3,12 +3,13 @@
 
 use std::collections::HashMap;
 
+use bench_data::record::Metric;
+use bench_data::spec::Limits;
+
 use super::{name, pairs};
 use crate::advice::{Assessed, Verdict, assess};
 use crate::conclusions::Decision;
 use crate::{Advice, Conclusions, Series, SweepRuns, View, conclude};
-use bench_data::record::Metric;
-use bench_data::spec::Limits;
 
 /// The results of two sweeps against one set of limits, for one combination of settings.
 #[derive(Clone, Debug, PartialEq)]

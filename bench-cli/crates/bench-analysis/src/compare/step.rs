@@ -4,11 +4,12 @@
 //! the designs are alike at a timeout that they share. Nor does one that the timeouts can explain: if the timeout grows by
 //! some factor, messages usually fall and latency rises by at most that factor.
 
+use bench_data::record::Metric;
+use bench_data::stats::groups::Group;
+
 use super::answers::{Change, Side};
 use super::t_test::TTest;
 use super::{Pair, SIGNIFICANCE};
-use bench_data::record::Metric;
-use bench_data::stats::groups::Group;
 
 /// The factor within which the answers of equal code lie. See `results/statistics.md`.
 pub const MAX_SEARCH_SPREAD: f64 = 1.25;
@@ -178,13 +179,14 @@ fn group(metric: Metric, side: &Side<'_>, factor: f64) -> Group {
 mod tests {
     use std::time::Duration;
 
+    use bench_data::examples::example;
+    use bench_data::spec::Limits;
+
     use super::Significance::{BeyondNoise, OfTimeouts, WithinNoise};
     use super::*;
     use crate::SweepRuns;
     use crate::compare::NEGLIGIBLE;
     use crate::compare::answers::{Basis, DesignAtBest};
-    use bench_data::examples::example;
-    use bench_data::spec::Limits;
 
     /// Returns four runs that differ by 1 %.
     fn runs((timeout_ms, messages, median_ms): (u64, f64, f64)) -> SweepRuns {

@@ -6,11 +6,12 @@
 //!
 //! With faults, most of the noise comes from the seed. The paired test of [twins](Pair::of_twins) removes that part.
 
-use super::{Pair, SIGNIFICANCE};
 use bench_data::record::Metric;
 use bench_data::stats::distribution::{t_quantile, t_two_sided};
 use bench_data::stats::groups::Group;
 use bench_data::stats::least_squares::CONFIDENCE;
+
+use super::{Pair, SIGNIFICANCE};
 
 /// The probability with which a regression of the size [`TTest::detectable`] is found.
 const POWER: f64 = 0.95;

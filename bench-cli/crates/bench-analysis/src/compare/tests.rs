@@ -1,5 +1,9 @@
 use std::time::Duration;
 
+use bench_data::examples::{example, with_max};
+use bench_data::record::RunRecord;
+use bench_data::spec::Names;
+use bench_data::stats::distribution::t_quantile;
 use bench_runner::challenge::RunLimits;
 use bench_runner::options::engine::EngineKind;
 use chacha20::ChaCha8Rng;
@@ -7,10 +11,6 @@ use node::StrategyKind;
 use rand::{RngExt as _, SeedableRng as _};
 
 use super::*;
-use bench_data::examples::{example, with_max};
-use bench_data::record::RunRecord;
-use bench_data::spec::Names;
-use bench_data::stats::distribution::t_quantile;
 
 /// Returns a change of 10 % whose test has the uncorrected p-value `p`.
 fn tested(p: f64) -> Tested {

@@ -1,9 +1,10 @@
 //! What each edit gave: every version of a sweep at its answer.
 
-use super::answers::{DesignAtBest, NoAnswer, Side};
-use crate::SweepRuns;
 use bench_data::record::RunRecord;
 use bench_data::spec::Limits;
+
+use super::answers::{DesignAtBest, NoAnswer, Side};
+use crate::SweepRuns;
 
 /// One version, with all its runs.
 #[derive(Clone, Debug, Default)]

@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use bench_data::spec::names::plain_name;
+use bench_data::spec::{Limits, RunSpec};
 use bench_runner::options::engine::EngineKind;
 
 use super::{
@@ -12,8 +14,6 @@ use crate::lateness::Trouble;
 use crate::passing::ConfigurationVerdict;
 use crate::plan::has_objection;
 use crate::runs::{NodeVariant, patch_file};
-use bench_data::spec::names::plain_name;
-use bench_data::spec::{Limits, RunSpec};
 
 const MAIN_PATCH: &str = "best.patch";
 

@@ -3,6 +3,9 @@
 use std::cmp::Ordering;
 use std::collections::HashSet;
 
+use bench_data::record::{Metric, RunRecord};
+use bench_data::spec::{Limits, RunSpec};
+
 use super::Grade;
 use crate::advice::{Assessed, assess};
 use crate::passing::{ConfigurationVerdict, Judge, NextRun};
@@ -10,9 +13,6 @@ use crate::proof::{Blame, Delay, Proof, Prover};
 use crate::runs::{Confirmation, Failure};
 use crate::service::ServiceChange;
 use crate::{Series, SweepRuns};
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
-use bench_data::spec::{Limits, RunSpec};
 
 /// A configuration with its verdict.
 #[derive(Clone, Debug)]

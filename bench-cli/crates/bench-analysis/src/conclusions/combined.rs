@@ -1,11 +1,11 @@
 //! Concludes from several sweeps at once, whatever their parameters and axes. Each sweep keeps its own series and its
 //! own answer.
 
+use bench_data::spec::{FitRange, Limits, Names, Parameter, RunSpec};
+
 use super::ranking::{self, Ranking};
 use super::{Conclusions, View};
 use crate::{Series, SweepRuns};
-use bench_data::spec::FitRange;
-use bench_data::spec::{Limits, Names, Parameter, RunSpec};
 
 /// One of several sweeps.
 #[derive(Clone, Copy, Debug)]
@@ -148,19 +148,18 @@ fn shared_fit_range(parts: &[Part<'_>], sweeps: &[Labelled<'_>]) -> FitRange {
 
 #[cfg(test)]
 mod tests {
-    use bench_runner::challenge::RunLimits;
     use std::time::Duration;
 
+    use bench_data::examples::{example, of_program, with_bytes, with_max, with_nodes};
+    use bench_data::record::{Metric, RunRecord};
+    use bench_data::spec::Limits;
     use bench_harness::settings::Topology;
+    use bench_runner::challenge::RunLimits;
     use bench_runner::options::value::Value;
 
     use super::*;
     use crate::conclusions::ranking::COSTS;
     use crate::runs::Purpose;
-    use bench_data::examples::{example, of_program, with_bytes, with_max, with_nodes};
-    use bench_data::record::Metric;
-    use bench_data::record::RunRecord;
-    use bench_data::spec::Limits;
 
     fn sweeps(a: &[RunRecord], b: &[RunRecord]) -> [SweepRuns; 2] {
         [a, b].map(SweepRuns::from_rows)

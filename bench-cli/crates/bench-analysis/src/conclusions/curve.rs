@@ -1,8 +1,10 @@
 //! One series with what follows from it: a row for each x, the fitted lines, and why they are as they are.
 
+use bench_data::record::{Metric, Quantile, RunRecord};
+use bench_data::spec::{FitRange, Parameter};
+
 use super::scenario::Verdicts;
-use super::{Candidate, Decision, NoLine};
-use super::{ChallengeOutcome, Doubt};
+use super::{Candidate, ChallengeOutcome, Decision, Doubt, NoLine};
 use crate::advice::Verdict;
 use crate::cut_off::CutOff;
 use crate::fit::Fits;
@@ -11,10 +13,6 @@ use crate::proof::{Blame, Proof};
 use crate::runs::{Failure, Purpose};
 use crate::series::Point;
 use crate::{Fit, FitError, Series, SweepRuns, breakdown};
-use bench_data::record::Metric;
-use bench_data::record::{Quantile, RunRecord};
-use bench_data::spec::FitRange;
-use bench_data::spec::Parameter;
 
 #[derive(Clone, Debug)]
 pub struct Curve<'a> {

@@ -2,6 +2,9 @@
 
 use std::collections::HashSet;
 
+use bench_data::record::{Metric, RunRecord};
+use bench_data::spec::{Limits, Parameter};
+use bench_data::stats::median::Spread;
 use bench_harness::settings::Settings;
 use bench_runner::runner::message_storm;
 
@@ -18,10 +21,6 @@ use crate::proof::{Delay, Prover};
 use crate::runs::Failure;
 use crate::warning::ignores_timeout;
 use crate::{Advice, Conditions, Series, SweepRuns};
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
-use bench_data::spec::{Limits, Parameter};
-use bench_data::stats::median::Spread;
 
 /// The fewest operations among seven runs of the challenges that three authors published from Macs. The other engines
 /// have about 1950.
@@ -402,7 +401,7 @@ impl<'a> Decision<'a> {
     pub fn needs_batching(&self) -> bool {
         let limits = self.limits();
         let needs_fewer = |remedy: &Remedy<'_>| {
-            remedy.witness.run().batch_timeout.is_none() && remedy.is_batching(&limits)
+            remedy.witness.run().batch_timeout.is_none() && remedy.is_batching(limits)
         };
         self.remedy().is_some_and(needs_fewer) && !self.is_storm()
     }
@@ -670,7 +669,7 @@ fn remedy<'a>(
     }
     let remedies: Option<Vec<Remedy<'a>>> = candidates
         .iter()
-        .map(|candidates| Remedy::new(candidates, &limits))
+        .map(|candidates| Remedy::new(candidates, limits))
         .collect();
     remedies?.into_iter().min_by_key(|remedy| remedy.shortfall)
 }

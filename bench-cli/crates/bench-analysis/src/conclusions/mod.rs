@@ -30,9 +30,12 @@ mod scenario;
 mod tests;
 mod tuning_hint;
 
-use bench_harness::settings::Settings;
 use std::cell::OnceCell;
 use std::sync::LazyLock;
+
+use bench_data::record::RunRecord;
+use bench_data::spec::{FitRange, Limits, Parameter};
+use bench_harness::settings::Settings;
 
 pub use self::answer::{Basis, ChallengeResult};
 pub use self::candidate::Candidate;
@@ -43,8 +46,7 @@ pub use self::no_line::NoLine;
 pub use self::outcome::{ChallengeOutcome, Doubt, Miss, Pass};
 pub use self::reason::{Grade, Reason};
 pub(crate) use self::recommendation::CLEAR_GAIN;
-pub use self::recommendation::Recommendation;
-pub use self::recommendation::{MIN_GAIN, is_tried_with_partitions};
+pub use self::recommendation::{MIN_GAIN, Recommendation, is_tried_with_partitions};
 pub use self::rejection::{Objection, Rejection};
 pub use self::remedy::{Remedy, Shortfall};
 pub(crate) use self::remedy::{could_use_tree, routes};
@@ -54,14 +56,9 @@ pub use super::lateness::Trouble;
 use crate::effects::Effects;
 use crate::pareto::{self, Standing};
 use crate::plan::Missing;
-
 use crate::proof::Blame;
 use crate::runs::{Failure, NodeVariant};
 use crate::{Conditions, Series, SweepRuns, Warning};
-use bench_data::record::RunRecord;
-use bench_data::spec::FitRange;
-
-use bench_data::spec::{Limits, Parameter};
 
 /// What the user asks of the runs.
 #[derive(Clone, Copy, Debug)]

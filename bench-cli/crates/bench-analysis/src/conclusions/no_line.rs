@@ -1,11 +1,10 @@
 //! Why a series has no fitted line.
 
-use bench_harness::plural::count;
-
-use crate::Fit;
-use crate::{FitError, Series, SweepRuns};
 use bench_data::record::Quantile;
 use bench_data::spec::FitRange;
+use bench_harness::plural::count;
+
+use crate::{Fit, FitError, Series, SweepRuns};
 
 /// The reason for a missing line. `Display` gives one clause.
 #[derive(Clone, Copy, Debug, PartialEq, thiserror::Error)]

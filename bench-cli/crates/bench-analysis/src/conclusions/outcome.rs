@@ -1,5 +1,7 @@
 //! The result of one decision. Screens, reports, patches and gates match on it, and decide nothing themselves.
 
+use bench_data::record::RunRecord;
+use bench_data::spec::Limits;
 use bench_runner::causes::{Defect, Explanation};
 
 use super::decision::{Choice, lacks_listed_timeouts};
@@ -10,8 +12,6 @@ use crate::passing::ConfigurationVerdict;
 use crate::plan::SkipReason;
 use crate::proof::{Delay, Proof};
 use crate::runs::{NodeVariant, PartitionKind};
-use bench_data::record::RunRecord;
-use bench_data::spec::Limits;
 
 #[derive(Clone, Debug)]
 pub enum ChallengeOutcome<'a> {

@@ -1,5 +1,7 @@
 //! Ranks several sweeps, each at its own answer.
 
+use bench_data::record::{Metric, RunRecord};
+use bench_data::spec::{Limits, Names, RunSpec};
 use bench_harness::settings::Settings;
 
 use super::curve::RowVerdict;
@@ -10,9 +12,6 @@ use crate::compare::answers::{NoAnswer, lack_of_answer};
 use crate::passing::Judge;
 use crate::proof::Proof;
 use crate::series::{has_idle_timer, in_place_of_timeout};
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
-use bench_data::spec::{Limits, Names, RunSpec};
 
 /// The metrics by which a configuration is cheapest.
 pub const COSTS: &[Metric] = &[Metric::MsgsPerOp, Metric::BytesPerOp];

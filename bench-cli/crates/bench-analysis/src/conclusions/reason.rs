@@ -1,9 +1,9 @@
 //! The result of a challenge in stable words, which `answer.json` has and from which headlines are worded.
 
+use bench_data::record::{Metric, RunRecord};
+
 use super::{Candidate, ChallengeOutcome, ChallengeResult, Doubt, Miss, Obstacle};
 use crate::proof::Symptom;
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
 
 /// A verdict without its evidence, best first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

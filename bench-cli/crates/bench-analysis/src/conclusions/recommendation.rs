@@ -1,14 +1,13 @@
 //! Chooses the best configuration by its figures. Whether the node passes with it is up to [`super::ChallengeOutcome`].
 
+use bench_data::record::RunRecord;
+use bench_data::spec::{Node, RunSpec, SweepSpec};
 use statrs::statistics::Statistics as _;
 
 use super::{Candidate, Choice, Decision, Grade};
-
 use crate::SweepRuns;
 use crate::passing::ConfigurationVerdict;
 use crate::runs::{Confirmation, PartitionKind};
-use bench_data::record::RunRecord;
-use bench_data::spec::{Node, RunSpec, SweepSpec};
 
 /// The smallest relative improvement that is worth a change.
 pub const MIN_GAIN: f64 = 0.03;

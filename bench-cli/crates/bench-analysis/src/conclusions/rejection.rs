@@ -1,14 +1,13 @@
 //! Why a check did not confirm the configuration that a search had found best.
 
+use bench_data::record::{Metric, RunRecord};
+use bench_data::spec::Limits;
+
 use super::Candidate;
-use crate::SweepRuns;
-use crate::lateness;
 use crate::passing::ConfigurationVerdict;
 use crate::plan::check::is_inconclusive;
 use crate::runs::Check;
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
-use bench_data::spec::Limits;
+use crate::{SweepRuns, lateness};
 
 #[derive(Clone, Debug)]
 pub struct Rejection<'a> {

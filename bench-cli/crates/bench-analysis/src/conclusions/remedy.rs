@@ -1,13 +1,12 @@
 //! What must change in a node that meets its limits at no measured batch timeout.
 
+use bench_data::record::{Metric, RunRecord};
+use bench_data::spec::Limits;
 use bench_harness::settings::Topology;
 use bench_harness::workload::topology::neighbours;
 use bench_runner::routes::{Cost, Routes};
 
 use super::Candidate;
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
-use bench_data::spec::Limits;
 
 /// Why a series misses its limits. The first two leave room for another batch timeout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

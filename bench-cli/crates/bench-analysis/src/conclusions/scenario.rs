@@ -3,12 +3,13 @@
 
 use std::collections::HashMap;
 
+use bench_data::record::RunRecord;
+use bench_data::spec::{Limits, Names, RunSpec};
+
 use super::curve::{Curve, RowVerdict};
 use super::decision::{Decision, Evidence};
 use crate::runs::Failure;
 use crate::{Series, SweepRuns};
-use bench_data::record::RunRecord;
-use bench_data::spec::{Limits, Names, RunSpec};
 
 /// The runs that share one combination of settings.
 #[derive(Clone, Debug)]

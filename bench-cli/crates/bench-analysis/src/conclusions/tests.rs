@@ -1,16 +1,15 @@
+use std::sync::LazyLock;
 use std::time::Duration;
 
+use bench_data::examples::{example, with_max};
+use bench_data::record::parameter_columns::ParameterColumns;
+use bench_data::record::{Metric, Quantile, columns, csv_file};
 use bench_runner::challenge::RunLimits;
 use proptest::prelude::*;
-use std::sync::LazyLock;
 
 use super::*;
 use crate::advice::Verdict;
 use crate::runs::{Confirmation, Purpose};
-use bench_data::examples::{example, with_max};
-use bench_data::record::Metric;
-use bench_data::record::parameter_columns::ParameterColumns;
-use bench_data::record::{Quantile, columns, csv_file};
 
 static LIMITS: LazyLock<[Limits; 1]> = LazyLock::new(|| [Limits::of_3d()]);
 

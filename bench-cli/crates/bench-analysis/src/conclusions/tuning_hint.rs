@@ -1,9 +1,9 @@
 //! What the routes of a run show about constants other than the batch timeout.
 
+use bench_data::record::{Metric, RunRecord};
+
 use super::remedy::{follows_topology, routes};
 use super::{ChallengeOutcome, ChallengeResult, Miss};
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
 
 /// Through a hub, every value arrives within this many hops.
 const HOPS_OF_A_STAR: u32 = 2;

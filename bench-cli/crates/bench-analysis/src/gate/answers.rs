@@ -1,13 +1,14 @@
 //! The gate of `--fail-on-regression` for two sweeps whose rows are no counterparts, as after `--answer-only`.
 
+use bench_data::record::Metric;
+use bench_data::spec::Limits;
+
 use super::{Checks, Command, Gate, GatedSweep};
 use crate::advice::PROOF;
 use crate::compare::CompareOptions;
 use crate::compare::answers::{Basis, Change, Side, Unpaired, changes};
 use crate::compare::step::{MAX_SEARCH_SPREAD, Significance};
 use crate::plan::SkipReason;
-use bench_data::record::Metric;
-use bench_data::spec::Limits;
 
 struct Sweeps<'s, 'a> {
     before: &'s GatedSweep<'a>,

@@ -3,16 +3,15 @@
 
 use std::collections::HashSet;
 
+use bench_data::record::{Metric, RunRecord};
+use bench_data::spec::names::first_names;
+use bench_data::spec::{Names, Parameter};
 use bench_harness::plural::count;
 
 use super::sweep::Progress;
 use super::{Checks, GatedSweep, MAX_NAMED};
 use crate::Series;
 use crate::compare::{Configuration, configurations};
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
-use bench_data::spec::names::first_names;
-use bench_data::spec::{Names, Parameter};
 
 /// The fewest repetitions that a command asks for.
 const MIN_RUNS: u32 = 3;

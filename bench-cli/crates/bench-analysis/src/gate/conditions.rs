@@ -2,20 +2,18 @@
 
 use std::str::FromStr;
 
+use bench_data::record::columns::Cell;
+use bench_data::spec::SweepSpec;
+use bench_data::spec::names::first_names;
 use bench_harness::plural::count;
 
 use super::results::{UNMET_WITHOUT_PATCH, is_flood};
 use super::{Checks, Gate, GatedSweep, MAX_NAMED};
-use crate::conclusions::ChallengeOutcome;
-use crate::conclusions::Doubt;
-use crate::conclusions::{Candidate, Decision, Grade, Obstacle};
+use crate::conclusions::{Candidate, ChallengeOutcome, Decision, Doubt, Grade, Obstacle};
 use crate::passing::ConfigurationVerdict;
 use crate::plan::SkipReason;
 use crate::proof::Proof;
 use crate::{Conclusions, Threshold};
-use bench_data::record::columns::Cell;
-use bench_data::spec::SweepSpec;
-use bench_data::spec::names::first_names;
 
 const UNMET: &str = "unmet";
 const UNMET_ANYWHERE: &str = "unmet-anywhere";

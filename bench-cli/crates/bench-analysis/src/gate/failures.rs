@@ -2,18 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use bench_data::record::RunRecord;
+use bench_data::record::attempts::RetryReason;
+use bench_data::spec::names::{distinct, first_names};
+use bench_data::spec::{Names, RunSpec};
 use bench_harness::plural::count;
 
 use super::{Checks, Gate, GatedSweep, MAX_NAMED};
 use crate::proof::Blame;
-use bench_data::spec::RunSpec;
-
 use crate::runs::{Attempt, Chooser, Failure, NodeVariant, PartitionKind, Purpose};
 use crate::{SweepRuns, View, conclude};
-use bench_data::record::RunRecord;
-use bench_data::record::attempts::RetryReason;
-use bench_data::spec::Names;
-use bench_data::spec::names::{distinct, first_names};
 
 /// Returns whether the node has failed in a way that gives a sweep the exit status 1.
 pub fn has_failed(runs: &SweepRuns) -> bool {

@@ -1,11 +1,11 @@
 //! The gate of `parity`: an engine's medians must agree with all recorded ones.
 
+use bench_data::record::Metric;
 use bench_harness::plural::{are, count};
 
 use super::baseline::Sweeps;
 use super::{Checks, Gate, GatedSweep, Required};
 use crate::parity::Parity;
-use bench_data::record::Metric;
 
 /// Decides whether `measured` reproduces `recorded`.
 pub fn parity(recorded: &GatedSweep<'_>, measured: &GatedSweep<'_>, required: Required) -> Gate {

@@ -3,20 +3,18 @@
 //! That no difference is significant does not make a pass, since few or noisy runs show nothing. A pass needs an upper
 //! confidence bound below a doubling, for each primary metric of each series.
 
+use bench_data::record::{Metric, RunRecord};
+use bench_data::spec::Limits;
 use bench_harness::plural::count;
 
 use super::baseline::Sweeps;
 use super::{Checks, Gate, GatedSweep, Required, answers};
-use crate::Series;
-use crate::SweepRuns;
 use crate::advice::{PROOF, Verdict};
 use crate::compare::answers::have_comparable_rows;
 use crate::compare::{
     CompareOptions, Conclusion, Difference, Tested, compare_bytes, pairs, standings, tests,
 };
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
-use bench_data::spec::Limits;
+use crate::{Series, SweepRuns};
 
 /// A change of up to this many rounding steps is no doubling, however small the baseline is.
 const ROUNDING_STEPS: f64 = 2.0;

@@ -1,5 +1,8 @@
 //! What the result of each challenge does to a gate.
 
+use bench_data::record::{Metric, RunRecord};
+use bench_data::spec::Limits;
+use bench_data::stats::median::Spread;
 use bench_harness::settings::WorkloadKind;
 use bench_runner::judge::has_healthy_network;
 
@@ -8,10 +11,6 @@ use crate::conclusions::{ChallengeOutcome, ChallengeResult, Decision, Doubt, Gra
 use crate::proof::Delay;
 use crate::service::MAX_RISE_OF_FAILURES;
 use crate::{View, conclude};
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
-use bench_data::spec::Limits;
-use bench_data::stats::median::Spread;
 
 pub(super) const UNMET_WITHOUT_PATCH: &str = "unmet-without-patch";
 

@@ -1,11 +1,11 @@
 //! The one table that turns a command and its result into an exit status.
 
+use bench_data::record::RunRecord;
 use bench_runner::runner::budget::Ending;
 
 use super::{Gate, has_failed};
 use crate::conclusions::{ChallengeOutcome, ChallengeResult, Doubt, Grade, Miss};
 use crate::{Conclusions, SweepRuns};
-use bench_data::record::RunRecord;
 
 const SUCCESS: u8 = 0;
 const FAILURE: u8 = 1;
@@ -142,19 +142,20 @@ fn storm(results: &[ChallengeResult<'_, '_>]) -> Option<Ending> {
 
 #[cfg(test)]
 mod tests {
+    use bench_data::record::Status;
+
     use super::*;
     use crate::plan::SkipReason;
     use crate::proof::tests::{LIMITS, proven, row};
     use crate::runs::Purpose;
     use crate::{View, conclude};
-    use bench_data::record::Status;
 
     /// A timeout beyond the recovery, which explains a loss by itself.
     const TOO_LONG_MS: u64 = 20_000;
 
     /// Returns the statuses of `sweep`, of `plot` with a gate that fails, and of `confirm` with correct runs.
     fn statuses(sweep: &SweepRuns) -> [u8; 3] {
-        let conclusions = conclude(sweep, View::new(&[LIMITS.clone()]));
+        let conclusions = conclude(sweep, View::new(std::slice::from_ref(&LIMITS)));
         [
             Task::Measure {
                 gate: None,

@@ -2,9 +2,17 @@
 
 use std::path::{Path, PathBuf};
 
+use bench_data::record::RunRecord;
+use bench_data::spec::backend::Backend;
+use bench_data::spec::description::Build;
+use bench_data::spec::names::first_names;
+use bench_data::spec::shard::{SHARDS_FOLDER, Shard};
+use bench_data::spec::{Limits, Parameter, RunSpec, SweepSpec, command};
 use bench_harness::plural::{are, count};
+use bench_runner::listing::free_folder_beside;
 use bench_runner::options::engine::ClockKind;
 use bench_runner::options::shell;
+use bench_runner::options::start_date::StartDate;
 use bench_runner::options::usage::PROGRAM;
 
 use super::{Checks, Command, MAX_NAMED};
@@ -14,14 +22,6 @@ use crate::grid_plan::GridPlan;
 use crate::plan::SkipReason;
 use crate::runs::{RunCount, Searcher};
 use crate::series::{Point, Series};
-use bench_data::record::RunRecord;
-use bench_data::spec::backend::Backend;
-use bench_data::spec::description::Build;
-use bench_data::spec::names::first_names;
-use bench_data::spec::shard::{SHARDS_FOLDER, Shard};
-use bench_data::spec::{Limits, Parameter, RunSpec, SweepSpec, command};
-use bench_runner::listing::free_folder_beside;
-use bench_runner::options::start_date::StartDate;
 
 /// The input of a gate.
 #[derive(Clone, Debug)]

@@ -1,5 +1,8 @@
 use std::time::Duration;
 
+use bench_data::examples::example;
+use bench_data::record::{RunRecord, Status};
+use bench_data::spec::{Limits, SweepSpec};
 use bench_runner::challenge::RunLimits;
 use bench_runner::options::engine::{ClockKind, EngineKind};
 use node::StrategyKind;
@@ -8,9 +11,6 @@ use proptest::prelude::*;
 use super::*;
 use crate::compare::CompareOptions;
 use crate::{SweepRuns, View, conclude};
-use bench_data::examples::example;
-use bench_data::record::{RunRecord, Status};
-use bench_data::spec::{Limits, SweepSpec};
 
 mod purposes;
 

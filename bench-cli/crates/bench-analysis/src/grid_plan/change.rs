@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use bench_runner::options::list::Choice;
-use bench_runner::options::value_list::ValueList;
-
-use super::{GridPlan, has_run};
 use bench_data::record::RunRecord;
 use bench_data::spec::compatibility::covering;
 use bench_data::spec::run::ConfigurationId;
 use bench_data::spec::{Grid, Parameter, RunSpec, SweepSpec};
+use bench_runner::options::list::Choice;
+use bench_runner::options::value_list::ValueList;
+
+use super::{GridPlan, has_run};
 
 /// The grid flags of one `sweep` command.
 #[derive(Clone, Debug)]

@@ -1,12 +1,12 @@
 use std::collections::BTreeMap;
 
+use bench_data::examples::example;
+use bench_data::record::Status;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::value_list::ValueList;
 use node::StrategyKind;
 
 use super::*;
-use bench_data::examples::example;
-use bench_data::record::Status;
 
 /// A sweep without a folder.
 struct Sweep {

@@ -1,11 +1,11 @@
 //! The one rule by which fresh runs confirm a value, for `sweep`, its forecasts and `tune`.
 
-use crate::Series;
-use crate::advice::assess;
-use crate::lateness;
-use crate::passing::{ConfigurationVerdict, Judge, NextRun};
 use bench_data::record::RunRecord;
 use bench_data::spec::Limits;
+
+use crate::advice::assess;
+use crate::passing::{ConfigurationVerdict, Judge, NextRun};
+use crate::{Series, lateness};
 
 /// A check begins with this many runs, and grows by as many.
 pub const FRESH_RUNS: u32 = 4;

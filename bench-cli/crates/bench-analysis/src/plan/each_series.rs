@@ -1,12 +1,13 @@
 //! With `--answer-only` and further parameters: searches the timeout for each combination, and proves only the best.
 
+use bench_data::spec::{Limits, Parameter, RunSpec, SweepSpec};
+
 use super::line::{Aim, Line, Sample};
 use super::search::Search;
 use super::steps::Planner;
 use super::{Halt, Revision, SkipReason, SweepRequest, proposal, varies_only_timeout};
 use crate::conclusions::MIN_GAIN;
 use crate::runs::{NodeVariant, Purpose};
-use bench_data::spec::{Limits, Parameter, RunSpec, SweepSpec};
 
 /// One combination of the other parameters, after its short runs.
 struct Contender<'a> {
@@ -108,8 +109,8 @@ impl<'a> Planner<'a> {
 
         for contender in &mut contenders {
             let Contender { search, row, .. } = contender;
-            let probes = search.probe(Vec::from_iter(*row), self.center_ms(*row, &limits))?;
-            let line = Line::new(&probes, &limits);
+            let probes = search.probe(Vec::from_iter(*row), self.center_ms(*row, limits))?;
+            let line = Line::new(&probes, limits);
             if let Aim::Roomy(ms) | Aim::Squeezed(ms) = search.aim(&line) {
                 contender.messages = line.messages_at(ms);
             }

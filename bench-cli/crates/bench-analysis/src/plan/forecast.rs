@@ -1,5 +1,7 @@
 //! The runs of other variants: the node behind a batcher, and on the topology `tree4`.
 
+use bench_data::record::{Metric, RunRecord};
+use bench_data::spec::{Limits, Parameter, SweepSpec};
 use bench_harness::settings::Topology;
 use bench_runner::causes::Defect;
 use bench_runner::runner::message_storm;
@@ -14,9 +16,6 @@ use super::{Batch, Halt, proposal};
 use crate::SweepRuns;
 use crate::passing::Judge;
 use crate::runs::{NodeVariant, Purpose};
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
-use bench_data::spec::{Limits, Parameter, SweepSpec};
 
 /// The parameter that gives the node's own timer its value, where `batch_timeout` is that of a batcher.
 pub const TIMER: &str = "timer";
@@ -260,7 +259,7 @@ impl<'a> Planner<'a> {
         let limits = &self.request.limits[self.request.limits.len() - 1];
         let search = Search::new(self.sweep, NodeVariant::BATCHER, spec.clone(), limits)?;
         let probes = search.samples(&[Purpose::Probe]);
-        let aimed = search.aim(&Line::new(&probes, &limits)).timeout_ms();
+        let aimed = search.aim(&Line::new(&probes, limits)).timeout_ms();
         let shortest = probes
             .iter()
             .filter_map(|probe| probe.record.batch_timeout_ms())

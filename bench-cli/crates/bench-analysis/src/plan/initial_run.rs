@@ -1,5 +1,6 @@
 //! The *initial run* measures the node as it is written, usually in a short run. Its result can make later runs needless.
 
+use bench_data::record::{Metric, RunRecord};
 use bench_runner::causes::Defect;
 use bench_runner::options::engine::EngineKind;
 
@@ -13,8 +14,6 @@ use crate::Conclusions;
 use crate::passing::CLEAR_MISS;
 use crate::runs::{NodeVariant, Purpose};
 use crate::series::routes_show_idle_timer;
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
 
 impl<'a> Planner<'a> {
     /// Returns whether the initial run exceeds every limit on messages by `factor`.

@@ -2,6 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use bench_data::record::{Metric, RunRecord};
+use bench_data::spec::Limits;
+use bench_data::stats::ceiling::ceilings;
 use bench_runner::causes::Defect;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::runner::estimate::latency_factor;
@@ -10,10 +13,6 @@ use crate::lateness;
 use crate::proof::distance::is_too_near;
 use crate::runs::{Attempt, Length};
 use crate::service::{Baseline, ServiceChange};
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
-use bench_data::spec::Limits;
-use bench_data::stats::ceiling::ceilings;
 
 /// The load to aim for. The rest is for the error of the estimate, so that the first check usually confirms.
 pub const AIMED_LOAD: f64 = 0.97;

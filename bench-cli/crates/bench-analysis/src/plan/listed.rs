@@ -2,14 +2,14 @@
 
 use std::collections::HashSet;
 
+use bench_data::record::RunRecord;
+use bench_data::spec::{RunSpec, SweepSpec};
 use bench_runner::options::list::Choice;
 
 use super::steps::Planner;
 use super::{Batch, Halt, SkipReason, SweepRequest};
 use crate::SweepRuns;
 use crate::runs::{NodeVariant, Purpose};
-use bench_data::record::RunRecord;
-use bench_data::spec::{RunSpec, SweepSpec};
 
 impl<'a> Planner<'a> {
     /// Returns the first listed run of the node as it is written.

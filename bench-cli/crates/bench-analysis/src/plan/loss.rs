@@ -1,9 +1,9 @@
 //! Whether a shorter timeout may bring in the values that a node loses.
 
+use bench_data::record::RunRecord;
 use bench_runner::causes::Defect;
 
 use super::line::Sample;
-use bench_data::record::RunRecord;
 
 /// A timeout that causes a loss causes much less of it when it is shorter by this factor.
 const MUCH_SHORTER: u64 = 4;

@@ -55,6 +55,8 @@ mod wave;
 use std::borrow::Cow;
 use std::path::PathBuf;
 
+use bench_data::spec::file::DEFAULT_BATCH_TIMEOUTS;
+use bench_data::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
 use bench_runner::options::value::Value;
 use serde::{Deserialize, Serialize};
 
@@ -69,8 +71,6 @@ use crate::SweepRuns;
 use crate::conclusions::is_tried_with_partitions;
 use crate::grid_plan::PlanChange;
 use crate::runs::{Length, NodeVariant};
-use bench_data::spec::file::DEFAULT_BATCH_TIMEOUTS;
-use bench_data::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
 
 /// What the user asks of a sweep.
 #[derive(Clone, Debug)]

@@ -1,14 +1,14 @@
 //! What is expected after the next wave: the steps that an unfinished sweep lacks, and how many runs they take.
 
+use bench_data::spec::Limits;
+
 use super::check::FRESH_RUNS;
 use super::forecast::{LINE_RUNS, LINE_TIMEOUTS};
 use super::steps::Planner;
 use super::{Batch, NextSteps, SweepRequest, Wave, plan};
 use crate::SweepRuns;
 use crate::conclusions::could_use_tree;
-use crate::runs::PartitionKind;
-use crate::runs::{NodeVariant, Purpose, RunCount, Searcher};
-use bench_data::spec::Limits;
+use crate::runs::{NodeVariant, PartitionKind, Purpose, RunCount, Searcher};
 
 /// A step that is unfinished.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,5 +1,6 @@
 //! When the planner makes the runs that a [proof](crate::proof) needs.
 
+use bench_data::spec::{Limits, RunSpec, SweepSpec};
 use bench_runner::options::engine::EngineKind;
 
 use super::steps::Planner;
@@ -7,7 +8,6 @@ use super::{Batch, Halt, SweepRequest, Wave};
 use crate::Conclusions;
 use crate::proof::missing::{self, batches};
 use crate::runs::{NodeVariant, Purpose};
-use bench_data::spec::{Limits, RunSpec, SweepSpec};
 
 impl Planner<'_> {
     /// Fills a wave of whole runs with those that the answer needs too, which saves a round.

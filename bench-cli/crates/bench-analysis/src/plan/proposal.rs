@@ -1,13 +1,14 @@
 //! Where a search under Maelstrom starts: at what simulated time has found. Maelstrom has the last word.
 
+use bench_data::record::RunRecord;
+use bench_data::spec::{Limits, RunSpec};
+
 use super::TIMER;
 use super::check::is_inconclusive;
 use crate::conclusions::Decision;
 use crate::passing::{Judge, NextRun};
 use crate::runs::NodeVariant;
 use crate::{SweepRuns, View, conclude};
-use bench_data::record::RunRecord;
-use bench_data::spec::{Limits, RunSpec};
 
 /// Returns whether the runs of `sweep` speak against the `proposed` configuration, or have moved on to another.
 pub(crate) fn has_objection(
@@ -57,7 +58,7 @@ pub(super) fn first_timeout_ms(
 ) -> Option<u64> {
     let conclusions = conclude(
         finished(sweep)?.of_variant(variant)?,
-        View::new(std::slice::from_ref(&limits)),
+        View::new(std::slice::from_ref(limits)),
     );
     let (_, decision) = conclusions.decisions().next()?;
     best_run(decision)?.batch_timeout_ms()
@@ -69,7 +70,7 @@ pub(super) fn timeout_in_series_ms(
     run: &RunSpec,
     limits: &Limits,
 ) -> Option<u64> {
-    let conclusions = conclude(finished(sweep)?, View::new(std::slice::from_ref(&limits)));
+    let conclusions = conclude(finished(sweep)?, View::new(std::slice::from_ref(limits)));
     let mut best = conclusions
         .decisions()
         .filter_map(|(_, decision)| best_run(decision));

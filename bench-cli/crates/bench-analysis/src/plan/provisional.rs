@@ -1,5 +1,7 @@
 //! Judges a sweep's first short run, so that the user need not wait for the full ones. No result depends on this.
 
+use bench_data::record::{Metric, RunRecord};
+use bench_data::spec::Limits;
 use bench_runner::runner::estimate::Estimate;
 
 use super::SweepRequest;
@@ -8,9 +10,6 @@ use crate::SweepRuns;
 use crate::conclusions::routes;
 use crate::passing::CLEAR_MISS;
 use crate::runs::NodeVariant;
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
-use bench_data::spec::Limits;
 
 /// How the figures of a short run compare with the limits.
 #[derive(Clone, Debug, PartialEq)]
@@ -87,8 +86,9 @@ pub fn wait_in_each_node_ms(record: &RunRecord) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use bench_data::spec::Limits;
+
+    use super::*;
 
     #[test]
     fn only_a_figure_that_is_far_from_its_limit_gets_a_verdict() {

@@ -7,12 +7,12 @@
 
 use std::time::Duration;
 
+use bench_data::record::max_operations;
+use bench_data::spec::{Limits, RunSpec};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::runner::budget;
 
 use crate::runs::Length;
-use bench_data::record::max_operations;
-use bench_data::spec::{Limits, RunSpec};
 
 /// The length of a probe as a fraction of a full run. The initial run gets half this fraction. A long batch timeout
 /// can extend either run to twice this fraction.

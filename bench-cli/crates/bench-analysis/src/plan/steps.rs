@@ -1,5 +1,7 @@
 //! The order of a sweep's steps.
 
+use bench_data::spec::parameter::BATCH_TIMEOUT;
+use bench_data::spec::{Limits, Parameter, RunSpec, SweepSpec};
 use bench_runner::options::value::Value;
 
 use super::line::{Aim, Line, Sample};
@@ -10,8 +12,6 @@ use crate::conclusions::{self, Candidate, Decision};
 use crate::proof::Symptom;
 use crate::runs::{NodeVariant, Purpose};
 use crate::{Conclusions, SweepRuns, View, conclude};
-use bench_data::spec::parameter::BATCH_TIMEOUT;
-use bench_data::spec::{Limits, Parameter, RunSpec, SweepSpec};
 
 /// One walk through the steps.
 pub(super) struct Planner<'a> {
@@ -210,7 +210,7 @@ impl<'a> Planner<'a> {
     fn own_search(&self, limits: &Limits) -> anyhow::Result<Search<'a>> {
         Ok(Search {
             source_timeout_ms: self.source_timeout_ms(),
-            earlier_ms: self.earlier_answer_ms(&limits),
+            earlier_ms: self.earlier_answer_ms(limits),
             ..Search::new(
                 self.sweep,
                 NodeVariant::ORIGINAL,

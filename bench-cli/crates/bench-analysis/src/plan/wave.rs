@@ -4,9 +4,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Context as _;
+use bench_data::spec::{Limits, RunSpec, SweepSpec};
 
 use crate::runs::{NodeVariant, PartitionKind, Purpose};
-use bench_data::spec::{Limits, RunSpec, SweepSpec};
 
 /// Runs that do not depend on each other's results.
 #[derive(Clone, Debug, Default)]

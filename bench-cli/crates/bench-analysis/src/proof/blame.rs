@@ -2,6 +2,9 @@
 
 use std::borrow::Cow;
 
+use bench_data::record::attempts::RetryReason;
+use bench_data::record::{RunRecord, Status, Validity};
+use bench_data::spec::{Node, RunSpec};
 use bench_runner::causes::Defect;
 use bench_runner::judge::has_healthy_network;
 
@@ -9,9 +12,6 @@ use super::controls::{Lacking, SLOW};
 use crate::SweepRuns;
 use crate::conclusions::is_tried_with_partitions;
 use crate::runs::{Attempt, Failure, NodeVariant, PartitionKind, Purpose};
-use bench_data::record::attempts::RetryReason;
-use bench_data::record::{RunRecord, Status, Validity};
-use bench_data::spec::{Node, RunSpec};
 
 /// What has caused a failure, the most decisive first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -3,6 +3,8 @@
 use std::cell::RefCell;
 use std::time::Duration;
 
+use bench_data::record::{RunRecord, Status};
+use bench_data::spec::RunSpec;
 use bench_harness::settings::Settings;
 use bench_runner::causes::{Causes, Defect, Explanation};
 
@@ -10,8 +12,6 @@ use super::Symptom;
 use crate::plan::examples::models::{go_node, measure, normal, with_lost_values};
 use crate::plan::examples::rows::{Measure, Sweep};
 use crate::runs::Purpose;
-use bench_data::record::{RunRecord, Status};
-use bench_data::spec::RunSpec;
 
 const SYMPTOMS: [Symptom; 4] = [
     Symptom::Crash,

@@ -5,11 +5,12 @@
 
 use std::borrow::Cow;
 
+use bench_data::record::RunRecord;
+
 use super::Symptom;
 use super::controls::{is_variation_of, seed_for_control};
 use crate::SweepRuns;
 use crate::runs::{Attempt, Purpose};
-use bench_data::record::RunRecord;
 
 impl SweepRuns {
     /// Lists the control runs that have crashed or hung, except those that have reproduced the crash which they examine.

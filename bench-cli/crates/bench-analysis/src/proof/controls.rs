@@ -10,6 +10,9 @@
 use std::cmp::{Ordering, Reverse};
 use std::time::Duration;
 
+use bench_data::record::{Quantile, RunRecord};
+use bench_data::spec::parameter::BATCH_TIMEOUT;
+use bench_data::spec::{RunSpec, SweepSpec};
 use bench_runner::options::engine::EngineKind;
 
 use super::blame::Finding;
@@ -18,9 +21,6 @@ use super::missing::at_timeout;
 use super::{Blame, Symptom};
 use crate::SweepRuns;
 use crate::runs::{Attempt, Failure, Purpose};
-use bench_data::record::{Quantile, RunRecord};
-use bench_data::spec::parameter::BATCH_TIMEOUT;
-use bench_data::spec::{RunSpec, SweepSpec};
 
 /// A control run waits for at least this many further timeouts, since a node may repair only on every tenth tick.
 const MIN_FURTHER_TICKS: usize = 30;

@@ -4,17 +4,15 @@
 //! the limit only by luck. But a short timeout can also overload a node. Then every run is slow, and a longer timeout
 //! helps. Only [the median](super::overload) tells the two apart.
 
+use bench_data::record::{Metric, RunRecord};
+use bench_data::spec::{Limits, RunSpec};
+use bench_data::stats::median::Spread;
 use bench_runner::judge::has_healthy_network;
 
 use super::overload::slower_runs;
-use crate::SweepRuns;
-use crate::lateness;
 use crate::passing::CLEAR_MISS;
 use crate::runs::{Attempt, NodeVariant};
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
-use bench_data::spec::{Limits, RunSpec};
-use bench_data::stats::median::Spread;
+use crate::{SweepRuns, lateness};
 
 /// A run of full length on a healthy network that has missed the limit on the max latency by far.
 #[derive(Clone, Copy, Debug)]
@@ -196,9 +194,10 @@ fn max_ms(record: &RunRecord) -> f64 {
 mod tests {
     use std::time::Duration;
 
+    use bench_data::examples::example;
+
     use super::*;
     use crate::{View, conclude};
-    use bench_data::examples::example;
 
     /// Lists the timeouts with an incurable delay among `rows` of timeout, median and max, within the limits of 3e.
     fn delayed_ms(rows: &[(u64, u64, u64)]) -> Vec<u64> {

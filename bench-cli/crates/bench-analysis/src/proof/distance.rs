@@ -5,14 +5,14 @@
 
 use std::cmp::Ordering;
 
+use bench_data::record::RunRecord;
+use bench_data::spec::RunSpec;
 use bench_runner::judge::has_healthy_network;
 
 use super::extremes::lies_on_side;
 use super::{Blame, Symptom};
 use crate::SweepRuns;
 use crate::runs::{Failure, PartitionKind};
-use bench_data::record::RunRecord;
-use bench_data::spec::RunSpec;
 
 /// No timeout is safe within this factor of one that breaks the node, except the code's own.
 pub const SAFETY_FACTOR: f64 = 2.0;

@@ -6,13 +6,14 @@
 use std::cmp::Ordering;
 use std::time::Duration;
 
+use bench_data::record::RunRecord;
+use bench_data::spec::{RunSpec, SweepSpec};
+
 use super::blame::Finding;
 use super::controls::{engine_for_control, is_variation_of, lengthen_recovery};
 use super::missing::at_timeout;
 use super::{Blame, Symptom};
 use crate::SweepRuns;
-use bench_data::record::RunRecord;
-use bench_data::spec::{RunSpec, SweepSpec};
 
 const RUNS: usize = 2;
 

@@ -6,11 +6,12 @@
 use std::cmp::Ordering;
 use std::time::Duration;
 
+use bench_data::record::{Quantile, RunRecord};
+use bench_data::spec::{RunSpec, SweepSpec};
+
 use super::controls::{engine_for_control, is_variation_of};
 use crate::SweepRuns;
 use crate::runs::{Attempt, Purpose};
-use bench_data::record::{Quantile, RunRecord};
-use bench_data::spec::{RunSpec, SweepSpec};
 
 /// The timeout does not explain a delay that is this many times the longest of another run.
 const MAX_RATIO_OF_DELAYS: u32 = 3;

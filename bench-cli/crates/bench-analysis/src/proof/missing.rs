@@ -4,6 +4,8 @@
 use std::time::Duration;
 
 use anyhow::Context as _;
+use bench_data::record::RunRecord;
+use bench_data::spec::{Limits, RunSpec, SweepSpec};
 use bench_runner::options::engine::EngineKind;
 
 use super::{Proof, prove};
@@ -11,8 +13,6 @@ use crate::SweepRuns;
 use crate::conclusions::is_tried_with_partitions;
 use crate::plan::{Batch, Wave};
 use crate::runs::{NodeVariant, PartitionKind, Purpose};
-use bench_data::record::RunRecord;
-use bench_data::spec::{Limits, RunSpec, SweepSpec};
 
 /// If the node has no timeout of its own to compare with, a failed timeout is compared with one that is shorter by
 /// this factor.

@@ -37,14 +37,15 @@ mod stored_controls;
 #[cfg(test)]
 pub(crate) mod tests;
 
+use bench_data::record::RunRecord;
+use bench_data::spec::{Limits, RunSpec};
+
 pub use self::blame::{Blame, Symptom};
 pub use self::delays::Delay;
 use self::distance::Exclusion;
 pub use self::distance::SAFETY_FACTOR;
 use crate::SweepRuns;
 use crate::runs::{Failure, PartitionKind};
-use bench_data::record::RunRecord;
-use bench_data::spec::{Limits, RunSpec};
 
 /// What the runs of a sweep prove about one configuration, apart from its figures.
 #[derive(Clone, Copy, Debug)]

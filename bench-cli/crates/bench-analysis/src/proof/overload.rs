@@ -10,12 +10,13 @@
 
 use std::time::Duration;
 
+use bench_data::record::RunRecord;
+use bench_data::spec::RunSpec;
+
 use super::Symptom;
 use super::controls::is_variation_of;
 use crate::SweepRuns;
 use crate::runs::{Attempt, Purpose};
-use bench_data::record::RunRecord;
-use bench_data::spec::RunSpec;
 
 /// A median is far higher than another from this factor on. Without an overload, a shorter timeout has a lower one.
 const FAR_HIGHER: u32 = 2;

@@ -3,6 +3,9 @@
 //! That is the only timeout which may pass without [its distance](super::distance), so it must survive the seed of the
 //! failure. This run can only blame the node. If it is correct, the other control runs decide as they would without it.
 
+use bench_data::record::RunRecord;
+use bench_data::spec::RunSpec;
+
 use super::Blame;
 use super::blame::Finding;
 use super::controls::{Lacking, is_variation_of, repetition_with};
@@ -10,8 +13,6 @@ use super::distance::is_too_near;
 use super::extremes::fails_alike;
 use crate::SweepRuns;
 use crate::runs::{Attempt, Purpose};
-use bench_data::record::RunRecord;
-use bench_data::spec::RunSpec;
 
 impl SweepRuns {
     /// Returns the `finding` of the runs at a more extreme timeout, unless the code's own timeout refutes it.

@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
+use bench_data::record::RunRecord;
+
 use super::blame::Finding;
 use super::controls::is_variation_of;
 use super::{Blame, Symptom};
 use crate::SweepRuns;
-use bench_data::record::RunRecord;
 
 /// The control run for a crash had hardly any operations.
 const IDLE_RATE: f64 = 2.0;

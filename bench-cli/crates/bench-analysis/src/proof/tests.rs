@@ -3,17 +3,17 @@
 use std::sync::LazyLock;
 use std::time::Duration;
 
+use bench_data::examples::of_program;
+use bench_data::record::Status;
+use bench_data::spec::{Node, SweepSpec};
 use bench_runner::causes::{Causes, Defect, Explanation};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::value::Value;
 
 use super::*;
 use crate::runs::{Purpose, Searcher};
-use bench_data::examples::of_program;
-use bench_data::record::Status;
-use bench_data::spec::{Node, SweepSpec};
 
-pub(crate) static LIMITS: LazyLock<Limits> = LazyLock::new(|| Limits::of_3e());
+pub(crate) static LIMITS: LazyLock<Limits> = LazyLock::new(Limits::of_3e);
 pub(crate) const OWN_MS: u64 = 200;
 const OWN_FANOUT: u64 = 4;
 

@@ -2,11 +2,10 @@
 
 use std::time::Duration;
 
-use bench_harness::settings::Settings;
-use serde::{Deserialize, Serialize};
-
 use bench_data::record::attempts::RetryReason;
 use bench_data::record::{RunRecord, Status};
+use bench_harness::settings::Settings;
+use serde::{Deserialize, Serialize};
 
 /// Why a run was made.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

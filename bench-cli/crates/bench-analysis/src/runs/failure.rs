@@ -2,11 +2,12 @@
 
 use std::collections::HashSet;
 
-use super::{Attempt, PartitionKind, Purpose, SweepRuns};
-use crate::proof::Blame;
 use bench_data::record::RunRecord;
 use bench_data::spec::RunSpec;
 use bench_data::spec::run::ConfigurationId;
+
+use super::{Attempt, PartitionKind, Purpose, SweepRuns};
+use crate::proof::Blame;
 
 /// An attempt that was not correct.
 #[derive(Clone, Copy, Debug)]

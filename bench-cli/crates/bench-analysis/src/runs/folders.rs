@@ -2,9 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{NodeVariant, PartitionKind, Purpose};
 use bench_data::spec::RunSpec;
 use bench_data::spec::names::plain_name;
+
+use super::{NodeVariant, PartitionKind, Purpose};
 
 impl Purpose {
     /// Tells why the runs in a subfolder of a sweep were made.

@@ -10,6 +10,10 @@ mod partitions;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use bench_data::record::attempts::{Replaced, RetryReason};
+use bench_data::record::{RunRecord, Validity};
+use bench_data::spec::test_command::Repetition;
+use bench_data::spec::{FitRange, Limits, Parameter, RunSpec, SweepSpec};
 use bench_harness::settings::Topology;
 use bench_runner::options::usage::PROGRAM;
 use bench_runner::options::value::Value;
@@ -24,11 +28,6 @@ use crate::Series;
 use crate::conclusions::routes;
 use crate::plan::{PlanningOptions, Revision, SkipReason};
 use crate::series::routes_show_idle_timer;
-use bench_data::record::attempts::{Replaced, RetryReason};
-use bench_data::record::{RunRecord, Validity};
-use bench_data::spec::FitRange;
-use bench_data::spec::test_command::Repetition;
-use bench_data::spec::{Limits, Parameter, RunSpec, SweepSpec};
 
 /// The fresh runs of one check.
 #[derive(Clone, Debug)]

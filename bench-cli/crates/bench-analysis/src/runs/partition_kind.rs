@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use bench_harness::settings::{Faults, Nemesis, WorkloadKind};
-
 use bench_data::spec::RunSpec;
+use bench_harness::settings::{Faults, Nemesis, WorkloadKind};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PartitionKind {

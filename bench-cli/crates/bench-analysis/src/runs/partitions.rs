@@ -2,14 +2,14 @@
 
 use std::path::PathBuf;
 
+use bench_data::record::RunRecord;
+use bench_data::spec::parameter::BATCH_TIMEOUT;
+use bench_data::spec::{Limits, RunSpec};
 use bench_runner::causes::Defect;
 use bench_runner::runner::PLAN_FILE;
 
 use super::{Attempt, NodeVariant, PartitionKind, Purpose, SweepRuns};
 use crate::plan::check::FRESH_RUNS;
-use bench_data::record::RunRecord;
-use bench_data::spec::parameter::BATCH_TIMEOUT;
-use bench_data::spec::{Limits, RunSpec};
 
 impl SweepRuns {
     fn attempts_with_partitions(&self) -> impl Iterator<Item = Attempt<'_>> {

@@ -1,8 +1,9 @@
 //! Warns of a node that sends again what still waits in its batcher.
 
+use bench_data::record::Metric;
+
 use super::{Subject, Warning};
 use crate::Series;
-use bench_data::record::Metric;
 
 /// A batcher changes no body, and longer timeouts need fewer envelopes. So bytes grow only if the node writes more.
 const MIN_GROWTH: f64 = 1.5;

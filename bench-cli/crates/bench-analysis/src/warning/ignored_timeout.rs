@@ -1,12 +1,12 @@
 //! Warns of a node whose latency does not depend on its batch timeout.
 
+use bench_data::record::{Quantile, RunRecord};
+use bench_data::spec::{Node, Parameter};
+use bench_data::stats::median::Spread;
 use bench_runner::options::usage::BATCH_TIMEOUT_VARIABLE;
 
 use super::{Subject, Warning};
 use crate::{Fit, FitError, Series};
-use bench_data::record::{Quantile, RunRecord};
-use bench_data::spec::{Node, Parameter};
-use bench_data::stats::median::Spread;
 
 impl Warning {
     /// Warns about each flat series, unless another series shows that the same program reads its batch timeout.

@@ -1,5 +1,8 @@
 //! Warns of runs that lost values because their batch timeout was too long, or was read in another unit.
 
+use bench_data::record::{Quantile, RunRecord};
+use bench_data::spec::names::{distinct, first_names};
+use bench_data::spec::{Node, Parameter};
 use bench_harness::plural::count;
 use bench_runner::options::engine::EngineKind;
 
@@ -7,9 +10,6 @@ use super::{Subject, Warning};
 use crate::Series;
 use crate::conclusions::Curve;
 use crate::cut_off::advised_recovery;
-use bench_data::record::{Quantile, RunRecord};
-use bench_data::spec::names::{distinct, first_names};
-use bench_data::spec::{Node, Parameter};
 
 /// The runs of a series that lack values at timeouts where the line of the max exceeds the recovery. The final reads
 /// come too early for the last values of such a run, even if the node is correct.

@@ -12,6 +12,8 @@ mod timing;
 
 use std::fmt;
 
+use bench_data::record::Quantile;
+
 pub(crate) use self::ignored_timeout::ignores_timeout;
 use self::ignored_timeout::is_flat;
 pub use self::loss::{LateRows, has_overlong_timeout};
@@ -19,7 +21,6 @@ use crate::caveat::{self, Caveat};
 use crate::conclusions::Curve;
 use crate::fit::{Fit, Fits};
 use crate::series::Series;
-use bench_data::record::Quantile;
 
 /// A warning about a sweep's results. `Display` prints the message.
 #[derive(Clone, Debug, PartialEq)]

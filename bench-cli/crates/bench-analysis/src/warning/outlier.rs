@@ -1,13 +1,13 @@
 //! The warning that a few very slow runs distort a fitted line.
 
+use bench_data::record::Quantile;
+use bench_data::spec::FitRange;
+use bench_data::spec::names::first_names;
 use bench_runner::options::durations::milliseconds;
 
 use super::{Subject, Warning};
 use crate::fit::{Fit, Fits};
 use crate::series::Series;
-use bench_data::record::Quantile;
-use bench_data::spec::FitRange;
-use bench_data::spec::names::first_names;
 
 /// A slow run is often an outlier in several quantiles. Those that have limits are reported first.
 const QUANTILES: [Quantile; 4] = [Quantile::Max, Quantile::P50, Quantile::P99, Quantile::P95];

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use bench_data::record::RunRecord;
+use bench_data::spec::Node;
+use bench_data::spec::names::first_names;
 use bench_harness::plural::count;
 
 use super::{Subject, Warning};
 use crate::Series;
-use bench_data::record::RunRecord;
-use bench_data::spec::Node;
-use bench_data::spec::names::first_names;
 
 impl Warning {
     /// Gives one warning for all series that mix revisions. Series may differ from each other in their revision.

@@ -1,12 +1,11 @@
 use std::time::Duration;
 
+use bench_data::examples::{example, failed, late, of_program, with_max};
+use bench_data::record::{Quantile, RunRecord, Status};
+use bench_data::spec::{FitRange, Node};
+
 use super::*;
 use crate::Conclusions;
-use bench_data::examples::{example, failed, late, of_program, with_max};
-use bench_data::record::Status;
-use bench_data::record::{Quantile, RunRecord};
-use bench_data::spec::FitRange;
-use bench_data::spec::Node;
 
 fn messages(records: &[RunRecord]) -> Vec<String> {
     Conclusions::from_series(Series::group(records), FitRange::ALL, &[])

@@ -3,12 +3,12 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use bench_data::record::RunRecord;
 use bench_harness::plural::{count, enumeration, were};
 use bench_runner::options::durations::milliseconds;
 
 use super::{Subject, Warning};
 use crate::{Series, lateness};
-use bench_data::record::RunRecord;
 
 impl Warning {
     /// Returns the warnings of [`Warning::fallbacks`] and [`Warning::lateness`], and those about runs with too few

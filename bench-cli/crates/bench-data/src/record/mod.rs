@@ -51,14 +51,14 @@ use bench_runner::judge::{
     Cause, Class, Evidence, Finding, Findings, Policy, has_healthy_network, judge,
 };
 use bench_runner::options::engine::{ClockKind, EngineKind};
+use bench_runner::routes::RoutesResult;
 use bench_runner::store::abort::on_one_line;
 pub use causes::CAUSES_FILE;
 pub use details::Details;
 pub use distribution::{Distribution, LATENCIES_FILE};
 use jiff::Timestamp;
-pub use message_counts::TALLIES_FILE;
 pub(crate) use message_counts::min_operations;
-pub use message_counts::{deviation_of_operations, max_operations};
+pub use message_counts::{TALLIES_FILE, deviation_of_operations, max_operations};
 use node::StrategyKind;
 pub use results::Metrics;
 pub use routes::ROUTES_FILE;
@@ -69,7 +69,6 @@ pub use self::metric::Metric;
 pub use self::revision::with_node_revision;
 use crate::spec::RunSpec;
 use crate::spec::backend::Backend;
-use bench_runner::routes::RoutesResult;
 
 /// A run and what it measured: one line of `sweep.csv`.
 #[derive(Clone, Debug, PartialEq)]

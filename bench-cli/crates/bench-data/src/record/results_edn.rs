@@ -21,10 +21,9 @@
 
 use std::thread;
 
+use bench_harness::edn::{ReadError, Value};
 use edn_rs::Edn;
 use rustc_hash::FxHashSet;
-
-use bench_harness::edn::{ReadError, Value};
 
 /// The maximum nesting depth. It is this high because results can quote a node's reply, whose JSON may be
 /// nested 1,000 levels deep.

@@ -13,6 +13,7 @@ use bench_runner::options::engine::EngineKind;
 use bench_runner::options::list::Choice;
 use bench_runner::options::node::Node;
 use bench_runner::options::setting_table::SettingDef;
+use bench_runner::options::start_date::StartDate;
 use bench_runner::options::usage::UsageError;
 use bench_runner::options::value_list::ValueList;
 use node::StrategyKind;
@@ -25,7 +26,6 @@ use super::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT, Parameter, STRATEGY};
 use super::sweep::{Grid, SweepSpec};
 use super::template::{ArgsTemplate, EnvTemplate};
 use crate::record::stored_batcher::StoredNodeTable;
-use bench_runner::options::start_date::StartDate;
 
 const NEMESIS: &str = "nemesis";
 const NO_FAULTS: &str = "none";

@@ -13,8 +13,7 @@ use bench_runner::options::setting_table::SettingDef;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use crate::record::Metric;
-use crate::record::RunRecord;
+use crate::record::{Metric, RunRecord};
 use crate::spec::run::are_known;
 
 /// Exclusive upper bounds on the metrics of a run.

@@ -7,8 +7,7 @@ use std::time::Duration;
 use super::{FaultAction, Plan, PlannedFault, PlannedOperation, Target, Trigger};
 use crate::address::NodeId;
 use crate::function::Function;
-use crate::history::Element;
-use crate::history::OpValue;
+use crate::history::{Element, OpValue};
 use crate::rng_streams::{Purpose, RngStream};
 use crate::settings::Settings;
 

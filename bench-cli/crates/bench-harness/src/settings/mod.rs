@@ -15,8 +15,7 @@ use std::time::Duration;
 use crate::named;
 pub use crate::named::InvalidSetting;
 pub use crate::settings::consistency_models::ConsistencyModels;
-pub use crate::settings::faults::FaultKind;
-pub use crate::settings::faults::{Fault, Faults};
+pub use crate::settings::faults::{Fault, FaultKind, Faults};
 pub use crate::settings::workload_kind::WorkloadKind;
 
 /// The parameters of one run, except for the node command. Most are options of `maelstrom test`.

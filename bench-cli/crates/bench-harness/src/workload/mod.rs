@@ -20,8 +20,7 @@ mod unique_ids;
 use std::fmt;
 use std::time::Duration;
 
-pub(crate) use self::turn::Threads;
-pub(crate) use self::turn::Turn;
+pub(crate) use self::turn::{Threads, Turn};
 use crate::checker::WorkloadResult;
 use crate::checker::counterexample::Counterexample;
 use crate::function::Function;

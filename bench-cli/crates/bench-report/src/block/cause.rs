@@ -1,12 +1,12 @@
 //! The one cause that a verdict names. The runs have counted it from their messages.
 
+use bench_analysis::cause::cause_of_miss;
 use bench_analysis::conclusions::{Candidate, Conclusions, Decision, Recommendation};
+use bench_data::spec::Limits;
 use bench_runner::causes::{Defect, Explanation};
 
 use super::late;
 use crate::sentences::answer::values;
-use bench_analysis::cause::cause_of_miss;
-use bench_data::spec::Limits;
 
 /// Explains why nothing is recommended: by a failure, by the configuration that comes closest, or by the source's own.
 pub(super) fn of_miss(decision: &Decision<'_>, conclusions: &Conclusions<'_>) -> Option<String> {
@@ -26,8 +26,8 @@ pub(super) fn of_miss(decision: &Decision<'_>, conclusions: &Conclusions<'_>) ->
     let (candidate, cause) = suspects.find_map(|candidate| {
         Some((
             candidate,
-            of_candidate(candidate, &limits)
-                .or_else(|| of_short_runs(candidate, &limits, conclusions))?,
+            of_candidate(candidate, limits)
+                .or_else(|| of_short_runs(candidate, limits, conclusions))?,
         ))
     })?;
     Some(if candidates.len() > 1 {
@@ -80,12 +80,12 @@ fn of_candidate<'a>(candidate: &Candidate<'a>, limits: &Limits) -> Option<&'a Ex
     match candidate.failure {
         // A failure at another timeout can rule this one out, but has not happened here.
         Some(failed) if failed.run.batch_timeout == candidate.run().batch_timeout => {
-            cause_of_miss(&limits, failed)
+            cause_of_miss(limits, failed)
         }
         _ => candidate
             .runs
             .iter()
-            .find_map(|record| cause_of_miss(&limits, record)),
+            .find_map(|record| cause_of_miss(limits, record)),
     }
 }
 
@@ -103,7 +103,7 @@ fn of_short_runs<'a>(
     let short =
         short.filter(|record| record.run.configuration() == candidate.run().configuration());
     short
-        .filter_map(|record| cause_of_miss(&limits, record))
+        .filter_map(|record| cause_of_miss(limits, record))
         .find(|cause| cause.defect.is_bug() && candidate.failure.is_none())
 }
 

@@ -1,17 +1,17 @@
 //! The block of a node that loses values, hangs or crashes.
 
 use bench_analysis::SweepRuns;
+use bench_analysis::cause::cause_of_miss;
 use bench_analysis::conclusions::ChallengeResult;
 use bench_analysis::proof::Symptom;
 use bench_analysis::runs::PartitionKind;
 use bench_data::record::{RunRecord, Validity};
+use bench_data::spec::Limits;
 
 use super::figures::table;
 use super::{Part, Step, forecast, late, missed, sentence, the_node};
 use crate::sentences::answer::values;
 use crate::sentences::failures::brief_reason;
-use bench_analysis::cause::cause_of_miss;
-use bench_data::spec::Limits;
 
 pub(super) fn describe(
     failure: &RunRecord,

@@ -1,8 +1,7 @@
 //! The figures of one or two configurations, beside their limits.
 
 use bench_analysis::conclusions::{Candidate, ChallengeResult, Decision};
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
+use bench_data::record::{Metric, RunRecord};
 use bench_runner::output::sheet::Sheet;
 
 use super::{Part, the_node};

@@ -6,8 +6,7 @@ use bench_analysis::{Conclusions, SweepRuns};
 use bench_data::record::Metric;
 use bench_data::spec::RunSpec;
 
-use super::rejections;
-use super::{Part, Step, cause, failed, missed, undecided};
+use super::{Part, Step, cause, failed, missed, rejections, undecided};
 use crate::sentences::answer::{medians, values};
 
 /// Returns the configuration with a batcher that would meet the limits.

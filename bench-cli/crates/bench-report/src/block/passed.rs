@@ -3,14 +3,12 @@
 use bench_analysis::conclusions::{
     ChallengeResult, Decision, Grade, OPERATIONS_ON_A_MAC, Recommendation,
 };
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
+use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::Parameter;
 use bench_harness::plural::count;
 
 use super::figures::{name, table};
-use super::missed;
-use super::{Part, cause, failed, rejections, service, undecided, untested_partitions};
+use super::{Part, cause, failed, missed, rejections, service, undecided, untested_partitions};
 use crate::sentences::answer::values;
 
 /// The ratio to a limit from which another machine or engine can make the difference.

@@ -7,8 +7,7 @@ use bench_analysis::conclusions::{
 use bench_analysis::passing::ConfigurationVerdict;
 use bench_analysis::proof::SAFETY_FACTOR;
 use bench_analysis::runs::PartitionKind;
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
+use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::RunSpec;
 use bench_data::spec::names::distinct;
 use bench_harness::plural::{count, enumeration};

@@ -2,6 +2,10 @@
 
 use std::ops::Range;
 
+use bench_analysis::Series;
+use bench_data::record::Metric;
+use bench_data::spec::Parameter;
+use bench_data::stats::median::Spread;
 use plotters::chart::{ChartBuilder, ChartContext};
 use plotters::coord::cartesian::Cartesian2d;
 use plotters::coord::combinators::{IntoLogRange as _, LogCoord};
@@ -15,10 +19,6 @@ use super::canvas::{Canvas, DrawError, Font, Position, Root, regular, shortened,
 use super::page::Page;
 use super::shapes::{self, Point};
 use super::style::{GRID, INK, Look, MUTED};
-use bench_analysis::Series;
-use bench_data::record::Metric;
-use bench_data::spec::Parameter;
-use bench_data::stats::median::Spread;
 
 /// The title of an axis of stable latencies.
 pub(crate) const STABLE_LATENCY: &str = "stable latency (ms)";

@@ -1,12 +1,13 @@
 //! Limits and [levels](super::levels) as labelled horizontal lines.
 
+use bench_data::record::Metric;
+use bench_data::spec::Limits;
+
 use super::chart::Chart;
 use super::key::{KeyEntry, KeySymbol};
 use super::recommended::Recommended;
 use super::shapes::Point;
 use super::style::{self, Colour, Look};
-use bench_data::record::Metric;
-use bench_data::spec::Limits;
 
 const FONT_SIZE: i32 = 15;
 const DOTS: (i32, i32) = (2, 3);

@@ -3,8 +3,10 @@
 use std::time::Duration;
 
 use anyhow::ensure;
+use bench_analysis::Series;
+use bench_data::model::MessageModel;
+use bench_data::record::{Metric, RunRecord};
 
-use super::Content;
 use super::axes::{self, Axes, Axis};
 use super::canvas::RADIUS;
 use super::chart::Chart;
@@ -17,12 +19,8 @@ use super::page::Page;
 use super::palette::Palette;
 use super::recommended::{self, Recommended};
 use super::runs::{self, RunPoint, note, nothing_to_draw};
-use super::side_by_side;
 use super::style::{INK, Look, MUTED};
-use bench_analysis::Series;
-use bench_data::model::MessageModel;
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
+use super::{Content, side_by_side};
 
 const CHART_HEIGHT: i32 = 380;
 /// Line segments per model curve.
@@ -301,12 +299,11 @@ impl<'a> MessageCurve<'a> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use bench_data::examples::{example, of_strategy, with_bytes};
+    use bench_data::spec::Limits;
     use node::StrategyKind;
 
-    use bench_data::examples::example;
-    use bench_data::examples::{of_strategy, with_bytes};
-    use bench_data::spec::Limits;
+    use super::*;
 
     #[test]
     fn bytes_have_their_limit_and_no_model() {
@@ -314,9 +311,7 @@ mod tests {
             [(50, 900.0), (400, 250.0)].map(|(timeout, bytes)| with_bytes(timeout, 1, bytes));
         let (series, limits) = (
             Series::group(&records),
-            [Limits::default()
-                .with(Metric::BytesPerOp, Some(300.0))
-                .into()],
+            [Limits::default().with(Metric::BytesPerOp, Some(300.0))],
         );
         let svg = draw_bytes(Content {
             limits: &limits,

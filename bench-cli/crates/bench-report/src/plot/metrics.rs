@@ -3,8 +3,7 @@
 use std::str::FromStr;
 
 use bench_analysis::Series;
-use bench_data::record::Metric;
-use bench_data::record::Quantile;
+use bench_data::record::{Metric, Quantile};
 
 use crate::sentences::equation;
 

@@ -74,9 +74,11 @@ pub(crate) mod style;
 pub(crate) mod trade_off;
 pub mod versions;
 
+use bench_analysis::{Conclusions, Series};
+use bench_data::spec::{FitRange, Limits};
+
 pub use self::figures::Figures;
-pub use self::file::{check_output, write};
-pub use self::file::{font_warning, is_written};
+pub use self::file::{check_output, font_warning, is_written, write};
 pub use self::metrics::Metrics;
 use self::page::Page;
 use self::palette::{NO_PALETTE, Palette};
@@ -84,9 +86,6 @@ pub(crate) use self::recommended::Recommended;
 pub use self::selection::{Choices, Selection};
 use crate::Picture;
 use crate::sentences::fitted_lines::has_skipped_lines;
-use bench_analysis::{Conclusions, Series};
-use bench_data::spec::FitRange;
-use bench_data::spec::Limits;
 
 /// The input of a plot.
 #[derive(Clone, Copy, Debug)]

@@ -1,15 +1,16 @@
 //! The configurations that a sweep recommends, each marked by a star.
 
+use bench_analysis::conclusions::ChallengeOutcome;
+use bench_analysis::{Conclusions, Series};
+use bench_data::spec::Limits;
+use bench_data::spec::names::distinct;
+
 use super::chart::Chart;
 use super::key::{KeyEntry, KeySymbol};
 use super::legend::{Entry, Symbol};
 use super::runs::{self, RunPoint};
 use super::shapes::Point;
 use super::style::{Colour, INK, Look, MUTED, PALE};
-use bench_analysis::conclusions::ChallengeOutcome;
-use bench_analysis::{Conclusions, Series};
-use bench_data::spec::Limits;
-use bench_data::spec::names::distinct;
 
 pub(super) const LABEL_SIZE: i32 = 15;
 const MAX_NAME_CHARS: usize = 32;
@@ -298,13 +299,14 @@ fn locate<'r>(
 
 #[cfg(test)]
 mod tests {
+    use bench_data::examples::{with_max, with_nodes};
+    use bench_data::record::{Distribution, RunRecord};
+    use bench_runner::challenge::RunLimits;
+
     use super::*;
     use crate::plot::{
         BREAKDOWN, BYTES, Content, EFFECTS, HEAT_MAP, LATENCY_FIT, PLOTS, TRADE_OFF,
     };
-    use bench_data::examples::{with_max, with_nodes};
-    use bench_data::record::{Distribution, RunRecord};
-    use bench_runner::challenge::RunLimits;
 
     /// Two runs per timeout; longer timeouts cost fewer messages.
     fn swept(timeouts: &[u64]) -> Vec<RunRecord> {

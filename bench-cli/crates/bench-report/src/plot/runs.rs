@@ -1,15 +1,15 @@
 //! Runs as points with tooltips.
 
+use bench_analysis::{Series, names};
+use bench_data::record::{Metric, RunRecord};
+use bench_data::spec::names::run_name;
+use bench_data::stats::groups::{Group, Groups};
+use bench_data::stats::median::Spread;
+
 use super::canvas::Note;
 use super::chart::Chart;
 use super::shapes::Point;
 use super::style::Look;
-use bench_analysis::{Series, names};
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
-use bench_data::spec::names::run_name;
-use bench_data::stats::groups::{Group, Groups};
-use bench_data::stats::median::Spread;
 
 /// The approximate maximum number of points per plot. More would take a browser seconds to render, and would
 /// overlap anyway.

@@ -4,8 +4,7 @@
 use bench_analysis::conclusions::combined::Combined;
 use bench_analysis::conclusions::{Curve, default_limits_at};
 use bench_analysis::{Conclusions, Series};
-use bench_data::record::Metric;
-use bench_data::record::{Quantile, RunRecord};
+use bench_data::record::{Metric, Quantile, RunRecord};
 use bench_data::spec::Limits;
 use bench_data::spec::names::first_names;
 use bench_harness::plural::count;

@@ -2,8 +2,7 @@
 
 use anyhow::ensure;
 use bench_analysis::Series;
-use bench_data::record::Metric;
-use bench_data::record::{Quantile, RunRecord};
+use bench_data::record::{Metric, Quantile, RunRecord};
 use bench_data::spec::names::distinct;
 use bench_data::spec::{Limits, Parameter};
 
@@ -276,7 +275,7 @@ fn limits_and_stars(
     if (1..lines.len()).contains(&fitting)
         && let Some(chosen) = limits::choose(content.limits, &stars, metrics, ceiling)
     {
-        lines = limit_lines(&[chosen.clone()], metrics);
+        lines = limit_lines(std::slice::from_ref(&chosen), metrics);
         stars = Recommended::within(&stars, &chosen);
     }
 

@@ -3,10 +3,9 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use node::StrategyKind;
-
 use bench_analysis::Series;
 use bench_data::record::Quantile;
+use node::StrategyKind;
 
 /// The font of all text, regular weight.
 pub(crate) const REGULAR: &[u8] = include_bytes!("../../assets/fonts/Roboto-Regular.ttf");
@@ -203,9 +202,10 @@ pub(crate) fn darker(Colour(red, green, blue): Colour) -> Colour {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use bench_data::examples::{of_program, of_strategy};
     use bench_data::record::RunRecord;
+
+    use super::*;
 
     fn looks(records: &[RunRecord]) -> Vec<(String, Look)> {
         let series = Series::group(records);

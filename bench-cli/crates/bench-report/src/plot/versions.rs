@@ -3,8 +3,7 @@
 //! A version's name stands above its bars, so that a commit's subject fits into a figure that a phone can show.
 
 use bench_analysis::compare::versions::{NamedVersion, VersionAnswer};
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
+use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::Limits;
 use bench_data::spec::names::distinct;
 use plotters::style::text_anchor::{HPos, Pos, VPos};
@@ -459,10 +458,11 @@ fn write_right_aligned(
 
 #[cfg(test)]
 mod tests {
+    use std::sync::LazyLock;
+
     use bench_analysis::SweepRuns;
     use bench_data::examples::{failed, with_max, with_nodes};
     use bench_data::record::Status;
-    use std::sync::LazyLock;
 
     use super::*;
 

@@ -1,7 +1,6 @@
 //! The name of a configuration, and its figures on one line.
 
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
+use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{Parameter, RunSpec};
 use bench_harness::plural::count;
 

@@ -192,7 +192,7 @@ mod tests {
         let sweeps = [200, 800].map(|ms| SweepRuns::from_rows(&[example(ms, 1)]));
         let mut both = Vec::new();
         for (sweep, limits) in sweeps.iter().zip(bench_data::spec::Limits::challenges()) {
-            both.extend(changes(sweep, sweep, std::slice::from_ref(&limits)).unwrap());
+            both.extend(changes(sweep, sweep, std::slice::from_ref(limits)).unwrap());
         }
 
         assert!(line(&both).unwrap().starts_with("for 3e, at 800 ms"));

@@ -1,11 +1,9 @@
 //! Formats a fitted line as text. The terminal and the plots share this code, so that they cannot disagree.
 
-use bench_analysis::caveat;
 use bench_analysis::conclusions::Curve;
 use bench_analysis::rounding::Rounded;
-use bench_analysis::{Fit, Series};
-use bench_data::record::Metric;
-use bench_data::record::Quantile;
+use bench_analysis::{Fit, Series, caveat};
+use bench_data::record::{Metric, Quantile};
 use bench_data::spec::Parameter;
 use bench_data::stats::least_squares::Line;
 use bench_harness::plural::count;

@@ -1,19 +1,18 @@
 //! Every attempt that failed, grouped by what it means and by its reason, and how many runs are ok.
 
-use crate::block::{MAX_BLOCKS, explained_runs};
-use bench_analysis::Series;
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use bench_analysis::runs::{Chooser, Failure, NodeVariant, Purpose};
 use bench_analysis::series::Point;
 use bench_analysis::warning::{LateRows, has_overlong_timeout};
+use bench_analysis::{Conclusions, Series, SweepRuns};
 use bench_data::record::{RunRecord, Status};
 use bench_data::spec::Names;
 use bench_data::spec::names::first_names;
-use bench_harness::plural::{are, count};
+use bench_harness::plural::{are, count, were};
 
-use bench_analysis::runs::{Chooser, Failure, NodeVariant, Purpose};
-use bench_analysis::{Conclusions, SweepRuns};
-use bench_harness::plural::were;
-use std::collections::BTreeMap;
-use std::path::Path;
+use crate::block::{MAX_BLOCKS, explained_runs};
 
 /// Failed attempts that mean the same for the sweep.
 pub(crate) struct Section<'a> {
@@ -412,11 +411,11 @@ fn rate(records: &[&RunRecord]) -> String {
 
 #[cfg(test)]
 mod tests {
+    use bench_analysis::{View, conclude};
     use bench_data::examples::{example, failed};
     use bench_data::record::Status;
 
     use super::*;
-    use bench_analysis::{View, conclude};
 
     fn with_three_lost(reason: &str) -> RunRecord {
         failed(100, 1, Status::Invalid).with(|record| {

@@ -2,15 +2,15 @@
 
 use std::fmt;
 
+use bench_analysis::advice::FEWEST_MESSAGES;
 use bench_analysis::conclusions::{Candidate, ChallengeOutcome, Decision, Doubt, Scenario};
+use bench_analysis::passing::ConfigurationVerdict;
 use bench_analysis::{Conclusions, Series};
 use bench_data::spec::Parameter;
 
 use super::answer;
 use super::next_steps::{self, Described};
 use crate::tables::cells;
-use bench_analysis::advice::FEWEST_MESSAGES;
-use bench_analysis::passing::ConfigurationVerdict;
 
 /// The recommendation for one set of limits and one combination of settings, as text. The terminal,
 /// `report.html` and `summary.md` share it.
@@ -192,15 +192,15 @@ fn verdict_ranges(decision: &Decision<'_>, series: &Series<'_>) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use bench_data::examples::{with_max, with_nodes};
     use bench_data::record::RunRecord;
-    use bench_runner::challenge::RunLimits;
-
     use bench_data::spec::Limits;
+    use bench_runner::challenge::RunLimits;
 
     use super::*;
     use crate::testing::answers;
-    use std::time::Duration;
 
     /// Adds the arguments that the bundled node gets for the hub strategy and the record's timeout.
     fn with_args(record: RunRecord) -> RunRecord {

@@ -1,11 +1,10 @@
 //! What a reader must know beside the equations of a series: whether there is a trend, and how well its slope is known.
 
-use bench_analysis::Series;
 use bench_analysis::caveat::Caveat;
 use bench_analysis::conclusions::Curve;
 use bench_analysis::rounding::Rounded;
 use bench_analysis::slope_doubt::SlopeDoubt;
-use bench_analysis::trend;
+use bench_analysis::{Series, trend};
 use bench_data::record::Quantile;
 
 /// Returns the sentences about the lines of `quantiles`.

@@ -12,16 +12,15 @@ use bench_analysis::short_grid::LongerTimeouts;
 use bench_analysis::warning::has_overlong_timeout;
 use bench_analysis::{Conclusions, Series, measured_grid};
 use bench_data::record::RunRecord;
-use bench_data::spec::FitRange;
 use bench_data::spec::names::distinct;
-use bench_data::spec::{Limits, Parameter, RunSpec, SweepSpec, command};
+use bench_data::spec::{FitRange, Limits, Parameter, RunSpec, SweepSpec, command};
+use bench_runner::listing::free_folder_beside;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::shell;
 use bench_runner::options::usage::PROGRAM;
 
 use super::fitted_lines::has_skipped_lines;
 use super::slope_remark::LongerRuns;
-use bench_runner::listing::free_folder_beside;
 
 const TO_TUNE: &str = "To search for the longest timeout within the limits";
 

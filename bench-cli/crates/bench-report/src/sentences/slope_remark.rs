@@ -8,11 +8,9 @@ use bench_analysis::conclusions::Curve;
 use bench_analysis::cut_off::{self, CutOff};
 use bench_analysis::short_grid::{LongerTimeouts, ShortGrid};
 use bench_analysis::{Conclusions, Series};
-use bench_data::record::Metric;
-use bench_data::record::Quantile;
-use bench_data::spec::FitRange;
-use bench_data::spec::Parameter;
+use bench_data::record::{Metric, Quantile};
 use bench_data::spec::names::distinct;
+use bench_data::spec::{FitRange, Parameter};
 use bench_runner::options::engine::EngineKind;
 
 use super::next_steps::{self, Described};

@@ -1,12 +1,12 @@
 //! The overview at the top of a comparison of sweeps. It lists unfinished sweeps, the best passing
 //! configurations, and the verdicts that changed.
 
+use bench_analysis::advice::{Assessed, Verdict};
 use bench_analysis::compare::{Standing, VerdictChange};
+use bench_data::spec::names::distinct;
 use bench_harness::plural::count;
 
 use crate::tables::comparison::Comparison;
-use bench_analysis::advice::{Assessed, Verdict};
-use bench_data::spec::names::distinct;
 
 /// A sweep that lacks some of its planned runs.
 #[derive(Clone, Debug, PartialEq, Eq)]

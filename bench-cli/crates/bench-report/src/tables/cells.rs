@@ -1,9 +1,10 @@
 //! Formats the figures in the cells of tables.
 
+use std::ops::RangeInclusive;
+
 use bench_analysis::Series;
 use bench_data::spec::Parameter;
 use bench_data::stats::median::Spread;
-use std::ops::RangeInclusive;
 
 pub(crate) fn median(spread: Option<Spread>, decimals: usize) -> String {
     spread.map_or_else(

@@ -1,11 +1,11 @@
 //! The differences between sweeps as a table.
 
-use bench_analysis::compare::{CompareOptions, Difference, NewFailure};
-
-use crate::sentences::differences::{is_negligible, sample_sizes, verdict};
-use bench_analysis::compare::Conclusion;
 use std::fmt::Write as _;
 use std::ops::Range;
+
+use bench_analysis::compare::{CompareOptions, Conclusion, Difference, NewFailure};
+
+use crate::sentences::differences::{is_negligible, sample_sizes, verdict};
 
 /// The differences between a baseline sweep and one other sweep.
 #[derive(Clone, Copy, Debug)]

@@ -1,15 +1,13 @@
 //! The table of `bench-cli confirm`: predictions for recommended configurations, next to fresh runs of them.
 
 use bench_analysis::advice::{BestConfiguration, Predicted};
+use bench_analysis::lateness;
+use bench_data::record::{Metric, RunRecord};
+use bench_data::stats::median::Spread;
 use bench_harness::plural::count;
 use bench_runner::output::sheet::Sheet;
 
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
-use bench_data::stats::median::Spread;
-
 use super::cells::spread;
-use bench_analysis::lateness;
 
 /// A recommended configuration, and the runs that were made to confirm it.
 #[derive(Clone, Debug)]
@@ -145,8 +143,7 @@ pub const LEGEND: &str =
 
 #[cfg(test)]
 mod tests {
-    use bench_analysis::Series;
-    use bench_analysis::{Advice, Warning};
+    use bench_analysis::{Advice, Series, Warning};
     use bench_data::examples::{example, failed, with_max};
     use bench_data::record::Status;
     use bench_data::spec::Limits;

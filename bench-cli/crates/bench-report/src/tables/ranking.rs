@@ -3,8 +3,7 @@
 use bench_analysis::advice::Verdict;
 use bench_analysis::conclusions::ranking::{COSTS, Entry, Ranking};
 use bench_analysis::series::in_place_of_timeout;
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
+use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::RunSpec;
 use bench_runner::output::sheet::Sheet;
 

@@ -10,7 +10,6 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use super::exchange::{Exchanges, MS, REACTION, Request};
 use super::gap::Gap;
 use super::{Defect, Explanation};
-
 use crate::explain::spread;
 use crate::routes::Routes;
 use crate::store::journal::Journal;

@@ -10,7 +10,6 @@ use bench_harness::settings::{
 };
 
 pub use self::verdict::{ChallengeOutcome, ChallengeVerdict, RunLimits};
-
 use crate::options::setting_table::SettingDef;
 use crate::options::usage::UsageError;
 

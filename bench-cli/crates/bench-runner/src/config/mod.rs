@@ -5,13 +5,13 @@ mod validation;
 
 use std::path::PathBuf;
 
-use crate::options::node::NodeCommand;
 use bench_harness::results::Plots;
 use bench_harness::settings::{Settings, node_names};
 
 pub use self::crash_point::CrashPoint;
 pub use self::validation::ensure_valid_settings;
 use crate::options::engine::ClockKind;
+use crate::options::node::NodeCommand;
 pub use crate::options::size_limits::ensure_rate_within_limit;
 
 /// The environment variable that names a directory whose files survive when a node is killed.

@@ -3,13 +3,11 @@
 use std::fmt::Write as _;
 
 use bench_harness::address::Service;
-
 use bench_harness::checker::{Report, Validity};
 use bench_harness::history::{History, OpType};
 use serde_json::Value as Json;
 
 use super::failures::{Failures, failures};
-
 use crate::output_tail::OutputTail;
 use crate::quote::quote;
 use crate::stack_trace::ErrorReport;

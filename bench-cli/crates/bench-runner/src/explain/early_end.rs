@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 
 use bench_harness::address::{Address, NodeId};
 use bench_harness::checker::counterexample::{Counterexample, list};
-use bench_harness::history::History;
-use bench_harness::history::OpType;
+use bench_harness::history::{History, OpType};
 use bench_harness::network::Loss;
 use bench_harness::settings::Settings;
 

@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bench_harness::address::{Address, NodeId};
-use bench_harness::checker::counterexample::Claim;
-use bench_harness::checker::counterexample::{Counterexample, list};
+use bench_harness::checker::counterexample::{Claim, Counterexample, list};
 use bench_harness::history::{Function, History, Op, OpType};
 use bench_harness::plural::{count, were};
 use bench_harness::settings::WorkloadKind;
@@ -13,7 +12,6 @@ use serde_json::Value as Json;
 
 use super::stale_read::StaleRead;
 use super::{TimelineRow, performer, spread};
-
 use crate::store::journal::{Journal, Message, plain};
 
 /// The maximum length of a message excerpt, in characters.

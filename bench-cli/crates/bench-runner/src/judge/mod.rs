@@ -27,8 +27,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 pub use self::doubts::{Circumstance, Weight};
-pub use self::evidence::Evidence;
-pub use self::evidence::is_answer;
+pub use self::evidence::{Evidence, is_answer};
 pub use self::finding::{Cause, Class, Finding};
 pub use self::judgement::{Answer, Checked, Judgement, judge};
 pub use self::policy::Policy;

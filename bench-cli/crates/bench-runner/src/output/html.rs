@@ -4,11 +4,11 @@
 //! CSS, JavaScript and SVG plots, and for data that has been made safe for a `<script>` element.
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::markup::is_unprintable;
 use super::sheet::Sheet;
 use crate::spacing::evenly_spaced;
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 const STYLE: &str = include_str!("style.css");
 

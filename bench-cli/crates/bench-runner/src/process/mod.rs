@@ -22,7 +22,6 @@ use std::os::unix::process::{CommandExt as _, ExitStatusExt as _};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
 
-use crate::options::node::NodeCommand;
 use node::Time;
 use rustix::event::PollFd;
 use rustix::process::Signal;
@@ -34,6 +33,7 @@ use self::real::RealProcess;
 use self::traced::{SimulatedProcess, Start, Workers};
 use crate::error::RunError;
 use crate::options::batcher;
+use crate::options::node::NodeCommand;
 use crate::output_tail::{KEPT_BYTES, LastLines, OutputTail};
 use crate::program::directory::WorkingDirectory;
 use crate::program::{self, Unrunnable};

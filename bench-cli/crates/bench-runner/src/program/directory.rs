@@ -5,11 +5,10 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Component, Path, PathBuf};
 use std::{fs, io};
 
-use crate::options::node::NodeCommand;
-
 use super::folder::{TemporaryFolder, WORKING_PREFIX};
 use super::{executable, head, working_directory};
 use crate::error::RunError;
+use crate::options::node::NodeCommand;
 
 /// A new, empty folder in the temporary directory, which is removed when this value is dropped. Under Maelstrom,
 /// nodes run in the temporary directory itself, and meet the files of earlier runs there.

@@ -14,9 +14,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 
-use crate::options::node::NodeCommand;
 use rustix::io::Errno;
 
+use crate::options::node::NodeCommand;
 use crate::options::shell;
 
 /// The number of bytes read from the start of a program to detect its format.

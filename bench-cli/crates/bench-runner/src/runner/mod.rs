@@ -50,8 +50,7 @@ use bench_harness::settings::Fault;
 
 use self::attempt::Testbed;
 use self::control::Recording;
-pub use self::control::stalled_dependencies;
-pub use self::control::{Injections, PLAN_FILE, RunControl};
+pub use self::control::{Injections, PLAN_FILE, RunControl, stalled_dependencies};
 use self::examined::Examined;
 pub use self::lateness::Lateness;
 pub use self::measurements::Measurements;

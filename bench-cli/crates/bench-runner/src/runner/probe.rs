@@ -9,7 +9,6 @@ use std::path::PathBuf;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use crate::options::node::NodeCommand;
 use bench_harness::address::NodeId;
 use bench_harness::payload::Payload as _;
 use bench_harness::settings::{
@@ -23,6 +22,7 @@ use crate::config::TestConfig;
 use crate::error::RunError;
 use crate::explain::failures::unanswered;
 use crate::options::engine::ClockKind;
+use crate::options::node::NodeCommand;
 use crate::process::orphans;
 use crate::program::folder::temporary_folder;
 use crate::store::Store;

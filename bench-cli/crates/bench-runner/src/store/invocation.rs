@@ -10,10 +10,9 @@ use bench_harness::edn;
 use bench_harness::settings::{InvalidSetting, Settings, WorkloadKind};
 
 use super::{maelstrom_log, node_logs, recorded, settings};
-use crate::options::batcher;
 use crate::options::engine::EngineKind;
-use crate::options::maelstrom;
 use crate::options::setting_table::SettingDef;
+use crate::options::{batcher, maelstrom};
 
 /// What Maelstrom logs before its command line, at the start of each run.
 pub const COMMAND_HEADING: &str = "Command line:";

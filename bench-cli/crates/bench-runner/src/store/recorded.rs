@@ -9,14 +9,12 @@ use bench_harness::history::History;
 use bench_harness::settings::WorkloadKind;
 use bench_harness::{edn, history};
 
-use crate::listing;
-use crate::store::METRICS_FILE;
 use crate::store::abort::AbortReason;
 use crate::store::invocation::Invocation;
 use crate::store::maelstrom_log::{self, reported_crash};
 use crate::store::net_journal::{self, Recording};
-use crate::store::node_logs;
-use crate::text;
+use crate::store::{METRICS_FILE, node_logs};
+use crate::{listing, text};
 
 pub struct RecordedRun {
     pub folder: PathBuf,

@@ -14,9 +14,8 @@ use bench_runner::runner::estimate::Estimate;
 use bench_runner::runner::probe;
 use bench_runner::signals;
 
-use super::{Conditions, OnEstimate};
-
 use super::measurement::{Cost, Figures};
+use super::{Conditions, OnEstimate};
 use crate::builds::unreached;
 use crate::constant::Constant;
 use crate::{Edit, Source};

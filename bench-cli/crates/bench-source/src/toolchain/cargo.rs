@@ -5,8 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::Context as _;
-use anyhow::anyhow;
+use anyhow::{Context as _, anyhow};
 use bench_runner::options::shell;
 use bench_runner::options::usage::UsageError;
 use serde::Deserialize;

@@ -11,8 +11,7 @@ use bench_runner::listing;
 use bench_runner::options::usage::UsageError;
 use bench_runner::program::is_executable;
 
-use super::cargo;
-use super::{Build, Toolchain, output};
+use super::{Build, Toolchain, cargo, output};
 use crate::cache::within;
 use crate::copy::Times;
 use crate::kinds::is_script;

@@ -5,8 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::anyhow;
-use anyhow::ensure;
+use anyhow::{anyhow, ensure};
 use bench_runner::listing;
 
 use super::{Build, Toolchain, output};
@@ -15,8 +14,7 @@ use crate::copy::Times;
 use crate::linux::Needs;
 use crate::project::Project;
 use crate::snapshot::Snapshot;
-use crate::tree::parent;
-use crate::tree::{read, stem};
+use crate::tree::{parent, read, stem};
 use crate::{Profile, shown};
 
 #[derive(Debug)]

@@ -15,6 +15,10 @@ use std::sync::mpsc;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
+use bench_runner::options::shell;
+use bench_runner::process::orphans;
+use bench_runner::quote::without_colours;
+use bench_runner::signals;
 use rustix::process::{Pid, Signal, kill_process};
 
 pub(crate) use self::cargo::Cargo;
@@ -25,10 +29,6 @@ use super::Profile;
 use super::copy::Edited;
 use super::linux::Needs;
 use super::project::Project;
-use bench_runner::options::shell;
-use bench_runner::process::orphans;
-use bench_runner::quote::without_colours;
-use bench_runner::signals;
 
 /// One way from source files to a program. A value describes one node.
 pub(crate) trait Toolchain: Debug + Send + Sync {

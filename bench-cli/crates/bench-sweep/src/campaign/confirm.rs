@@ -3,6 +3,11 @@
 use std::path::Path;
 
 use anyhow::{Context as _, ensure};
+use bench_analysis::advice::{AIMS, BestConfiguration};
+use bench_analysis::runs::{Purpose, StoredAttempt};
+use bench_analysis::{Conclusions, SweepRuns};
+use bench_data::record::{Metric, RunRecord};
+use bench_data::spec::{Limits, Node, RunSpec, SweepSpec};
 use bench_harness::plural::{are, count};
 use bench_runner::options::shell;
 use bench_runner::options::usage::UsageError;
@@ -10,20 +15,11 @@ use bench_runner::options::usage::UsageError;
 use super::sweep::{KeptNode, StoredSweep};
 use crate::campaign::sweep::{Mismatch, Script};
 use crate::engine::programs::Programs;
-use crate::store::add_unless_known;
-use crate::store::attempts_table;
 use crate::store::code::{Code, Sameness};
+pub use crate::store::folder::CONFIRM_FOLDER;
 use crate::store::folder::{self, relocate_log};
 use crate::store::origin::Origin;
-use crate::store::read_runs_so_far;
-use bench_analysis::advice::{AIMS, BestConfiguration};
-use bench_analysis::runs::{Purpose, StoredAttempt};
-use bench_analysis::{Conclusions, SweepRuns};
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
-use bench_data::spec::{Limits, Node, RunSpec, SweepSpec};
-
-pub use crate::store::folder::CONFIRM_FOLDER;
+use crate::store::{add_unless_known, attempts_table, read_runs_so_far};
 
 /// Returns, for each set of limits, the passing configurations with the fewest messages and the lowest latency, each with
 /// its runs.

@@ -5,18 +5,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::start_date::StartDate;
-use bench_runner::text;
-
-use super::sweep::{CSV_FILE, SHARDS_FOLDER, SweepResult};
-use crate::store::attempts_table::{self, AttemptsTable};
-use crate::store::folder::Extras;
-use crate::store::folder::{add_details, files_in, relocate_log, spec_in, write_spec};
-use crate::store::origin::Origin;
-use crate::store::read_runs_with_grid;
-use crate::store::resume::{ensure_not_rebuilt, ensure_records_match, recorded};
-use crate::store::{replaced, series_names};
 use bench_data::record::attempts::{self, Replaced, RetryReason, is_same_attempt};
 use bench_data::record::csv_file::{CsvFile, Rows};
 use bench_data::record::details::{self, SideTables};
@@ -26,6 +14,16 @@ use bench_data::spec::compatibility::differences;
 use bench_data::spec::file::SPEC_FILE;
 use bench_data::spec::shard::Shard;
 use bench_data::spec::{Names, Node, RunSpec, SweepSpec};
+use bench_runner::options::engine::EngineKind;
+use bench_runner::options::start_date::StartDate;
+use bench_runner::text;
+
+use super::sweep::{CSV_FILE, SHARDS_FOLDER, SweepResult};
+use crate::store::attempts_table::{self, AttemptsTable};
+use crate::store::folder::{Extras, add_details, files_in, relocate_log, spec_in, write_spec};
+use crate::store::origin::Origin;
+use crate::store::resume::{ensure_not_rebuilt, ensure_records_match, recorded};
+use crate::store::{read_runs_with_grid, replaced, series_names};
 
 /// The result of merging shards.
 #[derive(Clone, Debug)]

@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::ensure;
+use bench_data::record::{RunRecord, csv_file};
+use bench_data::spec::{Node, Parameter, RunSpec, SweepSpec};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::value::Value;
 use node::StrategyKind;
 
 use super::sweep::StoredSweep;
-use bench_data::record::{RunRecord, csv_file};
-use bench_data::spec::{Node, Parameter, RunSpec, SweepSpec};
 
 /// Runs of real Maelstrom v0.2.4 at the challenge's settings, in the format of `sweep.csv`. All use the tree
 /// protocol; the parameter `node` identifies the implementation.

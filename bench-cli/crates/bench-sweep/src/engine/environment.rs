@@ -15,7 +15,7 @@ pub(crate) struct Environment {
 impl Environment {
     pub(crate) fn from_node(node: &NodeCommand) -> Environment {
         Environment {
-            of_node: node.env.iter().cloned().collect(),
+            of_node: node.env.to_vec(),
         }
     }
 

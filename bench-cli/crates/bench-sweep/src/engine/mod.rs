@@ -21,6 +21,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use bench_data::record::{Details, Load, Outcome, Status};
+pub use bench_data::spec::backend::Backend;
+use bench_data::spec::{RunSpec, SweepSpec};
 use bench_harness::named;
 use bench_harness::network::traffic::Traffic;
 use bench_runner::options::engine::{ClockKind, EngineKind};
@@ -33,9 +36,6 @@ use self::child::footprint::Footprint;
 use self::locate::Launcher;
 use self::programs::Programs;
 use crate::supervise::stop::StopSignal;
-use bench_data::record::{Details, Load, Outcome, Status};
-pub use bench_data::spec::backend::Backend;
-use bench_data::spec::{RunSpec, SweepSpec};
 
 /// A run to execute.
 #[derive(Clone, Debug)]

@@ -7,13 +7,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::SystemTime;
 
 use anyhow::{Context as _, anyhow, ensure};
+use bench_data::spec::{Node, RunSpec};
 use bench_runner::options::engine::ClockKind;
 use bench_runner::options::node::NodeCommand;
 use bench_runner::program::{Unrunnable, is_executable};
 
 use super::Backend;
 use super::locate::{Launcher, Places};
-use bench_data::spec::{Node, RunSpec};
 
 /// The subcommand that runs the bundled node. Maelstrom's `--bin` takes only a path, so the subcommand is
 /// passed as the node's first argument.

@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 
+use bench_data::record::{Outcome, Status};
 use bench_harness::history::History;
 use bench_harness::network::counts::MessageCounts;
 use bench_harness::settings::Settings;
@@ -14,7 +15,6 @@ use bench_runner::store::journal::Journal;
 
 use super::in_process::SimulatedRun;
 use super::{EngineResult, RunRequest};
-use bench_data::record::{Outcome, Status};
 
 type StandIn = Box<dyn FnMut(&RunRequest) -> EngineResult>;
 

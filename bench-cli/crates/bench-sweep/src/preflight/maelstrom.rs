@@ -63,15 +63,16 @@ pub fn download() -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::preflight::Severity;
     use std::fs::{self, File};
     use std::io::Write as _;
     use std::os::unix::fs::PermissionsExt as _;
     use std::path::Path;
 
-    use crate::engine::locate::PROPERTIES;
     use zip::write::SimpleFileOptions;
+
+    use super::*;
+    use crate::engine::locate::PROPERTIES;
+    use crate::preflight::Severity;
 
     /// Checks a Maelstrom installation whose jar contains `files`.
     fn check_jar(files: &[(&str, &str)]) -> Finding {

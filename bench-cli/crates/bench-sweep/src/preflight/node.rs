@@ -1,5 +1,6 @@
 //! Checks that the node's program starts, answers `init`, and handles the workload's requests.
 
+use bench_data::spec::SweepSpec;
 use bench_harness::settings::{WorkloadKind, node_names};
 use bench_runner::error::RunError;
 use bench_runner::options::node::NodeCommand;
@@ -12,7 +13,6 @@ use bench_runner::store::abort::on_one_line;
 
 use super::Finding;
 use crate::engine::programs::Programs;
-use bench_data::spec::SweepSpec;
 
 /// Starts the first of `node_count` nodes and sends it `init`. The finding has
 /// [`Severity::Fault`](super::Severity::Fault) only if no run could use the node.

@@ -4,6 +4,8 @@ use std::ffi::OsStr;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use bench_data::record::Outcome;
+
 use super::tools::install;
 use super::{Finding, maelstrom};
 use crate::engine::environment::Environment;
@@ -11,7 +13,6 @@ use crate::engine::jvm::{self, OPTION_VARIABLES};
 use crate::engine::locate::{Launcher, java_complaint};
 use crate::supervise::process::{Exit, log_command, supervise};
 use crate::supervise::stop::StopSignal;
-use bench_data::record::Outcome;
 
 /// Java rejects an option or a jar within this time, whereas loading Maelstrom takes it many seconds.
 const QUICK_CHECK: Duration = Duration::from_millis(500);

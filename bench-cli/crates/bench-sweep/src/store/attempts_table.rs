@@ -7,14 +7,6 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use bench_runner::text;
-use serde::{Deserialize, Serialize};
-
-use super::folder::{CSV_FILE, read_toml, relocate_log, replace_file};
-use super::stored_plan::StoredPlan;
-use super::{Index, SweepFolder, manifest};
-use crate::store::add_unless_known;
-use crate::store::read_runs_so_far;
 use bench_analysis::SweepRuns;
 use bench_analysis::conclusions::is_tried_with_partitions;
 use bench_analysis::grid_plan::GridPlan;
@@ -25,6 +17,13 @@ use bench_analysis::runs::{
 };
 use bench_data::record::attempts::{self, ATTEMPTS_FILE, RetryReason};
 use bench_data::spec::file::SPEC_FILE;
+use bench_runner::text;
+use serde::{Deserialize, Serialize};
+
+use super::folder::{CSV_FILE, read_toml, relocate_log, replace_file};
+use super::stored_plan::StoredPlan;
+use super::{Index, SweepFolder, manifest};
+use crate::store::{add_unless_known, read_runs_so_far};
 
 const HEADING: &str = "# What sweep.csv does not show. Gates need it, and --spec ignores it.\n";
 
@@ -334,10 +333,11 @@ fn list_files(folder: &Path) -> Vec<PathBuf> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use bench_data::examples::failed;
     use bench_data::record::Status;
     use bench_data::record::attempts::is_same_attempt;
+
+    use super::*;
 
     #[test]
     fn a_failure_reads_back_whatever_its_reason_says_and_leaves_the_other_tables_alone() {

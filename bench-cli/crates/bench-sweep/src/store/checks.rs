@@ -3,13 +3,14 @@
 use std::collections::HashSet;
 use std::path::Path;
 
-use super::SweepFolder;
-use super::code::{Code, Sameness};
 use bench_analysis::advice::{Assessed, Verdict};
 use bench_analysis::runs::RunCount;
 use bench_analysis::{Advice, Series};
 use bench_data::record::RunRecord;
 use bench_data::spec::{Limits, Names, SweepSpec};
+
+use super::SweepFolder;
+use super::code::{Code, Sameness};
 
 /// Assesses a configuration, and names it by the parameters that varied among the `searched` runs. Only the `fresh` runs
 /// of its check count: those of the search made it the winner, and so are luckier than the next run.

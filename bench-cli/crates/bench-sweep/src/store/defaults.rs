@@ -3,16 +3,16 @@
 use std::path::Path;
 
 use anyhow::ensure;
+use bench_data::spec::Node;
+use bench_data::spec::backend::Backend;
+use bench_data::spec::defaults::{CodeChange, StoredDefaults};
+use bench_data::spec::file::SPEC_FILE;
 use bench_source::Source;
 
 use super::attempts_table::AttemptsTable;
 use super::versions::History;
 use super::versions::history::has_measured_source;
 use super::{SweepFolder, folder, locality, todays_code};
-use bench_data::spec::Node;
-use bench_data::spec::backend::Backend;
-use bench_data::spec::defaults::{CodeChange, StoredDefaults};
-use bench_data::spec::file::SPEC_FILE;
 
 /// Returns `None` if `folder` has no `sweep.toml`.
 ///

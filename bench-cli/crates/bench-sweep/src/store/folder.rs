@@ -6,6 +6,22 @@ use std::time::{Duration, SystemTime};
 use std::{fs, io};
 
 use anyhow::{Context as _, ensure};
+use bench_analysis::grid_plan::GridPlan;
+use bench_analysis::plan::SkipReason;
+use bench_analysis::runs::{Check, NodeVariant};
+use bench_data::record::attempts::ATTEMPTS_FILE;
+pub use bench_data::record::csv_file::CSV_FILE;
+use bench_data::record::csv_file::Rows;
+use bench_data::record::{
+    ALL_RUNS_FILE, CAUSES_FILE, LATENCIES_FILE, ROUTES_FILE, RunRecord, TALLIES_FILE, all_runs,
+    csv_file, details,
+};
+use bench_data::spec::description::{Build, Description};
+use bench_data::spec::file::{SPEC_FILE, SpecFile};
+use bench_data::spec::names::first_names;
+pub use bench_data::spec::shard::SHARDS_FOLDER;
+use bench_data::spec::shard::Shard;
+use bench_data::spec::{FitRange, SweepSpec, command};
 use bench_harness::plural::count;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::shell;
@@ -21,25 +37,7 @@ use super::versions::{IsReport, VERSION_FILE};
 use super::{SESSION_FILE, SweepFolder, add_recorded_figures, locality, removal, series_names};
 use crate::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER};
 use crate::engine::locate::Places;
-use crate::store::read_runs_so_far;
-use crate::store::with_changed_files;
-use bench_analysis::grid_plan::GridPlan;
-use bench_analysis::plan::SkipReason;
-use bench_analysis::runs::{Check, NodeVariant};
-use bench_data::record::attempts::ATTEMPTS_FILE;
-pub use bench_data::record::csv_file::CSV_FILE;
-use bench_data::record::csv_file::Rows;
-use bench_data::record::{ALL_RUNS_FILE, all_runs};
-use bench_data::record::{
-    CAUSES_FILE, LATENCIES_FILE, ROUTES_FILE, RunRecord, TALLIES_FILE, csv_file, details,
-};
-use bench_data::spec::FitRange;
-use bench_data::spec::description::{Build, Description};
-use bench_data::spec::file::{SPEC_FILE, SpecFile};
-use bench_data::spec::names::first_names;
-pub use bench_data::spec::shard::SHARDS_FOLDER;
-use bench_data::spec::shard::Shard;
-use bench_data::spec::{SweepSpec, command};
+use crate::store::{read_runs_so_far, with_changed_files};
 
 /// The file that records which build and shard produced a folder's runs.
 pub const ORIGIN_FILE: &str = "origin.toml";

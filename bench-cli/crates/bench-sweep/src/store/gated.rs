@@ -2,11 +2,12 @@
 
 use std::path::Path;
 
+use bench_analysis::SweepRuns;
+use bench_analysis::gate::{GatedSweep, Planned};
+
 use super::SweepFolder;
 use super::folder::{Extras, StoredSweep};
 use super::origin::Origin;
-use bench_analysis::SweepRuns;
-use bench_analysis::gate::{GatedSweep, Planned};
 
 /// Reads what was planned from the folder of `sweep`, whose attempts are `runs`. Messages call the sweep `name`.
 pub fn gated_sweep<'a>(name: &str, sweep: &'a StoredSweep, runs: &'a SweepRuns) -> GatedSweep<'a> {

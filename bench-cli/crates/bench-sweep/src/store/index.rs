@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
+use bench_analysis::runs::NodeVariant;
+use bench_data::spec::file::SPEC_FILE;
 use serde::{Deserialize, Serialize};
 
 use super::attempts_table::InSpecFile;
 use super::document::{Table, Value, quote_seed, unquote_seed};
 use super::folder::{EXTENSION_FILE, files_in, read_toml_cached};
 use super::{SweepFolder, manifest};
-use bench_analysis::runs::NodeVariant;
-use bench_data::spec::file::SPEC_FILE;
 
 /// The files that describe a part.
 pub(super) const DESCRIPTIONS: [&str; 3] = [SPEC_FILE, EXTENSION_FILE, manifest::FILE];

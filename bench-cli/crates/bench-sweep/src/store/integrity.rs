@@ -3,6 +3,9 @@
 
 use std::path::{Path, PathBuf};
 
+use bench_data::record::csv_file;
+use bench_data::spec::file::SPEC_FILE;
+
 use super::code::{Code, Sameness};
 use super::folder::{
     self, CSV_FILE, ORIGIN_FILE, RUNS_FOLDER, SHARDS_FOLDER, SOURCE_FILE, files_in, has_runs,
@@ -11,8 +14,6 @@ use super::origin::{Origin, digest_in_spec, stored_provenance};
 use super::receipts::{self, RECEIPTS_FILE};
 use super::{SweepFolder, manifest};
 use crate::engine::child::LOG_FILE;
-use bench_data::record::csv_file;
-use bench_data::spec::file::SPEC_FILE;
 
 /// Why the runs in a folder cannot be credited to any code.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
+use bench_data::spec::file::SPEC_FILE;
 use bench_source::TrackedFiles;
 
 use super::SweepFolder;
 use super::folder::{self, IGNORE_FILE, RUNS_FOLDER};
 use super::ignore::is_marked_as_measured_here;
 use super::receipts::RECEIPTS_FILE;
-use bench_data::spec::file::SPEC_FILE;
 
 /// The files of a sweep that git tracks. Anyone who can commit may have written them.
 struct Committed(Vec<String>);

@@ -4,14 +4,14 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
-use serde::{Deserialize, Serialize};
-
-use super::folder::{files_in, read_toml, replace_file};
-use super::integrity::has_run_logs_in_answer;
 use bench_analysis::plan::{PlanningOptions, Revision};
 use bench_analysis::runs::NodeVariant;
 use bench_data::spec::Limits;
 use bench_data::spec::file::SPEC_FILE;
+use serde::{Deserialize, Serialize};
+
+use super::folder::{files_in, read_toml, replace_file};
+use super::integrity::has_run_logs_in_answer;
 
 pub(crate) const FOLDER: &str = "answer";
 pub(crate) const FILE: &str = "answer/answer.toml";

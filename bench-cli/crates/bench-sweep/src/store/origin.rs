@@ -8,6 +8,11 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 use anyhow::{Context as _, bail};
+use bench_data::record::csv_file;
+use bench_data::spec::file::SPEC_FILE;
+use bench_data::spec::names::first_names;
+use bench_data::spec::shard::Shard;
+use bench_data::spec::{Node, SweepSpec};
 use bench_source::{Provenance, Source};
 use serde::{Deserialize, Serialize};
 use siphasher::sip::SipHasher13;
@@ -20,11 +25,6 @@ use super::folder::{
 };
 use super::integrity::has_files_of_other_sweep;
 use super::versions::Version;
-use bench_data::record::csv_file;
-use bench_data::spec::file::SPEC_FILE;
-use bench_data::spec::names::first_names;
-use bench_data::spec::shard::Shard;
-use bench_data::spec::{Node, SweepSpec};
 
 /// The build and shard that produced a folder's runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

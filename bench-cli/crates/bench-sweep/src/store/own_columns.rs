@@ -6,13 +6,13 @@ use std::hash::Hash;
 use std::path::Path;
 
 use anyhow::Context as _;
+use bench_data::record::RunRecord;
+use bench_data::record::all_runs::{self, ALL_RUNS_FILE, Entry};
 use bench_runner::errln;
+use bench_runner::listing::free_folder_beside;
 
 use super::folder::replace_file;
 use super::record::fingerprint;
-use bench_data::record::RunRecord;
-use bench_data::record::all_runs::{self, ALL_RUNS_FILE, Entry};
-use bench_runner::listing::free_folder_beside;
 
 /// Writes `entries`, each with the user's fields for its run. `rows` are those of `sweep.csv`.
 pub(super) fn write_with_notes(

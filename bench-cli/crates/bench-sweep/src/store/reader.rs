@@ -19,15 +19,6 @@
 use std::collections::HashSet;
 use std::path::{Component, Path, PathBuf};
 
-use bench_harness::settings::Topology;
-use bench_runner::options::value_list::ValueList;
-use bench_source::relative;
-
-use super::folder::{self, CONFIRM_FOLDER, CSV_FILE, StoredSweep};
-use super::integrity::Flaw;
-use super::manifest::{self, Confirmed, Manifest};
-use super::origin::{self, Origin};
-use super::{SweepFolder, checks};
 use bench_analysis::SweepRuns;
 use bench_analysis::conclusions::is_tried_with_partitions;
 use bench_analysis::grid_plan::GridPlan;
@@ -39,6 +30,15 @@ use bench_data::record::attempts::{self, Replaced, is_same_attempt};
 use bench_data::spec::description::Description;
 use bench_data::spec::file::{DEFAULT_BATCH_TIMEOUTS, SPEC_FILE};
 use bench_data::spec::{RunSpec, SweepSpec};
+use bench_harness::settings::Topology;
+use bench_runner::options::value_list::ValueList;
+use bench_source::relative;
+
+use super::folder::{self, CONFIRM_FOLDER, CSV_FILE, StoredSweep};
+use super::integrity::Flaw;
+use super::manifest::{self, Confirmed, Manifest};
+use super::origin::{self, Origin};
+use super::{SweepFolder, checks};
 
 /// Reads everything that belongs to the rows of `sweep`. What is damaged is named in [`SweepRuns::missing_data`].
 pub fn read_runs(sweep: &StoredSweep) -> SweepRuns {
@@ -414,7 +414,7 @@ impl Reader<'_> {
                 .unwrap_or_else(|| self.records_in(&check));
             self.runs.confirmations.push(Confirmation {
                 check,
-                limits: limits,
+                limits,
                 scenario,
                 runs,
             });

@@ -10,11 +10,11 @@ use std::io::Write as _;
 use std::path::Path;
 
 use anyhow::Context as _;
+use bench_data::record::{RunRecord, attempts};
 use bench_runner::text;
 use siphasher::sip::SipHasher13;
 
 use super::origin::Origin;
-use bench_data::record::{RunRecord, attempts};
 
 pub(crate) const RECEIPTS_FILE: &str = ".measured";
 

@@ -4,20 +4,19 @@ use std::collections::{HashMap, HashSet};
 use std::path::Path;
 
 use anyhow::ensure;
+use bench_analysis::SweepRuns;
+use bench_analysis::runs::{NodeVariant, Purpose};
+use bench_data::record::all_runs::{self, ALL_RUNS_FILE, Entry};
+use bench_data::record::attempts::is_same_attempt;
+use bench_data::record::{LATENCIES_FILE, Load, RunRecord, csv_file};
+use bench_data::spec::Node;
+use bench_data::spec::file::SPEC_FILE;
 use bench_harness::settings::Topology;
 
 use super::document::Table;
 use super::folder::{CONFIRM_FOLDER, CSV_FILE};
 use super::index::spec_table;
 use super::{Index, SweepFolder, attempts_table, checks, own_columns, receipts};
-use bench_analysis::SweepRuns;
-use bench_analysis::runs::{NodeVariant, Purpose};
-use bench_data::record::LATENCIES_FILE;
-use bench_data::record::all_runs::{self, ALL_RUNS_FILE, Entry};
-use bench_data::record::attempts::is_same_attempt;
-use bench_data::record::{Load, RunRecord, csv_file};
-use bench_data::spec::Node;
-use bench_data::spec::file::SPEC_FILE;
 
 /// An `all-runs.csv` that belongs to the `sweep.toml` beside it. The default has no parts.
 #[derive(Debug, Default)]

@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Once;
 
 use anyhow::Context as _;
+use bench_analysis::runs::NodeVariant;
 use bench_runner::errln;
+use bench_runner::listing::free_folder_beside;
 
 use super::LEFTOVERS_FOLDER;
 use super::folder::{self, IGNORE_FILE, files_in};
 use super::manifest::{FILE, FOLDER, is_claimed};
-use bench_analysis::runs::NodeVariant;
-use bench_runner::listing::free_folder_beside;
 
 /// The subfolder of [`LEFTOVERS_FOLDER`] in which folders are deleted.
 const TRASH_FOLDER: &str = "removed";

@@ -4,10 +4,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-
-use super::folder::replace_file;
 use bench_data::record::attempts::{self, ATTEMPTS_FILE, Replaced, is_same_attempt};
 use bench_data::record::{ALL_RUNS_FILE, all_runs};
+
+use super::folder::replace_file;
 
 /// Adds those of `replaced` to the file in `folder` that it does not have yet.
 pub(crate) fn store(folder: &Path, replaced: Vec<Replaced>) -> anyhow::Result<()> {

@@ -7,12 +7,11 @@ use std::collections::{HashMap, HashSet};
 use std::path::Path;
 
 use anyhow::{Context as _, bail, ensure};
-use jiff::Timestamp;
-
 use bench_data::record::RunRecord;
 use bench_data::record::columns::to_the_second;
 use bench_data::spec::compatibility::differences;
 use bench_data::spec::{Node, RunSpec, SweepSpec};
+use jiff::Timestamp;
 
 /// The advice for a folder that holds an incompatible sweep.
 const INCOMPATIBLE_ADVICE: &str =
@@ -241,13 +240,13 @@ fn modified_since<'a>(
 mod tests {
     use std::time::{Duration, SystemTime};
 
+    use bench_data::examples::example;
+    use bench_data::record::Status;
+    use bench_data::spec::compatibility::covering;
     use bench_runner::options::engine::EngineKind;
     use node::StrategyKind;
 
     use super::*;
-    use bench_data::examples::example;
-    use bench_data::record::Status;
-    use bench_data::spec::compatibility::covering;
 
     fn spec(timeouts: &[u64], repetitions: u32) -> SweepSpec {
         let timeouts: Vec<Duration> = timeouts

@@ -3,11 +3,10 @@
 use std::collections::HashMap;
 use std::path::Path;
 
-use bench_runner::options::shell;
-
 use bench_data::record::RunRecord;
 use bench_data::spec::SweepSpec;
 use bench_data::spec::file::SPEC_FILE;
+use bench_runner::options::shell;
 
 /// A name in the column `series` that the sweep does not use.
 #[derive(Debug)]

@@ -7,7 +7,15 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
+use bench_analysis::runs::NodeVariant;
+use bench_data::record::all_runs::{self, ALL_RUNS_FILE};
+use bench_data::record::csv_file::CsvFile;
+use bench_data::record::details::{self, SideTables};
+use bench_data::record::parameter_columns::ParameterColumns;
+use bench_data::record::{LATENCIES_FILE, RunRecord};
+use bench_data::spec::file::SPEC_FILE;
 use bench_runner::errln;
+use bench_runner::listing::free_folder_beside;
 
 use super::document::Table;
 use super::folder::{self, CONFIRM_FOLDER, CSV_FILE, IGNORE_FILE, files_in, replace_file};
@@ -20,15 +28,6 @@ use super::{
     renew_ignore_file, replaced,
 };
 use crate::store::read_runs_in;
-use bench_analysis::runs::NodeVariant;
-use bench_data::record::LATENCIES_FILE;
-use bench_data::record::RunRecord;
-use bench_data::record::all_runs::{self, ALL_RUNS_FILE};
-use bench_data::record::csv_file::CsvFile;
-use bench_data::record::details::{self, SideTables};
-use bench_data::record::parameter_columns::ParameterColumns;
-use bench_data::spec::file::SPEC_FILE;
-use bench_runner::listing::free_folder_beside;
 
 /// The period in which a command adds runs to a sweep. During a session, the parts can hold runs that the record does
 /// not have yet. A session that is not saved, for example because the command was killed, stays open until a later

@@ -1,15 +1,14 @@
 //! The table `[attempts.plan]` of `sweep.toml`, which has the requests of a sweep that is only a part of its grid.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 
 use anyhow::anyhow;
-use serde::{Deserialize, Serialize};
-
-use super::SweepFolder;
 use bench_analysis::grid_plan::GridPlan;
 use bench_data::record::RunRecord;
 use bench_data::spec::{Grid, SweepSpec};
-use std::collections::HashMap;
+use serde::{Deserialize, Serialize};
+
+use super::SweepFolder;
 
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct StoredPlan {

@@ -5,6 +5,13 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use anyhow::Context as _;
+use bench_analysis::runs::{Check, patch_file};
+use bench_data::recent;
+use bench_data::record::RunRecord;
+use bench_data::record::attempts::{self, Replaced};
+use bench_data::spec::description::Description;
+use bench_data::spec::file::SPEC_FILE;
+use bench_data::spec::{RunSpec, SweepSpec};
 use bench_runner::options::engine::EngineKind;
 use serde::de::DeserializeOwned;
 
@@ -15,13 +22,6 @@ use super::manifest::{self, Manifest};
 use super::record::Record;
 use super::versions::{Lock, Relocation};
 use super::{Index, document, session};
-use bench_analysis::runs::{Check, patch_file};
-use bench_data::recent;
-use bench_data::record::RunRecord;
-use bench_data::record::attempts::{self, Replaced};
-use bench_data::spec::description::Description;
-use bench_data::spec::file::SPEC_FILE;
-use bench_data::spec::{RunSpec, SweepSpec};
 
 /// The folder of a sweep, or one of its parts. An absent file reads as empty, and a damaged one is an error.
 #[derive(Clone, Debug)]

@@ -4,14 +4,14 @@
 
 use std::path::{Path, PathBuf};
 
+use bench_analysis::SweepRuns;
+use bench_data::spec::description::Build;
+use bench_data::spec::{Node, SweepSpec};
 use bench_source::{Profile, Provenance, Purpose, Recipe, Source};
 
 use super::folder::build_in;
 use super::integrity::has_files_of_other_sweep;
 use super::origin::{Origin, digest, digest_in_spec, source_places, stored_provenance};
-use bench_analysis::SweepRuns;
-use bench_data::spec::description::Build;
-use bench_data::spec::{Node, SweepSpec};
 
 /// The node's source, as it is on this machine.
 enum Today {

@@ -1,6 +1,7 @@
 //! The flags of `test` and `soak` that say how to start the node. They are a sweep's, with one value each.
 
 use std::path::Path;
+use std::time::Duration;
 
 use anyhow::{bail, ensure};
 use bench_harness::settings::Settings;
@@ -14,7 +15,6 @@ use bench_source::{Conditions, Effort, Found, Profile, Purpose, Recipe, Source, 
 use clap::{ArgGroup, Args};
 
 use super::shared::{BatcherArgs, BuildArgs, LaunchArgs, SourceArgs, variable};
-use std::time::Duration;
 
 #[derive(Clone, Debug, Args)]
 #[command(mut_arg("node_args", |flag| flag.requires("program")), mut_arg("node_env", |flag| flag.requires("program")))]

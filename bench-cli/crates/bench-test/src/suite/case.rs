@@ -5,8 +5,7 @@ use std::sync::Arc;
 
 use bench_harness::checker::Validity;
 use bench_harness::schedule::{FaultAction, Plan};
-use bench_harness::settings::WorkloadKind;
-use bench_harness::settings::{Fault, FaultKind, Faults, Settings, node_names};
+use bench_harness::settings::{Fault, FaultKind, Faults, Settings, WorkloadKind, node_names};
 use bench_runner::challenge::{
     Challenge, ChallengeVerdict, RunLimits, Stage, maelstrom_defaults, workload_settings,
 };

@@ -4,13 +4,12 @@ use std::path::Path;
 
 use bench_harness::plural::count;
 use bench_harness::settings::Settings;
-use bench_runner::errln;
+use bench_runner::{errln, listing};
 use clap::ValueEnum;
 use indicatif::DecimalBytes;
 use rustix::fs::statvfs;
 
 use super::{TestSuite, Verdict};
-use bench_runner::listing;
 
 /// The runs whose folders stay in the store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::io;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use bench_harness::checker::Validity;
 use bench_harness::checker::counterexample::Claim;
@@ -15,7 +16,6 @@ use bench_runner::judge::{Cause, Class};
 use bench_runner::output::wrap;
 use bench_runner::page::{self, Highlights, RunPage, Traffic};
 use bench_runner::runner::{ExecutedRun, Measurements, TestResult, message_storm};
-use std::time::Duration;
 
 /// Words that mark a line of a node's stderr as a likely error.
 const ERROR_WORDS: [&str; 12] = [

@@ -1,9 +1,8 @@
 //! Every remembered flag is left out, repeated and contradicted in every situation. No process is started.
 
-use bench_data::spec::FitRange;
-use bench_data::spec::SweepSpec;
 use bench_data::spec::description::Build;
 use bench_data::spec::file::SpecFile;
+use bench_data::spec::{FitRange, SweepSpec};
 use bench_runner::options::usage::SOURCE_VARIABLE;
 use clap::Parser;
 

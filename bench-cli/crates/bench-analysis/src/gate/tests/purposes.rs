@@ -1,11 +1,11 @@
 //! What a failed attempt of each purpose does to each gate.
 
+use bench_data::examples::failed;
+use bench_data::record::attempts::{Replaced, RetryReason};
 use bench_runner::options::value::Value;
 
 use super::*;
 use crate::runs::{Check, PatchBase, Purpose};
-use bench_data::examples::failed;
-use bench_data::record::attempts::{Replaced, RetryReason};
 
 /// The timeout of the source, which the grid lacks.
 const SOURCE_TIMEOUT_MS: u64 = 250;

@@ -7,7 +7,7 @@ use bench_data::examples::example;
 use bench_data::record::{RunRecord, Status};
 use bench_data::spec::{Limits, RunSpec};
 
-pub static LIMITS: LazyLock<Limits> = LazyLock::new(|| Limits::of_3e());
+pub static LIMITS: LazyLock<Limits> = LazyLock::new(Limits::of_3e);
 
 /// Maps a batch timeout to messages per operation and the median latency.
 pub type Model = fn(f64) -> (f64, f64);

@@ -2,6 +2,10 @@
 
 use std::time::Duration;
 
+use bench_data::record::RunRecord;
+use bench_data::spec::RunSpec;
+use bench_data::spec::file::{DEFAULT_BATCH_TIMEOUTS, SpecFile};
+use bench_data::spec::parameter::BATCH_TIMEOUT;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::value::Value;
 use bench_runner::options::value_list::ValueList;
@@ -10,10 +14,6 @@ use super::models::LIMITS;
 use crate::plan::{Batch, NextSteps, PlanningOptions, SkipReason, SweepRequest, plan};
 use crate::runs::{Check, Length, NodeVariant, PatchBase, Purpose, Searcher};
 use crate::{SweepRuns, View, conclude};
-use bench_data::record::RunRecord;
-use bench_data::spec::RunSpec;
-use bench_data::spec::file::{DEFAULT_BATCH_TIMEOUTS, SpecFile};
-use bench_data::spec::parameter::BATCH_TIMEOUT;
 
 pub type Measure<'a> = &'a dyn Fn(RunSpec) -> RunRecord;
 

@@ -2,10 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
+use bench_data::record::RunRecord;
+use bench_data::spec::{Limits, SweepSpec};
+
 use super::next_timeout::last_chance;
 use super::{Found, Search, full_runs_at};
-use crate::passing::CLEAR_MISS;
-use crate::passing::{Judge, NextRun};
+use crate::passing::{CLEAR_MISS, Judge, NextRun};
 use crate::plan::check::{
     FRESH_RUNS, MAX_CHECKS, Room, Ruling, awaits_repetition, is_inconclusive, rule,
 };
@@ -14,8 +16,6 @@ use crate::plan::wave::at_timeouts;
 use crate::plan::{Batch, Halt, Revision, Wave};
 use crate::proof::{Proof, prove};
 use crate::runs::{Check, NodeVariant, Purpose};
-use bench_data::record::RunRecord;
-use bench_data::spec::{Limits, SweepSpec};
 
 /// After so many failed checks, only the source's own timeout is left to try.
 const MAX_FAILED_CHECKS: usize = 2;

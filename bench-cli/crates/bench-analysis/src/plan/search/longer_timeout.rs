@@ -1,5 +1,6 @@
 //! Tries a clearly longer timeout before a search gives up, since a node that is overloaded needs one.
 
+use bench_data::record::Metric;
 use bench_runner::options::durations::milliseconds;
 use bench_runner::options::engine::EngineKind;
 
@@ -9,7 +10,6 @@ use crate::plan::Halt;
 use crate::plan::line::{Sample, rounded};
 use crate::plan::wave::at_timeouts;
 use crate::runs::Purpose;
-use bench_data::record::Metric;
 
 /// The factor from the longest timeout so far to the next.
 const STEP: f64 = 3.0;

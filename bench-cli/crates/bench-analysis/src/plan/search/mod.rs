@@ -14,13 +14,14 @@ mod next_timeout;
 mod probes;
 mod safe_range;
 
+use bench_data::record::RunRecord;
+use bench_data::spec::{Limits, RunSpec, SweepSpec};
+
 pub use self::confirm::has_lost;
 use super::line::{Aim, Line, Sample};
 use super::{Batch, Halt, proposal};
 use crate::SweepRuns;
 use crate::runs::{NodeVariant, Purpose};
-use bench_data::record::RunRecord;
-use bench_data::spec::{Limits, RunSpec, SweepSpec};
 
 /// The runs of one variant that differ only in their timeout, and the limits within which the best is wanted.
 pub(super) struct Search<'a> {
@@ -62,7 +63,7 @@ impl<'a> Search<'a> {
         let run = spec.first_run()?;
         let proposed_ms = proposal::first_timeout_ms(sweep, variant, limits);
         let delayed_ms = sweep
-            .incurable_delays(variant, &limits)
+            .incurable_delays(variant, limits)
             .iter()
             .find(|delay| delay.record.run.differs_only_in_timeout(&run))
             .and_then(|delay| delay.record.batch_timeout_ms());

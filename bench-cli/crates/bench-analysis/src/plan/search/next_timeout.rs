@@ -1,11 +1,12 @@
 //! Chooses the timeout that the next check measures.
 
+use bench_data::record::RunRecord;
+
 use super::{Search, full_runs_at};
 use crate::conclusions::{CLEAR_GAIN, MIN_GAIN};
 use crate::plan::check::MAX_CHECKS;
 use crate::plan::line::{Aim, Line, Sample, rounded};
 use crate::runs::{Check, Purpose};
-use bench_data::record::RunRecord;
 
 impl Search<'_> {
     /// Returns the expected msgs/op at `ms`, by which timeouts are ranked. The source's own timeout gets a small

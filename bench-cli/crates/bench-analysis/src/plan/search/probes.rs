@@ -1,5 +1,6 @@
 //! Short runs that find where the best timeout lies.
 
+use bench_data::spec::RunSpec;
 use bench_runner::options::engine::EngineKind;
 
 use super::{Search, full_runs_at};
@@ -9,7 +10,6 @@ use crate::plan::short_runs::{FAR_OFF, ShortRun, max_messages, saves_time};
 use crate::plan::wave::at_timeouts;
 use crate::plan::{Batch, Halt};
 use crate::runs::{NodeVariant, Purpose};
-use bench_data::spec::RunSpec;
 
 const MAX_PROBE_WAVES: usize = 3;
 

@@ -2,6 +2,8 @@
 
 use std::cmp::Ordering;
 
+use bench_data::record::RunRecord;
+use bench_data::spec::RunSpec;
 use bench_runner::causes::Defect;
 use bench_runner::judge::has_healthy_network;
 
@@ -11,8 +13,6 @@ use crate::proof::distance::is_too_near;
 use crate::proof::{Blame, SAFETY_FACTOR};
 use crate::runs::Failure;
 use crate::service::Baseline;
-use bench_data::record::RunRecord;
-use bench_data::spec::RunSpec;
 
 impl Search<'_> {
     /// Lists the runs that show their timeout to break the node.

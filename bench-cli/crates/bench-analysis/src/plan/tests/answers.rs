@@ -1,12 +1,12 @@
 //! How good the planner's answers are, over many seeds.
 
+use bench_data::spec::RunSpec;
 use bench_runner::runner::budget::MessageCount;
 
 use crate::plan::examples::models::{LIMITS, Model, go_node, in_groups, measure, normal, spread};
 use crate::plan::examples::rows::{Measure, Sweep};
 use crate::plan::wave::at_timeouts;
 use crate::runs::PartitionKind;
-use bench_data::spec::RunSpec;
 
 /// Returns the final answer, and the number of runs beside the listed ones.
 fn follow(own_ms: u64, seed: u64, measure: Measure<'_>) -> (Option<u64>, usize) {

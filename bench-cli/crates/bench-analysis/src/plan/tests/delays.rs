@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
+use bench_data::examples::failed;
+use bench_data::record::{Metric, RunRecord, Status};
+use bench_data::spec::RunSpec;
+
 use crate::conclusions::Grade;
 use crate::plan::examples::models::{go_node, measure, normal, with_lost_values};
 use crate::plan::examples::rows::Sweep;
 use crate::proof::Blame;
 use crate::runs::Purpose;
 use crate::{View, conclude};
-use bench_data::examples::failed;
-use bench_data::record::Metric;
-use bench_data::record::{RunRecord, Status};
-use bench_data::spec::RunSpec;
 
 const SEEDS: u64 = 40;
 

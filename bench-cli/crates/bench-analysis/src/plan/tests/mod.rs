@@ -4,6 +4,8 @@ mod answers;
 mod delays;
 mod service;
 
+use bench_data::record::RunRecord;
+use bench_data::spec::RunSpec;
 use bench_runner::causes::{Causes, Defect, Explanation};
 use bench_runner::options::engine::EngineKind;
 
@@ -12,8 +14,6 @@ use super::examples::models::{Model, go_node, measure, with_lost_values};
 use super::examples::rows::{Measure, Sweep};
 use super::{Missing, SkipReason, plan};
 use crate::runs::{Purpose, RunCount, Searcher};
-use bench_data::record::RunRecord;
-use bench_data::spec::RunSpec;
 
 fn quiet(model: Model) -> impl Fn(RunSpec) -> RunRecord {
     move |run| measure(run, model, 0.003)

@@ -1,11 +1,12 @@
 //! What a patch must gain, and what it may cost the clients.
 
+use bench_data::record::RunRecord;
+use bench_data::spec::RunSpec;
+
 use crate::conclusions::Reason;
 use crate::plan::examples::models::{go_node, measure, normal};
 use crate::plan::examples::rows::Sweep;
 use crate::{View, conclude};
-use bench_data::record::RunRecord;
-use bench_data::spec::RunSpec;
 
 /// Measures [`go_node`]. `service` maps a timeout to the shares of the operations that clients make, and that fail.
 fn serving(service: fn(f64) -> (f64, f64)) -> impl Fn(RunSpec) -> RunRecord {

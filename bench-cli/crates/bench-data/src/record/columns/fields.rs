@@ -9,8 +9,7 @@ use node::StrategyKind;
 use super::{Access, Column, TIME};
 use crate::record::cell::{Cell, Field, parse, seconds};
 use crate::record::localized::flag;
-use crate::record::stored_batcher;
-use crate::record::{Metrics, RunRecord, Validity};
+use crate::record::{Metrics, RunRecord, Validity, stored_batcher};
 use crate::spec::Node;
 use crate::spec::parameter::strategy;
 

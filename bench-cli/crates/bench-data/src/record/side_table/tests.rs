@@ -4,10 +4,9 @@ use std::path::Path;
 use bench_runner::routes::{Cost, MessageUses, Routes, Slowest};
 
 use crate::examples::example;
-use crate::record::LATENCIES_FILE;
 use crate::record::details::{self, SideTables};
 use crate::record::parameter_columns::ParameterColumns;
-use crate::record::{Details, Distribution, ROUTES_FILE, RunRecord};
+use crate::record::{Details, Distribution, LATENCIES_FILE, ROUTES_FILE, RunRecord};
 
 const FILES: [&str; 2] = [LATENCIES_FILE, ROUTES_FILE];
 

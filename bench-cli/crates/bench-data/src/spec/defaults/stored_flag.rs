@@ -13,13 +13,12 @@ use bench_runner::options::value_list::ValueList;
 use node::StrategyKind;
 
 use super::{StoredDefaults, includes_default_timeouts, read_timeouts, read_values, unquoted};
-use crate::spec::FitRange;
 use crate::spec::command::parameter_flag;
 use crate::spec::description::{Description, SourceTable};
 use crate::spec::file::{DEFAULT_BATCH_TIMEOUTS, DEFAULT_REPETITIONS, NodeTable, SpecFile};
 use crate::spec::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT, STRATEGY};
 use crate::spec::template::{ArgsTemplate, EnvTemplate};
-use crate::spec::{Grid, Limits, Parameter};
+use crate::spec::{FitRange, Grid, Limits, Parameter};
 
 #[derive(Clone, Debug)]
 pub(super) enum StoredFlag {

@@ -18,11 +18,10 @@ use super::stored_flag::{
     user_variables,
 };
 use super::{CodeChange, StoredDefaults, TypedCommand, includes_default_timeouts, read_values};
-use crate::spec::Limits;
-use crate::spec::Parameter;
 use crate::spec::description::Description;
 use crate::spec::file::SpecFile;
 use crate::spec::parameter::{BATCH_TIMEOUT, STRATEGY};
+use crate::spec::{Limits, Parameter};
 
 /// What a flag says, which decides how long it is kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

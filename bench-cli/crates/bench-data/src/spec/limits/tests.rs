@@ -73,7 +73,7 @@ fn a_challenge_is_named_with_the_settings_that_differ_from_it() {
         "not challenge 3e, which has --node-count 25"
     );
     assert_eq!(
-        Limits::flags(&[smaller.clone()]),
+        Limits::flags(std::slice::from_ref(&smaller)),
         [("limit", "3e".to_owned())]
     );
     assert_eq!(smaller.at([&nodes(25)]), limits.clone());

@@ -1,6 +1,7 @@
+use std::collections::{BTreeSet, HashMap};
+
 use super::*;
 use crate::spec::names::Names;
-use std::collections::{BTreeSet, HashMap};
 
 fn spec(timeouts: &[u64], repetitions: u32) -> SweepSpec {
     let timeouts: Vec<Duration> = timeouts

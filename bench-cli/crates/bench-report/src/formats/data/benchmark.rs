@@ -6,10 +6,9 @@
 use std::collections::HashMap;
 
 use bench_analysis::Conclusions;
-use bench_data::record::Metric;
 use bench_data::record::columns::{self, Cell};
 use bench_data::record::parameter_columns::ParameterColumns;
-use bench_data::record::{Measured, RunRecord};
+use bench_data::record::{Measured, Metric, RunRecord};
 use bench_data::spec::RunSpec;
 use bench_data::spec::names::distinct;
 use bench_data::stats::median::Spread;

@@ -3,14 +3,13 @@
 use anyhow::Context as _;
 use bench_analysis::advice::Assessed;
 use bench_analysis::compare::{BytesChange, Difference, Standing, VerdictChange};
-use bench_data::record::Metric;
+use bench_data::record::{Metric, stored_label};
 use bench_data::spec::Limits;
 use serde_json::{Value, json};
 
 use crate::sentences::differences::{conclusion_in_words, verdict};
 use crate::sentences::standings::{Overview, Unfinished};
 use crate::tables::comparison::Comparison;
-use bench_data::record::stored_label;
 
 /// Converts a comparison. Latencies are in milliseconds; `change` and `interval` are fractions of the baseline. In a
 /// difference pooled over all x values, `x` is `null`, and `first` and `other` are geometric means.

@@ -11,10 +11,9 @@ use std::collections::HashMap;
 
 use bench_analysis::pareto::Fronts;
 use bench_analysis::{Conclusions, Fit, Series};
-use bench_data::record::Metric;
 use bench_data::record::columns::{Cell, Column};
 use bench_data::record::parameter_columns::ParameterColumns;
-use bench_data::record::{Quantile, RunRecord, columns};
+use bench_data::record::{Metric, Quantile, RunRecord, columns};
 use bench_harness::settings::WorkloadKind;
 use serde::{Serialize, Serializer};
 

@@ -6,9 +6,8 @@ use bench_runner::output::html::prose;
 use maud::{Markup, html};
 
 use super::figure;
-use crate::block::{Ending, MAX_BLOCKS, Part};
-
 use super::plots::Plots;
+use crate::block::{Ending, MAX_BLOCKS, Part};
 use crate::formats::terminal::fits;
 use crate::plot::Selection;
 use crate::plot::selection::has_named_limits;

@@ -1,8 +1,9 @@
 //! `confirm.md`.
 
+use std::fmt::Write as _;
+
 use bench_analysis::Warning;
 use bench_data::spec::names::distinct;
-use std::fmt::Write as _;
 
 use crate::sentences;
 use crate::tables::confirmation::{Confirmation, LEGEND, sheet};

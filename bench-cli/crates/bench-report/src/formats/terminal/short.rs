@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use bench_analysis::conclusions::Basis;
-use bench_analysis::conclusions::{ChallengeOutcome, Curve, Row};
+use bench_analysis::cause::cause_of_miss;
+use bench_analysis::conclusions::{Basis, ChallengeOutcome, Curve, Row};
 use bench_analysis::warning::Subject;
 use bench_analysis::{Conclusions, Warning};
 use bench_data::spec::SweepSpec;
@@ -18,7 +18,6 @@ use crate::plot::Selection;
 use crate::sentences::fitted_lines;
 use crate::sentences::slope_remark::SlopeRemark;
 use crate::tables::{cells, medians};
-use bench_analysis::cause::cause_of_miss;
 
 /// The number of rows beyond which the table leaves out whole series.
 const MAX_ROWS: usize = 120;

@@ -1,7 +1,6 @@
 //! What the panels of one plot share: their axes and their limits.
 
-use bench_data::record::Metric;
-use bench_data::record::Quantile;
+use bench_data::record::{Metric, Quantile};
 use bench_data::spec::Limits;
 use bench_data::stats::median::Spread;
 

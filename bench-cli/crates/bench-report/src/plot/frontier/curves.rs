@@ -3,8 +3,7 @@
 
 use bench_analysis::Series;
 use bench_analysis::pareto::{FrontLatency, Fronts, Standing};
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
+use bench_data::record::{Metric, RunRecord};
 use bench_data::stats::median::Spread;
 use bench_runner::spacing::evenly_spaced;
 

@@ -6,6 +6,13 @@ mod curves;
 use std::ops::Range;
 
 use anyhow::ensure;
+use bench_analysis::pareto::{FrontLatency, Fronts};
+use bench_analysis::published::{Published, best_known};
+use bench_analysis::{Series, pareto};
+use bench_data::record::{Metric, RunRecord};
+use bench_data::spec::limits::Limits;
+use bench_data::spec::names::distinct;
+use bench_harness::plural::{are, count};
 
 use self::curves::FrontierCurve;
 use super::Content;
@@ -21,15 +28,6 @@ use super::recommended::{self, Recommended};
 use super::runs::{self, nothing_to_draw};
 use super::shapes::{self, Point};
 use super::style::{Look, MUTED};
-use bench_analysis::Series;
-use bench_analysis::pareto;
-use bench_analysis::pareto::{FrontLatency, Fronts};
-use bench_analysis::published::{Published, best_known};
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
-use bench_data::spec::limits::Limits;
-use bench_data::spec::names::distinct;
-use bench_harness::plural::{are, count};
 
 const CHART_HEIGHT: i32 = 360;
 /// In a chart narrower than this many pixels, published results are not labelled.
@@ -375,7 +373,7 @@ fn label_limits(panel: &mut FrontierPanel<'_>, limits: &Limits) {
     }
 
     for metric in [panel.which.metric(), Metric::MsgsPerOp] {
-        for line in LimitLine::all(std::slice::from_ref(&limits), metric, MUTED) {
+        for line in LimitLine::all(std::slice::from_ref(limits), metric, MUTED) {
             let entry = KeyEntry::new(KeySymbol::Level(Look::solid(MUTED)), line.label);
             chart.canvas.move_to_legend(entry);
         }
@@ -437,14 +435,14 @@ fn label_published(panel: &mut FrontierPanel<'_>, published: &[Published]) {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::plot::canvas::{Canvas, regular, text_width};
-    use crate::plot::page::Page;
-    use bench_data::examples::example;
-    use bench_data::examples::{failed, with_loss, with_nodes, with_partitions};
+    use bench_data::examples::{example, failed, with_loss, with_nodes, with_partitions};
     use bench_data::record::{RunRecord, Status};
     use bench_harness::settings::LatencyDistribution;
     use bench_runner::challenge::RunLimits;
+
+    use super::*;
+    use crate::plot::canvas::{Canvas, regular, text_width};
+    use crate::plot::page::Page;
 
     /// Draws the plot with the default limits, those of the challenges.
     fn draw(series: &[Series<'_>], page: Page) -> anyhow::Result<String> {

@@ -12,13 +12,14 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::thread;
 
+use bench_data::record::Quantile;
+use bench_harness::checker::set_full::quantile;
+use bench_harness::history::{Function, History, OpType};
+
 use self::chart::TimeCurve;
 use self::operations::{TimedOperation, Timeline};
 use super::axes::Axis;
 use super::style::{self, Colour, Look, Marker};
-use bench_data::record::Quantile;
-use bench_harness::checker::set_full::quantile;
-use bench_harness::history::{Function, History, OpType};
 
 /// The lowest latency to plot, in milliseconds. It is positive because the axis is logarithmic.
 const MIN_LATENCY: f64 = 0.001;

@@ -1,7 +1,6 @@
 //! The vertical axis of a chart with one metric, and its horizontal lines.
 
-use bench_data::record::Metric;
-use bench_data::record::{Quantile, RunRecord};
+use bench_data::record::{Metric, Quantile, RunRecord};
 
 use crate::plot::axes::{self, Axis};
 use crate::plot::fitted::{LatencyPanel, Scales};

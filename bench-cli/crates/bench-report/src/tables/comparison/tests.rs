@@ -1,13 +1,10 @@
-use bench_analysis::compare::Role;
-
-use bench_analysis::compare::Conclusion;
+use bench_analysis::compare::{Conclusion, Role};
 use bench_data::record::Metric;
 
 use super::*;
 use crate::formats::data::comparison::json_value;
 use crate::formats::markdown::comparison::markdown;
-use crate::formats::terminal::comparison::text;
-use crate::formats::terminal::comparison::{is_whole, table};
+use crate::formats::terminal::comparison::{is_whole, table, text};
 use crate::sentences::differences::ratio;
 
 fn comparison<'a>(differences: &'a [Difference], question: &'a CompareOptions) -> Comparison<'a> {

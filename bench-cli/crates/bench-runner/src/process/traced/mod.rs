@@ -17,9 +17,8 @@ use rustix::process::Signal;
 pub use simtime::ensure_valid_environment;
 use simtime::{Error, Stack, Stall, Stream};
 
-pub(crate) use self::timed_program::StallLog;
-pub(crate) use self::timed_program::Start;
 use self::timed_program::{Activity, Event, TimedProgram};
+pub(crate) use self::timed_program::{StallLog, Start};
 use self::workers::Worker;
 pub(crate) use self::workers::Workers;
 

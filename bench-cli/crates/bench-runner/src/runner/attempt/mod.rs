@@ -13,11 +13,11 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::SystemTime;
 
-use crate::options::node::NodeCommand;
 use simtime::{Machine, Schedule, Shortcut};
 
 use crate::config::TestConfig;
 use crate::options::engine::ClockKind;
+use crate::options::node::NodeCommand;
 use crate::program::directory::WorkingDirectory;
 use crate::store::Store;
 use crate::store::log::Log;

@@ -7,10 +7,11 @@ use std::fs::File;
 use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::path::Path;
 
-pub use crash::crash_in_text;
 pub(super) use crash::crash_status;
-pub use crash::{LaunchFailure, SilentExit, launch_failure, silent_exit};
-pub use crash::{blames_node, crash_in, exception_in, is_slow_start};
+pub use crash::{
+    LaunchFailure, SilentExit, blames_node, crash_in, crash_in_text, exception_in, is_slow_start,
+    launch_failure, silent_exit,
+};
 pub(crate) use crash::{node_crash_in, reported_crash};
 pub(crate) use refusals::refusals;
 

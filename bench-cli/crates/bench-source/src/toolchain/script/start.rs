@@ -10,8 +10,7 @@ use bench_runner::program::{is_executable, on_path};
 use crate::shown;
 use crate::tokens::Language;
 use crate::toolchain::output;
-use crate::tree::is_shared;
-use crate::tree::{parent, read, surroundings};
+use crate::tree::{is_shared, parent, read, surroundings};
 
 /// Returns the interpreter of `script`, with its options. A plain `python3` means that of the project's environment.
 pub(super) fn interpreter(script: &Path, language: Language) -> anyhow::Result<Vec<String>> {

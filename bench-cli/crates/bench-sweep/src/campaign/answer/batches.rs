@@ -4,16 +4,15 @@ use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-
-use crate::campaign::sweep::Event;
-use crate::campaign::sweep::wave_folders::{FolderRuns, Preflight, Role, WaveFolders};
-use crate::campaign::sweep::{Ended, Existing, Keep, Observer, Options, Runs};
-use crate::store::resume::runs_to_repeat;
-use crate::store::{SweepFolder, folder};
 use bench_analysis::SweepRuns;
 use bench_analysis::plan::{Batch, SweepRequest, Wave};
 use bench_analysis::runs::{NodeVariant, PartitionKind, Purpose};
 use bench_data::spec::RunSpec;
+
+use crate::campaign::sweep::wave_folders::{FolderRuns, Preflight, Role, WaveFolders};
+use crate::campaign::sweep::{Ended, Event, Existing, Keep, Observer, Options, Runs};
+use crate::store::resume::runs_to_repeat;
+use crate::store::{SweepFolder, folder};
 
 /// A wave of a sweep. Every wave opens the sweep's top folder, even if it has no runs there, because opening that
 /// folder locks it and checks that the node has not changed.

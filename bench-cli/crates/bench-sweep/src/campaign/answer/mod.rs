@@ -12,6 +12,11 @@ mod waves;
 
 use std::time::Duration;
 
+use bench_analysis::SweepRuns;
+use bench_analysis::plan::{NextSteps, PlanningOptions, SweepRequest};
+pub use bench_analysis::runs::patch_file;
+use bench_analysis::runs::{Length, Searcher};
+use bench_data::spec::{Limits, SweepSpec};
 use bench_runner::options::engine::EngineKind;
 use bench_source::{Source, relative};
 
@@ -21,14 +26,9 @@ use super::sweep::{Ended, Existing, Observer, Options, SweepResult};
 use super::tune::{self, Searches};
 use crate::campaign::sweep::in_session;
 use crate::store::manifest::{self, Confirmed, Manifest};
-use crate::store::read_runs_so_far;
-use crate::store::read_runs_with_grid;
-use crate::store::{Session, SweepFolder, attempts_table, reader};
-use bench_analysis::SweepRuns;
-use bench_analysis::plan::{NextSteps, PlanningOptions, SweepRequest};
-pub use bench_analysis::runs::patch_file;
-use bench_analysis::runs::{Length, Searcher};
-use bench_data::spec::{Limits, SweepSpec};
+use crate::store::{
+    Session, SweepFolder, attempts_table, read_runs_so_far, read_runs_with_grid, reader,
+};
 
 /// An observer that also hears what the planner has decided.
 pub trait Narrator: Observer {

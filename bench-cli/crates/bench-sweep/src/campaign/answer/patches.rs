@@ -5,10 +5,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use bench_source::{ChangedFile, Source, relative};
-
 use bench_analysis::runs::{NodeVariant, patch_file};
 use bench_data::record::RunRecord;
+use bench_source::{ChangedFile, Source, relative};
 
 /// How a patch stands to the source as it is now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

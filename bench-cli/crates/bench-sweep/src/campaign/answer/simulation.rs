@@ -4,24 +4,25 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use bench_runner::options::engine::EngineKind;
-use bench_runner::runner::probe;
-
-use super::{Narrator, Stage, attempts_so_far, batches, store, waves};
-use crate::campaign::sweep::PreflightError;
-use crate::campaign::sweep::wave_folders::Preflight;
-use crate::campaign::sweep::{End, Ended, Existing, MeasuredJobs, Options, expected_duration};
-use crate::engine::Engine;
-use crate::store::copy::copy_atomically;
-use crate::store::folder;
-use crate::store::manifest::{self, Manifest};
-use crate::supervise::stop::Stop;
 use bench_analysis::conclusions::Basis;
 use bench_analysis::plan::check::FRESH_RUNS;
 use bench_analysis::plan::{NextSteps, PlanningOptions, SkipReason, SweepRequest, plan};
 use bench_analysis::runs::{NodeVariant, Purpose};
 use bench_analysis::{SweepRuns, View, conclude};
 use bench_data::spec::{Node, SweepSpec};
+use bench_runner::options::engine::EngineKind;
+use bench_runner::runner::probe;
+
+use super::{Narrator, Stage, attempts_so_far, batches, store, waves};
+use crate::campaign::sweep::wave_folders::Preflight;
+use crate::campaign::sweep::{
+    End, Ended, Existing, MeasuredJobs, Options, PreflightError, expected_duration,
+};
+use crate::engine::Engine;
+use crate::store::copy::copy_atomically;
+use crate::store::folder;
+use crate::store::manifest::{self, Manifest};
+use crate::supervise::stop::Stop;
 
 pub struct Simulation {
     request: SweepRequest,

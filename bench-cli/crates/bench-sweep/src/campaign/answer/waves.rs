@@ -1,13 +1,14 @@
 //! The loop of a sweep on one engine: plan a wave, execute it, and store what it has shown.
 
+use bench_analysis::SweepRuns;
+use bench_analysis::plan::{NextSteps, SweepRequest, Wave, plan};
+use bench_analysis::runs::Purpose;
+
 use super::batches::SweepWave;
 use super::{Narrator, attempts_so_far, read, store};
 use crate::campaign::sweep::wave_folders::Preflight;
 use crate::campaign::sweep::{EarlyStop, End, Ended, Event, Existing, Options, SweepResult};
 use crate::supervise::stop::Stop;
-use bench_analysis::SweepRuns;
-use bench_analysis::plan::{NextSteps, SweepRequest, Wave, plan};
-use bench_analysis::runs::Purpose;
 
 /// The search skips at most this many timeouts at which the node fails to build. More suggest a broken build.
 const MAX_UNBUILDABLE: usize = 12;

@@ -2,13 +2,14 @@
 
 use std::path::{Path, PathBuf};
 
+use bench_data::record::RunRecord;
+use bench_data::record::table::Table;
+use bench_data::spec::file::SPEC_FILE;
+
 use crate::campaign::sweep::{CSV_FILE, StoredSweep};
 use crate::store::folder::RUNS_FOLDER;
 use crate::store::versions::relocation::ensure_movable;
 use crate::store::versions::{History, IsReport};
-use bench_data::record::RunRecord;
-use bench_data::record::table::Table;
-use bench_data::spec::file::SPEC_FILE;
 
 /// Returns whether `folder` is known to hold an import, and no run that bench-cli has measured.
 pub fn is_import(folder: &Path) -> bool {

@@ -9,6 +9,14 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
+use bench_data::record::csv_file::CsvFile;
+use bench_data::record::details::SideTables;
+use bench_data::record::parameter_columns::ParameterColumns;
+use bench_data::record::saved_output::{self, Content, SavedRun, StoreFiles};
+use bench_data::record::{
+    Measured, Outcome, RunRecord, Status, Validity, number_repetitions, results, results_edn,
+};
+use bench_data::spec::{Node, RunSpec};
 use bench_harness::history;
 use bench_harness::settings::WorkloadKind;
 use bench_runner::options::batcher;
@@ -22,14 +30,6 @@ pub use self::earlier::{is_import, keep_as_version};
 use super::sweep::CSV_FILE;
 use crate::engine::EngineResult;
 use crate::engine::child::stored;
-use bench_data::record::csv_file::CsvFile;
-use bench_data::record::details::SideTables;
-use bench_data::record::parameter_columns::ParameterColumns;
-use bench_data::record::saved_output::{self, Content, SavedRun, StoreFiles};
-use bench_data::record::{
-    Measured, Outcome, RunRecord, Status, Validity, number_repetitions, results, results_edn,
-};
-use bench_data::spec::{Node, RunSpec};
 
 const RESULTS_FILE: &str = "results.edn";
 const LOG_FILE: &str = "jepsen.log";

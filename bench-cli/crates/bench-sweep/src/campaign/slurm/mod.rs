@@ -21,6 +21,9 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail, ensure};
+use bench_data::spec::description::Description;
+use bench_data::spec::shard::Shard;
+use bench_data::spec::{Names, SweepSpec};
 use bench_harness::plural::count;
 
 use self::client::{SlurmError, Task};
@@ -31,13 +34,9 @@ use super::sweep;
 use super::sweep::{CSV_FILE, Event, Existing, Observer, Options, Plan, ended_runs};
 use crate::engine::Engine;
 use crate::store::attempts_table::AttemptsTable;
-use crate::store::folder::Extras;
-use crate::store::folder::{self, replace_file};
+use crate::store::folder::{self, Extras, replace_file};
 use crate::store::origin::Origin;
 use crate::supervise::stop::Stop;
-use bench_data::spec::description::Description;
-use bench_data::spec::shard::Shard;
-use bench_data::spec::{Names, SweepSpec};
 
 /// The interval between polls of the shards' CSV files, as `(base interval, extra time per shard)`.
 const ROWS_POLL_INTERVAL: (Duration, Duration) =

@@ -4,11 +4,12 @@ use std::collections::HashSet;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
-use crate::campaign::sweep::CSV_FILE;
-use crate::store::folder::{files_in, shard_folder};
 use bench_data::record::{RunRecord, csv_file};
 use bench_data::spec::RunSpec;
 use bench_data::spec::shard::Shard;
+
+use crate::campaign::sweep::CSV_FILE;
+use crate::store::folder::{files_in, shard_folder};
 
 /// A poller for the shards' CSV files. Rereads a file only if its length has changed.
 #[derive(Debug)]

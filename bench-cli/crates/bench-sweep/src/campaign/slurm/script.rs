@@ -3,10 +3,10 @@
 use std::fmt::Write as _;
 use std::path::PathBuf;
 
+use bench_data::spec::file::SPEC_FILE;
 use bench_runner::options::shell;
 
 use super::SlurmPaths;
-use bench_data::spec::file::SPEC_FILE;
 
 /// The inputs for generating a sweep's batch scripts.
 #[derive(Clone, Debug)]

@@ -1,8 +1,8 @@
 //! Preflight checks, which find problems that would make every run fail.
 
 use anyhow::ensure;
-use bench_harness::settings::Faults;
-use bench_harness::settings::LatencyDistribution;
+use bench_data::spec::{Parameter, RunSpec, SweepSpec};
+use bench_harness::settings::{Faults, LatencyDistribution};
 use bench_runner::config::ensure_valid_settings;
 use bench_runner::options::durations::{DefaultUnit, parse_duration};
 use bench_runner::options::engine::ClockKind;
@@ -17,7 +17,6 @@ use crate::preflight::start::StartCheck;
 use crate::preflight::{Finding, Severity, machine, maelstrom, tools};
 use crate::store::folder;
 use crate::supervise::stop::Stop;
-use bench_data::spec::{Parameter, RunSpec, SweepSpec};
 
 const OTHER_ENGINES: &str =
     "--engine simulated and --engine embedded need neither Maelstrom nor its dependencies; ";

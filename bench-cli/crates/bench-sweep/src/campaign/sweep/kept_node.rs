@@ -13,6 +13,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::{fs, io};
 
 use anyhow::bail;
+use bench_analysis::plan::TIMER;
+use bench_data::spec::description::Build;
+use bench_data::spec::file::DEFAULT_BATCH_TIMEOUTS;
+use bench_data::spec::parameter::BATCH_TIMEOUT;
+use bench_data::spec::{FitRange, Node, RunSpec, SweepSpec};
 use bench_runner::options::node::NodeCommand;
 use bench_runner::options::start_date::StartDate;
 use bench_runner::options::usage::SOURCE_VARIABLE;
@@ -24,12 +29,6 @@ use bench_source::{Profile, Purpose, Source};
 use crate::engine::programs::Programs;
 use crate::store::folder::COPY_FOLDER;
 use crate::store::origin::digest;
-use bench_analysis::plan::TIMER;
-use bench_data::spec::FitRange;
-use bench_data::spec::description::Build;
-use bench_data::spec::file::DEFAULT_BATCH_TIMEOUTS;
-use bench_data::spec::parameter::BATCH_TIMEOUT;
-use bench_data::spec::{Node, RunSpec, SweepSpec};
 
 /// The build of the user's node that a sweep began with. Clones share their state, so that all sweeps of one
 /// `tune` search use the same build.

@@ -25,6 +25,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
+use bench_data::record::RunRecord;
+use bench_data::spec::{MAX_RUNS, Names, RunSpec, SweepSpec};
 use bench_runner::options::engine::EngineKind;
 
 pub use self::checks::ensure_runnable;
@@ -40,13 +42,9 @@ pub(crate) use self::stopping::{Mismatch, Script};
 use self::wave_folders::{FolderRuns, Preflight, Role, WaveFolders};
 use crate::engine::{Engine, Execute as _, Phase};
 pub use crate::store::folder::{CSV_FILE, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep};
-use crate::store::read_runs_with_grid;
 pub(crate) use crate::store::resume::ended_runs;
-use crate::store::{Session, SweepFolder, attempts_table, resume};
+use crate::store::{Session, SweepFolder, attempts_table, read_runs_with_grid, resume};
 pub use crate::store::{folder, origin};
-use bench_data::record::RunRecord;
-use bench_data::spec::MAX_RUNS;
-use bench_data::spec::{Names, RunSpec, SweepSpec};
 
 /// The work that a sweep is about to do.
 #[derive(Clone, Copy, Debug)]

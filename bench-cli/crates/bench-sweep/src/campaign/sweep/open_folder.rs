@@ -5,6 +5,14 @@ use std::io::ErrorKind;
 use std::path::Path;
 
 use anyhow::{Context as _, bail, ensure};
+use bench_analysis::grid_plan::PlanChange;
+use bench_data::record::RunRecord;
+use bench_data::record::csv_file::CsvFile;
+use bench_data::record::details::SideTables;
+use bench_data::record::parameter_columns::ParameterColumns;
+use bench_data::spec::description::Build;
+use bench_data::spec::file::SPEC_FILE;
+use bench_data::spec::{Node, SweepSpec};
 use bench_runner::process::orphans;
 
 use super::pending_runs::PendingRuns;
@@ -16,14 +24,6 @@ use crate::store::origin::{Origin, store_provenance, stored_provenance};
 use crate::store::{
     folder, mark_as_begun_here, mark_as_measured_here, receipts, removal, replaced, series_names,
 };
-use bench_analysis::grid_plan::PlanChange;
-use bench_data::record::RunRecord;
-use bench_data::record::csv_file::CsvFile;
-use bench_data::record::details::SideTables;
-use bench_data::record::parameter_columns::ParameterColumns;
-use bench_data::spec::description::Build;
-use bench_data::spec::file::SPEC_FILE;
-use bench_data::spec::{Node, SweepSpec};
 
 /// The folder of a sweep, locked against other writers and ready to take new rows.
 pub(super) struct OpenFolder {

@@ -6,6 +6,9 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
+use bench_data::record::Status;
+use bench_data::spec::shard::Shard;
+use bench_data::spec::{Node, RunSpec};
 use bench_runner::options::engine::ClockKind;
 use bench_runner::options::node::NodeCommand;
 use bench_runner::options::start_date::StartDate;
@@ -17,9 +20,6 @@ use crate::engine::programs::Programs;
 use crate::engine::{Backend, Engine, Execute as _};
 use crate::store::folder::Extras;
 use crate::supervise::stop::StopSignal;
-use bench_data::record::Status;
-use bench_data::spec::shard::Shard;
-use bench_data::spec::{Node, RunSpec};
 
 /// What to do with an earlier sweep in the same folder.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -3,6 +3,10 @@
 use std::collections::HashSet;
 
 use anyhow::{Context as _, bail};
+use bench_analysis::grid_plan::{GridCommand, GridPlan, PlanChange};
+use bench_data::record::RunRecord;
+use bench_data::record::csv_file::{self, Rows};
+use bench_data::spec::{MAX_RUNS, RunSpec, SweepSpec, compatibility};
 
 use super::open_folder::ensure_usable_folder;
 use super::same_node::{check_node, origin_of_source};
@@ -12,10 +16,6 @@ use crate::store::integrity::Flaw;
 use crate::store::origin::Origin;
 use crate::store::resume::{self, Remaining};
 use crate::store::{SweepFolder, folder};
-use bench_analysis::grid_plan::{GridCommand, GridPlan, PlanChange};
-use bench_data::record::RunRecord;
-use bench_data::record::csv_file::{self, Rows};
-use bench_data::spec::{MAX_RUNS, RunSpec, SweepSpec, compatibility};
 
 /// The runs of a sweep that remain to be executed.
 pub(super) struct PendingRuns {

@@ -5,6 +5,11 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::Context as _;
+use bench_data::record::attempts::{Replaced, RetryReason};
+use bench_data::record::csv_file::CsvFile;
+use bench_data::record::details::SideTables;
+use bench_data::record::{Measured, Outcome, RunRecord, Status, with_node_revision};
+use bench_data::spec::Node;
 use bench_harness::settings::node_names;
 use bench_harness::{history, verdict};
 use bench_runner::explain::EXPLANATION_FILE;
@@ -19,11 +24,6 @@ use crate::engine::EngineResult;
 use crate::engine::child::{LOG_FILE, latest_store};
 use crate::store::resume::ensure_not_rebuilt;
 use crate::store::{VERSION, receipts, removal, replaced};
-use bench_data::record::attempts::{Replaced, RetryReason};
-use bench_data::record::csv_file::CsvFile;
-use bench_data::record::details::SideTables;
-use bench_data::record::{Measured, Outcome, RunRecord, Status, with_node_revision};
-use bench_data::spec::Node;
 
 /// Writes records, and reports them to the observer.
 pub(super) struct Recorder<'a, O> {

@@ -3,6 +3,9 @@
 use std::path::Path;
 
 use anyhow::bail;
+use bench_data::record::RunRecord;
+use bench_data::spec::names::first_names;
+use bench_data::spec::{Node, SweepSpec};
 use bench_source::Source;
 
 use super::siblings::{ensure_siblings_match, siblings};
@@ -10,9 +13,6 @@ use super::{Existing, Options, kept_node};
 use crate::store::folder::has_runs_of_answer;
 use crate::store::origin::{Origin, stored_provenance};
 use crate::store::resume;
-use bench_data::record::RunRecord;
-use bench_data::spec::names::first_names;
-use bench_data::spec::{Node, SweepSpec};
 
 /// Fails if the user's node has changed since it made `records`. A node that is built from a source has been checked
 /// already, by [`origin_of_source`], whose result is `source_origin`.

@@ -3,12 +3,12 @@
 use std::path::PathBuf;
 
 use anyhow::bail;
+use bench_data::record::{RunRecord, csv_file};
+use bench_data::spec::SweepSpec;
 
 use super::{CSV_FILE, Existing, Options};
 use crate::store::origin::Origin;
 use crate::store::{folder, resume};
-use bench_data::record::{RunRecord, csv_file};
-use bench_data::spec::SweepSpec;
 
 /// Returns the folders of the other shards that are visible on this machine.
 pub(super) fn siblings(

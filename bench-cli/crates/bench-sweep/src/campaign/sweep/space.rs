@@ -1,14 +1,14 @@
 //! Estimates the disk space of a sweep's runs.
 
+use bench_data::record::RunRecord;
+use bench_data::spec::RunSpec;
 use bench_harness::plural::count;
+use bench_runner::listing::size_of;
 
 use super::{Keep, Options};
 use crate::engine::Backend;
 use crate::preflight::machine;
 use crate::store::versions::History;
-use bench_data::record::RunRecord;
-use bench_data::spec::RunSpec;
-use bench_runner::listing::size_of;
 
 /// Names the size of a sweep's folder and the flag that keeps less, if the files of its runs are large.
 pub fn size_note(records: &[RunRecord], options: &Options) -> Option<String> {
@@ -92,10 +92,10 @@ pub(super) fn warning(needed: u64, runs: usize, options: &Options) -> Option<Str
 mod tests {
     use std::fs;
 
+    use bench_data::spec::Node;
     use bench_runner::options::engine::EngineKind;
 
     use super::*;
-    use bench_data::spec::Node;
 
     #[test]
     fn only_a_large_sweep_names_its_size() {

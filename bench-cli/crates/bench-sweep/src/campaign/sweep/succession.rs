@@ -5,19 +5,19 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use bench_data::spec::defaults::Inheritance;
+use bench_data::spec::parameter::BATCH_TIMEOUT;
+use bench_data::spec::{Node, Parameter, SweepSpec};
+
 use super::{CSV_FILE, Options, kept_node, stopping};
-use crate::store::attempts_table;
 use crate::store::code::{Code, Sameness};
 use crate::store::folder::{self, has_runs};
 use crate::store::integrity::entries_that_complete;
 use crate::store::origin::{Origin, stored_provenance};
-use crate::store::read_defaults;
 use crate::store::versions::history::{is_varied_by_only_one, settings_that_differ};
 use crate::store::versions::relocation::{discard, ensure_movable};
 use crate::store::versions::{Flaw, History, IsReport, Lock, Member, Relocation, Version};
-use bench_data::spec::defaults::Inheritance;
-use bench_data::spec::parameter::BATCH_TIMEOUT;
-use bench_data::spec::{Node, Parameter, SweepSpec};
+use crate::store::{attempts_table, read_defaults};
 
 /// The runs that a command wants to make. They decide which version of a sweep it can resume.
 #[derive(Clone, Copy, Debug)]

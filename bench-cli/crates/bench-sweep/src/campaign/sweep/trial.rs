@@ -3,6 +3,7 @@
 use std::fs;
 use std::time::Duration;
 
+use bench_data::record::{Outcome, Status, max_operations, results};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::runner::budget::Ending;
 use bench_source::{CorrectTrial, StoppedTrial};
@@ -12,7 +13,6 @@ use super::scheduler::{Completed, Events, Job};
 use super::wave_folders::FolderRuns;
 use crate::engine::EngineResult;
 use crate::engine::child::LOG_FILE;
-use bench_data::record::{Outcome, Status, max_operations, results};
 
 /// Another seed changes the messages of a flood by far less than this factor.
 const MARGIN: f64 = 1.5;

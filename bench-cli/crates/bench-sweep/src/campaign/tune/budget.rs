@@ -4,10 +4,10 @@ use std::num::NonZeroUsize;
 use std::str::FromStr;
 use std::time::{Duration, Instant};
 
+use bench_data::record::RunRecord;
 use bench_runner::options::durations::{DefaultUnit, parse_duration};
 
 use super::Tuner;
-use bench_data::record::RunRecord;
 
 /// A limit on the cost of a search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -119,8 +119,9 @@ impl Tuner<'_> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use bench_data::examples::example;
+
+    use super::*;
 
     #[test]
     fn runs_that_executed_in_parallel_cost_their_time_once() {

@@ -3,10 +3,6 @@
 
 use std::path::PathBuf;
 
-use super::no_result::{ensure_results, is_spoiled};
-use super::{Ending, Recommendation, Tuner};
-use crate::campaign::sweep::Event;
-use crate::store::checks::assess;
 use bench_analysis::advice::describe::describe;
 use bench_analysis::advice::{Assessed, Verdict};
 use bench_analysis::passing::{ConfigurationVerdict, NextRun};
@@ -16,6 +12,11 @@ use bench_analysis::runs::{Check, NodeVariant, Purpose};
 use bench_analysis::{Series, Warning};
 use bench_data::record::RunRecord;
 use bench_data::spec::{Limits, SweepSpec};
+
+use super::no_result::{ensure_results, is_spoiled};
+use super::{Ending, Recommendation, Tuner};
+use crate::campaign::sweep::Event;
+use crate::store::checks::assess;
 
 /// How a check has ended.
 pub(super) enum Checked {
@@ -135,14 +136,14 @@ impl Tuner<'_> {
         } else {
             other_room
         };
-        if rule(fresh, room, &limits, &self.race.judge) == Ruling::Confirmed {
+        if rule(fresh, room, limits, &self.race.judge) == Ruling::Confirmed {
             match self.prove(&sweep)? {
                 Checked::Confirmed => {}
                 unproven => return Ok(unproven),
             }
         }
         // The proof may have added the first run of the code as it is written, with which the judge compares.
-        if rule(fresh, room, &limits, &self.race.judge) == Ruling::Confirmed {
+        if rule(fresh, room, limits, &self.race.judge) == Ruling::Confirmed {
             sweep.grid.repetitions = u32::try_from(assessed.runs).unwrap_or(u32::MAX);
             let configuration = Assessed {
                 verdict: Verdict::Pass,
@@ -154,7 +155,7 @@ impl Tuner<'_> {
             });
             return Ok(Checked::Confirmed);
         }
-        let missed = largest_miss(&limits, fresh);
+        let missed = largest_miss(limits, fresh);
         let why = match self.judgement(fresh) {
             judgement if is_cut && judgement.is_within_limits() => {
                 return Ok(Checked::Unfinished(Ending::Budget));

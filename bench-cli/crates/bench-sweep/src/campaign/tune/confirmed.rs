@@ -5,13 +5,14 @@
 
 use std::path::Path;
 
-use super::{Recommendation, Tuner};
-use crate::store::checks::{assess, stored_checks};
 use bench_analysis::advice::Assessed;
 use bench_analysis::passing::NextRun;
 use bench_analysis::runs::Check;
 use bench_data::record::RunRecord;
 use bench_data::spec::SweepSpec;
+
+use super::{Recommendation, Tuner};
+use crate::store::checks::{assess, stored_checks};
 
 impl Tuner<'_> {
     /// Finds the last stored check that has confirmed a configuration which this search could recommend.

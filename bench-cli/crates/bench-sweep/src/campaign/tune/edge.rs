@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use bench_data::spec::Parameter;
 use bench_runner::options::list::Choice;
 use bench_runner::options::value::Value;
 
 use super::TuneSpec;
-use bench_data::spec::Parameter;
 
 /// An end of a parameter's range.
 #[derive(Clone, Debug, PartialEq, Eq)]

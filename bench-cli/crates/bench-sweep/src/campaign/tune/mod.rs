@@ -42,6 +42,14 @@ use std::num::NonZeroUsize;
 use std::time::{Duration, Instant};
 
 use anyhow::ensure;
+use bench_analysis::SweepRuns;
+use bench_analysis::advice::{Assessed, PROOF};
+use bench_analysis::passing::Judge;
+use bench_analysis::plan::check::FRESH_RUNS;
+use bench_analysis::plan::{Batch, Wave};
+use bench_analysis::runs::{Check, Purpose, Searcher};
+use bench_data::record::{Metric, RunRecord};
+use bench_data::spec::{Grid, Limits, Node, RunSpec, SweepSpec};
 use bench_harness::plural::count;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::usage::UsageError;
@@ -59,18 +67,7 @@ use super::sweep::{self, Existing, Observer, Options, StoredSweep, SweepResult};
 use crate::campaign::sweep::in_session;
 use crate::campaign::sweep::wave_folders::Preflight;
 use crate::engine::{Backend, Engine};
-use crate::store::read_runs_so_far;
-use crate::store::read_runs_with_grid;
-use crate::store::{attempts_table, folder};
-use bench_analysis::SweepRuns;
-use bench_analysis::advice::{Assessed, PROOF};
-use bench_analysis::passing::Judge;
-use bench_analysis::plan::check::FRESH_RUNS;
-use bench_analysis::plan::{Batch, Wave};
-use bench_analysis::runs::{Check, Purpose, Searcher};
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
-use bench_data::spec::{Grid, Limits, Node, RunSpec, SweepSpec};
+use crate::store::{attempts_table, folder, read_runs_so_far, read_runs_with_grid};
 
 /// The input to a search.
 #[derive(Clone, Debug)]

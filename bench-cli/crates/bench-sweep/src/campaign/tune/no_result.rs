@@ -1,9 +1,8 @@
 //! Ends a search whose runs say nothing about the node, so that they rule out no candidate.
 
 use anyhow::bail;
-use bench_harness::plural::count;
-
 use bench_data::record::RunRecord;
+use bench_harness::plural::count;
 
 /// Returns whether the engine or the machine has kept `record` from a result. A storm is the node's own doing.
 pub(super) fn is_spoiled(record: &RunRecord) -> bool {

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use bench_analysis::Warning;
+use bench_analysis::advice::describe::describe;
+use bench_data::record::RunRecord;
 use bench_harness::plural::count;
 
 use super::{Budget, Tuner};
 use crate::campaign::sweep::{Event, Observer, Plan};
-use bench_analysis::Warning;
-use bench_analysis::advice::describe::describe;
-use bench_data::record::RunRecord;
 
 /// Passes on the events of a batch.
 pub(super) struct Relay<'a> {
@@ -104,8 +104,9 @@ impl Tuner<'_> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use bench_data::examples::example;
+
+    use super::*;
 
     #[test]
     fn estimates_follow_the_latest_runs() {

@@ -2,16 +2,17 @@
 
 use std::ops::RangeInclusive;
 
+use bench_analysis::plan::{Wave, varies_only_timeout};
+use bench_analysis::proof::{Proof, missing, prove};
+use bench_analysis::runs::NodeVariant;
+use bench_data::spec::{RunSpec, SweepSpec};
+
 use super::check::Checked;
 use super::{Ending, Tuner};
 use crate::campaign::answer::batches;
 use crate::campaign::sweep::wave_folders::Preflight;
 use crate::campaign::sweep::{Event, Existing, Options};
 use crate::store::read_runs_with_grid;
-use bench_analysis::plan::{Wave, varies_only_timeout};
-use bench_analysis::proof::{Proof, missing, prove};
-use bench_analysis::runs::NodeVariant;
-use bench_data::spec::{RunSpec, SweepSpec};
 
 /// The timeouts that a proof has ruled out on the line of `run`.
 pub(super) struct RuledOut {

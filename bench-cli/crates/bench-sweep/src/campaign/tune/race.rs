@@ -33,20 +33,18 @@ mod thorough;
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 
-use bench_runner::options::list::Choice;
-
-use super::space::{Configuration, Space};
 use bench_analysis::advice::Assessed;
-use bench_analysis::lateness;
 use bench_analysis::passing::{ConfigurationVerdict, Judge, NextRun};
-use bench_analysis::{Advice, Series};
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
+use bench_analysis::{Advice, Series, lateness};
+use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::run::ConfigurationId;
 use bench_data::spec::{Limits, RunSpec};
 use bench_data::stats::distribution::t_quantile;
 use bench_data::stats::groups::Groups;
 use bench_data::stats::least_squares::CONFIDENCE;
+use bench_runner::options::list::Choice;
+
+use super::space::{Configuration, Space};
 
 /// The smallest relative difference, in a parameter or a metric, that is worth searching for.
 const MIN_DIFFERENCE: f64 = 0.01;

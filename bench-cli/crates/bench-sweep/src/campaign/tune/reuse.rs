@@ -3,6 +3,11 @@
 use std::collections::HashSet;
 use std::path::Path;
 
+use bench_data::record::RunRecord;
+use bench_data::record::csv_file::CsvFile;
+use bench_data::record::details::SideTables;
+use bench_data::record::parameter_columns::ParameterColumns;
+use bench_data::spec::{Node, RunSpec};
 use bench_harness::plural::count;
 
 use super::Tuner;
@@ -11,14 +16,7 @@ use crate::campaign::sweep::{self, CSV_FILE, Event, StoredSweep};
 use crate::store::folder::relocate_log;
 use crate::store::integrity::Flaw;
 use crate::store::origin::Origin;
-use crate::store::read_runs;
-use crate::store::read_runs_so_far;
-use crate::store::{attempts_table, receipts};
-use bench_data::record::RunRecord;
-use bench_data::record::csv_file::CsvFile;
-use bench_data::record::details::SideTables;
-use bench_data::record::parameter_columns::ParameterColumns;
-use bench_data::spec::{Node, RunSpec};
+use crate::store::{attempts_table, read_runs, read_runs_so_far, receipts};
 
 impl Tuner<'_> {
     /// Adds the runs of the earlier sweep `given` to the search, if they lie in the search space and used the

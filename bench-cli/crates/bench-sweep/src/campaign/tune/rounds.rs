@@ -2,6 +2,12 @@
 
 use std::path::PathBuf;
 
+use bench_analysis::plan::Batch;
+use bench_analysis::plan::check::MAX_CHECKS;
+use bench_analysis::runs::{NodeVariant, Purpose};
+use bench_analysis::{Series, Warning};
+use bench_data::record::RunRecord;
+use bench_data::spec::{RunSpec, SweepSpec};
 use bench_harness::plural::count;
 
 use super::check::Checked;
@@ -9,12 +15,6 @@ use super::no_result::{ensure_results, is_spoiled};
 use super::race::Next;
 use super::{Ending, Tuner};
 use crate::campaign::sweep::Event;
-use bench_analysis::plan::Batch;
-use bench_analysis::plan::check::MAX_CHECKS;
-use bench_analysis::runs::{NodeVariant, Purpose};
-use bench_analysis::{Series, Warning};
-use bench_data::record::RunRecord;
-use bench_data::spec::{RunSpec, SweepSpec};
 
 /// The number of checks to reserve budget for, since the first may fail. At most half of the budget is
 /// reserved.

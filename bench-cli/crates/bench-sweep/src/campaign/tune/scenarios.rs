@@ -1,10 +1,10 @@
 //! Gives each scenario a search of its own. A user cannot choose the cluster, the network, the workload or the faults,
 //! so the easiest of them must not answer for the others.
 
-use super::{Budget, Ending, TuneResult, TuneSpec, search};
-use crate::campaign::sweep::in_session;
-use crate::campaign::sweep::{Existing, Observer, Options, StoredSweep, SweepResult};
 use bench_data::spec::{Parameter, RunSpec};
+
+use super::{Budget, Ending, TuneResult, TuneSpec, search};
+use crate::campaign::sweep::{Existing, Observer, Options, StoredSweep, SweepResult, in_session};
 
 /// Returns whether `parameter` is part of the scenario. The topology is only a suggestion to the node.
 fn is_given(parameter: &Parameter) -> bool {

@@ -3,15 +3,14 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use bench_analysis::plan::timeout_step;
+use bench_data::spec::sample::{coordinates, sample};
+use bench_data::spec::{Parameter, RunSpec, SweepSpec};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::list::Choice;
 use bench_runner::options::value::{Number, Value};
 use bench_runner::spacing::evenly_spaced;
 use bench_source::Values;
-
-use bench_analysis::plan::timeout_step;
-use bench_data::spec::sample::{coordinates, sample};
-use bench_data::spec::{Parameter, RunSpec, SweepSpec};
 
 /// A configuration: a value for each axis of a [`Space`], in the axes' order.
 pub(super) type Configuration = Vec<Choice>;

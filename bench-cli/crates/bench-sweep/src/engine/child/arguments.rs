@@ -38,12 +38,12 @@ pub(super) fn node_arguments(node: &NodeCommand) -> Vec<OsString> {
 mod tests {
     use std::time::Duration;
 
+    use bench_data::spec::file::SpecFile;
     use bench_harness::settings::{Availability, Faults, Nemesis, WorkloadKind};
     use bench_runner::options::engine::EngineKind;
     use bench_runner::options::value_list::ValueList;
 
     use super::*;
-    use bench_data::spec::file::SpecFile;
 
     fn joined(args: &[OsString]) -> String {
         args.iter()

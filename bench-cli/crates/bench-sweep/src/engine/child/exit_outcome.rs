@@ -9,6 +9,9 @@ use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
 use std::time::Duration;
 
+use bench_data::record::{
+    Distribution, Metrics, Outcome, StableLatencies, Status, Validity, results, results_edn,
+};
 use bench_harness::checker::{Outcomes, Stats, set_full};
 use bench_harness::history::History;
 use bench_harness::network::traffic::Traffic;
@@ -26,9 +29,6 @@ use bench_runner::store::{METRICS_FILE, maelstrom_log, termination};
 
 use super::messages::{MessageFigures, Recording};
 use super::without_results;
-use bench_data::record::{
-    Distribution, Metrics, Outcome, StableLatencies, Status, Validity, results, results_edn,
-};
 
 /// The exit status of an engine whose test has crashed.
 const CRASHED_STATUS: i32 = 255;

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use bench_data::record::{Outcome, Status};
 use bench_runner::options::engine::ClockKind;
 use bench_runner::process::orphans;
 use tokio::process::Command;
@@ -19,7 +20,6 @@ use crate::engine::{Backend, Engine, EngineResult, Phase, Progress, RunRequest, 
 use crate::supervise::process::{
     Exit, TICK, children_cpu, deprioritise, supervise_until, waits_for_terminal,
 };
-use bench_data::record::{Outcome, Status};
 
 pub(super) struct Monitor<'a> {
     engine: &'a Engine,

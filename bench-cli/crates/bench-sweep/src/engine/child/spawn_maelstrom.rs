@@ -7,6 +7,8 @@ use std::path::Path;
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
+use bench_data::record::{Details, Load, Outcome, Status};
+use bench_data::spec::RunSpec;
 use bench_harness::settings::{Fault, Settings};
 use bench_runner::causes::Causes;
 use bench_runner::config::DATA_VARIABLE;
@@ -33,9 +35,6 @@ use crate::engine::{
 };
 use crate::supervise::process::Exit;
 use crate::supervise::stop::is_job_being_cancelled;
-use bench_data::record::{Details, Load};
-use bench_data::record::{Outcome, Status};
-use bench_data::spec::RunSpec;
 
 /// Why a child process has given no result.
 enum NoResult {
@@ -132,8 +131,8 @@ impl Engine {
             // The run's directory does not exist yet, so use a temporary one.
             parts.push(format!("{DATA_VARIABLE}=\"$(mktemp -d)\""));
         }
-        for (name, value) in node.env.iter().cloned() {
-            parts.push(format!("{name}={}", shell::quote(&value)));
+        for (name, value) in &node.env {
+            parts.push(format!("{name}={}", shell::quote(value)));
         }
         parts.push(shell::join(&words));
         Some(parts.join(" "))

@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use bench_data::record::{Details, Outcome, StableLatencies, Status, results};
+use bench_data::spec::RunSpec;
 use bench_harness::checker::missing_values;
 use bench_harness::settings::WorkloadKind;
 use bench_runner::store::recorded;
@@ -9,9 +11,6 @@ use bench_runner::store::recorded;
 use super::exit_outcome::{self, RunFiles};
 use super::messages::{self, MessageFigures};
 use crate::engine::{Backend, EngineResult};
-use bench_data::record::Details;
-use bench_data::record::{Outcome, StableLatencies, Status, results};
-use bench_data::spec::RunSpec;
 
 /// Judges and measures a run as a sweep would have. `folder` has its files; `None` if there is only `results`.
 pub(crate) fn measure(

@@ -3,12 +3,12 @@
 //! People start Maelstrom through scripts, which may change the working directory or lose the exit status. Such a run
 //! says nothing about the node, unless the log or what there is of the results shows a failure.
 
+use bench_data::record::saved_output::{self, Content};
+use bench_data::record::{Outcome, Status, Validity};
 use bench_harness::settings::Settings;
 
 use super::exit_outcome::{RunFiles, excusing_plots};
 use crate::engine::locate::java_complaint;
-use bench_data::record::saved_output::{self, Content};
-use bench_data::record::{Outcome, Status, Validity};
 
 /// Classifies a run that has not crashed. `expected` is the verdict that its exit status stands for, and `error` says
 /// what is wrong with its results.

@@ -6,6 +6,8 @@ use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::thread;
 
+use bench_data::record::{Details, Distribution, Outcome, Status};
+use bench_data::spec::RunSpec;
 use bench_harness::checker;
 use bench_runner::judge::Findings;
 use tokio::sync::oneshot;
@@ -13,8 +15,6 @@ use tokio::sync::oneshot;
 pub use self::simulation::{SimulatedRun, Simulation, Storage, run};
 use super::{EngineResult, Interrupted, Phase, Progress, RunRequest};
 use crate::supervise::stop::{Stop, StopSignal};
-use bench_data::record::{Details, Distribution, Outcome, Status};
-use bench_data::spec::RunSpec;
 
 /// Executes a run of the bundled node on a thread of its own.
 ///
@@ -103,6 +103,7 @@ fn record(spec: &RunSpec, config: node::Config) -> EngineResult {
 mod tests {
     use std::time::Duration;
 
+    use bench_data::record::Metrics;
     use bench_harness::checker::Validity;
     use bench_harness::history::OpType;
     use bench_harness::results;
@@ -113,7 +114,6 @@ mod tests {
     use node::StrategyKind;
 
     use super::*;
-    use bench_data::record::Metrics;
 
     fn config(strategy: StrategyKind, batch_timeout_ms: u64) -> node::Config {
         node::Config {

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use bench_data::record;
+use bench_data::record::{Metrics, StableLatencies};
 use bench_harness::checker::Report;
 use bench_harness::history::History;
 use bench_harness::network::counts::MessageCounts;
@@ -11,9 +13,6 @@ use bench_harness::settings::Settings;
 use bench_harness::{results, verdict};
 use bench_runner::store::journal::Journal;
 use node::{Node, Time};
-
-use bench_data::record;
-use bench_data::record::{Metrics, StableLatencies};
 
 /// A finished and checked simulation.
 #[derive(Debug)]

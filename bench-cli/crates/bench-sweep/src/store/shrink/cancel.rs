@@ -2,14 +2,13 @@
 
 use std::path::Path;
 
+use bench_analysis::grid_plan::GridPlan;
+use bench_data::spec::SweepSpec;
 use bench_runner::options::list::Choice;
 
 use super::{has_shards, is_measured, timeouts};
 use crate::store::attempts_table::{self, AttemptsTable};
-use crate::store::read_runs_so_far;
-use crate::store::{Session, folder};
-use bench_analysis::grid_plan::GridPlan;
-use bench_data::spec::SweepSpec;
+use crate::store::{Session, folder, read_runs_so_far};
 
 /// Returns whether the sweep in `directory` has runs that a command may cancel. A search leaves out runs by design,
 /// and each shard has its own copy of the plan.

@@ -6,16 +6,6 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use anyhow::{bail, ensure};
-use bench_runner::options::list::Choice;
-use bench_runner::options::usage::UsageError;
-use bench_runner::options::value_list::ValueList;
-
-use super::{has_shards, has_timeout, retain_timeouts, store_smaller_plan, timeouts};
-use crate::store::folder::{self, CSV_FILE, RUNS_FOLDER};
-use crate::store::read_runs_so_far;
-use crate::store::versions::relocation::ensure_movable;
-use crate::store::versions::{History, IsReport};
-use crate::store::{Session, SweepFolder, attempts_table, receipts, removal};
 use bench_analysis::conclusions::ChallengeOutcome;
 use bench_analysis::grid_plan::GridPlan;
 use bench_analysis::proof::Blame;
@@ -26,11 +16,19 @@ use bench_data::record::attempts::{self, ATTEMPTS_FILE};
 use bench_data::record::csv_file::CsvFile;
 use bench_data::record::details::SideTables;
 use bench_data::record::parameter_columns::ParameterColumns;
-use bench_data::spec::FitRange;
 use bench_data::spec::command::parameter_flag;
 use bench_data::spec::defaults::StoredDefaults;
 use bench_data::spec::parameter::BATCH_TIMEOUT;
-use bench_data::spec::{Parameter, SweepSpec};
+use bench_data::spec::{FitRange, Parameter, SweepSpec};
+use bench_runner::options::list::Choice;
+use bench_runner::options::usage::UsageError;
+use bench_runner::options::value_list::ValueList;
+
+use super::{has_shards, has_timeout, retain_timeouts, store_smaller_plan, timeouts};
+use crate::store::folder::{self, CSV_FILE, RUNS_FOLDER};
+use crate::store::versions::relocation::ensure_movable;
+use crate::store::versions::{History, IsReport};
+use crate::store::{Session, SweepFolder, attempts_table, read_runs_so_far, receipts, removal};
 
 /// The value of `--drop-timeout`. Unlike in `--batch-timeout`, a range without a step stands for every timeout in it.
 #[derive(Clone, Debug, Default)]

@@ -5,6 +5,8 @@ mod drop;
 
 use std::path::Path;
 
+use bench_data::record::RunRecord;
+use bench_data::spec::{Parameter, SweepSpec};
 use bench_runner::options::list::Choice;
 
 pub use self::cancel::{
@@ -13,8 +15,6 @@ pub use self::cancel::{
 pub use self::drop::{DroppedTimeouts, TimeoutSelection};
 use super::folder::SHARDS_FOLDER;
 use super::origin::Origin;
-use bench_data::record::RunRecord;
-use bench_data::spec::{Parameter, SweepSpec};
 
 fn timeouts(spec: &SweepSpec) -> &[Choice] {
     spec.grid.values(&Parameter::BatchTimeout)

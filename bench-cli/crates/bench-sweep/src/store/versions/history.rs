@@ -2,18 +2,17 @@
 
 use std::path::{Path, PathBuf};
 
-use bench_runner::options::usage::SOURCE_VARIABLE;
-use bench_source::Source;
-
-use super::unmarked;
-use super::{Flaw, IsReport, Relocation, Version};
-use crate::store::code::{Code, Sameness};
-use crate::store::folder::{self, has_runs};
 use bench_data::spec::SweepSpec;
 use bench_data::spec::compatibility::differences;
 use bench_data::spec::description::SourceTable;
 use bench_data::spec::file::SPEC_FILE;
 use bench_data::spec::parameter::RUN_LENGTH;
+use bench_runner::options::usage::SOURCE_VARIABLE;
+use bench_source::Source;
+
+use super::{Flaw, IsReport, Relocation, Version, unmarked};
+use crate::store::code::{Code, Sameness};
+use crate::store::folder::{self, has_runs};
 
 /// A sweep's folder, and the versions before it.
 #[derive(Clone, Debug)]

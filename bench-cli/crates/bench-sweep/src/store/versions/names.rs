@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use bench_analysis::SweepRuns;
+use bench_analysis::compare::versions::NamedVersion;
+use bench_data::spec::Node;
 use bench_source::{GitLog, Provenance};
 
 use super::Version;
 use crate::store::folder::build_in;
 use crate::store::origin::{source_places, stored_provenance};
 use crate::store::read_runs_so_far;
-use bench_analysis::SweepRuns;
-use bench_analysis::compare::versions::NamedVersion;
-use bench_data::spec::Node;
 
 /// The names that a version could have, the best first.
 struct Choices {

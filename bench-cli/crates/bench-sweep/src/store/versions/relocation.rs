@@ -10,6 +10,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
+use bench_data::record::csv_file;
+use bench_data::spec::file::SPEC_FILE;
 use serde::{Deserialize, Serialize};
 
 use super::{VERSION_FILE, Version};
@@ -18,8 +20,6 @@ use crate::store::folder::{
     self, CONFIRM_FOLDER, CSV_FILE, IGNORE_FILE, RUNS_FOLDER, read_toml, replace_file,
 };
 use crate::store::{is_own_ignore_file, manifest, remove_entry};
-use bench_data::record::csv_file;
-use bench_data::spec::file::SPEC_FILE;
 
 const JOURNAL_FILE: &str = ".moving";
 

@@ -1,5 +1,6 @@
 //! What the scheduler learns from a run: its CPU and memory cost, and whether concurrent runs have disturbed it.
 
+use bench_data::record::{Outcome, Status};
 use bench_harness::settings::Settings;
 use bench_runner::options::engine::EngineKind;
 
@@ -9,7 +10,6 @@ use super::{Event, Events, Job, Pace, Scheduler, Started};
 use crate::engine::Execute;
 use crate::engine::child::footprint::Footprint;
 use crate::supervise::process::children_cpu;
-use bench_data::record::{Outcome, Status};
 
 impl<E: Execute> Scheduler<'_, E> {
     /// Records the CPU and memory usage of an active run. If its nodes hold a fixed resource, such as a port, that

@@ -20,6 +20,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use bench_data::record::attempts::RetryReason;
+use bench_data::spec::RunSpec;
 use bench_runner::options::node::NodeCommand;
 use bench_runner::runner::hold;
 use tokio::sync::mpsc;
@@ -39,8 +41,6 @@ use crate::engine::child::footprint::Footprint;
 use crate::engine::{EngineResult, Execute, Interrupted, Phase, Progress};
 use crate::supervise::process::children_cpu;
 use crate::supervise::stop::{Stop, StopSignal};
-use bench_data::record::attempts::RetryReason;
-use bench_data::spec::RunSpec;
 
 /// The maximum number of attempts at a run that fails for reasons other than its node. A failure of the node counts
 /// as a result. Separately, a run that concurrent runs may have disturbed is normally repeated once.

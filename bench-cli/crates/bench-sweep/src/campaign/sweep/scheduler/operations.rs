@@ -5,9 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use bench_harness::settings::Settings;
-
 use bench_data::record::deviation_of_operations;
+use bench_harness::settings::Settings;
 
 /// By how many standard deviations a run may fall short. Maelstrom adds noise of its own, so that runs alone exceed three.
 const MAX_DEVIATIONS: f64 = 4.0;

@@ -12,6 +12,8 @@
 use std::num::NonZeroUsize;
 use std::time::Duration;
 
+use bench_data::record::attempts::RetryReason;
+use bench_data::spec::RunSpec;
 use bench_runner::parallel::cores;
 
 use super::group_size::{Limit, NextGroup};
@@ -22,8 +24,6 @@ use super::overlap::Overlap;
 use super::usage::Usage;
 use crate::engine::Phase;
 use crate::engine::child::footprint::Footprint;
-use bench_data::record::attempts::RetryReason;
-use bench_data::spec::RunSpec;
 
 /// The fraction of the cores that runs may use on average. Nodes work in bursts, and respond late if all
 /// cores are busy.

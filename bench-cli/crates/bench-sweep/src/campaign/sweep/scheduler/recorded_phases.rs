@@ -3,12 +3,12 @@
 use std::num::NonZeroUsize;
 use std::sync::Mutex;
 
+use bench_data::record::Outcome;
 use bench_runner::options::engine::EngineKind;
 
 use super::*;
 use crate::engine::RunRequest;
 use crate::engine::child::footprint::JVM_BYTES;
-use bench_data::record::Outcome;
 
 /// The seconds and the processor seconds of Maelstrom 0.2.4 with the bundled `tree` at 10 ms, with the settings of 3e.
 const RECORDED: [(Phase, f64, f64); 4] = [

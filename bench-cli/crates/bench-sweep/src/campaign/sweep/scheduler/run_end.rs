@@ -1,6 +1,9 @@
 //! What the scheduler does when a run has ended: classifies its result, and then records it or tries again.
 
 use anyhow::bail;
+use bench_data::record::attempts::RetryReason;
+use bench_data::record::lateness::is_late;
+use bench_data::record::{Outcome, Status};
 use bench_runner::runner::budget;
 use tokio::task::{Id, JoinError};
 
@@ -8,9 +11,6 @@ use super::pacing::Disturbance;
 use super::{Completed, Event, Events, Job, LOG_TARGET, MAX_ATTEMPTS, Scheduler, Started};
 use crate::engine::{Backend, EngineResult, Execute, Interrupted};
 use crate::preflight::machine;
-use bench_data::record::attempts::RetryReason;
-use bench_data::record::lateness::is_late;
-use bench_data::record::{Outcome, Status};
 
 /// The id of a run's task with the run's result, or the error of a task that has panicked.
 type EndedTask = Result<(Id, Result<EngineResult, Interrupted>), JoinError>;

@@ -4,6 +4,8 @@ use std::path::Path;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU32, Ordering};
 
+use bench_data::record::{Outcome, Status};
+use bench_data::spec::SweepSpec;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::parallel::cores;
 use node::StrategyKind;
@@ -12,8 +14,6 @@ use tokio::sync::watch;
 use super::group_size::Limit;
 use super::*;
 use crate::engine::RunRequest;
-use bench_data::record::{Outcome, Status};
-use bench_data::spec::SweepSpec;
 
 /// A fake engine. A run's batch timeout sets its duration, and certain values trigger failures.
 #[derive(Default)]

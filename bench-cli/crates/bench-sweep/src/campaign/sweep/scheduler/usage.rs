@@ -3,9 +3,8 @@
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
-use bench_harness::settings::Settings;
-
 use bench_data::spec::RunSpec;
+use bench_harness::settings::Settings;
 
 /// The minimum cost of a run. Without it, lowering the budget might never make the launch groups smaller.
 const MIN_CORES: f64 = 0.01;

@@ -4,11 +4,11 @@
 use std::path::Path;
 
 use anyhow::{Context as _, anyhow, ensure};
+use bench_data::record::RunRecord;
+use bench_data::spec::{Parameter, RunSpec, SweepSpec};
 use bench_runner::options::engine::EngineKind;
 
 use crate::campaign::sweep::{Keep, Options, run_chosen};
-use bench_data::record::RunRecord;
-use bench_data::spec::{Parameter, RunSpec, SweepSpec};
 
 /// The most control runs for one parameter. A sweep that needs more is not stopped.
 const MAX_CONTROL_RUNS: usize = 200;

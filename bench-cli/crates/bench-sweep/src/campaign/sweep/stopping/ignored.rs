@@ -9,6 +9,9 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use bench_analysis::runs::IgnoredFinding;
+use bench_data::record::{Metric, RunRecord};
+use bench_data::spec::{Parameter, SweepSpec};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::usage::BATCH_TIMEOUT_VARIABLE;
 use bench_runner::runner::probe;
@@ -18,10 +21,6 @@ use super::mismatch::Mismatch;
 use super::script::{Examined, Loss, Script};
 use crate::campaign::sweep::{Event, Observer, Options};
 use crate::engine::Backend;
-use bench_analysis::runs::IgnoredFinding;
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
-use bench_data::spec::{Parameter, SweepSpec};
 
 /// A parameter that the node ignores, or that a script for Maelstrom loses. `Display` explains how to pass it to the node.
 #[derive(Debug)]

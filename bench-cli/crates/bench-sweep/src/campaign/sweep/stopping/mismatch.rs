@@ -6,13 +6,11 @@
 use std::collections::HashMap;
 use std::fmt;
 
-use bench_runner::options::engine::EngineKind;
-
 use bench_analysis::SweepRuns;
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
+use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{Limits, RunSpec};
 use bench_data::stats::median::Spread;
+use bench_runner::options::engine::EngineKind;
 
 /// Maelstrom confirms nothing if its msgs/op differ from the simulated ones by more than this factor.
 const MAX_RATIO: f64 = 2.0;
@@ -128,8 +126,9 @@ impl fmt::Display for Mismatch {
 mod tests {
     use std::time::Duration;
 
-    use super::*;
     use bench_data::examples::with_max;
+
+    use super::*;
 
     /// Compares a simulated run, with 1 msgs/op and a max of 500 ms at 200 ms, with one of Maelstrom.
     fn mismatch(timeout_ms: u64, messages: f64, max_ms: u64) -> Option<String> {

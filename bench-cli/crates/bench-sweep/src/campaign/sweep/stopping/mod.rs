@@ -11,6 +11,9 @@ mod script;
 use std::fmt;
 use std::mem::discriminant;
 
+use bench_analysis::SweepRuns;
+use bench_data::record::RunRecord;
+use bench_data::spec::{Node, SweepSpec};
 use bench_harness::plural::count;
 use bench_runner::judge::{Cause, Class};
 
@@ -21,11 +24,7 @@ pub(crate) use self::mismatch::Mismatch;
 pub(crate) use self::script::Script;
 pub(super) use self::script::is_passed_on_now;
 use super::{Event, Existing, Observer, Options};
-use crate::store::read_runs_so_far;
-use crate::store::{attempts_table, folder};
-use bench_analysis::SweepRuns;
-use bench_data::record::RunRecord;
-use bench_data::spec::{Node, SweepSpec};
+use crate::store::{attempts_table, folder, read_runs_so_far};
 
 /// The number of runs that must fail alike.
 const MIN_FAILED_RUNS: usize = 3;

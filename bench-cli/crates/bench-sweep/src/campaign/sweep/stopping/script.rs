@@ -6,6 +6,8 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+use bench_data::record::{Metric, RunRecord};
+use bench_data::spec::{Parameter, RunSpec, SweepSpec};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::shell;
 use bench_runner::options::usage::SOURCE_VARIABLE;
@@ -16,11 +18,7 @@ use super::mismatch::Mismatch;
 use crate::campaign::sweep::Options;
 use crate::engine::jvm;
 use crate::engine::programs::Programs;
-use crate::store::origin;
-use crate::store::read_runs_so_far;
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
-use bench_data::spec::{Parameter, RunSpec, SweepSpec};
+use crate::store::{origin, read_runs_so_far};
 
 /// The number of seeds that must agree. The phases of the nodes' timers shift the latencies of a whole run.
 const CONTROL_SEEDS: u64 = 3;

@@ -1,11 +1,11 @@
-use bench_runner::options::engine::EngineKind;
-
-use super::ignored::{Evidence, are_extreme_timeouts_similar, is_flat};
-use super::*;
 use bench_data::examples::example;
 use bench_data::record::Status;
 use bench_data::spec::Parameter;
 use bench_data::spec::file::SpecFile;
+use bench_runner::options::engine::EngineKind;
+
+use super::ignored::{Evidence, are_extreme_timeouts_similar, is_flat};
+use super::*;
 
 fn spec(parameters: &str) -> SweepSpec {
     let text = format!("[node]\nbin = 'n'\nargs = '{{k}}'\n[parameters]\n{parameters}");

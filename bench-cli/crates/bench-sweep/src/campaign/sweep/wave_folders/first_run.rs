@@ -3,6 +3,8 @@
 use std::cell::OnceCell;
 use std::path::{Path, PathBuf};
 
+use bench_data::record::{Outcome, Status};
+use bench_data::spec::backend::Backend;
 use bench_harness::settings::node_names;
 use bench_runner::runner::probe;
 use bench_runner::store::maelstrom_log::SilentExit;
@@ -18,8 +20,6 @@ use crate::preflight::Finding;
 use crate::preflight::start::StartCheck;
 use crate::store::folder::MAELSTROM_FILE;
 use crate::store::read_runs_so_far;
-use bench_data::record::{Outcome, Status};
-use bench_data::spec::backend::Backend;
 
 /// The check that the first run of a wave completes.
 pub(super) struct FirstRun {

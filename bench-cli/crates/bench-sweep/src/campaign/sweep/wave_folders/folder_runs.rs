@@ -1,5 +1,9 @@
 //! The runs of a wave that share a folder, and what they are for.
 
+use bench_analysis::grid_plan::PlanChange;
+use bench_analysis::plan::Wave;
+use bench_analysis::runs::PartitionKind;
+use bench_data::spec::{Limits, RunSpec, SweepSpec};
 use bench_harness::settings::node_names;
 use bench_runner::options::engine::ClockKind;
 use bench_runner::runner::probe;
@@ -12,10 +16,6 @@ use crate::campaign::sweep::{
     validate_without_engine,
 };
 use crate::store::{folder, resume};
-use bench_analysis::grid_plan::PlanChange;
-use bench_analysis::plan::Wave;
-use bench_analysis::runs::PartitionKind;
-use bench_data::spec::{Limits, RunSpec, SweepSpec};
 
 pub(crate) struct FolderRuns {
     pub(crate) spec: SweepSpec,

@@ -13,6 +13,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bench_data::spec::RunSpec;
 use bench_runner::config::ensure_rate_within_limit;
 use bench_runner::options::engine::EngineKind;
 use tokio::runtime::Runtime;
@@ -26,7 +27,6 @@ use crate::engine::{Backend, Engine};
 use crate::store::folder;
 use crate::supervise::process::children_cpu;
 use crate::supervise::stop::Stop;
-use bench_data::spec::RunSpec;
 
 /// The folders in which one wave stores its runs. All of these runs have the same engine.
 pub(crate) struct WaveFolders {

@@ -5,6 +5,8 @@ use std::collections::HashSet;
 use std::path::Path;
 use std::sync::Arc;
 
+use bench_data::record::RunRecord;
+use bench_data::spec::RunSpec;
 use bench_runner::options::engine::ClockKind;
 
 use super::first_run::FirstRun;
@@ -21,8 +23,6 @@ use crate::campaign::sweep::{
 use crate::engine::{Engine, Execute as _};
 use crate::store::manifest;
 use crate::supervise::stop::Stop;
-use bench_data::record::RunRecord;
-use bench_data::spec::RunSpec;
 
 pub(super) struct OpenWave<'p> {
     main: OpenFolderRuns<'p>,

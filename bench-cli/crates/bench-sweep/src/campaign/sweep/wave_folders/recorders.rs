@@ -3,6 +3,9 @@
 use std::borrow::Cow;
 use std::cell::RefCell;
 
+use bench_analysis::plan::has_lost;
+use bench_data::record::RunRecord;
+use bench_data::record::attempts::RetryReason;
 use bench_runner::options::node::NodeCommand;
 
 use super::Role;
@@ -10,9 +13,6 @@ use super::first_run::FirstRun;
 use crate::campaign::sweep::recorder::Recorder;
 use crate::campaign::sweep::scheduler::{Completed, Events, Job};
 use crate::campaign::sweep::{EarlyStop, Event, Observer};
-use bench_analysis::plan::has_lost;
-use bench_data::record::RunRecord;
-use bench_data::record::attempts::RetryReason;
 
 /// The one observer of all recorders.
 pub(super) struct Shared<'a, 'o>(pub &'a RefCell<&'o mut dyn Observer>);
@@ -86,7 +86,7 @@ impl<'a, O> Recorders<'a, O> {
                 folder_runs
                     .role
                     .ends_at_miss()
-                    .is_some_and(|limits| has_lost(&folder_runs.recorder.records, &limits))
+                    .is_some_and(|limits| has_lost(&folder_runs.recorder.records, limits))
             })
     }
 }

@@ -4,11 +4,12 @@
 //! to where that headroom is used up (regula falsi), and measures there. It does not try to get within a few per cent
 //! of a limit, where a verdict would take tens of runs.
 
-use super::{Next, Race};
-use crate::campaign::tune::space::Configuration;
 use bench_analysis::conclusions::MIN_GAIN;
 use bench_analysis::plan::AIMED_LOAD;
 use bench_data::record::Metric;
+
+use super::{Next, Race};
+use crate::campaign::tune::space::Configuration;
 
 /// The number of runs, checks included, after which no new candidate is tried.
 const MAX_RUNS: usize = 24;

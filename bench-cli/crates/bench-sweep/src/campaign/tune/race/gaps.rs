@@ -1,8 +1,9 @@
 //! Finds the gaps between adjacent candidates that may contain a better configuration, and bisects them.
 
+use bench_data::record::Metric;
+
 use super::{MIN_DIFFERENCE, Race};
 use crate::campaign::tune::space::Configuration;
-use bench_data::record::Metric;
 
 /// The maximum number of gaps to bisect in one round.
 const MAX_GAPS: usize = 4;

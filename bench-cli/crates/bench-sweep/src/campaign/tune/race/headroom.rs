@@ -1,8 +1,9 @@
 //! How close each candidate is to the limits, where runs are too costly for a verdict on each.
 
-use super::{Cost, Race};
 use bench_analysis::plan::room_for_maelstrom;
 use bench_data::stats::ceiling::ceilings;
+
+use super::{Cost, Race};
 
 impl Race {
     /// Recomputes the loads of all candidates, since each new run changes the pooled noise.

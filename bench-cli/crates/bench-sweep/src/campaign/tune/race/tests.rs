@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use bench_data::examples::example;
+use bench_data::spec::SweepSpec;
 use bench_runner::challenge::RunLimits;
 use bench_runner::options::engine::EngineKind;
 use node::StrategyKind;
 
 use super::*;
-use bench_data::examples::example;
-use bench_data::spec::SweepSpec;
 
 /// Runs a race on synthetic `(messages, max latency)` metrics with 2 % noise. Returns the race and its
 /// run count.

@@ -2,6 +2,13 @@
 
 use std::time::Duration;
 
+use bench_analysis::plan::examples::models::{
+    LIMITS, Model, go_node, in_groups, measure, spread, with_outliers,
+};
+use bench_analysis::plan::examples::rows::Sweep;
+use bench_analysis::plan::room_for_maelstrom;
+use bench_data::record::{Metric, RunRecord};
+use bench_data::spec::{RunSpec, SweepSpec};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::value::Value;
 use node::StrategyKind;
@@ -9,14 +16,6 @@ use node::StrategyKind;
 use super::*;
 use crate::campaign::tune::race::Cost;
 use crate::campaign::tune::space::Space;
-use bench_analysis::plan::examples::models::{
-    LIMITS, Model, go_node, in_groups, measure, spread, with_outliers,
-};
-use bench_analysis::plan::examples::rows::Sweep;
-use bench_analysis::plan::room_for_maelstrom;
-use bench_data::record::Metric;
-use bench_data::record::RunRecord;
-use bench_data::spec::{RunSpec, SweepSpec};
 
 const CHECK_RUNS: usize = 4;
 
