@@ -143,7 +143,7 @@ pub fn default_limits_at<'a>(
 }
 
 impl<'a> Conclusions<'a> {
-    /// Concludes from rows that are already grouped, as released functions get them. [`Conclusions::records`] is empty.
+    /// Concludes from rows that are already grouped. [`Conclusions::records`] is empty.
     pub fn from_series(
         series: Vec<Series<'a>>,
         fit_range: FitRange,
