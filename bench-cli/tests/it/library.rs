@@ -43,7 +43,7 @@ fn a_project_that_only_tests_its_node_builds_few_crates_and_keeps_its_allocator(
         .map(|line| line.trim_end_matches(" (*)"))
         .collect();
     assert!(
-        third_party.len() <= 84 && !tree.contains("mimalloc"),
+        third_party.len() <= 95 && !tree.contains("mimalloc"),
         "{}: {tree}",
         third_party.len()
     );

@@ -221,7 +221,7 @@ fn a_truncated_file_is_refused() {
 #[test]
 fn other_files_than_results_are_refused() {
     assert!(error_for(b"").contains("the text is empty"));
-    assert!(error_for(b"\xff\xfe\x00binary").contains("it is not text (byte 0"));
+    assert!(error_for(b"\xff\xfe\x00binary").contains("it is not text (line 1"));
     assert!(error_for(b"{:a 1}").contains(":valid? is missing"));
     assert!(error_for(b"{:valid? true}").contains("neither :net :servers :msgs-per-op"));
     assert!(error_for(b"engine,strategy\nembedded,hub\n").contains("not well-formed EDN"));
