@@ -35,20 +35,17 @@ QUICK := $(ONE_BUILD) $(CARGO) run --profile $(PROFILE) --locked $(if $(filter d
 # The tutorial's tree beside the default strategy, unless SWEEP_FLAGS chooses the node.
 STRATEGIES := $(if $(filter --strateg% --bin% --spec% --node-args% strategy=%,$(SWEEP_FLAGS)),,--strategy tree,hub)
 
-# The lines bend at shorter timeouts. Those rows are measured all the same.
-STRAIGHT_RANGE := --fit-range 300..
-
 .PHONY: sweep
 sweep: ## Sweep the bundled node's batch timeout: CSV, plots and a report
-	$(QUICK) sweep $(if $(OUT),--out $(OUT)) $(STRATEGIES) $(if $(OUT)$(SWEEP_FLAGS),$(SWEEP_FLAGS),$(STRAIGHT_RANGE))
+	$(QUICK) sweep $(if $(OUT),--out $(OUT)) $(STRATEGIES) $(SWEEP_FLAGS)
 
 TUTORIAL := $(or $(OUT),results/tutorial-$(shell date +%Y%m%d-%H%M%S)/ours)
 
 .PHONY: tutorial
 tutorial: ## Sweep the tutorial's timeouts, and compare our figures with its published table
 	$(QUICK) sweep --out $(TUTORIAL) --strategy tree --batch-timeout 10,20,50,100,200,500,1000,2000 --challenge 3e --seed 1 $(SWEEP_FLAGS)
-	@# The sweep has printed the remark on its slope, so only the two fits and the figure's path are shown here.
-	@said=$$($(QUICK) plot results/tutorial/between-servers/table.csv $(TUTORIAL) --plot trade-off -o $(TUTORIAL)/tutorial.png \
+	@# The published table was fitted over all timeouts. Only the two fits and the figure's path are shown here.
+	@said=$$($(QUICK) plot results/tutorial/between-servers/table.csv $(TUTORIAL) --fit-range .. --plot trade-off -o $(TUTORIAL)/tutorial.png \
 		--rename "table, unknown settings (between-servers)=the tutorial's figures (Maelstrom)" 2>&1) || { echo "$$said" >&2; exit 1; }; \
 		echo; echo "$$said" | sed -n '/^ fit /,/^Latency in ms/p; /^warning/p; /^drew /p'
 

@@ -3,7 +3,7 @@
 ##@ Measurements in results/
 .PHONY: first
 first: build ## Sweep tree and hub in simulated time, into results/first-plot
-	$(BENCH) sweep --out results/first-plot --force --engine simulated --strategy tree,hub --seed 1 $(STRAIGHT_RANGE)
+	$(BENCH) sweep --out results/first-plot --force --engine simulated --strategy tree,hub --seed 1
 
 # About 12 minutes, since the runs mostly sleep.
 REFERENCE_FLAGS ?= --engine embedded --strategy tree,hub,direct --batch-timeout 0,50,100,200,300,400,500,600,800,1000,1400,1800 --runs 5 \

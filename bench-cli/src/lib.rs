@@ -2,7 +2,7 @@
 //! messages per operation and its latencies to a CSV file, and plots a linear fit of latency against timeout.
 //!
 //! ```sh
-//! bench-cli sweep --batch-timeout 300,500,800 --name grid
+//! bench-cli sweep --batch-timeout 400,600,800 --name grid
 //! bench-cli plot results/grid -o fit.png
 //! ```
 //!

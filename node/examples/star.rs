@@ -5,7 +5,7 @@
 //!
 //! ```sh
 //! cargo build --release -p glomers-node --example star
-//! bench-cli sweep --bin target/release/examples/star --batch-timeout 300,800,1500
+//! bench-cli sweep --bin target/release/examples/star --batch-timeout 400,800,1500
 //! ```
 
 use std::collections::BTreeSet;

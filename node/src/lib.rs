@@ -12,7 +12,7 @@
 //! ```sh
 //! cargo build --release -p glomers-node --example star
 //! BATCH_TIMEOUT_MS=300 bench-cli test --challenge 3e --bin target/release/examples/star
-//! bench-cli sweep --bin target/release/examples/star --batch-timeout 300,800,1500
+//! bench-cli sweep --bin target/release/examples/star --batch-timeout 400,800,1500
 //! ```
 //!
 //! The star never resends, so a partition loses values. The default strategy of [the broadcast

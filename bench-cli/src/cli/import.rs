@@ -36,8 +36,8 @@ const DEFAULT_OUT: &str = "results/imported";
 /// Turn Maelstrom's stored runs or saved output into a sweep
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "Examples:
-  bench-cli import 300.log 500.log 800.log --batch-timeout 300,500,800
-  bench-cli import store --challenge 3e --batch-timeout 300,500,800
+  bench-cli import 400.log 600.log 800.log --batch-timeout 400,600,800
+  bench-cli import store --challenge 3e --batch-timeout 400,600,800
   bench-cli import a.edn b.edn c.edn --batch-timeout 0.3s,0.5s,1s --out abc
 
 Runs with another program or other arguments are another series. A run that Maelstrom did not finish checking is left out. An excerpt without a verdict is drawn, but never passes.

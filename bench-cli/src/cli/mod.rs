@@ -54,7 +54,7 @@ use self::output::invocation;
 #[derive(Debug, Parser)]
 #[command(version, max_term_width = HELP_WIDTH, args_override_self = true, disable_help_subcommand = true)]
 #[command(after_help = "Examples:
-  bench-cli sweep --batch-timeout 300,500,800 --name grid
+  bench-cli sweep --batch-timeout 400,600,800 --name grid
   bench-cli plot results/grid -o fit.png
   bench-cli sweep --source . --challenge 3e
   bench-cli test --challenge 3b --bin ./my-node

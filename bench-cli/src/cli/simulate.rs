@@ -184,7 +184,7 @@ fn summary(case: &Case, finished: &SimulatedRun) -> String {
         seed,
         ..
     } = case;
-    let metrics = finished.metrics();
+    let metrics = finished.metrics(settings);
     let mut lines = vec![format!(
         "{}, batch timeout {} ms, {}, seed {seed}: {}",
         config.strategy.name(),

@@ -10,45 +10,39 @@ use crate::caveat::Caveat;
 use crate::conclusions::Curve;
 use crate::cut_off::is_cut_off;
 use crate::fit::Fit;
-use crate::short_grid::{above_round_trip, longest_round_trip_ms};
+use crate::round_trips::RoundTrip;
 use crate::{Series, trend};
 
 /// A line needs this many x to be told from a curve.
 const MIN_XS: usize = 3;
 /// The most beginnings of a range that are tried.
 const MAX_TRIES: usize = 12;
-/// The share by which a slope may differ from the slope above one round trip.
-const SLOPE_TOLERANCE: f64 = 0.1;
 
-/// What shows that a median is no straight line.
+/// The configuration at which the line of a median is furthest from the runs, by more than their noise.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Bend {
-    /// The line is far from the runs of a configuration.
-    Miss {
-        /// The value on the horizontal axis, with its unit, at which the line is furthest from the runs.
-        at: String,
-        line_ms: f64,
-        runs_ms: f64,
-    },
-    /// The line is close to all runs, but its short timeouts tilt it.
-    Tilt { slope_above_round_trip: f64 },
+pub struct Bend {
+    /// The value on the horizontal axis, with its unit.
+    pub at: String,
+    pub line_ms: f64,
+    pub runs_ms: f64,
 }
 
 impl Bend {
-    /// Returns `None` if the median has no line, no trend, or a line that holds for all runs.
+    /// Returns `None` if the median has no line, no trend, or a line that holds for all runs. Where the steady-state median
+    /// is shown, its line counts.
     pub fn find(curve: &Curve<'_>) -> Option<Bend> {
-        let fit = curve.fit(Quantile::P50).ok()?;
-        Bend::miss(curve.series(), fit).or_else(|| Bend::tilt(curve, fit))
+        let fit = curve.shown_steady_fit().or(curve.fit(Quantile::P50).ok())?;
+        Bend::of(curve.series(), fit)
     }
 
-    fn miss(series: &Series<'_>, fit: &Fit) -> Option<Bend> {
+    fn of(series: &Series<'_>, fit: &Fit) -> Option<Bend> {
         match Caveat::of(series, Quantile::P50, fit)? {
             Caveat::Off {
                 at,
                 line_ms,
                 runs_ms,
                 ..
-            } if !trend::is_absent(fit) => Some(Bend::Miss {
+            } if !trend::is_absent(fit) => Some(Bend {
                 at,
                 line_ms,
                 runs_ms,
@@ -56,52 +50,28 @@ impl Bend {
             _ => None,
         }
     }
-
-    fn tilt(curve: &Curve<'_>, fit: &Fit) -> Option<Bend> {
-        let above = median_within(
-            curve,
-            above_round_trip(
-                &[curve],
-                FitRange::between(*fit.range().start(), *fit.range().end()),
-            )?,
-        )?;
-        // Two slopes that may both be 0 can differ by any share.
-        if trend::may_have_no_slope(fit) && trend::may_have_no_slope(&above) {
-            return None;
-        }
-
-        let slope_above_round_trip = above.line.slope;
-        let difference = (fit.line.slope - slope_above_round_trip).abs();
-        (difference > SLOPE_TOLERANCE * slope_above_round_trip.abs()).then_some(Bend::Tilt {
-            slope_above_round_trip,
-        })
-    }
 }
 
-/// Finds the widest part of the `fitted` range that lies above one round trip, and in which the medians of all `curves`
-/// are straight. If there is no such part, all timeouts above the round trip still give a better line than `fitted`.
-/// Returns `None` if no part does.
-pub fn range_to_quote(curves: &[&Curve<'_>], fitted: FitRange) -> Option<FitRange> {
-    straight_range(curves, fitted).or_else(|| above_round_trip(curves, fitted))
-}
-
-/// Finds the widest range above one round trip in which all `curves` are straight. Returns `None` if none bends.
+/// Finds the widest part of the fitted range in which the medians of all `curves` are straight. Returns `None` if none bends.
 ///
 /// Only the beginning of the range moves. At short timeouts, the network sets the latency, so a line through those
 /// alone may be straight, but does not tell what the timeout costs.
-fn straight_range(curves: &[&Curve<'_>], fitted: FitRange) -> Option<FitRange> {
+pub fn straight_range(curves: &[&Curve<'_>]) -> Option<FitRange> {
     let bent = curves.iter().find(|curve| Bend::find(curve).is_some())?;
-    let groups = fitted_medians(bent.series(), fitted);
+    let groups = fitted_medians(bent.series(), bent.range());
     let groups = groups.as_slice();
     let candidates = groups.get(1..=groups.len().checked_sub(MIN_XS)?)?;
 
     let mut starts: Vec<f64> = candidates.iter().map(|group| group.x).collect();
-    if let Some(round_trip_ms) = longest_round_trip_ms(curves) {
-        starts.retain(|ms| *ms > round_trip_ms);
+    for round_trip in curves
+        .iter()
+        .filter_map(|curve| RoundTrip::of(curve.series()))
+    {
+        starts.retain(|ms| *ms >= round_trip.first_ms());
     }
     evenly_spaced(starts.len(), MAX_TRIES)
         .into_iter()
-        .map(|index| fitted.starting_at(starts[index]))
+        .map(|index| bent.range().starting_at(starts[index]))
         .find(|range| curves.iter().all(|curve| suits(curve, *range)))
 }
 
@@ -111,8 +81,8 @@ pub fn median_within(curve: &Curve<'_>, range: FitRange) -> Option<Fit> {
 }
 
 /// Returns whether a line through `range` alone would be close to all its runs.
-pub fn is_straight_within(curve: &Curve<'_>, range: FitRange) -> bool {
-    median_within(curve, range).is_some_and(|fit| Bend::miss(curve.series(), &fit).is_none())
+fn is_straight_within(curve: &Curve<'_>, range: FitRange) -> bool {
+    median_within(curve, range).is_some_and(|fit| Bend::of(curve.series(), &fit).is_none())
 }
 
 /// Returns whether `range` mends the bend of `curve`, or else leaves it a line that does not bend.
@@ -134,7 +104,51 @@ fn suits(curve: &Curve<'_>, range: FitRange) -> bool {
 }
 
 fn fitted_medians(series: &Series<'_>, range: FitRange) -> Groups {
-    let mut points = series.points(Quantile::P50);
+    let mut points = series.points_to_fit(Quantile::P50);
     points.retain(|(x, _)| range.contains(*x));
     Groups::of(&points)
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_data::examples::with_latencies;
+
+    use super::*;
+    use crate::plan::examples::models::normal;
+    use crate::{SweepRuns, View, conclude};
+
+    const SWEEPS: u64 = 400;
+    const TIMEOUTS: [u64; 4] = [400, 500, 1000, 2000];
+
+    /// Returns the share of sweeps that are said to bend, if each run is off by `noise` times a normal number.
+    fn share_of_bends(noise: f64, latency_ms: impl Fn(f64) -> f64) -> f64 {
+        let bends = |sweep: &u64| {
+            let mut records = Vec::new();
+            for timeout in TIMEOUTS.repeat(3) {
+                let error = noise * normal(100 * sweep + records.len() as u64);
+                let ms = latency_ms(timeout as f64) * (1.0 + error);
+                records.push(with_latencies(timeout, ms as u64, 600));
+            }
+            let runs = SweepRuns::from_rows(&records);
+            Bend::find(&conclude(&runs, View::new(&[])).curves()[0]).is_some()
+        };
+        (0..SWEEPS).filter(bends).count() as f64 / SWEEPS as f64
+    }
+
+    #[test]
+    fn noise_is_taken_for_a_bend_in_at_most_one_of_twenty_sweeps() {
+        for noise in [0.01, 0.03, 0.1, 0.2] {
+            for (slope, intercept) in [(0.5, 200.0), (4.5, 0.0)] {
+                let share = share_of_bends(noise, |timeout| slope * timeout + intercept);
+                println!("noise {noise}, slope {slope}: {share}");
+                assert!(share <= 0.05, "{share}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_median_that_is_flat_up_to_a_second_bends() {
+        let share = share_of_bends(0.03, |timeout| timeout.max(1000.0));
+        assert!(share >= 0.95, "{share}");
+    }
 }

@@ -43,7 +43,7 @@ impl Caveat {
         };
         // A significant bend widens the margin, and more runs would not mend it.
         if fit.is_linear() != Some(false) && fit.is_uncertain() {
-            let groups = Groups::of(&within(&series.points(quantile), fit.range()));
+            let groups = Groups::of(&within(&series.points_to_fit(quantile), fit.range()));
             return Some(match noisiest(&groups, &fit.line) {
                 Some(group) => Caveat::Noisy { at: label(group.x) },
                 None => Caveat::FewRuns {

@@ -202,7 +202,7 @@ mod tests {
 
     use bench_data::examples::with_max;
     use bench_data::record::RunRecord;
-    use bench_data::spec::Limits;
+    use bench_data::spec::{FitRange, Limits};
     use bench_runner::challenge::RunLimits;
 
     use crate::{View, conclude};
@@ -221,7 +221,11 @@ mod tests {
             ..RunLimits::default()
         });
         let runs = crate::SweepRuns::from_rows(&records);
-        let conclusions = conclude(&runs, View::new(std::slice::from_ref(&limits)));
+        let view = View {
+            fit_range: Some(FitRange::ALL),
+            ..View::new(std::slice::from_ref(&limits))
+        };
+        let conclusions = conclude(&runs, view);
         conclusions.scenarios()[0].decisions()[0]
             .crossing()
             .map(|(_, crossing)| crossing.to_string())

@@ -3,12 +3,11 @@
 //! A stable latency ends at the last read that missed the value, and the reads stop at the time limit. The latencies
 //! of the last values are therefore cut off, the more so the longer they are, and that flattens a fitted line.
 //!
-//! The true slope is not estimated here. It depends on the node's design, and only longer runs show it.
+//! The steady-state median leaves those values out, and is shown for such runs.
 
 use std::time::Duration;
 
 use bench_data::record::{Quantile, RunRecord};
-use bench_data::spec::parameter::RUN_LENGTH;
 use bench_data::spec::{Parameter, RunSpec};
 use bench_data::stats::median::Spread;
 use bench_runner::options::durations::milliseconds;
@@ -78,7 +77,7 @@ impl CutOff {
 
 /// Returns the recovery that longer runs of `curve` need, unless theirs is enough. A latency above the recovery fails a
 /// run only if it hits one of the last values, so a correct run can have one too.
-pub fn advised_recovery(curve: &Curve<'_>) -> Option<Duration> {
+pub(crate) fn advised_recovery(curve: &Curve<'_>) -> Option<Duration> {
     let rows = &curve.series().records;
     let measured = (rows.iter())
         .filter(|row| row.is_ok())
@@ -116,8 +115,8 @@ pub(crate) fn is_cut_off(series: &Series<'_>, x: f64) -> bool {
 /// as it lasts, and longer runs would not change that.
 fn known_time_limit(run: &RunSpec) -> Option<Duration> {
     let settings = &run.settings;
-    let has_faults = !settings.nemesis.faults.is_empty() || settings.message_faults.any();
-    let applies = run.has_settings() && settings.workload.has_stable_latencies() && !has_faults;
+    let applies =
+        run.has_settings() && settings.workload.has_stable_latencies() && !settings.has_faults();
     applies.then_some(settings.time_limit)
 }
 
@@ -135,36 +134,10 @@ fn is_time_limit(parameter: &Parameter) -> bool {
     matches!(parameter, Parameter::Setting(setting) if setting.name == "time_limit")
 }
 
-/// Returns whether `long` has measured the line of `short` in runs that cut off nothing. Rows do not tell whether two
-/// sweeps had the same code, so the caller must check that.
-pub fn is_settled_by(short: &Curve<'_>, long: &Curve<'_>) -> bool {
-    let (Ok(short_fit), Ok(long_fit)) = (short.fit(Quantile::P50), long.fit(Quantile::P50)) else {
-        return false;
-    };
-    // An unfinished series may lack the very timeouts that are cut off.
-    let covers_range = long_fit.range().contains(short_fit.range().start())
-        && long_fit.range().contains(short_fit.range().end());
-
-    let axis = &short.series().axis;
-    let [before, after] = [short, long].map(|curve| curve.series().records[0]);
-    let has_same_settings = Parameter::varying([&before.run, &after.run])
-        .iter()
-        .all(|parameter| parameter == axis || RUN_LENGTH.contains(&parameter.name()));
-
-    covers_range
-        && has_same_settings
-        && *axis == long.series().axis
-        && before.run.engine == after.run.engine
-        && before.run.has_batcher() == after.run.has_batcher()
-        && before.measured.node_revision() == after.measured.node_revision()
-        && before.settings().time_limit < after.settings().time_limit
-        && long.cut_off().is_none()
-}
-
 #[cfg(test)]
 mod tests {
     use bench_data::examples::with_latencies;
-    use bench_data::spec::{FitRange, Node};
+    use bench_data::spec::Node;
     use bench_harness::settings::{Faults, WorkloadKind};
 
     use super::*;
@@ -242,28 +215,5 @@ mod tests {
                 .for_each(|record| change(&mut record.run));
             assert_eq!(cut_off(&records, ".."), None);
         }
-    }
-
-    #[test]
-    fn only_a_whole_series_of_the_same_node_and_settings_settles_the_slope() {
-        let settled_by = |others: &[RunRecord]| {
-            let records = [&tree(20), others].concat();
-            let conclusions = Conclusions::from_series(Series::group(&records), FitRange::ALL, &[]);
-            let curves = conclusions.curves();
-            let seconds =
-                |curve: &Curve<'_>| curve.series().records[0].settings().time_limit.as_secs();
-            let short = curves.iter().find(|curve| seconds(curve) == 20).unwrap();
-            let settling = curves.iter().filter(|long| is_settled_by(short, long));
-            settling.map(seconds).max()
-        };
-        let mut fewer_nodes = tree(200);
-        fewer_nodes
-            .iter_mut()
-            .for_each(|record| record.run.settings.node_count = 5);
-
-        assert_eq!(settled_by(&[tree(60), tree(200)].concat()), Some(200));
-        assert_eq!(settled_by(&tree(30)), None);
-        assert_eq!(settled_by(&tree(200)[..3]), None);
-        assert_eq!(settled_by(&fewer_nodes), None);
     }
 }

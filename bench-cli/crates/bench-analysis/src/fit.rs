@@ -13,6 +13,8 @@ use bench_data::stats::outliers;
 use bench_data::stats::theil_sen::TheilSen;
 
 use crate::series::Series;
+use bench_data::record::RunRecord;
+use bench_runner::options::durations::milliseconds;
 
 /// The relative distance within which two lines count as the same, whatever a test says.
 pub(crate) const NEGLIGIBLE: f64 = 0.05;
@@ -112,7 +114,8 @@ impl Fit {
         })
     }
 
-    /// Fits `quantile` against the horizontal axis of `series`, over all its ok runs.
+    /// Fits `quantile` against the horizontal axis of `series`, over all its ok runs. A sweep may
+    /// choose a narrower range.
     ///
     /// # Errors
     /// Fails if [`Line::fit`] does.
@@ -129,11 +132,31 @@ impl Fit {
         series: &Series<'_>,
         quantile: Quantile,
     ) -> Result<Fit, FitError> {
-        let fit = Fit::from_points(&series.points(quantile), range)?;
+        let fit = Fit::from_points(&series.points_to_fit(quantile), range)?;
         Ok(Fit {
+            left_out: series.points(quantile).len() - fit.line.count,
             model: series.latency_model(quantile),
             ..fit
         })
+    }
+
+    /// Fits the steady-state medians of the runs in the line of `median`. Returns `None` if any of them has none.
+    pub(crate) fn of_steady_state(series: &Series<'_>, median: &Fit) -> Option<Fit> {
+        let runs = series.runs(|record| record.latency(Quantile::P50).map(milliseconds));
+        let points: Vec<(f64, f64)> = runs
+            .filter(|((x, _), record)| median.has_run(*x, record))
+            .map(|((x, _), record)| Some((x, milliseconds(record.steady_median()?))))
+            .collect::<Option<_>>()?;
+        let fit = Fit::from_points(&points, FitRange::ALL).ok()?;
+        Some(Fit {
+            left_out: median.left_out,
+            ..fit
+        })
+    }
+
+    /// Returns whether the line was fitted to `record`, which is a correct run of its series at `x`.
+    pub fn has_run(&self, x: f64, record: &RunRecord) -> bool {
+        self.range.contains(&x) && !record.is_spoiled()
     }
 
     /// Returns the range on the horizontal axis that the line was fitted on.
@@ -141,7 +164,7 @@ impl Fit {
         &self.range
     }
 
-    /// Returns the number of ok runs outside [`Fit::range`].
+    /// Returns the number of ok runs that are outside [`Fit::range`], or that a busy machine has spoiled.
     pub fn left_out(&self) -> usize {
         self.left_out
     }

@@ -18,7 +18,7 @@
 //! | [`breakdown`] | where that latency comes from |
 //! | [`caveat`] | where a line holds, and why its slope is uncertain |
 //! | [`slope_doubt`] | why a median's slope cannot be quoted: one of the next three |
-//! | [`short_grid`] | whether too few timeouts are above a round trip of the network |
+//! | [`round_trips`] | which timeouts are fitted, and whether too few of them are long |
 //! | [`cut_off`] | whether the runs are too short for their latencies |
 //! | [`bend`] | whether the median bends, and where it is straight |
 //! | [`rounding`] | which digits of a line are printed |
@@ -52,7 +52,6 @@ pub(crate) mod fit;
 pub mod gate;
 pub mod grid_plan;
 pub mod lateness;
-pub mod measured_grid;
 pub mod names;
 pub mod pareto;
 pub mod parity;
@@ -60,11 +59,11 @@ pub mod passing;
 pub mod plan;
 pub mod proof;
 pub mod published;
+pub mod round_trips;
 pub mod rounding;
 pub mod runs;
 pub mod series;
 pub mod service;
-pub mod short_grid;
 pub mod slope_doubt;
 pub(crate) mod threshold;
 pub mod trend;

@@ -323,6 +323,14 @@ impl<'a> Series<'a> {
             .collect()
     }
 
+    /// Returns `(x, latency in milliseconds)` for each ok run that a busy machine has not spoiled.
+    pub(crate) fn points_to_fit(&self, quantile: Quantile) -> Vec<(f64, f64)> {
+        let runs = self.runs(|record| record.latency(quantile).map(milliseconds));
+        runs.filter(|(_, record)| !record.is_spoiled())
+            .map(|(at, _)| at)
+            .collect()
+    }
+
     /// Returns `(x, latency in milliseconds)` for each ok run.
     pub fn points(&self, quantile: Quantile) -> Vec<(f64, f64)> {
         self.runs(|record| record.latency(quantile).map(milliseconds))

@@ -1,13 +1,14 @@
-//! The reasons for which the slope of a median cannot be quoted. The remark on the screen checks them in the same order.
+//! The reasons for which the slope of a median cannot be quoted.
 
 use crate::bend::Bend;
 use crate::conclusions::Curve;
-use crate::short_grid::ShortGrid;
+use crate::round_trips::ShortGrid;
 
 /// In the order in which they are asked about, since mending one may change the later ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum SlopeDoubt {
     ShortGrid,
+    /// The end of the run cuts off the latencies, and there is no steady-state median to show.
     ShortRuns,
     Bend,
 }
@@ -17,7 +18,7 @@ impl SlopeDoubt {
     pub fn find(curve: &Curve<'_>) -> Option<SlopeDoubt> {
         if ShortGrid::find(curve).is_some() {
             Some(SlopeDoubt::ShortGrid)
-        } else if curve.cut_off().is_some() {
+        } else if curve.cut_off().is_some() && curve.steady_fit().is_none() {
             Some(SlopeDoubt::ShortRuns)
         } else if Bend::find(curve).is_some() {
             Some(SlopeDoubt::Bend)

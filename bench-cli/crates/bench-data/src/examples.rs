@@ -124,6 +124,7 @@ pub fn example(batch_timeout_ms: u64, repetition: u32) -> RunRecord {
                     p99: Some(ms(200 + batch_timeout_ms)),
                     max: Some(ms(201 + batch_timeout_ms)),
                 }),
+                steady_p50: None,
                 operation_latencies: Some(StableLatencies {
                     // `sweep.csv` has no column for it.
                     p0: None,

@@ -16,7 +16,7 @@ use bench_analysis::conclusions::combined::Combined;
 use bench_analysis::gate::{Gate, GatedSweep, regression};
 use bench_analysis::{Series, SweepRuns, View, Warning, conclude, names};
 use bench_data::record::{Metric, RunRecord};
-use bench_data::spec::{FitRange, Limits, Names, Parameter};
+use bench_data::spec::{Limits, Names, Parameter};
 use bench_report::block::{Ending, MAX_BLOCKS};
 use bench_report::formats::{data, markdown};
 use bench_report::plot;
@@ -268,12 +268,13 @@ pub(super) fn caveats(all: &Sweeps, limits: &[Limits], are_versions: bool) -> Ve
 }
 
 /// Warns of the late runs and the outliers in the series of each labelled sweep.
-pub(super) fn warn_of_runs(sweeps: &[(String, Vec<Series<'_>>)], fit_range: FitRange) {
-    for (label, series) in sweeps {
+pub(super) fn warn_of_runs(combined: &Combined<'_>) {
+    for (label, sweep) in combined.conclusions() {
+        let series = sweep.series();
         for warning in [
             Warning::timing(series),
             Vec::from_iter(Warning::mixed_revisions(series)),
-            Warning::outliers(series, fit_range),
+            Warning::outliers(sweep.curves()),
         ]
         .iter()
         .flatten()
@@ -319,7 +320,7 @@ pub(super) fn report(
         .collect();
     let named: Vec<(String, Vec<Series<'_>>)> =
         labels.iter().cloned().zip(groups.clone()).collect();
-    warn_of_runs(&named, combined.fit_range());
+    warn_of_runs(combined);
     for (other, label) in stored.iter().zip(labels).skip(1) {
         if have_same_code_and_launch(&stored[0], other) {
             errln!(

@@ -15,10 +15,11 @@ pub struct FormatArgs {
     /// one narrow table and the equations instead of its summary.
     #[arg(long, value_name = "LIST", value_enum, value_delimiter = ',', action = ArgAction::Set, hide_short_help = true)]
     format: Vec<ResultFormat>,
-    /// Fit lines only to these batch timeouts, such as 300..800
+    /// Fit lines only to these batch timeouts, such as 400..800
     ///
     /// With --x, these are values of that parameter. The range includes both ends, and you may omit either. A sweep
-    /// stores its range, and --fit-range .. fits all timeouts again. [default: that of the sweep, else all]
+    /// stores its range, and --fit-range .. fits all timeouts. [default: that of the sweep, else from two round trips of
+    /// the network on, if the grid has enough such timeouts]
     #[arg(
         long,
         value_name = "FROM..TO",

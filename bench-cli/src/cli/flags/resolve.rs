@@ -121,7 +121,7 @@ impl Resolver<'_> {
             source.as_ref(),
         );
         let mut node = source::prepare(&mut description, source, &given, self.mode)?;
-        node.fit_range_to_store = Some(description.fit_range.unwrap_or_default());
+        node.fit_range_to_store = Some(description.fit_range);
         let engine_reason = self.choose_engine(&mut description, command, &inheritance)?;
 
         Ok(ResolvedFlags {

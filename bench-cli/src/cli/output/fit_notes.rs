@@ -3,17 +3,15 @@
 use std::path::{Path, PathBuf};
 
 use bench_analysis::Conclusions;
-use bench_analysis::short_grid::LongerTimeouts;
-use bench_data::spec::{FitRange, Limits};
+use bench_data::spec::FitRange;
 use bench_report::formats::markdown;
 use bench_report::formats::terminal::fits;
 use bench_report::plot::Selection;
 use bench_report::sentences::next_steps::{self, Described};
-use bench_report::sentences::slope_remark::{LongerRuns, SlopeRemark, SweepFolders};
+use bench_report::sentences::slope_remark::{SlopeRemark, SweepFolders};
 use bench_runner::errln;
 use bench_runner::output::terminal;
 use bench_runner::output::wrap::wrapped;
-use bench_sweep::store::origin::is_same_node;
 
 use super::{as_argument, invocation, prose_width, width};
 
@@ -35,7 +33,6 @@ impl<'c, 'a> InFolder<'c, 'a> {
     fn command(
         &self,
         advise: impl FnOnce(&Conclusions<'_>, Described<'_>) -> Option<String>,
-        as_typed: fn(&str, Option<&Path>) -> String,
     ) -> Option<String> {
         let spec = self.conclusions.runs().spec.as_ref()?;
         let (folder, start) = as_argument(&self.folder, Some(spec));
@@ -44,29 +41,23 @@ impl<'c, 'a> InFolder<'c, 'a> {
             folder: Some(&folder),
         };
         let command = advise(self.conclusions, described)?;
-        Some(as_typed(&command, start.as_deref()))
+        Some(invocation::as_typed(&command, start.as_deref()))
     }
 }
 
 /// Says of each stored range that it is used, or why it is not.
 pub(crate) fn note_stored_ranges(sweeps: &[InFolder<'_, '_>]) {
     for sweep in sweeps {
-        let range = sweep.conclusions.runs().fit_range;
-        if range == FitRange::ALL {
+        let Some(range) = sweep.conclusions.runs().fit_range else {
             continue;
-        }
+        };
 
         let folder = sweep.folder.display();
-        let is_shared = (sweeps.iter()).all(|other| other.conclusions.runs().fit_range == range);
-        if sweep.conclusions.fit_range() == range {
+        if sweep.conclusions.fit_range() == Some(range) {
             errln!("From {folder}: --fit-range {range}");
-        } else if is_shared {
-            errln!(
-                "Not kept: --fit-range {range} of {folder}, because the horizontal axis has changed"
-            );
         } else {
             errln!(
-                "Not kept: --fit-range {range} of {folder}, because the other sweeps do not have it"
+                "Not kept: --fit-range {range} of {folder}, because the horizontal axis has changed"
             );
         }
     }
@@ -74,7 +65,7 @@ pub(crate) fn note_stored_ranges(sweeps: &[InFolder<'_, '_>]) {
 
 /// Says that the next command will undo the range with which `plot` has rewritten a report. Empty if that is the stored range.
 pub(crate) fn unstored_range(sweep: &InFolder<'_, '_>) -> String {
-    let Some(command) = sweep.command(next_steps::storing_range, invocation::as_typed) else {
+    let Some(command) = sweep.command(next_steps::storing_range) else {
         return String::new();
     };
     let sentence = "plot does not store --fit-range, so the next command will not use this range. To store it:";
@@ -83,7 +74,7 @@ pub(crate) fn unstored_range(sweep: &InFolder<'_, '_>) -> String {
 
 /// Formats the command that drops the timeouts which are too long for their runs. Empty if there are none.
 pub(crate) fn overlong_timeouts(sweep: &InFolder<'_, '_>) -> String {
-    let command = sweep.command(next_steps::dropping_overlong_timeouts, invocation::as_typed);
+    let command = sweep.command(next_steps::dropping_overlong_timeouts);
     command
         .map(|command| format!("To drop the timeouts that are too long:\n  {command}\n"))
         .unwrap_or_default()
@@ -94,8 +85,7 @@ pub(super) fn slope_remark(
     selection: &Selection<'_>,
     sweeps: &[InFolder<'_, '_>],
 ) -> Option<SlopeRemark> {
-    let fitted = sweeps.first()?.conclusions.fit_range();
-    SlopeRemark::new(selection, fitted, &ShownSweeps(sweeps))
+    SlopeRemark::new(selection, &ShownSweeps(sweeps))
 }
 
 /// Formats the [`slope_remark`] for a terminal. Empty if there is none.
@@ -132,68 +122,34 @@ pub(crate) fn slope_remark_as_markdown(
 struct ShownSweeps<'s, 'c, 'a>(&'s [InFolder<'c, 'a>]);
 
 impl SweepFolders for ShownSweeps<'_, '_, '_> {
-    fn have_same_node(&self, first: usize, second: usize) -> bool {
-        let [first, second] = [first, second].map(|index| {
-            let sweep = &self.0[index];
-            Some((
-                sweep.folder.as_path(),
-                sweep.conclusions.runs().spec.as_ref()?,
-            ))
-        });
-        first
-            .zip(second)
-            .is_some_and(|(first, second)| is_same_node(first, second))
+    fn has_chosen_range(&self, sweep: usize) -> bool {
+        self.0[sweep].conclusions.fit_range().is_some()
     }
 
-    fn extending(&self, sweep: usize, longer: &LongerTimeouts) -> Option<String> {
+    fn extending(&self, sweep: usize, timeouts_ms: &[u64]) -> Option<String> {
         // New rows could change the result of the gate.
         if invocation::has_gate() {
             return None;
         }
-        self.0[sweep].command(
-            |conclusions, sweep| next_steps::longer_timeouts(conclusions, sweep, longer),
-            invocation::as_typed,
-        )
-    }
-
-    fn repeating(&self, sweep: usize, runs: LongerRuns<'_>) -> Option<String> {
-        self.0[sweep].command(
-            |conclusions, sweep| longer_runs(conclusions, sweep, runs),
-            invocation::as_typed_for_any_engine,
-        )
+        self.0[sweep].command(|conclusions, sweep| {
+            next_steps::longer_timeouts(conclusions, sweep, timeouts_ms)
+        })
     }
 
     fn fitting(&self, range: FitRange) -> Option<String> {
         invocation::plot_with_range(range).or_else(|| match self.0 {
-            [only] => only.command(
-                |conclusions, sweep| next_steps::fitting_range(conclusions, sweep, range),
-                invocation::as_typed,
-            ),
+            [only] => only
+                .command(|conclusions, sweep| next_steps::fitting_range(conclusions, sweep, range)),
             _ => None,
         })
     }
-}
-
-fn longer_runs(
-    conclusions: &Conclusions<'_>,
-    sweep: Described<'_>,
-    runs: LongerRuns<'_>,
-) -> Option<String> {
-    let mut command = next_steps::longer_runs(conclusions, sweep, runs)?;
-    // The limits of the challenges apply unasked only to runs of their length, and a gate may need them.
-    if invocation::has_gate() && sweep.spec.limits.is_empty() {
-        for (name, value) in Limits::flags(conclusions.limits()) {
-            command += &format!(" --{name} {value}");
-        }
-    }
-    Some(command)
 }
 
 /// Names the sweeps that have no line because of `--answer-only`, each with the command that adds its grid.
 pub(crate) fn missing_grids(sweeps: &[InFolder<'_, '_>]) -> String {
     let mut text = String::new();
     for sweep in sweeps {
-        if let Some(command) = sweep.command(next_steps::missing_grid, invocation::as_typed) {
+        if let Some(command) = sweep.command(next_steps::missing_grid) {
             let sentence = format!(
                 "{} has no grid yet, and so no line, since it was made with --answer-only. To add the grid:",
                 sweep.folder.display()

@@ -33,12 +33,7 @@ pub(crate) fn program() -> String {
 /// Replaces the leading `bench-cli` of a command with the path by which the user started the program. If
 /// `start` is given, the returned command first changes to that directory.
 pub(crate) fn as_typed(text: &str, start: Option<&Path>) -> String {
-    from_directory(&with_kept_flags(text, ""), start)
-}
-
-/// Like [`as_typed`], for a command whose `--spec` supplies the path of Maelstrom, so that the user can add an engine.
-pub(crate) fn as_typed_for_any_engine(text: &str, start: Option<&Path>) -> String {
-    from_directory(&with_kept_flags(text, "--maelstrom"), start)
+    from_directory(&with_kept_flags(text), start)
 }
 
 pub(crate) fn has_gate() -> bool {
@@ -84,7 +79,7 @@ pub(crate) fn keep_flags(words: &[String]) {
     KEPT_FLAGS.get_or_init(|| words.as_chunks().0.to_vec());
 }
 
-fn with_kept_flags(command: &str, except: &str) -> String {
+fn with_kept_flags(command: &str) -> String {
     let mut command = command.to_owned();
     if !["sweep", "tune", "confirm"]
         .iter()
@@ -93,7 +88,7 @@ fn with_kept_flags(command: &str, except: &str) -> String {
         return command;
     }
     for pair in KEPT_FLAGS.get().into_iter().flatten() {
-        if pair[0] != except && !command.contains(&format!(" {} ", pair[0])) {
+        if !command.contains(&format!(" {} ", pair[0])) {
             command = format!("{command} {}", shell::join(pair));
         }
     }

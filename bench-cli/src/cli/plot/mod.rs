@@ -72,7 +72,7 @@ const FORMAT_HELP: &str =
   bench-cli plot results/gossip --x period
   bench-cli plot results/before results/after results/best
   bench-cli plot results/gossip results/tree --plot frontier -o nodes.pdf
-  bench-cli plot results/hub --fit-range 300..800
+  bench-cli plot results/hub --fit-range 400..800
   bench-cli plot results/hub --format markdown
   bench-cli plot results/hub --format json
   bench-cli plot results/hub --format benchmark
@@ -505,7 +505,7 @@ fn compare_all(
     };
     let outcome = if let Some(text) = instead_of_comparison {
         out!("{text}");
-        compare::warn_of_runs(combined.sweeps(), combined.fit_range());
+        compare::warn_of_runs(&combined);
         compare::caveats(&sweeps, view.limits, args.versions)
             .iter()
             .for_each(|caveat| errln!("warning: {caveat}"));

@@ -53,12 +53,12 @@ use super::output::{Reports, artifacts, status_area};
     mut_args(settings_args::with_lists),
     mut_args(help::arrange),
     after_help = "Examples:
-  bench-cli sweep --batch-timeout 300,500,800 --name grid
+  bench-cli sweep --batch-timeout 400,600,800 --name grid
   bench-cli sweep --source . --challenge 3e    # find your node's best timeout",
     after_long_help = "Examples:
-  bench-cli sweep --batch-timeout 300,500,800 --name grid
+  bench-cli sweep --batch-timeout 400,600,800 --name grid
   bench-cli sweep --source . --challenge 3e
-  bench-cli sweep --strategy tree,hub --batch-timeout 250,300..=700:100
+  bench-cli sweep --strategy tree,hub --batch-timeout 400..=1000:200
   bench-cli sweep --bin ./my-node --node-args '--wait {batch_timeout_ms}'
   bench-cli sweep --bin ./my-node -- '-batch={batch_timeout}'
   bench-cli sweep --bin ./gossip --param k=1..=5 --node-args '{k}' --name mine

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use crate::common::scripts::write_shell_node;
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, bench, built_node, repository, stderr, stdout};
+use crate::common::{Place, bench, built_node, repository, stderr};
 
 const SWEEP: &str = "sweep --engine simulated --seed 1 --node-count 3 --rate 20 --time-limit 2 --recovery 2 --runs 2 --out out";
 
@@ -68,22 +68,21 @@ fn assert_recipes_agree(place: &Place, flags: &str, keys: &str) {
 
     let fits = fs::read_to_string(place.path("out/fits.csv")).unwrap();
     assert!(fits.contains(&format!(",runs_left_out,{keys}\n")), "{fits}");
+    run_examples(place, "", JOIN);
+}
 
-    let mut script = PRELUDE.to_owned();
+/// Runs the examples and their checks in the folder `out`, between two pieces of Python.
+fn run_examples(place: &Place, beginning: &str, ending: &str) {
+    let mut script = format!("{PRELUDE}{beginning}\n");
     for (page, text, check) in RECIPES {
         script += &format!("printed.clear()\n{}{check}\n", example(page, text));
     }
     let python = Command::new("python3")
-        .args(["-c", &(script + JOIN)])
+        .args(["-c", &(script + ending)])
         .current_dir(place.path("out"))
         .output()
         .unwrap();
-    assert!(
-        python.status.success(),
-        "{}{}",
-        stdout(&sweep),
-        stderr(&python)
-    );
+    assert!(python.status.success(), "{}", stderr(&python));
 }
 
 #[test]
@@ -93,7 +92,7 @@ fn slow_the_recipes_keep_strategies_and_latencies_apart() {
     }
     assert_recipes_agree(
         &Place::new(),
-        "--strategy tree,hub --latency 10,100 --batch-timeout 100,200,400",
+        "--strategy tree,hub --latency 10,100 --batch-timeout 20,100,400,600,800",
         "strategy,latency_ms",
     );
 }
@@ -129,4 +128,19 @@ fn slow_the_recipes_keep_the_values_of_a_parameter_apart() {
         );
         assert_recipes_agree(&place, &flags, keys);
     }
+}
+
+#[test]
+fn slow_the_recipes_leave_out_spoiled_runs() {
+    if !has(Tool::Statsmodels) {
+        return;
+    }
+    let place = Place::new();
+    fs::create_dir(place.path("out")).unwrap();
+    let runs = repository().join("bench-cli/tests/fixtures/spoiled-runs.csv");
+    fs::copy(runs, place.path("out/sweep.csv")).unwrap();
+
+    assert!(bench(place.0.path(), "plot out").status.success());
+    let all_runs = "pandas.read_csv('sweep.csv').assign(purpose='grid', forecast='', retry_reason='').to_csv('all-runs.csv')";
+    run_examples(&place, all_runs, "assert fits.spoiled_runs.notna().all()");
 }

@@ -5,6 +5,7 @@
 mod checks;
 mod partitions;
 mod sample;
+mod steady_state;
 mod subject;
 mod versions;
 

@@ -42,20 +42,20 @@ fn the_result_is_that_of_the_shown_series_unless_a_gate_judges_all() {
     let place = Place::new();
     run(
         &place,
-        &format!("{SWEEP} --node-count 5 --rate 50 --strategy hub,direct --batch-timeout 300,600"),
+        &format!("{SWEEP} --node-count 5 --rate 50 --strategy hub,direct --batch-timeout 400,800"),
     );
 
     let shown = run(&place, PLOT);
-    assert!(shown.contains("passed with direct at 600 ms"), "{shown}");
+    assert!(shown.contains("passed with direct at 800 ms"), "{shown}");
     let starred = shown.lines().find(|line| line.ends_with("passed ★"));
-    assert!(starred.is_some_and(|row| row.contains(" 600 ")), "{shown}");
+    assert!(starred.is_some_and(|row| row.contains(" 800 ")), "{shown}");
     assert!(
         shown.contains(" tune --spec results/grid --strategy direct "),
         "{shown}"
     );
 
     let gated = run(&place, &format!("{PLOT} --fail-if unmet"));
-    assert!(gated.contains("passed with hub at 600 ms"), "{gated}");
+    assert!(gated.contains("passed with hub at 800 ms"), "{gated}");
 }
 
 #[test]

@@ -9,12 +9,16 @@ use node::StrategyKind;
 
 use crate::common::tool::{Tool, has};
 use crate::common::{self, Place, stderr, stdout};
+use std::time::Duration;
 
 /// Writes a sweep whose maximum latency is flat up to 200 ms, and 2 · timeout + 1 ms from there.
 fn bent_sweep() -> Place {
     let place = Place::new();
-    let run =
-        |timeout: u64, n: u32| with_max(timeout, n, 2 * timeout.max(200) + 2 * u64::from(n - 1));
+    // Without a latency, all timeouts are fitted, and none is too short.
+    let run = |timeout: u64, n: u32| {
+        with_max(timeout, n, 2 * timeout.max(200) + 2 * u64::from(n - 1))
+            .with(|record| record.run.settings.latency.mean = Duration::ZERO)
+    };
     let records: Vec<_> = [10, 100, 200, 300, 400, 500]
         .into_iter()
         .flat_map(|t| [1, 2].map(|n| run(t, n)))
@@ -50,7 +54,7 @@ fn one_line_is_drawn_printed_and_exported() {
     assert!(verbose.contains("ms: mean "), "{verbose}");
     let said = stdout(
         &place
-            .bench(&["plot", "out", "--fit-range", "200..500"])
+            .bench(&["plot", "out", "--fit-range", "200..500", "--limit", "3e"])
             .output()
             .unwrap(),
     );
@@ -69,7 +73,8 @@ fn one_line_is_drawn_printed_and_exported() {
     assert!(row.ends_with("| 200–500 | yes | 8 |"), "{row}");
     let fits = read("fits.csv");
     assert!(
-        fits.contains("hub,max,batch_timeout,ms,200.0,500.0,2.0,") && fits.ends_with(",true,8,4\n"),
+        fits.contains("hub,max,batch_timeout,ms,200.0,500.0,2.0,")
+            && fits.ends_with(",true,,8,4\n"),
         "{fits}"
     );
     assert!(read("msgs-per-op.svg").contains("3e: msgs/op &lt; 20<"));

@@ -96,7 +96,19 @@ fn a_plot_from_within_the_folder_writes_the_report_there() {
     let first = fs::read_to_string(out.join("report.html")).unwrap();
     fs::remove_file(out.join("report.html")).unwrap();
     bench(&["plot", "sweep.csv"], &out);
-    assert_eq!(fs::read_to_string(out.join("report.html")).unwrap(), first);
+
+    // The advised command names the folder as the reader would, and the last comment is a checksum of that.
+    let content = |page: &str| {
+        page.replace("--out out", "--out .")
+            .split("<!-- summary.md")
+            .next()
+            .unwrap()
+            .to_owned()
+    };
+    assert_eq!(
+        content(&fs::read_to_string(out.join("report.html")).unwrap()),
+        content(&first)
+    );
 }
 
 /// A script that hovers, clicks and sorts, and stores its observations as JSON in `data-seen`.

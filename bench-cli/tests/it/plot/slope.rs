@@ -1,88 +1,139 @@
-//! A slope that can be quoted: the remark on short runs, and the same range in every command.
+//! The first command prints a slope that can be quoted, and every other command shows the same line.
 
 use std::fs;
 
 use super::advice::{advised, run};
-use crate::common::{Place, bench, fake, program, stderr, stdout, tools};
+use crate::common::{Place, bench, fake, program, records, repository, stderr, stdout, tools};
 
-const REMARK: &str = "The runs are too short at ";
+const SHORT_GRID: &str = "The timeouts are too short for this network";
+const SHORT_RUNS: &str = "The runs are too short at ";
+const SWEEP: &str = "sweep --engine simulated --seed 1";
 const SMALL: &str = "sweep --engine simulated --seed 1 --node-count 3 --rate 20 --runs 2";
 
-pub(super) fn slope_of_median(place: &Place, name: &str) -> f64 {
-    let mut fits = csv::Reader::from_path(place.path(&format!("results/{name}/fits.csv"))).unwrap();
-    let slope = fits
+/// Returns a cell of the first line for `quantile` in a table of fits.
+fn cell(place: &Place, table: &str, quantile: &str, column: &str) -> String {
+    let mut fits = csv::Reader::from_path(place.path(table)).unwrap();
+    let index = fits
         .headers()
         .unwrap()
         .iter()
-        .position(|column| column == "slope")
-        .unwrap();
-    fits.records().next().unwrap().unwrap()[slope]
-        .parse()
-        .unwrap()
+        .position(|name| name == column);
+    let row = fits
+        .records()
+        .map(Result::unwrap)
+        .find(|row| &row[1] == quantile);
+    row.unwrap()[index.unwrap()].to_owned()
+}
+
+pub(super) fn slope(place: &Place, name: &str, quantile: &str) -> f64 {
+    cell(
+        place,
+        &format!("results/{name}/fits.csv"),
+        quantile,
+        "slope",
+    )
+    .parse()
+    .unwrap()
 }
 
 #[test]
-fn slow_the_advised_runs_give_the_true_slope_and_keep_the_verdicts() {
+fn the_bare_sweep_is_fitted_from_two_round_trips_on() {
     let place = Place::new();
-    let printed = run(
-        &place,
-        "sweep --engine simulated --seed 1 --runs 2 --strategy tree --batch-timeout 10,20,50,100,200,500,1000,2000 --name tree",
+    let printed = run(&place, &format!("{SWEEP} --name hub"));
+    assert!(printed.contains("fitted on 400–800 ms"), "{printed}");
+    assert!(
+        !printed.contains("--fit-range") && !printed.contains("--batch-timeout"),
+        "{printed}"
     );
+    assert!((slope(&place, "hub", "p50") / 0.505 - 1.0).abs() < 0.1);
+
+    let figure = fs::read_to_string(place.path("results/hub/trade-off.svg")).unwrap();
+    assert!(figure.contains("400–800 ms"));
+}
+
+#[test]
+fn a_sweep_stores_the_wish_to_fit_everything() {
+    let place = Place::new();
+    let first_fitted = |flags: &str| {
+        run(
+            &place,
+            &format!("{SMALL} --time-limit 8 --no-plots --name all {flags}"),
+        );
+        cell(&place, "results/all/fits.csv", "p50", "x_from").replace(".0", "")
+    };
+    assert_eq!(first_fitted("--batch-timeout 50,400,600,800"), "400");
+    assert_eq!(first_fitted("--fit-range .."), "50");
+    assert_eq!(first_fitted("--runs 3"), "50");
+}
+
+#[test]
+fn slow_the_tutorials_grid_shows_the_steady_state_everywhere() {
+    let place = Place::new();
+    let flags =
+        "--runs 2 --strategy tree --batch-timeout 10,20,50,100,200,500,1000,2000 --name tree";
+    let printed = run(&place, &format!("{SWEEP} {flags}"));
     let read = |name: &str| fs::read_to_string(place.path("results/tree").join(name)).unwrap();
     let markdown = run(&place, "plot results/tree --format markdown -o fit.svg");
+
     for text in [
         &printed,
         &markdown,
         &read("summary.md"),
         &read("report.html"),
+        &read("trade-off.svg"),
     ] {
-        assert_eq!(text.matches(REMARK).count(), 1, "{text}");
-        assert_eq!(text.matches("--fit-range").count(), 1, "{text}");
+        assert!(text.contains("steady"), "{text}");
         assert!(
-            text.contains(
-                " sweep --spec results/tree --time-limit 100s --fit-range 500.. --name tree-100s"
-            ),
+            !text.contains(SHORT_RUNS) && !text.contains(" --spec results/tree --time-limit"),
             "{text}"
         );
     }
-    assert!(read("trade-off.svg").contains("the end of the run cuts off long latencies"));
-
-    let summary = read("summary.md");
-    let longer = run(&place, &advised(&printed, "--time-limit"));
-    assert!(
-        !longer.contains(REMARK) && !longer.contains("bends"),
-        "{longer}"
-    );
-    assert!(slope_of_median(&place, "tree") < 4.15 && slope_of_median(&place, "tree-100s") > 4.35);
-    assert_eq!(read("summary.md"), summary);
-
-    let both = run(
-        &place,
-        "plot results/tree results/tree-100s --fit-range 500..",
-    );
-    assert!(
-        both.contains("Quote the slope of the longer runs"),
-        "{both}"
-    );
-    assert!(
-        both.contains("so neither is better") && !both.contains("--time-limit"),
-        "{both}"
-    );
+    assert!(slope(&place, "tree", "p50") < 4.15);
+    assert!((4.35..4.6).contains(&slope(&place, "tree", "steady_p50")));
 }
 
 #[test]
-fn longer_runs_always_get_a_new_folder() {
+fn slow_the_steady_state_of_short_runs_has_the_slope_of_long_ones() {
     let place = Place::new();
-    let sweep = format!("{SMALL} --no-plots --time-limit 3 --batch-timeout 300,600,900 --name few");
-    let command = advised(&run(&place, &sweep), "--time-limit");
-    assert_eq!(
-        command,
-        "sweep --spec results/few --time-limit 10s --name few-10s"
-    );
+    for seconds in [20, 100] {
+        let flags = "--no-plots --strategy tree --batch-timeout 500,1000,2000";
+        run(
+            &place,
+            &format!("{SWEEP} {flags} --time-limit {seconds} --name s{seconds}"),
+        );
+    }
+    let [short, long] = ["s20", "s100"].map(|name| slope(&place, name, "steady_p50"));
+    assert!((short / long - 1.0).abs() < 0.03, "{short} against {long}");
+    assert!(slope(&place, "s20", "p50") < 0.95 * long);
+}
 
-    let settled = run(&place, &format!("{command} --no-plots"));
-    assert!(!settled.contains(REMARK), "{settled}");
-    assert!(advised(&run(&place, &sweep), "--time-limit").ends_with(" --name few-10s-2"));
+#[test]
+fn runs_with_faults_or_too_few_early_values_have_no_steady_state() {
+    let place = Place::new();
+    let steady_runs = |name: &str, flags: &str| {
+        let printed = run(
+            &place,
+            &format!("{SWEEP} --no-plots --runs 1 --strategy tree --name {name} {flags}"),
+        );
+        let rows = records(&place.path("results").join(name));
+        let steady = rows
+            .iter()
+            .filter(|row| row.metrics().unwrap().steady_p50.is_some());
+        (steady.count(), printed)
+    };
+    assert_eq!(steady_runs("lossy", "--batch-timeout 400 --loss 0.01").0, 0);
+
+    let (count, printed) = steady_runs("brief", "--batch-timeout 400,600,1500 --time-limit 6");
+    assert_eq!(count, 2);
+    assert!(
+        printed.contains(SHORT_RUNS) && printed.contains("as with --time-limit "),
+        "{printed}"
+    );
+    assert!(
+        !fs::read_to_string(place.path("results/brief/fits.csv"))
+            .unwrap()
+            .contains("steady")
+    );
 }
 
 #[test]
@@ -90,34 +141,27 @@ fn markdown_leaves_the_command_to_stderr() {
     let place = Place::new();
     run(
         &place,
-        &format!("{SMALL} --no-plots --time-limit 3 --batch-timeout 300,600,900 --name few"),
+        &format!("{SMALL} --no-plots --time-limit 3 --batch-timeout 50,100,200 --name few"),
     );
 
     let output = bench(
         &place.path(""),
         "plot results/few --format markdown -o fit.svg",
     );
-    assert!(stdout(&output).contains(REMARK) && !stdout(&output).contains("--time-limit"));
-    assert!(stderr(&output).contains(" sweep --spec results/few --time-limit "));
+    assert!(stdout(&output).contains(SHORT_GRID) && !stdout(&output).contains("--batch-timeout"));
+    assert!(stderr(&output).contains(" --batch-timeout 400,600,800"));
 }
 
 #[test]
 fn a_bend_gets_the_typed_plot_with_its_range() {
     let place = Place::new();
-    let printed = run(
-        &place,
-        "sweep --engine simulated --seed 1 --no-plots --name hub",
-    );
-    assert_eq!(
-        advised(&printed, "--fit-range"),
-        "sweep --name hub --fit-range 300.."
-    );
+    run(&place, &format!("{SWEEP} --no-plots --name hub"));
 
     let printed = run(&place, "plot results/hub --fit-range 100.. -o fit.svg");
     let figure = || fs::read_to_string(place.path("fit.svg")).unwrap();
     assert!(figure().contains("the median bends"));
     let command = advised(&printed, "--fit-range");
-    assert_eq!(command, "plot results/hub -o fit.svg --fit-range 300..");
+    assert_eq!(command, "plot results/hub -o fit.svg --fit-range 400..");
     assert!(!run(&place, &command).contains("bends") && !figure().contains("bends"));
 }
 
@@ -161,60 +205,44 @@ fn slow_after_answer_only_plot_gives_the_command_that_adds_the_line() {
 }
 
 #[test]
-fn the_advised_runs_keep_a_gate_and_the_limits_that_it_needs() {
-    let sweep = "sweep --engine simulated --strategy tree --batch-timeout 500,800,1000 --runs 1 --fail-if unmet";
-    let printed = stdout(&bench(&Place::new().path(""), sweep));
-    let command = advised(&printed, "--time-limit");
-    assert!(
-        command.ends_with(" --limit 3d,3e --fail-if unmet"),
-        "{command}"
+fn beside_other_sweeps_a_series_keeps_its_line_its_label_and_its_row() {
+    let place = Place::new();
+    let grid = format!("{SMALL} --no-plots --time-limit 8 --batch-timeout 20,300,400,600,900");
+    run(
+        &place,
+        &format!("{grid} --fit-range 300.. --strategy direct --label First --name a"),
     );
-}
+    run(&place, &format!("{grid} --strategy tree,hub --name b"));
 
-#[test]
-fn the_advised_runs_can_move_from_maelstrom_to_simulated_time() {
-    let place = Place::new();
-    let sweep = [
-        "--batch-timeout",
-        "400,600,800",
-        "--runs",
-        "1",
-        "--time-limit",
-        "10",
-    ];
-    let printed = stdout(&place.sweep(&sweep).output().unwrap());
-    assert!(printed.contains("(add --engine"), "{printed}");
-
-    let command = advised(&printed, "--time-limit");
-    assert!(command.contains(" --keep failed "), "{command}");
-    run(&place, &format!("{command} --engine simulated --dry-run"));
-}
-
-#[test]
-fn compare_uses_a_range_only_if_its_sweeps_share_it() {
-    let place = Place::new();
-    for (name, range) in [("a", "300.."), ("b", "300.."), ("c", "..")] {
-        let flags = format!(
-            "--time-limit 8 --batch-timeout 20,300,600,900 --fit-range {range} --name {name}"
+    let equations = |sweeps: &str| {
+        let printed = run(
+            &place,
+            &format!("plot {sweeps} --y median --format markdown -o fit.svg"),
         );
-        assert!(
-            bench(&place.path(""), &format!("{SMALL} {flags}"))
-                .status
-                .success()
-        );
+        let lines = printed.lines().filter(|line| line.starts_with("- "));
+        lines
+            .map(|line| {
+                line.split_once(": ")
+                    .unwrap()
+                    .1
+                    .split(" (R²")
+                    .next()
+                    .unwrap()
+                    .to_owned()
+            })
+            .collect::<Vec<_>>()
+    };
+    let alone = [equations("results/a"), equations("results/b")].concat();
+    assert!(alone.len() >= 3, "{alone:?}");
+    assert_eq!(equations("results/a results/b"), alone);
+
+    let table = run(
+        &place,
+        "plot results/a results/b --format markdown -o fit.svg",
+    );
+    for name in ["First", "tree", "hub"] {
+        assert!(table.contains(&format!("\n| {name}")), "{table}");
     }
-
-    let shared = run(&place, "compare results/a results/b");
-    assert!(
-        shared.contains("From results/b: --fit-range 300..")
-            && shared.contains("fitted on 300–900 ms"),
-        "{shared}"
-    );
-    let mixed = run(&place, "compare results/a results/c");
-    assert!(
-        mixed.contains("Not kept: --fit-range 300.. of results/a") && !mixed.contains("fitted on"),
-        "{mixed}"
-    );
 }
 
 #[test]
@@ -233,38 +261,20 @@ fn a_range_that_leaves_too_few_runs_is_named_with_the_flag_that_clears_it() {
 }
 
 #[test]
-fn only_longer_runs_of_the_same_code_settle_a_slope_and_they_are_no_version() {
+fn longer_runs_are_no_new_version() {
     let place = Place::new();
-    let node = place.path("node");
-    let sweep = |code: &str, flags: &[&str]| {
-        program(&node, &format!("#!/bin/sh\nexec cat # {code}\n"));
-        let grid = [
-            "--bin",
-            "./node",
-            "--skip-preflight",
-            "--batch-timeout",
-            "400,600,800",
-            "--runs",
-            "1",
-        ];
+    program(&place.path("node"), "#!/bin/sh\nexec cat\n");
+    let sweep = |seconds: &str| {
         let mut command = place.bench(&["sweep", "--maelstrom"]);
         command.arg(fake()).env("PATH", tools());
-        stdout(&command.args(grid).args(flags).output().unwrap())
-    };
-    let is_settled = || {
-        let printed = run(&place, "plot results/mine results/long -o both.svg");
-        assert!(printed.contains(REMARK), "{printed}");
-        !printed.contains("--time-limit")
+        command
+            .args("--bin ./node --skip-preflight --batch-timeout 400,600,800 --runs 1".split(' '));
+        stdout(&command.args(["--time-limit", seconds]).output().unwrap())
     };
 
-    sweep("first", &["--time-limit", "10", "--name", "mine"]);
-    sweep("first", &["--time-limit", "100", "--name", "long"]);
-    assert!(is_settled());
-    sweep("edited", &["--time-limit", "10", "--name", "mine"]);
-    assert!(!is_settled());
-
-    sweep("edited", &["--time-limit", "10"]);
-    let longer = sweep("edited", &["--time-limit", "100"]);
+    sweep("10");
+    let longer = sweep("100");
+    assert!(longer.contains("· timeout"), "{longer}");
     assert!(
         !longer.contains("comparison") && !longer.contains("--versions"),
         "{longer}"
@@ -273,7 +283,6 @@ fn only_longer_runs_of_the_same_code_settle_a_slope_and_they_are_no_version() {
 
 #[test]
 fn a_short_grid_gets_one_remark_on_the_screen_in_the_reports_and_in_the_figure() {
-    const SHORT_GRID: &str = "No fitted timeout is above one round trip of the network";
     let place = Place::new();
     let sweep = format!("{SMALL} --time-limit 8 --batch-timeout 50,100,200 --name short");
     let read = |name: &str| fs::read_to_string(place.path("results/short").join(name)).unwrap();
@@ -282,18 +291,18 @@ fn a_short_grid_gets_one_remark_on_the_screen_in_the_reports_and_in_the_figure()
     for text in [&printed, &read("summary.md"), &read("report.html")] {
         assert_eq!(text.matches(SHORT_GRID).count(), 1, "{text}");
         assert_eq!(
-            text.matches("--batch-timeout 300,450,600 --fit-range 300..")
-                .count(),
+            text.matches("--batch-timeout 400,600,800").count(),
             1,
             "{text}"
         );
+        assert!(!text.contains("--fit-range"), "{text}");
     }
-    assert!(read("trade-off.svg").contains("round trip"));
+    assert!(read("trade-off.svg").contains("too short"));
 
     for flags in ["--fail-if msgs_per_op>100", "--fit-range 100.."] {
         let printed = run(&place, &format!("{sweep} --no-plots {flags}"));
         assert!(
-            printed.contains(SHORT_GRID) && !printed.contains("300,450,600"),
+            printed.contains(SHORT_GRID) && !printed.contains("400,600,800"),
             "{printed}"
         );
     }
@@ -310,39 +319,33 @@ fn a_sample_gets_no_command_of_which_it_would_measure_only_a_part() {
     ] {
         let printed = run(&place, &format!("{sweep} {flags}"));
         assert!(
-            printed.contains("measure 300, 450 and 600 ms") && !printed.contains("300,450,600"),
+            printed.contains("measure 400, 600 and 800 ms") && !printed.contains("400,600,800"),
             "{printed}"
         );
     }
 }
 
 #[test]
-fn longer_runs_repeat_only_what_was_measured() {
+fn spoiled_runs_leave_the_fit_and_stay_ok() {
     let place = Place::new();
-    let sweep = format!("{SMALL} --no-plots --time-limit 3 --name uneven");
-    run(
-        &place,
-        &format!("{sweep} --strategy tree,hub --batch-timeout 300,600,900"),
-    );
-    let narrowing = |addition: &str| {
-        let printed = run(
-            &place,
-            &format!("sweep --no-plots --name uneven {addition}"),
-        );
-        let command = advised(&printed, "--time-limit");
-        let flags = command.split(" --").skip(3);
-        let flags =
-            flags.filter(|flag| !flag.starts_with("name") && !flag.starts_with("fit-range"));
-        flags.collect::<Vec<_>>().join("; ")
-    };
+    fs::copy(
+        repository().join("bench-cli/tests/fixtures/spoiled-runs.csv"),
+        place.path("busy.csv"),
+    )
+    .unwrap();
+    let printed = run(&place, "plot busy.csv");
 
-    assert_eq!(narrowing("--batch-timeout 300 --runs 4"), "runs 2");
-    assert_eq!(
-        narrowing("--strategy hub --batch-timeout 400"),
-        "batch-timeout 300,600,900; runs 2"
-    );
-    assert_eq!(
-        narrowing("--strategy tree --batch-timeout 1500"),
-        "strategy tree; batch-timeout 300,600,900,1500; runs 2"
-    );
+    let of_max = |column| cell(&place, "busy-fits.csv", "max", column);
+    assert!((of_max("slope").parse::<f64>().unwrap() - 1.0).abs() < 0.05);
+    assert_eq!(of_max("spoiled_runs"), "600#1 600#2");
+    assert_eq!(printed.matches(" 2/2").count(), 4, "{printed}");
+}
+
+#[test]
+fn a_recommendation_says_if_no_longer_timeout_was_measured() {
+    const REMARK: &str = "the longest timeout measured";
+    let place = Place::new();
+    let sweep = format!("{SWEEP} --no-plots --limit 3e --name hub");
+    assert!(run(&place, &format!("{sweep} --batch-timeout 400,800")).contains(REMARK));
+    assert!(!run(&place, &format!("{sweep} --batch-timeout 3000")).contains(REMARK));
 }

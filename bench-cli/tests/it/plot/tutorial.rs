@@ -31,18 +31,9 @@ fn the_plotted_table_differs_from_the_published_one_in_one_cell() {
 fn simulated_medians_and_messages_are_within_a_tenth_of_the_published_ones() {
     let place = Place::new();
     let screen = stdout(&bench(&place.path(""), &format!("{SWEEP} --limit 3e")));
-    let last_command = screen.lines().rfind(|line| line.contains("bench-cli "));
     assert!(
-        last_command.is_some_and(|line| line.contains("--time-limit 100s --fit-range 500..")),
+        screen.contains("steady state") && screen.contains("bench-cli tune"),
         "{screen}"
-    );
-    let without_median = stdout(&bench(
-        &place.path(""),
-        "plot out --y max -o fit.svg --limit 3e",
-    ));
-    assert!(
-        without_median.contains("bench-cli tune"),
-        "{without_median}"
     );
     let records = place.records();
 
@@ -93,14 +84,15 @@ fn single_runs_end_in_advice_for_the_last_challenge_and_in_their_files() {
 fn a_typed_table_and_a_sweep_get_their_lines_their_differences_and_one_figure() {
     let place = Place::new();
     let mut plot = place.bench(&["plot", "-v", "--plot", "trade-off", "-o", "both.svg"]);
+    plot.args(["--fit-range", ".."]);
     plot.arg(published_table())
         .arg(repository().join("results/tutorial/maelstrom"));
     let screen = stdout(&plot.output().unwrap());
 
     for text in [
-        "published    3.97 ± 0.24",
-        "maelstrom      3.9 ± 0.7",
-        "738 → 808   +9 %",
+        "3.97 ± 0.24",
+        "3.94 ± 0.14",
+        "738 → 759   +3 %",
     ] {
         assert!(screen.contains(text), "{text}: {screen}");
     }

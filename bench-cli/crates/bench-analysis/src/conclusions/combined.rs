@@ -1,7 +1,7 @@
 //! Concludes from several sweeps at once, whatever their parameters and axes. Each sweep keeps its own series and its
 //! own answer.
 
-use bench_data::spec::{FitRange, Limits, Names, Parameter, RunSpec};
+use bench_data::spec::{Limits, Names, Parameter, RunSpec};
 
 use super::ranking::{self, Ranking};
 use super::{Conclusions, View};
@@ -46,12 +46,11 @@ pub struct Combined<'a> {
     sweeps: Vec<Labelled<'a>>,
     on_words: Option<Vec<Labelled<'a>>>,
     limits: Vec<Limits>,
-    fit_range: FitRange,
 }
 
 impl<'a> Combined<'a> {
-    /// Concludes from `parts`. A sweep that lacks the axis of `view` keeps its own. A stored range applies only if all
-    /// sweeps share it, since slopes of different ranges can differ although the nodes do not.
+    /// Concludes from `parts`. A sweep that lacks the axis of `view` keeps its own. Unless `view` has a range, each
+    /// series keeps the line that its own sweep shows.
     pub fn new(parts: &[Part<'a>], view: View<'_>) -> Combined<'a> {
         let all_runs: Vec<&RunSpec> = parts.iter().flat_map(Part::grid).collect();
         let all_names = Names::among_sweeps(all_runs.iter().copied());
@@ -77,13 +76,6 @@ impl<'a> Combined<'a> {
             }
         }
 
-        let fit_range = view
-            .fit_range
-            .unwrap_or_else(|| shared_fit_range(parts, &sweeps));
-        let view = View {
-            fit_range: Some(fit_range),
-            ..view
-        };
         let mut conclusions = Vec::new();
         for (part, (_, series)) in parts.iter().zip(&sweeps) {
             conclusions.push((
@@ -104,7 +96,6 @@ impl<'a> Combined<'a> {
                 .iter()
                 .map(|limits| limits.at(settings.clone()))
                 .collect(),
-            fit_range,
         }
     }
 
@@ -127,22 +118,23 @@ impl<'a> Combined<'a> {
         &self.limits
     }
 
-    pub fn fit_range(&self) -> FitRange {
-        self.fit_range
-    }
-
     /// Returns a ranking for each set of limits and each scenario.
     pub fn rankings(&self) -> Vec<Ranking<'a>> {
         ranking::all(&self.conclusions, &self.limits)
     }
-}
 
-fn shared_fit_range(parts: &[Part<'_>], sweeps: &[Labelled<'_>]) -> FitRange {
-    let mut ranges =
-        (parts.iter().zip(sweeps)).map(|(part, (_, series))| part.runs.fit_range_for(series));
-    match ranges.next() {
-        Some(first) if ranges.all(|range| range == first) => first,
-        _ => FitRange::ALL,
+    /// Like [`Combined::rankings`], but each series competes on its own, and not only the best one of its sweep.
+    pub fn rankings_of_series(&self) -> Vec<Ranking<'a>> {
+        let mut competitors = Vec::new();
+        for (label, sweep) in &self.conclusions {
+            match sweep.curves().len() {
+                0 | 1 => competitors.push((*label, sweep.clone())),
+                count => {
+                    competitors.extend((0..count).map(|index| (*label, sweep.of_series(&[index]))))
+                }
+            }
+        }
+        ranking::all(&competitors, &self.limits)
     }
 }
 

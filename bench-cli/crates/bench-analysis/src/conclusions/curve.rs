@@ -10,6 +10,7 @@ use crate::cut_off::CutOff;
 use crate::fit::Fits;
 use crate::passing::ConfigurationVerdict;
 use crate::proof::{Blame, Proof};
+use crate::round_trips::default_range;
 use crate::runs::{Failure, Purpose};
 use crate::series::Point;
 use crate::{Fit, FitError, Series, SweepRuns, breakdown};
@@ -19,7 +20,10 @@ pub struct Curve<'a> {
     series: Series<'a>,
     /// By ascending x, including the configurations that followed the grid.
     rows: Vec<Row<'a>>,
+    /// The part of the axis whose runs are fitted.
+    range: FitRange,
     fits: Fits,
+    steady_fit: Option<Fit>,
     /// For each of `fits` that has failed, the reason.
     missing_lines: [Option<NoLine>; Quantile::ALL.len()],
     further: Vec<&'a RunRecord>,
@@ -155,8 +159,13 @@ impl<'a> Row<'a> {
 }
 
 impl<'a> Curve<'a> {
-    /// Fits each quantile of `series`, which has the runs of the grid, to those within `range`.
-    pub(super) fn new(series: Series<'a>, sweep: &'a SweepRuns, range: FitRange) -> Curve<'a> {
+    /// Fits each quantile of `series`, which has the runs of the grid, to those within the `chosen` range, or else the
+    /// default one.
+    pub(super) fn new(
+        series: Series<'a>,
+        sweep: &'a SweepRuns,
+        chosen: Option<FitRange>,
+    ) -> Curve<'a> {
         let mut further = sweep.further();
         further.retain(|record| extends(&series, record));
         let measured = series.with_runs(&further);
@@ -165,14 +174,22 @@ impl<'a> Curve<'a> {
             let is_listed = series.at(point.x).next().is_some();
             rows.push(Row::new(point, &measured, is_listed, sweep));
         }
+
+        let range = chosen.unwrap_or_else(|| default_range(&series));
         let fits = Quantile::ALL.map(|quantile| (quantile, Fit::within(range, &series, quantile)));
         let missing_lines = fits.each_ref().map(|(quantile, fit)| {
             let error = fit.as_ref().err()?;
             Some(NoLine::new(*error, (&series, *quantile), range, sweep))
         });
+        let (_, median) = &fits[Quantile::P50 as usize];
+        let steady_fit =
+            (median.as_ref().ok()).and_then(|median| Fit::of_steady_state(&series, median));
+
         Curve {
             series,
             rows,
+            range,
+            steady_fit,
             fits,
             missing_lines,
             further,
@@ -251,6 +268,32 @@ impl<'a> Curve<'a> {
 
     pub fn fit(&self, quantile: Quantile) -> Result<&Fit, &FitError> {
         self.fits[quantile as usize].1.as_ref()
+    }
+
+    pub(crate) fn range(&self) -> FitRange {
+        self.range
+    }
+
+    /// Returns the line of the steady-state median, if every run in the median's line has that figure.
+    pub fn steady_fit(&self) -> Option<&Fit> {
+        self.steady_fit.as_ref()
+    }
+
+    /// Like [`Curve::steady_fit`], but only if the runs are too short for the median's own line.
+    pub fn shown_steady_fit(&self) -> Option<&Fit> {
+        self.steady_fit().filter(|_| self.cut_off().is_some())
+    }
+
+    /// Iterates over the runs within the fitted range that a busy machine has spoiled, each with its x.
+    pub fn spoiled_runs(&self) -> impl Iterator<Item = (f64, &'a RunRecord)> {
+        let spoiled = self
+            .series
+            .records
+            .iter()
+            .filter(|record| record.is_spoiled());
+        spoiled
+            .filter_map(|&record| Some((self.series.x(record)?, record)))
+            .filter(|(x, _)| self.range.contains(*x))
     }
 
     /// Says why `quantile` has no line. Returns `None` if it has one.

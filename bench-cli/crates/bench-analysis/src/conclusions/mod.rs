@@ -65,7 +65,8 @@ use crate::{Conditions, Series, SweepRuns, Warning};
 pub struct View<'a> {
     /// The horizontal axis of tables, fits and plots. `None` selects the default.
     pub axis: Option<&'a Parameter>,
-    /// The range within which lines are fitted. `None` selects the one that the sweep has stored.
+    /// The range within which lines are fitted. `None` selects the one that the sweep has stored, or else the default of
+    /// each series.
     pub fit_range: Option<FitRange>,
     pub limits: &'a [Limits],
 }
@@ -86,7 +87,7 @@ impl<'a> View<'a> {
 pub struct Conclusions<'a> {
     runs: &'a SweepRuns,
     limits: Vec<Limits>,
-    fit_range: FitRange,
+    fit_range: Option<FitRange>,
     series: Vec<Series<'a>>,
     by_default_axis: Vec<Series<'a>>,
     on_words: Option<Vec<Series<'a>>>,
@@ -110,7 +111,7 @@ pub fn conclude<'a>(runs: &'a SweepRuns, view: View<'_>) -> Conclusions<'a> {
     let own = Conclusions::new(runs, Series::group_on(view.axis, grid), view);
     let of_forecasts = View {
         axis: None,
-        fit_range: Some(own.fit_range),
+        fit_range: own.fit_range,
         ..view
     };
     Conclusions {
@@ -173,7 +174,7 @@ impl<'a> Conclusions<'a> {
         let further: Vec<&RunRecord> = curves.flat_map(Curve::further).copied().collect();
         let view = View {
             axis: None,
-            fit_range: Some(self.fit_range),
+            fit_range: self.fit_range,
             limits: &self.limits,
         };
 
@@ -189,9 +190,7 @@ impl<'a> Conclusions<'a> {
         view: View<'_>,
     ) -> Conclusions<'a> {
         let failures = runs.failures();
-        let fit_range = view
-            .fit_range
-            .unwrap_or_else(|| runs.fit_range_for(&series));
+        let fit_range = view.fit_range.or_else(|| runs.fit_range_for(&series));
         let mut curves: Vec<Curve<'a>> = series
             .iter()
             .map(|series| Curve::new(series.clone(), runs, fit_range))
@@ -302,8 +301,8 @@ impl<'a> Conclusions<'a> {
         &self.limits
     }
 
-    /// Returns the range within which the lines were fitted.
-    pub fn fit_range(&self) -> FitRange {
+    /// Returns the range that the user has chosen for all lines, in this command or an earlier one.
+    pub fn fit_range(&self) -> Option<FitRange> {
         self.fit_range
     }
 

@@ -36,7 +36,7 @@ impl NoLine {
         }
 
         if range != FitRange::ALL && Fit::within(FitRange::ALL, series, quantile).is_ok() {
-            let points = series.points(quantile);
+            let points = series.points_to_fit(quantile);
             NoLine::Range {
                 range,
                 inside: points.iter().filter(|(x, _)| range.contains(*x)).count(),

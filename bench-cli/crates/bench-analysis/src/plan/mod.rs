@@ -71,6 +71,7 @@ use crate::SweepRuns;
 use crate::conclusions::is_tried_with_partitions;
 use crate::grid_plan::PlanChange;
 use crate::runs::{Length, NodeVariant};
+use bench_data::spec::defaults::are_default_timeouts;
 
 /// What the user asks of a sweep.
 #[derive(Clone, Debug)]
@@ -320,7 +321,7 @@ impl SweepRequest {
             || attempts
                 .batcher_timeouts
                 .as_ref()
-                .is_some_and(|list| list.0 == DEFAULT_BATCH_TIMEOUTS);
+                .is_some_and(are_default_timeouts);
         let batched = match &attempts.batcher_timeouts {
             Some(timeouts) => spec.behind_batcher(timeouts).ok(),
             // Building the spec of this forecast needs the node's source, which is not available here. The spec is

@@ -175,7 +175,7 @@ pub struct SweepRuns {
     pub simulated: Option<Box<SweepRuns>>,
     pub spec: Option<SweepSpec>,
     /// The stored `--fit-range`, which lies on the sweep's own axis.
-    pub fit_range: FitRange,
+    pub fit_range: Option<FitRange>,
     /// Whether the next command would keep a `--sample`, and so measure only a part of what it lists.
     pub is_sampled: bool,
     /// The sweep's folder, as seen from the directory in which its node is.
@@ -230,12 +230,9 @@ impl SweepRuns {
     }
 
     /// Returns the stored range, unless `series` have another horizontal axis than the sweep's own.
-    pub(crate) fn fit_range_for(&self, series: &[Series<'_>]) -> FitRange {
-        if self.fit_range != FitRange::ALL && self.has_axis_of(series) {
-            self.fit_range
-        } else {
-            FitRange::ALL
-        }
+    pub(crate) fn fit_range_for(&self, series: &[Series<'_>]) -> Option<FitRange> {
+        let range = self.fit_range?;
+        self.has_axis_of(series).then_some(range)
     }
 
     /// Returns whether `series` have the sweep's own horizontal axis, on which it stores a range.

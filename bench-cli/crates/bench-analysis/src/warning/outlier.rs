@@ -1,11 +1,11 @@
 //! The warning that a few very slow runs distort a fitted line.
 
 use bench_data::record::Quantile;
-use bench_data::spec::FitRange;
 use bench_data::spec::names::first_names;
 use bench_runner::options::durations::milliseconds;
 
 use super::{Subject, Warning};
+use crate::conclusions::Curve;
 use crate::fit::{Fit, Fits};
 use crate::series::Series;
 
@@ -15,14 +15,11 @@ const MAX_NAMED_RUNS: usize = 3;
 
 impl Warning {
     /// Warns about the outliers of each series, for outputs that print no other warnings about lines.
-    pub fn outliers(series: &[Series<'_>], range: FitRange) -> Vec<Warning> {
-        let mut warnings = Vec::new();
-        for series in series {
-            let fits =
-                Quantile::ALL.map(|quantile| (quantile, Fit::within(range, series, quantile)));
-            warnings.extend(Warning::outliers_in(series, &fits));
-        }
-        warnings
+    pub fn outliers(curves: &[Curve<'_>]) -> Vec<Warning> {
+        curves
+            .iter()
+            .flat_map(|curve| Warning::outliers_in(curve.series(), curve.fits()))
+            .collect()
     }
 
     /// Warns about each line that has an outlier which no earlier warning has named.

@@ -64,7 +64,8 @@ fn outliers_are_named_only_if_they_are_fitted() {
     assert_eq!(warnings.matches("outlier").count(), 1, "{warnings}");
 
     let range = "200..".parse().unwrap();
-    assert_eq!(Warning::outliers(&Series::group(&records), range), []);
+    let conclusions = Conclusions::from_series(Series::group(&records), range, &[]);
+    assert_eq!(Warning::outliers(conclusions.curves()), []);
 }
 
 #[test]

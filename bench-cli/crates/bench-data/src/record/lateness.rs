@@ -44,6 +44,22 @@ impl RunRecord {
             || self.is_ok() && self.is_late() && self.measured.attempts < MAX_ATTEMPTS
     }
 
+    /// Returns whether an overloaded machine has spoiled the run's latencies, and not the node itself.
+    ///
+    /// A slow node lets the clients make few operations too. Its replies then take longer than the lateness explains:
+    /// a request may wait for one message between nodes, and both it and its reply may be late.
+    pub fn is_spoiled(&self) -> bool {
+        let Some(p99) = self.measured.timer_p99.filter(|_| self.was_overloaded()) else {
+            return false;
+        };
+        let latency = self.settings().latency.mean;
+        let reply = self
+            .metrics()
+            .and_then(|metrics| metrics.operation_latencies?.p50);
+        let has_slow_node = reply.is_some_and(|reply| reply > latency + 2 * p99);
+        p99 >= MIN_OVERLOAD.max(latency) || !has_slow_node
+    }
+
     /// Returns whether the run was correct, but so late that its latencies and its number of operations mean nothing.
     pub fn was_overloaded(&self) -> bool {
         let (Some(p99), Some(metrics)) = (self.measured.timer_p99, self.metrics()) else {
@@ -58,5 +74,40 @@ impl RunRecord {
             || metrics
                 .operations
                 .is_some_and(|operations| (operations as f64) < too_few)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::examples::late;
+    use crate::record::StableLatencies;
+
+    /// Returns a run on a network of 100 ms, with these figures in milliseconds.
+    fn run(timer_p99: u64, operations: u64, reply: u64) -> RunRecord {
+        late(100, 1).with(|record| {
+            record.measured.timer_p99 = Some(Duration::from_millis(timer_p99));
+            record.metrics_mut().operations = Some(operations);
+            record.metrics_mut().operation_latencies = Some(StableLatencies {
+                p50: Some(Duration::from_millis(reply)),
+                ..StableLatencies::default()
+            });
+        })
+    }
+
+    #[test]
+    fn a_busy_machine_spoils_a_run() {
+        assert!(run(3000, 2000, 10).is_spoiled());
+        assert!(run(3000, 100, 9000).is_spoiled());
+        assert!(run(80, 100, 150).is_spoiled());
+    }
+
+    #[test]
+    fn a_little_lateness_or_a_slow_node_does_not() {
+        assert!(!run(5, 2000, 1).is_spoiled());
+        assert!(!run(80, 2000, 1).is_spoiled());
+
+        let slow_node = run(80, 100, 4000);
+        assert!(slow_node.was_overloaded() && !slow_node.is_spoiled());
     }
 }

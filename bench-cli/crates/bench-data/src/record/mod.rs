@@ -245,6 +245,11 @@ impl RunRecord {
         quantile.of(self.latencies()?).filter(|_| self.is_ok())
     }
 
+    /// Returns the [steady-state median](Metrics::steady_p50), even if the run failed.
+    pub fn steady_median(&self) -> Option<Duration> {
+        self.metrics()?.steady_p50
+    }
+
     /// Returns the median latency of the values that have reached all nodes, even if others are lost.
     pub fn median_of_delivered(&self) -> Option<Duration> {
         Quantile::P50.of(self.latencies()?)

@@ -15,6 +15,9 @@ use bench_harness::settings::WorkloadKind;
 use bench_runner::text;
 
 use super::{StableLatencies, Validity, results_edn};
+use bench_harness::checker::set_full::SetFull;
+use bench_harness::history::{History, Process};
+use bench_harness::settings::Settings;
 
 /// The limit on the file size. The results of a challenge run take about 30 kB.
 const MAX_BYTES: u64 = 64 << 20;
@@ -51,12 +54,28 @@ pub struct Metrics {
     pub never_read_count: Option<u64>,
     /// Quantiles of the time that values took to become stable. `None` if no value did.
     pub stable: Option<StableLatencies>,
+    /// The median stable latency without the last values, whose latencies the end of the run cuts off. `None` with faults,
+    /// without a history, and if too few values remain.
+    pub steady_p50: Option<Duration>,
     /// The latency quantiles of successful operations. `None` if no operation succeeded or there is no
     /// history.
     pub operation_latencies: Option<StableLatencies>,
 }
 
 impl Metrics {
+    /// Adds the figures that `results.edn` lacks. `set` is the checker's result for `history`, if its workload has values.
+    pub fn add_history(&mut self, history: &History, set: Option<&SetFull>, settings: &Settings) {
+        self.operation_latencies = StableLatencies::of_operations(history);
+
+        // A fault delays values for as long as it lasts, so such a run has no steady state.
+        let has_nemesis = (history.events().iter()).any(|event| event.process == Process::Nemesis);
+        if !has_nemesis && !settings.has_faults() {
+            self.steady_p50 = set
+                .and_then(|set| set.steady_median)
+                .map(Duration::from_millis);
+        }
+    }
+
     /// Counts the operations that were refused, or got no valid answer in time.
     pub(crate) fn failed_operations(&self) -> Option<u64> {
         self.fail_count?.checked_add(self.info_count?)

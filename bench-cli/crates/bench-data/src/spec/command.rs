@@ -8,9 +8,9 @@ use bench_runner::options::node::Node;
 use bench_runner::options::shell;
 use bench_runner::options::usage::{PROGRAM, SOURCE_VARIABLE, node_flags};
 
-use super::file::DEFAULT_BATCH_TIMEOUTS;
+use super::defaults::EARLIER_DEFAULT_TIMEOUTS;
 use super::limits::Limits;
-use super::parameter::{NO_BATCH_TIMEOUT, Parameter, RUN_LENGTH};
+use super::parameter::{NO_BATCH_TIMEOUT, Parameter};
 use super::sweep::{Grid, SweepSpec};
 use crate::spec::compatibility::differences;
 
@@ -73,7 +73,7 @@ impl SweepSpec {
     /// Returns whether the batch timeouts include all the default ones.
     pub fn has_default_timeouts(&self) -> bool {
         let timeouts = self.grid.values(&Parameter::BatchTimeout);
-        let defaults = Parameter::BatchTimeout.read(DEFAULT_BATCH_TIMEOUTS);
+        let defaults = Parameter::BatchTimeout.read(EARLIER_DEFAULT_TIMEOUTS);
         defaults.is_ok_and(|defaults| defaults.iter().all(|default| timeouts.contains(default)))
     }
 
@@ -229,21 +229,6 @@ pub fn asking_for(request: &Grid, stored: &SweepSpec, folder: &Path) -> String {
     }
     words.extend(["--runs".to_owned(), request.repetitions.to_string()]);
     shell::join(&words)
-}
-
-/// Returns the flags that narrow the `stored` grid of `--spec` to `part`, for a command that sets the length of the runs.
-pub fn narrowing_flags(part: &Grid, stored: &Grid) -> Vec<String> {
-    let mut words = Vec::new();
-    for (parameter, values) in part.own_first() {
-        if values.len() < stored.values(parameter).len() && !RUN_LENGTH.contains(&parameter.name())
-        {
-            words.extend(parameter_flag(parameter, &list(values)));
-        }
-    }
-    if part.repetitions < stored.repetitions {
-        words.extend(["--runs".to_owned(), part.repetitions.to_string()]);
-    }
-    words
 }
 
 fn resume_words(stored: Option<&SweepSpec>, folder: &Path) -> Vec<String> {

@@ -154,7 +154,7 @@ pub struct Description {
     pub build: Build,
     /// The names of the parameters, in the order in which the user gave them.
     pub order: Vec<String>,
-    /// The value of `--fit-range`. [`FitRange::ALL`] cancels that of a lower layer.
+    /// The value of `--fit-range`. Without one, each series gets its default range.
     pub fit_range: Option<FitRange>,
 }
 

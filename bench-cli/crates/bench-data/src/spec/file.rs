@@ -33,7 +33,7 @@ const NO_FAULTS: &str = "none";
 /// The name of the specification file in a sweep's folder.
 pub const SPEC_FILE: &str = "sweep.toml";
 /// The default of `--batch-timeout`, in milliseconds.
-pub const DEFAULT_BATCH_TIMEOUTS: &str = "50,100,150,300,500,800";
+pub const DEFAULT_BATCH_TIMEOUTS: &str = "50,100,150,300,400,500,800";
 /// The default of `--runs`.
 pub const DEFAULT_REPETITIONS: u32 = 3;
 

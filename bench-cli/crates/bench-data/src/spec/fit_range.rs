@@ -25,10 +25,6 @@ impl FitRange {
         (self.from..=self.to).contains(&x)
     }
 
-    pub fn between(from: f64, to: f64) -> FitRange {
-        FitRange { from, to }
-    }
-
     pub fn starting_at(self, from: f64) -> FitRange {
         FitRange { from, ..self }
     }
@@ -41,12 +37,6 @@ impl FitRange {
         } else {
             format!("From {} on", with_unit(self.from))
         }
-    }
-}
-
-impl Default for FitRange {
-    fn default() -> FitRange {
-        FitRange::ALL
     }
 }
 

@@ -13,6 +13,7 @@
 //! it, and the read before that is the last that missed it. The last read of a sequence missed all values
 //! that are not in the list.
 
+mod steady_state;
 #[cfg(test)]
 mod tests;
 
@@ -20,6 +21,7 @@ use std::cmp::Reverse;
 
 use rustc_hash::FxHashMap;
 
+use self::steady_state::Sample;
 use super::validity::Validity;
 use crate::function::Function;
 use crate::history::{Element, History, LogId, OpType, OpValue, Process};
@@ -45,6 +47,8 @@ pub struct SetFull {
     pub stable_latencies: Option<Quantiles>,
     /// The stable latency of each stable value, in milliseconds, in ascending order.
     pub sorted_stable_latencies: Vec<u64>,
+    /// The median stable latency of the values that the end of the run has not cut off, in milliseconds.
+    pub steady_median: Option<u64>,
     /// Quantiles of the time from when a lost value became known until a read last saw it, in milliseconds.
     pub(crate) lost_latencies: Option<Quantiles>,
 }
@@ -102,6 +106,8 @@ struct ValueState {
     added: u32,
     /// The history index of the first completion that acknowledged or returned the value, or [`NEVER`].
     known: u32,
+    /// The history index of the acknowledgement, or [`NEVER`].
+    acknowledged: u32,
     /// The invocations of the last read that saw the value and of the last that missed it. Each is the
     /// history index plus one, or 0 if there is no such read.
     last_present: u32,
@@ -157,6 +163,7 @@ fn gather(history: &History) -> (FxHashMap<Element, ValueState>, Vec<ReadSequenc
             (_, OpType::Ok, OpValue::Element(element)) => {
                 if let Some(state) = states.get_mut(element) {
                     state.learn(index);
+                    state.acknowledged = index;
                 }
             }
             (Function::Read, OpType::Ok, value) => {
@@ -222,6 +229,7 @@ impl ValueState {
             element,
             added: index,
             known: NEVER,
+            acknowledged: NEVER,
             last_present: 0,
             last_absent: 0,
             listed_by: NEVER,
@@ -261,6 +269,7 @@ fn summarise<'a>(history: &History, states: impl Iterator<Item = &'a ValueState>
     let mut result = SetFull::default();
     let (mut stable_latencies, mut stale) = (Vec::new(), Vec::new());
     let mut lost_latencies = Vec::new();
+    let mut samples = Vec::new();
     for state in states {
         result.attempts += 1;
         // The time from event `known` until just after event `until`, in whole milliseconds.
@@ -280,6 +289,10 @@ fn summarise<'a>(history: &History, states: impl Iterator<Item = &'a ValueState>
             {
                 let stable_latency = latency(known, absent);
                 stable_latencies.push(stable_latency);
+                samples.push(Sample {
+                    acknowledged: (state.acknowledged != NEVER).then(|| time(state.acknowledged)),
+                    latency_ms: stable_latency,
+                });
                 if stable_latency > 0 {
                     result.stale.push(state.element);
                     stale.push(Stale {
@@ -297,6 +310,7 @@ fn summarise<'a>(history: &History, states: impl Iterator<Item = &'a ValueState>
             _ => result.never_read.push(state.element),
         }
     }
+    result.steady_median = steady_state::median(history, &samples);
     result.worst_stale = worst(stale);
     result.stable = stable_latencies.len();
     result.stable_latencies = Quantiles::of(&mut stable_latencies);

@@ -106,6 +106,11 @@ impl Default for Settings {
 }
 
 impl Settings {
+    /// Returns whether a nemesis or the network injects any fault.
+    pub fn has_faults(&self) -> bool {
+        !self.nemesis.faults.is_empty() || self.message_faults.any()
+    }
+
     /// Returns the total number of clients.
     pub fn client_count(&self) -> usize {
         self.concurrency.among(self.node_count)

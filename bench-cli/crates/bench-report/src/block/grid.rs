@@ -5,6 +5,8 @@ use bench_analysis::conclusions::{Candidate, ChallengeOutcome, ChallengeResult, 
 use bench_data::record::Metric;
 
 use super::{Ending, MAX_BLOCKS, Part, cause, caveats, figures, undecided, untested_partitions};
+use bench_analysis::conclusions::Curve;
+use std::collections::BTreeSet;
 
 /// Returns a line for each result that has no block in the [`ending`], and one on what was not tested.
 pub fn lines(conclusions: &Conclusions<'_>) -> Vec<String> {
@@ -67,9 +69,14 @@ fn line(answer: &ChallengeResult<'_, '_>) -> String {
         ChallengeOutcome::Passed(pass) => {
             let best = &pass.recommendation().best;
             let name = short_name(best, answer);
+            let edge = if has_longest_timeout(best, answer) {
+                ", the longest timeout measured"
+            } else {
+                ""
+            };
             match best.median(Metric::MsgsPerOp) {
                 Some(messages) => format!(
-                    "Fewest messages within the limits of {title}: {name} ({messages:.2} msgs/op)"
+                    "Fewest messages within the limits of {title}: {name} ({messages:.2} msgs/op){edge}"
                 ),
                 None => {
                     format!("Within the limits of {title}: {name} (the messages were not measured)")
@@ -89,6 +96,20 @@ fn line(answer: &ChallengeResult<'_, '_>) -> String {
             format!("No configuration is within the limits of {title}")
         }
     }
+}
+
+/// Returns whether the series of `candidate` has shorter timeouts but no longer one, so that a longer one may be better.
+pub(super) fn has_longest_timeout(
+    candidate: &Candidate<'_>,
+    answer: &ChallengeResult<'_, '_>,
+) -> bool {
+    let run = candidate.run();
+    let rows = answer.conclusions.curves().iter().flat_map(Curve::rows);
+    let timeouts: BTreeSet<_> = (rows.map(|row| &row.runs[0].run))
+        .filter(|other| other.differs_only_in_timeout(run))
+        .filter_map(|other| other.batch_timeout)
+        .collect();
+    timeouts.len() > 1 && timeouts.last() == run.batch_timeout.as_ref()
 }
 
 /// Names a configuration by its row alone, if the table has only one series.

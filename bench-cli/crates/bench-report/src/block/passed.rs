@@ -8,7 +8,9 @@ use bench_data::spec::Parameter;
 use bench_harness::plural::count;
 
 use super::figures::{name, table};
-use super::{Part, cause, failed, missed, rejections, service, undecided, untested_partitions};
+use super::{
+    Part, cause, failed, grid, missed, rejections, service, undecided, untested_partitions,
+};
 use crate::sentences::answer::values;
 
 /// The ratio to a limit from which another machine or engine can make the difference.
@@ -102,6 +104,9 @@ fn evidence(best: &Recommendation<'_>, answer: &ChallengeResult<'_, '_>) -> Vec<
             "Measured in {}.",
             count(best.best.runs.len(), "run")
         ));
+        if grid::has_longest_timeout(&best.best, answer) {
+            sentences.push("That is the longest timeout measured.".to_owned());
+        }
     }
 
     if !best.partitioned.is_empty() && best.partitioned.iter().all(|run| run.is_ok()) {

@@ -2,6 +2,7 @@
 
 use super::canvas::{Canvas, RADIUS};
 use super::shapes;
+use super::style::PALE;
 use super::style::{Colour, Look, MUTED};
 
 /// The opacity of a confidence band, in the chart and in the legend.
@@ -58,8 +59,8 @@ impl KeySymbol {
             KeySymbol::Failed => canvas.add([shapes::failure(centre)]),
             KeySymbol::Late => canvas.add([shapes::frame(centre)]),
             KeySymbol::Coinciding => {
-                canvas.marker(centre, Look::solid(MUTED), 3.0);
-                canvas.add([shapes::open_marker(centre, Look::solid(MUTED), 6.0)]);
+                canvas.marker(centre, Look::solid(PALE), 6.0);
+                canvas.add([shapes::rimless_marker(centre, Look::solid(MUTED), 3.0)]);
             }
             KeySymbol::Band(colour) => {
                 let (x, y) = centre;

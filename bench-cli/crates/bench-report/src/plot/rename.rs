@@ -137,7 +137,8 @@ fn design_names(renamer: &mut Renamer<'_>, sweeps: &[(String, Vec<Series<'_>>)])
     let mut names = Vec::new();
     for ((label, of_sweep), short_label) in sweeps.iter().zip(short_names::of_sweeps(&labels)) {
         let renamed = renamer.replace(label);
-        let has_name = renamed.is_some() || short_names::timestamp(label).is_none();
+        let is_sweep_renamed = renamed.is_some();
+        let has_name = is_sweep_renamed || short_names::timestamp(label).is_none();
         let shows_sweep = needs_sweeps || has_name;
         let node = if has_name { only_node(of_sweep) } else { None };
         let sweep = renamed.unwrap_or(short_label);
@@ -145,7 +146,10 @@ fn design_names(renamer: &mut Renamer<'_>, sweeps: &[(String, Vec<Series<'_>>)])
         for series in of_sweep {
             let bare = bare_name(renames, series, omits_settings);
             let is_renamed = renamer.series(&series.name) != series.name;
+            let has_label = (series.records.first())
+                .is_some_and(|record| record.run.label.is_some() && record.run.has_settings());
             let short = match node.as_ref().and_then(|node| bare.strip_prefix(node)) {
+                _ if has_label && !needs_sweeps && !is_sweep_renamed => bare,
                 Some(rest) if !is_renamed => format!("{sweep}{rest}"),
                 _ if shows_sweep && bare.split(", ").next() != Some(&sweep) => {
                     format!("{bare} ({sweep})")

@@ -351,20 +351,6 @@ impl<'a> Selection<'a> {
         Some(&self.series_of(run)?.series.name)
     }
 
-    /// Returns the name of the series that has `run`, if one of `renames` has replaced all of it.
-    pub(crate) fn new_name_of(&self, run: &RunRecord, renames: &[Rename]) -> Option<&str> {
-        let shown = self.series_of(run)?;
-        let name = &shown.series.name;
-        let mut old_names = shown.aliases.iter();
-        old_names
-            .any(|old| {
-                renames
-                    .iter()
-                    .any(|rename| rename.new_name(old) == Some(name))
-            })
-            .then_some(name)
-    }
-
     fn series_of(&self, run: &RunRecord) -> Option<&ShownSeries<'a>> {
         let has_run = |shown: &&ShownSeries<'_>| {
             (shown.extended().records.iter()).any(|own| std::ptr::eq(*own, run))
@@ -537,7 +523,7 @@ mod tests {
 
         let table = designs(&combined, &selection, &renames);
         assert!(
-            table.contains("| Go |") && table.contains("| new.csv |"),
+            table.contains("| Go |") && table.contains("| new |"),
             "{table}"
         );
     }

@@ -8,9 +8,34 @@ use bench_data::spec::Parameter;
 use bench_data::stats::least_squares::Line;
 use bench_harness::plural::count;
 
+/// The name of the line of [`Curve::steady_fit`].
+pub(crate) const STEADY_MEDIAN: &str = "steady-state median";
+
+/// Lists the label and the line of each of `quantiles` that has one. The steady state follows the median, if it is shown.
+pub(crate) fn labelled_lines<'c>(
+    curve: &'c Curve<'_>,
+    quantiles: &[Quantile],
+) -> Vec<(&'static str, &'c Fit)> {
+    let mut lines = Vec::new();
+    for (quantile, fit) in curve
+        .lines()
+        .filter(|(quantile, _)| quantiles.contains(quantile))
+    {
+        lines.push((quantile.label(), fit));
+        if quantile == Quantile::P50 {
+            lines.extend(
+                curve
+                    .shown_steady_fit()
+                    .map(|steady| (STEADY_MEDIAN, steady)),
+            );
+        }
+    }
+    lines
+}
+
 /// Formats the line as `max = (1.00 ± 0.03) · timeout + (104 ± 9) ms`.
-pub(crate) fn equation(series: &Series<'_>, quantile: Quantile, fit: &Fit) -> String {
-    format!("{} = {}", quantile.label(), right_side(series, fit))
+pub(crate) fn equation(series: &Series<'_>, label: &str, fit: &Fit) -> String {
+    format!("{label} = {}", right_side(series, fit))
 }
 
 /// Formats what follows the equals sign of an [`equation`].
@@ -148,7 +173,7 @@ mod tests {
         let series = &Series::group(&records)[0];
         let fit = Fit::of(series, Quantile::Max).unwrap();
         assert_eq!(
-            with_few_runs(equation(series, Quantile::Max, &fit), &fit),
+            with_few_runs(equation(series, "max", &fit), &fit),
             "max = 4.07 · timeout + 114 ms (3 runs)"
         );
     }

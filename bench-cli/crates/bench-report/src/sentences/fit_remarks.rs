@@ -6,6 +6,7 @@ use bench_analysis::rounding::Rounded;
 use bench_analysis::slope_doubt::SlopeDoubt;
 use bench_analysis::{Series, trend};
 use bench_data::record::Quantile;
+use bench_harness::plural::count;
 
 /// Returns the sentences about the lines of `quantiles`.
 pub(crate) fn all(curve: &Curve<'_>, quantiles: &[Quantile]) -> Vec<String> {
@@ -21,7 +22,8 @@ pub(crate) fn all(curve: &Curve<'_>, quantiles: &[Quantile]) -> Vec<String> {
         match Caveat::of(series, quantile, fit) {
             _ if trend::is_absent(fit) => without_trend.push(label),
             // The lines of a series usually bend together, and the median has a remark of its own.
-            Some(Caveat::Off { .. }) if SlopeDoubt::find(curve).is_some() => {}
+            Some(Caveat::Off { .. })
+                if SlopeDoubt::find(curve).is_some() || curve.shown_steady_fit().is_some() => {}
             Some(bend @ Caveat::Off { .. }) => doubts.push(format!("The {label} is {bend}.")),
             Some(trend @ Caveat::FewRuns { trend_ms: Some(_) }) => {
                 doubts.push(format!("The {label} {}.", trend.with_advice(series)));
@@ -46,6 +48,17 @@ pub(crate) fn all(curve: &Curve<'_>, quantiles: &[Quantile]) -> Vec<String> {
         ));
     }
     remarks.extend(doubts);
+
+    if quantiles.contains(&Quantile::P50) && curve.shown_steady_fit().is_some() {
+        remarks.push("The steady state leaves out the last values, whose latency the end of the run cuts off.".to_owned());
+    }
+    match curve.spoiled_runs().count() {
+        0 => {}
+        spoiled => remarks.push(format!(
+            "The lines leave out {} that a busy machine has spoiled.",
+            count(spoiled, "run")
+        )),
+    }
     remarks
 }
 

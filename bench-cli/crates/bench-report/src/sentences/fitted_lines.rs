@@ -21,20 +21,24 @@ impl<'a> Lines<'a> {
     /// `has_others` says that the sweep has lines, so that no warning explains a missing one.
     fn new(curve: &'a Curve<'_>, has_others: bool) -> Lines<'a> {
         let series = curve.series();
-        let line = |quantile| match curve.fit(quantile) {
-            Ok(fit) => Some(format!(
-                "{}; {}",
-                equation::equation(series, quantile, fit),
-                equation::quality(fit)
-            )),
-            Err(_) if has_others => equation::no_line(curve, quantile),
-            Err(_) => equation::constant(series, quantile),
+        let lines = |quantile| match curve.fit(quantile) {
+            Ok(_) => (equation::labelled_lines(curve, &[quantile]).into_iter())
+                .map(|(label, fit)| {
+                    format!(
+                        "{}; {}",
+                        equation::equation(series, label, fit),
+                        equation::quality(fit)
+                    )
+                })
+                .collect(),
+            Err(_) if has_others => Vec::from_iter(equation::no_line(curve, quantile)),
+            Err(_) => Vec::from_iter(equation::constant(series, quantile)),
         };
         let quantiles = equation::main_quantiles(series);
         let mut equations: Vec<String> = if quantiles.is_empty() {
             equation::of_messages(series).into_iter().collect()
         } else {
-            quantiles.iter().copied().filter_map(line).collect()
+            quantiles.iter().copied().flat_map(lines).collect()
         };
         equations.dedup();
         // A reader who stops at the first line must see the range too.

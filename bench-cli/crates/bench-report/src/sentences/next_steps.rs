@@ -6,21 +6,16 @@ use std::time::Duration;
 
 use bench_analysis::advice::{NextSweep, PROOF};
 use bench_analysis::conclusions::{Candidate, ChallengeOutcome, Decision, Doubt, Scenario};
-use bench_analysis::cut_off::advised_recovery;
 use bench_analysis::runs::Searcher;
-use bench_analysis::short_grid::LongerTimeouts;
 use bench_analysis::warning::has_overlong_timeout;
-use bench_analysis::{Conclusions, Series, measured_grid};
+use bench_analysis::{Conclusions, Series};
 use bench_data::record::RunRecord;
 use bench_data::spec::names::distinct;
 use bench_data::spec::{FitRange, Limits, Parameter, RunSpec, SweepSpec, command};
-use bench_runner::listing::free_folder_beside;
-use bench_runner::options::engine::EngineKind;
 use bench_runner::options::shell;
 use bench_runner::options::usage::PROGRAM;
 
 use super::fitted_lines::has_skipped_lines;
-use super::slope_remark::LongerRuns;
 
 const TO_TUNE: &str = "To search for the longest timeout within the limits";
 
@@ -199,84 +194,24 @@ pub fn most_useful(
         .last()
 }
 
-/// Returns the command that adds the `longer` timeouts to a finished sweep, and stores their range.
+/// Returns the command that adds `timeouts_ms` to a finished sweep.
 pub fn longer_timeouts(
     conclusions: &Conclusions<'_>,
     sweep: Described<'_>,
-    longer: &LongerTimeouts,
+    timeouts_ms: &[u64],
 ) -> Option<String> {
     let runs = conclusions.runs();
-    // The command would replace a range that the user has chosen.
-    let has_own_range = runs.fit_range != FitRange::ALL;
     // The missing runs may be those at longer timeouts.
     let is_unfinished = runs.missing_data.unfinished_grid.is_some();
-    if has_own_range
-        || is_unfinished
-        || runs.is_sampled
-        || runs.ignored_parameter().is_some()
-        || !can_store_range(conclusions)
-    {
+    if is_unfinished || runs.is_sampled || runs.ignored_parameter().is_some() {
         return None;
     }
 
-    let list: Vec<String> = longer.missing_ms.iter().map(u64::to_string).collect();
+    let list: Vec<String> = timeouts_ms.iter().map(u64::to_string).collect();
     Some(format!(
-        "{} --batch-timeout {} --fit-range {}",
+        "{} --batch-timeout {}",
         resume_command(conclusions, sweep)?,
-        list.join(","),
-        longer.range
-    ))
-}
-
-/// Returns the command that repeats measured configurations in longer `runs`, or `None` if the sweep cannot be
-/// repeated. It names a new folder, because verdicts and patches hold for only one length of run.
-pub fn longer_runs(
-    conclusions: &Conclusions<'_>,
-    sweep: Described<'_>,
-    runs: LongerRuns<'_>,
-) -> Option<String> {
-    if !is_plain_sweep(conclusions) {
-        return None;
-    }
-
-    let folder = Path::new(sweep.folder?);
-    let seconds = runs.time_limit.as_secs();
-    let mut command = format!(
-        "{PROGRAM} sweep --spec {} --time-limit {seconds}s",
-        shell::path(folder)
-    );
-
-    // A forecast picks its timeouts itself, so its grid is not narrowed.
-    if conclusions.with_batcher().is_none() {
-        let measured = measured_grid::around(runs.series, conclusions.records(), sweep.spec);
-        for word in command::narrowing_flags(&measured, &sweep.spec.grid) {
-            command += &format!(" {}", shell::quote(&word));
-        }
-    }
-
-    let curves = conclusions.with_lines().curves();
-    // Maelstrom's recovery is fixed.
-    if let Some(recovery) = curves.iter().filter_map(advised_recovery).max()
-        && sweep.spec.engine != EngineKind::Maelstrom
-    {
-        command += &format!(" --recovery {}s", recovery.as_secs());
-    }
-    if runs.range != conclusions.runs().fit_range && can_store_range(conclusions) {
-        command += &format!(" --fit-range {}", runs.range);
-    }
-    // The logs of a long run take hundreds of megabytes.
-    if sweep.spec.backend().spawns_process() {
-        command += " --keep failed";
-    }
-
-    let name = format!("{}-{seconds}s", folder.file_name()?.to_string_lossy());
-    let mut new_folder = folder.with_file_name(name);
-    if new_folder.exists() {
-        new_folder = free_folder_beside(&new_folder);
-    }
-    Some(format!(
-        "{command} {}",
-        shell::join(&command::folder_flag(&new_folder))
+        list.join(",")
     ))
 }
 
@@ -315,8 +250,8 @@ pub fn missing_grid(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> Opti
 
 /// Returns the command that stores the range of `conclusions`, if that is not the one that the sweep supplies.
 pub fn storing_range(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> Option<String> {
-    let range = conclusions.fit_range();
-    let is_stored = range == conclusions.runs().fit_range;
+    let range = conclusions.fit_range()?;
+    let is_stored = Some(range) == conclusions.runs().fit_range;
     if is_stored || !can_store_range(conclusions) {
         return None;
     }

@@ -1,17 +1,14 @@
-//! The one remark on whether the median's slope can be quoted. It asks three questions, in this order: whether the grid
-//! is too short, whether the runs are too short, and whether the line bends.
+//! The one remark on whether the median's slope can be quoted. It is about the first [`SlopeDoubt`] that any line has.
 
-use std::time::Duration;
-
-use bench_analysis::bend::{Bend, is_straight_within, median_within, range_to_quote};
+use bench_analysis::Conclusions;
+use bench_analysis::bend::{Bend, median_within, straight_range};
 use bench_analysis::conclusions::Curve;
-use bench_analysis::cut_off::{self, CutOff};
-use bench_analysis::short_grid::{LongerTimeouts, ShortGrid};
-use bench_analysis::{Conclusions, Series};
+use bench_analysis::cut_off::CutOff;
+use bench_analysis::round_trips::{ShortGrid, timeouts_to_add};
+use bench_analysis::slope_doubt::SlopeDoubt;
 use bench_data::record::{Metric, Quantile};
 use bench_data::spec::names::distinct;
 use bench_data::spec::{FitRange, Parameter};
-use bench_runner::options::engine::EngineKind;
 
 use super::next_steps::{self, Described};
 use super::{MAX_LISTED, equation, short_list};
@@ -31,26 +28,13 @@ pub struct SlopeRemark {
     pub command: Option<String>,
 }
 
-/// The runs that would settle a slope.
-#[derive(Clone, Copy, Debug)]
-pub struct LongerRuns<'s> {
-    /// The series that needs them most.
-    pub(crate) series: &'s Series<'s>,
-    pub(crate) time_limit: Duration,
-    /// The range to fit them on.
-    pub(crate) range: FitRange,
-}
-
 /// What the remark needs to know about the sweeps of a [`Selection`]. Each sweep is named by its index.
 pub trait SweepFolders {
-    /// Returns whether two sweeps have measured the same code, with the same arguments and variables.
-    fn have_same_node(&self, first: usize, second: usize) -> bool;
+    /// Returns whether the user has chosen the range on which a sweep is fitted.
+    fn has_chosen_range(&self, sweep: usize) -> bool;
 
-    /// Returns the command that adds the `longer` timeouts to a sweep, if one can.
-    fn extending(&self, sweep: usize, longer: &LongerTimeouts) -> Option<String>;
-
-    /// Returns the command that repeats a sweep, if one can.
-    fn repeating(&self, sweep: usize, runs: LongerRuns<'_>) -> Option<String>;
+    /// Returns the command that adds `timeouts_ms` to a sweep, if one can.
+    fn extending(&self, sweep: usize, timeouts_ms: &[u64]) -> Option<String>;
 
     /// Returns the command that fits all sweeps on `range`, if there is one.
     fn fitting(&self, range: FitRange) -> Option<String>;
@@ -58,16 +42,12 @@ pub trait SweepFolders {
 
 /// A single sweep, whose commands are for a reader in the node's folder.
 impl SweepFolders for Conclusions<'_> {
-    fn have_same_node(&self, _: usize, _: usize) -> bool {
-        true
+    fn has_chosen_range(&self, _: usize) -> bool {
+        self.fit_range().is_some()
     }
 
-    fn extending(&self, _: usize, longer: &LongerTimeouts) -> Option<String> {
-        next_steps::longer_timeouts(self, Described::in_report(self)?, longer)
-    }
-
-    fn repeating(&self, _: usize, runs: LongerRuns<'_>) -> Option<String> {
-        next_steps::longer_runs(self, Described::in_report(self)?, runs)
+    fn extending(&self, _: usize, timeouts_ms: &[u64]) -> Option<String> {
+        next_steps::longer_timeouts(self, Described::in_report(self)?, timeouts_ms)
     }
 
     fn fitting(&self, range: FitRange) -> Option<String> {
@@ -81,34 +61,28 @@ struct MedianLine<'s> {
     name: Option<String>,
     curve: &'s Curve<'s>,
     sweep: usize,
-    short_grid: Option<ShortGrid>,
-    cut_off: Option<CutOff>,
-}
-
-impl MedianLine<'_> {
-    fn advised_time_limit(&self) -> Duration {
-        (self.cut_off.as_ref()).map_or(Duration::ZERO, |cut_off| cut_off.advised_time_limit)
-    }
+    doubt: Option<SlopeDoubt>,
 }
 
 impl SlopeRemark {
-    /// Returns `None` if the slopes of all shown medians can be quoted. Their lines cover the range `fitted`.
-    pub fn new(
-        selection: &Selection<'_>,
-        fitted: FitRange,
-        sweeps: &dyn SweepFolders,
-    ) -> Option<SlopeRemark> {
+    /// Returns `None` if the slopes of all shown medians can be quoted.
+    pub fn new(selection: &Selection<'_>, sweeps: &dyn SweepFolders) -> Option<SlopeRemark> {
         let lines = median_lines(selection);
-        let lines: Vec<&MedianLine<'_>> = lines.iter().collect();
-        SlopeRemark::on_short_grids(&lines, fitted, sweeps)
-            .or_else(|| SlopeRemark::on_short_runs(&lines, fitted, sweeps))
-            .or_else(|| SlopeRemark::on_bends(&lines, fitted, sweeps))
+        let doubt = lines.iter().filter_map(|line| line.doubt).min()?;
+        let concerned: Vec<&MedianLine<'_>> = (lines.iter())
+            .filter(|line| line.doubt == Some(doubt))
+            .collect();
+
+        Some(match doubt {
+            SlopeDoubt::ShortGrid => SlopeRemark::on_short_grids(&concerned, &lines, sweeps),
+            SlopeDoubt::ShortRuns => SlopeRemark::on_short_runs(&concerned),
+            SlopeDoubt::Bend => SlopeRemark::on_bends(&concerned, &lines, sweeps),
+        })
     }
 
     /// Returns the remark on a whole sweep, for a reader in the node's folder.
     pub(crate) fn in_report(conclusions: &Conclusions<'_>) -> Option<SlopeRemark> {
-        let selection = Selection::whole(conclusions);
-        SlopeRemark::new(&selection, conclusions.fit_range(), conclusions)
+        SlopeRemark::new(&Selection::whole(conclusions), conclusions)
     }
 
     /// Joins the finding and the advice.
@@ -119,91 +93,62 @@ impl SlopeRemark {
         }
     }
 
-    fn without_advice(finding: String) -> SlopeRemark {
+    fn on_short_grids(
+        short: &[&MedianLine<'_>],
+        all: &[MedianLine<'_>],
+        sweeps: &dyn SweepFolders,
+    ) -> SlopeRemark {
+        let concerned = if short.len() < all.len() {
+            for_series(short.iter().copied())
+        } else {
+            String::new()
+        };
+        let (advice, command) = advise_longer_timeouts(short, all, sweeps);
         SlopeRemark {
-            finding,
-            advice: None,
+            finding: format!(
+                "The timeouts are too short for this network{concerned}, so the median's slope may be far off."
+            ),
+            advice: Some(advice),
+            command,
+        }
+    }
+
+    fn on_short_runs(short: &[&MedianLine<'_>]) -> SlopeRemark {
+        let time_limits =
+            (short.iter()).filter_map(|line| Some(line.curve.cut_off()?.advised_time_limit));
+        let seconds = time_limits.max().unwrap_or_default().as_secs();
+        SlopeRemark {
+            finding: describe_short_runs(short),
+            advice: Some(format!(
+                "For the slope to quote, make longer runs, as with --time-limit {seconds}."
+            )),
             command: None,
         }
     }
 
-    fn on_short_grids(
-        lines: &[&MedianLine<'_>],
-        fitted: FitRange,
-        sweeps: &dyn SweepFolders,
-    ) -> Option<SlopeRemark> {
-        let mut short = lines.to_vec();
-        short.retain(|line| line.short_grid.is_some());
-        let finding = describe_short_grids(&short, lines.len())?;
-
-        let (advice, command) = advise_longer_timeouts(&short, lines, fitted, sweeps);
-        Some(SlopeRemark {
-            finding,
-            advice: Some(advice),
-            command,
-        })
-    }
-
-    fn on_short_runs(
-        lines: &[&MedianLine<'_>],
-        fitted: FitRange,
-        sweeps: &dyn SweepFolders,
-    ) -> Option<SlopeRemark> {
-        let (short, long): (Vec<_>, Vec<_>) = lines.iter().partition(|line| line.cut_off.is_some());
-        if short.is_empty() {
-            return None;
-        }
-
-        let finding = describe_short_runs(&short);
-        let mut unsettled = short;
-        unsettled.retain(|line| !is_settled(line, &long, sweeps));
-        if !unsettled.is_empty() {
-            let (advice, command) = advise_longer_runs(&unsettled, lines, fitted, sweeps);
-            return Some(SlopeRemark {
-                finding,
-                advice: Some(advice),
-                command,
-            });
-        }
-
-        let finding = format!("{finding} Quote the slope of the longer runs instead.");
-        Some(match SlopeRemark::on_bends(&long, fitted, sweeps) {
-            Some(on_bends) => SlopeRemark {
-                finding: format!("{finding} {}", on_bends.finding),
-                ..on_bends
-            },
-            None => SlopeRemark::without_advice(finding),
-        })
-    }
-
     fn on_bends(
-        lines: &[&MedianLine<'_>],
-        fitted: FitRange,
+        bent: &[&MedianLine<'_>],
+        all: &[MedianLine<'_>],
         sweeps: &dyn SweepFolders,
-    ) -> Option<SlopeRemark> {
-        let bends: Vec<(&MedianLine<'_>, Bend)> = (lines.iter())
-            .filter_map(|&line| Some((line, Bend::find(line.curve)?)))
-            .collect();
-        let (first, _) = bends.first()?;
-
-        let curves: Vec<&Curve<'_>> = lines.iter().map(|line| line.curve).collect();
-        let Some(range) = range_to_quote(&curves, fitted) else {
-            return Some(SlopeRemark::without_advice(describe_bends(&bends)));
+    ) -> SlopeRemark {
+        let curves: Vec<&Curve<'_>> = all.iter().map(|line| line.curve).collect();
+        let Some(range) = straight_range(&curves) else {
+            return SlopeRemark {
+                finding: describe_bends(bent),
+                advice: None,
+                command: None,
+            };
         };
 
-        let series = first.curve.series();
-        let is_alone = first.name.is_none();
+        let first = bent[0];
         let within_range = match median_within(first.curve, range) {
-            Some(fit) if is_alone => format!("its slope is {}", equation::slope(&fit)),
-            _ if curves.iter().all(|curve| is_straight_within(curve, range)) => {
-                "it is straight".to_owned()
-            }
-            _ => "it bends less".to_owned(),
+            Some(fit) if all.len() == 1 => format!("its slope is {}", equation::slope(&fit)),
+            _ => "it is straight".to_owned(),
         };
         let finding = format!(
             "The median bends{}. {}, {within_range}.",
-            for_series(bends.iter().map(|(line, _)| *line)),
-            range.in_words(series.axis_unit())
+            for_series(bent.iter().copied()),
+            range.in_words(first.curve.series().axis_unit())
         );
 
         let command = sweeps.fitting(range);
@@ -211,11 +156,11 @@ impl SlopeRemark {
             Some(_) => "To fit that range:".to_owned(),
             None => format!("To fit that range, add --fit-range {range} to bench-cli plot."),
         };
-        Some(SlopeRemark {
+        SlopeRemark {
             finding,
             advice: Some(advice),
             command,
-        })
+        }
     }
 }
 
@@ -232,126 +177,48 @@ fn median_lines<'s>(selection: &'s Selection<'_>) -> Vec<MedianLine<'s>> {
                 name: has_several.then_some(named.name),
                 curve: &shown.curve,
                 sweep: shown.sweep,
-                short_grid: ShortGrid::find(&shown.curve),
-                cut_off: shown.curve.cut_off(),
+                doubt: SlopeDoubt::find(&shown.curve),
             });
         }
     }
     lines
 }
 
-/// Returns whether one of the `long` lines has the slope that `short` lacks.
-fn is_settled(short: &MedianLine<'_>, long: &[&MedianLine<'_>], sweeps: &dyn SweepFolders) -> bool {
-    long.iter().any(|long| {
-        let is_same_node = if short.sweep == long.sweep {
-            // An import can hold several nodes.
-            short.curve.series().records[0].series() == long.curve.series().records[0].series()
-        } else {
-            sweeps.have_same_node(short.sweep, long.sweep)
-        };
-        is_same_node && cut_off::is_settled_by(short.curve, long.curve)
-    })
-}
-
-fn curves_of_sweep<'s>(sweep: usize, lines: &[&MedianLine<'s>]) -> Vec<&'s Curve<'s>> {
-    let of_sweep = lines.iter().filter(|line| line.sweep == sweep);
-    of_sweep.map(|line| line.curve).collect()
-}
-
 /// Returns the advice, and the command for the last sweep that has one.
 fn advise_longer_timeouts(
     short: &[&MedianLine<'_>],
-    all: &[&MedianLine<'_>],
-    fitted: FitRange,
+    all: &[MedianLine<'_>],
     sweeps: &dyn SweepFolders,
 ) -> (String, Option<String>) {
-    if fitted != FitRange::ALL {
-        let advice = "For the slope to quote, fit only longer timeouts, and at least three.";
-        return (advice.to_owned(), None);
-    }
+    let needed = match ShortGrid::find(short[short.len() - 1].curve) {
+        Some(ShortGrid { first_ms, last_ms }) => {
+            format!("three timeouts from {first_ms} to at least {last_ms} ms")
+        }
+        None => "longer timeouts".to_owned(),
+    };
+    let mut advice = format!("The slope to quote needs a fit through {needed}.");
 
-    let mut advice = "The slope to quote needs correct runs at three longer timeouts.".to_owned();
     for sweep in distinct(short.iter().rev().map(|line| line.sweep)) {
-        let Some(longer) = LongerTimeouts::choose(&curves_of_sweep(sweep, all)) else {
+        let curves: Vec<&Curve<'_>> = (all.iter())
+            .filter(|line| line.sweep == sweep)
+            .map(|line| line.curve)
+            .collect();
+        let timeouts_ms = timeouts_to_add(&curves);
+        // With a range of the user's, more timeouts would leave the short ones in the fit.
+        if timeouts_ms.is_empty() || sweeps.has_chosen_range(sweep) {
             continue;
-        };
-        if let Some(command) = sweeps.extending(sweep, &longer) {
-            let advice = "For the slope to quote, add longer timeouts:";
-            return (advice.to_owned(), Some(command));
+        }
+        if let Some(command) = sweeps.extending(sweep, &timeouts_ms) {
+            return (
+                "For the slope to quote, add longer timeouts:".to_owned(),
+                Some(command),
+            );
         }
 
-        let timeouts = short_list(longer.missing_ms.iter().map(u64::to_string).collect());
+        let timeouts = short_list(timeouts_ms.iter().map(u64::to_string).collect());
         advice = format!("For the slope to quote, measure {timeouts} ms too.");
     }
     (advice, None)
-}
-
-/// Returns the advice, and the command for the last sweep that has one. Once that sweep is settled, the remark turns
-/// to the one before.
-fn advise_longer_runs(
-    unsettled: &[&MedianLine<'_>],
-    all: &[&MedianLine<'_>],
-    fitted: FitRange,
-    sweeps: &dyn SweepFolders,
-) -> (String, Option<String>) {
-    for sweep in distinct(unsettled.iter().rev().map(|line| line.sweep)) {
-        let of_sweep = unsettled.iter().filter(|line| line.sweep == sweep);
-        let Some(slowest) = of_sweep.max_by_key(|line| line.advised_time_limit()) else {
-            continue;
-        };
-        let curves = curves_of_sweep(sweep, all);
-        let runs = LongerRuns {
-            series: slowest.curve.series(),
-            time_limit: slowest.advised_time_limit(),
-            range: range_to_quote(&curves, fitted).unwrap_or(fitted),
-        };
-
-        if let Some(command) = sweeps.repeating(sweep, runs) {
-            let advice = if curves[0].series().records[0].run.engine == EngineKind::Maelstrom {
-                "For the slope to quote, make longer runs (add --engine simulated for speed):"
-            } else {
-                "For the slope to quote, make longer runs:"
-            };
-            return (advice.to_owned(), Some(command));
-        }
-    }
-
-    let time_limits = unsettled.iter().map(|line| line.advised_time_limit());
-    let seconds = time_limits.max().unwrap_or_default().as_secs();
-    let advice = format!("For the slope to quote, repeat the runs with --time-limit {seconds}.");
-    (advice, None)
-}
-
-/// Describes the `short` ones among that many lines. Returns `None` if there are none.
-fn describe_short_grids(short: &[&MedianLine<'_>], lines: usize) -> Option<String> {
-    let mut grids: Vec<ShortGrid> = short.iter().filter_map(|line| line.short_grid).collect();
-    grids.dedup();
-    let subject = match grids[..] {
-        [] => return None,
-        [
-            ShortGrid {
-                long_timeouts: 0, ..
-            },
-        ] => "No fitted timeout is",
-        [
-            ShortGrid {
-                long_timeouts: 1, ..
-            },
-        ] => "Only one fitted timeout is",
-        [_] => "Only two fitted timeouts are",
-        _ => "Too few fitted timeouts are",
-    };
-    let round_trips = distinct(grids.iter().map(|grid| grid.round_trip_ms.to_string()));
-    let concerned = if short.len() < lines {
-        for_series(short.iter().copied())
-    } else {
-        String::new()
-    };
-
-    Some(format!(
-        "{subject} above one round trip of the network ({} ms){concerned}, so the median's slope may be far off.",
-        short_list(round_trips)
-    ))
 }
 
 fn describe_short_runs(short: &[&MedianLine<'_>]) -> String {
@@ -380,13 +247,13 @@ fn describe_short_runs(short: &[&MedianLine<'_>]) -> String {
 fn describe_rows(line: &MedianLine<'_>) -> Option<String> {
     let CutOff {
         rows, reaches_end, ..
-    } = line.cut_off.as_ref()?;
+    } = line.curve.cut_off()?;
     let axis = &line.curve.series().axis;
     let listed = short_list(rows.clone());
 
     Some(match (axis, &rows[..]) {
         (Parameter::BatchTimeout, [only]) => format!("at a timeout of {only}"),
-        (Parameter::BatchTimeout, [first, ..]) if *reaches_end => {
+        (Parameter::BatchTimeout, [first, ..]) if reaches_end => {
             format!("at timeouts from {first} on")
         }
         (Parameter::BatchTimeout, _) => format!("at timeouts of {listed}"),
@@ -395,31 +262,26 @@ fn describe_rows(line: &MedianLine<'_>) -> Option<String> {
 }
 
 /// Says what shows each bend, as in `At 250 ms, the measured median is 41 ms below its line.`
-fn describe_bends(bends: &[(&MedianLine<'_>, Bend)]) -> String {
+fn describe_bends(bent: &[&MedianLine<'_>]) -> String {
     let mut sentences = Vec::new();
-    for (line, bend) in bends.iter().take(MAX_LISTED) {
-        let series = for_series([*line]);
-        sentences.push(match bend {
-            Bend::Miss {
-                at,
-                line_ms,
-                runs_ms,
-            } => {
-                let side = if runs_ms < line_ms { "below" } else { "above" };
-                let distance_ms = (runs_ms - line_ms).abs();
-                format!(
-                    "At {at}, the measured median{series} is {distance_ms:.0} ms {side} its line."
-                )
-            }
-            Bend::Tilt {
-                slope_above_round_trip,
-            } => format!(
-                "Above one round trip, the median's slope{series} is {slope_above_round_trip:.2}."
-            ),
-        });
+    for &line in bent.iter().take(MAX_LISTED) {
+        let Some(Bend {
+            at,
+            line_ms,
+            runs_ms,
+        }) = Bend::find(line.curve)
+        else {
+            continue;
+        };
+        let series = for_series([line]);
+        let side = if runs_ms < line_ms { "below" } else { "above" };
+        let distance_ms = (runs_ms - line_ms).abs();
+        sentences.push(format!(
+            "At {at}, the measured median{series} is {distance_ms:.0} ms {side} its line."
+        ));
     }
-    if bends.len() > MAX_LISTED {
-        sentences.push(format!("{} lines bend in all.", bends.len()));
+    if bent.len() > MAX_LISTED {
+        sentences.push(format!("{} lines bend in all.", bent.len()));
     }
     sentences.join(" ")
 }

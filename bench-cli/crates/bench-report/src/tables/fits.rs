@@ -5,6 +5,7 @@ use bench_runner::output::sheet::Sheet;
 
 use super::cells::range;
 use crate::sentences::equation;
+use bench_data::record::Quantile;
 
 /// Builds the table of linear fits, one row per series and quantile. A warning explains each missing fit.
 pub(crate) fn fit_table(conclusions: &Conclusions<'_>) -> Sheet {
@@ -31,8 +32,8 @@ pub(crate) fn fit_table(conclusions: &Conclusions<'_>) -> Sheet {
         sheet.header[9] = format!("fitted on ({})", series.axis_unit());
     }
     for curve in conclusions.curves() {
-        for (quantile, fit) in curve.lines() {
-            let names = [curve.series().name.clone(), quantile.label().to_owned()];
+        for (label, fit) in equation::labelled_lines(curve, &Quantile::ALL) {
+            let names = [curve.series().name.clone(), label.to_owned()];
             sheet
                 .rows
                 .push(names.into_iter().chain(fit_cells(fit)).collect());

@@ -66,8 +66,8 @@ pub fn measure(
     } = &run;
     let anomalies = &report.workload.stories;
     let findings = Findings::from_history(history, settings, report, anomalies, None);
-    let outcome =
-        Outcome::of(run.metrics(), settings.recovery, || Some(0)).judged(findings, settings);
+    let outcome = Outcome::of(run.metrics(settings), settings.recovery, || Some(0))
+        .judged(findings, settings);
     let routes = (outcome.status() == Status::Ok).then(|| routes::follow(history, journal));
     let causes = Causes::find(history, journal, routes.iter().flatten().next(), anomalies);
     let mut result = EngineResult::from(outcome)

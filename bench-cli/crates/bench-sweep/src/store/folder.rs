@@ -519,7 +519,7 @@ pub struct Extras {
     pub build: Build,
     /// `None` if no file has decided it.
     pub start_date: Option<StartDate>,
-    pub(crate) fit_range: FitRange,
+    pub(crate) fit_range: Option<FitRange>,
 }
 
 impl Extras {
@@ -538,7 +538,7 @@ impl From<Description> for Extras {
         Extras {
             build: description.build,
             start_date: description.file.start_date,
-            fit_range: description.fit_range.unwrap_or_default(),
+            fit_range: description.fit_range,
         }
     }
 }
@@ -609,8 +609,8 @@ pub(crate) fn write_spec(
         date => format!("start_date = \"{date}\"\n"),
     };
     let range = match extras.fit_range {
-        FitRange::ALL => String::new(),
-        range => format!("fit_range = \"{range}\"\n"),
+        None => String::new(),
+        Some(range) => format!("fit_range = \"{range}\"\n"),
     };
     let node = node_digest
         .map(|digest| format!("node_digest = {}\n", toml::Value::from(digest)))

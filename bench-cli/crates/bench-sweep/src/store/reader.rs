@@ -129,7 +129,7 @@ impl Reader<'_> {
         let Description {
             build, fit_range, ..
         } = reader.or_note(folder.whole_description());
-        reader.runs.fit_range = fit_range.unwrap_or_default();
+        reader.runs.fit_range = fit_range;
         if variant == NodeVariant::ORIGINAL {
             reader.runs.source_values = build.source_values();
         }

@@ -88,7 +88,7 @@ const FIRST_COMMANDS: [First; 4] = [
 struct Measured {
     spec: SweepSpec,
     build: Option<String>,
-    fit_range: FitRange,
+    fit_range: Option<FitRange>,
 }
 
 fn typed(line: &str, resumed: &Resumed) -> TypedCommand {
@@ -116,7 +116,7 @@ fn resolved(description: &Description) -> anyhow::Result<Measured> {
     Ok(Measured {
         spec,
         build: description.build.command().map(str::to_owned),
-        fit_range: description.fit_range.unwrap_or_default(),
+        fit_range: description.fit_range,
     })
 }
 
@@ -130,7 +130,7 @@ fn stored(line: &str, situation: Situation) -> Resumed {
         file: SpecFile::from(&resolved(&first).unwrap().spec),
         build: Build::new(first.build.command.clone(), first.build.source.clone()),
         order: Vec::new(),
-        fit_range: first.fit_range.filter(|range| *range != FitRange::ALL),
+        fit_range: first.fit_range,
     };
 
     Resumed {

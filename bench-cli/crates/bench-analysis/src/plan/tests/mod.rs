@@ -45,7 +45,7 @@ fn the_answer_comes_before_the_listed_values() {
             "1 Probe",
             "2 Probe",
             "4 Check + 1 Partitions + 1 Partitions + 1 Grid",
-            "20 Grid"
+            "23 Grid"
         ]
     );
     assert_eq!(sweep.first_answer, Some((10, sweep.answer_ms())));
@@ -77,7 +77,7 @@ fn the_listed_values_can_be_skipped_and_made_later() {
         (10, Some(SkipReason::OnRequest))
     );
     sweep.request.planning.answer_only = false;
-    assert_eq!(sweep.finished(&quiet(go_node)).attempts.grid().len(), 21);
+    assert_eq!(sweep.finished(&quiet(go_node)).attempts.grid().len(), 24);
 }
 
 #[test]
@@ -85,7 +85,7 @@ fn given_timeouts_keep_their_full_product_and_come_first() {
     let mut sweep = Sweep::with_timer(120, 1);
     sweep.request.planning.may_choose_timeouts = false;
     let sweep = sweep.finished(&quiet(go_node));
-    assert_eq!(sweep.waves, ["21 Grid", "1 Partitions + 1 Partitions"]);
+    assert_eq!(sweep.waves, ["24 Grid", "1 Partitions + 1 Partitions"]);
 }
 
 #[test]

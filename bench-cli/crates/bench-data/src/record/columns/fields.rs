@@ -307,6 +307,24 @@ pub(super) fn load() -> [Column; 2] {
     [load!(bytes_per_op, "bytes"), load!(busiest_share, "ratio")]
 }
 
+pub(super) fn steady_median() -> Column {
+    column(
+        "steady_p50_ms",
+        "ms",
+        |record| {
+            record
+                .steady_median()
+                .map(|median| median.as_millis() as u64)
+                .cell()
+        },
+        |record, text| {
+            optional(text, |ms| {
+                metrics_mut(record).steady_p50 = Some(Duration::from_millis(ms))
+            })
+        },
+    )
+}
+
 /// Returns whether a run's workload counts values.
 fn counts_values(record: &RunRecord) -> bool {
     record.settings().workload.is_set()

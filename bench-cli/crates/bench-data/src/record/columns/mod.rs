@@ -178,6 +178,7 @@ fn in_order(settings: &'static [SettingDef]) -> Vec<Column> {
     columns.extend(fields::operation_latencies());
     columns.extend([fields::clock(), fields::warning()]);
     columns.extend(fields::load());
+    columns.push(fields::steady_median());
     columns.extend(unplaced.into_iter().map(setting_column));
 
     for column in &mut columns[BEFORE_PARAMETERS..] {

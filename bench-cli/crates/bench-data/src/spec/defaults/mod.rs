@@ -139,12 +139,22 @@ impl StoredDefaults {
     }
 }
 
+/// The default timeouts of stored sweeps that predate 400 ms. Such a sweep keeps its grid.
+pub(super) const EARLIER_DEFAULT_TIMEOUTS: &str = "50,100,150,300,500,800";
+
 /// Returns whether `timeouts` has all the default ones, which leaves a sweep free to choose among them.
 pub fn includes_default_timeouts(timeouts: &ValueList) -> bool {
     let timeouts = read_timeouts(&timeouts.0);
-    read_timeouts(DEFAULT_BATCH_TIMEOUTS)
+    read_timeouts(EARLIER_DEFAULT_TIMEOUTS)
         .iter()
         .all(|default| timeouts.contains(default))
+}
+
+/// Returns whether `timeouts` are the default ones, of today or of a stored sweep.
+pub fn are_default_timeouts(timeouts: &ValueList) -> bool {
+    [DEFAULT_BATCH_TIMEOUTS, EARLIER_DEFAULT_TIMEOUTS]
+        .map(read_timeouts)
+        .contains(&read_timeouts(&timeouts.0))
 }
 
 fn read_timeouts(list: &str) -> Vec<Choice> {

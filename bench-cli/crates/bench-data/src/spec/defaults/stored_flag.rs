@@ -12,6 +12,7 @@ use bench_runner::options::usage::SOURCE_VARIABLE;
 use bench_runner::options::value_list::ValueList;
 use node::StrategyKind;
 
+use super::are_default_timeouts;
 use super::{StoredDefaults, includes_default_timeouts, read_timeouts, read_values, unquoted};
 use crate::spec::command::parameter_flag;
 use crate::spec::description::{Description, SourceTable};
@@ -226,7 +227,8 @@ impl StoredFlag {
             }
             // The default timeouts stay unlisted, so that the sweep remains free to choose among them.
             StoredFlag::Timeouts(values)
-                if are_default_timeouts(&values) && uses_defaults(file) => {}
+                if read_timeouts(&values.0) == read_timeouts(DEFAULT_BATCH_TIMEOUTS)
+                    && uses_defaults(file) => {}
             StoredFlag::Timeouts(values) => set(file, BATCH_TIMEOUT, values),
             StoredFlag::NoTimeout if !uses_defaults(file) => {}
             StoredFlag::NoTimeout => {
@@ -262,10 +264,6 @@ fn uses_defaults(file: &SpecFile) -> bool {
         .env
         .retain(|variable| variable.name() != SOURCE_VARIABLE);
     typed.has_default_timeouts()
-}
-
-pub(super) fn are_default_timeouts(values: &ValueList) -> bool {
-    read_timeouts(&values.0) == read_timeouts(DEFAULT_BATCH_TIMEOUTS)
 }
 
 pub(super) fn is_none(timeouts: &ValueList) -> bool {

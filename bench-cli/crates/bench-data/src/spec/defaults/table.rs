@@ -13,9 +13,9 @@ use std::path::PathBuf;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::setting_table::SettingDef;
 
+use super::are_default_timeouts;
 use super::stored_flag::{
-    StoredFlag, are_default_timeouts, is_default_setting, is_none, is_passed_to, user_parameters,
-    user_variables,
+    StoredFlag, is_default_setting, is_none, is_passed_to, user_parameters, user_variables,
 };
 use super::{CodeChange, StoredDefaults, TypedCommand, includes_default_timeouts, read_values};
 use crate::spec::description::Description;

@@ -13,11 +13,12 @@ use bench_analysis::pareto::Fronts;
 use bench_analysis::{Conclusions, Fit, Series};
 use bench_data::record::columns::{Cell, Column};
 use bench_data::record::parameter_columns::ParameterColumns;
-use bench_data::record::{Metric, Quantile, RunRecord, columns};
+use bench_data::record::{Metric, RunRecord, columns};
 use bench_harness::settings::WorkloadKind;
 use serde::{Serialize, Serializer};
 
 use self::series_keys::SeriesKeys;
+use bench_analysis::conclusions::Curve;
 
 /// Renders `sweep.json`: an array with one object per run. The keys are the columns of `sweep.csv`, in the
 /// same order. A missing metric is `null`.
@@ -109,10 +110,16 @@ pub fn fitted_lines(conclusions: &Conclusions<'_>) -> anyhow::Result<Option<Stri
         .collect();
     let keys = SeriesKeys::new(&all_series);
 
-    let row = |(series, quantile, fit): (&Series<'_>, Quantile, &Fit)| {
+    let row = |(curve, quantile, fit): (&Curve<'_>, &str, &Fit)| {
+        let series = curve.series();
+        let mut spoiled: Vec<String> = (curve.spoiled_runs())
+            .map(|(x, record)| format!("{x}#{}", record.run.repetition))
+            .collect();
+        spoiled.sort();
+
         let line = [
             ("series", Cell::Text(series.name.clone())),
-            ("quantile", quantile.name().into()),
+            ("quantile", quantile.into()),
             ("x", series.axis.name().into()),
             ("x_unit", series.axis_unit().into()),
             ("x_from", Cell::Number(*fit.range().start())),
@@ -126,6 +133,7 @@ pub fn fitted_lines(conclusions: &Conclusions<'_>) -> anyhow::Result<Option<Stri
             ),
             ("r_squared", Cell::Number(fit.line.r_squared)),
             ("linear", fit.is_linear().map_or(Cell::Empty, Cell::Flag)),
+            ("spoiled_runs", Cell::Text(spoiled.join(" "))),
             ("runs", Cell::Count(fit.line.count as u64)),
             ("runs_left_out", Cell::Count(fit.left_out() as u64)),
         ];
@@ -136,9 +144,11 @@ pub fn fitted_lines(conclusions: &Conclusions<'_>) -> anyhow::Result<Option<Stri
     };
     let curves = conclusions.curves().iter();
     let lines = curves.flat_map(|curve| {
-        curve
-            .lines()
-            .map(move |(quantile, fit)| (curve.series(), quantile, fit))
+        let named = curve.lines().map(|(quantile, fit)| (quantile.name(), fit));
+        let steady = curve.steady_fit().map(|fit| ("steady_p50", fit));
+        named
+            .chain(steady)
+            .map(move |(name, fit)| (curve, name, fit))
     });
     Ok(Some(csv(lines.map(row))?).filter(|text| !text.is_empty()))
 }

@@ -65,27 +65,20 @@ pub fn rankings(combined: &Combined<'_>) -> String {
     text
 }
 
-/// Formats one table for a post: each sweep at its answer, for each set of limits and each scenario.
+/// Formats one table for a post: each series at its answer, for each set of limits and each scenario.
 pub fn designs(combined: &Combined<'_>, selection: &Selection<'_>, renames: &[Rename]) -> String {
-    let rankings = combined.rankings();
+    let rankings = combined.rankings_of_series();
     let mut sheet = ranking::joined(&rankings);
     let entries = rankings.iter().flat_map(|ranking| &ranking.entries);
     for (row, entry) in sheet.rows.iter_mut().zip(entries) {
         for cell in &mut row[..2] {
             *cell = rename::name(renames, cell);
         }
-        // The name of a sweep does not tell the strategy of the bundled node.
-        let of_bundled = entry
+        // The row has the name that the figure gives its series.
+        if let Some(name) = entry
             .runs
             .first()
-            .filter(|record| record.run.strategy.is_some());
-        let renamed = entry
-            .runs
-            .first()
-            .and_then(|record| selection.new_name_of(record, renames));
-        if let Some(name) = of_bundled
             .and_then(|record| selection.name_of(record))
-            .or(renamed)
         {
             name.clone_into(&mut row[0]);
         }

@@ -37,11 +37,9 @@ pub fn medians(selection: &Selection<'_>) -> String {
 pub fn fitted_lines(selection: &Selection<'_>) -> String {
     let mut items = Vec::new();
     for shown in &selection.shown {
-        for quantile in selection.metrics().quantiles(&shown.series) {
-            let Ok(fit) = shown.curve.fit(quantile) else {
-                continue;
-            };
-            let equation = equation::equation(&shown.series, quantile, fit);
+        let quantiles = selection.metrics().quantiles(&shown.series);
+        for (label, fit) in equation::labelled_lines(&shown.curve, &quantiles) {
+            let equation = equation::equation(&shown.series, label, fit);
             let mut remarks = vec![equation::quality(fit)];
             if fit.left_out() > 0 {
                 remarks.extend(equation::range_of_lines(&shown.curve));

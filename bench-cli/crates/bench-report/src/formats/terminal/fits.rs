@@ -12,6 +12,7 @@ use super::columns;
 use crate::plot::{Metrics, Selection};
 use crate::sentences::slope_remark::SlopeRemark;
 use crate::sentences::{equation, fit_remarks};
+use bench_analysis::Fit;
 
 const R_SQUARED: &str = "R²";
 
@@ -119,17 +120,14 @@ pub fn slope_remark(remark: &SlopeRemark, width: usize) -> String {
 fn equations(curve: &Curve<'_>, metrics: Metrics, width: usize) -> String {
     let series = curve.series();
     let quantiles = metrics.quantiles(series);
-    let lines: Vec<_> = curve
-        .lines()
-        .filter(|(quantile, _)| quantiles.contains(quantile))
-        .collect();
+    let lines = equation::labelled_lines(curve, &quantiles);
     let terms: Vec<String> = lines
         .iter()
         .map(|(_, fit)| equation::right_side(series, fit))
         .collect();
     let label_width = lines
         .iter()
-        .map(|(quantile, _)| quantile.label().len())
+        .map(|(label, _)| label.len())
         .max()
         .unwrap_or(0);
     let term_width = terms
@@ -139,8 +137,7 @@ fn equations(curve: &Curve<'_>, metrics: Metrics, width: usize) -> String {
         .unwrap_or(0);
 
     let mut text = String::new();
-    for ((quantile, fit), term) in lines.iter().zip(&terms) {
-        let label = quantile.label();
+    for ((label, fit), term) in lines.iter().zip(&terms) {
         let quality = equation::quality(fit);
         let line = if Rounded::shows_margins(fit) {
             format!("{label:label_width$} = {term:term_width$}     {quality}")
@@ -172,18 +169,33 @@ pub(crate) fn sheet(curves: &[NamedCurve<'_>], metrics: Metrics) -> Sheet {
     for NamedCurve { name, curve } in curves {
         let mut row = vec![name.clone()];
         for &quantile in &quantiles {
-            row.extend(match curve.fit(quantile) {
-                Ok(fit) => [
-                    equation::slope(fit),
-                    equation::intercept(fit),
-                    equation::quality(fit).replace("R² = ", ""),
-                ],
-                Err(_) => ["–"; 3].map(str::to_owned),
-            });
+            row.extend(
+                curve
+                    .fit(quantile)
+                    .map_or_else(|_| ["–"; 3].map(str::to_owned), cells),
+            );
         }
         sheet.rows.push(row);
+
+        // The median comes first, if it is shown.
+        if let Some(steady) = curve.shown_steady_fit()
+            && quantiles.contains(&Quantile::P50)
+        {
+            let mut row = vec![format!("{name}, steady state")];
+            row.extend(cells(steady));
+            row.resize(sheet.header.len(), String::new());
+            sheet.rows.push(row);
+        }
     }
     sheet
+}
+
+fn cells(fit: &Fit) -> [String; 3] {
+    [
+        equation::slope(fit),
+        equation::intercept(fit),
+        equation::quality(fit).replace("R² = ", ""),
+    ]
 }
 
 fn table(curves: &[NamedCurve<'_>], metrics: Metrics, width: usize) -> String {

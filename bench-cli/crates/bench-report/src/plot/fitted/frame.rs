@@ -83,9 +83,7 @@ fn slope_doubt(panels: &[LatencyPanel<'_>], page: Page) -> Option<&'static str> 
         .iter()
         .filter_map(|panel| SlopeDoubt::find(panel.curve));
     Some(match doubts.min()? {
-        SlopeDoubt::ShortGrid => {
-            "too few timeouts above one round trip to quote the median's slope"
-        }
+        SlopeDoubt::ShortGrid => "the timeouts are too short to quote the median's slope",
         SlopeDoubt::ShortRuns => "the end of the run cuts off long latencies",
         SlopeDoubt::Bend => "the median bends, so its slope cannot be quoted",
     })

@@ -7,7 +7,7 @@ use bench_data::record::{Quantile, RunRecord};
 use bench_harness::plural::count;
 use bench_runner::options::durations::milliseconds;
 
-use super::caption::Equation;
+use super::caption::{Equation, SeriesRow};
 use super::{Scales, line};
 use crate::plot::Content;
 use crate::plot::axes::Axes;
@@ -21,11 +21,22 @@ use crate::plot::shapes::{self, Element, Point, RADIUS};
 use crate::plot::style::{self, INK, Look, MUTED};
 use crate::sentences::equation;
 
-/// Pixels by which an open marker is larger than the one inside it.
+/// Pixels by which a marker is larger than the one that lies on it.
 const OPEN_MARKER_STEP: f64 = 2.4;
 
 /// Labels stay this many pixels away from the centre of the cross for a failed run.
 const CROSS_CLEARANCE: f64 = 7.0;
+
+/// The dashes and gaps of the line that joins unfitted runs, in pixels.
+const DOTS: (i32, i32) = (2, 4);
+const SIDE_LINE_WIDTH: f64 = 1.5;
+
+fn steady_look(median: Look) -> Look {
+    Look {
+        dash: Some((7, 4)),
+        ..median
+    }
+}
 
 /// How the runs of a series are drawn.
 #[derive(Clone, Copy)]
@@ -36,8 +47,8 @@ pub(in crate::plot) struct Markers<'m> {
     pub(crate) max_points: usize,
 }
 
-/// A parameter value at which the markers of several series coincide. This series is drawn there as a larger outline
-/// around the other markers, so that all of them stay visible.
+/// A parameter value at which the markers of several series coincide. This series is drawn there larger, and
+/// beneath the other markers, so that all of them stay visible.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(in crate::plot) struct OpenMarker {
     pub(crate) x: f64,
@@ -65,12 +76,11 @@ impl Markers<'_> {
     }
 
     fn shape(self, at: Point, is_hollow: bool) -> Element {
-        if self.open_at(at.0).is_some() {
-            shapes::open_marker(at, self.look, self.radius_at(at.0))
-        } else if is_hollow {
-            shapes::open_marker(at, self.look, self.radius - shapes::OUTLINE / 2.0)
+        let radius = self.radius_at(at.0);
+        if is_hollow {
+            shapes::open_marker(at, self.look, radius - shapes::OUTLINE / 2.0)
         } else {
-            shapes::rimless_marker(at, self.look, self.radius)
+            shapes::rimless_marker(at, self.look, radius)
         }
     }
 }
@@ -164,7 +174,7 @@ impl<'a> LatencyPanel<'a> {
             records.retain(|record| {
                 self.series
                     .x(record)
-                    .is_some_and(|x| fit.range().contains(&x))
+                    .is_some_and(|x| fit.has_run(x, record))
             });
         }
 
@@ -197,6 +207,7 @@ impl<'a> LatencyPanel<'a> {
             if let Ok(fit) = self.curve.fit(quantile) {
                 line::draw(chart, fit, style::of(quantile));
             }
+            self.draw_side_lines(chart, quantile, style::of(quantile));
         }
 
         let markers = |quantile| Markers::new(style::of(quantile), scales.max_points);
@@ -215,6 +226,46 @@ impl<'a> LatencyPanel<'a> {
             self.label_outliers(chart, quantile, style::of(quantile));
         }
         LimitLine::label_all(&scales.lines, chart);
+    }
+
+    /// Draws what accompanies the line of `quantile`: dots through the runs outside its range, and the steady state.
+    pub(crate) fn draw_side_lines(&self, chart: &mut Chart<'_>, quantile: Quantile, look: Look) {
+        let Ok(fit) = self.curve.fit(quantile) else {
+            return;
+        };
+
+        let mut runs = self.points(self.series.records.iter().copied(), latency(quantile));
+        runs.retain(|run| !run.record.is_spoiled() && chart.axes.contains(run.at.0, run.at.1));
+        let medians = runs::medians(&runs);
+        let below = &medians[..medians.partition_point(|(x, _)| x <= fit.range().start())];
+        let above = &medians[medians.partition_point(|(x, _)| x < fit.range().end())..];
+        for points in [below, above].into_iter().filter(|points| points.len() > 1) {
+            chart.curve(
+                points,
+                Look {
+                    dash: Some(DOTS),
+                    ..look
+                },
+                SIDE_LINE_WIDTH,
+            );
+        }
+
+        if let Some(steady) = self.curve.shown_steady_fit()
+            && quantile == Quantile::P50
+        {
+            let corners = line::corners(steady, &chart.axes);
+            chart.curve(&corners, steady_look(look), SIDE_LINE_WIDTH);
+        }
+    }
+
+    /// Returns the legend's row for the steady-state median, if that is drawn beside a median with this `look`.
+    pub(crate) fn steady_row(&self, name: String, look: Look) -> Option<SeriesRow> {
+        let steady = self.curve.shown_steady_fit()?;
+        self.quantiles.contains(&Quantile::P50).then(|| SeriesRow {
+            look: steady_look(look),
+            name,
+            equations: vec![self.equation_of(equation::STEADY_MEDIAN, steady)],
+        })
     }
 
     /// Returns the recommended values, for a chart that has only this series.
@@ -370,38 +421,44 @@ impl<'a> LatencyPanel<'a> {
         };
 
         let mut unfitted = self.points(self.series.records.iter().copied(), latency(quantile));
-        unfitted.retain(|run| !fit.range().contains(&run.at.0));
+        unfitted.retain(|run| !fit.has_run(run.at.0, run.record));
         unfitted.extend(self.points(self.curve.further().iter().copied(), latency(quantile)));
-        unfitted.retain(|run| self.recommended.iter().all(|star| star.x != run.at.0));
+        unfitted.retain(|run| {
+            run.record.is_spoiled() || self.recommended.iter().all(|star| star.x != run.at.0)
+        });
         unfitted.iter().map(|run| run.at).collect()
     }
 
     /// Returns the equation of a line with its R², or says why the latency has no line.
     pub(crate) fn equation(&self, quantile: Quantile) -> Equation {
-        let without_quality = |text| Equation {
-            text,
-            quality: String::new(),
-        };
-
         match self.curve.fit(quantile) {
-            Ok(fit) if Rounded::shows_margins(fit) => Equation {
-                text: equation::equation(self.series, quantile, fit),
-                quality: equation::quality(fit),
-            },
-            Ok(fit) => without_quality(equation::with_few_runs(
-                equation::equation(self.series, quantile, fit),
-                fit,
-            )),
+            Ok(fit) => self.equation_of(quantile.label(), fit),
             Err(_) => {
                 let reason = self
                     .curve
                     .why_no_line(quantile)
                     .map(|reason| reason.to_string());
-                without_quality(
-                    equation::constant(self.series, quantile)
+                Equation {
+                    text: equation::constant(self.series, quantile)
                         .or(reason)
                         .unwrap_or_default(),
-                )
+                    quality: String::new(),
+                }
+            }
+        }
+    }
+
+    fn equation_of(&self, label: &str, fit: &Fit) -> Equation {
+        let text = equation::equation(self.series, label, fit);
+        if Rounded::shows_margins(fit) {
+            Equation {
+                text,
+                quality: equation::quality(fit),
+            }
+        } else {
+            Equation {
+                text: equation::with_few_runs(text, fit),
+                quality: String::new(),
             }
         }
     }

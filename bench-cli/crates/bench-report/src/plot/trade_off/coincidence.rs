@@ -1,4 +1,4 @@
-//! Keeps series visible where they lie on top of each other: the marker of the lower one is hollow and larger.
+//! Keeps series visible where they lie on top of each other: the marker of the lower one is larger.
 
 use crate::plot::axes::Axes;
 use crate::plot::fitted::OpenMarker;

@@ -55,11 +55,14 @@ impl<'p, 'a> Group<'p, 'a> {
         for &(panel, look) in &self.members {
             let corners = line_of(panel, scale, &chart.axes);
             chart.curve(&corners, look, 2.0);
+            if let Some(quantile) = scale.quantile {
+                panel.draw_side_lines(chart, quantile, look);
+            }
         }
 
         let open = self.open_markers(scale, &chart.axes);
         let mut layers = Vec::new();
-        for (&(panel, look), open) in self.members.iter().zip(&open).rev() {
+        for (&(panel, look), open) in self.members.iter().zip(&open) {
             let markers = Markers {
                 look,
                 radius: MARKER_RADIUS,
@@ -87,10 +90,6 @@ impl<'p, 'a> Group<'p, 'a> {
             }
         }
         LimitLine::label_all(&scale.lines, chart);
-    }
-
-    pub(crate) fn len(&self) -> usize {
-        self.members.len()
     }
 
     /// Returns the recommended values, each in the colour of its series.
@@ -147,6 +146,9 @@ impl<'p, 'a> Group<'p, 'a> {
                 name: panel.series.name.clone(),
                 equations,
             });
+            if quantiles.contains(&Quantile::P50) {
+                rows.extend(panel.steady_row(panel.series.name.clone(), look));
+            }
         }
         rows
     }

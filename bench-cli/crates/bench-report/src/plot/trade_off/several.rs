@@ -18,9 +18,13 @@ use crate::plot::layout::{self, MARGIN};
 use crate::plot::levels::{self, Levels};
 use crate::plot::runs::nothing_to_draw;
 use crate::plot::style::{INK, PALE};
+use bench_data::spec::names::first_names;
 
 /// With more series, the figure would be no overview, and slow to render.
 const MAX_SERIES: usize = 36;
+
+/// The most series that a note of the legend names.
+const MAX_NAMED_SERIES: usize = 3;
 
 /// Pixels for the rule and the heading above each of several groups.
 const GROUP_HEADING: i32 = 44;
@@ -158,9 +162,10 @@ impl ChartRow<'_> {
     fn inset(&self, group: &Group<'_, '_>, index: usize, quantile: Quantile) -> Option<Inset> {
         let axes = self.axes(index, 0);
         let mut equations = Inset::caption_for(&axes);
-        equations.add_table(&group.rows(&[quantile]));
+        let rows = group.rows(&[quantile]);
+        equations.add_table(&rows);
         // Wrapped equations are easier to read in a table below the charts.
-        if equations.line_count() > group.len() {
+        if equations.line_count() > rows.len() {
             return None;
         }
         Inset::place(equations, &axes, |chart| {
@@ -253,12 +258,27 @@ fn add_shared_notes(
         caption.add_note(None, &format!("{name}: no correct run"));
     }
 
-    let mut explained = Vec::new();
-    for (symbol, meaning) in panels.iter().flat_map(LatencyPanel::symbols_of_runs) {
-        if !explained.contains(&meaning) {
-            caption.add_note(Some(symbol), &meaning);
-            explained.push(meaning);
+    let symbols: Vec<_> = panels.iter().map(LatencyPanel::symbols_of_runs).collect();
+    let mut all = Vec::new();
+    for entry in symbols.iter().flatten() {
+        if !all.contains(&entry) {
+            all.push(entry);
         }
+    }
+    for entry @ (symbol, meaning) in &all {
+        // One symbol with several meanings must say which series each is about.
+        if all.iter().filter(|(other, _)| other == symbol).count() == 1 {
+            caption.add_note(Some(*symbol), meaning);
+            continue;
+        }
+        let concerned = (panels.iter().zip(&symbols)).filter(|(_, own)| own.contains(entry));
+        let names: Vec<String> = concerned
+            .map(|(panel, _)| panel.series.name.clone())
+            .collect();
+        caption.add_note(
+            Some(*symbol),
+            &format!("{}: {meaning}", first_names(&names, MAX_NAMED_SERIES)),
+        );
     }
 
     let mut remarks = Vec::from_iter(scales.remarks());

@@ -17,6 +17,7 @@ use crate::plot::page::Page;
 use crate::plot::runs::{self, nothing_to_draw};
 use crate::plot::style::{self, GREEN, Look};
 use crate::plot::{Content, metrics};
+use bench_data::record::Quantile;
 
 // Lengths are in pixels.
 /// Above the charts, for stars.
@@ -139,6 +140,8 @@ fn add_equations(caption: &mut Caption, panel: &LatencyPanel<'_>) {
             equations: vec![equation],
         });
     }
+
+    rows.extend(panel.steady_row(String::new(), style::of(Quantile::P50)));
 
     caption.add_heading(&panel.title());
     caption.add_table(&rows);

@@ -1,3 +1,5 @@
+use std::time::Duration;
+
 use bench_analysis::{SweepRuns, View, conclude};
 use bench_data::examples::with_latencies;
 use bench_data::record::RunRecord;
@@ -16,19 +18,17 @@ const BENDS_EARLY: [(u64, u64); 5] = [
 ];
 
 /// A stub whose commands only echo their arguments.
-struct Echo;
+struct Echo {
+    has_chosen_range: bool,
+}
 
 impl SweepFolders for Echo {
-    fn have_same_node(&self, _: usize, _: usize) -> bool {
-        true
+    fn has_chosen_range(&self, _: usize) -> bool {
+        self.has_chosen_range
     }
 
-    fn extending(&self, _: usize, longer: &LongerTimeouts) -> Option<String> {
-        Some(format!("add {:?} {}", longer.missing_ms, longer.range))
-    }
-
-    fn repeating(&self, _: usize, runs: LongerRuns<'_>) -> Option<String> {
-        Some(format!("{:?} {}", runs.time_limit, runs.range))
+    fn extending(&self, _: usize, timeouts_ms: &[u64]) -> Option<String> {
+        Some(format!("add {timeouts_ms:?}"))
     }
 
     fn fitting(&self, range: FitRange) -> Option<String> {
@@ -48,50 +48,85 @@ fn runs(strategy: StrategyKind, points: &[(u64, u64)], seconds: u64) -> Vec<RunR
     records
 }
 
-fn remark_with(records: &[RunRecord], choices: Choices<'_>) -> Option<SlopeRemark> {
+fn remark_with(
+    records: &[RunRecord],
+    range: Option<&str>,
+    choices: Choices<'_>,
+) -> Option<SlopeRemark> {
     let runs = SweepRuns::from_rows(records);
-    let conclusions = conclude(&runs, View::new(&[]));
+    let view = View {
+        fit_range: range.map(|range| range.parse().unwrap()),
+        ..View::new(&[])
+    };
+    let conclusions = conclude(&runs, view);
     let selection = Selection::new(&conclusions, choices).unwrap();
-    SlopeRemark::new(&selection, FitRange::ALL, &Echo)
+    SlopeRemark::new(
+        &selection,
+        &Echo {
+            has_chosen_range: range.is_some(),
+        },
+    )
+}
+
+fn remark(records: &[RunRecord]) -> Option<SlopeRemark> {
+    remark_with(records, None, Choices::ALL)
 }
 
 /// Returns the finding and the command.
-fn said(records: &[RunRecord]) -> (String, String) {
-    let remark = remark_with(records, Choices::ALL).unwrap();
+fn said(records: &[RunRecord], range: Option<&str>) -> (String, String) {
+    let remark = remark_with(records, range, Choices::ALL).unwrap();
     (remark.finding, remark.command.unwrap_or_default())
 }
 
 #[test]
-fn short_runs_get_no_slope_and_one_command_which_has_the_straight_range() {
-    let finding = "The runs are too short at timeouts from 1000 ms on, so the median's slope is probably too low.";
+fn a_bend_below_two_round_trips_needs_no_remark() {
+    assert_eq!(remark(&runs(Tree, &BENDS_EARLY, 200)), None);
+}
+
+#[test]
+fn short_runs_without_a_steady_state_are_advised_a_time_limit() {
+    let short = remark(&runs(Tree, &STRAIGHT, 20)).unwrap();
     assert_eq!(
-        said(&runs(Tree, &STRAIGHT, 20)),
-        (finding.into(), "100s ..".into())
+        short.text(),
+        "The runs are too short at timeouts from 1000 ms on, so the median's slope is probably too low. \
+         For the slope to quote, make longer runs, as with --time-limit 100."
     );
-    assert_eq!(
-        said(&runs(Tree, &BENDS_EARLY, 20)),
-        (finding.into(), "100s 500..".into())
-    );
-    assert_eq!(remark_with(&runs(Tree, &STRAIGHT, 100), Choices::ALL), None);
+    assert_eq!(short.command, None);
+    assert_eq!(remark(&runs(Tree, &STRAIGHT, 100)), None);
+}
+
+#[test]
+fn short_runs_need_no_remark_if_every_fitted_run_has_a_steady_state() {
+    let mut records = runs(Tree, &STRAIGHT, 20);
+    for record in &mut records {
+        let steady = Duration::from_millis(record.run.batch_timeout_ms().unwrap() * 9 / 2);
+        record.metrics_mut().steady_p50 = Some(steady);
+    }
+    assert_eq!(remark(&records), None);
+
+    records[8].metrics_mut().steady_p50 = None;
+    assert!(said(&records, None).0.starts_with("The runs are too short"));
 }
 
 #[test]
 fn the_remark_is_left_out_with_the_median() {
     let mut choices = Choices::ALL;
     choices.page = choices.page.with_metrics("max".parse().unwrap());
-    assert_eq!(remark_with(&runs(Tree, &BENDS_EARLY, 20), choices), None);
+    assert_eq!(remark_with(&runs(Tree, &STRAIGHT, 20), None, choices), None);
 }
 
 #[test]
-fn rows_without_a_folder_get_the_flag_instead_of_a_command() {
-    let advice = |seconds| {
-        let runs = SweepRuns::from_rows(&runs(Tree, &BENDS_EARLY, seconds));
+fn rows_without_a_folder_get_words_instead_of_a_command() {
+    let advice = |points: &[(u64, u64)]| {
+        let runs = SweepRuns::from_rows(&runs(Tree, points, 200));
         let remark = SlopeRemark::in_report(&conclude(&runs, View::new(&[]))).unwrap();
         assert_eq!(remark.command, None);
         remark.advice.unwrap()
     };
-    assert!(advice(20).ends_with("repeat the runs with --time-limit 100."));
-    assert!(advice(200).contains("add --fit-range 500.. to"));
+    assert!(
+        advice(&[(100, 400), (200, 800), (400, 1600)]).ends_with("measure 600 and 800 ms too.")
+    );
+    assert!(advice(&[&[(400, 4000)], &STRAIGHT[..]].concat()).contains("add --fit-range 500.. to"));
 }
 
 #[test]
@@ -101,32 +136,20 @@ fn several_series_get_runs_that_suit_the_slowest() {
         runs(Direct, &[(500, 1200), (1000, 2400), (2000, 4800)], 20),
         runs(Hub, &[(500, 400), (1000, 800), (2000, 1600)], 20),
     ];
-    let (finding, command) = said(&records.concat());
+    let text = remark(&records.concat()).unwrap().text();
     assert!(
-        finding.contains("from 1000 ms on for tree and at a timeout of 2000 ms for direct, so"),
-        "{finding}"
+        text.contains("from 1000 ms on for tree and at a timeout of 2000 ms for direct, so"),
+        "{text}"
     );
-    assert_eq!(command, "100s ..");
-}
-
-#[test]
-fn longer_runs_that_are_shown_need_no_command() {
-    let (finding, command) =
-        said(&[runs(Tree, &STRAIGHT, 20), runs(Tree, &STRAIGHT, 200)].concat());
-    assert!(
-        finding.ends_with("too low. Quote the slope of the longer runs instead."),
-        "{finding}"
-    );
-    assert_eq!(command, "");
+    assert!(text.ends_with("--time-limit 100."), "{text}");
 }
 
 #[test]
 fn a_bend_gets_its_range_and_only_a_single_series_its_slope() {
     let tree = runs(Tree, &BENDS_EARLY, 200);
-    let (finding, command) = said(&tree);
+    let (finding, command) = said(&tree, Some(".."));
     assert!(
-        finding.starts_with("The median bends. From 500 ms on, its slope is 4.00")
-            && finding.contains(" ± "),
+        finding.starts_with("The median bends. From 500 ms on, its slope is 4.00"),
         "{finding}"
     );
     assert_eq!(command, "fit 500..");
@@ -135,7 +158,7 @@ fn a_bend_gets_its_range_and_only_a_single_series_its_slope() {
         Hub,
         &[
             (10, 600),
-            (100, 100),
+            (100, 600),
             (500, 500),
             (1000, 1000),
             (2000, 2000),
@@ -143,7 +166,7 @@ fn a_bend_gets_its_range_and_only_a_single_series_its_slope() {
         200,
     );
     assert_eq!(
-        said(&[tree, hub].concat()),
+        said(&[tree, hub].concat(), Some("..")),
         (
             "The median bends for tree and hub. From 500 ms on, it is straight.".into(),
             "fit 500..".into()
@@ -153,13 +176,12 @@ fn a_bend_gets_its_range_and_only_a_single_series_its_slope() {
 
 #[test]
 fn no_range_leaves_out_long_timeouts() {
-    let (finding, command) = said(&runs(
-        Hub,
-        &[(300, 400), (400, 500), (500, 600), (600, 3000)],
-        200,
-    ));
+    let (finding, command) = said(
+        &runs(Hub, &[(500, 400), (600, 500), (700, 600), (800, 3000)], 200),
+        None,
+    );
     assert!(
-        finding.starts_with("At 500 ms, the measured median is ")
+        finding.starts_with("At 700 ms, the measured median is ")
             && finding.ends_with(" ms below its line."),
         "{finding}"
     );
@@ -167,23 +189,19 @@ fn no_range_leaves_out_long_timeouts() {
 }
 
 #[test]
-fn no_range_has_only_rows_that_are_cut_off() {
-    let levels_out = [(250, 900), (1000, 3600), (1500, 4200), (2000, 4800)];
-    assert_eq!(said(&runs(Tree, &levels_out, 200)).1, "fit 1000..");
-    assert_eq!(said(&runs(Tree, &levels_out, 10)).1, "60s ..");
-}
-
-#[test]
 fn no_range_takes_the_line_of_another_series() {
     let tree = [
-        (300, 3000),
-        (400, 3000),
+        (400, 3500),
+        (500, 3500),
         (1000, 4000),
         (1500, 6000),
         (2000, 8000),
     ];
-    let hub = [(250, 350), (300, 400), (350, 450)];
-    let (finding, command) = said(&[runs(Tree, &tree, 200), runs(Hub, &hub, 200)].concat());
+    let hub = [(400, 350), (600, 450), (800, 550)];
+    let (finding, command) = said(
+        &[runs(Tree, &tree, 200), runs(Hub, &hub, 200)].concat(),
+        None,
+    );
     assert!(
         finding.contains("the measured median for tree is"),
         "{finding}"
@@ -193,71 +211,49 @@ fn no_range_takes_the_line_of_another_series() {
 
 #[test]
 fn a_short_grid_comes_before_short_runs_even_if_its_line_is_straight() {
-    let finding = "Only two fitted timeouts are above one round trip of the network (200 ms), so the median's slope may be far off.";
+    let finding =
+        "The timeouts are too short for this network, so the median's slope may be far off.";
     assert_eq!(
-        said(&runs(Tree, &[(100, 400), (1000, 4000), (2000, 8000)], 20)),
-        (finding.into(), "add [300] 300..".into())
+        said(
+            &runs(Tree, &[(100, 400), (1000, 4000), (2000, 8000)], 20),
+            None
+        ),
+        (finding.into(), "add [400, 600, 800]".into())
     );
 }
 
 #[test]
 fn a_short_grid_names_its_series_only_if_another_is_long_enough() {
     let short = [(50, 200), (100, 400), (200, 800)];
-    let (finding, _) = said(&[runs(Tree, &short, 200), runs(Hub, &short, 200)].concat());
-    assert!(
-        finding.starts_with("No fitted timeout is") && !finding.contains("tree"),
-        "{finding}"
+    let (finding, _) = said(
+        &[runs(Tree, &short, 200), runs(Hub, &short, 200)].concat(),
+        None,
     );
+    assert!(finding.contains("this network, so"), "{finding}");
 
-    let (finding, command) = said(&[runs(Tree, &short, 200), runs(Hub, &STRAIGHT, 200)].concat());
-    assert!(finding.contains("(200 ms) for tree, so"), "{finding}");
-    assert_eq!(command, "add [300, 450, 600] 300..");
+    let (finding, command) = said(
+        &[runs(Tree, &short, 200), runs(Hub, &STRAIGHT, 200)].concat(),
+        None,
+    );
+    assert!(finding.contains("this network for tree, so"), "{finding}");
+    assert_eq!(command, "add [400, 600, 800]");
 }
 
 #[test]
 fn a_range_of_the_user_gets_no_command_for_more_timeouts() {
-    let runs = SweepRuns::from_rows(&runs(Tree, &BENDS_EARLY, 200));
-    let range = "..500".parse().unwrap();
-    let view = View {
-        fit_range: Some(range),
-        ..View::new(&[])
-    };
-    let conclusions = conclude(&runs, view);
-
-    let remark = SlopeRemark::new(&Selection::whole(&conclusions), range, &Echo).unwrap();
-    assert!(remark.finding.starts_with("Only one fitted"), "{remark:?}");
-    assert_eq!(remark.command, None);
-}
-
-#[test]
-fn a_line_that_is_close_to_all_runs_bends_if_a_short_timeout_tilts_it() {
-    let long = [(250, 1000), (300, 1200), (350, 1400)];
-    let tilted = [&[(100, 560)], &long[..]].concat();
-    let (finding, command) = said(&runs(Tree, &tilted, 200));
+    let (finding, command) = said(&runs(Tree, &BENDS_EARLY, 200), Some("..500"));
     assert!(
-        finding.starts_with("The median bends. From 250 ms on"),
+        finding.starts_with("The timeouts are too short"),
         "{finding}"
     );
-    assert_eq!(command, "fit 250..");
-
-    let straight = [&[(100, 420)], &long[..]].concat();
-    assert_eq!(remark_with(&runs(Tree, &straight, 200), Choices::ALL), None);
+    assert_eq!(command, "");
 }
 
 #[test]
-fn no_advised_range_begins_within_a_round_trip() {
-    let straight_from_100 = [
-        (10, 900),
-        (100, 400),
-        (200, 800),
-        (500, 2000),
-        (1000, 4000),
-        (2000, 8000),
-    ];
-    assert_eq!(said(&runs(Tree, &straight_from_100, 200)).1, "fit 500..");
-    assert_eq!(said(&runs(Tree, &straight_from_100, 20)).1, "100s 500..");
+fn no_advised_range_begins_within_two_round_trips() {
+    let straight_from_100 = [&[(10, 3000), (100, 400), (200, 800)], &STRAIGHT[..]].concat();
     assert_eq!(
-        said(&runs(Tree, &straight_from_100[1..], 20)).1,
-        "100s 500.."
+        said(&runs(Tree, &straight_from_100, 200), Some("..")).1,
+        "fit 500.."
     );
 }

@@ -45,8 +45,8 @@ pub struct KeptNode {
     is_behind_batcher: bool,
     /// Whether the runs of the answer keep the node's logs even if they pass.
     pub keeps_all_logs: bool,
-    /// The `--fit-range` to store. If `None`, a resumed sweep keeps its own.
-    pub fit_range_to_store: Option<FitRange>,
+    /// The `--fit-range` to store, or its absence. If `None`, a resumed sweep keeps its own.
+    pub fit_range_to_store: Option<Option<FitRange>>,
 }
 
 #[derive(Debug)]

@@ -9,9 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
 use std::time::Duration;
 
-use bench_data::record::{
-    Distribution, Metrics, Outcome, StableLatencies, Status, Validity, results, results_edn,
-};
+use bench_data::record::{Distribution, Metrics, Outcome, Status, Validity, results, results_edn};
 use bench_harness::checker::{Outcomes, Stats, set_full};
 use bench_harness::history::History;
 use bench_harness::network::traffic::Traffic;
@@ -371,7 +369,7 @@ fn describe_launch(failure: &LaunchFailure) -> String {
 
 /// Classifies a run by its results, and completes them from its history.
 pub(super) fn from_metrics(mut metrics: Metrics, files: &RunFiles, settings: &Settings) -> Outcome {
-    metrics.operation_latencies = files.history().and_then(StableLatencies::of_operations);
+    add_history(&mut metrics, files, settings);
     let lacks_counts = matches!(metrics.operations, None | Some(0));
     if let Some(history) = files.history().filter(|_| lacks_counts) {
         // The results are short, or Maelstrom's checker aborted before it counted the operations.
@@ -388,6 +386,17 @@ pub(super) fn from_metrics(mut metrics: Metrics, files: &RunFiles, settings: &Se
         files,
         settings,
     )
+}
+
+/// Adds the figures of the run's history, if it has one.
+pub(super) fn add_history(metrics: &mut Metrics, files: &RunFiles, settings: &Settings) {
+    if let Some(history) = files.history() {
+        let set = history
+            .workload()
+            .is_set()
+            .then(|| set_full::check(history));
+        metrics.add_history(history, set.as_ref(), settings);
+    }
 }
 
 /// Adds to a failed outcome which values are missing, why the checker cannot decide, or else how the nodes answered what never succeeded.

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use bench_data::record::{Details, Outcome, StableLatencies, Status, results};
+use bench_data::record::{Details, Outcome, Status, results};
 use bench_data::spec::RunSpec;
 use bench_harness::checker::missing_values;
 use bench_harness::settings::WorkloadKind;
@@ -47,7 +47,7 @@ pub(crate) fn measure(
     };
     if !run.has_settings() {
         // Findings and routes depend on the numbers of nodes and clients.
-        metrics.operation_latencies = StableLatencies::of_operations(history);
+        exit_outcome::add_history(&mut metrics, &files, settings);
         // Only `broadcast` marks its final reads. Each client's stands for a node.
         let is_broadcast = history.workload() == WorkloadKind::Broadcast;
         let has_loss = || is_broadcast && missing_values(history, usize::MAX, usize::MAX).is_some();

@@ -81,8 +81,8 @@ fn record(spec: &RunSpec, config: node::Config) -> EngineResult {
     } = &finished;
     let findings =
         Findings::from_history(history, settings, report, &report.workload.stories, None);
-    let outcome =
-        Outcome::of(finished.metrics(), settings.recovery, || Some(0)).judged(findings, settings);
+    let outcome = Outcome::of(finished.metrics(settings), settings.recovery, || Some(0))
+        .judged(findings, settings);
     if outcome.status() == Status::Ok {
         let set = report.workload.set.as_ref();
         let distribution = set.and_then(|set| Distribution::of(&set.sorted_stable_latencies));
@@ -247,7 +247,8 @@ mod tests {
             assert_eq!(
                 Metrics {
                     operation_latencies: None,
-                    ..finished.metrics()
+                    steady_p50: None,
+                    ..finished.metrics(&settings)
                 },
                 read
             );

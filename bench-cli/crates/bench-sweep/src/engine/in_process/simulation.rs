@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bench_data::record;
-use bench_data::record::{Metrics, StableLatencies};
+use bench_data::record::Metrics;
 use bench_harness::checker::Report;
 use bench_harness::history::History;
 use bench_harness::network::counts::MessageCounts;
@@ -29,7 +29,7 @@ pub struct SimulatedRun {
 
 impl SimulatedRun {
     /// Computes the metrics from the run's EDN results, exactly as for a run in a child process.
-    pub fn metrics(&self) -> Metrics {
+    pub fn metrics(&self, settings: &Settings) -> Metrics {
         let SimulatedRun {
             history,
             counts,
@@ -38,11 +38,9 @@ impl SimulatedRun {
         } = self;
         let results = results::results(history, *counts, report, Plots::Skipped);
         let metrics = record::results::metrics(&results, history.workload());
-        let metrics = metrics.expect("results have the figures that are read from them");
-        Metrics {
-            operation_latencies: StableLatencies::of_operations(history),
-            ..metrics
-        }
+        let mut metrics = metrics.expect("results have the figures that are read from them");
+        metrics.add_history(history, report.workload.set.as_ref(), settings);
+        metrics
     }
 }
 

@@ -1,0 +1,85 @@
+//! The median stable latency in the steady state of a run.
+//!
+//! A stable latency ends at the last read that missed the value. The reads stop at the time limit, which cuts off the
+//! latencies of the last values. Those values are left out here, as a benchmark leaves out its ramp-down.
+
+use rustc_hash::FxHashSet;
+
+use super::quantile;
+use crate::function::Function;
+use crate::history::{History, OpType};
+
+/// With a smaller share of the values, the median would describe the start of the run.
+const MIN_SHARE: f64 = 0.25;
+
+/// A stable value.
+pub(super) struct Sample {
+    /// The time of its acknowledgement, in nanoseconds.
+    pub acknowledged: Option<u64>,
+    pub latency_ms: u64,
+}
+
+/// Returns the median latency of the values that were acknowledged more than the max latency before the last read.
+pub(super) fn median(history: &History, samples: &[Sample]) -> Option<u64> {
+    median_before(last_ordinary_read(history)?, samples)
+}
+
+fn median_before(last_read: u64, samples: &[Sample]) -> Option<u64> {
+    let max_ms = samples.iter().map(|sample| sample.latency_ms).max()?;
+    let end = last_read.checked_sub(max_ms * 1_000_000)?;
+
+    let mut latencies: Vec<u64> = samples
+        .iter()
+        .filter(|sample| sample.acknowledged.is_some_and(|time| time < end))
+        .map(|sample| sample.latency_ms)
+        .collect();
+    if (latencies.len() as f64) < MIN_SHARE * samples.len() as f64 {
+        return None;
+    }
+
+    latencies.sort_unstable();
+    quantile(&latencies, 0.5)
+}
+
+/// Returns when the last read began that is not a final one.
+fn last_ordinary_read(history: &History) -> Option<u64> {
+    let mut reads = (history.events().iter().rev())
+        .filter(|event| event.function == Function::Read && event.kind == OpType::Invoke);
+    if reads.clone().any(|read| read.is_final) {
+        return Some(reads.find(|read| !read.is_final)?.time);
+    }
+
+    // `g-set` does not mark its final reads, but each client makes only one.
+    let mut clients = FxHashSet::default();
+    Some(reads.find(|read| !clients.insert(read.process))?.time)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SECOND: u64 = 1_000_000_000;
+
+    /// Returns a value for each of ten seconds. The read at 10 s is the last, and so cuts off their latencies.
+    fn cut_off(latency_s: u64) -> Vec<Sample> {
+        let sample = |second: u64| Sample {
+            acknowledged: Some(second * SECOND),
+            latency_ms: 1000 * latency_s.min(10 - second) - second,
+        };
+        (0..10).map(sample).collect()
+    }
+
+    #[test]
+    fn the_values_within_the_max_of_the_last_read_are_left_out() {
+        // The values of seconds 0 to 3 remain. With all values, the median would be 5996 ms.
+        assert_eq!(median_before(10 * SECOND, &cut_off(6)), Some(5999));
+    }
+
+    #[test]
+    fn a_quarter_of_the_values_must_remain() {
+        assert_eq!(median_before(10 * SECOND, &cut_off(7)), Some(6999));
+        assert_eq!(median_before(10 * SECOND, &cut_off(8)), None);
+        assert_eq!(median_before(SECOND, &cut_off(8)), None);
+        assert_eq!(median_before(SECOND, &[]), None);
+    }
+}
