@@ -14,6 +14,7 @@ use bench_harness::settings::WorkloadKind;
 use bench_report::Sweep;
 use bench_report::plot::Selection;
 use bench_runner::challenge::Challenge;
+use bench_runner::options::command_line::{with_flags, without_options};
 use bench_runner::options::shell;
 use bench_runner::options::usage::UsageError;
 use bench_runner::{errln, outln};
@@ -30,6 +31,7 @@ use super::flags::runs::named_folder;
 use super::output::files::{Outputs, write_all};
 use super::output::summary::Summary;
 use super::{check, output};
+use crate::cli::output::invocation;
 
 const DEFAULT_OUT: &str = "results/imported";
 
@@ -100,6 +102,9 @@ pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
     let Found {
         runs, mut records, ..
     } = found;
+    if args.batch_timeout.is_some() {
+        ensure_named_order(&runs, &timeouts)?;
+    }
     import::set_timeouts(&mut records, &timeouts, args.label.as_deref());
     outln!("{}\n", listing(&runs, &records));
     if records
@@ -130,7 +135,6 @@ pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
             count(without_operations, "excerpt")
         );
     }
-    warn_of_order(&runs, &timeouts);
     if replaces_import {
         let version = import::keep_as_version(&out, output::artifacts::is_own)?;
         outln!("The earlier import is now {}.\n", version.display());
@@ -479,26 +483,45 @@ fn listing(runs: &[StoredRun], records: &[RunRecord]) -> String {
         .join("\n")
 }
 
-/// Warns if the runs are named after the timeouts, but in another order. A shell sorts `T100` before `T25`.
-fn warn_of_order(runs: &[StoredRun], timeouts: &[Option<Duration>]) {
+/// Fails if the runs or their folders are named after the timeouts, but in another order. A shell sorts `T100` before `T25`.
+fn ensure_named_order(runs: &[StoredRun], timeouts: &[Option<Duration>]) -> anyhow::Result<()> {
+    const FLAG: &str = "--batch-timeout";
     let given: Vec<u128> = timeouts.iter().flatten().map(Duration::as_millis).collect();
-    let named = |run: &StoredRun| {
-        let name = run.path.file_name()?.to_str()?;
-        name.split(|c: char| !c.is_ascii_digit())
-            .filter_map(|part| part.parse().ok())
-            .find(|ms| given.contains(ms))
+    let named_at = |level: usize, run: &StoredRun| {
+        let name = run.path.iter().rev().nth(level)?.to_str()?;
+        let mut numbers = name
+            .split(|c: char| !c.is_ascii_digit())
+            .filter_map(|part| part.parse().ok());
+        numbers.find(|ms| given.contains(ms))
     };
-    let Some(named) = runs.iter().map(named).collect::<Option<Vec<u128>>>() else {
-        return;
+
+    let depth = runs
+        .iter()
+        .map(|run| run.path.iter().count())
+        .min()
+        .unwrap_or(0);
+    let mut orders = (0..depth).filter_map(|level| {
+        runs.iter()
+            .map(|run| named_at(level, run))
+            .collect::<Option<Vec<u128>>>()
+    });
+    let Some(named) = orders
+        .find(|named| given.iter().all(|ms| named.contains(ms)))
+        .filter(|named| *named != given)
+    else {
+        return Ok(());
     };
-    if named != given && given.iter().all(|ms| named.contains(ms)) {
-        let list = named
-            .iter()
-            .map(u128::to_string)
-            .collect::<Vec<_>>()
-            .join(",");
-        errln!("warning: the names of the runs suggest another order: --batch-timeout {list}");
-    }
+
+    let list: Vec<String> = named.iter().map(u128::to_string).collect();
+    let words = with_flags(
+        without_options(invocation::command_line(), &[FLAG]),
+        [FLAG.to_owned(), list.join(",")],
+    );
+    bail!(UsageError::new(format!(
+        "the runs are named after the timeouts, but {FLAG} lists those in another order. If the names are wrong, rename the runs. Otherwise:
+  {}",
+        invocation::as_typed(&shell::join(&words), None)
+    )))
 }
 
 fn command(runs: &[PathBuf], out: &Path) -> String {

@@ -8,6 +8,7 @@ use std::collections::{HashMap, HashSet};
 use bench_data::record::RunRecord;
 use bench_data::spec::run::ConfigurationId;
 use bench_data::spec::{Grid, Parameter, RunSpec, SweepSpec};
+use bench_runner::options::list::Choice;
 
 pub use self::change::{GridCommand, PlanChange};
 use crate::runs::RunCount;
@@ -135,6 +136,42 @@ impl GridPlan {
             requests.push(last.clone());
         }
         Ok(requests)
+    }
+
+    /// Lists the values of the grid of which no run is planned. A sample has such values by design, and lists none.
+    pub fn unrequested_values(&self) -> anyhow::Result<Vec<(Parameter, Choice)>> {
+        if self.is_sampled() || self.whole.grid.sample.is_some() {
+            return Ok(Vec::new());
+        }
+        let mut planned = self.whole.configurations_in(&self.whole.grid)?;
+        planned.retain(|run| has_run(&self.runs, run));
+
+        let mut unrequested = Vec::new();
+        for (parameter, choices) in self
+            .whole
+            .grid
+            .axes
+            .iter()
+            .filter(|(_, choices)| choices.len() > 1)
+        {
+            let in_use: HashSet<_> = planned.iter().filter_map(|run| parameter.of(run)).collect();
+            let unused = choices
+                .iter()
+                .filter(|choice| !in_use.contains(&choice.value));
+            unrequested.extend(unused.map(|choice| (parameter.clone(), choice.clone())));
+        }
+        Ok(unrequested)
+    }
+
+    /// Plans the runs that a command would get which lists only this value.
+    pub fn request_value(&mut self, parameter: Parameter, choice: Choice) -> anyhow::Result<()> {
+        let runs = self.default_runs();
+        let mut request = self.whole.grid.clone();
+        request.set(parameter, vec![choice]);
+        for run in self.whole.configurations_in(&request)? {
+            self.raise(&run, runs);
+        }
+        Ok(())
     }
 
     /// Plans at least this many runs of the configuration of `run`.

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use bench_runner::program::is_native;
 use bench_runner::{listing, program};
 
 use super::tree::{self, parent};
@@ -105,13 +106,6 @@ pub(crate) fn is_compiled(path: &Path) -> bool {
 /// Returns whether `file` is a lock file or a library, which a build may either write or read.
 pub(crate) fn is_derived(file: &Path) -> bool {
     has_extension(file, DERIVED_EXTENSIONS) || lowercase_name(file).contains("-lock.")
-}
-
-fn is_native(file: &Path) -> bool {
-    const ELF_AND_MACH_O: [&[u8]; 3] = [b"\x7fELF", b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba\xbe"];
-    file.is_file()
-        && program::head(file)
-            .is_some_and(|head| ELF_AND_MACH_O.iter().any(|magic| head.starts_with(magic)))
 }
 
 pub(crate) fn is_script(file: &Path) -> bool {

@@ -21,6 +21,7 @@ mod experiment;
 mod git_log;
 mod kinds;
 pub mod linux;
+mod loaded;
 mod other_files;
 mod project;
 mod provenance;
@@ -56,6 +57,7 @@ pub use self::experiment::{
     Conditions, CorrectTrial, Effort, Found, RepeatedCrash, StoppedTrial, Timer, TimerVariable,
 };
 pub use self::git_log::GitLog;
+pub use self::loaded::loaded_files;
 use self::other_files::Survey;
 use self::project::{Choice, Project};
 pub use self::provenance::Provenance;

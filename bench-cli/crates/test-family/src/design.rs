@@ -161,7 +161,7 @@ impl Design {
             Defect::RepeatsEarly => sends_new && self.replies != Replies::None,
             Defect::SendsOneByOne => sends_new && !is_prompt,
             Defect::SendsNothing | Defect::SendsToItself => true,
-            Defect::FallsBehind => false,
+            Defect::FallsBehind | Defect::SkipsValue => false,
         }
     }
 

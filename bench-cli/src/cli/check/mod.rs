@@ -249,7 +249,7 @@ pub(super) fn check(
     // Without their logs, it is unknown how many nodes there were.
     let evidence = Evidence::completed(findings, report.validity(), history)
         .under(Circumstance::UnknownNodes, history.nodes().is_empty());
-    let judgement = judge(&evidence, Policy::TEST);
+    let judgement = judge(&evidence, Policy::CHECK);
     let others = judgement
         .findings()
         .iter()

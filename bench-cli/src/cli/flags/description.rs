@@ -16,7 +16,7 @@ use bench_harness::settings::Settings;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::usage::UsageError;
 use bench_runner::options::value_list::ValueList;
-use bench_runner::{errln, outln};
+use bench_runner::outln;
 use bench_sweep::campaign::sweep::KeptNode;
 use bench_sweep::store::folder;
 use bench_test::flags::settings_args::SettingsArgs;
@@ -289,21 +289,6 @@ impl DescriptionArgs {
             .overlaid(flags.clone());
 
         no_effect::of_respellings(&merged.file);
-        for named in self
-            .challenge
-            .iter()
-            .flat_map(|(_, challenge)| &challenge.limits)
-        {
-            if merged
-                .file
-                .limits
-                .iter()
-                .all(|limits| limits.challenge.is_none())
-            {
-                errln!("note: your limits replace those of {}", named.label());
-            }
-        }
-
         no_effect::of_inherited(&described.file, &flags.file.node, &merged.file.node);
         if let Some(command) = described.build.command()
             && merged.build.command.is_none()

@@ -7,14 +7,14 @@ use bench_data::spec::{Limits, SweepSpec};
 use bench_harness::settings::Settings;
 use bench_runner::options::usage::setting_flags;
 use bench_test::flags::shared::OwnLimitArgs;
-use clap::{ArgAction, Args};
+use clap::Args;
 
 /// The limit flags. By default, sweeps with the settings of challenges 3d and 3e are held to their limits.
 #[derive(Clone, Debug, Default, Args)]
 #[command(next_help_heading = "Limits")]
 pub struct LimitArgs {
     /// Limits of a challenge: 3d or 3e
-    #[arg(long, value_name = "NAME", value_delimiter = ',', action = ArgAction::Set, long_help = format!(
+    #[arg(long, value_name = "NAME", value_delimiter = ',', long_help = format!(
         "{}; both: 3d,3e [default: those of sweep.toml, else both for 25 nodes at 100 op/s and 100 ms]",
         challenges()))]
     limit: Vec<Limits>,
@@ -55,15 +55,22 @@ impl LimitArgs {
 
     /// Returns the limits given on the command line.
     pub fn given(&self) -> Vec<Limits> {
-        let own = Limits::from(self.own.limits());
-        let has_own = !own.is_empty() || self.limit.is_empty() && self.max_bytes_per_op.is_some();
-        let all = self.limit.iter().chain(has_own.then_some(&own));
-        all.map(|limits| {
-            limits
-                .clone()
-                .with(Metric::BytesPerOp, self.max_bytes_per_op)
-        })
-        .collect()
+        let own = Limits::from(self.own.limits()).with(Metric::BytesPerOp, self.max_bytes_per_op);
+        if self.limit.is_empty() {
+            return Vec::from_iter((!own.is_empty()).then_some(own));
+        }
+
+        let mut given = Vec::new();
+        for limits in self
+            .limit
+            .iter()
+            .map(|challenge| challenge.with_bounds_of(&own))
+        {
+            if !given.contains(&limits) {
+                given.push(limits);
+            }
+        }
+        given
     }
 
     /// Returns the limits to check `records` against. Limits given as flags take precedence over those in
@@ -172,11 +179,17 @@ mod tests {
     }
 
     #[test]
-    fn challenges_and_own_limits_are_several() {
-        let given = parse("--limit 3d,3e --max-msgs-per-op 2 --max-latency 1.5s").given();
+    fn challenges_add_up_and_own_limits_change_each() {
+        let given =
+            parse("--limit 3d --limit 3e,3d --max-msgs-per-op 2 --max-latency 1.5s").given();
         let shown: Vec<String> = given.iter().map(Limits::to_string).collect();
-        assert_eq!(shown[2], "msgs/op < 2.00, max < 1500 ms");
-        assert_eq!(given.len(), 3);
+        assert_eq!(
+            shown,
+            [
+                "3d (msgs/op < 2.00, median < 400 ms, max < 1500 ms)",
+                "3e (msgs/op < 2.00, median < 1000 ms, max < 1500 ms)"
+            ]
+        );
         // The flags in a suggested command parse back to the same limits.
         let flags = Limits::flags(&given)
             .into_iter()

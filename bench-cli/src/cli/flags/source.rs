@@ -13,7 +13,7 @@ use bench_runner::options::command_line::{with_flags, without_options};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::node::NodeCommand;
 use bench_runner::options::shell;
-use bench_runner::options::usage::{PROGRAM, SOURCE_VARIABLE, UsageError};
+use bench_runner::options::usage::{SOURCE_VARIABLE, UsageError};
 use bench_runner::options::value_list::ValueList;
 use bench_runner::{errln, signals};
 use bench_source::{
@@ -93,7 +93,7 @@ pub(crate) fn read(
     signals::is_hup_ignored();
     let mut source = Source::open(recipe, purpose, Profile::Release, mode.is_quiet)?;
     if recipe.bin.is_none() {
-        warn_of_other_programs(&path, given.challenges, purpose);
+        ensure_one_program(&path, given.challenges, purpose)?;
     }
     source.set_description(given.spec);
     Ok(Some(source))
@@ -236,34 +236,59 @@ fn list_default_timeouts(file: &mut SpecFile) {
     );
 }
 
-/// Names the programs in `folder` that belong to other `challenges` than the one whose program is `measured`.
-fn warn_of_other_programs(folder: &Path, challenges: &[String], measured: Purpose<'_>) {
-    if challenges.len() < 2 {
-        return;
-    }
-    let Some(repository) = Repository::open(folder) else {
-        return;
+/// Fails if `folder` has different programs for the `challenges`, since one sweep measures only one.
+fn ensure_one_program(
+    folder: &Path,
+    challenges: &[String],
+    purpose: Purpose<'_>,
+) -> anyhow::Result<()> {
+    let Some(repository) = (challenges.len() > 1)
+        .then(|| Repository::open(folder))
+        .flatten()
+    else {
+        return Ok(());
     };
-    let [measured_program] = &repository.programs_for(measured)[..] else {
-        return;
-    };
-
+    let mut programs = Vec::new();
     for challenge in challenges {
-        let programs = repository.programs_for(Purpose {
+        if let [program] = &repository.programs_for(Purpose {
             challenge: Some(challenge),
-            ..measured
-        });
-        if let [program] = &programs[..]
-            && program != measured_program
+            ..purpose
+        })[..]
         {
-            errln!(
-                "warning: this sweep measures and patches only {}, also for {challenge}. To measure {}, run:\n  {PROGRAM} sweep --source {} --challenge {challenge}",
-                measured_program.display(),
-                program.display(),
-                shell::path(program)
-            );
+            programs.push((challenge, program.clone()));
         }
     }
+    if programs
+        .iter()
+        .all(|(_, program)| *program == programs[0].1)
+    {
+        return Ok(());
+    }
+
+    let mut message = format!(
+        "{} has a program for each challenge, and a sweep measures only one. Sweep each:",
+        folder.display()
+    );
+    for (challenge, program) in programs {
+        let words = without_options(
+            invocation::command_line(),
+            &["--source", "--challenge", "--out", "-o", "--name"],
+        );
+        let own = [
+            "--source",
+            &shell::path_argument(&program),
+            "--challenge",
+            challenge,
+        ]
+        .map(str::to_owned);
+        let command = shell::join(&with_flags(words, own));
+        message = format!(
+            "{message}
+  {}",
+            invocation::as_typed(&command, None)
+        );
+    }
+    bail!(UsageError::new(message))
 }
 
 /// Undoes what an earlier sweep did on finding no batch timeout, since the node may have one by now, or a batcher.

@@ -3,7 +3,6 @@
 use anyhow::bail;
 use bench_data::spec::Parameter;
 use bench_data::spec::file::SpecFile;
-use bench_runner::errln;
 use bench_runner::options::shell;
 use bench_runner::options::usage::UsageError;
 use bench_runner::options::value_list::ValueList;
@@ -79,12 +78,15 @@ impl TakenName<'_> {
                 )));
             }
         } else if let Some((constant, _)) = namesake {
-            errln!(
-                "warning: --param {name} sets {}, and leaves your constant {constant} as it is. To vary the constant, \
-                 start a sweep with another --name and: {} {uses}",
+            bail!(UsageError::new(format!(
+                "--param {name} could mean {}, or your constant {constant}. For the setting, write: --{} {}
+\
+                 For the constant, write: {} {uses}",
                 self.meaning(),
+                name.replace('_', "-"),
+                shell::quote(&self.list),
                 self.param_flag()
-            );
+            )));
         }
         Ok(())
     }

@@ -68,7 +68,6 @@ pub(super) fn exit_status(
             );
             finish(args, ended.sweep, directory, None)
         }
-        // Stopping early is not a failure, but it leaves a gate undecided.
         End::StoppedEarly(why) => {
             let anyway = invocation::resume_with("--skip-preflight", directory);
             let runs = count(ended.sweep.records.len(), "run");

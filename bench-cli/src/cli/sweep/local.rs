@@ -252,7 +252,6 @@ impl LocalSweep {
 
         let mut request = answer::request(spec, args.limits.for_spec(spec)?, planning, options)?;
         request.plan_change.clone_from(&self.plan_change);
-        request.proves_as_written |= args.fail_if.judges_unpatched();
         if let Some(earlier) = &self.earlier
             && !folder::has_rows(&options.directory)
         {

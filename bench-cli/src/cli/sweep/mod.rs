@@ -86,7 +86,7 @@ A run that fails is recorded with its reason, and the sweep continues. To resume
 To extend a sweep, name it again with more runs or other values; the first line of the output shows the flags that it takes from \
 the stored sweep. A lower --runs or a shorter list cancels runs that were not made yet. If the node or the engine has changed, the \
 earlier sweep moves to NAME.v1, NAME.v2 and so on, and the new one says what has changed. If you return to code that \
-was measured before, its results are reused. With --bin, changes to files that the program starts go unnoticed.
+was measured before, its results are reused.
 
 Exit status: 0 if every run in sweep.csv passed, except at values that --answer-only has rejected; 1 if such a run, a run of your unmodified code or a requested \
 challenge failed, or nothing \

@@ -119,7 +119,7 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
             if replaces {
                 remove(&directory)?;
             }
-            let jobs = sweep.submit(&scripts)?;
+            let jobs = sweep.submit(&scripts, &options)?;
             screen.note(&format!(
                 "submitted {} as job {}, and the merge as job {}",
                 count(sweep.remaining.len(), "shard"),

@@ -89,11 +89,7 @@ fn a_typed_table_and_a_sweep_get_their_lines_their_differences_and_one_figure() 
         .arg(repository().join("results/tutorial/maelstrom"));
     let screen = stdout(&plot.output().unwrap());
 
-    for text in [
-        "3.97 ± 0.24",
-        "3.94 ± 0.14",
-        "738 → 759   +3 %",
-    ] {
+    for text in ["3.97 ± 0.24", "3.94 ± 0.14", "738 → 759   +3 %"] {
         assert!(screen.contains(text), "{text}: {screen}");
     }
     let figure = fs::read_to_string(place.path("both.svg")).unwrap();

@@ -3,6 +3,8 @@
 mod agreement;
 mod evidence;
 mod outdated;
+#[cfg(simulated)]
+mod rare_faults;
 mod record;
 mod screen;
 mod second_constant;

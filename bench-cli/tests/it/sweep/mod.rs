@@ -1,5 +1,6 @@
 //! `bench-cli sweep` and `merge`.
 
+mod asked_for;
 mod attempts;
 mod bundled_node;
 mod bytes;
@@ -17,6 +18,8 @@ mod interruption;
 mod interruption_table;
 mod large;
 mod laws;
+#[cfg(simulated)]
+mod loaded_code;
 #[cfg(simulated)]
 mod maelstrom_script;
 mod namesake;

@@ -15,6 +15,7 @@ use std::time::{Duration, Instant};
 use bench_data::record::{Quantile, RunRecord};
 use tempfile::TempDir;
 
+use crate::common::scripts::write_node_with_timeout;
 use crate::common::tool::{Tool, has};
 use crate::common::{bench_cli, fixtures, kill, program, records, stderr, stdout};
 
@@ -513,6 +514,55 @@ fn failed_tasks_are_counted_and_their_log_folder_is_named() {
         said.contains("missing: 4 of 4 runs; to submit again:"),
         "{said}"
     );
+}
+
+#[test]
+fn a_task_refuses_code_that_has_changed_in_the_queue() {
+    let place = tempfile::tempdir().unwrap();
+    let path = |name: &str| place.path().join(name);
+    program(&path("sbatch"), "#!/bin/sh\necho 7\n");
+    program(&path("squeue"), "#!/bin/sh\n");
+    write_node_with_timeout(
+        &path("node.sh"),
+        &format!(". {}", path("settings.sh").display()),
+    );
+    fs::write(path("settings.sh"), "A=1\n").unwrap();
+
+    let line = "sweep --no-plots --engine simulated --bin ./node.sh --batch-timeout 400 --runs 2 --node-count 3 --time-limit 2 \
+                --out out --on slurm --shards 2";
+    let programs =
+        std::env::join_paths([place.path(), Path::new("/usr/bin"), Path::new("/bin")]).unwrap();
+    bench_cli()
+        .args(line.split(' '))
+        .current_dir(&place)
+        .env("PATH", programs)
+        .output()
+        .unwrap();
+    let task = |number: &str| {
+        let script = fs::read_dir(path("out/slurm"))
+            .unwrap()
+            .map(|entry| entry.unwrap().path());
+        let mut scripts = script
+            .filter(|file| fs::read_to_string(file).is_ok_and(|text| text.contains("--array")));
+        let mut bash = Command::new("bash");
+        bash.arg(scripts.next().unwrap())
+            .current_dir(&place)
+            .env("SLURM_ARRAY_TASK_ID", number)
+            .output()
+            .unwrap()
+    };
+
+    let unchanged = task("1");
+    assert!(unchanged.status.success(), "{}", stderr(&unchanged));
+
+    fs::write(path("settings.sh"), "A=2\n").unwrap();
+    let edited = task("2");
+    assert!(
+        stderr(&edited).contains("has changed since the sweep in"),
+        "{}",
+        stderr(&edited)
+    );
+    assert!(!edited.status.success() && records(&path("out/shards/1-of-2")).len() == 1);
 }
 
 #[test]

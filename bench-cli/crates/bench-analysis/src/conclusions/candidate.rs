@@ -9,7 +9,7 @@ use bench_data::spec::{Limits, RunSpec};
 use super::Grade;
 use crate::advice::{Assessed, assess};
 use crate::passing::{ConfigurationVerdict, Judge, NextRun};
-use crate::proof::{Blame, Delay, Proof, Prover};
+use crate::proof::{Blame, CleanRuns, Delay, Proof, Prover, RareDelays};
 use crate::runs::{Confirmation, Failure};
 use crate::service::ServiceChange;
 use crate::{Series, SweepRuns};
@@ -28,6 +28,8 @@ pub struct Candidate<'a> {
     pub(crate) proof: Proof<'a>,
     /// Whether its own runs were correct, and its `failure` is that of a nearby timeout which breaks the node.
     pub(crate) is_near_failure: bool,
+    /// Whether it is within the limits so far, but a rare delay at a longer timeout asks for more runs.
+    pub lacks_clean_runs: bool,
     /// The runs of `confirm` on another engine, if they speak against it. They are in none of its figures.
     pub refutation: Vec<&'a RunRecord>,
     /// The latest check that has confirmed it within these limits.
@@ -44,7 +46,7 @@ impl<'a> Candidate<'a> {
         sweep: &'a SweepRuns,
         failures: &[Failure<'a>],
         prover: &Prover<'a>,
-        delays: &[Delay<'a>],
+        (delays, rare_delays): (&[Delay<'a>], &RareDelays<'a>),
     ) -> Vec<Candidate<'a>> {
         let further: HashSet<*const RunRecord> = sweep
             .further()
@@ -62,11 +64,13 @@ impl<'a> Candidate<'a> {
             let is_beyond_delay = first_delays
                 .iter()
                 .any(|delay| delay.rules_out(&runs[0].run));
-            let mut confirmation = if proof.shows_bug() || is_beyond_delay {
-                None
-            } else {
-                find_confirmation(sweep, limits, &runs[0].run)
-            };
+            let clean_runs = rare_delays.judge(&runs[0].run);
+            let mut confirmation =
+                if proof.shows_bug() || is_beyond_delay || clean_runs != CleanRuns::Enough {
+                    None
+                } else {
+                    find_confirmation(sweep, limits, &runs[0].run)
+                };
             let next_run = if confirmation.is_some() {
                 NextRun::Within
             } else {
@@ -101,6 +105,11 @@ impl<'a> Candidate<'a> {
             if is_beyond_delay && judgement.is_within_limits() {
                 judgement = ConfigurationVerdict::BeyondDelay;
             }
+            match clean_runs {
+                CleanRuns::Enough => {}
+                CleanRuns::TooFew => judgement = judgement.max(ConfigurationVerdict::WithinSoFar),
+                CleanRuns::Refuted => judgement = judgement.max(ConfigurationVerdict::Mixed),
+            }
             // Such figures are those of other values, so only a failure counts.
             if sweep.has_script_lost_parameter() && judgement != ConfigurationVerdict::Failed {
                 judgement = ConfigurationVerdict::LostParameter;
@@ -117,6 +126,7 @@ impl<'a> Candidate<'a> {
                 failure,
                 proof,
                 is_near_failure,
+                lacks_clean_runs: clean_runs == CleanRuns::TooFew && judgement.is_within_limits(),
                 refutation,
                 confirmation,
             });
@@ -151,6 +161,7 @@ impl<'a> Candidate<'a> {
     pub(crate) fn grade(&self) -> Grade {
         match (self.judgement, self.proof) {
             (ConfigurationVerdict::Failed, _) | (_, Proof::Faulty { .. }) => Grade::Failed,
+            _ if self.lacks_clean_runs => Grade::Undecided,
             (ConfigurationVerdict::Passed | ConfigurationVerdict::WithinSoFar, Proof::Proven) => {
                 Grade::Passed
             }

@@ -176,7 +176,16 @@ impl<'a> Curve<'a> {
         }
 
         let range = chosen.unwrap_or_else(|| default_range(&series));
-        let fits = Quantile::ALL.map(|quantile| (quantile, Fit::within(range, &series, quantile)));
+        // Such runs differ only by noise, and a line would pass it off as an effect.
+        let is_ignored = sweep.ignored_parameter().as_ref() == Some(&series.axis);
+        let fit = |quantile| {
+            if is_ignored {
+                Err(FitError::OneX)
+            } else {
+                Fit::within(range, &series, quantile)
+            }
+        };
+        let fits = Quantile::ALL.map(|quantile| (quantile, fit(quantile)));
         let missing_lines = fits.each_ref().map(|(quantile, fit)| {
             let error = fit.as_ref().err()?;
             Some(NoLine::new(*error, (&series, *quantile), range, sweep))

@@ -17,7 +17,7 @@ use crate::advice::{Assessed, Verdict, is_evidence, shorter_than};
 use crate::crossing::Crossing;
 use crate::passing::ConfigurationVerdict;
 use crate::plan::SkipReason;
-use crate::proof::{Delay, Prover};
+use crate::proof::{CLEAN_RUNS, Delay, Prover, RareDelays};
 use crate::runs::Failure;
 use crate::warning::ignores_timeout;
 use crate::{Advice, Conditions, Series, SweepRuns};
@@ -100,10 +100,20 @@ impl<'a> Decision<'a> {
         let (title, other_settings) = title(limits, settings.clone().collect(), labels);
         let limits = limits.at(settings);
         let delays = sweep.incurable_delays(sweep.variant, &limits);
+        let rare_delays = RareDelays::new(sweep, sweep.variant, &limits, failures);
         let prover = Prover::new(sweep);
         let by_series: Vec<Vec<Candidate<'a>>> = series
             .iter()
-            .map(|series| Candidate::all(series, &limits, sweep, failures, &prover, &delays))
+            .map(|series| {
+                Candidate::all(
+                    series,
+                    &limits,
+                    sweep,
+                    failures,
+                    &prover,
+                    (&delays, &rare_delays),
+                )
+            })
             .collect();
         let candidates = by_series.concat();
         let assessed = candidates
@@ -215,6 +225,11 @@ impl<'a> Decision<'a> {
                 if delayed.contains(&candidate.run().configuration()) {
                     next.timeouts_ms.retain(|other| *other < ms);
                 }
+            }
+            // The cheapest of them decides the result.
+            if let Some(lacking) = series.iter().rfind(|candidate| candidate.lacks_clean_runs) {
+                next.timeouts_ms = vec![lacking.assessed.timeout_ms()];
+                next.repetitions = CLEAN_RUNS;
             }
             if let Some(shortest) = series.first()
                 && next.timeouts_ms.is_empty()
@@ -578,7 +593,10 @@ impl<'a> Decision<'a> {
             Obstacle::Flaky
         } else if candidate.judgement == ConfigurationVerdict::ServesLess {
             Obstacle::ServesLess
-        } else if runs.len() < 2 || !runs.iter().all(|run| is_evidence(run)) {
+        } else if candidate.lacks_clean_runs
+            || runs.len() < 2
+            || !runs.iter().all(|run| is_evidence(run))
+        {
             Obstacle::TooFewRuns
         } else {
             Obstacle::TooClose

@@ -19,6 +19,8 @@ pub enum NoLine {
     /// The sweep was made with `--answer-only`, and the runs of a search are in no fit.
     #[error("the sweep has no grid yet")]
     NoGrid,
+    #[error("the node has not used the values that the sweep gave it")]
+    Ignored,
     #[error(transparent)]
     Runs(FitError),
 }
@@ -31,6 +33,9 @@ impl NoLine {
         range: FitRange,
         sweep: &SweepRuns,
     ) -> NoLine {
+        if sweep.ignored_parameter().as_ref() == Some(&series.axis) {
+            return NoLine::Ignored;
+        }
         if error == FitError::OneY {
             return NoLine::Runs(error);
         }

@@ -7,6 +7,7 @@ use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::names::first_names;
 use bench_data::spec::{Names, Parameter};
 use bench_harness::plural::count;
+use bench_runner::options::setting_table::SettingDef;
 
 use super::sweep::Progress;
 use super::{Checks, GatedSweep, MAX_NAMED};
@@ -51,6 +52,21 @@ impl<'a> Sweeps<'a> {
                 series: [before, after].map(series),
             })
             .collect()
+    }
+
+    /// Names the settings in which two runs differ that would be compared. Their figures say nothing about the node.
+    pub(crate) fn difference_in_settings(&self) -> Option<String> {
+        configurations(&self.series[0], &self.series[1]).iter().find_map(|configuration| {
+            let [before, after] = configuration.runs.each_ref().map(|runs| runs.first().filter(|first| first.run.has_settings()));
+            let (before, after) = (before?.settings(), after?.settings());
+
+            let differing = SettingDef::ALL.iter().filter(|setting| (setting.get)(before) != (setting.get)(after));
+            let flags = |settings| differing.clone().map(|setting| format!("--{} {}", setting.flag(), (setting.get)(settings))).collect::<Vec<_>>().join(" ");
+            let (old, new) = (flags(before), flags(after));
+            (!old.is_empty()).then(|| {
+                format!("{} has {new}, but {} has {old}; repeat one of them with the other's settings", self.after.name, self.before.name)
+            })
+        })
     }
 
     /// Checks that both sweeps are finished, and that each required configuration has all `metrics` and fails no more

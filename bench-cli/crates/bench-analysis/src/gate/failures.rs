@@ -9,9 +9,10 @@ use bench_data::spec::{Names, RunSpec};
 use bench_harness::plural::count;
 
 use super::{Checks, Gate, GatedSweep, MAX_NAMED};
+use crate::SweepRuns;
+use crate::plan::Missing;
 use crate::proof::Blame;
 use crate::runs::{Attempt, Chooser, Failure, NodeVariant, PartitionKind, Purpose};
-use crate::{SweepRuns, View, conclude};
 
 /// Returns whether the node has failed in a way that gives a sweep the exit status 1.
 pub fn has_failed(runs: &SweepRuns) -> bool {
@@ -162,37 +163,12 @@ impl<'a> GatedSweep<'a> {
         }
     }
 
-    /// Returns whether the release that has made this sweep did not try such a node with the partitions of `run`.
-    fn was_spared(&self, run: &RunSpec) -> bool {
-        let partition_kind = PartitionKind::of(run);
-        let gone = &self.runs.missing_data.deleted_files;
-        match partition_kind {
-            _ if self.runs.has_tried(partition_kind) => false,
-            PartitionKind::Long => !gone
-                .iter()
-                .any(|file| file.starts_with(NodeVariant::LONG_PARTITION_FOLDER)),
-            // These are a node that is too close to a limit to tell, and one that misses it for want of batches.
-            PartitionKind::Short => {
-                let limits = self
-                    .runs
-                    .spec
-                    .as_ref()
-                    .map(|spec| spec.limits.as_slice())
-                    .unwrap_or_default();
-                let conclusions = conclude(self.runs, View::new(limits));
-                let is_unbatched = run.batch_timeout.is_none() || self.runs.batches == Some(false);
-                let is_spared = conclusions.decisions().any(|(_, decision)| {
-                    decision.too_close().is_some()
-                        || is_unbatched && decision.outcome().within_limits().is_none()
-                });
-                is_spared
-                    && !gone.iter().any(|file| {
-                        NodeVariant::FOLDERS_WITH_PARTITIONS
-                            .iter()
-                            .any(|folder| file.starts_with(folder))
-                    })
-            }
-        }
+    /// Returns whether the sweep has yet to try its node with the partitions of `run`.
+    fn lacks_partitions_of(&self, run: &RunSpec) -> bool {
+        let limits = self.runs.spec.as_ref().map_or(&[][..], |spec| &spec.limits);
+        self.runs.missing_data.may_lack_answer
+            || !self.runs.has_tried(PartitionKind::of(run))
+                && Missing::all(self.runs, limits).contains(&Missing::Partitions)
     }
 
     /// Fails if the node fails with partitions, unless it does in `baseline` too.
@@ -205,21 +181,18 @@ impl<'a> GatedSweep<'a> {
             }
             return;
         }
-        let mut failures = self.runs.failed_with_partitions().peekable();
-        let has_failed = failures.peek().is_some();
-        let Some(failed) = failures.find(|failed| !baseline.was_spared(&failed.record.run)) else {
-            let unknown = format!(
-                "a failure with partitions, for which {} has no such run",
-                baseline.name
-            );
-            return checks.uncovered.extend(has_failed.then_some(unknown));
+        let failures = self.runs.failed_with_partitions();
+        let Some(failed) =
+            failures.min_by_key(|failed| baseline.lacks_partitions_of(&failed.record.run))
+        else {
+            return;
         };
         let failure = format!(
             "{} fails with partitions ({})",
             self.name,
             self.describe_run(failed.record)
         );
-        if baseline.runs.missing_data.may_lack_answer {
+        if baseline.lacks_partitions_of(&failed.record.run) {
             checks.doubt(
                 format!("{failure}, and {} has no such run", baseline.name),
                 [baseline.with_flags("")],

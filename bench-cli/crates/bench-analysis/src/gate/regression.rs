@@ -32,6 +32,12 @@ pub fn regression(
     };
     let later: Vec<_> = sweeps.iter().map(|sweep| sweep.series[1].clone()).collect();
     let gate = |(sweeps, tests): (&Sweeps<'_>, Vec<Tested>)| {
+        if let Some(difference) = sweeps.difference_in_settings() {
+            let mut checks = Checks::default();
+            checks.doubt(difference, []);
+            return checks.close(Vec::new());
+        }
+
         let has_skipped_runs = [sweeps.before, sweeps.after]
             .iter()
             .any(|sweep| sweep.runs.missing_data.skip_reason.is_some());

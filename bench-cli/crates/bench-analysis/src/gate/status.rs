@@ -99,11 +99,7 @@ pub fn exit_status(task: Task<'_>, conclusions: &Conclusions<'_>) -> u8 {
         {
             UNDECIDED
         }
-        Task::Measure { .. }
-            if runs.simulated.is_some() && results.iter().any(has_lost_parameter) =>
-        {
-            UNDECIDED
-        }
+        Task::Measure { .. } if runs.ignored_parameter().is_some() => UNDECIDED,
         Task::Measure { .. } => SUCCESS,
     }
 }
@@ -121,13 +117,6 @@ fn is_blocked(result: &ChallengeResult<'_, '_>) -> bool {
     matches!(
         result.outcome,
         ChallengeOutcome::Undecided(Doubt::Machine(_) | Doubt::FarTooSlow(_))
-    )
-}
-
-fn has_lost_parameter(result: &ChallengeResult<'_, '_>) -> bool {
-    matches!(
-        result.outcome,
-        ChallengeOutcome::Undecided(Doubt::LostParameter)
     )
 }
 

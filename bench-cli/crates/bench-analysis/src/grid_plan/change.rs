@@ -80,10 +80,17 @@ impl GridPlan {
             Some(listed) => plan.enter_again(listed, command, rows)?,
             None => plan.enter_request(command)?,
         };
-        // If the command lists every value of a sampled grid, repeating it would make all planned runs. A repeated
-        // command must do nothing new, so it makes them now.
-        if plan.is_sampled() && !command.sets_runs() && spec.grid.axes == plan.whole.grid.axes {
-            wanted_runs.clone_from(&plan.runs);
+        // If the command lists every value of a sampled grid, repeating it would make all planned runs, as many as its
+        // `--runs`. A repeated command must do nothing new, so it makes them now.
+        if plan.is_sampled()
+            && spec.grid.axes == plan.whole.grid.axes
+            && let Some(listed) = &command.listed
+        {
+            if command.has_typed_runs {
+                wanted_runs.extend(plan.enter_again(listed, command, rows)?);
+            } else {
+                wanted_runs.clone_from(&plan.runs);
+            }
         }
 
         let mut wanted = plan.whole.runs()?;

@@ -55,6 +55,7 @@ mod wave;
 use std::borrow::Cow;
 use std::path::PathBuf;
 
+use bench_data::spec::defaults::are_default_timeouts;
 use bench_data::spec::file::DEFAULT_BATCH_TIMEOUTS;
 use bench_data::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
 use bench_runner::options::value::Value;
@@ -71,7 +72,6 @@ use crate::SweepRuns;
 use crate::conclusions::is_tried_with_partitions;
 use crate::grid_plan::PlanChange;
 use crate::runs::{Length, NodeVariant};
-use bench_data::spec::defaults::are_default_timeouts;
 
 /// What the user asks of a sweep.
 #[derive(Clone, Debug)]
@@ -93,8 +93,6 @@ pub struct SweepRequest {
     pub spec_with_batcher: Option<SweepSpec>,
     /// Whether the sweep stops if the unmodified node fails. `--skip-preflight` turns this off.
     pub ends_at_failure: bool,
-    /// Whether the unmodified code gets runs with partitions even if another value is recommended.
-    pub proves_as_written: bool,
     /// The timeout that was recommended for the previous version of the node, under the last entry of `limits`. The
     /// first probes are placed around this timeout.
     pub earlier_answer_ms: Option<u64>,
@@ -342,7 +340,6 @@ impl SweepRequest {
             can_search: attempts.tuned.is_none()
                 && (attempts.patch_base.is_some() || spec.has_batcher),
             spec_with_batcher: batched,
-            proves_as_written: false,
             ends_at_failure: attempts.missing_data.skip_reason == Some(SkipReason::Fails),
             earlier_answer_ms: attempts.earlier_answer_ms,
             trial: None,

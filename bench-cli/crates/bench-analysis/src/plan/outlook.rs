@@ -38,7 +38,6 @@ impl Missing {
             request.and_then(|request| plan(&request, sweep).ok()),
         ) {
             (Some(Searcher::Tune), _) => vec![Missing::Search],
-            (None, Some(plan)) if has_ended_by_its_own_rules(sweep, limits, &plan) => Vec::new(),
             (_, Some(plan)) if plan.wave.is_some() => plan.missing,
             (_, Some(plan)) if plan.is_blocked => vec![Missing::Search],
             // Without the source, the forecast for a node with a timer cannot be planned.
@@ -218,34 +217,4 @@ impl Planner<'_> {
             && self.request.has_runs_beyond_grid()
             && first.is_some_and(|first| first.is_simulated() && could_use_tree(&[first]))
     }
-}
-
-/// Returns whether an earlier release has finished `sweep`, for which `plan` would only gather more evidence.
-fn has_ended_by_its_own_rules(
-    sweep: &SweepRuns,
-    limits: &[Limits],
-    next_steps: &NextSteps,
-) -> bool {
-    let bounds = |limits: &Limits| limits.bounds.clone();
-    let has_same_limits = sweep
-        .spec
-        .as_ref()
-        .is_some_and(|spec| spec.limits.iter().map(bounds).eq(limits.iter().map(bounds)));
-    // A release that writes `freedom` into the manifest also marks an unfinished sweep.
-    let has_ended = sweep.planning.is_some()
-        || next_steps.missing == [Missing::Partitions]
-            && has_ended_without_long_partition(sweep, limits);
-    has_ended
-        && has_same_limits
-        && sweep.missing_data.unfinished_grid.is_none()
-        && next_steps.revisions.is_empty()
-}
-
-/// Earlier releases made one run with partitions, and none of a node that missed its limits for want of batches.
-fn has_ended_without_long_partition(sweep: &SweepRuns, limits: &[Limits]) -> bool {
-    let has_forecast = sweep
-        .forecasts
-        .iter()
-        .any(SweepRuns::has_run_with_partitions);
-    (sweep.has_run_with_partitions() || has_forecast) && limits.len() == 1
 }

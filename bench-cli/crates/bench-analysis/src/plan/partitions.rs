@@ -95,12 +95,15 @@ impl Planner<'_> {
         self.request.is_one_series_of_users_node() && parts.any(|part| !part.faults().is_empty())
     }
 
-    /// Gives the unmodified code its runs with partitions if it meets the limits, so that it can pass without a patch.
+    /// Gives the unmodified code the runs that it lacks if it meets the limits, so that it can pass without a patch.
     pub(super) fn prove_as_written(&self) -> Result<(), Halt> {
-        if !self.request.proves_as_written {
-            return Ok(());
-        }
         for limits in &self.request.limits {
+            if let Some(ms) = self
+                .source_timeout_ms()
+                .filter(|_| self.begins_with_answer())
+            {
+                self.own_search(limits)?.has_clean_runs(ms)?;
+            }
             halt(missing::as_written(self.sweep, &self.request.spec, limits)?)?;
         }
         Ok(())

@@ -108,13 +108,12 @@ impl<'a> Planner<'a> {
     /// Halts to try a longer timeout, if the node is blamed only for lost values. A queue can outlast even the recovery of
     /// a control run. If the probe shows an overload, the next walk finds no fault, and goes on to the search.
     fn ensure_no_overload(&self) -> Result<(), Halt> {
-        let is_open = self.begins_with_answer() && !self.sweep.has_finished_search();
         let faults = self.sweep.faults();
         let has_only_losses = faults
             .iter()
             .all(|fault| Symptom::of(fault) == Symptom::Loss);
 
-        if is_open
+        if self.begins_with_answer()
             && has_only_losses
             && let Some(limits) = self.request.limits.last()
         {
@@ -207,7 +206,7 @@ impl<'a> Planner<'a> {
         }
     }
 
-    fn own_search(&self, limits: &Limits) -> anyhow::Result<Search<'a>> {
+    pub(super) fn own_search(&self, limits: &Limits) -> anyhow::Result<Search<'a>> {
         Ok(Search {
             source_timeout_ms: self.source_timeout_ms(),
             earlier_ms: self.earlier_answer_ms(limits),

@@ -8,7 +8,6 @@ use bench_data::spec::{Node, RunSpec};
 use bench_runner::causes::Defect;
 use bench_runner::judge::has_healthy_network;
 
-use super::controls::{Lacking, SLOW};
 use crate::SweepRuns;
 use crate::conclusions::is_tried_with_partitions;
 use crate::runs::{Attempt, Failure, NodeVariant, PartitionKind, Purpose};
@@ -166,15 +165,7 @@ impl SweepRuns {
             ..deciding
         };
         self.blame_without_controls(attempt, deciding)
-            .unwrap_or_else(|| match self.blame_by_controls(deciding) {
-                Ok(finding) => finding,
-                // Earlier releases made no run to compare with, and their finished sweeps keep their results.
-                Err(Lacking::Comparison) if self.missing_data.unfinished_search.is_none() => SLOW,
-                Err(Lacking::Recovery | Lacking::Comparison | Lacking::OwnTimeout) => MISSING,
-                Err(Lacking::Extremes) => self
-                    .blame_in_finished_sweep(deciding.record)
-                    .unwrap_or(MISSING),
-            })
+            .unwrap_or_else(|| self.blame_by_controls(deciding).unwrap_or(MISSING))
     }
 
     /// Returns `None` if the timeout may explain the failure, which only control runs can show.
@@ -244,7 +235,7 @@ impl SweepRuns {
     }
 
     /// Returns whether the node has worked at a longer timeout than that of `failed`, but at none that is as short.
-    pub(super) fn works_only_at_longer_timeouts(&self, failed: &RunRecord) -> bool {
+    fn works_only_at_longer_timeouts(&self, failed: &RunRecord) -> bool {
         let correct = self.correct_in_series(&failed.run);
         let shortest = correct.filter_map(|run| run.batch_timeout).min();
         shortest > failed.run.batch_timeout
@@ -279,12 +270,9 @@ impl SweepRuns {
         let run = &failed.run;
 
         if let Some(crash) = self.crash_without_partitions(failed) {
-            match self.blame_by_extremes(&crash) {
-                Some((blame, _)) => return blame,
-                None if self.missing_data.unfinished_search.is_some() => return Blame::Unexplained,
-                // Earlier releases made no such runs, and their finished sweeps keep their results.
-                None => {}
-            }
+            return self
+                .blame_by_extremes(&crash)
+                .map_or(Blame::Unexplained, |(blame, _)| blame);
         }
 
         // Without a seed, a run has met other partitions.

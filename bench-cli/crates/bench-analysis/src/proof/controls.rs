@@ -18,12 +18,13 @@ use bench_runner::options::engine::EngineKind;
 use super::blame::Finding;
 use super::late_values::OtherRuns;
 use super::missing::at_timeout;
+use super::overload::has_skipped_value;
 use super::{Blame, Symptom};
 use crate::SweepRuns;
 use crate::runs::{Attempt, Failure, Purpose};
 
 /// A control run waits for at least this many further timeouts, since a node may repair only on every tenth tick.
-const MIN_FURTHER_TICKS: usize = 30;
+pub(super) const MIN_FURTHER_TICKS: usize = 30;
 /// A rare bug does not strike in this many runs without exception, or lose this share of the values.
 const MIN_SYSTEMATIC_RUNS: usize = 3;
 const MIN_SYSTEMATIC_LOSS: f64 = 0.1;
@@ -145,18 +146,8 @@ impl SweepRuns {
             record: &record,
             ..failure.attempt
         };
-        self.may_examine(failure)
-            && self.blame_without_controls(attempt, attempt).is_none()
+        self.blame_without_controls(attempt, attempt).is_none()
             && self.blame_by_controls(attempt) == Err(lacking)
-    }
-
-    /// Returns whether `failure` may still get control runs. A finished sweep of an earlier release stays finished.
-    fn may_examine(&self, failure: &Failure<'_>) -> bool {
-        failure.blame == Blame::Unexplained || !self.has_finished_search()
-    }
-
-    pub(crate) fn has_finished_search(&self) -> bool {
-        self.planning.is_some() && self.missing_data.unfinished_search.is_none()
     }
 
     /// Finds a crash under partitions that lacks its control runs. Returns its run, and its record without the partitions.
@@ -167,14 +158,13 @@ impl SweepRuns {
                 failure.partition_kind().is_some()
                     && failure.attempt.variant == self.variant
                     && failure.blame != Blame::Machine
-                    && self.may_examine(failure)
             })
             .map(|failure| failure.attempt.record)
             .filter_map(|failed| Some((&failed.run, self.crash_without_partitions(failed)?)))
             .find(|(_, crash)| self.blame_by_extremes(crash).is_none())
     }
 
-    pub(super) fn next_control_number(&self) -> u32 {
+    pub(crate) fn next_control_number(&self) -> u32 {
         let numbers = self.controls().map(|made| made.run.repetition);
         numbers.max().unwrap_or(0) + 1
     }
@@ -194,8 +184,7 @@ impl SweepRuns {
 
     /// Finds a loss under partitions that is blamed on a long timeout, although its values are not known to arrive later.
     fn unproven_slow_repair(&self) -> Option<Attempt<'_>> {
-        // A finished sweep stays finished.
-        if self.missing_data.unfinished_search.is_none() || !self.node_failures().is_empty() {
+        if !self.node_failures().is_empty() {
             return None;
         }
         self.failures()
@@ -220,6 +209,18 @@ impl SweepRuns {
     /// Chooses between the node and the timeout, for a failure on a healthy network.
     pub(super) fn blame_by_controls(&self, attempt: Attempt<'_>) -> Result<Finding, Lacking> {
         let failed = attempt.record;
+        if self.is_loss_by_overload(failed) {
+            if self.has_skipped_for_good(failed) {
+                return Ok((
+                    Blame::Node,
+                    "after a longer recovery, a value is missing among later ones",
+                ));
+            }
+            if has_skipped_value(failed) && self.blame_by_recovery(attempt).is_none() {
+                return Err(Lacking::Recovery);
+            }
+        }
+
         if may_be_slow_spreading(failed) {
             // A loss that is known to come with such timeouts needs no run of its own.
             let by_extremes = self
@@ -236,14 +237,8 @@ impl SweepRuns {
             }
         }
 
-        let is_tried = !self.has_source_values(&failed.run);
         let has_side = self.side_of(failed).is_some();
-        if let Some(finding) = self
-            .blame_by_stored_control(failed)
-            .filter(|_| is_tried || has_side)
-        {
-            Ok(finding)
-        } else if !has_side && Symptom::of(failed) == Symptom::Backlog {
+        if !has_side && Symptom::of(failed) == Symptom::Backlog {
             Ok((
                 Blame::Unexplained,
                 "no other timeout shows whether the node can keep up",
@@ -257,6 +252,8 @@ impl SweepRuns {
             self.check_own_timeout(failed, finding)
         } else if self.follows_confirmation(attempt) {
             Ok((Blame::Node, "the timeout had been confirmed"))
+        } else if self.has_blamed_node(failed) {
+            Ok((Blame::Node, "the sweep has ended with this failure"))
         } else {
             Err(Lacking::Extremes)
         }
@@ -374,9 +371,7 @@ impl SweepRuns {
                 Some(control) if control.is_result() => continue,
                 Some(_) => Blame::Unexplained,
                 None if self.correct_series(run, &before).is_none() => continue,
-                None if self.missing_data.unfinished_search.is_some() => Blame::Unexplained,
-                // A finished sweep without such a control run has only the other series to go by.
-                None => Blame::Parameters,
+                None => Blame::Unexplained,
             };
             for failure in failures
                 .iter_mut()
@@ -538,7 +533,9 @@ fn shows_slow_spreading(control: &RunRecord, failed: &RunRecord) -> bool {
                 .unwrap_or(0)
         });
         return control.is_ok()
-            || control.run.seed == failed.run.seed && (1..lost).contains(&remaining);
+            || control.run.seed == failed.run.seed
+                && (1..lost).contains(&remaining)
+                && !has_skipped_value(control);
     }
 
     // A run in real time cannot be repeated exactly, so a rare bug need not strike again. The latency must show the cause.

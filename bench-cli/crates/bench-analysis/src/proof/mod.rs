@@ -16,7 +16,8 @@
 //! | `overload` | whether a timeout is too short for the node to keep up |
 //! | `distance` | which timeouts are too near to one that breaks the node |
 //! | `delays` | which misses of the max latency rule out all longer timeouts |
-//! | `stored_controls` | what the control runs of earlier releases show |
+//! | `rare_delays` | which shorter timeouts need more runs because of such a miss |
+//! | `stored_failures` | which failures of a finished sweep stay the node's without further control runs |
 //! | `missing` | the runs that a proof still needs |
 //!
 //! Whether the figures of a configuration meet the limits is up to [`Judge`](super::passing::Judge).
@@ -33,7 +34,8 @@ mod late_values;
 pub mod missing;
 mod overload;
 mod own_timeout;
-mod stored_controls;
+mod rare_delays;
+mod stored_failures;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -44,6 +46,7 @@ pub use self::blame::{Blame, Symptom};
 pub use self::delays::Delay;
 use self::distance::Exclusion;
 pub use self::distance::SAFETY_FACTOR;
+pub use self::rare_delays::{CLEAN_RUNS, CleanRuns, RareDelays};
 use crate::SweepRuns;
 use crate::runs::{Failure, PartitionKind};
 
@@ -157,18 +160,8 @@ fn required_partitions(run: &RunSpec, limits: &Limits, sweep: &SweepRuns) -> Vec
         return Vec::new();
     }
 
-    let kinds: &[PartitionKind] = if has_ended_before_long_partitions(sweep) {
-        &[PartitionKind::Short]
-    } else {
-        &PartitionKind::ALL
-    };
-    kinds
+    PartitionKind::ALL
         .iter()
         .filter_map(|partition_kind| partition_kind.apply(run))
         .collect()
-}
-
-/// Returns whether `sweep` was finished by a release whose challenges required no run with a long partition.
-fn has_ended_before_long_partitions(sweep: &SweepRuns) -> bool {
-    sweep.missing_data.unfinished_search.is_none() && !sweep.has_tried(PartitionKind::Long)
 }

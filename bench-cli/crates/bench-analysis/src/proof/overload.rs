@@ -7,11 +7,15 @@
 //! |---|---|
 //! | late | higher than at a longer timeout; a search makes sure that it is so in two runs |
 //! | lost | more than twice as high |
+//!
+//! A queue holds back the last values of a run. It does not explain one that is missing among later ones of its origin.
 
 use std::time::Duration;
 
 use bench_data::record::RunRecord;
 use bench_data::spec::RunSpec;
+use bench_runner::causes::Defect;
+use bench_runner::judge::has_healthy_network;
 
 use super::Symptom;
 use super::controls::is_variation_of;
@@ -42,6 +46,16 @@ impl SweepRuns {
         Symptom::of(failed) == Symptom::Loss && self.is_overloaded(&failed.run)
     }
 
+    /// Returns whether a control run that is at least as overloaded as `failed` has skipped a value, despite its longer recovery.
+    pub(super) fn has_skipped_for_good(&self, failed: &RunRecord) -> bool {
+        self.controls().any(|control| {
+            control.run.batch_timeout <= failed.run.batch_timeout
+                && control.settings().recovery > failed.settings().recovery
+                && is_variation_of(&control.run, &failed.run)
+                && has_skipped_value(control)
+        })
+    }
+
     /// Returns whether the runs at the timeout of `run` are slower than those at some longer one.
     pub(crate) fn is_slower_than_longer_timeout(&self, run: &RunSpec) -> bool {
         let (mut here, mut longer) = self.here_and_longer(run);
@@ -69,6 +83,11 @@ impl SweepRuns {
         longer.retain(|attempt| attempt.record.is_ok() && attempt.purpose != Purpose::Control);
         (here, longer)
     }
+}
+
+/// Returns whether a node lacks a value, but has later ones of the same origin, although no fault has held it up.
+pub(super) fn has_skipped_value(record: &RunRecord) -> bool {
+    has_healthy_network(record.settings()) && record.causes().of(Defect::SkipsValue).is_some()
 }
 
 /// Counts the runs of one timeout whose median is higher than in every run at one of the `longer` timeouts. Returns 0

@@ -34,12 +34,7 @@ impl SweepRuns {
                 Blame::Node,
                 "the same seed fails at the source's own timeout",
             )),
-            // Earlier releases made no such run, and their finished sweeps keep their results.
-            None if self.missing_data.unfinished_search.is_some()
-                && self.own_run_just_below(failed).is_some() =>
-            {
-                Err(Lacking::OwnTimeout)
-            }
+            None if self.own_run_just_below(failed).is_some() => Err(Lacking::OwnTimeout),
             _ => Ok(finding),
         }
     }

@@ -143,36 +143,77 @@ impl Limits {
         }
     }
 
-    /// Returns a heading: the challenge with what was added to it, or else the bounds.
+    /// Returns a heading: the challenge with the bounds that the user has set, or else all bounds.
     pub fn title(&self) -> String {
-        match (self.challenge, self.bound(Metric::BytesPerOp)) {
+        match (self.challenge, self.own()) {
             (None, _) => self.to_string(),
-            (_, Some(bytes)) => format!("{}, bytes/op < {bytes}", self.label()),
-            (_, None) => self.label(),
+            (_, own) if own.is_empty() => self.label(),
+            (_, own) => format!("{}, {own}", self.label()),
         }
     }
 
-    /// Lays the limits of flags, `over`, on those of a challenge or a stored sweep, which they replace. No challenge
-    /// limits bytes, so a bound on bytes alone joins the challenges instead.
-    pub fn overlaid(under: &[Limits], over: &[Limits]) -> Vec<Limits> {
-        let chosen = if over.is_empty() { under } else { over };
-        let (bytes, mut others): (Vec<&Limits>, Vec<&Limits>) = chosen.iter().partition(
-            |limits| matches!(limits.bounds[..], [(only, _)] if only == Metric::BytesPerOp),
-        );
-        if others.is_empty() {
-            others.extend(under.iter().filter(|limits| limits.challenge.is_some()));
-        }
+    fn of_challenge(&self) -> Limits {
+        self.challenge
+            .and_then(|name| name.parse().ok())
+            .unwrap_or_default()
+    }
 
-        let has_challenge = others.iter().any(|limits| limits.challenge.is_some());
-        match bytes.first() {
-            Some(bytes) if has_challenge => {
-                let limit = bytes.bound(Metric::BytesPerOp);
-                others
-                    .into_iter()
-                    .map(|limits| limits.clone().with(Metric::BytesPerOp, limit))
-                    .collect()
+    /// Returns the bounds that are not those of the challenge.
+    fn own(&self) -> Limits {
+        let of_challenge = self.of_challenge().bounds;
+        let own = self
+            .bounds
+            .iter()
+            .filter(|bound| !of_challenge.contains(bound));
+        Limits {
+            bounds: own.copied().collect(),
+            ..Limits::default()
+        }
+    }
+
+    /// Replaces each bound that `own` has too, adds its others, and keeps the rest.
+    #[must_use]
+    pub fn with_bounds_of(&self, own: &Limits) -> Limits {
+        (own.bounds.iter()).fold(self.clone(), |limits, &(metric, limit)| {
+            limits.with(metric, Some(limit))
+        })
+    }
+
+    /// Lays the limits of flags, `over`, on those of a challenge or a stored sweep. A challenge replaces them all, and the
+    /// user's own bounds replace only the bounds on their metrics.
+    pub fn overlaid(under: &[Limits], over: &[Limits]) -> Vec<Limits> {
+        match over {
+            [own] if own.challenge.is_none() && !under.is_empty() => {
+                let mut joined: Vec<Limits> = under
+                    .iter()
+                    .map(|limits| limits.with_bounds_of(own))
+                    .collect();
+                joined.dedup();
+                joined
             }
-            _ => chosen.to_vec(),
+            [] => Limits::with_bytes_joined(under),
+            _ => Limits::with_bytes_joined(over),
+        }
+    }
+
+    /// Adds a table of `sweep.toml` that limits only bytes to the challenges beside it, since it means nothing alone.
+    fn with_bytes_joined(all: &[Limits]) -> Vec<Limits> {
+        let is_bytes = |limits: &&Limits| matches!(limits.bounds[..], [(Metric::BytesPerOp, _)]);
+        let (bytes, others): (Vec<&Limits>, Vec<&Limits>) = all.iter().partition(is_bytes);
+        match bytes.first() {
+            Some(bytes) if others.iter().any(|limits| limits.challenge.is_some()) => others
+                .iter()
+                .map(|limits| limits.with_bounds_of(bytes))
+                .collect(),
+            _ => all.to_vec(),
+        }
+    }
+
+    fn run_limits(&self) -> RunLimits {
+        RunLimits {
+            msgs_per_op: self.msgs_per_op(),
+            median: self.median(),
+            max: self.max(),
         }
     }
 
@@ -231,6 +272,13 @@ impl Limits {
             .iter()
             .map(|run| stage.deviations(run, None))
             .max_by_key(String::len)?;
+        let mut loosened = self.of_challenge();
+        loosened
+            .bounds
+            .retain(|&(metric, limit)| self.bound(metric) > Some(limit));
+        for (flag, value) in loosened.run_limits().flags() {
+            flags = format!("{flags} --{flag} {value}");
+        }
         if runs.iter().any(|run| self.is_too_short(run)) {
             let seconds = stage.settings().time_limit.as_secs();
             flags = format!(
@@ -263,14 +311,18 @@ impl Limits {
             flags.push(("limit", challenges.join(",")));
         }
 
-        if let Some(own) = several.iter().find(|limits| limits.challenge.is_none()) {
-            let own = RunLimits {
-                msgs_per_op: own.msgs_per_op(),
-                median: own.median(),
-                max: own.max(),
-            };
-            flags.extend(own.flags());
+        // Beside a challenge, the flags change its bounds.
+        let mut changed: Vec<&Limits> = several
+            .iter()
+            .filter(|limits| limits.challenge.is_some())
+            .collect();
+        if changed.is_empty() {
+            changed.extend(several.first());
         }
+        let own = changed.iter().fold(Limits::default(), |all, limits| {
+            all.with_bounds_of(&limits.own())
+        });
+        flags.extend(own.run_limits().flags());
 
         let bytes = several
             .iter()
@@ -293,7 +345,7 @@ fn from_milliseconds(ms: f64) -> Duration {
     Duration::from_nanos((ms * 1e6).round() as u64)
 }
 
-/// A `[[limits]]` table of `sweep.toml`: either a challenge's name or explicit limits.
+/// A `[[limits]]` table of `sweep.toml`: a challenge's name, explicit limits, or both.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 struct LimitsTable {
@@ -319,35 +371,25 @@ impl<'de> Deserialize<'de> for Limits {
             median,
             max,
         });
-        if challenge.is_some() && !own.is_empty() {
-            return Err(D::Error::custom(
-                "a challenge has its own limits; put yours below another [[limits]]",
-            ));
-        }
-        let limits = challenge
-            .map_or(Ok(own), |name| name.parse())
+        let of_challenge = challenge
+            .map_or(Ok(Limits::default()), |name| name.parse())
             .map_err(D::Error::custom)?;
-        Ok(limits.with(Metric::BytesPerOp, bytes_per_op))
+        Ok(of_challenge
+            .with_bounds_of(&own)
+            .with(Metric::BytesPerOp, bytes_per_op))
     }
 }
 
 impl From<Limits> for LimitsTable {
     fn from(limits: Limits) -> LimitsTable {
-        let bytes_per_op = limits.bound(Metric::BytesPerOp);
-        if let Some(name) = limits.challenge {
-            return LimitsTable {
-                challenge: Some(name.to_owned()),
-                bytes_per_op,
-                ..LimitsTable::default()
-            };
-        }
+        let own = limits.own();
         let whole_ms = |limit: Duration| limit.as_millis() as u64;
         LimitsTable {
-            challenge: None,
-            msgs_per_op: limits.msgs_per_op(),
-            median_ms: limits.median().map(whole_ms),
-            max_ms: limits.max().map(whole_ms),
-            bytes_per_op,
+            challenge: limits.challenge.map(str::to_owned),
+            msgs_per_op: own.msgs_per_op(),
+            median_ms: own.median().map(whole_ms),
+            max_ms: own.max().map(whole_ms),
+            bytes_per_op: own.bound(Metric::BytesPerOp),
         }
     }
 }

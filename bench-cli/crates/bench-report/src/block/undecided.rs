@@ -1,6 +1,7 @@
 //! The block of a sweep that can say neither yes nor no.
 
 use bench_analysis::conclusions::{Candidate, ChallengeResult, Decision, Doubt, Obstacle, Trouble};
+use bench_analysis::proof::CLEAN_RUNS;
 use bench_harness::plural::count;
 
 use super::figures::{name, table, table_of_runs};
@@ -129,6 +130,11 @@ pub(super) fn obstacle(candidate: &Candidate<'_>, obstacle: Obstacle) -> String 
 
     match obstacle {
         Obstacle::Missing(metric) => format!("has no value of {}", metric.label()),
+        Obstacle::TooFewRuns if candidate.lacks_clean_runs => {
+            format!(
+                "needs {CLEAN_RUNS} runs within the limits, after a rare delay at a longer timeout"
+            )
+        }
         Obstacle::TooFewRuns if candidate.judgement.is_within_limits() => {
             "is within the limits, with too few runs to tell".to_owned()
         }

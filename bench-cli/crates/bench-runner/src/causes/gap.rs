@@ -12,6 +12,8 @@ pub(super) struct Gap {
     pub(crate) origin: NodeId,
     /// The nodes that no value of `origin` has reached.
     pub(crate) unreached: Vec<NodeId>,
+    /// A node that lacks a value of any origin, but has one which that origin got later.
+    pub(crate) skipping: Option<NodeId>,
 }
 
 impl Gap {
@@ -34,10 +36,22 @@ impl Gap {
         let &(_, origin) = broadcasts
             .iter()
             .find(|(value, _)| final_reads.values().any(|read| !read.contains(value)))?;
+        let skipping = final_reads.iter().find_map(|(&node, read)| {
+            let mut lacks_value_of = FxHashSet::default();
+            let has_later_value = broadcasts.iter().any(|(value, origin)| {
+                if !read.contains(value) {
+                    lacks_value_of.insert(origin);
+                }
+                read.contains(value) && lacks_value_of.contains(origin)
+            });
+            has_later_value.then_some(node)
+        });
+
         broadcasts.retain(|(_, node)| *node == origin);
         final_reads.retain(|_, read| !broadcasts.iter().any(|(value, _)| read.contains(value)));
         Some(Gap {
             origin,
+            skipping,
             unreached: final_reads.into_keys().collect(),
         })
     }

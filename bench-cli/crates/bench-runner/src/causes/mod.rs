@@ -42,6 +42,8 @@ pub enum Defect {
     RepeatsBehindBatcher,
     SendsOneByOne,
     SendsToItself,
+    /// A final read lacks a value, but has later ones of the same origin.
+    SkipsValue,
     /// A node receives messages faster than it handles them.
     FallsBehind,
     /// A node stops answering, although its process goes on.
@@ -87,20 +89,24 @@ impl Defect {
 
     /// Returns whether the timeline of a lost value says the same.
     pub fn is_in_timeline(self) -> bool {
-        matches!(self, Defect::SendsNothing | Defect::OmitsValue)
+        matches!(
+            self,
+            Defect::SendsNothing | Defect::OmitsValue | Defect::SkipsValue
+        )
     }
 
     fn explains_failure(self) -> bool {
-        self.is_in_timeline()
-            || matches!(
-                self,
-                Defect::Hangs
-                    | Defect::FallsBehind
-                    | Defect::Crashes
-                    | Defect::ClientWaits
-                    | Defect::SendsOneWay
-                    | Defect::WaitsForReplies
-            )
+        matches!(
+            self,
+            Defect::SendsNothing
+                | Defect::OmitsValue
+                | Defect::Hangs
+                | Defect::FallsBehind
+                | Defect::Crashes
+                | Defect::ClientWaits
+                | Defect::SendsOneWay
+                | Defect::WaitsForReplies
+        )
     }
 }
 

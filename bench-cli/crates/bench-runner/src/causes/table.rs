@@ -37,7 +37,7 @@ pub(super) struct Row {
 }
 
 /// A failure takes the first row that explains it.
-pub(super) const TABLE: [Row; 11] = [
+pub(super) const TABLE: [Row; 12] = [
     Row {
         defect: Defect::ClientWaits,
         count: client_waits,
@@ -103,6 +103,12 @@ pub(super) const TABLE: [Row; 11] = [
         count: sends_to_itself,
         min_percent: SOME,
         costs_messages: true,
+    },
+    Row {
+        defect: Defect::SkipsValue,
+        count: skips_value,
+        min_percent: ALL,
+        costs_messages: false,
     },
 ];
 
@@ -211,7 +217,9 @@ fn sends_one_way(
         ..
     }: &Run<'_>,
 ) -> Option<Count> {
-    let Gap { origin, unreached } = gap
+    let Gap {
+        origin, unreached, ..
+    } = gap
         .as_ref()
         .filter(|_| exchanges.message_count == journal.messages().len())?;
     let links: BTreeSet<(NodeId, NodeId)> = exchanges
@@ -295,6 +303,13 @@ fn is_sending_at_end(requests: &[&Request<'_>], journal: &Journal, round_trip: u
 /// Follows a lost value to the last message that should have brought it, such as one across a cut.
 fn omits_value(run: &Run<'_>) -> Option<Count> {
     let text = skips_node(run).or_else(|| spread::in_words(run.history, run.loss?, run.journal))?;
+    Some(Count { percent: ALL, text })
+}
+
+fn skips_value(run: &Run<'_>) -> Option<Count> {
+    let node = &run.history.nodes()[run.gap.as_ref()?.skipping?.index()];
+    let text =
+        format!("{node} lacks a value, although later values from the same node have arrived.");
     Some(Count { percent: ALL, text })
 }
 

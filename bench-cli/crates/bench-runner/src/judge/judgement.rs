@@ -32,7 +32,7 @@ pub fn judge(evidence: &Evidence, policy: Policy) -> Judgement {
         policy.follows_maelstrom && matches!(evidence.validity, None | Some(Validity::Invalid));
     // Maelstrom has no doubts, but neither has it the time steps of a simulation.
     let fails = |finding: &&Finding| {
-        policy.demands(finding.class, &finding.cause)
+        policy.fails(finding.class, &finding.cause)
             || is_rejected
                 && finding.cause.fails_maelstrom()
                 && finding.doubt != Some(Circumstance::Polling)
@@ -145,7 +145,8 @@ mod tests {
 
     use super::*;
 
-    const POLICIES: [Policy; 6] = [
+    const POLICIES: [Policy; 7] = [
+        Policy::CHECK,
         Policy::TEST,
         Policy::CHALLENGE,
         Policy::STRICT,
@@ -265,6 +266,22 @@ mod tests {
             2,
             "Maelstrom's verdict stands"
         );
+    }
+
+    #[test]
+    fn a_proven_loss_fails_a_test_and_one_in_doubt_does_not() {
+        let missing = |circumstances| {
+            evidence(
+                &[Cause::MissingValues],
+                circumstances,
+                Some(Validity::Valid),
+            )
+        };
+        for policy in [Policy::TEST, Policy::CHALLENGE] {
+            assert_eq!(rank(&missing(&[]), policy), 2);
+            assert_eq!(rank(&missing(&[Circumstance::Pause]), policy), 0);
+        }
+        assert_eq!(rank(&missing(&[]), Policy::CHECK), 0);
     }
 
     #[test]

@@ -271,6 +271,13 @@ pub fn on_path(name: &str) -> Option<PathBuf> {
     which::which_global(name).ok()
 }
 
+/// Returns whether `file` is an ELF file, a 64-bit Mach-O file or a universal binary.
+pub fn is_native(file: &Path) -> bool {
+    const MAGIC: [&[u8]; 3] = [b"\x7fELF", b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba\xbe"];
+    file.is_file()
+        && head(file).is_some_and(|head| MAGIC.iter().any(|magic| head.starts_with(magic)))
+}
+
 /// Reads the first [`HEAD_BYTES`] bytes of a file.
 pub fn head(bin: &Path) -> Option<Vec<u8>> {
     let mut head = Vec::new();

@@ -63,7 +63,7 @@ impl Invocation {
         let line = log
             .split_once(COMMAND_HEADING)
             .and_then(|(_, rest)| rest.trim_start().lines().next());
-        let words = line.and_then(shlex::split).unwrap_or_default();
+        let words = line.map(logged_words).unwrap_or_default();
         let mut parts = words.splitn(2, |word| word == "--").map(<[String]>::to_vec);
         let mut invocation = Invocation {
             command: parts.next().unwrap_or_default(),
@@ -165,4 +165,55 @@ fn start_of_log(log: &Path) -> String {
     let mut bytes = Vec::new();
     let _ = File::open(log).map(|file| file.take(MAX_BYTES).read_to_end(&mut bytes));
     String::from_utf8_lossy(&bytes).into_owned()
+}
+
+/// Splits a command as Jepsen has logged it. That is no shell's syntax: only double quotes join words, with a backslash
+/// before special characters, and an apostrophe or a `#` is a letter like any other.
+fn logged_words(line: &str) -> Vec<String> {
+    let mut words = Vec::new();
+    let mut letters = line.chars();
+    while let Some(first) = letters.find(|letter| !letter.is_whitespace()) {
+        let mut word = String::new();
+        if first == '"' {
+            while let Some(letter) = letters.next().filter(|letter| *letter != '"') {
+                word.extend(if letter == '\\' {
+                    letters.next()
+                } else {
+                    Some(letter)
+                });
+            }
+        } else {
+            word.push(first);
+            word.extend(
+                letters
+                    .by_ref()
+                    .take_while(|letter| !letter.is_whitespace()),
+            );
+        }
+        words.push(word);
+    }
+    words
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_command_is_read_as_jepsen_quotes_it() {
+        let line = r#"test --bin /o'brien/node.py -- #1 "a \"b\" \$c\\" "" it's"#;
+        assert_eq!(
+            logged_words(line),
+            [
+                "test",
+                "--bin",
+                "/o'brien/node.py",
+                "--",
+                "#1",
+                r#"a "b" $c\"#,
+                "",
+                "it's"
+            ]
+        );
+    }
 }

@@ -24,7 +24,7 @@ use rustix::process::{Pid, Signal, kill_process};
 pub(crate) use self::cargo::Cargo;
 pub(crate) use self::command::UserCommand;
 pub(crate) use self::go::Go;
-pub(crate) use self::script::Script;
+pub(crate) use self::script::{Script, imported_modules};
 use super::Profile;
 use super::copy::Edited;
 use super::linux::Needs;

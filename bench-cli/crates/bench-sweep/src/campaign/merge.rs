@@ -20,6 +20,7 @@ use bench_runner::text;
 
 use super::sweep::{CSV_FILE, SHARDS_FOLDER, SweepResult};
 use crate::store::attempts_table::{self, AttemptsTable};
+use crate::store::code::{Code, Sameness};
 use crate::store::folder::{Extras, add_details, files_in, relocate_log, spec_in, write_spec};
 use crate::store::origin::Origin;
 use crate::store::resume::{ensure_not_rebuilt, ensure_records_match, recorded};
@@ -377,16 +378,13 @@ impl SweepPart {
         let Node::Program(program) = &self.spec.node else {
             return Ok(());
         };
-        let is_same = self.origin.as_ref().zip(other.origin.as_ref());
-        let is_same = is_same
-            .and_then(|(own, other)| own.has_same_code(other))
-            .unwrap_or_else(|| {
-                // There are no hashes to compare, so assume that both parts used the same build if the node's
-                // program has not been modified since their runs began.
-                [self, other]
-                    .iter()
-                    .all(|part| ensure_not_rebuilt(program, &part.records, false).is_ok())
-            });
+        let is_same = match Code::read(&self.folder).compare(&Code::read(&other.folder)) {
+            // There are no digests to compare, so the node must not have been modified since the runs began.
+            Sameness::Unknown => [self, other]
+                .iter()
+                .all(|part| ensure_not_rebuilt(program, &part.records, false).is_ok()),
+            sameness => sameness == Sameness::Same,
+        };
         ensure!(
             is_same,
             "{} may be of another build of {} than {}; runs of two builds are not one sweep",

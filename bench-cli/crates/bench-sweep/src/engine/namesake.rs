@@ -1,23 +1,20 @@
 //! Recognises a program that only shares Maelstrom's name, such as the arcade game in Debian's package `maelstrom`.
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::{self, Read as _};
+use std::io::{self};
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use bench_runner::program::is_native;
 use rustix::process::{Pid, Signal, kill_process_group};
 
 use super::locate::Launcher;
 
 /// Another program rejects its arguments at once. One that takes longer may be a compiled wrapper that loads Maelstrom.
 const MAX_REFUSAL_TIME: Duration = Duration::from_secs(2);
-
-/// The first bytes of an ELF file, of a 64-bit Mach-O file, and of a universal binary.
-const NATIVE_MAGIC: [[u8; 4]; 3] = [*b"\x7fELF", *b"\xcf\xfa\xed\xfe", *b"\xca\xfe\xba\xbe"];
 
 /// Returns whether `program` is native and refuses `test --help`. A script need not know that flag.
 pub(super) fn is_other_program(program: &Path) -> bool {
@@ -28,12 +25,6 @@ pub(super) fn is_other_program(program: &Path) -> bool {
     *answers
         .entry(program.to_owned())
         .or_insert_with(|| is_native(program) && refuses_help(program).unwrap_or(true))
-}
-
-fn is_native(program: &Path) -> bool {
-    let mut magic = [0; 4];
-    let read = File::open(program).and_then(|mut file| file.read_exact(&mut magic));
-    read.is_ok() && NATIVE_MAGIC.contains(&magic)
 }
 
 fn refuses_help(program: &Path) -> io::Result<bool> {

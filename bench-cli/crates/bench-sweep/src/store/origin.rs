@@ -13,7 +13,7 @@ use bench_data::spec::file::SPEC_FILE;
 use bench_data::spec::names::first_names;
 use bench_data::spec::shard::Shard;
 use bench_data::spec::{Node, SweepSpec};
-use bench_source::{Provenance, Source};
+use bench_source::{Provenance, Source, loaded_files};
 use serde::{Deserialize, Serialize};
 use siphasher::sip::SipHasher13;
 
@@ -27,7 +27,7 @@ use super::integrity::has_files_of_other_sweep;
 use super::versions::Version;
 
 /// The build and shard that produced a folder's runs.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Origin {
     /// A hash of the programs that produced the runs. It covers bench-cli and the node, or only the node if
@@ -40,6 +40,9 @@ pub(crate) struct Origin {
     /// A digest of the node's script, if the node's program is an interpreter.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) script: Option<String>,
+    /// A digest of the user's files that the node imports or starts. `None` if it has none, and in files from earlier versions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) loaded: Option<String>,
     /// The shard that the folder holds; `None` for an unsharded or merged sweep.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) shard: Option<Shard>,
@@ -59,7 +62,7 @@ pub(crate) fn digest(programs: &[&Path]) -> anyhow::Result<String> {
     Ok(format!("{:016x}", digest.finish()))
 }
 
-/// Like [`digest`], but much faster. It only tells apart the builds within one release, so it may change.
+/// Like [`digest`], but much faster, and so for files that may be large.
 fn checksum(program: &Path) -> anyhow::Result<String> {
     let mut file =
         fs::File::open(program).with_context(|| format!("cannot read {}", program.display()))?;
@@ -76,12 +79,28 @@ fn checksum(program: &Path) -> anyhow::Result<String> {
     }
 }
 
+/// Identifies the contents of `files` in one word.
+pub(crate) fn joint_checksum(files: &[PathBuf]) -> anyhow::Result<String> {
+    let mut digest = SipHasher13::new();
+    for file in files {
+        digest.write(checksum(file)?.as_bytes());
+    }
+    Ok(format!("{:016x}", digest.finish()))
+}
+
+fn digest_of_loaded(program: &Path) -> anyhow::Result<Option<String>> {
+    let files = loaded_files(program);
+    (!files.is_empty())
+        .then(|| joint_checksum(&files))
+        .transpose()
+}
+
 impl Origin {
-    /// Creates the origin of an unsharded sweep of the user's node, by hashing the node and its script.
+    /// Creates the origin of an unsharded sweep of the user's node, by hashing the node, its script, and what these load.
     pub(crate) fn of_node(node: &Path, script: Option<&Path>) -> anyhow::Result<Origin> {
-        let script = script.map(|script| digest(&[script])).transpose()?;
         Ok(Origin {
-            script,
+            script: script.map(|script| digest(&[script])).transpose()?,
+            loaded: digest_of_loaded(script.unwrap_or(node))?,
             ..Origin::of_digest(digest(&[node])?)
         })
     }
@@ -90,6 +109,7 @@ impl Origin {
         Origin {
             node: Some(build.clone()),
             script: None,
+            loaded: None,
             build,
             shard: None,
             is_whole: true,
@@ -106,13 +126,11 @@ impl Origin {
     ) -> anyhow::Result<Origin> {
         let programs = std::iter::once(bench_cli).chain(node).map(checksum);
         let build = programs.collect::<anyhow::Result<String>>()?;
-        let (node, script) = users.map_or((None, None), |users| (users.node, users.script));
         Ok(Origin {
             build,
-            node,
-            script,
             shard,
             is_whole: false,
+            ..users.unwrap_or_default()
         })
     }
 
@@ -126,23 +144,38 @@ impl Origin {
         Ok(Origin::read(folder)?.or_else(|| digest_in_spec(folder).map(Origin::from_node_digest)))
     }
 
-    /// Identifies the node and its script in one word. Returns `None` for shards and merged sweeps.
+    /// Identifies the node in one word, as `NODE+SCRIPT/LOADED`. Returns `None` for shards and merged sweeps.
     pub(crate) fn node_digest(&self) -> Option<String> {
-        let node = self.node.as_ref().unwrap_or(&self.build);
-        self.is_whole.then(|| match &self.script {
-            Some(script) => format!("{node}+{script}"),
-            None => node.clone(),
-        })
+        let mut word = self.node.as_ref().unwrap_or(&self.build).clone();
+        for (separator, part) in [('+', &self.script), ('/', &self.loaded)] {
+            if let Some(part) = part {
+                word = format!("{word}{separator}{part}");
+            }
+        }
+        self.is_whole.then_some(word)
     }
 
-    fn from_node_digest(digest: String) -> Origin {
-        match digest.split_once('+') {
-            Some((node, script)) => Origin {
-                script: Some(script.to_owned()),
-                ..Origin::of_digest(node.to_owned())
-            },
-            None => Origin::of_digest(digest),
+    fn from_node_digest(mut word: String) -> Origin {
+        let mut split_off = |separator: char| {
+            let part = word.split_off(word.find(separator)?);
+            Some(part[1..].to_owned())
+        };
+        let (loaded, script) = (split_off('/'), split_off('+'));
+        Origin {
+            script,
+            loaded,
+            ..Origin::of_digest(word)
         }
+    }
+
+    /// Names what differs between the measured node and `file`, which is its script or else its program, and is called
+    /// `name`. Returns `None` also if the file is not on this machine.
+    pub(crate) fn edited_part(&self, file: &Path, name: &str) -> Option<String> {
+        if *self.script.as_ref().or(self.node.as_ref())? != digest(&[file]).ok()? {
+            return Some(name.to_owned());
+        }
+        let is_edited = self.loaded.is_some() && self.loaded != digest_of_loaded(file).ok()?;
+        is_edited.then(|| format!("a file that {name} loads"))
     }
 
     /// Writes `origin.toml` in `folder`, atomically.
@@ -189,19 +222,15 @@ impl Origin {
 
     /// Returns whether both origins have the same build of the user's node, or `None` if that is unknown.
     pub(crate) fn has_same_code(&self, other: &Origin) -> Option<bool> {
-        // Earlier versions did not hash scripts, so compare them only if both origins have one.
-        if self
-            .script
-            .as_ref()
-            .zip(other.script.as_ref())
-            .is_some_and(|(own, other)| own != other)
+        // Earlier versions stored fewer digests, so each counts only if both origins have it.
+        let is_same =
+            |own: &Option<String>, other: &Option<String>| Some(own.as_ref()? == other.as_ref()?);
+        if is_same(&self.script, &other.script) == Some(false)
+            || is_same(&self.loaded, &other.loaded) == Some(false)
         {
             return Some(false);
         }
-        if self.build == other.build {
-            return Some(true);
-        }
-        Some(self.node.as_ref()? == other.node.as_ref()?)
+        is_same(&self.node, &other.node).or((self.build == other.build).then_some(true))
     }
 
     /// Checks that runs with the origin `now` may be added to this folder. Fails if they belong to a
@@ -300,7 +329,7 @@ pub(crate) fn changed_files(folder: &Path, spec: &SweepSpec) -> Vec<String> {
         return Vec::new();
     }
     let Some(source) = build_in(folder).source else {
-        return Vec::from_iter(is_rebuilt(folder, spec, program).then(|| spec.node.shown()));
+        return Vec::from_iter(edited_program(folder, spec, program));
     };
     let Some(stored) = stored_provenance(folder) else {
         return Vec::new();
@@ -316,13 +345,14 @@ pub(crate) fn changed_files(folder: &Path, spec: &SweepSpec) -> Vec<String> {
     }
 }
 
-fn is_rebuilt(folder: &Path, spec: &SweepSpec, program: &Path) -> bool {
+pub(crate) fn edited_program(folder: &Path, spec: &SweepSpec, program: &Path) -> Option<String> {
     let stored = Origin::read(folder)
-        .ok()
-        .flatten()
-        .filter(|origin| origin.script.is_none());
-    let now = digest(&[&spec.start(folder).unwrap_or_default().join(program)]);
-    matches!((stored.and_then(|origin| origin.node), now), (Some(stored), Ok(now)) if stored != now)
+        .ok()?
+        .filter(|origin| origin.script.is_none())?;
+    stored.edited_part(
+        &spec.start(folder).unwrap_or_default().join(program),
+        &spec.node.shown(),
+    )
 }
 
 /// Returns a time by which the first run in `folder` had begun.
@@ -381,6 +411,25 @@ pub fn is_same_node(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_word_in_a_spec_has_all_digests() {
+        for word in ["a", "a+b", "a/c", "a+b/c"] {
+            let origin = Origin::from_node_digest(word.to_owned());
+            assert_eq!(origin.node.as_deref(), Some("a"));
+            assert_eq!(origin.node_digest().unwrap(), word);
+        }
+    }
+
+    #[test]
+    fn a_digest_counts_only_if_both_origins_have_it() {
+        let compare = |a: &str, b: &str| {
+            Origin::from_node_digest(a.to_owned())
+                .has_same_code(&Origin::from_node_digest(b.to_owned()))
+        };
+        assert_eq!(compare("a/c", "a/d"), Some(false));
+        assert_eq!(compare("a", "a/d"), Some(true));
+    }
 
     #[test]
     fn digests_are_those_of_the_first_release() {

@@ -15,6 +15,9 @@ pub(crate) struct StoredPlan {
     /// The last `--runs` that the user has typed.
     runs: u32,
     sample: Option<u32>,
+    /// The values of the grid whose runs were all cancelled. Any other value without a request was added by hand.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    cancelled: BTreeMap<String, Vec<String>>,
     /// The latest request comes last.
     requests: Vec<StoredRequest>,
 }
@@ -33,7 +36,15 @@ impl StoredPlan {
             return Ok(None);
         }
         let requests = plan.requests_to_store()?;
+        let mut cancelled: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        for (parameter, choice) in plan.unrequested_values()? {
+            cancelled
+                .entry(parameter.name().to_owned())
+                .or_default()
+                .push(choice.value.to_string());
+        }
         Ok(Some(StoredPlan {
+            cancelled,
             runs: plan.typed_runs,
             sample: plan.sample,
             requests: (requests.iter())
@@ -42,7 +53,7 @@ impl StoredPlan {
         }))
     }
 
-    fn plan(&self, whole: &SweepSpec) -> anyhow::Result<GridPlan> {
+    fn plan(&self, whole: &SweepSpec, folder: &SweepFolder) -> anyhow::Result<GridPlan> {
         let requests = self
             .requests
             .iter()
@@ -50,6 +61,26 @@ impl StoredPlan {
         let mut plan = GridPlan::from_requests(whole, &Vec::from_iter(requests))?;
         plan.typed_runs = self.runs;
         plan.sample = self.sample;
+
+        let mut added = plan.unrequested_values()?;
+        added.retain(|(parameter, choice)| {
+            let cancelled = self.cancelled.get(parameter.name());
+            !cancelled.is_some_and(|values| values.contains(&choice.value.to_string()))
+        });
+        // Earlier releases did not list the cancelled values, but kept only those timeouts in the grid that had rows.
+        let rows = if added.is_empty() {
+            Vec::new()
+        } else {
+            folder.rows()?
+        };
+        for (parameter, choice) in added {
+            if rows
+                .iter()
+                .all(|row| parameter.of(&row.run).as_ref() != Some(&choice.value))
+            {
+                plan.request_value(parameter, choice)?;
+            }
+        }
         Ok(plan)
     }
 }
@@ -95,7 +126,7 @@ impl SweepFolder {
     /// Like [`SweepFolder::plan`], but returns `None` if the plan is the whole grid, which `tune` can make huge.
     pub fn partial_plan(&self, whole: &SweepSpec) -> anyhow::Result<Option<GridPlan>> {
         if let Some(stored) = self.attempts_table()?.and_then(|table| table.plan) {
-            return stored.plan(whole).map(Some);
+            return stored.plan(whole, self).map(Some);
         }
 
         let extension = self.extension().map_err(|error| {

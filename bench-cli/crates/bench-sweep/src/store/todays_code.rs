@@ -11,7 +11,7 @@ use bench_source::{Profile, Provenance, Purpose, Recipe, Source};
 
 use super::folder::build_in;
 use super::integrity::has_files_of_other_sweep;
-use super::origin::{Origin, digest, digest_in_spec, source_places, stored_provenance};
+use super::origin::{Origin, digest_in_spec, source_places, stored_provenance};
 
 /// The node's source, as it is on this machine.
 enum Today {
@@ -115,22 +115,17 @@ fn find_source(
     )
 }
 
-/// Names the program of `--bin`, or the script that it interprets, if that is here and has another digest.
+/// Names the program of `--bin`, or the script that it interprets, if that is here and has been edited.
 pub(super) fn replaced_programs(folder: &Path, spec: &SweepSpec, program: &Path) -> Vec<String> {
     let Ok(Some(origin)) = Origin::claimed(folder) else {
         return Vec::new();
     };
     let start = spec.start(folder).unwrap_or_default();
-    let (measured, files) = match (origin.script, spec.first_run()) {
-        (Some(script), Ok(run)) => (Some(script), run.args),
-        _ => (origin.node, vec![program.display().to_string()]),
+    let files = match spec.first_run() {
+        Ok(run) if origin.script.is_some() => run.args,
+        _ => vec![program.display().to_string()],
     };
 
-    let first = files
-        .into_iter()
-        .find_map(|file| Some((digest(&[&start.join(&file)]).ok()?, file)));
-    match (measured, first) {
-        (Some(measured), Some((now, file))) if now != measured => vec![file],
-        _ => Vec::new(),
-    }
+    let first = files.into_iter().find(|file| start.join(file).is_file());
+    Vec::from_iter(first.and_then(|file| origin.edited_part(&start.join(&file), &file)))
 }

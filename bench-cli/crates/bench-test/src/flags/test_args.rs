@@ -399,7 +399,7 @@ pub struct TestArgs {
     /// Follow the plan in this file, which soak wrote: its flags, operations, faults and stalls
     #[arg(long = "replay", value_name = "FILE", conflicts_with_all = ["max_operations", "kill_after_output"])]
     _replay: Option<PathBuf>,
-    /// Also fail on what Maelstrom overlooks: deadlocks, data races, storms and more anomalies
+    /// Also fail on deadlocks, storms and breaches of the protocol, and pass no run that is in doubt
     #[arg(long, hide_short_help = true)]
     strict: bool,
     /// Draw no plots of the run
@@ -412,7 +412,7 @@ pub struct TestArgs {
     /// Limits of a challenge without its settings: 3d or 3e
     ///
     /// A run fails if it misses any limit, whether of this flag, of the next three, or of --challenge.
-    #[arg(long, value_name = "NAME", value_delimiter = ',', action = ArgAction::Set, value_parser = limits_of)]
+    #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = limits_of)]
     #[arg(help_heading = "Limits", hide_short_help = true)]
     limit: Vec<RunLimits>,
     #[command(flatten, next_help_heading = "Limits")]

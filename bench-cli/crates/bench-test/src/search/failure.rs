@@ -186,9 +186,9 @@ impl Failure {
 
     /// Returns whether only `test --strict` fails the run for its first cause.
     pub(super) fn needs_strict(&self) -> bool {
-        self.causes
-            .first()
-            .is_some_and(|cause| !cause.fails_maelstrom() && cause.class() != Class::Challenge)
+        self.causes.first().is_some_and(|cause| {
+            !cause.fails_maelstrom() && !matches!(cause.class(), Class::Safety | Class::Challenge)
+        })
     }
 
     /// Returns whether a smaller run could fail in the same way. Some findings mean nothing in a small run.

@@ -31,7 +31,7 @@ pub struct TestCase {
     pub config: TestConfig,
     /// The number of runs.
     pub count: u64,
-    /// Whether findings of safety and liveness fail the run even if Maelstrom would pass it. They do so in any plan.
+    /// Whether findings of liveness fail the run, and doubts prevent its pass. They do so in any plan.
     pub(crate) strict: bool,
     /// A fixed schedule of operations and faults to use instead of randomly generated ones.
     pub(crate) plan: Option<Arc<Plan>>,

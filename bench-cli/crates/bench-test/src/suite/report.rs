@@ -414,6 +414,12 @@ impl RunReport {
                 let comma = if passed.contains(',') { ';' } else { ',' };
                 format!("{passed}{comma} but {}.", finding.sentence)
             }
+            None if self.verdict == Verdict::Invalid && self.validity == Some(Validity::Valid) => {
+                format!(
+                    "{}. Maelstrom would have accepted this run.",
+                    sentence.trim_end_matches('.')
+                )
+            }
             None => sentence,
         }
     }

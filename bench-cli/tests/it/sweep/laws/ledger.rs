@@ -144,7 +144,7 @@ impl Ledger {
         let has_typed_sample = command.typed("--sample").is_some();
         let planned = self.planned();
         let sets_runs = typed_runs.is_some() || has_typed_sample;
-        let (configurations, at_least) = if self.is_new_request(command) {
+        let (mut configurations, at_least) = if self.is_new_request(command) {
             let configurations = configurations(&command.grid());
             self.last_runs = if sets_runs {
                 new_runs
@@ -157,6 +157,14 @@ impl Ledger {
             self.last_runs = typed_runs.unwrap_or(self.last_runs);
             (self.known_configurations(command), 0)
         };
+
+        if command.sample.is_some()
+            && typed_runs.is_some()
+            && !has_typed_sample
+            && command.covers_stored_lists()
+        {
+            configurations.extend(self.known_configurations(command));
+        }
 
         let mut asked = BTreeSet::new();
         for configuration in configurations {

@@ -93,7 +93,6 @@ impl Sweep {
             can_search: true,
             spec_with_batcher: Some(batched),
             ends_at_failure: true,
-            proves_as_written: false,
             earlier_answer_ms: None,
             trial: None,
             spec,

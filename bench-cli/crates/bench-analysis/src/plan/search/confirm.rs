@@ -209,7 +209,8 @@ impl<'a> Search<'a> {
                     &check.runs,
                 )?))
             }
-            ruling => Ok(ruling == Ruling::Confirmed),
+            Ruling::Confirmed => self.has_clean_runs(ms),
+            Ruling::Rejected => Ok(false),
         }
     }
 

@@ -1,7 +1,6 @@
 //! Reads pieces of results that were pasted into prose or a comment, with unbalanced brackets and `...` between them.
 //!
-//! Figures get the verdict and the counts of their own [`Fragment`]. In doubt, a failure counts and a pass does not, so
-//! the only result of a text also gets a failure that follows it.
+//! Figures get the verdict and the counts of their own [`Fragment`], and no other.
 
 use anyhow::{bail, ensure};
 
@@ -37,8 +36,6 @@ struct Group<'a> {
     own: &'a [Fragment<'a>],
     /// The same, with the adjacent fragments that have no figures.
     surroundings: &'a [Fragment<'a>],
-    /// All fragments from its first figure on.
-    from_start: &'a [Fragment<'a>],
 }
 
 fn group<'a>(fragments: &'a [Fragment<'a>]) -> Vec<Group<'a>> {
@@ -61,7 +58,6 @@ fn group<'a>(fragments: &'a [Fragment<'a>]) -> Vec<Group<'a>> {
                 line,
                 own: &fragments[start..end],
                 surroundings: &fragments[start - before..end + after],
-                from_start: &fragments[start..],
             });
         }
     }
@@ -102,9 +98,7 @@ impl Group<'_> {
         let metrics = self.metrics();
         self.ensure_unambiguous(&metrics, result_count)?;
 
-        let verdict = self
-            .verdict()
-            .or_else(|| self.later_failure().filter(|_| result_count == 1));
+        let verdict = self.verdict();
         let metrics = Metrics {
             validity: verdict.unwrap_or(Validity::Unknown),
             ..metrics
@@ -148,18 +142,6 @@ impl Group<'_> {
             Some(Validity::Valid) if self.own.len() > 1 => None,
             verdict => verdict,
         }
-    }
-
-    /// Returns a failure that is stated after the first figure. One before it may be that of an earlier attempt.
-    fn later_failure(&self) -> Option<Validity> {
-        let is_stated = |verdict: &Validity| {
-            self.from_start
-                .iter()
-                .any(|fragment| fragment.states(*verdict))
-        };
-        [Validity::Invalid, Validity::Unknown]
-            .into_iter()
-            .find(is_stated)
     }
 
     fn doubt(&self) -> Option<String> {

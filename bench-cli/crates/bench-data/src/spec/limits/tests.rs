@@ -80,7 +80,7 @@ fn a_challenge_is_named_with_the_settings_that_differ_from_it() {
 }
 
 #[test]
-fn bytes_join_a_challenge_and_other_limits_replace_it() {
+fn a_bound_of_the_user_replaces_only_that_on_its_metric() {
     let challenge = Limits::of_3d();
     let own = |metric| Limits::default().with(metric, Some(125.0));
     let (bytes, max) = (own(Metric::BytesPerOp), own(Metric::Max));
@@ -93,8 +93,27 @@ fn bytes_join_a_challenge_and_other_limits_replace_it() {
     };
     assert_eq!(titles(&[&challenge], &[&bytes]), ["3d, bytes/op < 125"]);
     assert_eq!(titles(&[&challenge, &bytes], &[]), ["3d, bytes/op < 125"]);
-    assert_eq!(titles(&[&challenge], &[&max]), ["max < 125 ms"]);
-    assert_eq!(titles(&[&max], &[&bytes]), ["bytes/op < 125"]);
+    assert_eq!(titles(&[&challenge], &[&max]), ["3d, max < 125 ms"]);
+    assert_eq!(titles(&[&max], &[&bytes]), ["max < 125 ms, bytes/op < 125"]);
+    assert_eq!(titles(&[], &[&max]), ["max < 125 ms"]);
+
+    let stricter = challenge.with_bounds_of(&max);
+    assert_eq!(
+        (stricter.median(), stricter.msgs_per_op()),
+        (challenge.median(), challenge.msgs_per_op())
+    );
+    assert_eq!(
+        toml::from_str::<Limits>(&toml::to_string(&stricter).unwrap()).unwrap(),
+        stricter
+    );
+
+    let settings = Settings::default();
+    let looser = challenge.clone().with(Metric::Max, Some(5000.0));
+    assert_eq!(stricter.disclaimer([&settings]), None);
+    assert_eq!(
+        looser.disclaimer([&settings]).unwrap(),
+        "not challenge 3d, which has --max-latency 600ms"
+    );
 
     let limits = Limits::overlaid(&[challenge], &[bytes]).remove(0);
     assert!(limits.are_met_by(&with_bytes(100, 1, 124.0)));

@@ -1,4 +1,4 @@
-//! Which modules a script imports, judged by their names. This only says where to look for constants.
+//! Which modules a script imports, judged by their names.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::{Path, PathBuf};

@@ -85,6 +85,40 @@ fn path_variable(language: Language) -> &'static str {
     }
 }
 
+/// Returns the folders in which the environment lets an interpreter look for modules.
+fn search_path(language: Language) -> Vec<PathBuf> {
+    let variable = std::env::var_os(path_variable(language)).unwrap_or_default();
+    std::env::split_paths(&variable)
+        .filter_map(|path| path.canonicalize().ok())
+        .collect()
+}
+
+/// Returns the outermost folder of the project that has `folder`.
+fn root_of(folder: &Path) -> &Path {
+    surroundings(folder)
+        .filter(|above| is_root(above))
+        .last()
+        .unwrap_or(folder)
+}
+
+/// Lists `script` and the modules that it seems to import, also from `folders`. Unlike [`Script::open`], this starts no interpreter.
+pub(crate) fn imported_modules(
+    script: &Path,
+    language: Language,
+    folders: &[PathBuf],
+) -> Vec<PathBuf> {
+    let folder = parent(script);
+    let this = Script {
+        script: script.to_owned(),
+        language,
+        interpreter: Vec::new(),
+        as_module: None,
+        search_path: [&search_path(language), folders, &[folder.to_owned()]].concat(),
+        installed: Installed::default(),
+    };
+    this.modules(root_of(folder)).0
+}
+
 impl Script {
     pub(crate) fn open(script: &Path) -> anyhow::Result<Project> {
         let language = Language::of(script, read(script).as_bytes())
@@ -95,11 +129,7 @@ impl Script {
         } else {
             (None, None)
         };
-        let variable = std::env::var_os(path_variable(language)).unwrap_or_default();
-        let search_path = std::env::split_paths(&variable)
-            .filter_map(|path| path.canonicalize().ok())
-            .chain(base)
-            .collect();
+        let search_path = search_path(language).into_iter().chain(base).collect();
         let installed = Installed::ask(&interpreter[0]);
         let this = Script {
             script: script.to_owned(),
@@ -111,11 +141,7 @@ impl Script {
         };
 
         let folder = parent(script).to_owned();
-        let root = surroundings(&folder)
-            .filter(|above| is_root(above))
-            .last()
-            .unwrap_or(&folder)
-            .to_owned();
+        let root = root_of(&folder).to_owned();
         let (imported, reachable) = this.modules(&root);
         let mut snapshot = Snapshot::default();
         snapshot.add_manifests(&folder)?;

@@ -95,9 +95,6 @@ pub fn request(
         can_search: options.kept_node.source().is_some() || spec.has_batcher,
         spec_with_batcher: options.kept_node.spec_behind_batcher(spec)?,
         ends_at_failure: options.preflight,
-        // Earlier releases of bench-cli did not run the unmodified code with partitions. Do not add those runs to a
-        // sweep that is already finished.
-        proves_as_written: !is_finished(options),
         earlier_answer_ms: stored.earlier_answer_ms,
         trial: options
             .kept_node
@@ -105,13 +102,6 @@ pub fn request(
             .and_then(Source::correct_trial)
             .map(|trial| (Length::of(&trial.settings), trial.seed)),
     })
-}
-
-fn is_finished(options: &Options) -> bool {
-    let attempts = attempts_so_far(options);
-    !attempts.grid().is_empty()
-        && attempts.missing_data.unfinished_search.is_none()
-        && attempts.has_run_with_partitions()
 }
 
 /// Reads the attempts that a sweep with these `options` builds on.

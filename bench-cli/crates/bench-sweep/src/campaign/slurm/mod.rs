@@ -5,6 +5,7 @@
 //! | [`client`] | calls `sbatch`, `squeue` and `scancel` |
 //! | [`script`] | generates the batch scripts |
 //! | [`job`] | records the submitted job IDs, and locates the Slurm files |
+//! | [`submitted_code`] | keeps tasks from measuring later edits |
 //! | `rows` | polls the shards for new records |
 //!
 //! The jobs do not depend on the process that submitted them, which may detach and reattach.
@@ -13,6 +14,7 @@ pub mod client;
 pub(crate) mod job;
 mod rows;
 pub mod script;
+pub(crate) mod submitted_code;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -140,10 +142,12 @@ impl<'a> ClusterSweep<'a> {
     /// # Errors
     /// If Slurm rejects a script, or a file cannot be written. Jobs that were already submitted are
     /// cancelled.
-    pub fn submit(&self, scripts: &Scripts) -> anyhow::Result<SlurmJobs> {
+    pub fn submit(&self, scripts: &Scripts, options: &Options) -> anyhow::Result<SlurmJobs> {
         let layout = SlurmPaths(self.folder);
         fs::create_dir_all(layout.slurm())
             .with_context(|| format!("cannot make the folder {}", layout.slurm().display()))?;
+        submitted_code::record(self.folder, self.spec, options)?;
+
         let attempts_table = AttemptsTable::read(self.folder).ok().flatten();
         let attempts_table = AttemptsTable::with_plan(attempts_table, None)?;
         folder::write_spec(

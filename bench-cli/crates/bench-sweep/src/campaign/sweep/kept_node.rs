@@ -5,8 +5,7 @@
 //! next to themselves; a changed script ends the sweep instead.
 
 use std::collections::HashMap;
-use std::fs::{File, Metadata};
-use std::io::Read as _;
+use std::fs::Metadata;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -23,12 +22,12 @@ use bench_runner::options::start_date::StartDate;
 use bench_runner::options::usage::SOURCE_VARIABLE;
 use bench_runner::options::value::Value;
 use bench_runner::options::value_list::ValueList;
-use bench_runner::program::on_path;
-use bench_source::{Profile, Purpose, Source};
+use bench_runner::program::{is_native, on_path};
+use bench_source::{Profile, Purpose, Source, loaded_files};
 
 use crate::engine::programs::Programs;
 use crate::store::folder::COPY_FOLDER;
-use crate::store::origin::digest;
+use crate::store::origin::joint_checksum;
 
 /// The build of the user's node that a sweep began with. Clones share their state, so that all sweeps of one
 /// `tune` search use the same build.
@@ -54,6 +53,8 @@ struct Kept {
     program: PathBuf,
     /// The script that `program` runs, if `program` is an interpreter.
     script: Option<PathBuf>,
+    /// All files of the node, as [`files`] lists them.
+    files: Vec<PathBuf>,
     /// The digest of the build with which the sweep began.
     build: String,
     /// The metadata of the node's files when their hash last matched `build`.
@@ -73,7 +74,7 @@ struct Stamp(Vec<[i64; 7]>);
 
 impl Stamp {
     /// Returns `None` if any of the files does not exist.
-    fn read(files: &[&Path]) -> Option<Stamp> {
+    fn read(files: &[PathBuf]) -> Option<Stamp> {
         let of = |file: Metadata| {
             let (device, number, length) =
                 (file.dev() as i64, file.ino() as i64, file.len() as i64);
@@ -287,9 +288,9 @@ impl KeptNode {
         if kept.as_ref().is_none_or(|kept| kept.program != node.bin) {
             let (program, script) = (node.bin.clone(), script(node));
             let files = files(&program, script.as_deref());
-            let (seen, build) = (Stamp::read(&files), digest(&files)?);
+            let (seen, build) = (Stamp::read(&files), joint_checksum(&files)?);
             // A failed copy is not fatal: the sweep works as long as the node is not rebuilt.
-            let copy = if script.is_some() {
+            let copy = if files.len() > 1 {
                 Ok(None)
             } else {
                 copy(&program, &folder.join(COPY_FOLDER))
@@ -298,6 +299,7 @@ impl KeptNode {
             *kept = Some(Kept {
                 program,
                 script,
+                files,
                 build,
                 seen,
                 copy: copy.unwrap_or_default(),
@@ -338,9 +340,14 @@ impl KeptNode {
                 is_first_copy,
             }),
             None => bail!(
-                "{} was changed or removed while its sweep was running; runs of two builds are not one sweep\n\
+                "{}{} was changed or removed while its sweep was running; runs of two builds are not one sweep\n\
                  Finished runs are saved. Restore the program to resume the sweep, or give another --out or --name",
-                kept.script.as_deref().unwrap_or(program).display()
+                kept.script.as_deref().unwrap_or(program).display(),
+                if kept.files.len() > 1 + usize::from(kept.script.is_some()) {
+                    ", or a file that it loads,"
+                } else {
+                    ""
+                }
             ),
         }
     }
@@ -356,20 +363,16 @@ impl KeptNode {
         let Some(began) = kept.began.remove(&run) else {
             return true;
         };
-        Stamp::read(&kept.files()) == Some(began) || is_ok && kept.is_same()
+        Stamp::read(&kept.files) == Some(began) || is_ok && kept.is_same()
     }
 }
 
 impl Kept {
-    fn files(&self) -> Vec<&Path> {
-        files(&self.program, self.script.as_deref())
-    }
-
     /// Returns whether the node is still the build that the sweep began with.
     fn is_same(&mut self) -> bool {
-        let now = Stamp::read(&self.files());
+        let now = Stamp::read(&self.files);
         if now.is_none() || now != self.seen {
-            if !digest(&self.files()).is_ok_and(|build| build == self.build) {
+            if !joint_checksum(&self.files).is_ok_and(|build| build == self.build) {
                 return false;
             }
             self.seen = now;
@@ -378,9 +381,12 @@ impl Kept {
     }
 }
 
-/// Returns the program, followed by its script if there is one.
-fn files<'a>(program: &'a Path, script: Option<&'a Path>) -> Vec<&'a Path> {
-    std::iter::once(program).chain(script).collect()
+/// Returns the program, its script if there is one, and the user's files that these load.
+fn files(program: &Path, script: Option<&Path>) -> Vec<PathBuf> {
+    let named = std::iter::once(program).chain(script).map(Path::to_owned);
+    named
+        .chain(loaded_files(script.unwrap_or(program)))
+        .collect()
 }
 
 impl Drop for Kept {
@@ -397,15 +403,7 @@ fn copy(program: &Path, folder: &Path) -> io::Result<Option<PathBuf>> {
     if folder.exists() {
         fs::remove_dir_all(folder)?;
     }
-    let mut head = [0; 4];
-    let is_native = File::open(program)?.read_exact(&mut head).is_ok()
-        && [
-            *b"\x7fELF",
-            [0xcf, 0xfa, 0xed, 0xfe],
-            [0xca, 0xfe, 0xba, 0xbe],
-        ]
-        .contains(&head);
-    let Some(name) = program.file_name().filter(|_| is_native) else {
+    let Some(name) = program.file_name().filter(|_| is_native(program)) else {
         return Ok(None);
     };
     let folder = std::path::absolute(folder)?;

@@ -1,15 +1,17 @@
 //! Checks that the runs in a folder were made with the build of the node that is about to add more.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::bail;
 use bench_data::record::RunRecord;
 use bench_data::spec::names::first_names;
 use bench_data::spec::{Node, SweepSpec};
-use bench_source::Source;
+use bench_source::{Source, loaded_files};
 
 use super::siblings::{ensure_siblings_match, siblings};
 use super::{Existing, Options, kept_node};
+use crate::campaign::slurm::submitted_code;
+use crate::store::code::Code;
 use crate::store::folder::has_runs_of_answer;
 use crate::store::origin::{Origin, stored_provenance};
 use crate::store::resume;
@@ -38,13 +40,27 @@ pub(super) fn check_node(
         Node::Bundled => None,
     };
 
+    if options.shard.is_some() && options.existing != Existing::Replace {
+        submitted_code::ensure_unchanged(spec, options)?;
+    }
+
     let stored = Origin::claimed(directory)?;
     match (&of_users_node, &stored) {
         _ if has_source => {}
         (Some(current), Some(stored)) if stored.has_same_code(current) == Some(true) => {}
         (Some(_), _) => {
+            let knows_loaded = stored
+                .as_ref()
+                .is_some_and(|stored| stored.loaded.is_some());
             let file = script.as_deref().unwrap_or(&program);
-            resume::ensure_not_rebuilt(file, records, retries_failed)?;
+            let loaded = if knows_loaded {
+                loaded_files(file)
+            } else {
+                Vec::new()
+            };
+            for file in std::iter::once(file).chain(loaded.iter().map(PathBuf::as_path)) {
+                resume::ensure_not_rebuilt(file, records, retries_failed)?;
+            }
         }
         // An upgrade should not cost the user a sweep. Each row tells the revision of the bundled node.
         (None, _) => {}
@@ -54,6 +70,21 @@ pub(super) fn check_node(
     let program = runs_one_program.then_some(program.as_path());
     let is_empty = !has_measured(directory, records);
     origin_to_write(options, program, of_users_node, stored, is_empty)
+}
+
+impl Options {
+    /// Identifies the user's node as it is now.
+    pub(crate) fn todays_code(&self, spec: &SweepSpec) -> anyhow::Result<Code<'_>> {
+        if let Some(source) = self.kept_node.source() {
+            return Ok(Code::Source(source));
+        }
+        let node = self.node_command(&spec.first_run()?)?;
+        let script = kept_node::script(&node);
+        Ok(Code::Program(Origin::of_node(
+            &node.bin,
+            script.as_deref(),
+        )?))
+    }
 }
 
 /// Returns whether the folder has any run, either among the `rows` of its grid or in its subfolder `answer`.

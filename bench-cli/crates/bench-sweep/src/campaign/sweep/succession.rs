@@ -9,11 +9,11 @@ use bench_data::spec::defaults::Inheritance;
 use bench_data::spec::parameter::BATCH_TIMEOUT;
 use bench_data::spec::{Node, Parameter, SweepSpec};
 
-use super::{CSV_FILE, Options, kept_node, stopping};
+use super::{CSV_FILE, Options, stopping};
 use crate::store::code::{Code, Sameness};
 use crate::store::folder::{self, has_runs};
 use crate::store::integrity::entries_that_complete;
-use crate::store::origin::{Origin, stored_provenance};
+use crate::store::origin::{Origin, edited_program, stored_provenance};
 use crate::store::versions::history::{is_varied_by_only_one, settings_that_differ};
 use crate::store::versions::relocation::{discard, ensure_movable};
 use crate::store::versions::{Flaw, History, IsReport, Lock, Member, Relocation, Version};
@@ -408,16 +408,7 @@ impl WantedRuns<'_> {
             return Ok(None);
         }
 
-        let now = match self.options.kept_node.source() {
-            Some(source) => Code::Source(source),
-            None => {
-                let node = self.options.node_command(&self.spec.first_run()?)?;
-                Code::Program(Origin::of_node(
-                    &node.bin,
-                    kept_node::script(&node).as_deref(),
-                )?)
-            }
-        };
+        let now = self.options.todays_code(self.spec)?;
         let sameness = Code::read(directory).compare(&now);
         Ok((sameness != Sameness::Unknown).then_some(sameness == Sameness::Same))
     }
@@ -429,7 +420,13 @@ impl WantedRuns<'_> {
         ) {
             (Some(source), Some(stored)) => stored.differences(&source.provenance()),
             (Some(_), None) => Vec::new(),
-            (None, _) => vec![self.spec.node.shown()],
+            (None, _) => {
+                let edited = match &self.spec.node {
+                    Node::Program(program) => edited_program(directory, self.spec, program),
+                    Node::Bundled => None,
+                };
+                vec![edited.unwrap_or_else(|| self.spec.node.shown())]
+            }
         }
     }
 }

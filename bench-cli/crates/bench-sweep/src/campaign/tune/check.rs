@@ -8,6 +8,7 @@ use bench_analysis::advice::{Assessed, Verdict};
 use bench_analysis::passing::{ConfigurationVerdict, NextRun};
 use bench_analysis::plan::Batch;
 use bench_analysis::plan::check::{FRESH_RUNS, Room, Ruling, rule};
+use bench_analysis::proof::{CLEAN_RUNS, CleanRuns, RareDelays};
 use bench_analysis::runs::{Check, NodeVariant, Purpose};
 use bench_analysis::{Series, Warning};
 use bench_data::record::RunRecord;
@@ -97,9 +98,29 @@ impl Tuner<'_> {
             return Some(planned.min(2 * asked));
         }
         let affordable = self.unspent(0).try_into().unwrap_or(u32::MAX);
-        let is_open = fresh.len() >= asked as usize
-            && rule(fresh, room, &self.spec.limits, &self.race.judge) == Ruling::NeedsMoreRuns;
+        let is_open =
+            fresh.len() >= asked as usize && self.ruling(fresh, room) == Ruling::NeedsMoreRuns;
         (is_open && asked < affordable).then(|| affordable.min(asked + FRESH_RUNS))
+    }
+
+    fn ruling(&self, fresh: &[RunRecord], room: Room) -> Ruling {
+        let limits = &self.spec.limits;
+        let ruling = rule(fresh, room, limits, &self.race.judge);
+        if ruling != Ruling::Confirmed {
+            return ruling;
+        }
+
+        let rare_delays = RareDelays::new(
+            &self.attempts,
+            self.attempts.variant,
+            limits,
+            &self.attempts.failures(),
+        );
+        match rare_delays.judge(&fresh[0].run) {
+            CleanRuns::Enough => Ruling::Confirmed,
+            CleanRuns::TooFew if fresh.len() < CLEAN_RUNS => Ruling::NeedsMoreRuns,
+            CleanRuns::TooFew | CleanRuns::Refuted => Ruling::Rejected,
+        }
     }
 
     /// Judges those of `records` that say something about the node. Further runs take the place of the others.
@@ -136,14 +157,14 @@ impl Tuner<'_> {
         } else {
             other_room
         };
-        if rule(fresh, room, limits, &self.race.judge) == Ruling::Confirmed {
+        if self.ruling(fresh, room) == Ruling::Confirmed {
             match self.prove(&sweep)? {
                 Checked::Confirmed => {}
                 unproven => return Ok(unproven),
             }
         }
         // The proof may have added the first run of the code as it is written, with which the judge compares.
-        if rule(fresh, room, limits, &self.race.judge) == Ruling::Confirmed {
+        if self.ruling(fresh, room) == Ruling::Confirmed {
             sweep.grid.repetitions = u32::try_from(assessed.runs).unwrap_or(u32::MAX);
             let configuration = Assessed {
                 verdict: Verdict::Pass,

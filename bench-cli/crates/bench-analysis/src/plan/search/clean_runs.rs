@@ -1,0 +1,61 @@
+//! Makes the runs that a timeout needs below a [rare delay](crate::proof::RareDelays).
+
+use bench_data::spec::SweepSpec;
+use bench_runner::options::engine::EngineKind;
+
+use super::Search;
+use crate::plan::check::FRESH_RUNS;
+use crate::plan::wave::at_timeouts;
+use crate::plan::{Batch, Halt};
+use crate::proof::{CLEAN_RUNS, CleanRuns, RareDelays};
+use crate::runs::{NodeVariant, Purpose};
+
+impl Search<'_> {
+    /// Returns whether `ms` has enough clean runs. Halts to make the missing ones, a few at a time, since one miss settles it.
+    pub(crate) fn has_clean_runs(&self, ms: u64) -> Result<bool, Halt> {
+        let failures = self.sweep.failures();
+        let rare_delays = RareDelays::new(self.sweep, self.variant, &self.limits, &failures);
+        let state = rare_delays.judge(&at_timeouts(&self.spec, &[ms], 1).first_run()?);
+        if state != CleanRuns::TooFew {
+            return Ok(state == CleanRuns::Enough);
+        }
+
+        let note = format!(
+            "Adding runs at {ms} ms, because a value was late by chance at a longer timeout"
+        );
+        let can_simulate =
+            self.spec.engine == EngineKind::Maelstrom && self.sweep.simulated.is_some();
+        for runs in (FRESH_RUNS..=CLEAN_RUNS as u32).step_by(FRESH_RUNS as usize) {
+            let spec = at_timeouts(&self.spec, &[ms], runs);
+            if can_simulate && self.variant == NodeVariant::ORIGINAL {
+                self.simulate_missing(spec, &note)?;
+            } else {
+                self.whole_runs(&spec, Purpose::Search, &note)?;
+            }
+        }
+        Ok(false)
+    }
+
+    /// Halts to make the runs of `spec` as control runs, which are the only simulated ones in a sweep under Maelstrom.
+    fn simulate_missing(&self, spec: SweepSpec, note: &str) -> Result<(), Halt> {
+        // The simulated search has used the sweep's own seeds.
+        let spec = SweepSpec {
+            engine: EngineKind::Simulated,
+            seed: !spec.seed,
+            ..spec
+        };
+        let mut runs = spec.runs()?;
+        runs.retain(|run| self.sweep.controls().all(|made| made.run.seed != run.seed));
+        if runs.is_empty() {
+            return Ok(());
+        }
+
+        for (run, number) in runs.iter_mut().zip(self.sweep.next_control_number()..) {
+            run.repetition = number;
+        }
+        Halt::run(
+            note,
+            Batch::like(self.variant, Purpose::Control, &spec, runs)?,
+        )
+    }
+}

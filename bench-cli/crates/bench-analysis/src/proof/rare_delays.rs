@@ -1,0 +1,168 @@
+//! Asks for more runs below a timeout at which a value was late by chance.
+//!
+//! Such a delay strikes at any timeout, and three runs often miss it. A shorter timeout may still be the cure, as for a node
+//! that gossips at random, so it is not ruled out: it needs [`CLEAN_RUNS`] runs that are correct and within the limits.
+
+use bench_data::record::RunRecord;
+use bench_data::spec::{Limits, RunSpec};
+use bench_runner::judge::has_healthy_network;
+
+use super::Blame;
+use super::controls::{MIN_FURTHER_TICKS, SLOW};
+use crate::runs::{Attempt, Failure, NodeVariant, Purpose};
+use crate::{SweepRuns, lateness};
+
+/// A delay that strikes one run in four shows among these with a probability of 97 %.
+pub const CLEAN_RUNS: usize = 12;
+
+/// Whether a configuration has the runs that the rare delays of its series ask for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CleanRuns {
+    Enough,
+    TooFew,
+    /// One of its runs has failed, or has missed a limit.
+    Refuted,
+}
+
+/// The runs of one variant in which a value was late by chance.
+pub struct RareDelays<'a> {
+    delayed: Vec<&'a RunRecord>,
+    /// The whole runs that count. Those in simulated time count under Maelstrom too.
+    evidence: Vec<Attempt<'a>>,
+    limits: Limits,
+}
+
+impl<'a> RareDelays<'a> {
+    pub fn new(
+        sweep: &'a SweepRuns,
+        variant: NodeVariant,
+        limits: &Limits,
+        failures: &[Failure<'a>],
+    ) -> RareDelays<'a> {
+        let far_misses = sweep
+            .incurable_delays(variant, limits)
+            .into_iter()
+            .filter(|delay| delay.is_by_chance);
+        let late_values = failures.iter().filter(|failure| {
+            failure.attempt.variant == variant && sweep.has_far_too_late_values(failure)
+        });
+        let delayed: Vec<&RunRecord> = (far_misses.map(|delay| delay.record))
+            .chain(late_values.map(|failure| failure.attempt.record))
+            .collect();
+
+        let mut evidence = Vec::new();
+        if !delayed.is_empty() {
+            evidence = sweep.attempts();
+            evidence.extend(
+                sweep
+                    .simulated
+                    .iter()
+                    .flat_map(|simulated| simulated.attempts()),
+            );
+            evidence.retain(|attempt| {
+                let is_whole = attempt.length.is_none() && attempt.retried.is_none();
+                is_whole
+                    && attempt.variant == variant
+                    && attempt.is_result()
+                    && !lateness::is_ignored(limits, attempt.record)
+            });
+        }
+        RareDelays {
+            delayed,
+            evidence,
+            limits: limits.clone(),
+        }
+    }
+
+    pub fn judge(&self, run: &RunSpec) -> CleanRuns {
+        let is_above = |delayed: &&RunRecord| {
+            delayed.run.batch_timeout > run.batch_timeout
+                && delayed.run.differs_only_in_timeout(run)
+        };
+        if run.batch_timeout.is_none() || !self.delayed.iter().any(is_above) {
+            return CleanRuns::Enough;
+        }
+
+        let is_own = |attempt: &&Attempt<'_>| {
+            let other = &attempt.record.run;
+            attempt.purpose != Purpose::Partitions
+                && other.batch_timeout == run.batch_timeout
+                && other.differs_only_in_timeout(run)
+        };
+        let own: Vec<&RunRecord> = self
+            .evidence
+            .iter()
+            .filter(is_own)
+            .map(|attempt| attempt.record)
+            .collect();
+        if own
+            .iter()
+            .any(|record| !record.is_ok() || !self.limits.are_met_by(record))
+        {
+            CleanRuns::Refuted
+        } else if own.len() < CLEAN_RUNS {
+            CleanRuns::TooFew
+        } else {
+            CleanRuns::Enough
+        }
+    }
+}
+
+impl SweepRuns {
+    /// Returns whether the lost values of `failure` did arrive, but too many timeouts later for those to explain it.
+    fn has_far_too_late_values(&self, failure: &Failure<'_>) -> bool {
+        let failed = failure.attempt.record;
+        let explained = failed.run.batch_timeout.unwrap_or_default() * MIN_FURTHER_TICKS as u32;
+        failure.blame == Blame::Configuration
+            && has_healthy_network(failed.settings())
+            && failed.settings().recovery > explained
+            && self.blame_by_recovery(failure.attempt) == Some(SLOW)
+            && !self.is_loss_by_overload(failed)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use bench_data::examples::example;
+
+    use super::*;
+    use crate::{View, conclude};
+
+    /// Concludes from `clean` runs at 300 ms, and runs at 600 ms with these max latencies. Returns the timeout that passes,
+    /// or else the runs that the advice asks for.
+    fn result(clean: usize, max_at_600: &[u64]) -> Result<u64, usize> {
+        let mut rows = Vec::new();
+        for (ms, maxima) in [(300, &vec![400; clean][..]), (600, max_at_600)] {
+            for (repetition, &max) in (1..).zip(maxima) {
+                rows.push(example(ms, repetition).with(|record| {
+                    record.stable_mut().p50 = Some(Duration::from_millis(ms / 2));
+                    record.stable_mut().max =
+                        Some(Duration::from_millis(max + u64::from(repetition)));
+                }));
+            }
+        }
+
+        let sweep = SweepRuns::from_rows(&rows);
+        let conclusions = conclude(&sweep, View::new(&[Limits::of_3e()]));
+        let answer = &conclusions.answers()[0];
+        match answer.outcome.passed() {
+            Some(best) => Ok(best.run().batch_timeout_ms().unwrap()),
+            None => Err(answer.decision.unwrap().advice().next[0].repetitions),
+        }
+    }
+
+    #[test]
+    fn below_a_far_miss_by_chance_a_timeout_needs_twelve_clean_runs() {
+        assert_eq!(result(3, &[700, 3000, 700]), Err(12));
+        assert_eq!(result(11, &[700, 3000, 700]), Err(12));
+        assert_eq!(result(12, &[700, 3000, 700]), Ok(300));
+    }
+
+    #[test]
+    fn a_near_miss_and_a_timeout_that_always_misses_say_nothing_about_shorter_ones() {
+        assert_eq!(result(3, &[1900, 2300, 1900]), Ok(300));
+        assert_eq!(result(3, &[2900, 3000, 3100]), Ok(300));
+    }
+}
