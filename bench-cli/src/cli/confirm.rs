@@ -31,6 +31,14 @@ use super::output::{answer, answer_files, artifacts, files, invocation};
 use super::signals::INTERRUPTED;
 use super::sweep::derived::{ensure_separate_folder, measure_derived};
 use super::sweep::read;
+use bench_analysis::SweepRuns;
+use bench_data::spec::command;
+use bench_data::spec::description::Build;
+use bench_runner::options::shell;
+use bench_runner::options::size_limits::{MAX_RUNS, count};
+use bench_runner::options::usage::PROGRAM;
+use bench_sweep::campaign::sweep::StoredSweep;
+use bench_sweep::store::typed_here;
 
 /// Repeat the configurations that a sweep recommends, and check its predictions
 #[derive(Clone, Debug, Args)]
@@ -50,7 +58,7 @@ pub struct ConfirmArgs {
     csv: PathBuf,
     /// Number of runs of each configuration
     #[arg(long = "runs", value_name = "N", default_value_t = 5)]
-    #[arg(value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(value_parser = count::<u32, MAX_RUNS>)]
     repetitions: u32,
     #[command(flatten)]
     engine: EngineArgs,
@@ -65,6 +73,46 @@ pub struct ConfirmArgs {
     force: bool,
     #[command(flatten)]
     limits: LimitArgs,
+}
+
+/// Fails unless the user has typed, for the `recorded` sweep, all that decides which code `spec` runs.
+fn ensure_typed_here(
+    spec: &SweepSpec,
+    build: &Build,
+    recorded: &StoredSweep,
+    runs: &SweepRuns,
+) -> anyhow::Result<()> {
+    let folder = recorded.csv.with_file_name("");
+    let Some(flags) = typed_here::flags_to_type(&folder, spec, build) else {
+        return Ok(());
+    };
+
+    // Only a folder that can be resumed takes notes. Mere rows are measured again in a new one.
+    let remedy = if recorded.spec.is_some() {
+        let name = if runs.tuned.is_some() {
+            "tune"
+        } else {
+            "sweep"
+        };
+        let words = [
+            &[PROGRAM.to_owned(), name.to_owned()],
+            &command::folder_flag(&folder),
+            &flags[..],
+        ]
+        .concat();
+        format!(
+            "{} && {}",
+            invocation::as_typed(&shell::join(&words), None),
+            invocation::with_added(&[])
+        )
+    } else {
+        invocation::as_typed(&spec.command(None), None)
+    };
+    anyhow::bail!(
+        "{} names code that has not been typed on this machine. If that is what you want to run:\n  {remedy}{}",
+        recorded.csv.display(),
+        typed_here::advice_on_cache()
+    )
 }
 
 /// Reruns the recommended configurations and writes `confirm.md`. Exits with 1 if a run exceeds a limit.
@@ -94,6 +142,8 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     }
     let mut spec = confirm::sweep_of(&recorded, &wanted)?;
     ensure_same_working_directory(&spec, &recorded.csv)?;
+    let extras = folder::Extras::read(&folder);
+    ensure_typed_here(&spec, &extras.build, &recorded, &runs)?;
     let on_engine = |engine| {
         Some(SweepSpec {
             engine,
@@ -110,7 +160,6 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
             .any(|one| one.configuration() == run.configuration())
     });
     let chosen = Some(chosen).filter(|runs| runs.len() < spec.run_count());
-    let extras = folder::Extras::read(&folder);
     let records = measure_derived(
         &spec,
         extras,

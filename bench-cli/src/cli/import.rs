@@ -57,7 +57,7 @@ pub(super) struct ImportArgs {
     #[arg(long, value_name = "NAME", value_parser = Challenge::from_name)]
     challenge: Option<&'static Challenge>,
     /// Make all runs one series with this name, whatever their programs and arguments
-    #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long, value_name = "TEXT", allow_hyphen_values = true, value_parser = NonEmptyStringValueParser::new())]
     label: Option<String>,
     /// Save the sweep in results/NAME
     #[arg(long, value_name = "NAME", conflicts_with = "out")]

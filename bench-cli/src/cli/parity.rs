@@ -29,6 +29,7 @@ use super::signals::INTERRUPTED;
 use super::sweep::derived::{ensure_separate_folder, measure_derived};
 use super::sweep::read;
 use super::usage::one_of;
+use bench_runner::options::size_limits::{MAX_RUNS, count};
 
 /// Compare an engine's results with recorded runs of real Maelstrom
 #[derive(Clone, Debug, Args)]
@@ -72,7 +73,7 @@ pub struct ParityArgs {
     recorded: Option<PathBuf>,
     /// Number of runs of each configuration [default: 7; with --recorded, the same as in that sweep]
     #[arg(long = "runs", value_name = "N")]
-    #[arg(value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(value_parser = count::<u32, MAX_RUNS>)]
     repetitions: Option<u32>,
     #[command(flatten)]
     runs: RunArgs,

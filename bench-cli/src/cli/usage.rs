@@ -10,6 +10,7 @@ use bench_data::spec::file::SPEC_FILE;
 use bench_runner::challenge::Challenge;
 use bench_runner::errln;
 use bench_runner::error::RunError;
+use bench_runner::options::secrets;
 use bench_runner::options::shell;
 use bench_runner::options::usage::{PROGRAM, UsageError};
 use bench_runner::program::{build_instead, is_executable, on_path};
@@ -49,7 +50,7 @@ pub(super) fn explain_stored_sweep(error: anyhow::Error) -> anyhow::Error {
     let advice = format!(
         "{} is a sweep, and not a node's source. To extend it:\n  {}",
         folder.display(),
-        shell::join(&words)
+        shell::join(&secrets::hidden_in(words))
     );
     UsageError::new(advice).into()
 }

@@ -94,7 +94,11 @@ fn row(
     cell(
         "check",
         said(&place.bench(&["check", "store"]).output().unwrap()),
-        test.min(1),
+        if text.contains("Maelstrom would have accepted") {
+            0
+        } else {
+            test.min(1)
+        },
     );
     command(&format!("test -q --strict {RUN}"), strict);
 
@@ -177,11 +181,11 @@ fn a_crash_fails_every_command() {
 }
 
 #[test]
-fn slow_a_data_race_fails_all_but_the_commands_that_follow_maelstrom() {
+fn slow_a_data_race_fails_every_command_but_check() {
     row(
         "race",
         "n0 reported a data race",
-        Statuses([0, 1, 1, 1]),
+        Statuses([1, 1, 1, 1]),
         false,
     );
 }

@@ -119,7 +119,7 @@ fn slow_a_default_sweep_ends_with_an_answer_that_resumes_and_that_every_command_
     );
     assert!(read("best.patch").contains(&format!("+FLUSH_MS={ms}\n")));
     assert_eq!(read("best.patch"), first_patch);
-    assert_eq!(records(&place.path("out")).len(), 14);
+    assert_eq!(records(&place.path("out")).len(), 16);
     assert!(
         read("summary.md").contains(answer)
             && read("report.html").contains("git apply out/best.patch")
@@ -299,7 +299,7 @@ fn slow_answer_only_skips_the_listed_values_and_a_later_command_makes_them() {
         .contains("unfinished")
     );
     says(&place, &sweep, 0, "git apply out/best.patch");
-    assert_eq!(records(&place.path("out")).len(), 21);
+    assert_eq!(records(&place.path("out")).len(), 24);
 }
 
 #[test]

@@ -86,7 +86,7 @@ fn swept(folder: &Path, name: &str, seed: u64, latency: &str) -> std::path::Path
 }
 
 #[test]
-fn a_higher_latency_is_a_regression_and_another_seed_is_not() {
+fn a_slower_node_is_a_regression_and_another_seed_or_network_is_not() {
     let folder = tempfile::tempdir().unwrap();
     let before = swept(folder.path(), "before", 1, "300ms");
     let again = swept(folder.path(), "again", 1_000, "300ms");
@@ -105,6 +105,18 @@ fn a_higher_latency_is_a_regression_and_another_seed_is_not() {
         .assert()
         .success()
         .stdout(predicate::str::contains(slopes));
+    compare(&slower)
+        .assert()
+        .code(4)
+        .stdout(predicate::str::contains("--latency 360ms"));
+
+    // With the label of the other network, the runs are those of a slower node.
+    let mut rows = crate::common::records(&folder.path().join("slower"));
+    for row in &mut rows {
+        row.run.settings.latency.mean = std::time::Duration::from_millis(300);
+    }
+    let slower = folder.path().join("slower.csv");
+    crate::common::write_csv(&slower, &rows);
     let picture = folder.path().join("both.svg");
     compare(&slower)
         .arg("-o")

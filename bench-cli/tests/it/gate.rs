@@ -227,7 +227,7 @@ fn slow_the_workflow_of_the_manual_passes_a_harmless_commit_and_stops_bad_ones()
         // The sweep ends early, since the node ignores the timeout, and has no constant in its place.
         (
             "WAIT_MS=$((0xc9))",
-            [0, 4],
+            [4, 4],
             "**undecided: change is unfinished: ",
         ),
     ] {

@@ -88,15 +88,15 @@ fn only_an_import_that_the_user_has_named_is_replaced() {
 }
 
 #[test]
-fn a_failure_after_the_only_result_counts_and_a_pass_does_not() {
+fn a_verdict_in_another_block_does_not_count() {
     let block = |text: &str| format!("```\n{text}\n```\n\n");
     let figures = block(FIGURES);
     let failure = block("Analysis invalid!");
     let pass = block("Everything looks good!");
 
     for (note, status, warning) in [
-        (format!("{figures}{failure}"), Status::Invalid, ""),
-        (format!("{figures}{pass}{failure}"), Status::Invalid, ""),
+        (format!("{figures}{failure}"), Status::Ok, "since the"),
+        (format!("{figures}{pass}{failure}"), Status::Ok, "since the"),
         (
             format!("{figures}{pass}"),
             Status::Ok,

@@ -50,7 +50,10 @@ fn saved_output_has_the_figures_of_its_results() {
     let rows = records(&place.path("out"));
     assert_eq!(rows.len(), 6);
     for row in &rows[1..] {
-        assert_eq!(row.metrics(), rows[0].metrics());
+        // Only a log has the history that the steady state needs.
+        let mut metrics = row.metrics().cloned().unwrap();
+        assert!(metrics.steady_p50.take().is_some());
+        assert_eq!(Some(&metrics), rows[0].metrics());
         assert!(row.run.has_settings());
     }
 

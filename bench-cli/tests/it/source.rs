@@ -101,8 +101,8 @@ fn the_default_timeouts_include_the_one_in_the_source() {
     }
     let place = python_node();
     for (seconds, runs, own) in [
-        ("0.07", "14 runs", "--batch-timeout 70ms"),
-        ("0.3", "12 runs", "--batch-timeout 300ms"),
+        ("0.07", "16 runs", "--batch-timeout 70ms"),
+        ("0.3", "14 runs", "--batch-timeout 300ms"),
     ] {
         fs::write(
             place.path("tuning.py"),

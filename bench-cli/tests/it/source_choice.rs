@@ -127,12 +127,12 @@ fn a_project_of_another_language_gets_the_users_command_with_its_build() {
 }
 
 #[test]
-fn a_sweep_of_two_challenges_names_the_program_that_it_leaves_out() {
+fn a_sweep_of_two_challenges_is_refused_if_each_has_its_own_program() {
     let sweep = "sweep --source . --challenge 3e,3d --dry-run";
     let two = with_files(&[("3d.py", PYTHON), ("3e.py", PYTHON)]);
-    let printed = says(&two, sweep, 0, "measures and patches only 3e.py");
+    let printed = says(&two, sweep, 2, "a sweep measures only one");
     assert!(
-        printed.contains("sweep --source 3d.py --challenge 3d\n"),
+        printed.contains("--source 3d.py --challenge 3d\n"),
         "{printed}"
     );
 

@@ -103,7 +103,7 @@ impl Threshold {
             Cell::Count(count) => Some(Value::number(count as f64)),
             Cell::Number(number) => Some(Value::number(number)),
             Cell::Flag(flag) => Some(Value::word(flag)),
-            Cell::Text(text) => Some(Value::Word(text)),
+            Cell::Text(text) | Cell::Arguments(text) => Some(Value::Word(text)),
         };
         if self.scope == Aggregation::EveryRun {
             let run =

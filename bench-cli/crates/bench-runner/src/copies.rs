@@ -24,6 +24,9 @@ pub(crate) fn with_own_paths(text: &str) -> String {
     own
 }
 
+/// The folder of the cache that notes what the user has typed. It never expires.
+pub const NOTES_FOLDER: &str = "typed";
+
 /// Returns the folder of the cache.
 pub fn location() -> Option<PathBuf> {
     let named = std::env::var_os("XDG_CACHE_HOME")

@@ -35,6 +35,10 @@ pub fn in_parallel<I: Send, R: Send>(
         items.map(work).all(take);
         return IS_WORKER.set(was_worker);
     }
+    let jobs = items
+        .size_hint()
+        .1
+        .map_or(jobs, |count| count.clamp(1, jobs));
     let (sender, results) = mpsc::channel();
     // Each item gets a channel for its result, and the channels are queued in the order of the items. Once
     // `results` is dropped, no further item is started.

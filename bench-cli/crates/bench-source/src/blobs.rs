@@ -2,7 +2,7 @@
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::path::Path;
-use std::process::{Child, ChildStdout, Command, Stdio};
+use std::process::{Child, ChildStdout, Stdio};
 
 #[derive(Debug)]
 pub(crate) struct Blobs {
@@ -12,11 +12,8 @@ pub(crate) struct Blobs {
 
 impl Blobs {
     pub(crate) fn open(repository: &Path) -> Option<Blobs> {
-        let mut git = Command::new("git")
+        let mut git = crate::git::command(repository)
             .args(["cat-file", "--batch"])
-            // A partial clone would otherwise download old files.
-            .env("GIT_NO_LAZY_FETCH", "1")
-            .current_dir(repository)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::null())

@@ -7,7 +7,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use anyhow::Context as _;
-use bench_runner::copies::location;
+use bench_runner::copies::{NOTES_FOLDER, location};
 use bench_runner::listing;
 
 use super::tree::stem;
@@ -120,7 +120,7 @@ fn remove(claimed: Vec<(PathBuf, fs::File)>) {
     let age = |folder: &PathBuf| folder.metadata().ok()?.modified().ok()?.elapsed().ok();
     let mut folders: Vec<PathBuf> = listing::paths(&cache)
         .into_iter()
-        .filter(|path| path.is_dir())
+        .filter(|path| path.is_dir() && !path.ends_with(NOTES_FOLDER))
         .collect();
     folders.sort_by_cached_key(age);
     let mut bytes = 0;

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
 
 use serde::{Deserialize, Serialize};
 
 use super::Source;
+use crate::git::{compare_files, git};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -28,7 +28,7 @@ impl Source {
         let (commit, subject) = head.trim_end_matches('\n').split_once(' ')?;
         let top =
             PathBuf::from(git(folder, &["rev-parse", "--show-toplevel"])?.trim_end_matches('\n'));
-        let status = git(folder, &["status", "--porcelain", "-z", "--no-renames"])?;
+        let status = compare_files(folder, "status", &["--porcelain", "-z", "--no-renames"])?;
         let provenance = self.provenance();
         let files: BTreeSet<PathBuf> = provenance
             .names()
@@ -65,11 +65,11 @@ impl TrackedFiles {
             .ancestors()
             .find(|above| above.join(".git").exists())?;
 
-        let tracked = names_from_git(folder, &["ls-files", "-z"])?;
-        let changed = names_from_git(
+        let tracked = names_in(&git(folder, &["ls-files", "-z"])?);
+        let changed = names_in(&compare_files(
             folder,
+            "diff",
             &[
-                "diff",
                 "--name-only",
                 "--relative",
                 "--no-renames",
@@ -78,7 +78,7 @@ impl TrackedFiles {
                 "--",
                 ".",
             ],
-        )?;
+        )?);
         Some(TrackedFiles {
             unchanged: &tracked - &changed,
             changed,
@@ -86,25 +86,6 @@ impl TrackedFiles {
     }
 }
 
-fn names_from_git(folder: &Path, arguments: &[&str]) -> Option<BTreeSet<String>> {
-    Some(
-        git(folder, arguments)?
-            .split_terminator('\0')
-            .map(str::to_owned)
-            .collect(),
-    )
-}
-
-pub(crate) fn git(folder: &Path, arguments: &[&str]) -> Option<String> {
-    let mut git = Command::new("git");
-    // `status` would otherwise write the index.
-    git.env("GIT_OPTIONAL_LOCKS", "0")
-        .args(arguments)
-        .current_dir(folder)
-        .stdin(Stdio::null());
-    let output = git.output().ok()?;
-    output
-        .status
-        .success()
-        .then(|| String::from_utf8_lossy(&output.stdout).into_owned())
+fn names_in(output: &str) -> BTreeSet<String> {
+    output.split_terminator('\0').map(str::to_owned).collect()
 }

@@ -5,11 +5,11 @@ use std::path::{Component, Path, PathBuf};
 
 use super::blobs::Blobs;
 use super::cache::digest;
-use super::commit::git;
 use super::provenance::without_values;
 use super::snapshot::MAX_FILE_BYTES;
 use super::tokens::Language;
 use super::{Anchor, File, Provenance};
+use crate::git::git;
 
 const MAX_COMMITS: &str = "--max-count=500";
 /// With more files, all commits are searched, so that git's command line stays short.

@@ -18,6 +18,7 @@ mod commit;
 mod constant;
 mod copy;
 mod experiment;
+mod git;
 mod git_log;
 mod kinds;
 pub mod linux;

@@ -12,8 +12,6 @@ use bench_source::rebuild::{Rebuild, relative};
 const INTERPRETERS: [&str; 4] = ["python3", "python", "node", "ruby"];
 /// The programs that the image has in `/usr/local/bin`.
 const BUNDLED: [&str; 2] = ["bench-cli", "glomers-node"];
-/// The volume that keeps compiled dependencies from one container to the next.
-const BUILD_CACHE: &str = "bench-cli-cache:/root/.cache/bench-cli";
 
 /// A node's program as the container runs it.
 #[derive(Debug, PartialEq)]
@@ -33,9 +31,7 @@ pub(super) enum Build {
 }
 
 impl LinuxNode {
-    pub(super) fn from_source(mut needs: Needs) -> LinuxNode {
-        needs.volumes.push(BUILD_CACHE.to_owned());
-
+    pub(super) fn from_source(needs: Needs) -> LinuxNode {
         let lacking = needs
             .program
             .as_deref()

@@ -21,6 +21,9 @@ use super::output::invocation;
 
 /// The tag that `make image` gives to the image.
 const IMAGE: &str = "localhost/bench-cli";
+/// The volume that keeps compiled dependencies, and the notes of what was typed, from one container to the next.
+const CACHE: &str = "bench-cli-cache:/root/.cache/bench-cli";
+
 /// Returns a sentence and, on a second line, the command. Returns `None` on Linux, where a container would
 /// not help, in the run of a sweep, and if `bin` is no program.
 ///
@@ -126,7 +129,7 @@ impl Host<'_> {
             Build::ByHand(step) => by_hand.push(step.clone()),
         }
         commands.push(format!(
-            "{}{} --security-opt seccomp=unconfined {image} {}",
+            "{} -v {CACHE}{} --security-opt seccomp=unconfined {image} {}",
             self.run(&node.needs),
             if self.is_terminal { " -it" } else { "" },
             shell::join(
@@ -209,7 +212,7 @@ mod tests {
             "A Linux container has simulated time:\n  \
              (make -sC /src image || docker image inspect -f 'Using the image of {{.Created}}' localhost/bench-cli) && \
              GOOS=linux go build -o ./node-linux . && \
-             docker run --rm -v \"$PWD:$PWD\" -w \"$PWD\" -it --security-opt seccomp=unconfined localhost/bench-cli \
+             docker run --rm -v \"$PWD:$PWD\" -w \"$PWD\" -v bench-cli-cache:/root/.cache/bench-cli -it --security-opt seccomp=unconfined localhost/bench-cli \
              bench-cli test --challenge 3b --bin ./node-linux -- --bin 'a b'"
         );
     }
@@ -231,7 +234,7 @@ mod tests {
             ),
             "A Linux container has simulated time. First run `make image` in a clone of bench-cli, and build it. \
              Then:\n  \
-             podman run --rm -v \"$PWD:$PWD\" -w \"$PWD\" -v '/my nodes:/my nodes' --security-opt seccomp=unconfined \
+             podman run --rm -v \"$PWD:$PWD\" -w \"$PWD\" -v '/my nodes:/my nodes' -v bench-cli-cache:/root/.cache/bench-cli --security-opt seccomp=unconfined \
              localhost/bench-cli bench-cli test --challenge 3b --bin '/my nodes/a' -- --bin 'a b'"
         );
     }

@@ -30,6 +30,8 @@ use super::engine::EngineArgs;
 use super::limits::LimitArgs;
 use super::resumed::Resumed;
 use super::{challenges, no_effect, source};
+use bench_runner::options::size_limits::{MAX_RUNS, count};
+use bench_test::flags::shared::environment_variable;
 
 /// The flags that describe a sweep.
 #[derive(Clone, Debug, Args)]
@@ -56,11 +58,11 @@ pub struct DescriptionArgs {
     parameters: Vec<(String, ValueList)>,
     /// Number of runs of each configuration [default: 3]
     #[arg(long = "runs", alias = "test-count", value_name = "N")]
-    #[arg(value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(value_parser = count::<u32, MAX_RUNS>)]
     pub(crate) repetitions: Option<u32>,
     /// Number of configurations to measure, spread evenly over all combinations (Sobol sequence) [default:
     /// all]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..), hide_short_help = true)]
+    #[arg(long, value_name = "N", value_parser = count::<u32, MAX_RUNS>, hide_short_help = true)]
     sample: Option<u32>,
     #[command(flatten)]
     axis: AxisArgs,
@@ -83,7 +85,7 @@ pub struct NodeArgs {
     #[command(flatten)]
     program: ProgramArgs,
     /// Name of the node in tables and plots [default: the strategy, or the program's name]
-    #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new(), hide_short_help = true)]
+    #[arg(long, value_name = "TEXT", allow_hyphen_values = true, value_parser = NonEmptyStringValueParser::new(), hide_short_help = true)]
     label: Option<String>,
 }
 
@@ -129,11 +131,12 @@ pub(crate) fn strategies_help(default: &str) -> String {
 
 /// Parses the value of `--node-env`. An empty one clears the stored variables, and gets an empty name.
 fn variable_or_nothing(text: &str) -> Result<(String, String), &'static str> {
-    match text.split_once('=') {
-        _ if text.is_empty() => Ok(Default::default()),
-        Some((name, value)) if !name.is_empty() => Ok((name.to_owned(), value.to_owned())),
-        _ => Err("write NAME=VALUE, or '' to clear the variables of a stored sweep"),
+    if text.is_empty() {
+        return Ok(Default::default());
     }
+    environment_variable(text).or(Err(
+        "write NAME=VALUE, or '' to clear the variables of a stored sweep",
+    ))
 }
 
 impl ProgramArgs {

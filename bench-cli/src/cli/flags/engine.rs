@@ -22,6 +22,10 @@ use bench_test::flags::shared::ClockArgs;
 use clap::Args;
 
 use crate::cli::container;
+use crate::cli::output::invocation;
+use bench_runner::options::shell;
+use bench_sweep::store::folder::StoredMaelstrom;
+use bench_sweep::store::typed_here;
 
 /// The flags that choose the engine.
 #[derive(Clone, Debug, Args)]
@@ -237,6 +241,7 @@ impl EngineArgs {
         let absolute = self
             .maelstrom
             .as_ref()
+            .or(self.recalled.get())
             .map(|given| std::path::absolute(Places::of_process(None).locate(given)))
             .transpose()?;
         let words = |path: PathBuf| vec!["--maelstrom".to_owned(), path.display().to_string()];
@@ -249,13 +254,34 @@ impl EngineArgs {
             .with_maelstrom(self.maelstrom.as_ref().or(self.recalled.get()).cloned()))
     }
 
-    /// Uses the Maelstrom of the earlier sweep in `folder`, unless the user names another or one was recalled before.
+    /// Uses the Maelstrom of the earlier sweep in `folder`, unless the user names another.
+    ///
+    /// # Errors
+    /// If the folder names one that the user has not typed on this machine.
     pub(crate) fn recall(&self, folder: &Path) -> anyhow::Result<()> {
-        let is_chosen = self.maelstrom.is_some()
-            || self.recalled.get().is_some()
-            || Places::of_process(None).variable.is_some();
-        if !is_chosen && let Some(stored) = folder::maelstrom_in(folder)? {
-            self.recalled.get_or_init(|| stored);
+        if self.maelstrom.is_some() || Places::of_process(None).variable.is_some() {
+            return Ok(());
+        }
+        let Some(StoredMaelstrom {
+            path,
+            is_typed_here,
+        }) = folder::maelstrom_in(folder)?
+        else {
+            return Ok(());
+        };
+
+        if is_typed_here {
+            self.recalled.get_or_init(|| path);
+        } else if self
+            .named()
+            .is_none_or(|engine| engine == EngineKind::Maelstrom)
+        {
+            anyhow::bail!(
+                "{} names a Maelstrom that has not been typed on this machine. If that is what you want to run:\n  {}{}",
+                folder.display(),
+                invocation::with_added(&["--maelstrom".to_owned(), shell::path_argument(&path)]),
+                typed_here::advice_on_cache()
+            );
         }
         Ok(())
     }

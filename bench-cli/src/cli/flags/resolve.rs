@@ -97,9 +97,8 @@ pub(crate) struct Resolver<'a> {
 impl Resolver<'_> {
     pub fn resolve(&self, command: &TypedCommand) -> anyhow::Result<ResolvedFlags> {
         let Resolver { flags, resumed, .. } = *self;
-        let stored_folder = resumed.folder().map(ToOwned::to_owned);
-        for folder in stored_folder.into_iter().chain(flags.spec_folder()) {
-            flags.engine.recall(&folder)?;
+        if let Some(folder) = resumed.folder() {
+            flags.engine.recall(folder)?;
         }
         let given = source::Given {
             is_resumed: resumed.defaults.is_some(),

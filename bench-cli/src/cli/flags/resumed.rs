@@ -2,7 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::Context as _;
+use crate::cli::output::invocation;
+use anyhow::anyhow;
 use bench_data::spec::defaults::{CodeChange, Inheritance, StoredDefaults, TypedCommand};
 use bench_data::spec::description::Description;
 use bench_runner::errln;
@@ -10,7 +11,7 @@ use bench_runner::options::engine::EngineKind;
 use bench_source::Source;
 use bench_sweep::campaign::sweep::{CSV_FILE, CannotResume, Existing};
 use bench_sweep::store::versions::{History, Version};
-use bench_sweep::store::{compare_program, compare_source, folder, read_defaults};
+use bench_sweep::store::{compare_program, compare_source, folder, read_defaults, typed_here};
 
 /// The sweep that a command resumes, if there is one.
 #[derive(Debug, Default)]
@@ -79,9 +80,16 @@ impl Resumed {
         let Some(defaults) = &self.defaults else {
             return Ok((command.description.clone(), Inheritance::default()));
         };
-        defaults
-            .complete(command, change)
-            .with_context(|| CannotResume(self.folder.join(CSV_FILE)))
+        defaults.complete(command, change).map_err(|refusal| {
+            let command = invocation::with_added(&refusal.flags);
+            let advice = if defaults.untyped_flags.is_empty() {
+                ""
+            } else {
+                typed_here::advice_on_cache()
+            };
+            anyhow!("{refusal}. If that is what you want to run:\n  {command}{advice}")
+                .context(CannotResume(self.folder.join(CSV_FILE)))
+        })
     }
 
     /// Compares the node's `source`, or else its program, with what the sweep has measured. A command that cannot start

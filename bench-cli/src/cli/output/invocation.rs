@@ -10,6 +10,7 @@ use std::sync::OnceLock;
 use bench_data::spec::{FitRange, Parameter, SweepSpec, command};
 use bench_runner::listing::free_folder_beside;
 use bench_runner::options::command_line::{end_of_flags, values_of, with_flags, without_options};
+use bench_runner::options::secrets;
 use bench_runner::options::shell;
 use bench_runner::options::usage::PROGRAM;
 
@@ -34,6 +35,14 @@ pub(crate) fn program() -> String {
 /// `start` is given, the returned command first changes to that directory.
 pub(crate) fn as_typed(text: &str, start: Option<&Path>) -> String {
     from_directory(&with_kept_flags(text), start)
+}
+
+/// Returns the typed command with `flags` added.
+pub(crate) fn with_added(flags: &[String]) -> String {
+    from_directory(
+        &shell::join(&with_flags(command_line(), flags.to_vec())),
+        None,
+    )
 }
 
 pub(crate) fn has_gate() -> bool {
@@ -145,7 +154,8 @@ impl Commands {
         let words = words
             .into_iter()
             .map(|word| word.to_string_lossy().into_owned())
-            .collect::<Vec<_>>();
+            .collect();
+        let words = secrets::hidden_in(words);
         let restart = without_options(
             without_flags(&words, &["--force", "--retry-failed"]),
             &FOLDER_FLAGS,
@@ -213,7 +223,7 @@ pub(crate) fn command_line() -> Vec<String> {
         .into_iter()
         .skip(1)
         .map(|word| word.to_string_lossy().into_owned());
-    std::iter::once(PROGRAM.to_owned()).chain(words).collect()
+    secrets::hidden_in(std::iter::once(PROGRAM.to_owned()).chain(words).collect())
 }
 
 /// Removes `flags` from a command line.
@@ -232,7 +242,10 @@ pub(crate) fn resume_with(flag: &str, directory: &Path) -> String {
     let words = std::env::args_os()
         .map(|word| word.to_string_lossy().into_owned())
         .collect();
-    resume(&with_flags(words, [flag.to_owned()]), directory)
+    resume(
+        &with_flags(secrets::hidden_in(words), [flag.to_owned()]),
+        directory,
+    )
 }
 
 fn with_output_dir(words: Vec<String>, directory: &Path) -> Vec<String> {

@@ -8,6 +8,8 @@ use bench_runner::listing::is_file_manager_metadata;
 use bench_runner::page::FILE;
 use percent_encoding::percent_decode_str;
 
+use super::results::is_result;
+
 /// The content type of HTML pages.
 pub(super) const PAGE: &str = "text/html; charset=utf-8";
 pub(super) const TEXT: &str = "text/plain; charset=utf-8";
@@ -55,13 +57,16 @@ pub(super) fn find(root: &Path, url_path: &str) -> Option<PathBuf> {
     path.canonicalize().ok().filter(may_be_shown)
 }
 
-/// Renders a directory listing, without hidden files.
+/// Renders a directory listing, with only the files of sweeps and tests.
 pub(super) fn listing(root: &Path, folder: &Path, url_path: &str) -> io::Result<String> {
     let mut names: Vec<String> = Vec::new();
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
         let name = entry.file_name().to_string_lossy().into_owned();
-        if !name.starts_with('.') && !is_file_manager_metadata(&entry.file_name()) {
+        if !name.starts_with('.')
+            && !is_file_manager_metadata(&entry.file_name())
+            && is_result(root, &entry.path())
+        {
             names.push(if entry.path().is_dir() {
                 name + "/"
             } else {

@@ -1,9 +1,10 @@
 //! `bench-cli serve`: shows tests and sweeps in a browser, including the progress of running sweeps.
 //!
-//! The server is read-only, and listens on localhost by default. [`files`] decides which files a URL may
-//! reach, [`sweeps`] finds the sweeps, and [`stored_runs`] the tests.
+//! The server is read-only, and listens on localhost by default. [`files`] maps URLs to files, [`results`] decides
+//! which of them are shown, [`sweeps`] finds the sweeps, and [`stored_runs`] the tests.
 
 mod files;
+mod results;
 mod stored_runs;
 mod sweeps;
 
@@ -44,8 +45,8 @@ const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
   bench-cli serve
   bench-cli serve results --bind 127.0.0.1:9000
 
-The server only reads, and shows nothing outside the folder, and without DIR ./store. Ctrl-C ends it. Everyone who can reach the address can read \
-the folder. To look at a remote machine's sweeps, use an SSH tunnel:
+The server only reads, and hands out only the files of sweeps and tests in the folder, and without DIR in ./store. Ctrl-C ends it. Everyone who can \
+reach the address can read them. To look at a remote machine's sweeps, use an SSH tunnel:
   ssh -L 8080:127.0.0.1:8080 HOST
 
 Exit status: 0 after Ctrl-C or SIGTERM; 1 if it cannot listen on the address; 2 if the flags are wrong or there is no such \
@@ -90,14 +91,10 @@ pub fn run(args: &ServeArgs) -> anyhow::Result<ExitCode> {
     let root = folder
         .canonicalize()
         .with_context(|| format!("cannot read {}", folder.display()))?;
-    let store = Path::new(STORE)
-        .canonicalize()
-        .ok()
-        .filter(|store| args.folder.is_none() && store.is_dir());
     let site = Site {
         shown: folder.display().to_string(),
         root,
-        store,
+        has_store: args.folder.is_none(),
     };
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
@@ -113,8 +110,8 @@ struct Site {
     shown: String,
     /// The canonical path.
     root: PathBuf,
-    /// Unless the user named a folder, the canonical path of `./store`, which is served as `/store`.
-    store: Option<PathBuf>,
+    /// Whether `./store` is served as `/store`, which it is unless the user named a folder.
+    has_store: bool,
 }
 
 async fn serve(bind: SocketAddr, site: Arc<Site>) -> anyhow::Result<()> {
@@ -125,7 +122,7 @@ async fn serve(bind: SocketAddr, site: Arc<Site>) -> anyhow::Result<()> {
         format!("cannot listen on {bind}; choose another port with --bind, or any free one with --bind 0")
     })?;
     let address = listener.local_addr()?;
-    let store = if site.store.is_some() {
+    let store = if site.store().is_some() {
         " and store"
     } else {
         ""
@@ -171,6 +168,14 @@ async fn serve(bind: SocketAddr, site: Arc<Site>) -> anyhow::Result<()> {
 type HttpResponse = Response<Full<Bytes>>;
 
 impl Site {
+    /// Returns the canonical path of `./store`. The first test may create it after the server has started.
+    fn store(&self) -> Option<PathBuf> {
+        Path::new(STORE)
+            .canonicalize()
+            .ok()
+            .filter(|store| self.has_store && store.is_dir())
+    }
+
     async fn answer(
         self: Arc<Self>,
         request: &Request<Incoming>,
@@ -207,10 +212,7 @@ impl Site {
 
     fn read(&self, path: &str) -> HttpResponse {
         if path == "/" {
-            let store = self
-                .store
-                .clone()
-                .or_else(|| files::find(&self.root, STORE));
+            let store = self.store().or_else(|| files::find(&self.root, STORE));
             // The served folder may itself be a store.
             let stores = store
                 .map(|store| ("store/", store))
@@ -220,16 +222,18 @@ impl Site {
             let page = index::page(&self.shown, sweeps::below(&self.root), &tests);
             return respond(StatusCode::OK, (PAGE, false), page.into_bytes());
         }
+        let store = self.store();
         let in_store = || {
             let below = path
                 .strip_prefix("/store")
                 .filter(|rest| rest.is_empty() || rest.starts_with('/'))?;
-            let store = self.store.as_ref()?;
+            let store = store.as_ref()?;
             Some((store.parent()?, files::find(store, below)?))
         };
         match files::find(&self.root, path)
             .map(|found| (self.root.as_path(), found))
             .or_else(in_store)
+            .filter(|(root, found)| results::is_result(root, found))
         {
             Some((root, folder)) if folder.is_dir() => match files::listing(root, &folder, path) {
                 Ok(page) => respond(StatusCode::OK, (PAGE, false), page.into_bytes()),

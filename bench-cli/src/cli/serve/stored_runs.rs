@@ -22,12 +22,7 @@ pub(super) fn newest(stores: &[(&str, PathBuf)]) -> Tests {
     let mut runs = Vec::new();
     for (prefix, store) in stores {
         let all = folders(store).flat_map(|workload| folders(&workload));
-        let is_run = |run: &PathBuf| {
-            ["jepsen.log", "history.edn"]
-                .iter()
-                .any(|file| run.join(file).is_file())
-        };
-        runs.extend(all.filter(is_run).map(|run| (*prefix, run)));
+        runs.extend(all.filter(|run| is_run(run)).map(|run| (*prefix, run)));
     }
     // Folders are named by their start time.
     runs.sort_by(|(_, one), (_, other)| other.file_name().cmp(&one.file_name()));
@@ -45,6 +40,13 @@ pub(super) fn newest(stores: &[(&str, PathBuf)]) -> Tests {
         newest: runs.iter().take(MAX_LISTED).map(listed).collect(),
         all: runs.len(),
     }
+}
+
+/// Returns whether `folder` is that of a stored test.
+pub(super) fn is_run(folder: &Path) -> bool {
+    ["jepsen.log", "history.edn"]
+        .iter()
+        .any(|file| folder.join(file).is_file())
 }
 
 fn name(path: &Path) -> String {

@@ -26,6 +26,7 @@ use crate::cli::output::artifacts;
 use crate::cli::output::invocation::Commands;
 use crate::cli::output::progress::Screen;
 use crate::cli::signals::{DETACHING, INTERRUPTED};
+use bench_runner::options::size_limits::{self, MAX_RUNS};
 
 /// The flags for running on a cluster.
 #[derive(Clone, Debug, Args)]
@@ -39,6 +40,7 @@ pub struct ClusterArgs {
     on: Option<String>,
     /// Number of shards, each a task of the array; required with --on
     #[arg(long, value_name = "N", requires = "on", hide_short_help = true)]
+    #[arg(value_parser = size_limits::count::<NonZeroU32, MAX_RUNS>)]
     pub(super) shards: Option<NonZeroU32>,
     /// Options of sbatch for all jobs, such as '--partition=short --time=2:00:00'
     #[arg(long, value_name = "OPTIONS", requires = "on", allow_hyphen_values = true, value_parser = script::options)]

@@ -38,7 +38,9 @@ impl Headline {
                 "missed",
                 format!(" with {}{}", report.headline, report.deviation()),
             ),
-            Verdict::ChallengeFailed | Verdict::Invalid | Verdict::Crashed => ("failed", finding),
+            Verdict::ChallengeFailed | Verdict::Invalid | Verdict::Crashed => {
+                ("failed", report.with_maelstroms_verdict(finding))
+            }
             Verdict::Unknown => ("undecided", finding),
             Verdict::NotStarted | Verdict::RunnerFailed | Verdict::Stale => ("no result", finding),
             Verdict::Interrupted => ("interrupted", String::new()),

@@ -1,5 +1,6 @@
 //! Finds flags that clap accepts but that would not have the effect that the user expects.
 
+use bench_runner::options::secrets;
 use clap::{Arg, ArgAction, Command};
 
 /// Repeatable flags whose values are `NAME=…`. Only the last value of each name counts.
@@ -22,7 +23,8 @@ const OWN: [&str; 8] = [
 /// Checks `words`, the arguments of `command`. Returns a warning for each flag that is overridden by a later
 /// one, contains a placeholder that is not expanded, or is passed to the node by mistake.
 pub(super) fn warnings(command: &Command, words: &[String]) -> Vec<String> {
-    let (given, for_node) = split(command, words);
+    let words = secrets::hidden_in(words.to_vec());
+    let (given, for_node) = split(command, &words);
     let mut warnings = Vec::new();
     for (index, flag) in given.iter().enumerate() {
         let last = given[index + 1..]

@@ -1,5 +1,6 @@
 //! What all commands share: help, usage errors and terminal output.
 
 mod large_files;
+mod size_limits;
 pub(crate) mod terminal;
 mod usage;

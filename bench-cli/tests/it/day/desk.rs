@@ -317,7 +317,10 @@ impl Desk {
                 .lines()
                 .skip(1)
             {
-                *rows.entry(row.to_owned()).or_default() += 1;
+                // A folder of an earlier release gains empty columns at the end.
+                *rows
+                    .entry(row.trim_end_matches(',').to_owned())
+                    .or_default() += 1;
             }
             let entries = fs::read_dir(folder)
                 .into_iter()

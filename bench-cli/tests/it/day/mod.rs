@@ -105,8 +105,17 @@ fn slow_an_undone_edit_brings_back_a_version_of_an_earlier_release() {
         }
         assert!(desk.screen.text.contains("results/mine.v1 is copied"));
         assert_eq!(desk.folders().len(), 4);
-        // b1f6f35f made no run with a long partition.
-        assert!(matches!(morning, Morning::OfB1f6f35f) || !desk.screen.text.contains("\n["));
+        // Those releases made fewer runs with partitions.
+        let mut runs = desk
+            .screen
+            .text
+            .lines()
+            .filter(|line| line.starts_with('['));
+        assert!(
+            runs.all(|run| run.contains("partition") || run.contains("cut off")),
+            "{}",
+            desk.screen.text
+        );
     }
 }
 

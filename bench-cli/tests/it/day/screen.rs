@@ -71,7 +71,8 @@ pub fn claims_change(line: &str) -> bool {
     };
     // b1f6f35f puts a reservation after each figure.
     let has_two = line.matches("(within the noise)").count() == 2;
-    verdicts.contains('→')
+    // A version that lacks runs is not called worse.
+    verdicts.contains('→') && !verdicts.contains("undecided →")
         || figures.contains("msgs/op")
             && !(has_two || is_reserved("msgs/op") && is_reserved("median"))
 }

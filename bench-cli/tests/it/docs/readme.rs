@@ -175,7 +175,7 @@ fn the_first_page_leads_from_a_grid_to_a_csv_and_a_figure() {
         return;
     }
     let folder = tempfile::tempdir().unwrap();
-    for timeout_ms in [300, 500, 800] {
+    for timeout_ms in [400, 600, 800] {
         save_output_of_a_run(timeout_ms, folder.path());
     }
 

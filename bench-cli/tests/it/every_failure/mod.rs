@@ -301,7 +301,7 @@ impl Case {
             self.expect(
                 agrees,
                 situation,
-                &format!("{name} forgets the failure with two files"),
+                &format!("{name} forgets the failure with two files: {gate:?}, not {of_whole:?}"),
             );
         }
     }
@@ -410,7 +410,7 @@ impl Case {
                     self.expect(
                         rank(gate) <= rank(before) || is_told,
                         &situation,
-                        &format!("{reader} is content"),
+                        &format!("{reader} is content: {gate:?}, not {before:?}"),
                     );
                 }
             }

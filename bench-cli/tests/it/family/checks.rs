@@ -242,8 +242,8 @@ impl Examination {
             for cause in &attempt.record.causes().0 {
                 let is_planted = self.design.has(cause.defect);
                 let is_true = match cause.defect {
-                    // This only follows a value that is lost.
-                    Defect::OmitsValue => !attempt.record.is_ok(),
+                    // These only follow a value that is lost.
+                    Defect::OmitsValue | Defect::SkipsValue => !attempt.record.is_ok(),
                     Defect::RepeatsBehindBatcher => {
                         attempt.variant == Variant::BATCHER && self.design.retry_ms().is_some()
                     }

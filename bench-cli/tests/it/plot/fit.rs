@@ -13,11 +13,15 @@ use std::time::Duration;
 
 /// Writes a sweep whose maximum latency is flat up to 200 ms, and 2 · timeout + 1 ms from there.
 fn bent_sweep() -> Place {
-    let place = Place::new();
     // Without a latency, all timeouts are fitted, and none is too short.
+    bent_sweep_with(Duration::ZERO)
+}
+
+fn bent_sweep_with(latency: Duration) -> Place {
+    let place = Place::new();
     let run = |timeout: u64, n: u32| {
         with_max(timeout, n, 2 * timeout.max(200) + 2 * u64::from(n - 1))
-            .with(|record| record.run.settings.latency.mean = Duration::ZERO)
+            .with(|record| record.run.settings.latency.mean = latency)
     };
     let records: Vec<_> = [10, 100, 200, 300, 400, 500]
         .into_iter()
@@ -74,10 +78,10 @@ fn one_line_is_drawn_printed_and_exported() {
     let fits = read("fits.csv");
     assert!(
         fits.contains("hub,max,batch_timeout,ms,200.0,500.0,2.0,")
-            && fits.ends_with(",true,,8,4\n"),
+            && fits.ends_with(",true,8,4,\n"),
         "{fits}"
     );
-    assert!(read("msgs-per-op.svg").contains("3e: msgs/op &lt; 20<"));
+    assert!(read("msgs-per-op.svg").contains("msgs/op &lt; 20<"));
     assert!(
         read("report.html").contains("<td class=\"passed\">")
             && read("report.html").contains("<td class=\"failed\">")
@@ -145,7 +149,7 @@ fn markdown_is_one_narrow_table_with_units() {
     );
     assert!(
         said.starts_with(
-            "| timeout (ms) | msgs/op | median (ms) | max (ms) | 3d |\n|---:|---:|---:|---:|---|\n"
+            "| timeout (ms) | msgs/op | median (ms) | max (ms) | 3d with latency 0 ms |\n|---:|---:|---:|---:|---|\n"
         ),
         "{said}"
     );
@@ -158,7 +162,7 @@ fn markdown_is_one_narrow_table_with_units() {
 
 #[test]
 fn series_are_renamed_and_other_solutions_hidden() {
-    let place = bent_sweep();
+    let place = bent_sweep_with(Duration::from_millis(100));
     let frontier = |flags: &[&str]| {
         place
             .bench(&["plot", "out", "--plot", "frontier", "-o", "f.svg"])

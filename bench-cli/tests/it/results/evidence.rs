@@ -40,7 +40,7 @@ fn slow_a_node_that_withholds_answers_fails_all_but_a_plain_test() {
         assert_eq!(status(place, replay), 1, "{kind}");
         assert_eq!(
             status(place, &replay.replace("--strict", "--no-plots")),
-            0,
+            i32::from(kind == "invents-a-value"),
             "{kind}"
         );
         assert_eq!(

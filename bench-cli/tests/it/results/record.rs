@@ -150,7 +150,11 @@ fn a_sweep_of_44c18cde_keeps_its_fit_range_and_its_dropped_timeout() {
         assert!(!screen.contains("warning"), "{screen}");
     }
     assert_eq!(read_record(place, "out"), record);
-    assert_eq!(read("out/fits.csv"), fits);
+    // Later releases may add columns at the end.
+    assert_eq!(read("out/fits.csv").lines().count(), fits.lines().count());
+    for (row, earlier) in read("out/fits.csv").lines().zip(fits.lines()) {
+        assert!(row.starts_with(earlier), "{row}");
+    }
 
     fs::create_dir(place.path("clone")).unwrap();
     for (name, text) in RECORD.iter().zip(&record) {

@@ -86,13 +86,13 @@ fn bytes_fail_a_gate_only_if_they_have_a_limit() {
         // Ten times the bytes, and nothing else.
         let csv = fs::read_to_string(place.path(name).join("sweep.csv")).unwrap();
         let larger = |line: &str| {
-            let [share, bytes, rest] = line.rsplitn(3, ',').collect::<Vec<_>>()[..] else {
+            let [steady, share, bytes, rest] = line.rsplitn(4, ',').collect::<Vec<_>>()[..] else {
                 panic!("{line}")
             };
             let bytes = bytes
                 .parse()
                 .map_or_else(|_| bytes.to_owned(), |old: f64| (10.0 * old).to_string());
-            format!("{rest},{bytes},{share}\n")
+            format!("{rest},{bytes},{share},{steady}\n")
         };
         fs::write(
             place.path("larger.csv"),

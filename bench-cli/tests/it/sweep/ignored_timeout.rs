@@ -15,10 +15,17 @@ fn write_node(place: &Place, name: &str, variable: &str) {
     write_shell_node(&place.path(name), "", &built_node(), &arguments);
 }
 
-/// Returns the standard output and the standard error of a command that succeeds.
+/// Returns the standard output and the standard error of a command that succeeds, or is undecided for want of the timeout.
 fn run(place: &Place, command: &str) -> (String, String) {
     let output = bench(place.0.path(), command);
-    assert!(output.status.success(), "{command}: {}", stderr(&output));
+    let is_ignored = command.starts_with("sweep")
+        && (stdout(&output) + &stderr(&output)).contains("ignores the batch timeout");
+    assert_eq!(
+        output.status.code(),
+        Some(if is_ignored { 4 } else { 0 }),
+        "{command}: {}",
+        stderr(&output)
+    );
     (stdout(&output), stderr(&output))
 }
 

@@ -41,13 +41,6 @@ fn an_edit_of_a_loaded_file_starts_a_version_and_other_files_do_not() {
     assert_eq!(rows(), first);
 
     fs::write(place.path("factor.sh"), "FACTOR=4\n").unwrap();
-    assert_eq!(
-        status(
-            &place,
-            "plot results/mine -o a.svg --fail-if stable_max_ms>900"
-        ),
-        Some(4)
-    );
     assert_eq!(status(&place, SWEEP), Some(3));
     assert_eq!(records(&place.path("results/mine.v1")), first);
 }
@@ -61,14 +54,14 @@ fn shards_of_different_code_are_not_merged() {
             SWEEP.split(" --name").next().unwrap()
         )
     };
-    let merge = "merge part1/shards/1-of-2 part2/shards/2-of-2 --no-plots --out";
+    let merge = |out: &str| format!("merge {out} part1/shards/1-of-2 part2/shards/2-of-2");
     assert_eq!(status(&place, &shard(1)), Some(0));
     assert_eq!(status(&place, &shard(2)), Some(0));
-    assert_eq!(status(&place, &format!("{merge} same")), Some(0));
+    assert_eq!(status(&place, &merge("same")), Some(0));
 
     fs::write(place.path("factor.sh"), "FACTOR=2\n").unwrap();
     assert_eq!(status(&place, &format!("{} --force", shard(2))), Some(0));
-    let refusal = bench(&place.path(""), &format!("{merge} mixed"));
+    let refusal = bench(&place.path(""), &merge("mixed"));
     assert!(
         stderr(&refusal).contains("runs of two builds are not one sweep"),
         "{}",

@@ -36,6 +36,7 @@ mod resume;
 mod runs;
 mod saved_folders;
 mod shards;
+mod shared_folder;
 mod short_results;
 mod shrinking;
 mod simulated_time;

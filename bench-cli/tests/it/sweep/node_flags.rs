@@ -27,7 +27,7 @@ fn slow_a_node_that_ignores_the_timeout_stops_the_sweep() {
     );
     let said = stderr(&output);
     assert!(
-        output.status.success() && said.contains("overrides --batch-timeout"),
+        output.status.code() == Some(4) && said.contains("overrides --batch-timeout"),
         "{said}"
     );
     assert!(

@@ -234,10 +234,7 @@ fn a_committed_sweep_without_its_logs_is_no_clone_and_a_clone_chooses_no_maelstr
     let clone = Place::new();
     copy_folder(&place.path("clone"), &clone.path(""));
     let refusal = stderr(&try_sweep(&clone, "--name mine --bin ./node --runs 2"));
-    assert!(
-        refusal.contains("its runs were made elsewhere"),
-        "{refusal}"
-    );
+    assert!(refusal.contains("--node-env DESIGN=tree"), "{refusal}");
 
     let flags = "--name mine --bin ./node --node-env DESIGN=tree --engine maelstrom --dry-run";
     let plan = try_sweep(&clone, flags);

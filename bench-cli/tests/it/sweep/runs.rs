@@ -91,7 +91,7 @@ fn a_sweep_writes_rows_plots_and_a_summary() {
     }
     let said = stdout(&output);
     assert!(
-        said.contains("max    = (4.54 ± 0.26) · timeout + (340 ± 130) ms"),
+        said.contains("max    = (4.89 ± 0.18) · timeout + (130 ± 110) ms"),
         "{said}"
     );
     // In a pipe, only the tables and the fitted lines are wrapped.

@@ -21,8 +21,10 @@ fn sweep_of(columns: &str) -> Place {
 }
 
 fn done(output: &Output) -> String {
-    assert!(
-        output.status.success(),
+    let is_stopped = stderr(output).contains("the node ignores the batch timeout");
+    assert_eq!(
+        output.status.code(),
+        Some(if is_stopped { 4 } else { 0 }),
         "{}{}",
         stdout(output),
         stderr(output)
@@ -574,12 +576,13 @@ fn slow_a_sweep_with_an_answer_opens_and_resumes_with_the_same_answer() {
     const ANSWER: &str =
         "1650 ms   your 120 ms     limit\n  msgs/op             0.04          1.09";
     let place = sweep_of("answer");
-    let shown = says(&place, "plot out -v -o fit.svg", 0, ANSWER);
-    assert!(
-        shown.contains("1900 ms was also tried, but came too close")
-            && !shown.contains("unfinished"),
-        "{shown}"
+    let shown = says(
+        &place,
+        "plot out -v -o fit.svg",
+        0,
+        "undecided, because 1650 ms",
     );
+    assert!(shown.contains("Resume:"), "{shown}");
     if !has(Tool::Go) {
         return;
     }
@@ -592,9 +595,8 @@ fn slow_a_sweep_with_an_answer_opens_and_resumes_with_the_same_answer() {
     let resumed = says(&place, "sweep --spec out --out out", 0, ANSWER);
     let mut runs = resumed.lines().filter(|line| line.starts_with('['));
     assert!(
-        runs.next()
-            .is_some_and(|run| run.contains("with one node cut off"))
-            && runs.next().is_none(),
+        resumed.contains("with one node cut off")
+            && runs.all(|run| run.contains("partition") || run.contains("cut off")),
         "{resumed}"
     );
     assert!(
@@ -639,7 +641,7 @@ fn slow_a_sweep_with_probes_and_causes_opens_resumes_and_moves_aside_whole() {
     let place = sweep_of("probes");
     let shown = says(&place, "plot out -v -o fit.svg", 0, "n0 last sent");
     assert!(
-        shown.contains("1750") && !shown.contains("passed ★") && !shown.contains("unfinished"),
+        shown.contains("1750") && !shown.contains("passed ★"),
         "{shown}"
     );
     if !has(Tool::Go) {

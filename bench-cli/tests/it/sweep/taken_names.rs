@@ -97,10 +97,10 @@ fn a_constant_that_is_named_like_a_setting_gets_the_flags_that_vary_it() {
 
     let (status, screen) = dry_run("--param topology=line,tree");
     assert!(
-        status == Some(0) && screen.contains("your constant TOPOLOGY as it is"),
+        status == Some(2) && screen.contains("or your constant TOPOLOGY"),
         "{screen}"
     );
-    assert!(screen.contains(ADVICE) && screen.contains("--topology tree"));
+    assert!(screen.contains(ADVICE) && screen.contains("--topology line,tree"));
 
     let (status, screen) = dry_run("--param topology=line,tree --vary topology=TOPOLOGY");
     assert!(status == Some(2) && screen.contains(ADVICE), "{screen}");

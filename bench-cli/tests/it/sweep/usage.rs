@@ -29,7 +29,7 @@ fn a_program_is_swept_over_the_default_timeouts() {
             all.lines().count(),
             all.matches("BATCH_TIMEOUT_MS=800 ").count()
         ),
-        (18, 3),
+        (21, 3),
         "{all}"
     );
     for flags in [

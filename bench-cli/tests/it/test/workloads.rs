@@ -51,7 +51,7 @@ const CASES: [Case; 14] = [
         1,
         ":range [0 199]",
     ),
-    ("unique-ids", "ids", "mixed", "", 2, ":valid? :unknown"),
+    ("unique-ids", "ids", "mixed", "", 1, ":valid? :unknown"),
     // A node that counts in memory issues the same ids again after a kill.
     (
         "unique-ids",

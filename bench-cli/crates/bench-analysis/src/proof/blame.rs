@@ -8,6 +8,7 @@ use bench_data::spec::{Node, RunSpec};
 use bench_runner::causes::Defect;
 use bench_runner::judge::has_healthy_network;
 
+use super::controls::Lacking;
 use crate::SweepRuns;
 use crate::conclusions::is_tried_with_partitions;
 use crate::runs::{Attempt, Failure, NodeVariant, PartitionKind, Purpose};
@@ -165,7 +166,13 @@ impl SweepRuns {
             ..deciding
         };
         self.blame_without_controls(attempt, deciding)
-            .unwrap_or_else(|| self.blame_by_controls(deciding).unwrap_or(MISSING))
+            .unwrap_or_else(|| match self.blame_by_controls(deciding) {
+                Ok(finding) => finding,
+                Err(Lacking::Extremes) if self.has_blamed_node(deciding.record) => {
+                    (Blame::Node, "the sweep has ended with this failure")
+                }
+                Err(_) => MISSING,
+            })
     }
 
     /// Returns `None` if the timeout may explain the failure, which only control runs can show.
@@ -270,9 +277,12 @@ impl SweepRuns {
         let run = &failed.run;
 
         if let Some(crash) = self.crash_without_partitions(failed) {
-            return self
-                .blame_by_extremes(&crash)
-                .map_or(Blame::Unexplained, |(blame, _)| blame);
+            return match self.blame_by_extremes(&crash) {
+                Some((blame, _)) => blame,
+                // A stored failure stays a failure.
+                None if self.is_finished() && no_survivor_excuses(failed) => Blame::Node,
+                None => Blame::Unexplained,
+            };
         }
 
         // Without a seed, a run has met other partitions.

@@ -146,7 +146,10 @@ impl SweepRuns {
             record: &record,
             ..failure.attempt
         };
-        self.blame_without_controls(attempt, attempt).is_none()
+        let is_settled =
+            failure.blame == Blame::Node && self.planning.is_some() && self.is_finished();
+        !is_settled
+            && self.blame_without_controls(attempt, attempt).is_none()
             && self.blame_by_controls(attempt) == Err(lacking)
     }
 
@@ -252,8 +255,6 @@ impl SweepRuns {
             self.check_own_timeout(failed, finding)
         } else if self.follows_confirmation(attempt) {
             Ok((Blame::Node, "the timeout had been confirmed"))
-        } else if self.has_blamed_node(failed) {
-            Ok((Blame::Node, "the sweep has ended with this failure"))
         } else {
             Err(Lacking::Extremes)
         }

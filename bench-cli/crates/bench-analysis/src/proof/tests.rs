@@ -162,13 +162,13 @@ fn a_recovery_or_a_stored_control_chooses_between_the_node_and_the_timeout() {
         (
             row(900, Status::Crashed),
             idle(Status::Crashed),
-            Blame::Configuration,
+            Blame::Unexplained,
         ),
         (row(900, Status::Crashed), idle(Status::Ok), Blame::Node),
         (
             refusing(900, Some(50)),
             refusing(1800, Some(400)),
-            Blame::Configuration,
+            Blame::Unexplained,
         ),
         (refusing(900, Some(50)), row(1800, Status::Ok), Blame::Node),
         (
@@ -207,7 +207,7 @@ fn late_values_are_blamed_on_the_timeout_only_if_other_runs_are_slow_too() {
 }
 
 #[test]
-fn a_finished_sweep_of_an_earlier_release_keeps_its_result_unless_that_was_wrong() {
+fn the_control_runs_of_an_earlier_release_keep_a_failure_but_excuse_none() {
     let mut lossy = proven();
     lossy.add(Purpose::Search, [row(900, Status::LostValues)]);
     lossy.add(
@@ -219,9 +219,7 @@ fn a_finished_sweep_of_an_earlier_release_keeps_its_result_unless_that_was_wrong
     let mut crashing = proven();
     crashing.add(Purpose::Search, [row(900, Status::Crashed)]);
     crashing.add(Purpose::Control, [idle(Status::Crashed)]);
-    assert_eq!(crashing.failures()[0].blame, Blame::Configuration);
-    crashing.add(Purpose::Search, [row(900, Status::Ok)]);
-    assert_eq!(crashing.failures()[0].blame, Blame::Node);
+    assert_eq!(crashing.failures()[0].blame, Blame::Unexplained);
 }
 
 #[test]
@@ -282,7 +280,11 @@ fn a_parameter_is_blamed_only_if_the_same_seed_is_correct_without_it() {
 #[test]
 fn a_broken_parameter_is_rejected_at_every_timeout_and_a_broken_node_with_every_parameter() {
     let mut sweep = proven();
-    sweep.add_row(with_fanout(1, OWN_MS, Status::Invalid));
+    let failed = with_fanout(1, OWN_MS, Status::Invalid);
+    let control = with_long_recovery(row(OWN_MS, Status::Ok))
+        .with(|record| record.run.seed = failed.run.seed);
+    sweep.add_row(failed);
+    sweep.add(Purpose::Control, [control]);
     assert!(matches!(
         proof_at(&sweep, &with_fanout(1, 900, Status::Ok)),
         Proof::Rejected(_)

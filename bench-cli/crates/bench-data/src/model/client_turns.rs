@@ -51,15 +51,19 @@ impl Cluster {
         // Stop the sum at twice the window plus a few turns. Later operations almost never fall within the
         // window.
         let last = 2.0 * window / turn + 4.0;
+        // The operations up to this one fall within the window for certain, so they are counted, not summed.
+        let certain = ((window - ERFC_CUTOFF * SQRT_2 * scatter * (window / turn).sqrt()) / turn)
+            .floor()
+            .max(0.0);
         let operations = (1..)
-            .map(f64::from)
+            .map(|further| certain + f64::from(further))
             .take_while(|operation| *operation < last)
             .map(late);
         let operations: f64 = operations
             .take_while(|late| *late < ERFC_CUTOFF)
             .map(probability_within)
             .sum();
-        1.0 / (turn * (operations + 1.0 / BROADCAST_FRACTION))
+        1.0 / (turn * (certain + operations + 1.0 / BROADCAST_FRACTION))
     }
 }
 

@@ -21,6 +21,8 @@ pub enum Cell {
     Number(f64),
     Flag(bool),
     Text(String),
+    /// The words of a command line. Scripts pass them on, so a leading dash is not escaped.
+    Arguments(String),
 }
 
 impl Cell {
@@ -34,7 +36,7 @@ impl Cell {
             Cell::Flag(flag) => flag.to_string(),
             // Remove control characters, so that each record is exactly one line. This makes it possible to
             // detect a partly written record.
-            Cell::Text(text) => text
+            Cell::Text(text) | Cell::Arguments(text) => text
                 .split(char::is_control)
                 .filter(|part| !part.is_empty())
                 .collect::<Vec<_>>()
@@ -45,11 +47,12 @@ impl Cell {
     /// Like [`Cell::text`], but puts an apostrophe before a text that a spreadsheet would take for a formula.
     pub fn field(&self) -> String {
         let text = self.text();
-        if is_formula(&text) {
-            format!("'{text}")
+        let is_escaped = if matches!(self, Cell::Arguments(_)) {
+            begins_with_sign(&text)
         } else {
-            text
-        }
+            is_formula(&text)
+        };
+        if is_escaped { format!("'{text}") } else { text }
     }
 
     pub(super) fn count<T: TryInto<u64>>(count: Option<T>) -> Cell {
@@ -61,7 +64,22 @@ impl Cell {
 
 /// Apostrophes are skipped, so that a text that has its own gets one more, and reads back unchanged.
 fn is_formula(text: &str) -> bool {
+    let bare = text.trim_start_matches('\'');
+    begins_with_sign(bare)
+        || bare.starts_with('-') && !bare.parse::<f64>().is_ok_and(f64::is_finite)
+}
+
+fn begins_with_sign(text: &str) -> bool {
     text.trim_start_matches('\'').starts_with(['=', '+', '@'])
+}
+
+/// Undoes [`Cell::field`] for [`Cell::Arguments`], whose own quotes may precede a dash.
+pub(super) fn unescaped_arguments(field: &str) -> &str {
+    if begins_with_sign(field) {
+        unescaped(field)
+    } else {
+        field
+    }
 }
 
 /// Undoes [`Cell::field`].

@@ -157,7 +157,7 @@ mod tests {
         );
         let line = String::from_utf8(columns::line(&record, &own)).unwrap();
         assert!(
-            line.ends_with(",3,\"push, \"\"pull\"\"\",1500,0.25,,\n"),
+            line.ends_with(",3,\"push, \"\"pull\"\"\",1500,0.25,,,\n"),
             "{line}"
         );
         let rows = crate::record::csv_file::parse(&format!("{header}\n{line}")).unwrap();

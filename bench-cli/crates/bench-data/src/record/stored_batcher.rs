@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::spec::RunSpec;
 use crate::spec::file::NodeTable;
+use bench_runner::options::secrets;
 
 const VARIABLE: &str = "BENCH_CLI_BATCHER_MS";
 
@@ -24,7 +25,10 @@ pub(super) fn set_variables(run: &mut RunSpec, variables: impl Iterator<Item = (
     for (name, value) in variables {
         match value.parse() {
             Ok(ms) if name == VARIABLE => run.batcher = Some(Duration::from_millis(ms)),
-            _ => run.env.push((name, value)),
+            _ => {
+                let value = secrets::shown(&name, &value);
+                run.env.push((name, value));
+            }
         }
     }
 }

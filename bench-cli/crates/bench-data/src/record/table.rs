@@ -86,6 +86,19 @@ impl<'a> Table<'a> {
     /// Returns the non-empty rows, starting with the header.
     pub(super) fn rows(&self) -> impl Iterator<Item = Row> {
         let (mut counted, mut line) = (0, self.lines_above + 1);
+        let header = self.verbatim_rows().next().unwrap_or_default();
+        let arguments = header
+            .iter()
+            .position(|name| name.eq_ignore_ascii_case("node_args"));
+        let unescaped = move |(index, field): (usize, &str)| {
+            if Some(index) == arguments {
+                cell::unescaped_arguments(field)
+            } else {
+                cell::unescaped(field)
+            }
+            .to_owned()
+        };
+
         self.verbatim_rows().map(move |fields| {
             // The reader's position includes blank lines before the record, so skip them.
             let rest = &self.text[fields.position().map_or(0, |start| start.byte() as usize)..];
@@ -94,7 +107,7 @@ impl<'a> Table<'a> {
             counted = start;
             let has_apostrophe = fields.iter().any(|field| field.starts_with('\''));
             let fields = if has_apostrophe {
-                fields.iter().map(cell::unescaped).collect()
+                fields.iter().enumerate().map(unescaped).collect()
             } else {
                 fields
             };

@@ -45,4 +45,4 @@ pub use run::RunSpec;
 pub use sweep::{Grid, SweepSpec};
 
 /// The maximum number of runs in a sweep. A larger sweep is probably a typo, and would not fit in memory.
-pub const MAX_RUNS: usize = 1_000_000;
+pub const MAX_RUNS: usize = bench_runner::options::size_limits::MAX_RUNS as usize;

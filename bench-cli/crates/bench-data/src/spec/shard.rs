@@ -93,6 +93,13 @@ impl SweepSpec {
     /// # Errors
     /// As [`SweepSpec::runs_of`].
     pub fn shards(&self, count: u32) -> anyhow::Result<Vec<(Shard, Vec<RunSpec>)>> {
+        anyhow::ensure!(
+            count as usize <= super::MAX_RUNS,
+            bench_runner::options::usage::UsageError::new(format!(
+                "--shard asks for {count} shards; give at most {}",
+                super::MAX_RUNS
+            ))
+        );
         let mut shards: Vec<(Shard, Vec<RunSpec>)> =
             Shard::all(count).map(|shard| (shard, Vec::new())).collect();
         let runs = self.runs()?;

@@ -58,8 +58,6 @@ pub enum RunPhase {
     Final {
         /// The time at which the recovery ended.
         since: Time,
-        /// The thread indices, in the order in which the threads start their final operations.
-        order: Vec<usize>,
     },
     /// The run is over.
     Done,
@@ -133,6 +131,8 @@ pub struct Run<P> {
     clients: Vec<Client>,
     threads: Vec<Thread>,
     free_threads: usize,
+    /// The threads that may have a final operation to start. Asking all of them after each reply would take quadratic time.
+    awaiting_final: Vec<usize>,
     /// The thread whose turn is next. The value `threads.len()` stands for the nemesis.
     next_thread: usize,
     generator: Generator,
@@ -180,6 +180,7 @@ impl<P: Payload> Run<P> {
                 .map(|client| Thread::new(client, nodes))
                 .collect(),
             free_threads: clients,
+            awaiting_final: Vec::new(),
             next_thread: 0,
             workload: settings.workload.clients(&settings, &mut generator.rng),
             generator,

@@ -28,6 +28,8 @@ pub(super) struct Thread {
     request: Option<Call>,
     /// The number of final operations that the thread has invoked.
     final_invoked: usize,
+    /// The thread's place in the order in which the threads start their final operations.
+    final_rank: usize,
     /// The thread's next final operation, with the time at which it is due.
     next_final: Option<(Time, Invocation)>,
 }
@@ -42,6 +44,7 @@ impl Thread {
             pending: None,
             request: None,
             final_invoked: 0,
+            final_rank: 0,
             next_final: None,
         }
     }
@@ -118,17 +121,13 @@ impl<P: Payload> Run<P> {
             RunPhase::Recovery(since) => {
                 let mut order: Vec<usize> = (0..self.threads.len()).collect();
                 self.generator.nemesis_rng.shuffle(&mut order);
-                Some(RunPhase::Final { since, order })
+                for (rank, &thread) in order.iter().enumerate() {
+                    self.threads[thread].final_rank = rank;
+                }
+                self.awaiting_final = order;
+                Some(RunPhase::Final { since })
             }
-            RunPhase::Final {
-                since,
-                ref mut order,
-            } => {
-                let order = std::mem::take(order);
-                let is_over = self.operate_final(now, since, &order);
-                self.phase = RunPhase::Final { since, order };
-                is_over.then_some(RunPhase::Done)
-            }
+            RunPhase::Final { since } => self.operate_final(now, since).then_some(RunPhase::Done),
         }
     }
 
@@ -177,8 +176,11 @@ impl<P: Payload> Run<P> {
     }
 
     /// Invokes the final operations that are due. Returns whether all threads have finished.
-    fn operate_final(&mut self, now: Time, since: Time, order: &[usize]) -> bool {
-        for &thread in order {
+    fn operate_final(&mut self, now: Time, since: Time) -> bool {
+        let mut threads = std::mem::take(&mut self.awaiting_final);
+        threads.sort_unstable_by_key(|&thread| self.threads[thread].final_rank);
+        threads.dedup();
+        for thread in threads {
             while self.threads[thread].pending.is_none() {
                 let Thread {
                     final_invoked: done,
@@ -195,7 +197,13 @@ impl<P: Payload> Run<P> {
                     Some((now + after, operation))
                 });
                 match due {
-                    None => break,
+                    None => {
+                        // A workload that asks repeatedly may go on after another thread's reply.
+                        if done > 1 {
+                            self.awaiting_final.push(thread);
+                        }
+                        break;
+                    }
                     Some((at, operation)) if at <= now => {
                         self.threads[thread].final_invoked += 1;
                         self.begin(now, thread, operation);
@@ -203,6 +211,7 @@ impl<P: Payload> Run<P> {
                     due @ Some((at, _)) => {
                         self.wake = self.wake.min(at);
                         self.threads[thread].next_final = due;
+                        self.awaiting_final.push(thread);
                         break;
                     }
                 }
@@ -398,5 +407,8 @@ impl<P: Payload> Run<P> {
             self.threads[thread].process += self.threads.len() as u32;
         }
         self.free_threads += 1;
+        if matches!(self.phase, RunPhase::Final { .. }) {
+            self.awaiting_final.push(thread);
+        }
     }
 }

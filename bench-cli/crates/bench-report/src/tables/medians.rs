@@ -13,6 +13,7 @@ use bench_runner::output::sheet::Sheet;
 
 use super::cells::axis_title;
 use crate::plot::{Metrics, Selection};
+use bench_data::model::MessageModel;
 
 /// The title of the column that compares measured messages with the message model.
 pub(crate) const ABOVE_MODEL: &str = "vs. theory";
@@ -84,6 +85,7 @@ fn build(
     sheet.header.push(CORRECT.to_owned());
     sheet.header.extend(limits.iter().map(Limits::title));
     for (shown, curve, has_idle_timer) in curves {
+        let model = curve.series().message_model();
         for row in curve.table_rows() {
             let is_unbatched = has_idle_timer && curve.table_rows().count() == 1;
             let no_timeout = in_place_of_timeout(&row.runs);
@@ -101,7 +103,10 @@ fn build(
             }
             cells.insert(
                 model_column,
-                above_model(curve.series(), row).unwrap_or_else(|| "–".to_owned()),
+                model
+                    .as_ref()
+                    .and_then(|model| above_model(model, row))
+                    .unwrap_or_else(|| "–".to_owned()),
             );
             cells.push(format!(
                 "{}/{}",
@@ -159,10 +164,8 @@ fn measured_metrics(series: &[Series<'_>]) -> Vec<Metric> {
     metrics
 }
 
-fn above_model(series: &Series<'_>, row: &Row<'_>) -> Option<String> {
-    let modelled = series
-        .message_model()?
-        .msgs_per_op(Duration::from_secs_f64(row.point.x / 1e3));
+fn above_model(model: &MessageModel, row: &Row<'_>) -> Option<String> {
+    let modelled = model.msgs_per_op(Duration::from_secs_f64(row.point.x / 1e3));
     let percent = 100.0 * (row.point.msgs_per_op?.median / modelled - 1.0);
     (modelled > 0.0).then(|| format!("{:+} %", percent.round_ties_even() as i64))
 }

@@ -12,7 +12,6 @@ pub use self::crash_point::CrashPoint;
 pub use self::validation::ensure_valid_settings;
 use crate::options::engine::ClockKind;
 use crate::options::node::NodeCommand;
-pub use crate::options::size_limits::ensure_rate_within_limit;
 
 /// The environment variable that names a directory whose files survive when a node is killed.
 pub const DATA_VARIABLE: &str = "DATA_DIR";

@@ -5,18 +5,25 @@ use bench_harness::settings::{InvalidSetting, Settings};
 
 use super::{CrashPoint, TestConfig};
 use crate::options::engine::ClockKind;
-use crate::options::size_limits::{ensure_rate_within_limit, ensure_within_limits};
+use crate::options::size_limits::{ensure_size_can_run, ensure_within_limits};
 
 /// Fails if these settings do not go together, under any clock.
 pub fn ensure_valid_settings(settings: &Settings) -> Result<(), InvalidSetting> {
+    ensure_valid_for(settings, None)
+}
+
+fn ensure_valid_for(
+    settings: &Settings,
+    max_operations: Option<u64>,
+) -> Result<(), InvalidSetting> {
     ensure_within_limits(settings)?;
-    ensure_rate_within_limit(settings)?;
+    ensure_size_can_run(settings, max_operations)?;
     settings.workload.validate(settings)
 }
 
 impl TestConfig {
     pub fn ensure_valid(&self) -> Result<(), InvalidSetting> {
-        ensure_valid_settings(&self.settings)?;
+        ensure_valid_for(&self.settings, self.max_operations)?;
         if self.clock == ClockKind::Real && self.settings.nemesis.faults.has_power_loss() {
             return Err(InvalidSetting(
                 "--nemesis power needs simulated time; remove --real-time".to_owned(),

@@ -363,7 +363,9 @@ mod tests {
             prop_assert_eq!(judge(&after, policy).findings().len(), found.len() + 1);
             // Nor does a doubt make a pass, unless the finding was to be expected.
             let expected: Vec<_> = circumstances.iter().copied().filter(|one| one.weight() == Weight::Expected).collect();
-            prop_assert!(rank(&before, policy) > 0 || rank(&evidence(&found, &expected, validity), policy) == 0);
+            // A plain test fails only on proof, though.
+            let needs_proof = policy.fails(Class::Safety, &wrong()) && !policy.demands(Class::Safety, &wrong());
+            prop_assert!(needs_proof || rank(&before, policy) > 0 || rank(&evidence(&found, &expected, validity), policy) == 0);
             if found.contains(&wrong()) && policy.demands(Class::Safety, &wrong()) {
                 prop_assert_eq!(rank(&before, policy), 2);
             }

@@ -10,7 +10,7 @@ use bench_harness::settings::{Availability, InvalidSetting, Settings, WorkloadKi
 
 use super::durations::{DefaultUnit, parse_duration};
 use super::engine::EngineKind;
-use super::size_limits::{ensure_rate_within_limit, ensure_within_limits};
+use super::size_limits::{ensure_each_can_run, ensure_within_limits};
 use super::value::Value;
 use super::{durations, list};
 
@@ -294,7 +294,7 @@ impl SettingDef {
         let mut probe = Settings::default();
         for value in self.parse_list(text)? {
             self.apply(&mut probe, &value)?;
-            ensure_rate_within_limit(&probe)?;
+            ensure_each_can_run(&probe)?;
         }
         Ok(())
     }

@@ -1,6 +1,22 @@
 //! The largest runs. Beyond these sizes, a run would exhaust the machine before it could say anything.
 
+use std::str::FromStr;
+
 use bench_harness::settings::{Concurrency, InvalidSetting, Settings};
+
+/// The most runs of a command, and so the most shards.
+pub const MAX_RUNS: u64 = 1_000_000;
+/// `soak` keeps nothing of a run that passes, and makes thousands in a second.
+pub const MAX_SOAK_RUNS: u64 = 1_000_000_000;
+/// Each job has a thread.
+pub const MAX_JOBS: u64 = 1000;
+
+/// An operation takes about half a kilobyte of memory.
+const MAX_OPERATIONS: f64 = 3e6;
+/// Every node keeps a copy of every value.
+const MAX_COPIES: f64 = 1e8;
+/// Timers tick even while no operation is made.
+const MAX_SECONDS: f64 = 1e5;
 
 /// Fails if a size in `settings` is past its limit.
 pub(crate) fn ensure_within_limits(settings: &Settings) -> Result<(), InvalidSetting> {
@@ -19,9 +35,63 @@ pub(crate) fn ensure_within_limits(settings: &Settings) -> Result<(), InvalidSet
     )
 }
 
-/// Fails if the rate is too high for a new run. Stored runs may have a higher one, so their readers do not ask.
-pub fn ensure_rate_within_limit(settings: &Settings) -> Result<(), InvalidSetting> {
-    ensure("rate", settings.rate, 1e6, "operations per second")
+/// Fails if one setting is too high for a new run. Stored runs may have a higher one, so their readers do not ask.
+pub(crate) fn ensure_each_can_run(settings: &Settings) -> Result<(), InvalidSetting> {
+    ensure("rate", settings.rate, 1e6, "operations per second")?;
+    ensure(
+        "max-writes-per-key",
+        settings.max_writes_per_key as f64,
+        1e6,
+        "writes",
+    )?;
+    for (flag, time) in [
+        ("time-limit", settings.time_limit),
+        ("recovery", settings.recovery),
+        ("latency", settings.latency.mean),
+        ("nemesis-interval", settings.nemesis.interval),
+    ] {
+        ensure(flag, time.as_secs_f64(), MAX_SECONDS, "seconds")?;
+    }
+    Ok(())
+}
+
+/// Fails if a new run is too large, in one setting or as a whole. It ends after `max_operations`, if that is given.
+pub fn ensure_size_can_run(
+    settings: &Settings,
+    max_operations: Option<u64>,
+) -> Result<(), InvalidSetting> {
+    ensure_each_can_run(settings)?;
+
+    let operations = (settings.rate * settings.time_limit.as_secs_f64())
+        .min(max_operations.map_or(f64::MAX, |max| max as f64))
+        .round();
+    if operations > MAX_OPERATIONS {
+        return Err(InvalidSetting(format!(
+            "--rate and --time-limit ask for {operations} operations, and a run has at most {MAX_OPERATIONS}; lower one of them. \
+             --time-limit is in seconds"
+        )));
+    }
+
+    let copies = operations * settings.node_count as f64;
+    if settings.workload.has_stable_latencies() && copies > MAX_COPIES {
+        return Err(InvalidSetting(format!(
+            "--rate, --time-limit and --node-count ask for {operations} operations on {} nodes, and the product of the two is at most \
+             {MAX_COPIES}; lower one of these flags",
+            settings.node_count
+        )));
+    }
+    Ok(())
+}
+
+/// Parses a flag that counts something, from 1 to `MAX`.
+pub fn count<T: FromStr, const MAX: u64>(text: &str) -> Result<T, String> {
+    let is_within = text
+        .parse()
+        .is_ok_and(|count: u64| (1..=MAX).contains(&count));
+    text.parse()
+        .ok()
+        .filter(|_| is_within)
+        .ok_or_else(|| format!("give a whole number of at least 1 and at most {MAX}"))
 }
 
 fn ensure(flag: &str, size: f64, max: f64, unit: &str) -> Result<(), InvalidSetting> {
@@ -63,6 +133,38 @@ mod tests {
                 "{name} {text}"
             );
         }
+    }
+
+    #[test]
+    fn a_run_is_limited_as_a_whole() {
+        let run = |nodes, rate, seconds, max_operations| {
+            let time_limit = std::time::Duration::from_secs(seconds);
+            ensure_size_can_run(
+                &Settings {
+                    node_count: nodes,
+                    rate,
+                    time_limit,
+                    ..Settings::default()
+                },
+                max_operations,
+            )
+        };
+        assert_eq!(run(25, 100.0, 20_000, None), Ok(()));
+        assert_eq!(run(10_000, 100.0, 20, None), Ok(()));
+        assert_eq!(run(25, 1e6, 600, Some(1000)), Ok(()));
+
+        assert!(
+            run(25, 1e6, 600, None)
+                .unwrap_err()
+                .0
+                .starts_with("--rate and --time-limit")
+        );
+        assert!(
+            run(5000, 100.0, 2000, None)
+                .unwrap_err()
+                .0
+                .contains("--node-count")
+        );
     }
 
     #[test]

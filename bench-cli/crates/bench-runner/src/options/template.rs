@@ -5,6 +5,7 @@ use std::str::FromStr;
 
 use anyhow::{Context as _, bail};
 
+use super::secrets;
 use super::shell;
 use super::usage::SOURCE_VARIABLE;
 use super::value::Value;
@@ -98,6 +99,10 @@ impl EnvTemplate {
         &self.name
     }
 
+    pub fn is_secret(&self) -> bool {
+        self.value == secrets::HIDDEN && secrets::shown(&self.name, "value") == secrets::HIDDEN
+    }
+
     /// Returns whether the variable is one of `--node-env`, and not one that `--source` has added.
     pub fn is_from_user(&self) -> bool {
         self.name() != SOURCE_VARIABLE
@@ -127,10 +132,11 @@ impl FromStr for EnvTemplate {
         else {
             bail!("{text:?} does not set a variable; write NAME=VALUE");
         };
-        replace(value, |_| Ok(String::new()))?;
+        let value = secrets::keep_read(name, value);
+        replace(&value, |_| Ok(String::new()))?;
         Ok(EnvTemplate {
             name: name.to_owned(),
-            value: value.to_owned(),
+            value,
         })
     }
 }

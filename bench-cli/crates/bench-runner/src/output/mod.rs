@@ -3,6 +3,7 @@
 
 pub mod html;
 pub mod markup;
+pub mod private;
 pub mod sheet;
 pub mod terminal;
 pub mod wrap;

@@ -34,6 +34,7 @@ use self::traced::{SimulatedProcess, Start, Workers};
 use crate::error::RunError;
 use crate::options::batcher;
 use crate::options::node::NodeCommand;
+use crate::options::secrets;
 use crate::output_tail::{KEPT_BYTES, LastLines, OutputTail};
 use crate::program::directory::WorkingDirectory;
 use crate::program::{self, Unrunnable};
@@ -150,7 +151,7 @@ impl NodeProcess {
                     .map(|path| ("PATH", path)),
             );
             command.envs(directory.is_new().then(|| ("TMPDIR", directory.path())));
-            command.args(&node.args).envs(node.env.iter().cloned());
+            command.args(&node.args).envs(secrets::revealed(&node.env));
             command.current_dir(directory.path()).process_group(0);
             match &mut host {
                 Host::Real => {

@@ -14,6 +14,7 @@ use bench_runner::program::{Unrunnable, is_executable};
 
 use super::Backend;
 use super::locate::{Launcher, Places};
+use bench_runner::options::secrets;
 
 /// The subcommand that runs the bundled node. Maelstrom's `--bin` takes only a path, so the subcommand is
 /// passed as the node's first argument.
@@ -137,6 +138,7 @@ impl Programs {
         };
         command.args.extend(run.args.iter().cloned());
         command.env = run.environment();
+        secrets::ensure_known(&command.env)?;
         command.batcher = run.batcher;
         Ok(command)
     }

@@ -4,7 +4,6 @@ use std::path::Path;
 
 use anyhow::ensure;
 use bench_data::spec::Node;
-use bench_data::spec::backend::Backend;
 use bench_data::spec::defaults::{CodeChange, StoredDefaults};
 use bench_data::spec::file::SPEC_FILE;
 use bench_source::Source;
@@ -12,7 +11,7 @@ use bench_source::Source;
 use super::attempts_table::AttemptsTable;
 use super::versions::History;
 use super::versions::history::has_measured_source;
-use super::{SweepFolder, folder, locality, todays_code};
+use super::{SweepFolder, folder, todays_code, typed_here};
 
 /// Returns `None` if `folder` has no `sweep.toml`.
 ///
@@ -31,17 +30,17 @@ pub fn read_defaults(folder: &Path) -> anyhow::Result<Option<StoredDefaults>> {
         description.file.sample = plan.sample;
     }
 
-    let file = &description.file;
-    let is_in_process = file.node.bin.is_none()
-        && file
-            .engine
-            .is_some_and(|engine| !Backend::new(engine, &Node::Bundled).spawns_process());
     let attempts_table = AttemptsTable::read(folder)?.unwrap_or_default();
-    Ok(Some(StoredDefaults {
-        is_cloned: !locality::has_run_here(folder, !is_in_process),
+    let mut defaults = StoredDefaults {
         description,
+        untyped_flags: Vec::new(),
         former_timeouts_ms: attempts_table.former_timeouts_ms,
-    }))
+    };
+    defaults.untyped_flags = defaults.launch_flags();
+    defaults
+        .untyped_flags
+        .retain(|flag| !typed_here::has_note(folder, flag));
+    Ok(Some(defaults))
 }
 
 /// Compares today's `source` with the one that the sweep in `folder` has measured.

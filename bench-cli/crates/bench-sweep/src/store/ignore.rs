@@ -5,7 +5,7 @@ use std::path::Path;
 use bench_runner::text;
 use bench_source::TrackedFiles;
 
-use super::folder::{IGNORE_FILE, RUNS_FOLDER, replace_file};
+use super::folder::{IGNORE_FILE, replace_file};
 
 /// The contents that earlier releases gave the `.gitignore` of a sweep.
 const EARLIER_IGNORE_FILES: [&str; 3] = [
@@ -21,7 +21,7 @@ const HEADING: &str = "# The working material of a sweep of bench-cli.";
 /// `git add answer` would fail if the folder itself were ignored.
 const PATTERNS: &str = "/runs/\n/answer/*\n/check-[0-9]*/*\n/confirm/*\n/node-copy/\n/maelstrom.toml\n/.measuring\n/.written\n";
 
-/// Git does not bring this file, so this line tells a folder in which a node has been started from its clones.
+/// A comment with which earlier releases ended the file.
 const MEASURED_HERE: &str = "# The sweep has run in this folder.\n";
 
 /// The file hides itself too, so that it stays with what it hides when git switches to another branch.
@@ -40,33 +40,8 @@ pub(crate) fn is_own_ignore_file(file: &Path) -> bool {
     })
 }
 
-/// Returns whether the file in `folder` says that a node has been started there.
-pub(super) fn is_marked_as_measured_here(folder: &Path) -> bool {
-    text::read_lossy(&folder.join(IGNORE_FILE))
-        .is_ok_and(|text| text.contains(MEASURED_HERE.trim_end()))
-}
-
-/// Like [`hide_from_git`], for a command that starts a node.
-pub(crate) fn mark_as_measured_here(folder: &Path) {
-    write(folder, true);
-}
-
-/// Like [`mark_as_measured_here`], for a folder that has no `sweep.toml` yet. If the file cannot take the mark, the
-/// folder of the runs is the evidence.
-pub(crate) fn mark_as_begun_here(folder: &Path) {
-    mark_as_measured_here(folder);
-    if !is_marked_as_measured_here(folder) {
-        // The first run reports a folder that cannot be made.
-        let _ = std::fs::create_dir(folder.join(RUNS_FOLDER));
-    }
-}
-
 /// Writes the file into the folder of a sweep, unless the user has one there.
-fn hide_from_git(folder: &Path) {
-    write(folder, is_marked_as_measured_here(folder));
-}
-
-fn write(folder: &Path, is_measured_here: bool) {
+pub(crate) fn hide_from_git(folder: &Path) {
     let file = folder.join(IGNORE_FILE);
     if file.exists() && !is_own_ignore_file(&file) {
         return;
@@ -77,8 +52,6 @@ fn write(folder: &Path, is_measured_here: bool) {
         folder.join(".git").exists() || folder.canonicalize().ok() == std::env::current_dir().ok();
     let wanted = if is_shared && !is_hidden_from_git(folder) {
         PATTERNS.to_owned()
-    } else if is_measured_here {
-        content() + MEASURED_HERE
     } else {
         content()
     };

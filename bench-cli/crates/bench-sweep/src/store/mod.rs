@@ -29,7 +29,7 @@
 //!
 //! `reader` turns all of them into [`SweepRuns`](bench_analysis::SweepRuns). `integrity` checks that they belong
 //! together, `code` and `todays_code` tell which code they have measured, `defaults` what the next command may leave out,
-//! `locality` whether the folder is a clone, and `resume` which runs are left. `shrink` takes runs out of a sweep. The reports,
+//! `typed_here` which stored values may run, and `resume` which runs are left. `shrink` takes runs out of a sweep. The reports,
 //! the plots, `answer.json` and `best.patch` are derived from these files, by the crate `bench-cli`.
 
 pub use self::defaults::{compare_program, compare_source, read_defaults};
@@ -48,7 +48,6 @@ mod gated;
 mod ignore;
 mod index;
 pub(crate) mod integrity;
-mod locality;
 pub(crate) mod manifest;
 pub mod origin;
 mod own_columns;
@@ -64,10 +63,11 @@ pub mod shrink;
 pub(crate) mod stored_plan;
 mod sweep_folder;
 mod todays_code;
+pub mod typed_here;
 pub mod versions;
 
+pub(crate) use self::ignore::{hide_from_git, is_own_ignore_file};
 pub use self::ignore::{is_hidden_from_git, renew_ignore_file};
-pub(crate) use self::ignore::{is_own_ignore_file, mark_as_begun_here, mark_as_measured_here};
 pub(crate) use self::index::Index;
 pub(crate) use self::record::add_recorded_figures;
 pub use self::removal::remove_entry;

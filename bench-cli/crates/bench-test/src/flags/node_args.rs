@@ -15,6 +15,7 @@ use bench_source::{Conditions, Effort, Found, Profile, Purpose, Recipe, Source, 
 use clap::{ArgGroup, Args};
 
 use super::shared::{BatcherArgs, BuildArgs, LaunchArgs, SourceArgs, variable};
+use bench_runner::options::secrets;
 
 #[derive(Clone, Debug, Args)]
 #[command(mut_arg("node_args", |flag| flag.requires("program")), mut_arg("node_env", |flag| flag.requires("program")))]
@@ -58,6 +59,8 @@ impl NodeArgs {
             env: node_env.clone(),
             ..NodeCommand::default()
         };
+        secrets::ensure_known(&node.env)?;
+
         let bindings = self.bindings()?;
         let timeout = bindings.iter().find(|(name, ..)| *name == BATCH_TIMEOUT);
         let timeout = timeout.and_then(|(_, value, _)| value.as_duration());

@@ -21,6 +21,7 @@ use super::node_args::NodeArgs;
 use super::settings_args::{SettingsArgs, positive};
 use super::shared::{BuildArgs, ClockArgs, VerbosityArgs};
 use crate::search::{Explorer, Search, tactic_named};
+use bench_runner::options::size_limits::{MAX_JOBS, MAX_RUNS, MAX_SOAK_RUNS, count};
 
 /// How long a search runs if neither `--for` nor `--runs` is given.
 const DEFAULT_TIME: Duration = Duration::from_secs(300);
@@ -43,10 +44,10 @@ pub struct SearchArgs {
     pub time: Option<Duration>,
     /// Number of runs [default for the bundled node: 10000, unless --for is given]
     #[arg(long, alias = "test-count", value_name = "N")]
-    #[arg(value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(value_parser = count::<u64, MAX_SOAK_RUNS>)]
     pub runs: Option<u64>,
     /// Maximum number of runs for shrinking a failure; 0 turns shrinking off [default: 3600, or 1000 for a script]
-    #[arg(long, value_name = "N", requires = "program")]
+    #[arg(long, value_name = "N", requires = "program", value_parser = clap::value_parser!(u64).range(..=MAX_RUNS))]
     shrink_runs: Option<u64>,
     /// Seed of the first run; each further run has the next one
     #[arg(long, value_name = "N", default_value_t = 0)]
@@ -58,7 +59,7 @@ pub struct SearchArgs {
     #[arg(long, value_name = "TACTICS", requires = "program", hide = true, num_args = 0.., value_delimiter = ',', value_parser = tactic_named)]
     pub without: Option<Vec<&'static str>>,
     /// Number of parallel runs [default: one per core]
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "N", value_parser = count::<NonZeroUsize, MAX_JOBS>)]
     jobs: Option<NonZeroUsize>,
     /// Arguments of your node, after --
     #[arg(value_name = "NODE_ARGUMENTS", last = true, requires = "program")]

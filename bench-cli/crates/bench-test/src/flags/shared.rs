@@ -14,6 +14,7 @@ use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 
 use super::settings_args::positive;
+use bench_runner::options::secrets;
 
 /// The flags that give the node its arguments and its environment. Their placeholders are not yet checked.
 #[derive(Clone, Debug, Args)]
@@ -26,8 +27,9 @@ pub struct LaunchArgs {
     pub node_args: Option<String>,
     /// Environment variable of your node
     ///
-    /// The value may have placeholders, as in --node-args: 'TIMEOUT={batch_timeout_ms}'. Repeatable.
-    #[arg(long, value_name = "NAME=VALUE", value_parser = variable, hide_short_help = true)]
+    /// The value may have placeholders, as in --node-args: 'TIMEOUT={batch_timeout_ms}'. Repeatable. The value is neither
+    /// stored nor printed if the name ends in TOKEN, SECRET, PASSWORD or API_KEY.
+    #[arg(long, value_name = "NAME=VALUE", value_parser = environment_variable, hide_short_help = true)]
     pub node_env: Vec<(String, String)>,
 }
 
@@ -47,6 +49,13 @@ fn words(text: &str) -> Result<String, &'static str> {
     shlex::split(text)
         .map(|_| text.to_owned())
         .ok_or("a quote is not closed")
+}
+
+/// Parses a value of `--node-env`, and hides it if it is a secret.
+pub fn environment_variable(text: &str) -> Result<(String, String), &'static str> {
+    let (name, value) = variable(text)?;
+    let value = secrets::keep_typed(&name, &value);
+    Ok((name, value))
 }
 
 pub(super) fn variable(text: &str) -> Result<(String, String), &'static str> {

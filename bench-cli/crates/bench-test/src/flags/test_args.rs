@@ -35,6 +35,7 @@ use super::{no_effect, refusal};
 use crate::suite::plan_file::PlanFile;
 use crate::suite::roster::Roster;
 use crate::suite::{CRASHED_STATUS, Keep, STALE_STATUS, TestCase, TestSuite, anchor};
+use bench_runner::options::size_limits;
 
 /// The maximum width of help texts, in columns.
 pub const HELP_WIDTH: usize = 100;
@@ -351,7 +352,7 @@ pub struct TestArgs {
     nodes_file: Option<PathBuf>,
     /// Number of runs, until one fails
     #[arg(long, alias = "test-count", value_name = "N", default_value = "1")]
-    #[arg(value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(value_parser = size_limits::count::<u64, { size_limits::MAX_RUNS }>)]
     runs: u64,
     /// The runs whose files stay in store/
     #[arg(

@@ -414,13 +414,19 @@ impl RunReport {
                 let comma = if passed.contains(',') { ';' } else { ',' };
                 format!("{passed}{comma} but {}.", finding.sentence)
             }
-            None if self.verdict == Verdict::Invalid && self.validity == Some(Validity::Valid) => {
-                format!(
-                    "{}. Maelstrom would have accepted this run.",
-                    sentence.trim_end_matches('.')
-                )
-            }
-            None => sentence,
+            None => self.with_maelstroms_verdict(sentence),
+        }
+    }
+
+    /// Adds to the sentence on a failure that Maelstrom would not have noticed it, if that is so.
+    pub fn with_maelstroms_verdict(&self, sentence: String) -> String {
+        if self.verdict == Verdict::Invalid && self.validity == Some(Validity::Valid) {
+            format!(
+                "{}. Maelstrom would have accepted this run.",
+                sentence.trim_end_matches('.')
+            )
+        } else {
+            sentence
         }
     }
 

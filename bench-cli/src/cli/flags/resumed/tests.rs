@@ -48,7 +48,7 @@ const FIRST_COMMANDS: [First; 4] = [
             Remembered("--loss 0.1", "--loss 0", &[OtherChallenge, OtherEngine]),
             Remembered("--seed 7", "--seed 8", &[]),
             Remembered("--engine simulated", "--engine embedded", &[OtherEngine]),
-            Remembered("--limit 3e", "--max-latency 900", &[OtherChallenge]),
+            Remembered("--limit 3e", "--limit 3d", &[OtherChallenge]),
             Remembered("--label mine", "--label other", &[]),
             Remembered("--fit-range 200..", "--fit-range ..", &[]),
         ],
@@ -133,12 +133,16 @@ fn stored(line: &str, situation: Situation) -> Resumed {
         fit_range: first.fit_range,
     };
 
+    let mut defaults = StoredDefaults {
+        description,
+        ..StoredDefaults::default()
+    };
+    if situation == Cloned {
+        defaults.untyped_flags = defaults.launch_flags();
+    }
+
     Resumed {
-        defaults: Some(StoredDefaults {
-            description,
-            is_cloned: situation == Cloned,
-            ..StoredDefaults::default()
-        }),
+        defaults: Some(defaults),
         folder: "results/mine".into(),
         challenge: Some("3e".to_owned()),
         ..Resumed::default()

@@ -45,10 +45,11 @@ fn the_answer_comes_before_the_listed_values() {
             "1 Probe",
             "2 Probe",
             "4 Check + 1 Partitions + 1 Partitions + 1 Grid",
+            "1 Partitions + 1 Partitions",
             "23 Grid"
         ]
     );
-    assert_eq!(sweep.first_answer, Some((10, sweep.answer_ms())));
+    assert_eq!(sweep.first_answer, Some((12, sweep.answer_ms())));
     assert!(
         (620..=660).contains(&sweep.answer_ms().unwrap()),
         "{:?}",
@@ -57,12 +58,12 @@ fn the_answer_comes_before_the_listed_values() {
 }
 
 #[test]
-fn under_maelstrom_the_answer_takes_at_most_ten_runs() {
+fn under_maelstrom_the_answer_takes_at_most_ten_runs_and_two_of_the_unmodified_code() {
     let sweep = Sweep::new(Some(200), 1, EngineKind::Maelstrom).finished(&quiet(go_node));
     assert!(
         sweep
             .first_answer
-            .is_some_and(|(runs, ms)| runs <= 10 && ms.is_some()),
+            .is_some_and(|(runs, ms)| runs <= 12 && ms.is_some()),
         "{:?}",
         sweep.waves
     );
@@ -74,7 +75,7 @@ fn the_listed_values_can_be_skipped_and_made_later() {
     let mut sweep = sweep.finished(&quiet(go_node));
     assert_eq!(
         (sweep.run_count(), sweep.skip_reason),
-        (10, Some(SkipReason::OnRequest))
+        (12, Some(SkipReason::OnRequest))
     );
     sweep.request.planning.answer_only = false;
     assert_eq!(sweep.finished(&quiet(go_node)).attempts.grid().len(), 24);
@@ -85,7 +86,14 @@ fn given_timeouts_keep_their_full_product_and_come_first() {
     let mut sweep = Sweep::with_timer(120, 1);
     sweep.request.planning.may_choose_timeouts = false;
     let sweep = sweep.finished(&quiet(go_node));
-    assert_eq!(sweep.waves, ["24 Grid", "1 Partitions + 1 Partitions"]);
+    assert_eq!(
+        sweep.waves,
+        [
+            "24 Grid",
+            "1 Partitions + 1 Partitions",
+            "1 Partitions + 1 Partitions"
+        ]
+    );
 }
 
 #[test]
@@ -260,7 +268,11 @@ fn a_timeout_that_fails_its_postponed_partitions_is_not_the_answer() {
     let lossy_ms = sweep.clone().finished(&close_to_the_limit).answer_ms();
 
     let sweep = sweep.finished(&|run| {
-        if run.batch_timeout_ms() == lossy_ms && !run.settings.nemesis.faults.is_empty() {
+        let is_too_early = run.settings.recovery.as_secs() <= 10;
+        if run.batch_timeout_ms() == lossy_ms
+            && !run.settings.nemesis.faults.is_empty()
+            && is_too_early
+        {
             with_lost_values(close_to_the_limit(run))
         } else {
             close_to_the_limit(run)

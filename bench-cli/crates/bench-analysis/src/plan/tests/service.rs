@@ -54,7 +54,7 @@ fn poor_service_at_every_timeout_changes_neither_the_answer_nor_the_runs() {
         let poor = sweep.finished(&serving(|_| (0.5, 0.12)));
 
         assert!(flawless.answer_ms() > Some(600));
-        assert_eq!(flawless.run_count(), 10);
+        assert_eq!(flawless.run_count(), 12);
         assert_eq!(
             (poor.answer_ms(), poor.waves),
             (flawless.answer_ms(), flawless.waves)
@@ -104,6 +104,7 @@ fn known_gains(own_ms: u64) -> Vec<bool> {
             gains.extend(patch.map(|best| best.has_known_gain()));
         }
     }
+    gains.dedup();
     gains
 }
 

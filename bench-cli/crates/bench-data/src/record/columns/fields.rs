@@ -210,7 +210,7 @@ pub(super) fn provenance() -> Vec<Column> {
         column(
             "node_args",
             "text",
-            |record| Cell::Text(record.run.args_shown()),
+            |record| Cell::Arguments(record.run.args_shown()),
             |record, text| {
                 record.run.args = shlex::split(text).unwrap_or_else(|| vec![text.to_owned()]);
                 Ok(())

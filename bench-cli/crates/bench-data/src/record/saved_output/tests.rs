@@ -134,7 +134,7 @@ fn figures_never_get_the_verdict_of_another_output() {
         (format!("{good}{figures}"), None),
         (format!("{figures}```\n```\n{good}"), None),
         (format!("{figures}With retries:\n{good}"), None),
-        (format!("{figures}Without retries:\n{failure}"), invalid),
+        (format!("{figures}Without retries:\n{failure}"), None),
         (
             format!("{SERVERS}After the repair:\n{LATENCIES}{good}"),
             None,

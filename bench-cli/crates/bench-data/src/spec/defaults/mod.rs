@@ -36,8 +36,8 @@ use super::file::DEFAULT_BATCH_TIMEOUTS;
 #[derive(Clone, Debug, Default)]
 pub struct StoredDefaults {
     pub description: Description,
-    /// Whether the folder has only what git or a copy has brought, and so may be someone else's.
-    pub is_cloned: bool,
+    /// Those of the [launch flags](StoredDefaults::launch_flags) that nobody has typed on this machine.
+    pub untyped_flags: Vec<Vec<String>>,
     /// The timeouts that are in the grid only because the source had them before it was patched.
     pub former_timeouts_ms: BTreeSet<u64>,
 }

@@ -1,7 +1,7 @@
 //! The flags that a command must repeat, because the stored sweep may not choose them.
 //!
 //! A program is always named with `--bin`. Whatever else decides which code runs (the source, its build command, the
-//! node's arguments and environment) comes only from a sweep that has run in this folder.
+//! node's arguments and environment) is kept only if it has been typed on this machine.
 
 use bench_runner::options::shell;
 
@@ -12,10 +12,10 @@ use crate::spec::parameter::STRATEGY;
 
 /// The flags without which a command would run other code than its sweep has measured.
 #[derive(Debug, thiserror::Error)]
-#[error("{reason}; add {flags}")]
+#[error("{reason}; add {}", shell::join(flags))]
 pub struct NodeNotNamed {
     reason: &'static str,
-    pub(super) flags: String,
+    pub flags: Vec<String>,
 }
 
 impl TypedCommand {
@@ -26,36 +26,62 @@ impl TypedCommand {
 }
 
 impl StoredDefaults {
-    pub(super) fn ensure_node_is_named(&self, command: &TypedCommand) -> Result<(), NodeNotNamed> {
-        let mut missing = Vec::new();
-        if let Some(program) = &self.description.file.node.bin
-            && !self.has_source()
-            && !command.names_node()
-        {
-            missing.extend(["--bin".to_owned(), shell::path_argument(program)]);
-        }
-        if self.is_cloned {
-            for flag in self.flags() {
-                if self.is_missing_in_clone(&flag, command) {
-                    missing.extend(flag.words());
-                }
-            }
-        }
-
-        if missing.is_empty() {
-            return Ok(());
-        }
-        Err(NodeNotNamed {
-            reason: if self.is_cloned {
-                "its runs were made elsewhere, so its sweep.toml does not decide which code runs here"
-            } else {
-                "it has measured your program, and this command names none"
-            },
-            flags: shell::join(&missing),
-        })
+    /// Lists the flags that decide which code runs, each with its value.
+    pub fn launch_flags(&self) -> Vec<Vec<String>> {
+        let stored = self
+            .flags()
+            .into_iter()
+            .filter(|flag| self.is_left_to_folder(flag, &TypedCommand::default()));
+        self.program_flag()
+            .into_iter()
+            .chain(stored.map(|flag| flag.words()))
+            .collect()
     }
 
-    fn is_missing_in_clone(&self, flag: &StoredFlag, command: &TypedCommand) -> bool {
+    fn program_flag(&self) -> Option<Vec<String>> {
+        let program = self
+            .description
+            .file
+            .node
+            .bin
+            .as_ref()
+            .filter(|_| !self.has_source())?;
+        Some(vec!["--bin".to_owned(), shell::path_argument(program)])
+    }
+
+    pub(super) fn ensure_node_is_named(&self, command: &TypedCommand) -> Result<(), NodeNotNamed> {
+        let mut flags = self
+            .program_flag()
+            .filter(|_| !command.names_node())
+            .unwrap_or_default();
+        let mut reason = "it has measured your program, and this command names none";
+
+        let mut left = self.flags();
+        left.retain(|flag| self.is_left_to_folder(flag, command));
+        let is_untyped = left
+            .iter()
+            .any(|flag| self.untyped_flags.contains(&flag.words()));
+        let has_secret = left
+            .iter()
+            .any(|flag| matches!(flag, StoredFlag::Variable(variable) if variable.is_secret()));
+        if is_untyped || has_secret {
+            flags.extend(left.iter().flat_map(StoredFlag::words));
+            reason = if is_untyped {
+                "its sweep.toml names code that has not been typed on this machine"
+            } else {
+                "the value of a secret is not stored, so type it in place of the asterisks"
+            };
+        }
+
+        if flags.is_empty() {
+            Ok(())
+        } else {
+            Err(NodeNotNamed { reason, flags })
+        }
+    }
+
+    /// Returns whether `flag` chooses code, and `command` would take it from the stored sweep.
+    fn is_left_to_folder(&self, flag: &StoredFlag, command: &TypedCommand) -> bool {
         let Description { file, build, .. } = &command.description;
         let names_node = command.names_node();
         let builds_source = self.has_source() && (!names_node || build.source.is_some());

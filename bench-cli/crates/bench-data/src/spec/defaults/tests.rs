@@ -21,7 +21,7 @@ fn stored(text: &str) -> StoredDefaults {
 
 fn cloned(text: &str) -> StoredDefaults {
     StoredDefaults {
-        is_cloned: true,
+        untyped_flags: stored(text).launch_flags(),
         ..stored(text)
     }
 }
@@ -43,7 +43,7 @@ fn resume(stored: &StoredDefaults, command: &str) -> Description {
 
 fn missing_flags(stored: &StoredDefaults, command: &str) -> String {
     let result = stored.complete(&typed(command), &CodeChange::default());
-    result.unwrap_err().flags
+    bench_runner::options::shell::join(&result.unwrap_err().flags)
 }
 
 fn values<'a>(description: &'a Description, name: &str) -> Option<&'a str> {
@@ -183,8 +183,13 @@ fn tune_keeps_the_settings_and_chooses_its_own_grid() {
 fn the_timeouts_of_earlier_code_are_not_asked_for_again() {
     let timeouts =
         |stored: &StoredDefaults| values(&resume(stored, SOURCE), BATCH_TIMEOUT).map(str::to_owned);
-    let defaults = source_with("batch_timeout = [50, 100, 120, 150, 300, 500, 800]");
+    let defaults = source_with("batch_timeout = [50, 100, 120, 150, 300, 400, 500, 800]");
     assert_eq!(timeouts(&defaults), None);
+    let earlier = source_with("batch_timeout = [50, 100, 120, 150, 300, 500, 800]");
+    assert_eq!(
+        timeouts(&earlier).unwrap(),
+        "50ms,100ms,150ms,300ms,500ms,800ms"
+    );
 
     let mut extended = source_with("batch_timeout = [50, 90, 100, 120, 150, 300, 500, 800, 900]");
     extended.former_timeouts_ms.insert(90);

@@ -11,7 +11,7 @@ fn missing_keys_have_their_defaults() {
         (spec.engine, spec.seed, spec.grid.repetitions),
         (EngineKind::Simulated, 7, 3)
     );
-    assert_eq!(spec.runs().unwrap().len(), 18);
+    assert_eq!(spec.runs().unwrap().len(), 21);
 }
 
 #[test]
@@ -72,8 +72,8 @@ fn a_program_has_batch_timeouts_by_default() {
             .values(&Parameter::BatchTimeout)
             .len()
     };
-    assert_eq!(timeouts(""), 6);
-    assert_eq!(timeouts("[parameters]\nnode_count = 5"), 6);
+    assert_eq!(timeouts(""), 7);
+    assert_eq!(timeouts("[parameters]\nnode_count = 5"), 7);
     assert_eq!(
         timeouts("args = \"{k} {batch_timeout}\"\n[parameters]\nk = 5"),
         6
@@ -106,7 +106,7 @@ fn a_seed_changes_only_the_seeds_of_a_file_written_by_hand() {
             .resolve(EngineKind::Embedded, 1)
             .unwrap()
             .run_count(),
-        18
+        21
     );
 }
 
@@ -274,13 +274,15 @@ fn grids_keep_the_order_of_their_runs() {
 }
 
 #[test]
-fn limits_next_to_a_challenge_are_not_dropped() {
-    let error = resolve("[[limits]]\nchallenge = '3e'\nmax_ms = 300")
-        .unwrap_err()
-        .to_string();
+fn a_limit_next_to_a_challenge_replaces_only_its_own() {
+    let limits = resolve("[[limits]]\nchallenge = '3e'\nmax_ms = 300")
+        .unwrap()
+        .limits;
+    assert_eq!(limits.len(), 1);
+    let stored = toml::to_string(&limits[0]).unwrap();
     assert!(
-        error.contains("line 1") && error.contains("below another [[limits]]"),
-        "{error}"
+        stored.contains("challenge = \"3e\"") && stored.contains("max_ms = 300"),
+        "{stored}"
     );
     assert_eq!(
         resolve("[[limits]]\nchallenge = '3e'\n[[limits]]\nmax_ms = 300")

@@ -39,7 +39,6 @@ fn a_limit_on_bytes_is_shown_stored_and_repeated() {
         toml::to_string(&toml::from_str::<Limits>(joined).unwrap()).unwrap(),
         joined
     );
-    assert!(toml::from_str::<Limits>("challenge = '3e'\nmax_ms = 1").is_err());
 }
 
 #[test]

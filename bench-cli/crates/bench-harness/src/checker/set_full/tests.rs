@@ -196,7 +196,9 @@ proptest! {
         steps in prop::collection::vec((0..5_u8, step()), 0..120)
     ) {
         let history = history_of(&steps);
-        prop_assert_eq!(check(&history), plain(&history));
+        // The steady state has tests of its own.
+        let fast = SetFull { steady_median: None, ..check(&history) };
+        prop_assert_eq!(fast, plain(&history));
     }
 }
 

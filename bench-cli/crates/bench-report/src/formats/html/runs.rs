@@ -64,7 +64,12 @@ pub(super) fn table(records: &[RunRecord], csv: &str) -> Markup {
         .iter()
         .map(|&index| names[index].replace('_', " "))
         .collect();
-    let is_text = |index: usize| matches!(first.get(index), Some(Cell::Text(_) | Cell::Flag(_)));
+    let is_text = |index: usize| {
+        matches!(
+            first.get(index),
+            Some(Cell::Text(_) | Cell::Arguments(_) | Cell::Flag(_))
+        )
+    };
     let mut header: Vec<(&str, bool)> = titles
         .iter()
         .zip(&shown)

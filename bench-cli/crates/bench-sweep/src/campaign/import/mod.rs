@@ -30,6 +30,7 @@ pub use self::earlier::{is_import, keep_as_version};
 use super::sweep::CSV_FILE;
 use crate::engine::EngineResult;
 use crate::engine::child::stored;
+use bench_runner::output::private::for_sharing;
 
 const RESULTS_FILE: &str = "results.edn";
 const LOG_FILE: &str = "jepsen.log";
@@ -345,7 +346,7 @@ fn measure_saved(content: &Content) -> Measured {
 fn measured_from(outcome: &Outcome) -> Measured {
     Measured {
         status: outcome.status(),
-        reason: outcome.reason().to_owned(),
+        reason: for_sharing(outcome.reason()),
         figures: outcome.metrics().cloned(),
         ..Measured::default()
     }

@@ -8,6 +8,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use anyhow::{Context as _, ensure};
+use bench_runner::options::secrets;
 
 /// An error reported by a Slurm command.
 #[derive(Debug, thiserror::Error)]
@@ -81,7 +82,8 @@ pub(crate) struct Submitted {
 /// If `sbatch` is missing or rejects the script.
 pub(crate) fn submit(script: &Path, after: Option<&Submitted>) -> anyhow::Result<Submitted> {
     let mut sbatch = Command::new(SBATCH);
-    sbatch.arg("--parsable");
+    // Slurm passes this environment on to the tasks, so no script has a secret.
+    sbatch.arg("--parsable").envs(secrets::all());
     if let Some(Submitted { job, cluster }) = after {
         sbatch
             .args(cluster_option(cluster.as_deref()))

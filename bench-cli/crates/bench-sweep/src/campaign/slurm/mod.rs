@@ -38,6 +38,7 @@ use crate::engine::Engine;
 use crate::store::attempts_table::AttemptsTable;
 use crate::store::folder::{self, Extras, replace_file};
 use crate::store::origin::Origin;
+use crate::store::typed_here;
 use crate::supervise::stop::Stop;
 
 /// The interval between polls of the shards' CSV files, as `(base interval, extra time per shard)`.
@@ -147,6 +148,7 @@ impl<'a> ClusterSweep<'a> {
         fs::create_dir_all(layout.slurm())
             .with_context(|| format!("cannot make the folder {}", layout.slurm().display()))?;
         submitted_code::record(self.folder, self.spec, options)?;
+        typed_here::note_node(self.folder, self.spec, &self.extras.build);
 
         let attempts_table = AttemptsTable::read(self.folder).ok().flatten();
         let attempts_table = AttemptsTable::with_plan(attempts_table, None)?;

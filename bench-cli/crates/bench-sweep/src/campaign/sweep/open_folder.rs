@@ -11,7 +11,6 @@ use bench_data::record::csv_file::CsvFile;
 use bench_data::record::details::SideTables;
 use bench_data::record::parameter_columns::ParameterColumns;
 use bench_data::spec::description::Build;
-use bench_data::spec::file::SPEC_FILE;
 use bench_data::spec::{Node, SweepSpec};
 use bench_runner::process::orphans;
 
@@ -21,9 +20,7 @@ use super::{CSV_FILE, Existing, Options, RUNS_FOLDER, Runs, SHARDS_FOLDER};
 use crate::store::attempts_table::AttemptsTable;
 use crate::store::folder::Extras;
 use crate::store::origin::{Origin, store_provenance, stored_provenance};
-use crate::store::{
-    folder, mark_as_begun_here, mark_as_measured_here, receipts, removal, replaced, series_names,
-};
+use crate::store::{folder, hide_from_git, receipts, removal, replaced, series_names, typed_here};
 
 /// The folder of a sweep, locked against other writers and ready to take new rows.
 pub(super) struct OpenFolder {
@@ -123,12 +120,12 @@ impl OpenFolder {
     /// Writes the files that say which runs belong to the sweep, and which code has made them.
     fn write_description(&self, is_whole_grid: bool, options: &Options) -> anyhow::Result<()> {
         let directory = &options.directory;
-        // A new `sweep.toml` must never look as if git had brought it. One that git did bring is replaced before the mark.
-        let starts_node = self.pending.spec.backend().spawns_process();
-        if starts_node && !directory.join(SPEC_FILE).exists() {
-            mark_as_begun_here(directory);
-        }
-
+        // The command has typed these values, or has found their notes. A crash must not leave a `sweep.toml` without any.
+        typed_here::note_node(
+            directory,
+            &self.pending.spec,
+            &options.kept_node.build.clone().unwrap_or_default(),
+        );
         self.write_spec(is_whole_grid, options)?;
         if let Some(origin) = &self.pending.origin {
             origin.write(directory)?;
@@ -148,8 +145,8 @@ impl OpenFolder {
             store_provenance(source, directory, has_runs)?;
         }
 
-        if starts_node {
-            mark_as_measured_here(directory);
+        if self.pending.spec.backend().spawns_process() {
+            hide_from_git(directory);
         }
         Ok(())
     }

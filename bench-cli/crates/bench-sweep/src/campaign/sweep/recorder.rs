@@ -24,6 +24,7 @@ use crate::engine::EngineResult;
 use crate::engine::child::{LOG_FILE, latest_store};
 use crate::store::resume::ensure_not_rebuilt;
 use crate::store::{VERSION, receipts, removal, replaced};
+use bench_runner::output::private::for_sharing;
 
 /// Writes records, and reports them to the observer.
 pub(super) struct Recorder<'a, O> {
@@ -255,12 +256,17 @@ impl<O: Observer> Recorder<'_, O> {
         let was_never_launched =
             completed.finished.is_slow_start && outcome.status() == Status::TimedOut;
         let node_revision = self.options.programs.node_revision(&job.run);
+        let mut details = details.clone();
+        for cause in &mut details.causes.0 {
+            cause.text = for_sharing(&cause.text);
+        }
+
         Measured {
             status: outcome.status(),
-            reason: Outcome::reason(outcome).to_owned(),
+            reason: for_sharing(Outcome::reason(outcome)),
             figures: outcome.metrics().cloned(),
             load: *load,
-            details: details.clone(),
+            details,
             batches: None,
             timer_p99: *timer_p99,
             late: timer_p99
@@ -272,7 +278,8 @@ impl<O: Observer> Recorder<'_, O> {
                 job.run.backend().clock()
             }),
             engine_version: with_node_revision(&self.engine_version, node_revision),
-            host: host(),
+            // Only shards are made on several machines, of which one may be slow.
+            host: self.options.shard.map(|_| host()).unwrap_or_default(),
             bench_version: VERSION.to_owned(),
             started_at: Some(completed.started_at),
             duration: Some(completed.duration),

@@ -8,6 +8,7 @@ use bench_data::record::RunRecord;
 use bench_runner::options::durations::{DefaultUnit, parse_duration};
 
 use super::Tuner;
+use bench_runner::options::size_limits::{MAX_RUNS, count};
 
 /// A limit on the cost of a search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,12 +23,8 @@ impl FromStr for Budget {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Budget, String> {
-        if let Ok(runs) = text.parse::<usize>() {
-            return if runs == 0 {
-                Err("give at least 1 run".to_owned())
-            } else {
-                Ok(Budget::Runs(runs))
-            };
+        if text.bytes().all(|byte| byte.is_ascii_digit()) {
+            return count::<usize, MAX_RUNS>(text).map(Budget::Runs);
         }
         parse_duration(text, DefaultUnit::Seconds).map(Budget::Time).map_err(|_| {
             format!("{text:?} is not a budget; give a number of runs such as 200, or a time such as 30m")

@@ -53,7 +53,6 @@ mod tests {
     use std::time::Duration;
 
     use bench_harness::settings::{Availability, Faults, WorkloadKind};
-    use bench_runner::options::shell;
 
     use super::super::arguments::test_arguments;
     use super::*;
@@ -65,7 +64,7 @@ mod tests {
             .iter()
             .map(|word| word.to_string_lossy().into_owned()))
         .collect();
-        let log = format!("Command line:\nlein run {} {flags}\n", shell::join(&words));
+        let log = format!("Command line:\nlein run {} {flags}\n", words.join(" "));
         mismatch(&Invocation::from_log(&log), wanted).map(|outcome| outcome.reason().to_owned())
     }
 

@@ -35,6 +35,7 @@ use crate::engine::{
 };
 use crate::supervise::process::Exit;
 use crate::supervise::stop::is_job_being_cancelled;
+use bench_runner::options::secrets;
 
 /// Why a child process has given no result.
 enum NoResult {
@@ -291,7 +292,7 @@ fn variables(run: &RunSpec, node: &NodeCommand, directory: &Path) -> Vec<(String
     }
 
     // The user's variables come last, so they can override the data directory.
-    variables.extend(node.env.iter().cloned());
+    variables.extend(secrets::revealed(&node.env));
     variables
 }
 

@@ -1,0 +1,175 @@
+//! Keeps the values of secret variables out of every file and every printed command.
+//!
+//! A value is replaced by [`HIDDEN`] as soon as it is read, and comes back only in the environment of a child process. So
+//! no code in between can leak it.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use anyhow::ensure;
+
+/// Stands for the value of a secret. A command that has it takes the value from its own environment.
+pub const HIDDEN: &str = "***";
+
+const ENDINGS: [&str; 4] = ["TOKEN", "SECRET", "PASSWORD", "API_KEY"];
+/// Shorter values occur in messages by chance.
+const MIN_LENGTH_TO_HIDE_IN_TEXT: usize = 6;
+
+static VALUES: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
+
+fn values() -> MutexGuard<'static, BTreeMap<String, String>> {
+    VALUES.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Returns whether `value` must be hidden. A placeholder alone, as in `FIRST_TOKEN={k}`, tells nothing.
+fn is_secret(name: &str, value: &str) -> bool {
+    let is_placeholder = (value
+        .strip_prefix('{')
+        .and_then(|rest| rest.strip_suffix('}')))
+    .is_some_and(|name| {
+        name.chars()
+            .all(|letter| letter.is_alphanumeric() || letter == '_')
+    });
+    let name = name.to_ascii_uppercase();
+    ENDINGS.iter().any(|ending| name.ends_with(ending)) && !value.is_empty() && !is_placeholder
+}
+
+/// Returns what to store and to print as the value of the variable `name`.
+pub fn shown(name: &str, value: &str) -> String {
+    if is_secret(name, value) {
+        HIDDEN
+    } else {
+        value
+    }
+    .to_owned()
+}
+
+/// Like [`shown`], but keeps a secret for [`revealed`]. The last one that is typed counts.
+pub fn keep_typed(name: &str, value: &str) -> String {
+    if is_secret(name, value) && value != HIDDEN {
+        values().insert(name.to_owned(), value.to_owned());
+    }
+    shown(name, value)
+}
+
+/// Like [`keep_typed`], for a value in a file, which replaces none that was typed.
+pub(crate) fn keep_read(name: &str, value: &str) -> String {
+    let is_known = values().contains_key(name);
+    if is_known {
+        shown(name, value)
+    } else {
+        keep_typed(name, value)
+    }
+}
+
+/// Fails if the value of a secret among `variables` is neither typed nor in the environment.
+pub fn ensure_known(variables: &[(String, String)]) -> anyhow::Result<()> {
+    for (name, value) in variables {
+        ensure!(
+            value != HIDDEN
+                || !is_secret(name, value)
+                || values().contains_key(name)
+                || std::env::var_os(name).is_some(),
+            "the value of {name} is a secret, and so is not stored; give --node-env {name}=VALUE, or export {name}"
+        );
+    }
+    Ok(())
+}
+
+/// Returns `variables` for the environment of a child. A secret that was not typed is left out, and so is inherited.
+pub fn revealed(variables: &[(String, String)]) -> Vec<(String, String)> {
+    let reveal = |(name, value): &(String, String)| {
+        let value = if is_secret(name, value) && value == HIDDEN {
+            values().get(name)?.clone()
+        } else {
+            value.clone()
+        };
+        Some((name.clone(), value))
+    };
+    variables.iter().filter_map(reveal).collect()
+}
+
+/// Lists all secrets, for a program that passes its environment on to later commands.
+pub fn all() -> BTreeMap<String, String> {
+    values().clone()
+}
+
+/// Hides the secrets that `--node-env` has among the `words` of a command line.
+pub fn hidden_in(mut words: Vec<String>) -> Vec<String> {
+    const FLAG: &str = "--node-env";
+    let mut follows_flag = false;
+    for word in &mut words {
+        let variable = if follows_flag {
+            Some(word.as_str())
+        } else {
+            word.strip_prefix("--node-env=")
+        };
+        if let Some((name, value)) = variable.and_then(|variable| variable.split_once('=')) {
+            *word = format!(
+                "{}{}",
+                &word[..word.len() - value.len()],
+                shown(name, value)
+            );
+        }
+        follows_flag = word == FLAG;
+    }
+    words
+}
+
+/// Hides the secrets in a message, such as a line that a node has printed.
+pub(crate) fn hidden_in_text(text: &str) -> String {
+    let known = values();
+    let long = known
+        .values()
+        .filter(|value| value.len() >= MIN_LENGTH_TO_HIDE_IN_TEXT);
+    long.fold(text.to_owned(), |text, value| text.replace(value, HIDDEN))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_ending_of_a_name_makes_a_secret() {
+        for name in [
+            "TOKEN",
+            "GH_TOKEN",
+            "db_password",
+            "CLIENT_SECRET",
+            "MY_API_KEY",
+        ] {
+            assert_eq!(shown(name, "4711"), HIDDEN);
+        }
+        for (name, value) in [
+            ("KEY_COUNT", "4"),
+            ("TOKENS", "4"),
+            ("SORT_KEY", "id"),
+            ("FIRST_TOKEN", "{k}"),
+        ] {
+            assert_eq!(shown(name, value), value);
+        }
+    }
+
+    #[test]
+    fn a_typed_secret_reaches_only_the_child() {
+        let variables = [(
+            "UNIT_TOKEN".to_owned(),
+            keep_typed("UNIT_TOKEN", "a=b{c 4711"),
+        )];
+        assert_eq!(variables[0].1, HIDDEN);
+        assert_eq!(revealed(&variables)[0].1, "a=b{c 4711");
+        assert_eq!(hidden_in_text("bad token a=b{c 4711!"), "bad token ***!");
+        assert!(ensure_known(&variables).is_ok());
+        assert!(ensure_known(&[("UNTYPED_TOKEN".to_owned(), HIDDEN.to_owned())]).is_err());
+    }
+
+    #[test]
+    fn a_command_line_loses_only_the_values_of_secrets() {
+        let line =
+            "sweep --node-env A_TOKEN=x --node-env=B_TOKEN=y=z --node-env K=1 --build C_TOKEN=v";
+        assert_eq!(
+            hidden_in(line.split(' ').map(str::to_owned).collect()).join(" "),
+            "sweep --node-env A_TOKEN=*** --node-env=B_TOKEN=*** --node-env K=1 --build C_TOKEN=v"
+        );
+    }
+}

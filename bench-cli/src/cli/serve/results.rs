@@ -1,0 +1,84 @@
+//! Decides what belongs to a sweep or to a stored test. The server hands out nothing else.
+
+use std::path::Path;
+
+use bench_data::spec::file::SPEC_FILE;
+use bench_data::spec::shard::SHARDS_FOLDER;
+use bench_runner::listing;
+use bench_sweep::campaign::sweep::CSV_FILE;
+use bench_sweep::store::folder::is_named_like_ours;
+
+use super::stored_runs::is_run;
+use crate::cli::output::artifacts;
+
+/// A stored test lies this many levels below its store, in `WORKLOAD/TIME`.
+const STORE_DEPTH: usize = 2;
+
+/// Returns whether `path`, which lies below `root`, may be shown.
+pub(super) fn is_result(root: &Path, path: &Path) -> bool {
+    let mut upwards = path.ancestors().take_while(|part| part.starts_with(root));
+    upwards.any(|part| is_run(part) || part != root && is_entry_of_sweep(part))
+        || path.is_dir() && leads_to_results(path, STORE_DEPTH)
+}
+
+fn is_sweep(folder: &Path) -> bool {
+    [CSV_FILE, SPEC_FILE]
+        .iter()
+        .any(|file| folder.join(file).is_file())
+}
+
+/// A sweep may share its folder with the user's own files, and `maelstrom.toml` has paths of this machine.
+fn is_entry_of_sweep(entry: &Path) -> bool {
+    entry.parent().is_some_and(is_sweep)
+        && !entry.ends_with("maelstrom.toml")
+        && (is_named_like_ours(entry) || artifacts::is_own(entry) || entry.ends_with(SHARDS_FOLDER))
+}
+
+fn leads_to_results(folder: &Path, depth: usize) -> bool {
+    is_sweep(folder)
+        || is_run(folder)
+        || depth > 0
+            && listing::paths(folder)
+                .iter()
+                .any(|below| leads_to_results(below, depth - 1))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    #[test]
+    fn only_the_files_of_sweeps_and_tests_are_shown() {
+        let root = tempfile::tempdir().unwrap();
+        let files = [
+            ("results/a/sweep.csv", true),
+            ("results/a/report.html", true),
+            ("results/a/runs/r1/log.txt", true),
+            ("results/a/answer/search/probe-1/sweep.csv", true),
+            ("store/echo/1/history.edn", true),
+            ("store/echo/1/node-logs/n0.log", true),
+            ("results/a/maelstrom.toml", false),
+            ("results/a/notes.txt", false),
+            ("results/notes.txt", false),
+            ("private/sweep.txt", false),
+            ("passwords.txt", false),
+        ];
+        for (file, _) in files {
+            let path = root.path().join(file);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, "").unwrap();
+        }
+        for (path, is_shown) in files
+            .into_iter()
+            .chain([("store", true), ("private", false)])
+        {
+            assert_eq!(
+                is_result(root.path(), &root.path().join(path)),
+                is_shown,
+                "{path}"
+            );
+        }
+    }
+}

@@ -1,0 +1,78 @@
+//! Every numeric flag of every command has a limit, unless a huge value costs nothing.
+
+use crate::common::{Place, bench, stderr, stdout};
+
+const HUGE: &str = "999999999999";
+
+/// Each command, with what it needs besides the flag.
+const COMMANDS: [&str; 12] = [
+    "sweep --dry-run --engine simulated",
+    "tune --challenge 3e --engine simulated",
+    "test --bin /bin/cat",
+    "soak --bin /bin/cat",
+    "plot out -o a.svg",
+    "compare out out",
+    "confirm out",
+    "parity",
+    "import a.edn",
+    "merge out",
+    "check store",
+    "serve",
+];
+
+/// The names of values that are no numbers. A flag with any other name must have a limit.
+const TEXTS: &str = "ADDRESS ARGS CLUSTER COMMAND CONDITION CONSTANT DATE DEPENDENCY DIR ENGINE FAULTS FILE FORMAT KEEP LIST MODELS NAME \
+                     NAME=LIST NAME=VALUE NAMES NODE:N OLD=NEW OPTIONS PATH REFERENCE RUNS SWEEP TEXT WHAT";
+
+/// These are compared with a result, end a command early, or are no size at all.
+const FREE: &str = "--seed --max-msgs-per-op --max-bytes-per-op --max-latency --max-median --max-operations --for --run-timeout --threshold \
+                    --fit-range --batch-timeout";
+
+/// Lists the flags in `help` that take a number.
+fn numeric_flags(help: &str) -> Vec<&str> {
+    let flags = help
+        .lines()
+        .filter(|line| line.trim_start().starts_with('-'))
+        .filter_map(|line| {
+            let (flag, rest) = line[line.find("--")?..].split_once(' ')?;
+            Some((flag, rest.strip_prefix('<')?.split_once('>')?.0))
+        });
+    let has = |list: &str, word: &str| list.split_whitespace().any(|other| other == word);
+    flags
+        .filter(|(flag, value)| !has(TEXTS, value) && !has(FREE, flag))
+        .map(|(flag, _)| flag)
+        .collect()
+}
+
+#[test]
+fn each_numeric_flag_refuses_a_huge_value_and_is_named() {
+    let place = Place::new();
+    let run = |command: &str| bench(&place.path(""), command);
+    assert!(run("sweep --engine simulated --node-count 2 --time-limit 2 --batch-timeout 100,200 --runs 1 --out out").status.success());
+
+    let (mut count, mut unlimited) = (0, Vec::new());
+    for command in COMMANDS {
+        let help = stdout(&run(&format!(
+            "help {}",
+            command.split(' ').next().unwrap()
+        )));
+        for flag in numeric_flags(&help) {
+            let value = if flag == "--shard" {
+                "1/999999999"
+            } else {
+                HUGE
+            };
+            let output = run(&format!("{command} {flag} {value}"));
+            if output.status.code() != Some(2) || !stderr(&output).contains(flag) {
+                unlimited.push(format!(
+                    "{command} {flag}: {}, {}",
+                    output.status,
+                    stderr(&output)
+                ));
+            }
+            count += 1;
+        }
+    }
+    assert!(count > 60, "{count} flags");
+    assert!(unlimited.is_empty(), "{unlimited:#?}");
+}

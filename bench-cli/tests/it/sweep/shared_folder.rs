@@ -1,0 +1,150 @@
+//! A shared folder runs nothing that was not typed here, and tells nothing about its author.
+
+use std::fs;
+
+use crate::common::scripts::write_shell_node;
+use crate::common::{Place, built_node, copy_folder, stderr, stdout};
+
+const SWEEP: &str = "sweep --engine simulated --seed 1 --no-plots --node-count 3 --rate 20 --time-limit 3 --name mine --runs 1";
+
+/// Returns a folder with a node that appends its secret to the file `started`.
+fn place_with_node() -> Place {
+    let place = Place::new();
+    let prelude = format!("echo \"$MY_TOKEN\" >>{}", place.path("started").display());
+    write_shell_node(
+        &place.path("node"),
+        &prelude,
+        &built_node(),
+        "--batch-timeout 100ms",
+    );
+    place
+}
+
+/// Runs `command` on the machine that has this `cache`. Returns the exit status and the screen.
+fn run(place: &Place, cache: &str, command: &str) -> (i32, String) {
+    let words: Vec<&str> = command.split_whitespace().collect();
+    let output = place
+        .bench(&words)
+        .env("XDG_CACHE_HOME", place.path(cache))
+        .output()
+        .unwrap();
+    (
+        output.status.code().unwrap(),
+        stderr(&output) + &stdout(&output),
+    )
+}
+
+fn succeed(place: &Place, cache: &str, command: &str) -> String {
+    let (status, screen) = run(place, cache, command);
+    assert_eq!(status, 0, "{command}: {screen}");
+    screen
+}
+
+fn measure(place: &Place, cache: &str, flags: &str) -> String {
+    succeed(
+        place,
+        cache,
+        &format!("{SWEEP} --bin ./node --batch-timeout none --max-latency 9s {flags}"),
+    )
+}
+
+#[test]
+fn a_stored_program_runs_only_where_it_was_typed() {
+    let place = &place_with_node();
+    measure(place, "here", "--node-env DESIGN=tree");
+    succeed(place, "here", "sweep --name mine --runs 2");
+    fs::remove_file(place.path("started")).unwrap();
+
+    for command in [
+        "sweep --name mine --runs 3",
+        "confirm results/mine --runs 1",
+    ] {
+        let (status, screen) = run(place, "there", command);
+        assert!(
+            status == 2 && screen.contains("--bin ./node") && screen.contains("DESIGN=tree"),
+            "{screen}"
+        );
+    }
+    succeed(place, "there", "plot results/mine -o fit.svg");
+    assert!(!place.path("started").exists());
+
+    succeed(
+        place,
+        "there",
+        "sweep --name mine --runs 3 --bin ./node --node-env DESIGN=tree",
+    );
+    succeed(place, "there", "sweep --name mine --runs 4");
+}
+
+#[test]
+fn a_note_holds_for_one_value_and_one_folder() {
+    let place = &place_with_node();
+    measure(place, "here", "--node-env DESIGN=tree");
+    copy_folder(&place.path("results/mine"), &place.path("results/copy"));
+    assert_eq!(run(place, "here", "sweep --name copy --runs 2").0, 2);
+
+    let file = place.path("results/mine/sweep.toml");
+    fs::write(
+        &file,
+        fs::read_to_string(&file)
+            .unwrap()
+            .replace("DESIGN=tree", "LD_PRELOAD=x"),
+    )
+    .unwrap();
+    assert_eq!(run(place, "here", "sweep --name mine --runs 2").0, 2);
+}
+
+#[test]
+fn the_bundled_node_needs_no_note() {
+    let place = &Place::new();
+    succeed(place, "here", &format!("{SWEEP} --batch-timeout 300"));
+    succeed(place, "there", "sweep --name mine --runs 2");
+}
+
+#[test]
+fn without_a_cache_the_typed_command_runs_and_a_refusal_names_the_variable() {
+    let place = &place_with_node();
+    // No folder can be made below a file.
+    measure(place, "node/cache", "");
+    let (status, screen) = run(place, "node/cache", "sweep --name mine --runs 2");
+    assert!(status == 2 && screen.contains("XDG_CACHE_HOME"), "{screen}");
+}
+
+#[test]
+fn a_secret_reaches_the_node_and_no_file() {
+    let place = &place_with_node();
+    let variables = "--node-env MY_TOKEN=hunter2 --node-env KEY_COUNT=7";
+    assert!(!measure(place, "here", variables).contains("hunter2"));
+    assert!(
+        fs::read_to_string(place.path("started"))
+            .unwrap()
+            .contains("hunter2")
+    );
+    for file in ["sweep.toml", "sweep.csv", "summary.md", "report.html"] {
+        let text = fs::read_to_string(place.path("results/mine").join(file)).unwrap();
+        assert!(!text.contains("hunter2"), "{file}");
+    }
+    assert!(
+        fs::read_to_string(place.path("results/mine/sweep.toml"))
+            .unwrap()
+            .contains("KEY_COUNT=7")
+    );
+
+    let (status, screen) = run(place, "here", "sweep --name mine --runs 2");
+    assert!(status == 2 && screen.contains("MY_TOKEN"), "{screen}");
+    measure(place, "here", &variables.replace("hunter2", "another"));
+    assert!(!place.path("results/mine.v1").exists());
+}
+
+#[test]
+fn a_label_with_a_minus_stays_text() {
+    let place = &Place::new();
+    succeed(
+        place,
+        "here",
+        &format!("{SWEEP} --batch-timeout 300 --label -1+2"),
+    );
+    let csv = fs::read_to_string(place.path("results/mine/sweep.csv")).unwrap();
+    assert!(csv.contains(",'-1+2") && !csv.contains(",-1+2"), "{csv}");
+    assert!(succeed(place, "here", "sweep --name mine --runs 2").contains("-1+2"));
+}
