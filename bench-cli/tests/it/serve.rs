@@ -185,7 +185,7 @@ fn sweeps_are_served_read_only_and_nothing_else_is() {
         "x-content-type-options: nosniff",
         "<a href=\"./virtual/report.html\">virtual</a>",
         "<a href=\"./deep/real/report.html\">deep/real</a>",
-        "6 runs: 6 passed",
+        "6 runs: 6 correct",
         "1 failed</span>",
     ] {
         assert!(index.contains(part), "{part}\n{index}");
@@ -269,7 +269,7 @@ fn sweeps_are_served_read_only_and_nothing_else_is() {
 }
 
 #[test]
-fn a_running_sweep_shows_its_progress() {
+fn a_running_sweep_shows_its_progress_until_it_is_killed() {
     let place = Place::with_plots();
     fs::create_dir(place.path("all")).unwrap();
     let server = Server::start(&place.path("all"));
@@ -296,12 +296,13 @@ fn a_running_sweep_shows_its_progress() {
     assert!(report.contains("http-equiv=\"refresh\""), "{report}");
     rustix::process::kill_process(
         rustix::process::Pid::from_child(&sweep),
-        rustix::process::Signal::INT,
+        rustix::process::Signal::KILL,
     )
     .unwrap();
     sweep.wait().unwrap();
+    server.wait_for("/live/report.html", "unfinished: 1 of 2 runs");
     let index = server.get("/");
-    assert!(index.contains("1 run: 1 passed, 1 not run yet"), "{index}");
+    assert!(index.contains("1 run: 1 correct, 1 not run yet"), "{index}");
     assert!(
         !server
             .get("/live/report.html")
@@ -348,4 +349,48 @@ fn slow_the_index_and_a_report_open_in_a_browser_without_console_errors() {
         assert_eq!(console, Vec::<String>::new(), "{path}");
         assert!(document.contains(part), "{path}: {document}");
     }
+}
+
+#[cfg(simulated)]
+#[test]
+fn slow_a_search_is_one_card_and_a_later_test_is_listed() {
+    let Some(chromium) = chromium() else { return };
+    let place = Place::new();
+    let server = Server::spawn(&mut place.bench(&["serve"]));
+    let prelude = "BATCH_MS=100";
+    crate::common::scripts::write_shell_node(
+        &place.path("node"),
+        prelude,
+        &crate::common::built_node(),
+        "--batch-timeout ${BATCH_MS}ms",
+    );
+    for command in [
+        "sweep --source node --vary BATCH_MS --challenge 3e --answer-only --engine simulated --node-count 3 --rate 30 --time-limit 6 --seed 1 --name mine",
+        "test --bin ./node --node-count 2 --time-limit 2 --seed 1",
+    ] {
+        let output = place
+            .bench(&command.split(' ').collect::<Vec<_>>())
+            .output()
+            .unwrap();
+        assert!(output.status.success(), "{}", stderr(&output));
+    }
+
+    let open = |path: &str| {
+        opened(
+            &chromium,
+            &format!("http://127.0.0.1:{}/{path}", server.port),
+        )
+        .0
+    };
+    let index = open("");
+    assert_eq!(index.matches("<article>").count(), 1, "{index}");
+    assert!(
+        index.contains("1 test run")
+            && !index.contains("not run yet")
+            && !index.contains("running"),
+        "{index}"
+    );
+    // The address is the one that a server gives which starts now.
+    assert!(index.contains("href=\"./mine/report.html\""), "{index}");
+    assert!(open("mine/report.html").contains("all sweeps and tests"));
 }

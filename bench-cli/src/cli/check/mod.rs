@@ -246,6 +246,7 @@ pub(super) fn check(
     if report.stats.invocations == 0 {
         errln!("\nNote: this history has no operations, so nothing was checked.");
     }
+    let counterexamples = findings.counterexamples(history, &counterexamples);
     // Without their logs, it is unknown how many nodes there were.
     let evidence = Evidence::completed(findings, report.validity(), history)
         .under(Circumstance::UnknownNodes, history.nodes().is_empty());

@@ -3,12 +3,15 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use bench_report::formats::html::index;
+use bench_data::record::csv_file;
+use bench_report::formats::html::{index, report};
 use bench_runner::listing::is_file_manager_metadata;
 use bench_runner::page::FILE;
+use bench_sweep::campaign::sweep::CSV_FILE;
 use percent_encoding::percent_decode_str;
 
 use super::results::is_result;
+use crate::cli::output::artifacts::REPORT;
 
 /// The content type of HTML pages.
 pub(super) const PAGE: &str = "text/html; charset=utf-8";
@@ -55,6 +58,15 @@ pub(super) fn find(root: &Path, url_path: &str) -> Option<PathBuf> {
     // Reading a FIFO or a device could block forever.
     let may_be_shown = |path: &PathBuf| path.starts_with(root) && (path.is_dir() || path.is_file());
     path.canonicalize().ok().filter(may_be_shown)
+}
+
+/// Reads a file. A report is told whether its sweep still runs, since one that was killed could not update it.
+pub(super) fn contents(file: &Path) -> io::Result<Vec<u8>> {
+    if !file.ends_with(REPORT) {
+        return fs::read(file);
+    }
+    let is_running = csv_file::is_being_written(&file.with_file_name(CSV_FILE));
+    Ok(report::as_served(&fs::read_to_string(file)?, is_running).into_bytes())
 }
 
 /// Renders a directory listing, with only the files of sweeps and tests.

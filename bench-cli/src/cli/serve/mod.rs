@@ -73,14 +73,10 @@ fn address(text: &str) -> Result<SocketAddr, String> {
 
 /// Serves the folder until SIGINT or SIGTERM.
 pub fn run(args: &ServeArgs) -> anyhow::Result<ExitCode> {
-    let folder = args.folder.clone().unwrap_or_else(|| {
-        let results = PathBuf::from("results");
-        if results.is_dir() {
-            results
-        } else {
-            PathBuf::from(".")
-        }
-    });
+    let site = Site {
+        given: args.folder.clone(),
+    };
+    let folder = site.folder();
     ensure!(
         folder.is_dir(),
         UsageError::new(format!(
@@ -88,14 +84,8 @@ pub fn run(args: &ServeArgs) -> anyhow::Result<ExitCode> {
             folder.display()
         ))
     );
-    let root = folder
-        .canonicalize()
+    site.root()
         .with_context(|| format!("cannot read {}", folder.display()))?;
-    let site = Site {
-        shown: folder.display().to_string(),
-        root,
-        has_store: args.folder.is_none(),
-    };
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?;
@@ -106,12 +96,8 @@ pub fn run(args: &ServeArgs) -> anyhow::Result<ExitCode> {
 /// The folder that is served.
 #[derive(Debug)]
 struct Site {
-    /// The path as the user gave it.
-    shown: String,
-    /// The canonical path.
-    root: PathBuf,
-    /// Whether `./store` is served as `/store`, which it is unless the user named a folder.
-    has_store: bool,
+    /// The folder that the user has named. Without one, `./store` is served too, as `/store`.
+    given: Option<PathBuf>,
 }
 
 async fn serve(bind: SocketAddr, site: Arc<Site>) -> anyhow::Result<()> {
@@ -129,7 +115,7 @@ async fn serve(bind: SocketAddr, site: Arc<Site>) -> anyhow::Result<()> {
     };
     outln!(
         "serving {}{store} on http://{address}/ (Ctrl-C ends it)",
-        site.shown
+        site.folder().display()
     );
     loop {
         let stream = tokio::select! {
@@ -168,12 +154,22 @@ async fn serve(bind: SocketAddr, site: Arc<Site>) -> anyhow::Result<()> {
 type HttpResponse = Response<Full<Bytes>>;
 
 impl Site {
+    /// Chooses the folder anew for each request, so that a sweep has the same address after a restart.
+    fn folder(&self) -> &Path {
+        let results = Some(Path::new("results")).filter(|results| results.is_dir());
+        self.given.as_deref().or(results).unwrap_or(Path::new("."))
+    }
+
+    fn root(&self) -> std::io::Result<PathBuf> {
+        self.folder().canonicalize()
+    }
+
     /// Returns the canonical path of `./store`. The first test may create it after the server has started.
     fn store(&self) -> Option<PathBuf> {
         Path::new(STORE)
             .canonicalize()
             .ok()
-            .filter(|store| self.has_store && store.is_dir())
+            .filter(|store| self.given.is_none() && store.is_dir())
     }
 
     async fn answer(
@@ -211,15 +207,22 @@ impl Site {
     }
 
     fn read(&self, path: &str) -> HttpResponse {
+        let Ok(root) = self.root() else {
+            return text(StatusCode::NOT_FOUND, "the served folder is gone");
+        };
         if path == "/" {
-            let store = self.store().or_else(|| files::find(&self.root, STORE));
+            let store = self.store().or_else(|| files::find(&root, STORE));
             // The served folder may itself be a store.
             let stores = store
                 .map(|store| ("store/", store))
                 .into_iter()
-                .chain([("", self.root.clone())]);
+                .chain([("", root.clone())]);
             let tests = stored_runs::newest(&stores.collect::<Vec<_>>());
-            let page = index::page(&self.shown, sweeps::below(&self.root), &tests);
+            let page = index::page(
+                &self.folder().display().to_string(),
+                sweeps::below(&root),
+                &tests,
+            );
             return respond(StatusCode::OK, (PAGE, false), page.into_bytes());
         }
         let store = self.store();
@@ -230,8 +233,8 @@ impl Site {
             let store = store.as_ref()?;
             Some((store.parent()?, files::find(store, below)?))
         };
-        match files::find(&self.root, path)
-            .map(|found| (self.root.as_path(), found))
+        match files::find(&root, path)
+            .map(|found| (root.as_path(), found))
             .or_else(in_store)
             .filter(|(root, found)| results::is_result(root, found))
         {
@@ -239,7 +242,7 @@ impl Site {
                 Ok(page) => respond(StatusCode::OK, (PAGE, false), page.into_bytes()),
                 Err(_) => text(StatusCode::NOT_FOUND, "this folder cannot be read"),
             },
-            Some((_, file)) => match std::fs::read(&file) {
+            Some((_, file)) => match files::contents(&file) {
                 Ok(bytes) => respond(StatusCode::OK, files::content_type(&file), bytes),
                 Err(_) => text(StatusCode::NOT_FOUND, "this file cannot be read"),
             },

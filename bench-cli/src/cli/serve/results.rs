@@ -6,7 +6,8 @@ use bench_data::spec::file::SPEC_FILE;
 use bench_data::spec::shard::SHARDS_FOLDER;
 use bench_runner::listing;
 use bench_sweep::campaign::sweep::CSV_FILE;
-use bench_sweep::store::folder::is_named_like_ours;
+use bench_sweep::store::ANSWER_FOLDER;
+use bench_sweep::store::folder::{CONFIRM_FOLDER, is_named_like_ours};
 
 use super::stored_runs::is_run;
 use crate::cli::output::artifacts;
@@ -31,7 +32,11 @@ fn is_sweep(folder: &Path) -> bool {
 fn is_entry_of_sweep(entry: &Path) -> bool {
     entry.parent().is_some_and(is_sweep)
         && !entry.ends_with("maelstrom.toml")
-        && (is_named_like_ours(entry) || artifacts::is_own(entry) || entry.ends_with(SHARDS_FOLDER))
+        && (is_named_like_ours(entry)
+            || artifacts::is_own(entry)
+            || [SHARDS_FOLDER, ANSWER_FOLDER, CONFIRM_FOLDER]
+                .iter()
+                .any(|name| entry.ends_with(name)))
 }
 
 fn leads_to_results(folder: &Path, depth: usize) -> bool {

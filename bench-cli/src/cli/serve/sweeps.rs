@@ -8,7 +8,7 @@ use bench_data::spec::file::SPEC_FILE;
 use bench_report::formats::html::index::Listed;
 use bench_sweep::campaign::sweep::{CSV_FILE, RUNS_FOLDER, StoredSweep};
 use bench_sweep::store::folder::spec_in;
-use bench_sweep::store::{LEFTOVERS_FOLDER, SweepFolder};
+use bench_sweep::store::{ANSWER_FOLDER, LEFTOVERS_FOLDER, SweepFolder, read_runs_with_grid};
 
 use crate::cli::output::artifacts::{REPORT, SUMMARY};
 
@@ -31,6 +31,23 @@ fn count_planned(folder: &Path, rows: &[RunRecord]) -> Option<usize> {
     }
 }
 
+/// Adds the runs that a sweep has made beyond its `rows`. It does not know their number in advance.
+fn add_runs_of_answer(folder: &Path, rows: &mut Vec<RunRecord>, planned: &mut Option<usize>) {
+    let runs = read_runs_with_grid(folder, spec_in(folder).ok().flatten().as_ref(), rows);
+    let further = runs
+        .attempts()
+        .into_iter()
+        .filter(|attempt| !attempt.is_row() && attempt.retried.is_none());
+    let further: Vec<RunRecord> = further.map(|attempt| attempt.record.clone()).collect();
+
+    let skips_grid = runs.missing_data.skip_reason.is_some()
+        || runs.planning.is_some_and(|planning| planning.answer_only);
+    *planned = planned
+        .filter(|_| !skips_grid)
+        .map(|grid| grid + further.len());
+    rows.extend(further);
+}
+
 fn search(root: &Path, relative: &Path, depth: usize, entries: &mut Vec<Listed>) {
     let folder = root.join(relative);
     let csv = folder.join(CSV_FILE);
@@ -38,12 +55,15 @@ fn search(root: &Path, relative: &Path, depth: usize, entries: &mut Vec<Listed>)
         let is_running = csv_file::is_being_written(&csv);
         // The CSV stays empty until the first run has finished.
         let has_none = is_running && fs::metadata(&csv).is_ok_and(|file| file.len() == 0);
-        let records = if has_none {
+        let mut records = if has_none {
             Ok(Vec::new())
         } else {
             StoredSweep::rows(&csv).map(|sweep| sweep.records)
         };
-        let planned = count_planned(&folder, records.as_deref().unwrap_or_default());
+        let mut planned = count_planned(&folder, records.as_deref().unwrap_or_default());
+        if let Ok(records) = &mut records {
+            add_runs_of_answer(&folder, records, &mut planned);
+        }
         // The files that the index page links to.
         let files = [REPORT, SUMMARY, CSV_FILE, LATENCIES_FILE, SPEC_FILE];
         entries.push(Listed {
@@ -67,6 +87,8 @@ fn search(root: &Path, relative: &Path, depth: usize, entries: &mut Vec<Listed>)
         .map(|entry| entry.file_name())
         // Skip the folders that contain the output and logs of runs, or what is left of them, but no sweeps.
         .filter(|name| name != RUNS_FOLDER && name != LEFTOVERS_FOLDER)
+        // Its runs are on the card of its sweep.
+        .filter(|name| name != ANSWER_FOLDER || !csv.is_file())
         .collect();
     folders.sort();
     for name in folders {

@@ -254,7 +254,7 @@ fn slow_a_report_suits_a_narrow_window_a_dark_screen_and_paper() {
 }
 
 #[test]
-fn the_verdicts_are_on_the_screen_of_a_phone() {
+fn the_timeout_and_both_latencies_are_on_the_screen_of_a_phone() {
     let Some(chromium) = chromium() else { return };
     let place = tempfile::tempdir().unwrap();
     let sweep = "sweep --engine simulated --batch-timeout 50,800 --seed 1 --no-plots --out out";
@@ -262,9 +262,8 @@ fn the_verdicts_are_on_the_screen_of_a_phone() {
     let report = fs::read_to_string(place.path().join("out/report.html")).unwrap();
     // Chromium has no window as narrow as a phone.
     let columns = r##"<script>
-        document.getElementById("figures").click();
         document.body.style.cssText = "width: 390px; margin: 0";
-        const cells = [...document.querySelector("[aria-labelledby=figures] thead").querySelectorAll("th")];
+        const cells = [...document.querySelector("thead").querySelectorAll("th")];
         cells[0].scrollIntoView();
         const isSeen = (cell) => {
             const box = cell.getBoundingClientRect();
@@ -281,7 +280,9 @@ fn the_verdicts_are_on_the_screen_of_a_phone() {
     );
     let seen = between(&document, "data-seen=\"", "\"");
     assert!(
-        seen.starts_with("series timeout") && seen.ends_with(" 3d 3e"),
+        ["timeout", "median", "max"]
+            .iter()
+            .all(|column| seen.contains(column)),
         "{seen}"
     );
 }
@@ -328,6 +329,51 @@ fn observe(chromium: &Path, page: &str, hash: &str) -> serde_json::Value {
     let (document, console) = opened(chromium, &format!("file://{}{hash}", file.display()));
     assert_eq!(console, Vec::<String>::new());
     serde_json::from_str(&between(&document, "data-seen=\"", "\"").replace("&quot;", "\"")).unwrap()
+}
+
+#[test]
+fn a_click_on_a_point_marks_its_own_row_although_the_page_scrolls() {
+    let Some(chromium) = chromium() else { return };
+    let place = tempfile::tempdir().unwrap();
+    let sweep = "sweep --engine simulated --node-count 3 --time-limit 4 --batch-timeout 400,600 --seed 1 --out out";
+    bench(&sweep.split(' ').collect::<Vec<_>>(), place.path());
+    let report = fs::read_to_string(place.path().join("out/report.html")).unwrap();
+    let script = r#"<script>
+        const spot = document.querySelector("circle[data-run]");
+        const other = [...document.querySelectorAll("tr[data-run]")].find((row) => row.dataset.run !== spot.dataset.run);
+        const point = (element, name, clientX) => element.dispatchEvent(new MouseEvent(name, { clientX, clientY: 50, bubbles: true }));
+        const marked = () => document.querySelector("tr.on").dataset.run;
+        point(spot, "click", 50);
+        point(other, "pointerover", 50);
+        const afterScrolling = marked() === spot.dataset.run;
+        point(other, "pointerover", 90);
+        document.body.dataset.seen = JSON.stringify([afterScrolling, marked() === other.dataset.run]);
+        </script></body>"#;
+    assert_eq!(
+        observe(&chromium, &report.replace("</body>", script), ""),
+        serde_json::json!([true, true])
+    );
+}
+
+#[test]
+fn a_report_without_a_correct_run_begins_with_the_failure() {
+    let place = tempfile::tempdir().unwrap();
+    let crashed = bench_data::examples::example(100, 1).with(|record| {
+        record.measured.status = Status::Crashed;
+        record.measured.reason = "n0 has crashed".to_owned();
+    });
+    common::write_csv(&place.path().join("sweep.csv"), &[crashed]);
+    bench_cli()
+        .args(["plot", "sweep.csv"])
+        .current_dir(place.path())
+        .output()
+        .unwrap();
+
+    let report = fs::read_to_string(place.path().join("report.html")).unwrap();
+    assert!(
+        between(&report, "<main>", "</p>").contains("n0 has crashed"),
+        "{report}"
+    );
 }
 
 #[test]

@@ -62,9 +62,103 @@ const point = (name, x, y) => {
   const box = $("view").getBoundingClientRect();
   $("view").dispatchEvent(new MouseEvent(name, { clientX: box.left + x, clientY: box.top + y, bubbles: true }));
 };
+const visible = () => { const all = []; between(timeAt(HEAD), timeAt($("scroll").clientHeight), (i) => all.push(i)); return all; };
 const text = (id) => $(id).textContent;
 await until(() => text("clock") !== "");
 "##;
+
+/// Clicks each row of the proof, and returns to the start of the followed value to step through its messages.
+const ROWS_AND_KEYS: &str = r##"
+seen.followed = $("follow").value;
+seen.header = document.querySelector("header").textContent;
+const link = () => `${lanes[messages.from[state.chosen]].name} → ${lanes[messages.to[state.chosen]].name}`;
+seen.rows = [...document.querySelectorAll("tr[data-to]")].map((row) => {
+  row.click();
+  return state.chosen >= 0 && link().endsWith(`${row.dataset.from ?? ""} → ${row.dataset.to}`);
+});
+
+moveTo(data.end);
+type(seen.followed);
+seen.moved = state.now === sent[state.about.indexOf(1)];
+choose(state.about.indexOf(1));
+const reached = new Set([state.chosen]);
+const wanted = state.about.reduce((sum, is) => sum + is, 0);
+for (let n = 0; n < 2 * wanted; n++) {
+  press("ArrowRight");
+  reached.add(state.chosen);
+}
+seen.reached = reached.size === wanted;
+
+location.hash = "#1";
+seen.address = await until(() => $("follow").value === "1");
+"##;
+
+fn assert_rows_and_keys_work(seen: &Json) {
+    let rows = seen["rows"].as_array().unwrap();
+    assert!(
+        rows.len() > 1 && rows.iter().all(|row| row == true),
+        "{seen}"
+    );
+    for name in ["moved", "reached", "address"] {
+        assert_eq!(seen[name], true, "{name}: {seen}");
+    }
+}
+
+#[test]
+fn slow_the_page_opens_on_a_loss_that_maelstroms_checker_accepts() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = Place::new();
+    let node = fixtures().join("nodes/rare/forgets.py");
+    let flags = [
+        "test",
+        "--challenge",
+        "3c",
+        "--seed",
+        "3",
+        "--node-env",
+        "DROP=7",
+        "--bin",
+    ];
+    let output = place.bench(&flags).arg(node).output().unwrap();
+    assert!(
+        crate::common::stdout(&output).contains("Maelstrom would have accepted"),
+        "{output:?}"
+    );
+
+    let Some(seen) = used(&place.path("store/latest/run.html"), ROWS_AND_KEYS) else {
+        return;
+    };
+    assert_eq!(seen["followed"], "7");
+    assert!(
+        seen["header"].as_str().unwrap().contains("the value 7"),
+        "{seen}"
+    );
+    assert_rows_and_keys_work(&seen);
+}
+
+#[test]
+fn the_page_of_a_run_of_maelstrom_opens_on_its_loss() {
+    let place = Place::new();
+    let run = fixtures().join("maelstrom/fail-lost");
+    let output = place
+        .bench(&["check", "--page", "run.html"])
+        .arg(run)
+        .output()
+        .unwrap();
+    assert_eq!(output.status.code(), Some(1), "{output:?}");
+
+    let Some(seen) = used(&place.path("run.html"), ROWS_AND_KEYS) else {
+        return;
+    };
+    assert!(
+        seen["header"].as_str().unwrap().starts_with("Lost value"),
+        "{seen}"
+    );
+    assert_ne!(seen["followed"], "");
+    assert_rows_and_keys_work(&seen);
+}
 
 #[test]
 fn a_run_can_be_explored_by_clicks_search_and_playback() {
@@ -129,7 +223,7 @@ fn a_run_can_be_explored_by_clicks_search_and_playback() {
         seen.found = text("found");
         seen.hash = location.hash;
         const now = state.now;
-        press("ArrowRight");
+        for (let n = 0; n < 20 && state.now === now; n++) press("ArrowRight");
         const later = state.now;
         press("ArrowLeft");
         press("ArrowLeft");

@@ -13,6 +13,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 pub use self::counterexample::never_successful;
 use self::counterexample::{Claim, Counterexample};
 pub use self::missing::missing_values;
+pub use self::set_counterexample::missing_at_the_end;
 use self::set_full::{Quantiles, SetFull};
 pub use self::validity::Validity;
 use crate::edn::Value;

@@ -2,6 +2,8 @@
 
 use std::fmt::Display;
 
+use rustc_hash::FxHashSet;
+
 use super::counterexample::{Counterexample, Diagram, ValueRow, WitnessOp, list};
 use super::set_full::SetFull;
 use super::validity::Validity;
@@ -26,6 +28,23 @@ pub(super) fn first_lost(history: &History, set: &SetFull) -> Option<Counterexam
     let known = super::known_to_clients(history);
     let missing = set.lost.iter().chain(&set.never_read).copied();
     let missing: Vec<Element> = missing.filter(|value| known.contains(value)).collect();
+    explain(history, &missing, !set.lost.is_empty())
+}
+
+/// Explains the first acknowledged value that a node's last read lacks, although Maelstrom's checker may accept that.
+pub fn missing_at_the_end(history: &History) -> Option<Counterexample> {
+    let reads: Vec<FxHashSet<Element>> = last_reads(history)
+        .into_iter()
+        .map(|read| read.values.into_iter().collect())
+        .collect();
+    let missing: Vec<Element> = super::acknowledged(history)
+        .filter(|value| reads.iter().any(|read| !read.contains(value)))
+        .collect();
+    explain(history, &missing, false)
+}
+
+/// Explains the first of the `missing` values. Unless the checker has found it `is_lost`, a read must prove that.
+fn explain(history: &History, missing: &[Element], is_lost: bool) -> Option<Counterexample> {
     let &value = missing.first()?;
     let named = history.edn(value).to_string();
     let reads = last_reads(history);
@@ -40,7 +59,7 @@ pub(super) fn first_lost(history: &History, set: &SetFull) -> Option<Counterexam
     let events = || (0..).zip(history.events());
     let adds = || events().filter(|(_, event)| event.value == OpValue::Element(value));
     let (index, added) = adds().max_by_key(|(_, event)| event.kind == OpType::Ok)?;
-    if set.lost.is_empty()
+    if !is_lost
         && lacking
             .iter()
             .all(|read| history.event(read.index).invocation < index)
@@ -90,7 +109,7 @@ pub(super) fn first_lost(history: &History, set: &SetFull) -> Option<Counterexam
     let witnesses = std::iter::once(add).chain(lacked).chain(had).collect();
     Some(Counterexample {
         others: missing.len() - 1,
-        picture: picture(history, &missing, &reads),
+        picture: picture(history, missing, &reads),
         subjects: vec![json::from_edn(&history.edn(value))],
         lacking: lacking.iter().map(|read| read.index).collect(),
         ..Counterexample::new(name, &details, witnesses)

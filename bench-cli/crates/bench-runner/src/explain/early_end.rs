@@ -8,7 +8,9 @@ use bench_harness::history::{History, OpType};
 use bench_harness::network::Loss;
 use bench_harness::settings::Settings;
 
+use super::value_fields::{HasValue, ValueFields};
 use crate::store::journal::Journal;
+use crate::store::journal::{Message, plain};
 
 /// The kind of counterexample for a run that ended while a value was still propagating.
 pub(crate) const TOO_SHORT: &str = "run-too-short";
@@ -79,7 +81,14 @@ fn is_propagating(history: &History, journal: &Journal, counterexample: &Counter
     let added = history.began(added.operation);
     // The time at which the value first reached each node.
     let mut arrivals: BTreeMap<NodeId, u64> = BTreeMap::new();
-    for message in journal.about(&counterexample.subjects) {
+    let fields = ValueFields::of(history, journal);
+    let has_value = |message: &&Message| {
+        counterexample
+            .subjects
+            .iter()
+            .all(|value| fields.has(message, &plain(value)) == HasValue::Yes)
+    };
+    for message in journal.messages().iter().filter(has_value) {
         let in_flight = message
             .lost
             .filter(|(_, why)| *why == Loss::Ended)

@@ -18,6 +18,7 @@ pub(crate) mod retries;
 pub(crate) mod silence;
 pub(crate) mod spread;
 mod stale_read;
+mod value_fields;
 
 use std::fmt::Write as _;
 

@@ -37,13 +37,14 @@ pub(crate) fn section(
 }
 
 /// Renders the operations of a counterexample as a table. Each row has its time, in microseconds, in the
-/// attribute `data-at`. When the row is clicked, `view.js` scrolls the message diagram to that time.
+/// attribute `data-at`. With `data-from` and `data-to`, that identifies the message which `view.js` selects on a click.
 fn table(rows: &[TimelineRow]) -> Markup {
     let header = ["time", "took", "who", "what", "answer", ""]
         .map(|name| (name, !["time", "took"].contains(&name)));
     let rows = html! {
         @for row in rows {
-            tr data-at=(row.began / 1000) {
+            @let (from, to) = row.who.split_once(" → ").unzip();
+            tr data-at=(row.began / 1000) data-from=[from.filter(|_| row.link.is_some())] data-to=[to] {
                 td { (row.time()) }
                 td {
                     @if let Some(ended) = row.ended {

@@ -13,9 +13,10 @@ use bench_harness::settings::Fault;
 use serde_json::Value as Json;
 
 use super::seconds;
+use super::value_fields::{HasValue, ValueFields};
 use crate::config::DATA_VARIABLE;
 
-use crate::store::journal::{Journal, Message};
+use crate::store::journal::{Journal, Message, plain};
 
 /// The last message that could have brought a missing value to a node.
 pub(crate) struct LastMessage<'a> {
@@ -47,6 +48,12 @@ pub(crate) fn last_messages<'a>(
 
     let trail = Trail::new(history, counterexample, journal);
     let mut all: Vec<LastMessage<'_>> = (trail.lacking.iter())
+        .filter(|(node, _)| {
+            !trail
+                .doubtful
+                .iter()
+                .any(|message| message.dest == Address::Node(*node))
+        })
         .filter_map(|&(node, last_read)| trail.last_message(node, last_read))
         .collect();
     all.sort_by_key(|last| !last.has_value);
@@ -63,6 +70,8 @@ struct Trail<'a> {
     lacking: Vec<(NodeId, u64)>,
     /// The messages that contain the value.
     carriers: Vec<&'a Message>,
+    /// The messages that have its number in a field that may be a counter.
+    doubtful: Vec<&'a Message>,
 }
 
 impl<'a> Trail<'a> {
@@ -74,10 +83,20 @@ impl<'a> Trail<'a> {
         let add = counterexample.moments[0].operation;
         // A node's last successful read may be long before the run ends, so search all messages that were sent
         // after the value was added, not only those before that read.
-        let carriers = journal
-            .about(&counterexample.subjects)
+        let fields = ValueFields::of(history, journal);
+        let value = plain(&counterexample.subjects[0]);
+        let (mut carriers, mut doubtful) = (Vec::new(), Vec::new());
+        for message in journal
+            .messages()
+            .iter()
             .filter(|message| message.sent >= history.began(add))
-            .collect();
+        {
+            match fields.has(message, &value) {
+                HasValue::Yes => carriers.push(message),
+                HasValue::Perhaps => doubtful.push(message),
+                HasValue::No => {}
+            }
+        }
 
         Trail {
             history,
@@ -85,6 +104,7 @@ impl<'a> Trail<'a> {
             add,
             lacking: counterexample.lacking_nodes(history).collect(),
             carriers,
+            doubtful,
         }
     }
 
@@ -200,16 +220,15 @@ fn is_working_off_backlog(
             );
         }
     }
+    let fields = ValueFields::of(history, journal);
     let mut numbers = Vec::new();
     for later in journal
         .messages()
         .iter()
         .filter(|later| later.sent > since && !later.is_answer())
     {
-        if (later.src, later.dest) == (message.src, message.dest)
-            && let Ok(body) = serde_json::from_str(&later.body)
-        {
-            collect_numbers(&body, &mut numbers);
+        if (later.src, later.dest) == (message.src, message.dest) {
+            numbers.extend(fields.values(later));
         }
     }
     let newest = numbers

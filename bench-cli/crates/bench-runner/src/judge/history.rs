@@ -11,6 +11,23 @@ use crate::explain;
 use crate::store::journal::Journal;
 
 impl Findings {
+    /// Returns what a page shows: the checker's `anomalies`, or else the proof of what it has let pass.
+    pub fn counterexamples(
+        &self,
+        history: &History,
+        anomalies: &[Counterexample],
+    ) -> Vec<Counterexample> {
+        if !anomalies.is_empty() {
+            anomalies.to_vec()
+        } else if self.has(&Cause::MissingValues) {
+            Vec::from_iter(bench_harness::checker::missing_at_the_end(history))
+        } else if self.has(&Cause::Overlooked) {
+            Vec::from_iter(history.workload().overlooked(history))
+        } else {
+            Vec::new()
+        }
+    }
+
     /// Judges a complete history by what Maelstrom's checkers report, and by what they let pass. `anomalies` are
     /// the counterexamples of `report`, perhaps with better advice.
     pub fn from_history(

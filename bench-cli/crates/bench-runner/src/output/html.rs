@@ -106,24 +106,7 @@ pub fn sheet(caption: &str, sheet: &Sheet) -> Markup {
             }
         }
     };
-    let class = match verdict_count(sheet) {
-        0 => None,
-        1 => Some("verdict"),
-        _ => Some("verdict two-verdicts"),
-    };
-    table(&caption, class, &header, rows)
-}
-
-/// Counts the last columns of `sheet` that hold verdicts. On a phone they stay in view while the others scroll.
-fn verdict_count(sheet: &Sheet) -> usize {
-    const VERDICTS: [&str; 5] = ["passed", "would pass", "missed", "failed", "undecided"];
-    let columns = (1..sheet.header.len()).rev();
-    columns
-        .take_while(|&column| {
-            let mut cells = sheet.rows.iter().filter_map(|row| row.get(column));
-            cells.any(|cell| VERDICTS.iter().any(|verdict| cell.starts_with(verdict)))
-        })
-        .count()
+    table(&caption, None, &header, rows)
 }
 
 /// Wraps `<tr>` elements in a table that scrolls horizontally. `header` has the title of each column, and

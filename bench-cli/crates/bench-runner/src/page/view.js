@@ -260,19 +260,23 @@ function zoom(factor) {
   refresh();
 }
 
-// Moves to the next (1) or previous (-1) time at which a message that matches the search was sent or ended.
+// Moves to the next (1) or previous (-1) sending or end of a message that matches the search. Messages of the
+// same instant take turns in the order of their indices.
 function step(direction) {
   pause();
-  let [best, chosen] = [direction * Infinity, -1];
+  const isBeyond = ([time, i], [otherTime, other]) => (time - otherTime || i - other) * direction > 0;
+  const isAtChosen = [sent[state.chosen], ended[state.chosen]].includes(state.now);
+  const here = [state.now, isAtChosen ? state.chosen : direction * Infinity];
+  let next = null;
   for (let i = 0; i < count; i++) {
     if (state.about && !state.about[i]) continue;
     for (const time of [sent[i], ended[i]]) {
-      if ((time - state.now) * direction > 0 && (best - time) * direction > 0) [best, chosen] = [time, i];
+      if (isBeyond([time, i], here) && (next === null || isBeyond(next, [time, i]))) next = [time, i];
     }
   }
-  if (chosen < 0) return;
-  moveTo(best);
-  choose(chosen);
+  if (next === null) return;
+  moveTo(next[0]);
+  choose(next[1]);
 }
 
 function pause() {
@@ -360,16 +364,25 @@ function search(text) {
   searched = text;
   follow(text);
   history.replaceState(null, "", text.trim() === "" ? " " : `#${encodeURIComponent(text.trim())}`);
+}
+// Follows a value, and moves to its first message.
+function searchFromStart(text) {
+  search(text);
   const first = state.about?.indexOf(1) ?? -1;
-  if (first >= 0 && ![...visible()].some((i) => state.about[i])) moveTo(sent[first]);
+  if (first >= 0) moveTo(sent[first]);
 }
-function visible() {
-  const all = [];
-  between(timeAt(HEAD), timeAt($("scroll").clientHeight), (i) => all.push(i));
-  return all;
+// Returns the value that the address names after its "#".
+function valueInAddress() {
+  const hash = location.hash.slice(1);
+  try {
+    return decodeURIComponent(hash);
+  } catch {
+    return hash;
+  }
 }
-$("follow").addEventListener("change", () => search($("follow").value));
-$("follow").addEventListener("search", () => search($("follow").value));
+$("follow").addEventListener("change", () => searchFromStart($("follow").value));
+$("follow").addEventListener("search", () => searchFromStart($("follow").value));
+addEventListener("hashchange", () => searchFromStart(valueInAddress()));
 document.addEventListener("keydown", (event) => {
   if (event.ctrlKey || event.metaKey || event.altKey) return;
   const isTyping = event.target.matches?.("input");
@@ -392,7 +405,15 @@ document.addEventListener("keydown", (event) => {
   event.preventDefault();
   keys[event.key]();
 });
-// A click on a table row scrolls to its time, and selects the message sent at that time, if any.
+// Returns the index of the message that a table row stands for, or -1. A row without a sender is a client's request.
+function messageOfRow({ at, from, to }) {
+  const isFromSender = (lane) => (from === undefined ? lane.kind === "client" : lane.name === from);
+  const candidates = [...sent.keys()].filter(
+    (i) => realTime(sent[i]) === Number(at) && isFromSender(lanes[messages.from[i]]) && lanes[messages.to[i]].name === to,
+  );
+  return candidates.find((i) => state.about?.[i]) ?? candidates[0] ?? -1;
+}
+// A click on a table row scrolls to its time, and selects its message, if any.
 document.addEventListener("click", (event) => {
   const row = event.target.closest?.("tr[data-at]");
   if (!row) return;
@@ -400,7 +421,7 @@ document.addEventListener("click", (event) => {
   const time = position(Number(row.dataset.at));
   state.now = time;
   show(time, 0.3);
-  choose(sent.findIndex((other, i) => other === time && (!state.about || state.about[i])));
+  choose(messageOfRow(row.dataset));
   $("run").scrollIntoView({ block: "nearest" });
 });
 
@@ -429,12 +450,7 @@ if (data.left_out > 0) {
 // Sets the initial search, zoom and scroll position from the URL's fragment, or else from `data`.
 function begin() {
   readColours();
-  let hash = location.hash.slice(1);
-  try {
-    hash = decodeURIComponent(hash);
-  } catch {
-    /* Not valid percent-encoding: use the fragment as it is. */
-  }
+  const hash = valueInAddress();
   // A small run, such as a shrunk counterexample, is readable without fading any messages.
   const isSmall = !hash && count <= 60;
   follow(isSmall ? "" : hash || data.follow);

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::folder::{files_in, read_toml, replace_file};
 use super::integrity::has_run_logs_in_answer;
 
-pub(crate) const FOLDER: &str = "answer";
+pub const FOLDER: &str = "answer";
 pub(crate) const FILE: &str = "answer/answer.toml";
 
 /// Paths are relative to the sweep's folder.

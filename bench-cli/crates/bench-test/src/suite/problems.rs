@@ -204,6 +204,7 @@ pub(crate) fn write_page(
     preface: &str,
     highlights: Highlights<'_>,
     result: &TestResult,
+    findings: &bench_runner::judge::Findings,
 ) -> io::Result<PathBuf> {
     let overlooked = result.overlooked.as_deref().unwrap_or_default();
     let problems = [
@@ -218,7 +219,7 @@ pub(crate) fn write_page(
         title,
         validity: result.validity,
         history: &result.history,
-        stories: &result.stories,
+        stories: &findings.counterexamples(&result.history, &result.stories),
         sent: Some(&Traffic::of(&result.history, &result.journal)),
         problems: &problems,
     };

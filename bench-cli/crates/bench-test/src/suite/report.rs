@@ -400,6 +400,7 @@ impl RunReport {
                     .next(),
             },
             result,
+            &run.evidence.findings,
         );
         self.page =
             Some(written.map_err(|error| format!("{} cannot be written: {error}", page::FILE)));

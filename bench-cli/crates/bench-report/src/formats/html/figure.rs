@@ -4,7 +4,7 @@ use bench_runner::output::html::file_link;
 use maud::{Markup, PreEscaped, html};
 
 use crate::Picture;
-use crate::plot::versions;
+use crate::plot::{HEAT_MAP, versions};
 
 /// Plots at least this wide, in pixels, span the whole width of the page.
 const MIN_FULL_WIDTH: u32 = 1000;
@@ -16,7 +16,8 @@ pub(crate) fn picture(picture: &Picture, embedded: bool) -> Markup {
     html! {
         figure class=[(embedded && width(svg) >= MIN_FULL_WIDTH).then_some("full")] {
             @if embedded {
-                div class="picture" role="img" aria-label=(caption) { (PreEscaped(svg)) }
+                // Dark mode would invert the shades that the heat map's caption explains.
+                div.picture.shaded[name.ends_with(HEAT_MAP)] role="img" aria-label=(caption) { (PreEscaped(svg)) }
             }
             @if name == versions::NAME {
                 figcaption { (caption) ". " code { "bench-cli plot --versions" } " writes it to a file." }

@@ -5,17 +5,20 @@ use bench_data::record::RunRecord;
 use bench_data::spec::Parameter;
 use bench_data::spec::names::{distinct, first_names};
 use bench_harness::plural::count;
+use bench_runner::options::engine::EngineKind;
 use bench_runner::output::html::prose;
 use maud::{Markup, html};
 
 use crate::sentences::failures::shown_series;
 use crate::{RunsDone, Sweep, SweepReport};
 
+pub(super) const RUNNING: &str = " running: ";
+
 pub(super) fn render(report: &SweepReport<'_>, conclusions: &Conclusions<'_>) -> Markup {
     let settings = names::settings(report.sweep.records).join(", ");
     html! {
         header {
-            h1 { (heading(report.sweep.records)) }
+            h1 { (report.title) ": " (heading(report.sweep.records)) }
             p class="lead" { (lead(report.sweep, conclusions)) " " (prose(&settings)) "." }
             @if let Some(done) = report.progress { (progress(done)) }
         }
@@ -25,7 +28,10 @@ pub(super) fn render(report: &SweepReport<'_>, conclusions: &Conclusions<'_>) ->
 /// Returns the series, engines and start time of a sweep, which identify it better than its folder name.
 pub(super) fn heading(records: &[RunRecord]) -> String {
     let subjects = first_names(&distinct(records.iter().map(RunRecord::series)), 4);
-    let engine = |record: &RunRecord| format!("{}{}", record.run.engine, record.fallback_suffix());
+    let engine = |record: &RunRecord| match record.run.engine {
+        EngineKind::Embedded => "real time".to_owned(),
+        engine => format!("{engine}{}", record.fallback_suffix()),
+    };
     let engines = distinct(
         records
             .iter()
@@ -51,8 +57,13 @@ pub(super) fn heading(records: &[RunRecord]) -> String {
 pub(super) fn progress(RunsDone { done, planned }: RunsDone) -> Markup {
     html! {
         p class="progress" {
-            progress value=(done) max=(planned.max(1)) {}
-            " running: " (done) " of " (count(planned, "run"))
+            @if done < planned {
+                progress value=(done) max=(planned) {}
+                (RUNNING) (done) " of " (count(planned, "run"))
+            } @else {
+                // A search adds runs as it goes, and late runs are repeated.
+                (RUNNING) (count(done, "run")) " done, with more to add or repeat"
+            }
         }
     }
 }

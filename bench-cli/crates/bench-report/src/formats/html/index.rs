@@ -57,9 +57,10 @@ pub fn page(root: &str, mut sweeps: Vec<Listed>, tests: &Tests) -> String {
     };
     sweeps.sort_by_key(|listed| std::cmp::Reverse((listed.is_running, newest(listed))));
     let title = match (sweeps.is_empty(), tests.all) {
+        (_, 0) if root == "." => "Sweeps".to_owned(),
         (_, 0) => format!("Sweeps in {root}"),
         (true, _) => "Tests".to_owned(),
-        (false, _) => format!("Sweeps in {root}, and tests"),
+        (false, _) => "Sweeps and tests".to_owned(),
     };
     let body = html! {
         header { h1 { (title) } }
@@ -131,7 +132,7 @@ fn test_row(
         .chain([link("", "all")]);
     html! {
         tr {
-            th scope="row" { (start_time(started).as_deref().unwrap_or(started)) }
+            th scope="row" class="date" { (start_time(started).as_deref().unwrap_or(started)) }
             td class="text" { (workload) }
             td.text.prose.bad[verdict.outcome != Outcome::Passed] {
                 (link(files.first().copied().unwrap_or_default(), &verdict.sentence))
@@ -203,7 +204,7 @@ fn state(records: &[RunRecord], planned: Option<usize>, is_running: bool) -> Mar
     let planned = planned.unwrap_or(done);
     let ok = records.iter().filter(|record| record.is_ok()).count();
     let outcomes = html! {
-        (ok) " passed"
+        (ok) " correct"
         @if ok < done { ", " span class="bad" { (done - ok) " failed" } }
     };
     html! {
@@ -248,7 +249,7 @@ mod tests {
         let at = |text: &str| page.find(text).unwrap_or_else(|| panic!("{text}\n{page}"));
         assert!(
             at("running: 1 of 18 runs")
-                < at("2 runs: 1 passed, <span class=\"bad\">1 failed</span>, 4 not run yet")
+                < at("2 runs: 1 correct, <span class=\"bad\">1 failed</span>, 4 not run yet")
         );
         for part in [
             "<a href=\"./a%20%3Cb%3E/report.html\">a &lt;b&gt;</a>",

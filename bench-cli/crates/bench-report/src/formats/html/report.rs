@@ -54,6 +54,7 @@ pub fn render(
             (top::section(conclusions, answer, &plots))
             nav aria-label="Sections" {
                 @for section in featured.iter().chain(&folded) { (section.link()) " " }
+                a href={ "./" (html::percent_encode(report.csv)) } download { "Download " (report.csv) }
             }
             div class="featured" {
                 @for section in &featured { (section.plain()) }
@@ -71,6 +72,18 @@ pub fn render(
     let title = format!("{heading} – {}", report.title).replace('\u{a0}', " ");
     let script = html! { script { (PreEscaped(SCRIPT)) } };
     html::document(&title, is_running.then_some(REFRESH_SECONDS), body, script)
+}
+
+/// Adapts a stored report to `serve`, which has an index, and knows whether the sweep `is_running`.
+pub fn as_served(page: &str, is_running: bool) -> String {
+    let link = html! { nav { a href="/" { "all sweeps and tests" } } }.into_string();
+    let page = page.replacen("<header>", &format!("<header>{link}"), 1);
+    let refresh = html! { meta http-equiv="refresh" content=(REFRESH_SECONDS); }.into_string();
+    if is_running || !page.contains(&refresh) {
+        return page;
+    }
+    page.replacen(&refresh, "", 1)
+        .replacen(header::RUNNING, " stopped, and unfinished: ", 1)
 }
 
 /// A part of the page below the result.
@@ -218,7 +231,7 @@ mod tests {
         let page = page(&report);
         for part in [
             "<h1>hub · embedded · 2026-01-01\u{a0}00:00\u{a0}UTC</h1>",
-            "<title>hub · embedded · 2026-01-01 00:00 UTC – a &lt;sweep&gt;</title>",
+            "<title>hub · real time · 2026-01-01 00:00 UTC – a &lt;sweep&gt;</title>",
             "<code>bench-cli sweep --spec a</code>",
             "role=\"img\" aria-label=\"One &amp; all\"><svg width=\"1\">",
             "<a href=\"./fit-a%20b.svg\">",

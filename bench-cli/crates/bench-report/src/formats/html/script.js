@@ -26,7 +26,12 @@ function place(event) {
   hover.style.top = Math.max(4, Math.min(event.clientY + 14, innerHeight - height - 4)) + "px";
 }
 
+// Where a point was clicked. The page then scrolls under the pointer, which must not mark another run.
+let clickedAt = null;
+
 document.addEventListener("pointerover", (event) => {
+  if (clickedAt !== null && Math.hypot(event.clientX - clickedAt.x, event.clientY - clickedAt.y) < 4) return;
+  clickedAt = null;
   const run = event.target.closest("[data-run]");
   const spot = event.target.closest("circle[data-run]");
   mark(run?.dataset.run);
@@ -67,6 +72,9 @@ document.addEventListener("click", (event) => {
   const spot = event.target.closest("circle[data-run]");
   const row = spot && document.querySelector(`tr[data-run="${CSS.escape(spot.dataset.run)}"]`);
   if (!row) return;
+  clickedAt = { x: event.clientX, y: event.clientY };
+  hover.hidden = true;
+  mark(spot.dataset.run);
   unfold(row);
   row.scrollIntoView({ block: "center" });
 });

@@ -83,8 +83,11 @@ fn parameters(records: &[RunRecord]) -> String {
     let own = all
         .iter()
         .filter(|parameter| matches!(parameter, Parameter::User(_) | Parameter::BatchTimeout));
+    let mut by_timeout: Vec<&RunRecord> = records.iter().collect();
+    by_timeout.sort_by_key(|record| record.run.batch_timeout);
     let shown = own.map(|parameter| {
-        let shown = distinct(records.iter().map(|record| parameter.shown(&record.run))).join(", ");
+        let shown =
+            distinct(by_timeout.iter().map(|record| parameter.shown(&record.run))).join(", ");
         format!("{}: {shown}", parameter.words())
     });
     shown.collect::<Vec<_>>().join("; ")

@@ -62,6 +62,7 @@ fn is_plain_grid(conclusions: &Conclusions<'_>) -> bool {
 fn results(ending: &Ending, conclusions: &Conclusions<'_>) -> Markup {
     html! {
         div class="results" {
+            @if ending.blocks.is_empty() { (total_failure(conclusions)) }
             @for block in &ending.blocks {
                 div class="result" {
                     h2 {
@@ -77,6 +78,20 @@ fn results(ending: &Ending, conclusions: &Conclusions<'_>) -> Markup {
     }
 }
 
+/// Renders the first failure if no run was correct, since nothing else on the page matters then.
+fn total_failure(conclusions: &Conclusions<'_>) -> Markup {
+    let has_correct_run = conclusions.records().iter().any(|record| record.is_ok());
+    html! {
+        @if let Some(first) = conclusions.failures().first().filter(|_| !has_correct_run) {
+            div class="result" {
+                h2 { span class="verdict failed" { "No run was correct" } }
+                p { (prose(&first.attempt.record.measured.reason)) }
+                p { a href="#failed" { "All failed runs" } }
+            }
+        }
+    }
+}
+
 /// Renders the table of the terminal. The section on measurements adds the ranges, and a large grid has only that one.
 fn medians(conclusions: &Conclusions<'_>) -> Markup {
     const MAX_ROWS: usize = 120;
@@ -85,6 +100,7 @@ fn medians(conclusions: &Conclusions<'_>) -> Markup {
     html! {
         @if sheet.rows.len() <= MAX_ROWS {
             (html::sheet("Medians of the runs (times in ms)", &sheet))
+            @if let Some(marks) = tables::medians::explain_marks(conclusions) { p class="note" { (marks) } }
         }
     }
 }
