@@ -132,6 +132,8 @@ pub fn timeless(folder: &Path) -> Vec<RunRecord> {
     let mut records = records(folder);
     for record in &mut records {
         (record.measured.started_at, record.measured.duration) = (None, Some(Duration::ZERO));
+        // Only shards name their machine.
+        record.measured.host.clear();
     }
     records.sort_by_key(|record| record.run.seed);
     records

@@ -144,17 +144,18 @@ fn slow_a_default_sweep_ends_with_an_answer_that_resumes_and_that_every_command_
             .contains(">fewest messages within the limits")
     );
 
+    // The other limits of the challenge stay, and so does its demand for runs with partitions.
     says(
         &place,
         "plot out --max-latency 750ms -o fit.svg",
         0,
-        "git apply out/answer/patches/batch_timeout-500ms.patch",
+        "undecided, because 500 ms",
     );
     says(
         &place,
         "plot out --max-latency 750ms",
         0,
-        "git apply out/answer/patches/batch_timeout-500ms.patch",
+        "undecided, because 500 ms",
     );
     assert!(!read("best.patch").contains("+FLUSH_MS=500\n"));
 

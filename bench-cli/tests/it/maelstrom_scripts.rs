@@ -304,13 +304,15 @@ fn a_failure_after_working_runs_ends_the_sweep_only_under_another_script() {
 }
 
 #[test]
-fn a_random_latency_needs_a_mean_above_0() {
+fn maelstrom_gets_a_constant_latency_for_a_mean_of_0() {
     for distribution in ["uniform", "exponential"] {
         let place = Place::new();
-        install(&place, "exec \"$M\" \"$@\"");
+        install(
+            &place,
+            r#"case "$*" in *"--latency-dist constant"*) exec "$M" "$@";; esac; exit 255"#,
+        );
         let flags = ["--latency", "0", "--latency-dist", distribution];
-        let said = ends_with(1, sweep(&place, "wrapper").args(flags));
-        assert!(said.contains("give a latency above 0"), "{said}");
+        ends_with(0, sweep(&place, "wrapper").args(flags));
     }
 }
 

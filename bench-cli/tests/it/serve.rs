@@ -366,7 +366,7 @@ fn slow_a_search_is_one_card_and_a_later_test_is_listed() {
     );
     for command in [
         "sweep --source node --vary BATCH_MS --challenge 3e --answer-only --engine simulated --node-count 3 --rate 30 --time-limit 6 --seed 1 --name mine",
-        "test --bin ./node --node-count 2 --time-limit 2 --seed 1",
+        "test -w broadcast --bin ./node --node-count 2 --time-limit 2 --seed 1",
     ] {
         let output = place
             .bench(&command.split(' ').collect::<Vec<_>>())

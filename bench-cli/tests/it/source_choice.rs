@@ -173,5 +173,9 @@ fn an_edit_to_any_reachable_module_ends_a_sweep_and_no_copy_stays() {
     fs::write(place.path("app/peers.py"), "broken = True\n").unwrap();
     assert!(said(&place, sweep).contains("its earlier sweep is now out.v1"));
     let cached = fs::read_dir(place.path(".cache/bench-cli")).unwrap();
-    assert!(cached.flatten().all(|entry| entry.path().is_file()));
+    assert!(
+        cached
+            .flatten()
+            .all(|entry| entry.path().is_file() || entry.file_name() == "typed")
+    );
 }

@@ -296,7 +296,7 @@ fn a_dry_run_prints_its_plan_and_does_nothing() {
     assert_ne!(grid(&["--challenge", "3d"]), grid(&["--challenge", "3e"]));
     let refused = tune(place.path(), &["--budget", "0"]);
     assert_eq!(refused.status.code(), Some(2));
-    assert!(String::from_utf8_lossy(&refused.stderr).contains("at least 1 run"));
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("at least 1 and"));
 }
 
 #[test]

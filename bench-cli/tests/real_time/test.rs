@@ -224,23 +224,6 @@ fn programs_that_cannot_be_run_are_named() {
     }
 }
 
-/// Maelstrom also exits with status 255 for these distributions.
-#[test]
-fn random_latencies_with_a_mean_of_zero_are_refused() {
-    for distribution in ["uniform", "exponential"] {
-        let directory = tempfile::tempdir().expect("a temporary directory");
-        let flags = ["--latency", "0", "--latency-dist", distribution];
-        let (output, directory) = start_bin(directory, Path::new("/bin/cat"), 3, &flags).finish();
-        let stdout = String::from_utf8_lossy(&output.stdout);
-        assert_eq!(output.status.code(), Some(255), "{stdout}");
-        assert!(
-            stdout.contains(&format!("no {distribution} distribution with a mean of 0")),
-            "{stdout}"
-        );
-        assert!(!directory.path().join("store").exists());
-    }
-}
-
 /// 25 nodes need more than a hundred file descriptors.
 #[test]
 fn the_runner_raises_its_soft_limit_on_open_files() {

@@ -84,7 +84,7 @@ impl TakenName<'_> {
                  For the constant, write: {} {uses}",
                 self.meaning(),
                 name.replace('_', "-"),
-                shell::quote(&self.list),
+                shell::quote(self.list),
                 self.param_flag()
             )));
         }

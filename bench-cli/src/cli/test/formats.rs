@@ -5,6 +5,7 @@ use bench_runner::options::usage::PROGRAM;
 use bench_runner::output::terminal;
 use bench_runner::runner::Repetition;
 use bench_runner::{errln, out};
+use bench_test::flags::test_args::EarlyExit;
 use bench_test::suite::roster::{Obstacle, Roster};
 use bench_test::suite::{Observer, RunReport, TestReport, TestSuite, Verdict};
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus};
@@ -23,10 +24,32 @@ pub(super) fn run(
         .iter_mut()
         .for_each(|case| case.config.verbosity.silent = true);
     let report = suite.run(&mut Warnings);
-    if report.runs.iter().all(|run| run.signal.is_none()) {
-        out!("{}", format(&report.runs, roster));
-    }
+    out!("{}", format(&report.runs, roster));
     report
+}
+
+/// Reports why no test has run, in one format, and on stderr for the job's log.
+pub(super) fn print_early_exit(exit: &EarlyExit, format: fn(&EarlyExit) -> String) {
+    errln!("{}", exit.text.trim_end());
+    out!("{}", format(exit));
+}
+
+const NOT_RUN: &str = "No test has run.";
+
+pub(super) fn json_of_early_exit(EarlyExit { text, status }: &EarlyExit) -> String {
+    let fields = json!({ "passed": false, "exit_status": status, "fault": text.trim_end() });
+    terminal::with_unicode_escapes(&json_line(NOT_RUN, &fields))
+}
+
+pub(super) fn junit_of_early_exit(exit: &EarlyExit) -> String {
+    let mut status = TestCaseStatus::non_success(NonSuccessKind::Failure);
+    status
+        .set_message(NOT_RUN)
+        .set_description(terminal::plain(&exit.text).into_owned());
+
+    let mut case = TestCase::new("set-up", status);
+    case.set_classname(PROGRAM);
+    junit_document([case])
 }
 
 /// An observer that prints warnings on stderr, since stdout is reserved for the machine-readable report.

@@ -19,19 +19,28 @@ use bench_runner::options::node::NodeCommand;
 use bench_runner::process::orphans;
 use bench_runner::runner::probe;
 use bench_runner::{errln, out};
-use bench_test::flags::test_args::{EarlyExit, Invocation, TestFormat};
+use bench_test::flags::test_args::{Invocation, TestFormat};
 use bench_test::suite::roster::Roster;
 
 use super::container;
 
 /// Runs the command with the arguments that follow its name.
 pub fn main(arguments: impl Iterator<Item = OsString>) -> ExitCode {
-    ExitCode::from(match Invocation::prepare(&arguments.collect::<Vec<_>>()) {
+    let arguments: Vec<OsString> = arguments.collect();
+    ExitCode::from(match Invocation::prepare(&arguments) {
         Ok((invocation, roster)) => run(invocation, &roster),
-        Err(EarlyExit { text, status }) => {
-            // Maelstrom prints errors on stdout, too.
-            out!("{text}");
-            status
+        Err(exit) => {
+            match TestFormat::typed(&arguments).filter(|_| exit.status != 0) {
+                Some(TestFormat::Json) => {
+                    formats::print_early_exit(&exit, formats::json_of_early_exit)
+                }
+                Some(TestFormat::Junit) => {
+                    formats::print_early_exit(&exit, formats::junit_of_early_exit)
+                }
+                // Maelstrom prints errors on stdout, too.
+                _ => out!("{}", exit.text),
+            }
+            exit.status
         }
     })
 }

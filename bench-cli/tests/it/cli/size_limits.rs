@@ -6,7 +6,7 @@ const HUGE: &str = "999999999999";
 
 /// Each command, with what it needs besides the flag.
 const COMMANDS: [&str; 12] = [
-    "sweep --dry-run --engine simulated",
+    "sweep --dry-run --engine simulated --out new",
     "tune --challenge 3e --engine simulated",
     "test --bin /bin/cat",
     "soak --bin /bin/cat",
@@ -63,12 +63,10 @@ fn each_numeric_flag_refuses_a_huge_value_and_is_named() {
                 HUGE
             };
             let output = run(&format!("{command} {flag} {value}"));
-            if output.status.code() != Some(2) || !stderr(&output).contains(flag) {
-                unlimited.push(format!(
-                    "{command} {flag}: {}, {}",
-                    output.status,
-                    stderr(&output)
-                ));
+            let screen = stderr(&output) + &stdout(&output);
+            // `test` has the statuses of Maelstrom.
+            if !matches!(output.status.code(), Some(2 | 254)) || !screen.contains(flag) {
+                unlimited.push(format!("{command} {flag}: {}, {screen}", output.status));
             }
             count += 1;
         }

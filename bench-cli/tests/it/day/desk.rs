@@ -653,7 +653,11 @@ impl Desk {
         let versions = read_named_with_paths(&history.distinct());
         let mut folders = Vec::new();
         for row in &cells {
-            let Some((folder, _)) = versions.iter().find(|(_, version)| version.name == row[1])
+            // A name ends with the settings in which the versions differ.
+            let name = row[1].split(", ").next().unwrap();
+            let Some((folder, _)) = versions
+                .iter()
+                .find(|(_, version)| [row[1], name].contains(&version.name.as_str()))
             else {
                 assert!(
                     versions
@@ -666,7 +670,7 @@ impl Desk {
                 );
                 return;
             };
-            let named = self.commits.get(row[1]).copied();
+            let named = self.commits.get(name).copied();
             for code in named.into_iter().chain(self.code_of(folder)) {
                 self.assert_made_by(folder, code);
             }

@@ -114,7 +114,7 @@ fn a_plot_from_within_the_folder_writes_the_report_there() {
 /// A script that hovers, clicks and sorts, and stores its observations as JSON in `data-seen`.
 const READER: &str = r##"<script>
 const seen = {};
-const over = (element) => element.dispatchEvent(new PointerEvent("pointerover", { bubbles: true }));
+const over = (element) => element.dispatchEvent(new PointerEvent("pointerover", { bubbles: true, clientX: 50 }));
 for (const link of document.querySelectorAll("nav a")) link.click();
 const spot = document.querySelector("circle[data-run]");
 over(spot);

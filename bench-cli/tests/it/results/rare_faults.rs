@@ -112,3 +112,18 @@ fn slow_an_overloaded_node_that_drops_nothing_gets_its_patch() {
     let (result, screen) = sweep(&place, &format!("{SWEEP} {search}"));
     assert_eq!(result, "passed", "{screen}");
 }
+
+#[test]
+fn slow_an_overloaded_node_gets_a_longer_timeout_although_the_search_began_by_going_down() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = with_node("queues");
+    let sweep = "sweep --source node.py --vary BATCH_MS --challenge 3e --answer-only --engine simulated --node-count 3 --rate 30 --seed 3";
+    let output = bench(&place.path(""), sweep);
+    assert!(
+        stdout(&output).contains("passed with a batch timeout of"),
+        "{}",
+        stdout(&output)
+    );
+}

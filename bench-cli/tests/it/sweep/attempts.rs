@@ -47,7 +47,9 @@ fn a_failure_that_does_not_repeat_alone_is_shown_everywhere_and_leaves_the_sweep
     let (status, said) = sweep(&place, " 2 ", "--max-latency 1s");
     assert_eq!(status, 4, "{said}");
     assert!(
-        said.contains(" 2/3 ") && said.contains("--out out-2 --jobs 1 --maelstrom "),
+        said.contains(" 2/3 ")
+            && said.contains("--out out-2 --maelstrom ")
+            && said.contains(" --jobs 1"),
         "{said}"
     );
     let (_, verbose) = sweep(&place, " ", "-v");

@@ -254,10 +254,12 @@ fn nothing_is_written_outside_the_output_directory() {
             .map(|entry| entry.unwrap().file_name().into_string().unwrap())
             .collect::<Vec<_>>()
     };
+    // The exception is the note that the program was typed here.
     assert_eq!(
-        [listed("home"), listed("tmp")],
-        [Vec::<String>::new(), Vec::new()]
+        [listed("home"), listed("home/.cache/bench-cli")],
+        [[".cache"], ["typed"]]
     );
+    assert!(listed("tmp").is_empty());
     assert_eq!(listed("work"), ["out"]);
     read_only("home", 0o755);
 }

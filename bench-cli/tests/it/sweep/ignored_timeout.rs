@@ -19,7 +19,9 @@ fn write_node(place: &Place, name: &str, variable: &str) {
 fn run(place: &Place, command: &str) -> (String, String) {
     let output = bench(place.0.path(), command);
     let is_ignored = command.starts_with("sweep")
-        && (stdout(&output) + &stderr(&output)).contains("ignores the batch timeout");
+        && (stdout(&output) + &stderr(&output))
+            .to_lowercase()
+            .contains("the node ignores the batch timeout");
     assert_eq!(
         output.status.code(),
         Some(if is_ignored { 4 } else { 0 }),

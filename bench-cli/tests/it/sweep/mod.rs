@@ -27,6 +27,7 @@ mod namesake;
 mod no_locks;
 #[cfg(simulated)]
 mod node_flags;
+mod odd_inputs;
 mod parameters;
 mod rebuilt_node;
 #[cfg(simulated)]

@@ -229,18 +229,24 @@ fn a_committed_sweep_without_its_logs_is_no_clone_and_a_clone_chooses_no_maelstr
     git(&place, "clone -q . clone");
 
     fs::remove_dir_all(place.path("results/mine/runs")).unwrap();
+    let refusal = stderr(&try_sweep(&place, "--name mine --bin ./node --runs 2"));
+    assert!(
+        refusal.contains("names a Maelstrom that has not been typed"),
+        "{refusal}"
+    );
+    fs::remove_file(place.path("results/mine/maelstrom.toml")).unwrap();
     sweep(&place, "--name mine --bin ./node --runs 2");
 
     let clone = Place::new();
     copy_folder(&place.path("clone"), &clone.path(""));
+    let flags = "--name mine --bin ./node --node-env DESIGN=tree --engine maelstrom";
+    let refusal = stderr(&try_sweep(&clone, flags));
+    assert!(
+        refusal.contains("names a Maelstrom that has not been typed"),
+        "{refusal}"
+    );
+
+    fs::remove_file(clone.path("results/mine/maelstrom.toml")).unwrap();
     let refusal = stderr(&try_sweep(&clone, "--name mine --bin ./node --runs 2"));
     assert!(refusal.contains("--node-env DESIGN=tree"), "{refusal}");
-
-    let flags = "--name mine --bin ./node --node-env DESIGN=tree --engine maelstrom --dry-run";
-    let plan = try_sweep(&clone, flags);
-    let shown = String::from_utf8_lossy(&plan.stdout).into_owned() + &stderr(&plan);
-    assert!(
-        !shown.contains(place.path("node").to_str().unwrap()),
-        "{shown}"
-    );
 }

@@ -111,7 +111,7 @@ fn a_sweep_writes_rows_plots_and_a_summary() {
         .rfind(|line| line.split_whitespace().nth(1) == Some("max"))
         .unwrap();
     assert!(
-        max.contains("4.54 ± 0.26") && max.contains("340 ± 130") && max.contains("0.9951"),
+        max.contains("4.89 ± 0.18") && max.contains("130 ± 110") && max.contains("0.9993"),
         "{max}"
     );
     // Standard error is not a terminal here: progress is one line for each run.

@@ -78,18 +78,15 @@ fn slow_shards_merge_to_the_rows_of_the_whole_sweep() {
         output.status.success() && said.contains("merged 4 shards: 6 of 6 runs"),
         "{said}"
     );
-    let mut merged = timeless(&folder.join("out"));
-    let mut hosts: Vec<String> = merged
-        .iter_mut()
-        .map(|record| std::mem::take(&mut record.measured.host))
+    let merged = timeless(&folder.join("out"));
+    let mut hosts: Vec<String> = crate::common::records(&folder.join("out"))
+        .into_iter()
+        .map(|record| record.measured.host)
         .collect();
     hosts.sort();
     hosts.dedup();
     assert_eq!(hosts, ["1/4", "2/4", "3/4", "4/4"]);
-    let mut whole = timeless(&folder.join("whole"));
-    whole
-        .iter_mut()
-        .for_each(|record| record.measured.host.clear());
+    let whole = timeless(&folder.join("whole"));
     assert_eq!(merged, whole);
     for file in ["report.html", "latency-fit.svg", "summary.md", "sweep.toml"] {
         assert!(folder.join("out").join(file).is_file(), "{file}");

@@ -128,7 +128,7 @@ fn a_resumed_sweep_makes_only_the_runs_that_were_asked_for() {
 }
 
 #[test]
-fn the_arguments_of_a_program_are_remembered_only_where_it_has_run() {
+fn the_arguments_of_a_program_are_remembered_only_where_they_were_typed() {
     let place = Place::new();
     let run = |flags: &[&str]| place.sweep(flags).output().unwrap();
     let variable = ["--node-env", "WAIT={batch_timeout_ms}"];
@@ -145,12 +145,13 @@ fn the_arguments_of_a_program_are_remembered_only_where_it_has_run() {
         stderr(&unnamed)
     );
 
-    // A copy of the record has none of these.
-    fs::remove_dir_all(place.path("out/runs")).unwrap();
-    for name in [".measured", ".gitignore"] {
-        fs::remove_file(place.path("out").join(name)).unwrap();
-    }
-    let said = stderr(&run(&["--runs", "3"]));
+    let mut elsewhere = place.sweep(&["--runs", "3"]);
+    let said = stderr(
+        &elsewhere
+            .env("XDG_CACHE_HOME", place.path("cache"))
+            .output()
+            .unwrap(),
+    );
     assert!(
         said.contains("add --node-env 'WAIT={batch_timeout_ms}'"),
         "{said}"

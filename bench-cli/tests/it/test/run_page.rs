@@ -72,9 +72,9 @@ const ROWS_AND_KEYS: &str = r##"
 seen.followed = $("follow").value;
 seen.header = document.querySelector("header").textContent;
 const link = () => `${lanes[messages.from[state.chosen]].name} → ${lanes[messages.to[state.chosen]].name}`;
-seen.rows = [...document.querySelectorAll("tr[data-to]")].map((row) => {
+seen.rows = [...document.querySelectorAll("tr[data-at]")].filter((row) => row.cells[2].textContent !== "fault").map((row) => {
   row.click();
-  return state.chosen >= 0 && link().endsWith(`${row.dataset.from ?? ""} → ${row.dataset.to}`);
+  return state.chosen >= 0 && link().includes(`${row.dataset.from ?? ""} → ${row.dataset.to ?? ""}`);
 });
 
 moveTo(data.end);
@@ -89,8 +89,8 @@ for (let n = 0; n < 2 * wanted; n++) {
 }
 seen.reached = reached.size === wanted;
 
-location.hash = "#1";
-seen.address = await until(() => $("follow").value === "1");
+location.hash = "#2";
+seen.address = await until(() => $("follow").value === "2");
 "##;
 
 fn assert_rows_and_keys_work(seen: &Json) {

@@ -256,7 +256,7 @@ fn the_format_does_not_change_the_exit_status() {
     }
     let folder = tempfile::tempdir().expect("a folder");
     for format in ["text", "json", "junit"] {
-        let flags = format!("-w echo --time-limit 1 --latency-dist uniform --format {format}");
+        let flags = format!("-w echo --time-limit 1 --build false --format {format}");
         let output = test(folder.path(), &fixture_node("workloads/echo.py"), &flags);
         assert_eq!(output.status.code(), Some(255), "{format}");
     }

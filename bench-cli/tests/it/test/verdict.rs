@@ -283,7 +283,7 @@ fn keep_deletes_the_runs_that_pass_and_a_full_disk_is_announced() {
     assert_eq!(runs(), 0);
     let output = run(
         &place,
-        &format!("{ECHO} --test-count 1000000000000 --node-env SUFFIX=21"),
+        &format!("{ECHO} --test-count 1000000000 --node-env SUFFIX=21"),
     );
     assert!(
         stderr(&output).contains("add --keep failed"),

@@ -12,6 +12,7 @@ use super::{Checks, Gate, GatedSweep, MAX_NAMED};
 use crate::conclusions::{Candidate, ChallengeOutcome, Decision, Doubt, Grade, Obstacle};
 use crate::passing::ConfigurationVerdict;
 use crate::plan::SkipReason;
+use crate::proof::CLEAN_RUNS;
 use crate::proof::Proof;
 use crate::{Conclusions, Threshold};
 
@@ -295,15 +296,40 @@ fn doubt_proof(decision: &Decision<'_>, sweep: &GatedSweep<'_>, checks: &mut Che
             ),
             [sweep.with_flags("")],
         ),
-        Some(Proof::Proven) | None => checks.doubt(
-            format!(
-                "{} has proven no configuration within {}",
-                sweep.name,
-                decision.title()
-            ),
-            sweep.repeated(),
-        ),
+        Some(Proof::Proven) | None => doubt_evidence(decision, sweep, checks),
     }
+}
+
+/// Says why a configuration that nothing speaks against has too little evidence.
+fn doubt_evidence(decision: &Decision<'_>, sweep: &GatedSweep<'_>, checks: &mut Checks) {
+    sweep.doubt_all_flaky(checks);
+
+    let mut missing = format!(
+        "{} has proven no configuration within {}",
+        sweep.name,
+        decision.title()
+    );
+    let mut command = sweep.repeated();
+    if decision
+        .subject(sweep.runs)
+        .is_some_and(|subject| subject.lacks_clean_runs)
+    {
+        missing +=
+            &format!(", since that takes {CLEAN_RUNS} runs after a rare delay at a longer timeout");
+        let is_search = sweep
+            .runs
+            .planning
+            .is_some_and(|planning| planning.may_choose_timeouts);
+        command = if is_search {
+            Some(sweep.with_flags(""))
+        } else {
+            sweep.with_runs(CLEAN_RUNS as u32).or(command)
+        };
+    }
+    if let Some(file) = sweep.runs.missing_data.deleted_files.first() {
+        missing += &format!("; {} is missing", file.display());
+    }
+    checks.doubt(missing, command);
 }
 
 /// Names a limited metric or the verdict that a configuration lacks which is otherwise within the limits.

@@ -38,6 +38,7 @@ pub struct GatedSweep<'a> {
     pub(super) progress: Progress,
     pub(super) build: Build,
     start_date: Option<StartDate>,
+    maelstrom: Option<PathBuf>,
 }
 
 /// What the folder of a sweep says about its plan.
@@ -50,6 +51,8 @@ pub struct Planned<'a> {
     pub start: Option<PathBuf>,
     pub build: Build,
     pub start_date: Option<StartDate>,
+    /// The path of Maelstrom, if the user has typed one on this machine.
+    pub maelstrom: Option<PathBuf>,
     pub shard: Option<Shard>,
     /// Whether `tune` has chosen the runs.
     pub is_search: bool,
@@ -88,6 +91,7 @@ impl<'a> GatedSweep<'a> {
             start,
             build,
             start_date,
+            maelstrom,
             shard,
             is_search,
             plan,
@@ -98,6 +102,7 @@ impl<'a> GatedSweep<'a> {
             start,
             build,
             start_date,
+            maelstrom,
             ..GatedSweep::without_plan(name, runs)
         };
         gated.progress = match shard {
@@ -133,6 +138,7 @@ impl<'a> GatedSweep<'a> {
             folder: PathBuf::new(),
             build: Build::default(),
             start_date: None,
+            maelstrom: None,
             start: None,
             progress,
         }
@@ -356,7 +362,15 @@ impl<'a> GatedSweep<'a> {
                 };
                 let [old, new] =
                     [&self.folder, &free_folder_beside(&folder)].map(|folder| shell::path(folder));
-                self.to_command(format!("{PROGRAM} sweep --spec {old} --out {new}"))
+                // `--spec` never brings Maelstrom along.
+                let maelstrom = self
+                    .maelstrom
+                    .as_ref()
+                    .map(|path| format!(" --maelstrom {}", shell::path(path)));
+                self.to_command(format!(
+                    "{PROGRAM} sweep --spec {old} --out {new}{}",
+                    maelstrom.unwrap_or_default()
+                ))
             }
             None => self.command(&self.plan()?),
         };

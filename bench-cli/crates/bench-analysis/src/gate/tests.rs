@@ -34,6 +34,7 @@ fn gated<'a>(name: &str, sweep: &'a StoredSweep, runs: &'a SweepRuns) -> GatedSw
         start: None,
         build: Default::default(),
         start_date: None,
+        maelstrom: None,
         shard: None,
         is_search: false,
         plan: None,

@@ -293,7 +293,11 @@ impl SweepRuns {
             Some(control) if !control.is_result() => {
                 Some((Blame::Unexplained, "the control run has no result"))
             }
-            Some(control) if shows_slow_spreading(control, failed) => Some(SLOW),
+            Some(control)
+                if shows_slow_spreading(control, failed) || self.shows_backlog(control, failed) =>
+            {
+                Some(SLOW)
+            }
             Some(_) => Some((Blame::Node, "a longer recovery has not repaired the loss")),
             None if is_slow_at_shorter_timeout => Some(SLOW),
             None if self.follows_confirmation(attempt) => {

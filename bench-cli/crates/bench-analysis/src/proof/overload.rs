@@ -12,7 +12,7 @@
 
 use std::time::Duration;
 
-use bench_data::record::RunRecord;
+use bench_data::record::{RunRecord, Status};
 use bench_data::spec::RunSpec;
 use bench_runner::causes::Defect;
 use bench_runner::judge::has_healthy_network;
@@ -44,6 +44,17 @@ impl SweepRuns {
     /// Returns whether `failed` has lost values at a timeout that overloads the node.
     pub(super) fn is_loss_by_overload(&self, failed: &RunRecord) -> bool {
         Symptom::of(failed) == Symptom::Loss && self.is_overloaded(&failed.run)
+    }
+
+    /// Returns whether `control` lacks only the last values of an overloaded node. The checker overlooks values that few nodes lack,
+    /// so its counts cannot show that such a backlog shrinks.
+    pub(super) fn shows_backlog(&self, control: &RunRecord, failed: &RunRecord) -> bool {
+        let is_overlooked =
+            |run: &RunRecord| run.is_simulated() && run.measured.status == Status::LostValues;
+        is_overlooked(control)
+            && is_overlooked(failed)
+            && self.is_loss_by_overload(failed)
+            && !has_skipped_value(control)
     }
 
     /// Returns whether a control run that is at least as overloaded as `failed` has skipped a value, despite its longer recovery.

@@ -131,7 +131,7 @@ fn without_a_control_run_no_failure_is_blamed_on_its_timeout() {
 }
 
 #[test]
-fn a_recovery_or_a_stored_control_chooses_between_the_node_and_the_timeout() {
+fn a_sweep_under_way_needs_todays_control_runs() {
     let longer = |status| with_long_recovery(row(900, status));
     let refusing =
         |ms, count| row(ms, Status::Unknown).with(|record| record.metrics_mut().fail_count = count);
@@ -164,13 +164,21 @@ fn a_recovery_or_a_stored_control_chooses_between_the_node_and_the_timeout() {
             idle(Status::Crashed),
             Blame::Unexplained,
         ),
-        (row(900, Status::Crashed), idle(Status::Ok), Blame::Node),
+        (
+            row(900, Status::Crashed),
+            idle(Status::Ok),
+            Blame::Unexplained,
+        ),
         (
             refusing(900, Some(50)),
             refusing(1800, Some(400)),
             Blame::Unexplained,
         ),
-        (refusing(900, Some(50)), row(1800, Status::Ok), Blame::Node),
+        (
+            refusing(900, Some(50)),
+            row(1800, Status::Ok),
+            Blame::Unexplained,
+        ),
         (
             refusing(OWN_MS, Some(50)),
             refusing(2 * OWN_MS, Some(400)),
@@ -215,6 +223,11 @@ fn the_control_runs_of_an_earlier_release_keep_a_failure_but_excuse_none() {
         [with_long_recovery(row(900, Status::LostValues))],
     );
     assert_eq!(lossy.failures()[0].blame, Blame::Node);
+
+    let mut by_chance = proven();
+    by_chance.add(Purpose::Search, [row(900, Status::Crashed)]);
+    by_chance.add(Purpose::Control, [idle(Status::Ok)]);
+    assert_eq!(by_chance.failures()[0].blame, Blame::Node);
 
     let mut crashing = proven();
     crashing.add(Purpose::Search, [row(900, Status::Crashed)]);

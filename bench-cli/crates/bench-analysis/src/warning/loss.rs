@@ -143,7 +143,7 @@ fn lost_nearly_all(record: &RunRecord) -> bool {
     record.metrics().is_some_and(|metrics| {
         let is_lost = || {
             let lost = metrics.lost_count? + metrics.never_read_count?;
-            Some(lost as f64 >= MIN_LOST_FRACTION * metrics.attempt_count? as f64)
+            Some(lost > 0 && lost as f64 >= MIN_LOST_FRACTION * metrics.attempt_count? as f64)
         };
         let median = metrics.stable.and_then(|stable| stable.p50);
         let counts_no_values = !record.settings().workload.is_set();

@@ -118,7 +118,7 @@ pub fn read(path: &Path, workload: WorkloadKind) -> anyhow::Result<Metrics> {
     let shown = path.display();
     let text = text::decode(&read_bytes(path)?)
         .map_err(|error| anyhow!("{shown} is not a results.edn: {error}"))?;
-    let results = results_edn::parse(&text)
+    let results = results_edn::parse_results(&text)
         .map_err(|error| anyhow!("{shown} is not well-formed EDN: {error}"))?;
     metrics(&results, workload).map_err(|problem| {
         anyhow!("{shown} does not hold the results of a {workload} run: {problem}")

@@ -54,6 +54,19 @@ pub fn parse(text: &str) -> anyhow::Result<Value> {
         .unwrap_or_else(|_| anyhow::bail!("edn-rs panicked"))
 }
 
+/// Parses a `results.edn`. Under `:exceptions`, Maelstrom quotes a node's reply with each key as a keyword, which is no EDN
+/// if a key has a blank or a bracket. No figure is in that entry, so it is then left out.
+///
+/// # Errors
+/// As for [`parse`].
+pub fn parse_results(text: &str) -> anyhow::Result<Value> {
+    let without_exceptions = || {
+        let (before, rest) = text.split_once("\n :exceptions ")?;
+        parse(&format!("{before}{}", &rest[rest.find("\n :")?..])).ok()
+    };
+    parse(text).or_else(|error| without_exceptions().ok_or(error))
+}
+
 /// Parses the value with which `text` begins, and returns the text after it too.
 pub(super) fn parse_first(text: &str) -> anyhow::Result<(Value, &str)> {
     let mut guard = Guard::new(text);

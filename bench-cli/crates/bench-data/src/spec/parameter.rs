@@ -311,7 +311,9 @@ impl Parameter {
     /// for settings that Maelstrom takes in seconds.
     pub fn number(&self, run: &RunSpec) -> Option<f64> {
         match self.of(run)? {
-            Value::Duration(duration) if self.unit(run) == "s" => Some(duration.as_secs_f64()),
+            Value::Duration(duration) if self.unit(run) == "s" => {
+                Some(bench_runner::options::durations::seconds(duration))
+            }
             value => value.size(),
         }
     }

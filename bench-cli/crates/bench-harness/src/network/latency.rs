@@ -7,12 +7,6 @@ use node::Time;
 use crate::rng_streams::RngStream;
 use crate::settings::{Latency, LatencyDistribution};
 
-/// Returns whether Maelstrom supports this latency. Its random distributions need a mean above 0, whereas
-/// this crate treats a mean of 0 as no latency.
-pub fn is_supported_by_maelstrom(latency: Latency) -> bool {
-    latency.distribution == LatencyDistribution::Constant || !latency.mean.is_zero()
-}
-
 impl Latency {
     /// Draws the arrival time of a message sent at `sent`.
     ///

@@ -44,7 +44,11 @@ impl Workload for Set {
             let others: Vec<&str> = others.iter().map(|&other| names[other].as_str()).collect();
             (name.clone(), json!(others))
         };
-        let topology: Object = names.iter().zip(&neighbours).map(of).collect();
+        let mut topology: Object = names.iter().zip(&neighbours).map(of).collect();
+        if self.topology == Some(Topology::Line) && names.len() == 1 {
+            // Maelstrom builds a line from its links, so it omits a node that has none.
+            topology.clear();
+        }
         Some(Call::new(
             "topology",
             [("topology", Json::Object(topology))],

@@ -28,7 +28,10 @@ pub fn parse_duration(text: &str, default: DefaultUnit) -> anyhow::Result<Durati
         DefaultUnit::Seconds => "s",
     };
     // Reject durations whose nanoseconds overflow `u64`; no run is that long.
-    let duration = humantime::parse_duration(&format!("{text}{unit}")).ok();
+    let with_unit = format!("{text}{unit}");
+    let duration = humantime::parse_duration(&with_unit)
+        .ok()
+        .or_else(|| with_rounding_error(&with_unit));
     let duration = duration.filter(|duration| u64::try_from(duration.as_nanos()).is_ok());
     let duration = duration.with_context(|| {
         format!("{text:?} is not a duration; write a number with a unit, such as 50ms or 1.5s")
@@ -44,7 +47,7 @@ pub fn parse_duration(text: &str, default: DefaultUnit) -> anyhow::Result<Durati
 pub fn typed(duration: Duration) -> String {
     match duration.as_millis() {
         ms @ 1..1000 => format!("{ms}ms"),
-        _ => format!("{}s", duration.as_secs_f64()),
+        _ => format!("{}s", seconds(duration)),
     }
 }
 
@@ -53,9 +56,35 @@ pub fn milliseconds(duration: Duration) -> f64 {
     duration.as_nanos() as f64 / 1e6
 }
 
+/// Converts to seconds for printing. `as_secs_f64` adds two floats, and so makes 1.1400000000000001 of 1.14.
+pub fn seconds(duration: Duration) -> f64 {
+    duration.as_nanos() as f64 / 1e9
+}
+
+/// Reads seconds that a stored file has with such a rounding error.
+fn with_rounding_error(text: &str) -> Option<Duration> {
+    let number = text.strip_suffix('s').filter(|number| number.len() > 15)?;
+    let ms = 1e3 * number.parse::<f64>().ok()?;
+    (ms >= 1.0 && (ms - ms.round()).abs() < 1e-6).then(|| Duration::from_millis(ms.round() as u64))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn seconds_are_written_as_they_were_given_and_read_despite_a_rounding_error() {
+        assert_eq!(typed(Duration::from_millis(1140)), "1.14s");
+        for duration in (1000..60_000).map(Duration::from_millis) {
+            assert!(typed(duration).len() <= "59.999s".len(), "{duration:?}");
+            let stored = duration.as_secs_f64().to_string();
+            assert_eq!(
+                parse_duration(&stored, DefaultUnit::Seconds).unwrap(),
+                duration
+            );
+        }
+        assert!(parse_duration("1.1400500000000001s", DefaultUnit::Seconds).is_err());
+    }
 
     #[test]
     fn whole_milliseconds_stay_whole() {

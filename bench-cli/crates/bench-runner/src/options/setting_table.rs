@@ -308,10 +308,16 @@ impl SettingDef {
         let may_differ =
             self.engines.contains(&EngineKind::Maelstrom) && self.scope.includes(settings);
         let text = match (&value, self.kind) {
-            (Value::Duration(duration), ValueKind::Seconds) => duration.as_secs_f64().to_string(),
+            (Value::Duration(duration), ValueKind::Seconds) => {
+                durations::seconds(*duration).to_string()
+            }
             (Value::Duration(duration), _) => duration.as_millis().to_string(),
             // For some options, Maelstrom splits a list only at commas that are surrounded by spaces.
             (Value::Word(set), ValueKind::Set) => set.replace('+', " , "),
+            // Maelstrom divides by the mean of a random latency, and a mean of 0 is no latency.
+            _ if self.name == "latency_dist" && settings.latency.mean.is_zero() => {
+                "constant".to_owned()
+            }
             _ => value.to_string(),
         };
         ((may_differ || !is_default) && text != "none").then_some(text)

@@ -6,7 +6,7 @@ use bench_harness::settings::{Concurrency, InvalidSetting, Settings};
 
 /// The most runs of a command, and so the most shards.
 pub const MAX_RUNS: u64 = 1_000_000;
-/// `soak` keeps nothing of a run that passes, and makes thousands in a second.
+/// `soak` and `test` make one run after another until one fails, and `soak` makes thousands in a second.
 pub const MAX_SOAK_RUNS: u64 = 1_000_000_000;
 /// Each job has a thread.
 pub const MAX_JOBS: u64 = 1000;

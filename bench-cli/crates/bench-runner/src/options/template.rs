@@ -5,6 +5,7 @@ use std::str::FromStr;
 
 use anyhow::{Context as _, bail};
 
+use super::durations::seconds;
 use super::secrets;
 use super::shell;
 use super::usage::SOURCE_VARIABLE;
@@ -200,11 +201,7 @@ fn filled(name: &str, bindings: &Bindings<'_>) -> Option<String> {
         if let Some(name) = name.strip_suffix("_ms") {
             return Some(duration(name)?.as_millis().to_string());
         }
-        Some(
-            duration(name.strip_suffix("_s")?)?
-                .as_secs_f64()
-                .to_string(),
-        )
+        Some(seconds(duration(name.strip_suffix("_s")?)?).to_string())
     };
     of(name).map(|(_, _, text)| text.clone()).or_else(in_unit)
 }
@@ -215,7 +212,7 @@ fn unknown(name: &str, bindings: &Bindings<'_>) -> String {
         .flat_map(|(bound, value, text)| match value.as_duration() {
             Some(duration) => vec![
                 format!("{{{bound}_ms}} (as in {})", duration.as_millis()),
-                format!("{{{bound}_s}} (as in {})", duration.as_secs_f64()),
+                format!("{{{bound}_s}} (as in {})", seconds(duration)),
                 format!("{{{bound}}} (as in {text})"),
             ],
             None => vec![format!("{{{bound}}} (as in {text})")],

@@ -408,8 +408,10 @@ document.addEventListener("keydown", (event) => {
 // Returns the index of the message that a table row stands for, or -1. A row without a sender is a client's request.
 function messageOfRow({ at, from, to }) {
   const isFromSender = (lane) => (from === undefined ? lane.kind === "client" : lane.name === from);
+  const isToReceiver = (lane) => to === undefined || lane.name === to;
   const candidates = [...sent.keys()].filter(
-    (i) => realTime(sent[i]) === Number(at) && isFromSender(lanes[messages.from[i]]) && lanes[messages.to[i]].name === to,
+    (i) =>
+      realTime(sent[i]) === Number(at) && isFromSender(lanes[messages.from[i]]) && isToReceiver(lanes[messages.to[i]]),
   );
   return candidates.find((i) => state.about?.[i]) ?? candidates[0] ?? -1;
 }

@@ -76,9 +76,24 @@ impl Metadata {
                 .args(["metadata", "--no-deps", "--format-version", "1"])
                 .current_dir(folder),
             None,
-        )?;
+        )
+        .map_err(with_advice_on_members)?;
         serde_json::from_str(&text).context("cannot read the output of cargo metadata")
     }
+}
+
+/// Cargo takes each folder that a pattern in `members` matches for a package, even the one that a sweep has just made.
+fn with_advice_on_members(error: anyhow::Error) -> anyhow::Error {
+    let text = format!("{error:#}");
+    if !text.contains("failed to load manifest for workspace member")
+        || !text.contains("No such file")
+    {
+        return error;
+    }
+    anyhow!(
+        "{text}\nIf that folder is the one for the results, a pattern in `members` covers it. Add it to `exclude` in the workspace's \
+         Cargo.toml, as in exclude = [\"results\"], or give --out with a folder outside the workspace."
+    )
 }
 
 impl Target {

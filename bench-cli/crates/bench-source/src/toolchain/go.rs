@@ -155,27 +155,48 @@ fn go(folder: &Path, scratch: &Path) -> anyhow::Result<Command> {
     if let Some(root) =
         root.filter(|root| std::env::var_os("GOWORK").is_none() && !root.join("vendor").exists())
     {
-        let absolute = |word: &str| match root.join(word.trim_matches('"')) {
-            path if path.join("go.mod").exists() => {
-                format!("{:?}", path.canonicalize().unwrap_or(path))
-            }
-            _ => word.to_owned(),
-        };
-        let text = read(&root.join("go.work"));
-        let lines: Vec<String> = text
-            .lines()
-            .map(|line| {
-                line.split_whitespace()
-                    .map(absolute)
-                    .collect::<Vec<_>>()
-                    .join(" ")
-            })
-            .collect();
-        fs::write(scratch.join("go.work"), lines.join("\n") + "\n")?;
+        fs::write(
+            scratch.join("go.work"),
+            with_absolute_folders(&read(&root.join("go.work")), root),
+        )?;
         fs::write(scratch.join("go.work.sum"), read(&root.join("go.work.sum")))?;
         go.env("GOWORK", scratch.join("go.work"));
     }
     Ok(go)
+}
+
+/// Rewrites the go.work of `root` for another place. Its folders are the arguments of `use`, and those right sides of
+/// `=>` that begin with a dot.
+fn with_absolute_folders(text: &str, root: &Path) -> String {
+    let absolute = |folder: &str| {
+        let path = root.join(folder.trim().trim_matches(['"', '`']));
+        format!("{:?}", path.canonicalize().unwrap_or(path))
+    };
+    let mut is_in_use = false;
+    let lines = text.lines().map(|line| {
+        let line = line.split_once("//").map_or(line, |(code, _)| code).trim();
+        let used = line
+            .strip_prefix("use")
+            .filter(|rest| rest.starts_with([' ', '\t', '(']));
+        match (used.map(str::trim), line.split_once("=>")) {
+            (Some("("), _) => is_in_use = true,
+            (Some(folder), _) if !folder.starts_with('(') => {
+                return format!("use {}\n", absolute(folder));
+            }
+            (_, Some((module, folder)))
+                if folder
+                    .trim_start_matches([' ', '\t', '"', '`'])
+                    .starts_with('.') =>
+            {
+                return format!("{module}=> {}\n", absolute(folder));
+            }
+            _ if line == ")" => is_in_use = false,
+            _ if is_in_use && !line.is_empty() => return absolute(line) + "\n",
+            _ => {}
+        }
+        format!("{line}\n")
+    });
+    lines.collect()
 }
 
 impl Toolchain for Go {
@@ -301,5 +322,19 @@ impl Toolchain for Go {
             )
         })?;
         build.checksum()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_folders_of_a_workspace_become_absolute() {
+        let text = "go 1.21\nuse go // the node\nuse (\n\t\"./a b\"\n)\nreplace common => ./common\nreplace x => y v1.0.0\n";
+        assert_eq!(
+            with_absolute_folders(text, Path::new("/none")),
+            "go 1.21\nuse \"/none/go\"\nuse (\n\"/none/./a b\"\n)\nreplace common => \"/none/./common\"\nreplace x => y v1.0.0\n"
+        );
     }
 }

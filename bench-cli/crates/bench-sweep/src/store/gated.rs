@@ -36,6 +36,11 @@ pub fn gated_sweep<'a>(name: &str, sweep: &'a StoredSweep, runs: &'a SweepRuns) 
         folder: absolute.unwrap_or_else(|| folder.to_owned()),
         start,
         build,
+        maelstrom: super::folder::maelstrom_in(folder)
+            .ok()
+            .flatten()
+            .filter(|stored| stored.is_typed_here)
+            .map(|stored| stored.path),
         start_date,
         shard: Origin::read(folder)
             .ok()

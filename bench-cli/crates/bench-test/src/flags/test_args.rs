@@ -8,7 +8,6 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use anyhow::{Context as _, bail, ensure};
-use bench_harness::network::latency;
 use bench_harness::results::Plots;
 use bench_harness::settings::{Noise, Settings, node_names};
 use bench_runner::challenge::{self, Challenge, RunLimits, Stage, maelstrom_defaults};
@@ -82,6 +81,13 @@ impl<E: Into<anyhow::Error>> From<E> for EarlyExit {
     }
 }
 
+impl TestFormat {
+    /// Finds the format in a command line that may be invalid.
+    pub fn typed(arguments: &[OsString]) -> Option<TestFormat> {
+        TestFormat::from_str(&split_flag(arguments, "--format").0?, true).ok()
+    }
+}
+
 impl Invocation {
     /// Runs `--build`, and then parses the arguments, which matches a plan against the node. Leaves out the challenges that
     /// have no program; the roster names them.
@@ -152,10 +158,6 @@ impl Invocation {
                 node: node.clone(),
                 ..args.config(stage)?
             };
-            // Maelstrom has no plans, and earlier releases wrote such a latency into them.
-            if replay.is_none() {
-                ensure_supported_latency(&config.settings)?;
-            }
             let typed = arguments
                 .iter()
                 .map(|word| word.to_string_lossy().into_owned());
@@ -290,21 +292,6 @@ fn split_flag(arguments: &[OsString], flag: &str) -> (Option<String>, Vec<OsStri
     (Some(name), rest)
 }
 
-/// Rejects latency settings that would crash Maelstrom, and exits with the same status as Maelstrom would.
-fn ensure_supported_latency(settings: &Settings) -> Result<(), EarlyExit> {
-    if latency::is_supported_by_maelstrom(settings.latency) {
-        return Ok(());
-    }
-    let text = format!(
-        "The run broke: there is no {} distribution with a mean of 0; give --latency, or --latency-dist constant\n",
-        settings.latency.distribution
-    );
-    Err(EarlyExit {
-        text,
-        status: CRASHED_STATUS,
-    })
-}
-
 /// Test a node as `maelstrom test` does, and explain what went wrong
 ///
 /// Nodes may use Maelstrom's services lin-kv, seq-kv, lww-kv and lin-tso.
@@ -352,7 +339,7 @@ pub struct TestArgs {
     nodes_file: Option<PathBuf>,
     /// Number of runs, until one fails
     #[arg(long, alias = "test-count", value_name = "N", default_value = "1")]
-    #[arg(value_parser = size_limits::count::<u64, { size_limits::MAX_RUNS }>)]
+    #[arg(value_parser = size_limits::count::<u64, { size_limits::MAX_SOAK_RUNS }>)]
     runs: u64,
     /// The runs whose files stay in store/
     #[arg(
@@ -412,7 +399,7 @@ pub struct TestArgs {
     build: BuildArgs,
     /// Limits of a challenge without its settings: 3d or 3e
     ///
-    /// A run fails if it misses any limit, whether of this flag, of the next three, or of --challenge.
+    /// A run must also meet the limits of --challenge and of the --max- flags.
     #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = limits_of)]
     #[arg(help_heading = "Limits", hide_short_help = true)]
     limit: Vec<RunLimits>,

@@ -285,7 +285,7 @@ impl Trial {
     }
 }
 
-/// Makes a latency of 0 constant, since `test` refuses other distributions for it, as Maelstrom does.
+/// Makes a latency of 0 constant, so that a plan names no distribution that has no effect.
 pub(super) fn without_idle_distribution(settings: &Settings) -> Settings {
     let mut settings = settings.clone();
     if settings.latency.mean.is_zero() {

@@ -74,10 +74,15 @@ impl<'a> Search<'a> {
         let (longest, shorter): (Vec<_>, Vec<_>) =
             (tried.iter()).partition(|sample| sample.record.batch_timeout_ms() == Some(longest_ms));
 
-        // If the longest timeout is the slowest, a longer one has been tried, and has not helped.
+        // If the longest timeout is the slowest, going longer has not helped, unless the search has only gone down.
+        let has_gone_longer = self
+            .source_timeout_ms
+            .is_none_or(|own_ms| longest_ms as f64 >= MIN_STEP * own_ms as f64);
         let at_longest_ms = longest.iter().filter_map(median_ms).reduce(f64::min)?;
         let at_shorter_ms = shorter.iter().filter_map(median_ms).reduce(f64::max);
-        if at_shorter_ms.is_some_and(|at_shorter_ms| at_shorter_ms <= at_longest_ms) {
+        if has_gone_longer
+            && at_shorter_ms.is_some_and(|at_shorter_ms| at_shorter_ms <= at_longest_ms)
+        {
             return None;
         }
 

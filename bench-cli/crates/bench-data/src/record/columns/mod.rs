@@ -125,7 +125,7 @@ fn setting_cell(setting: &SettingDef, settings: &Settings) -> Cell {
         }
         Value::Number(number) => Cell::Number(number.get()),
         Value::Duration(duration) if setting.kind == ValueKind::Seconds => {
-            Cell::Number(duration.as_secs_f64())
+            Cell::Number(bench_runner::options::durations::seconds(duration))
         }
         Value::Duration(duration) => Cell::Count(duration.as_millis() as u64),
         Value::Word(word) => Cell::Text(word),

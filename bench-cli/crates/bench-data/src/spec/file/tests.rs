@@ -76,7 +76,7 @@ fn a_program_has_batch_timeouts_by_default() {
     assert_eq!(timeouts("[parameters]\nnode_count = 5"), 7);
     assert_eq!(
         timeouts("args = \"{k} {batch_timeout}\"\n[parameters]\nk = 5"),
-        6
+        7
     );
     assert_eq!(timeouts("args = \"{k}\"\n[parameters]\nk = 5"), 0);
     assert_eq!(timeouts("[parameters]\nbatch_timeout = \"none\""), 0);

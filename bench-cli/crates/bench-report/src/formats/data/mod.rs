@@ -133,13 +133,14 @@ pub fn fitted_lines(conclusions: &Conclusions<'_>) -> anyhow::Result<Option<Stri
             ),
             ("r_squared", Cell::Number(fit.line.r_squared)),
             ("linear", fit.is_linear().map_or(Cell::Empty, Cell::Flag)),
+            ("spoiled_runs", Cell::Text(spoiled.join(" "))),
             ("runs", Cell::Count(fit.line.count as u64)),
+            // Scripts join on all columns after this one.
             ("runs_left_out", Cell::Count(fit.left_out() as u64)),
         ];
         line.into_iter()
             .map(|(name, cell)| (name.to_owned(), cell))
             .chain(keys.cells(series))
-            .chain([("spoiled_runs".to_owned(), Cell::Text(spoiled.join(" ")))])
             .collect()
     };
     let curves = conclusions.curves().iter();

@@ -255,7 +255,7 @@ mod tests {
             "<a href=\"./a%20%3Cb%3E/report.html\">a &lt;b&gt;</a>",
             "<a href=\"./live/x/sweep.csv\">sweep.csv</a>",
             "<p class=\"bad\">no &lt;columns&gt;</p>",
-            "<p>hub · embedded · 2026-01-01\u{a0}00:00\u{a0}UTC</p>",
+            "<p>hub · real time · 2026-01-01\u{a0}00:00\u{a0}UTC</p>",
             "http-equiv=\"refresh\"",
         ] {
             at(part);

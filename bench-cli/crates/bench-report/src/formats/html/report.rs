@@ -54,8 +54,8 @@ pub fn render(
             (top::section(conclusions, answer, &plots))
             nav aria-label="Sections" {
                 @for section in featured.iter().chain(&folded) { (section.link()) " " }
-                a href={ "./" (html::percent_encode(report.csv)) } download { "Download " (report.csv) }
             }
+            p class="screen" { a href={ "./" (html::percent_encode(report.csv)) } download { "Download " (report.csv) } }
             div class="featured" {
                 @for section in &featured { (section.plain()) }
             }
@@ -230,7 +230,7 @@ mod tests {
         report.sweep.spec = Some(&spec);
         let page = page(&report);
         for part in [
-            "<h1>hub · embedded · 2026-01-01\u{a0}00:00\u{a0}UTC</h1>",
+            "<h1>a &lt;sweep&gt;: hub · real time · 2026-01-01\u{a0}00:00\u{a0}UTC</h1>",
             "<title>hub · real time · 2026-01-01 00:00 UTC – a &lt;sweep&gt;</title>",
             "<code>bench-cli sweep --spec a</code>",
             "role=\"img\" aria-label=\"One &amp; all\"><svg width=\"1\">",

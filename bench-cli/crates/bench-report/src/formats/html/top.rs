@@ -96,7 +96,10 @@ fn total_failure(conclusions: &Conclusions<'_>) -> Markup {
 fn medians(conclusions: &Conclusions<'_>) -> Markup {
     const MAX_ROWS: usize = 120;
     let mut sheet = tables::medians::medians(conclusions, cells::median);
-    sheet.remove(tables::medians::ABOVE_MODEL);
+    // A phone has room for the median and the max only.
+    for column in [tables::medians::ABOVE_MODEL, "p95", "p99"] {
+        sheet.remove(column);
+    }
     html! {
         @if sheet.rows.len() <= MAX_ROWS {
             (html::sheet("Medians of the runs (times in ms)", &sheet))

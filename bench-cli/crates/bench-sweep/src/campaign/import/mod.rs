@@ -175,7 +175,7 @@ impl StoredRun {
         }
         let from_results = || {
             results::workload_of(
-                &results_edn::parse(&text::read_lossy(&self.results()).ok()?).ok()?,
+                &results_edn::parse_results(&text::read_lossy(&self.results()).ok()?).ok()?,
             )
         };
         let from_history = || {

@@ -26,6 +26,8 @@ pub(crate) struct Task {
     pub(crate) job: u32,
     /// The state that `squeue` reports, such as `RUNNING`.
     pub(crate) state: String,
+    /// Why the task is pending, such as `Priority`.
+    pub(crate) reason: String,
 }
 
 /// The terminal task states. In any other state, a task is running or waiting.
@@ -47,7 +49,7 @@ const TERMINAL_STATES: [&str; 12] = [
 const SBATCH: &str = "sbatch";
 
 /// The output format for `squeue`, in the order that [`Task::parse`] expects.
-const FIELDS: &str = "ArrayJobID:|,JobID:|,State:|";
+const FIELDS: &str = "ArrayJobID:|,JobID:|,State:|,Reason:|";
 
 impl Task {
     fn parse(line: &str) -> Option<Task> {
@@ -57,7 +59,28 @@ impl Task {
         Some(Task {
             job: array.filter(|&array| array != 0).or(own)?,
             state: fields.next()?.to_owned(),
+            reason: fields.next().unwrap_or_default().to_owned(),
         })
+    }
+
+    /// Returns Slurm's reason for a task that waits.
+    pub(crate) fn obstacle(&self) -> Option<&str> {
+        Some(self.reason.as_str())
+            .filter(|reason| self.state == "PENDING" && !["", "None"].contains(reason))
+    }
+
+    /// Returns whether the task asks for more than its partition, account or QOS allows for one job.
+    pub(crate) fn cannot_start(&self) -> bool {
+        const REASONS: [&str; 6] = [
+            "PartitionTimeLimit",
+            "PartitionNodeLimit",
+            "PartitionConfig",
+            "BadConstraints",
+            "InvalidAccount",
+            "InvalidQOS",
+        ];
+        self.obstacle()
+            .is_some_and(|reason| REASONS.contains(&reason) || reason.contains("PerJob"))
     }
 
     /// Returns whether the task has ended, successfully or not.
@@ -90,16 +113,20 @@ pub(crate) fn submit(script: &Path, after: Option<&Submitted>) -> anyhow::Result
             .arg(format!("--dependency=afterany:{job}"));
     }
     let said = output(SBATCH, sbatch.arg(script))?;
-    let (job, cluster) = said.trim().split_once(';').unwrap_or((said.trim(), ""));
-    let cluster = Some(cluster.to_owned()).filter(|cluster| !cluster.is_empty());
-    let refused = |_| SlurmError {
-        program: SBATCH,
-        words: one_line(&said),
-    };
-    Ok(Submitted {
-        job: job.parse().map_err(refused)?,
-        cluster,
+    said.lines().rev().find_map(Submitted::parse).with_context(|| {
+        format!("sbatch has printed no job ID ({:?}), but may have submitted a job; look for it with: squeue --me", one_line(&said))
     })
+}
+
+impl Submitted {
+    /// Reads `ID` or `ID;CLUSTER`. A site's `sbatch` may print other lines too.
+    fn parse(line: &str) -> Option<Submitted> {
+        let (job, cluster) = line.trim().split_once(';').unwrap_or((line.trim(), ""));
+        Some(Submitted {
+            job: job.parse().ok()?,
+            cluster: Some(cluster.to_owned()).filter(|cluster| !cluster.is_empty()),
+        })
+    }
 }
 
 /// Returns the `--clusters` option, or `None` for the local cluster.
@@ -210,6 +237,29 @@ fn one_line(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_some_reasons_never_end() {
+        let task = |line| Task::parse(line).unwrap();
+        assert!(task("17|19|PENDING|PartitionTimeLimit|").cannot_start());
+        assert!(task("17|19|PENDING|QOSMaxWallDurationPerJobLimit|").cannot_start());
+        assert!(!task("17|19|PENDING|QOSMaxJobsPerUserLimit|").cannot_start());
+        assert_eq!(task("17|19|PENDING|Priority|").obstacle(), Some("Priority"));
+        assert_eq!(task("17|19|RUNNING|None|").obstacle(), None);
+    }
+
+    #[test]
+    fn the_id_is_found_among_the_lines_of_a_banner() {
+        let said = "==== Cluster 3 ====\nchecking; ok\n701;north\nthank you";
+        let found: Vec<_> = said.lines().filter_map(Submitted::parse).collect();
+        assert_eq!(
+            found,
+            [Submitted {
+                job: 701,
+                cluster: Some("north".to_owned())
+            }]
+        );
+    }
 
     #[test]
     fn lines_of_squeue_are_tasks() {

@@ -191,7 +191,7 @@ impl<'a> ClusterSweep<'a> {
     /// ended.
     ///
     /// # Errors
-    /// If the observer fails.
+    /// If the observer fails, or Slurm will never start a task.
     pub fn follow(
         &mut self,
         jobs: &SlurmJobs,
@@ -230,6 +230,15 @@ impl<'a> ClusterSweep<'a> {
                                 logs.display()
                             )))?;
                         }
+                        if let Some(task) = tasks.iter().find(|task| task.cannot_start()) {
+                            observer.on(Event::Ended)?;
+                            bail!(
+                                "Slurm will not start job {}: {}. Cancel the jobs, and then change --sbatch:\n  {}",
+                                task.job,
+                                task.reason,
+                                jobs.cancelling()
+                            );
+                        }
                         states = now;
                     }
                     Err(error) => {
@@ -260,10 +269,15 @@ impl<'a> ClusterSweep<'a> {
     }
 }
 
-/// Summarises task states, such as `2 pending, 3 running`.
+/// Summarises task states, such as `2 pending (Priority), 3 running`.
 fn count_states<'a>(tasks: impl Iterator<Item = &'a Task>) -> String {
     let mut counts = BTreeMap::new();
-    tasks.for_each(|task| *counts.entry(task.state.to_lowercase()).or_insert(0) += 1);
+    for task in tasks {
+        let reason = task.obstacle().map(|reason| format!(" ({reason})"));
+        *counts
+            .entry(task.state.to_lowercase() + &reason.unwrap_or_default())
+            .or_insert(0) += 1;
+    }
     counts
         .iter()
         .map(|(state, count)| format!("{count} {state}"))

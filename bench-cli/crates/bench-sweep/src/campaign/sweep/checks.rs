@@ -2,7 +2,7 @@
 
 use anyhow::ensure;
 use bench_data::spec::{Parameter, RunSpec, SweepSpec};
-use bench_harness::settings::{Faults, LatencyDistribution};
+use bench_harness::settings::Faults;
 use bench_runner::config::ensure_valid_settings;
 use bench_runner::options::durations::{DefaultUnit, parse_duration};
 use bench_runner::options::engine::ClockKind;
@@ -148,13 +148,6 @@ pub(super) async fn check(
                 .flat_map(|run| run.settings.nemesis.faults.kinds()),
         );
         findings.extend(maelstrom::lacks(&launcher, faults));
-        if !runs.is_empty() && runs.iter().all(has_undefined_latency) {
-            findings.push(Finding::fault(
-                "--latency 0",
-                "Maelstrom cannot draw a uniform or an exponential latency with a mean of 0",
-                "give a latency above 0, or --latency-dist constant",
-            ));
-        }
         if findings[own..].iter().any(Finding::is_fault) {
             others = OTHER_ENGINES;
         }
@@ -237,9 +230,4 @@ pub(super) fn ensure_no_fault_of_maelstrom(
         }
     );
     Ok(())
-}
-
-fn has_undefined_latency(run: &RunSpec) -> bool {
-    let latency = run.settings.latency;
-    latency.mean.is_zero() && latency.distribution != LatencyDistribution::Constant
 }

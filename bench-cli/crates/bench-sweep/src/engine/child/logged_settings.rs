@@ -62,7 +62,7 @@ mod tests {
         let arguments = test_arguments(wanted);
         let words: Vec<String> = (arguments
             .iter()
-            .map(|word| word.to_string_lossy().into_owned()))
+            .map(|word| format!("\"{}\"", word.display())))
         .collect();
         let log = format!("Command line:\nlein run {} {flags}\n", words.join(" "));
         mismatch(&Invocation::from_log(&log), wanted).map(|outcome| outcome.reason().to_owned())
