@@ -14,7 +14,7 @@
 //! Likewise, a timeout reliably misses the limits if a lower prediction bound reaches its limit. A timeout
 //! also fails if any run failed or every run reached a limit, since more runs would not help.
 //!
-//! Only the [evidence](Limits::evidence) counts, which leaves out misses that a busy machine can explain. A timeout
+//! Only the evidence counts, which leaves out misses that a busy machine can explain. A timeout
 //! never passes with only one such run, or if a run lacks a limited metric or says nothing about the node.
 //!
 //! The bounds assume roughly normal noise, which is false for a metric with rare outliers. So a timeout never

@@ -152,7 +152,7 @@ pub(crate) const EFFECTS: &str = "effects";
 /// The file name of the distribution plot, which needs the stable latencies in `latencies.csv`.
 pub(crate) const DISTRIBUTION: &str = "latency-distribution";
 
-/// The file name of the heat map; see [`has_heat_map`].
+/// The file name of the heat map.
 pub(crate) const HEAT_MAP: &str = "heat-map";
 
 /// Every plot of a sweep. New plots are added at the end.
