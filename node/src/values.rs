@@ -130,7 +130,7 @@ pub struct Values {
 
 impl Values {
     /// Adds `value` unless it is known. Returns its index in the log if it was new.
-    pub(crate) fn insert(&mut self, value: &Value) -> Option<u32> {
+    pub fn insert(&mut self, value: &Value) -> Option<u32> {
         let new = self.insert_all(std::slice::from_ref(value));
         (!new.is_empty()).then_some(new.start)
     }

@@ -10,7 +10,7 @@ use crate::values::{Value, Values};
 /// Chaining makes a line valid at only one position, so leftovers of an older file are not read as part of
 /// this log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Checksum(u32);
+pub struct Checksum(u32);
 
 impl Checksum {
     const DIGITS: usize = 8;
@@ -23,7 +23,7 @@ impl Checksum {
     }
 
     /// Formats `body` as the next line of the log, and advances `self` to that line's checksum.
-    pub(crate) fn line(&mut self, body: &str) -> String {
+    pub fn line(&mut self, body: &str) -> String {
         *self = self.then(body.as_bytes());
         format!("{:08x} {body}\n", self.0)
     }
@@ -31,19 +31,19 @@ impl Checksum {
 
 /// The valid contents of a log.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Held {
+pub struct Held {
     /// The values, each once, in the order in which they were written.
-    pub(crate) values: Values,
+    pub values: Values,
     /// The incarnation that the node's most recent start recorded, if any.
-    pub(crate) incarnation: Option<Incarnation>,
+    pub incarnation: Option<Incarnation>,
     /// The length in bytes of all lines up to the first that is torn or corrupt.
-    pub(crate) length: usize,
+    pub length: usize,
     /// The checksum of the last valid line.
-    pub(crate) checksum: Checksum,
+    pub checksum: Checksum,
 }
 
 /// Reads a log up to the first line that is torn or corrupt.
-pub(crate) fn read(bytes: &[u8]) -> Held {
+pub fn read(bytes: &[u8]) -> Held {
     let mut held = Held::default();
     while let Some(length) = bytes[held.length..].iter().position(|byte| *byte == b'\n') {
         let line = &bytes[held.length..held.length + length];
@@ -79,12 +79,12 @@ impl Held {
 }
 
 /// Formats the `life` record, which a node appends at each start to store its new incarnation number.
-pub(crate) fn life(incarnation: Incarnation) -> String {
+pub fn life(incarnation: Incarnation) -> String {
     format!("life {}", incarnation.0)
 }
 
 /// Formats a record of values. Canonical JSON has no newlines, so it fits on one line.
-pub(crate) fn values(values: &[Value]) -> String {
+pub fn values(values: &[Value]) -> String {
     "values ".to_owned() + &serde_json::to_string(values).expect("values have a JSON form")
 }
 

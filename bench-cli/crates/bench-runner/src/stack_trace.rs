@@ -51,7 +51,7 @@ const TRACEBACK: &str = "Traceback (most recent call last)";
 
 /// An error that a node's language runtime reported. It is displayed like `panic: no peers (main.go:7)`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct ErrorReport {
+pub struct ErrorReport {
     /// The line with the error message.
     what: String,
     /// Source locations as `file:line`. A data race has up to two.
@@ -76,7 +76,7 @@ impl ErrorReport {
     }
 
     /// Returns the last error report in `stderr`, which is likely the one that ended the node.
-    pub(crate) fn last(stderr: &str) -> Option<ErrorReport> {
+    pub fn last(stderr: &str) -> Option<ErrorReport> {
         // In Rust, a panic poisons the locks that its thread held. Other threads then panic because of that.
         reports(stderr)
             .into_iter()
@@ -84,7 +84,7 @@ impl ErrorReport {
     }
 
     /// Returns the first report of a race detector in a whole log.
-    pub(crate) fn first_race(log: &[u8]) -> Option<ErrorReport> {
+    pub fn first_race(log: &[u8]) -> Option<ErrorReport> {
         /// Enough for the stacks of both accesses.
         const MAX_BYTES: usize = 64 << 10;
         let starts = memchr::memmem::find_iter(log, "WARNING: ")

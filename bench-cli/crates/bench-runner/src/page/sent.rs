@@ -143,7 +143,7 @@ impl<'a> Traffic<'a> {
 
     /// Describes the three most frequent message types if the nodes sent unusually many messages per
     /// operation. Otherwise returns "".
-    pub(crate) fn in_words(&self) -> String {
+    pub fn in_words(&self) -> String {
         let operations = self.operations;
         if !is_heavy(self.journal, self.nodes, operations) {
             return String::new();

@@ -41,6 +41,6 @@ pub fn drop_sys_time() -> std::io::Result<()> {
 
 /// Does nothing: only Linux has capabilities.
 #[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
-pub(crate) fn drop_sys_time() -> std::io::Result<()> {
+pub fn drop_sys_time() -> std::io::Result<()> {
     Ok(())
 }

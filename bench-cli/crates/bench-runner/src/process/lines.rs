@@ -2,7 +2,7 @@
 
 /// Splits bytes into lines as Java does: a line ends with `\n`, `\r` or both.
 #[derive(Debug, Default)]
-pub(crate) struct LineSplitter {
+pub struct LineSplitter {
     /// Bytes that have not been split yet.
     buffer: Vec<u8>,
     /// The length of the prefix of `buffer` that is known to contain no line terminator.
@@ -13,17 +13,17 @@ pub(crate) struct LineSplitter {
 
 impl LineSplitter {
     /// Returns the buffer to which the caller appends new bytes.
-    pub(crate) fn buffer(&mut self) -> &mut Vec<u8> {
+    pub fn buffer(&mut self) -> &mut Vec<u8> {
         &mut self.buffer
     }
 
     /// Returns the buffered bytes. After [`LineSplitter::split`], they are an unterminated line.
-    pub(crate) fn unfinished(&self) -> &[u8] {
+    pub fn unfinished(&self) -> &[u8] {
         &self.buffer
     }
 
     /// Calls `on_line` with each complete line, and removes it from the buffer. Invalid UTF-8 is replaced.
-    pub(crate) fn split(&mut self, mut on_line: impl FnMut(&str)) {
+    pub fn split(&mut self, mut on_line: impl FnMut(&str)) {
         let mut start = 0;
         if self.after_return && !self.buffer.is_empty() {
             self.after_return = false;
@@ -51,7 +51,7 @@ impl LineSplitter {
     }
 
     /// Calls `on_line` with the unterminated last line, if there is one. Call this at end of file.
-    pub(crate) fn finish(&mut self, mut on_line: impl FnMut(&str)) {
+    pub fn finish(&mut self, mut on_line: impl FnMut(&str)) {
         if !self.buffer.is_empty() {
             on_line(&String::from_utf8_lossy(&self.buffer));
             self.buffer.clear();

@@ -40,17 +40,17 @@ impl From<&str> for Body {
 
 /// A message that a node wrote.
 #[derive(Debug, PartialEq)]
-pub(crate) struct NodeMessage<'a> {
+pub struct NodeMessage<'a> {
     /// The sender's name, as claimed by the message.
     pub(crate) src: Cow<'a, str>,
     /// The name of the receiver.
     pub(crate) dest: Cow<'a, str>,
-    pub(crate) body: Body,
+    pub body: Body,
 }
 
 /// Why a line is not a message.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum BadLine {
+pub enum BadLine {
     /// The line does not begin with a JSON value.
     #[error("not well-formed JSON: {0}")]
     NotJson(#[from] NotJson),
@@ -75,7 +75,7 @@ struct Envelope<'a> {
 }
 
 /// Parses a line of a node's stdout. Fails if Maelstrom would reject the line.
-pub(crate) fn parse_line(line: &str) -> Result<NodeMessage<'_>, BadLine> {
+pub fn parse_line(line: &str) -> Result<NodeMessage<'_>, BadLine> {
     if !may_be_too_deep(line)
         && let Ok(envelope) = serde_json::from_str::<Envelope<'_>>(line)
         && envelope.body.get().starts_with('{')
