@@ -1,7 +1,9 @@
 //! Opens pages in headless Chromium.
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::time::Duration;
+
+use assert_cmd::Command;
 
 use super::skip::require;
 
@@ -36,10 +38,11 @@ pub fn opened_with(chromium: &Path, url: &str, more: &[&str]) -> (String, Vec<St
             .args(more)
             .arg(format!("--user-data-dir={}", profile.path().display()))
             .arg(url)
+            .timeout(Duration::from_secs(120))
             .output()
             .unwrap()
     };
-    // On a busy machine, Chromium sometimes exits before it has opened the page.
+    // On a busy machine, Chromium sometimes exits or hangs before it has opened the page.
     let mut output = start();
     for _ in 0..2 {
         if !output.status.success() {

@@ -56,7 +56,6 @@ fn slow_the_timeout_is_found_swept_and_patched_and_edits_are_noticed() {
         "RESEND_AFTER = 2.0\r\nWINDOW = 0.4\r\n"
     );
     says(&place, &sweep, 0, "Your code needs no change");
-    says(&place, "confirm out --runs 2", 0, "400");
 
     fs::write(
         place.path("tuning.py"),
@@ -92,6 +91,9 @@ fn slow_the_timeout_is_found_swept_and_patched_and_edits_are_noticed() {
         0,
         "out.v1",
     );
+
+    // This comes last, since its seeds are random, and its runs would stand for the version in the change above.
+    says(&place, "confirm out --runs 2", 0, "400");
 }
 
 #[test]
