@@ -15,7 +15,7 @@ use serde_json::{Value as Json, json};
 
 use crate::common::browser::{chromium, opened_with};
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, fixtures};
+use crate::common::{Place, fixtures, program};
 
 /// Opens a page 1,000 pixels wide and runs `deeds`, the body of an async JavaScript function. Returns the
 /// object `seen` that it fills, or `None` without Chromium.
@@ -136,6 +136,49 @@ fn slow_the_page_opens_on_a_loss_that_maelstroms_checker_accepts() {
         "{seen}"
     );
     assert_rows_and_keys_work(&seen);
+}
+
+/// Each batch has a number, which soon equals a value that it does not carry.
+#[test]
+fn slow_the_search_skips_the_counters_of_a_node_whatever_their_names() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = Place::new();
+    let node = fs::read_to_string(fixtures().join("nodes/source/batches.py"))
+        .unwrap()
+        .replace(
+            "from tuning import RESEND_AFTER, WINDOW",
+            "RESEND_AFTER, WINDOW = 2.0, 0.2",
+        )
+        .replace(
+            r#""values": values"#,
+            r#""message": self.last_id, "seq": values"#,
+        )
+        .replace(r#"body["values"]"#, r#"body["seq"]"#);
+    program(&place.path("node.py"), &node);
+    let test = "test -w broadcast --bin node.py --node-count 3 --rate 20 --time-limit 3 --seed 1";
+    let output = place
+        .bench(&Vec::from_iter(test.split(' ')))
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{output:?}");
+
+    let deeds = r#"
+        type("5");
+        const found = [...texts.keys()].filter((i) => state.about[i]).map((i) => JSON.parse(texts[i]));
+        const batches = found.filter((body) => body.type === "batch");
+        seen.batches = batches.map((body) => body.seq.includes(5));
+        seen.requests = found.filter((body) => body.type === "broadcast").length;
+        seen.has_namesake = texts.map((body) => JSON.parse(body)).some((body) => body.seq && body.message === 5);
+        "#;
+    let Some(seen) = used(&place.path("store/latest/run.html"), deeds) else {
+        return;
+    };
+    assert_eq!(
+        seen,
+        json!({"batches": [true, true], "requests": 1, "has_namesake": true})
+    );
 }
 
 #[test]

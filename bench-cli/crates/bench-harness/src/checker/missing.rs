@@ -70,8 +70,9 @@ pub fn missing_values(history: &History, clients: usize, nodes: usize) -> Option
         let more = (lacked.len() > SHOWN_VALUES).then(|| "…".to_owned());
         let values = values.chain(more).collect::<Vec<_>>().join(", ");
         let all = count(broadcasts.len(), "value");
+        let noun = if lacked.len() == 1 { "value" } else { "values" };
         format!(
-            "n{node} lacks {} of {all}, broadcast {when} ({values})",
+            "n{node} lacks {} of {all}, broadcast {when} ({noun} {values})",
             lacked.len()
         )
     });
@@ -158,11 +159,11 @@ mod tests {
         assert_eq!(said(&[]), None);
         assert_eq!(
             said(&[&all, &all[..7]]).unwrap(),
-            "n1 lacks 3 of 10 values, broadcast from 7.0 s on (7, 8, 9)"
+            "n1 lacks 3 of 10 values, broadcast from 7.0 s on (values 7, 8, 9)"
         );
         assert_eq!(
             said(&[&all, &[0, 1, 4, 5, 6, 7, 8, 9]]).unwrap(),
-            "n1 lacks 2 of 10 values, broadcast from 2.0 to 3.0 s (2, 3)"
+            "n1 lacks 2 of 10 values, broadcast from 2.0 to 3.0 s (values 2, 3)"
         );
         let without = |missing: usize| {
             all.iter()
@@ -170,7 +171,7 @@ mod tests {
                 .filter(|&value| value != missing)
                 .collect::<Vec<_>>()
         };
-        for (missing, when) in [(2, "2.0 s (2)"), (9, "9.0 s (9)")] {
+        for (missing, when) in [(2, "2.0 s (value 2)"), (9, "9.0 s (value 9)")] {
             assert_eq!(
                 said(&[&all, &without(missing)]).unwrap(),
                 format!("n1 lacks 1 of 10 values, broadcast at {when}")
@@ -178,8 +179,8 @@ mod tests {
         }
         assert_eq!(
             said(&[&all[..9], &[], &all[..1], &all[..9]]).unwrap(),
-            "n1 lacks 10 of 10 values, broadcast from 0.0 s on (0, 1, 2, 3, 4, …); \
-             n2 lacks 9 of 10 values, broadcast from 1.0 s on (1, 2, 3, 4, 5, …); 2 other nodes lack values, too"
+            "n1 lacks 10 of 10 values, broadcast from 0.0 s on (values 0, 1, 2, 3, 4, …); \
+             n2 lacks 9 of 10 values, broadcast from 1.0 s on (values 1, 2, 3, 4, 5, …); 2 other nodes lack values, too"
         );
     }
 

@@ -321,11 +321,7 @@ fn skips_node(
         ..
     }: &Run<'_>,
 ) -> Option<String> {
-    let skipped = gap
-        .as_ref()?
-        .unreached
-        .iter()
-        .find(|node| spread::is_skipped(history, journal, **node))?;
+    let skipped = spread::skipped_node(history, journal, &gap.as_ref()?.unreached)?;
     let name = &history.nodes()[skipped.index()];
     Some(format!(
         "No node sent a value to {name} in the whole run. Check that {name} is among the peers of some node."

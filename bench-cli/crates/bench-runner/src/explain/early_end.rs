@@ -8,7 +8,7 @@ use bench_harness::history::{History, OpType};
 use bench_harness::network::Loss;
 use bench_harness::settings::Settings;
 
-use super::value_fields::{HasValue, ValueFields};
+use super::fields::{HasValue, ValueFields};
 use crate::store::journal::Journal;
 use crate::store::journal::{Message, plain};
 

@@ -10,6 +10,7 @@ use bench_harness::plural::{count, were};
 use bench_harness::settings::WorkloadKind;
 use serde_json::Value as Json;
 
+use super::search::Search;
 use super::stale_read::StaleRead;
 use super::{TimelineRow, performer, spread};
 use crate::store::journal::{Journal, Message, plain};
@@ -90,7 +91,8 @@ fn in_words(
     // contained the value but was not delivered.
     let mut first: BTreeMap<NodeId, &Message> = BTreeMap::new();
     let time = |message: &Message| message.delivered.unwrap_or(u64::MAX);
-    for message in journal
+    let everywhere = Search::in_all_fields(journal);
+    for message in Search::without_counters(history, journal)
         .of_counterexample(history, counterexample)
         .filter(is_between_nodes)
     {
@@ -101,7 +103,7 @@ fn in_words(
         *earliest = std::cmp::min_by_key(*earliest, message, |message| time(message));
     }
     if first.is_empty() {
-        let is_known = journal.is_complete() && !journal.mentions(&counterexample.subjects);
+        let is_known = journal.is_complete() && !everywhere.mentions(&counterexample.subjects);
         return is_known.then(|| format!("No message has {what} in it."));
     }
     let name = |node: NodeId| names[node.index()].as_str();
@@ -113,7 +115,7 @@ fn in_words(
             Some(at) => {
                 arrived.push((at, format!("{dest} at {:.3} s from {src}", at as f64 / 1e9)))
             }
-            None if journal
+            None if everywhere
                 .about(&counterexample.subjects)
                 .any(|it| it.dest == message.dest && it.delivered.is_some()) => {}
             None => lost.push(format!("from {src} to {dest}")),
@@ -123,7 +125,7 @@ fn in_words(
     let never = (0..names.len() as u32).map(NodeId);
     // To say that a node never saw the value, check the whole run, including the messages that were sent
     // after the counterexample.
-    let all: Vec<&Message> = journal.about(&counterexample.subjects).collect();
+    let all: Vec<&Message> = everywhere.about(&counterexample.subjects).collect();
     let is_involved = |node: NodeId| {
         all.iter()
             .any(|it| it.src == node || it.dest == Address::Node(node))
@@ -196,9 +198,10 @@ pub(crate) fn last_ones(
         _ if counterexample.claim() == Claim::Stuck => return Vec::new(),
         // These workloads only append, so a write that removes a value is a bug.
         (WorkloadKind::Broadcast | WorkloadKind::GSet, all @ [_])
-        | (WorkloadKind::Kafka | WorkloadKind::TxnListAppend, all @ [_, _]) => {
-            (all, journal.overwritten(all))
-        }
+        | (WorkloadKind::Kafka | WorkloadKind::TxnListAppend, all @ [_, _]) => (
+            all,
+            Search::without_counters(history, journal).overwritten(all),
+        ),
         (WorkloadKind::GCounter | WorkloadKind::PnCounter, _) => {
             if let Some(StaleRead { change, read }) =
                 StaleRead::behind(history, counterexample, journal)

@@ -2,6 +2,7 @@
 //!
 //! - [`text`] shows a checker's counterexample as a timeline. `messages`, `spread`, `performer` and
 //!   `stale_read` add what the journal reveals, and `page` and `picture` render HTML.
+//! - `fields` finds out which fields of the messages carry values, and `search` finds a value in them.
 //! - [`diagnosis`] and [`failures`] describe failed operations and the nodes' own errors.
 //! - `silence` finds nodes that stopped answering, and where their threads wait.
 //! - [`early_end`] and [`retries`] recognise runs that were too short, and premature retransmissions.
@@ -9,16 +10,17 @@
 pub(crate) mod diagnosis;
 pub mod early_end;
 pub mod failures;
+pub(crate) mod fields;
 pub(crate) mod goroutines;
 mod messages;
 mod page;
 pub mod performer;
 mod picture;
 pub(crate) mod retries;
+pub(crate) mod search;
 pub(crate) mod silence;
 pub(crate) mod spread;
 mod stale_read;
-mod value_fields;
 
 use std::fmt::Write as _;
 

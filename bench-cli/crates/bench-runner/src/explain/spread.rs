@@ -10,12 +10,10 @@ use bench_harness::json;
 use bench_harness::nemesis::timeline;
 use bench_harness::network::Loss;
 use bench_harness::settings::Fault;
-use serde_json::Value as Json;
 
+use super::fields::{HasValue, ValueFields};
 use super::seconds;
-use super::value_fields::{HasValue, ValueFields};
 use crate::config::DATA_VARIABLE;
-
 use crate::store::journal::{Journal, Message, plain};
 
 /// The last message that could have brought a missing value to a node.
@@ -46,7 +44,12 @@ pub(crate) fn last_messages<'a>(
         return Vec::new();
     }
 
-    let trail = Trail::new(history, counterexample, journal);
+    let fields = ValueFields::of(history, journal);
+    if fields.has_hidden_values {
+        return Vec::new();
+    }
+
+    let trail = Trail::new(history, counterexample, journal, &fields);
     let mut all: Vec<LastMessage<'_>> = (trail.lacking.iter())
         .filter(|(node, _)| {
             !trail
@@ -79,11 +82,11 @@ impl<'a> Trail<'a> {
         history: &'a History,
         counterexample: &'a Counterexample,
         journal: &'a Journal,
+        fields: &ValueFields<'_>,
     ) -> Trail<'a> {
         let add = counterexample.moments[0].operation;
         // A node's last successful read may be long before the run ends, so search all messages that were sent
         // after the value was added, not only those before that read.
-        let fields = ValueFields::of(history, journal);
         let value = plain(&counterexample.subjects[0]);
         let (mut carriers, mut doubtful) = (Vec::new(), Vec::new());
         for message in journal
@@ -228,7 +231,7 @@ fn is_working_off_backlog(
         .filter(|later| later.sent > since && !later.is_answer())
     {
         if (later.src, later.dest) == (message.src, message.dest) {
-            numbers.extend(fields.values(later));
+            numbers.extend(fields.values(later, HasValue::Yes));
         }
     }
     let newest = numbers
@@ -238,8 +241,12 @@ fn is_working_off_backlog(
     newest.is_some_and(|added| *added <= since)
 }
 
-/// Returns whether messages have brought other nodes values, but `node` none that it did not get from a client.
-pub(crate) fn is_skipped(history: &History, journal: &Journal, node: NodeId) -> bool {
+/// Finds one of `nodes` to which no message has brought a value that it did not get from a client, unlike to other nodes.
+pub(crate) fn skipped_node(
+    history: &History,
+    journal: &Journal,
+    nodes: &[NodeId],
+) -> Option<NodeId> {
     let mut origins = HashMap::new();
     for invocation in history
         .events()
@@ -254,35 +261,28 @@ pub(crate) fn is_skipped(history: &History, journal: &Journal, node: NodeId) -> 
             );
         }
     }
-    let brings_value = |message: &Message| {
-        let mut numbers = Vec::new();
-        serde_json::from_str(&message.body)
-            .iter()
-            .for_each(|body| collect_numbers(body, &mut numbers));
-        numbers
-            .iter()
-            .filter_map(|number| origins.get(number))
+    let fields = ValueFields::of(history, journal);
+    let brings_value = |message: &Message, surely: HasValue| {
+        fields
+            .values(message, surely)
+            .filter_map(|number| origins.get(&number))
             .any(|origin| *origin != Some(message.dest))
     };
-    let mut to_node = journal
-        .messages()
-        .iter()
-        .filter(|message| message.dest == Address::Node(node));
-    !to_node.any(brings_value) && journal.messages().iter().any(brings_value)
-}
 
-fn collect_numbers(json: &Json, numbers: &mut Vec<String>) {
-    match json {
-        Json::Number(number) => numbers.push(number.to_string()),
-        Json::Array(items) => items.iter().for_each(|item| collect_numbers(item, numbers)),
-        Json::Object(fields) => {
-            let own = fields
-                .iter()
-                .filter(|(name, _)| *name != "msg_id" && *name != "in_reply_to");
-            own.for_each(|(_, field)| collect_numbers(field, numbers));
-        }
-        Json::Null | Json::Bool(_) | Json::String(_) => {}
+    let messages = journal.messages();
+    if fields.has_hidden_values
+        || !messages
+            .iter()
+            .any(|message| brings_value(message, HasValue::Yes))
+    {
+        return None;
     }
+    nodes.iter().copied().find(|&node| {
+        let mut to_node = messages
+            .iter()
+            .filter(|message| message.dest == Address::Node(node));
+        !to_node.any(|message| brings_value(message, HasValue::Perhaps))
+    })
 }
 
 impl LastMessage<'_> {
@@ -497,10 +497,9 @@ mod tests {
         );
     }
 
-    /// n0 gets 6, 7 and 8 in turn, and n1 lacks 7.
-    #[test]
-    fn a_value_is_omitted_only_if_a_newer_one_has_overtaken_it() {
-        let history = history(
+    /// n0 gets 6, 7 and 8 in turn.
+    fn history_in_which_n1_reads(values: &str) -> History {
+        history(
             WorkloadKind::GSet,
             &[
                 (5, 0, "invoke", "add", "6"),
@@ -512,24 +511,31 @@ mod tests {
                 (90, 0, "invoke", "read", "nil"),
                 (90, 0, "ok", "read", "[6 7 8]"),
                 (90, 1, "invoke", "read", "nil"),
-                (90, 1, "ok", "read", "[6 8]"),
+                (90, 1, "ok", "read", values),
             ],
-        );
-        let counterexamples = verdict::check(&history, &Settings::default())
-            .workload
-            .stories;
-        for (value, is_omitted) in [(6, false), (8, true)] {
-            let journal = journal(&[(
-                0,
-                1,
-                20,
-                format!(r#"{{"type":"merge","msg_id":8,"value":[{value}]}}"#),
-            )]);
+        )
+    }
+
+    #[test]
+    fn a_value_is_omitted_only_if_a_newer_one_has_overtaken_it() {
+        for (last, payload, is_omitted) in [
+            ("[6]", "[6]", false),
+            ("[6 8]", "[6,8]", true),
+            // Nothing shows what these messages lack.
+            ("[6 8]", r#""QAE=""#, false),
+            ("[6 8]", "[320]", false),
+        ] {
+            let history = history_in_which_n1_reads(last);
+            let counterexamples = verdict::check(&history, &Settings::default())
+                .workload
+                .stories;
+            let body = format!(r#"{{"type":"merge","msg_id":8,"value":{payload}}}"#);
+            let journal = journal(&[(0, 1, 20, body)]);
             let hint = super::in_words(&history, &counterexamples[0], &journal);
             assert_eq!(
                 hint.is_some_and(|hint| hint.contains("omits a value")),
                 is_omitted,
-                "{value}"
+                "{payload}"
             );
         }
     }

@@ -3,6 +3,7 @@
 //! Times are in microseconds. A message body often shares a long prefix with an earlier body from the same
 //! sender. To save space, the shared prefix is omitted.
 
+use std::collections::BTreeSet;
 use std::io::Write as _;
 use std::ops::Range;
 
@@ -25,9 +26,9 @@ use serde::Serialize;
 use serde_json::{Value as Json, json};
 use simtime::StallEvent;
 
-use super::Highlights;
+use super::{Highlights, Traffic};
 use crate::explain;
-use crate::store::journal::{COUNTERS, Journal, LogLine, Message, plain};
+use crate::store::journal::{Journal, LogLine, Message, plain};
 
 /// The maximum number of messages on a page. A browser opens a page of this size in a second.
 const MAX_MESSAGES: usize = 150_000;
@@ -63,11 +64,11 @@ struct Data {
     decisive: Option<usize>,
     /// Lines of stderr: lane, time and text.
     logs: Vec<(usize, u64, String)>,
-    /// The names of fields, such as `msg_id`, whose numbers the search ignores.
-    counters: [&'static str; COUNTERS.len()],
+    /// The fields of the nodes' messages whose numbers the search ignores.
+    counters: BTreeSet<String>,
     /// The number of messages omitted to keep the page small.
     left_out: usize,
-    /// Whether the page has every message of the run, with no body truncated.
+    /// Whether the page has every message of the run, with no body truncated and no value hidden.
     is_complete: bool,
 }
 
@@ -113,6 +114,9 @@ pub(super) struct Scene<'a> {
     pub(super) messages: Vec<ShownMessage<'a>>,
     /// The values whose messages are highlighted.
     pub(super) follow: Vec<String>,
+    /// The fields of the nodes' messages that carry no values.
+    pub(super) counters: BTreeSet<String>,
+    has_hidden_values: bool,
     /// The time that a diagram shows first, in nanoseconds.
     pub(super) at: u64,
     /// The index of the message that the first counterexample is about.
@@ -124,39 +128,44 @@ impl<'a> Scene<'a> {
     pub(super) fn new(
         history: &History,
         counterexamples: &[Counterexample],
-        journal: Option<&'a Journal>,
+        sent: Option<&'a Traffic<'a>>,
         Highlights { stalls, slowest }: Highlights<'a>,
     ) -> Scene<'a> {
+        let journal = sent.map(|sent| sent.journal);
         let lanes = Lanes::new(history, journal);
         let mut messages = journal.map_or_else(
             || history_messages(history, &lanes),
             |journal| journal_messages(journal, &lanes),
         );
         messages.sort_by_key(|message| message.sent);
-        let Some(counterexample) = counterexamples.first() else {
-            let (follow, at) = slowest_value(history, slowest).unzip();
-            let (follow, at) = (follow.into_iter().collect(), at.unwrap_or_default());
-            return Scene {
-                lanes,
-                messages,
-                follow,
-                at,
-                decisive: None,
-                stalls,
-            };
-        };
-        let (at, link) = explain::decisive(history, counterexample, journal);
-        let decisive = messages.iter().position(|message| match link {
-            Some((src, dest)) => {
-                (message.sent, message.from, Some(message.to))
-                    == (at, src.index(), lanes.address_lane(dest))
+
+        let (follow, at, decisive) = match counterexamples.first() {
+            Some(counterexample) => {
+                let (at, link) = explain::decisive(history, counterexample, journal);
+                let decisive = messages.iter().position(|message| match link {
+                    Some((src, dest)) => {
+                        (message.sent, message.from, Some(message.to))
+                            == (at, src.index(), lanes.address_lane(dest))
+                    }
+                    None => message.sent >= at && lanes.all[message.from].kind == "client",
+                });
+                (
+                    counterexample.subjects.iter().map(plain).collect(),
+                    at,
+                    decisive,
+                )
             }
-            None => message.sent >= at && lanes.all[message.from].kind == "client",
-        });
+            None => {
+                let (value, at) = slowest_value(history, slowest).unzip();
+                (value.into_iter().collect(), at.unwrap_or_default(), None)
+            }
+        };
         Scene {
             lanes,
             messages,
-            follow: counterexample.subjects.iter().map(plain).collect(),
+            follow,
+            counters: sent.map(|sent| sent.counters.clone()).unwrap_or_default(),
+            has_hidden_values: sent.is_some_and(|sent| sent.has_hidden_values),
             at,
             decisive,
             stalls,
@@ -232,9 +241,10 @@ pub(super) fn scripts(
         logs: journal
             .map(|journal| logs(journal, *at))
             .unwrap_or_default(),
-        counters: COUNTERS,
+        counters: scene.counters.clone(),
         left_out,
         is_complete: journal.is_some_and(Journal::is_complete)
+            && !scene.has_hidden_values
             && left_out == 0
             && messages.iter().all(is_whole),
     };

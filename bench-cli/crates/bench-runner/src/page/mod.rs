@@ -1,8 +1,8 @@
 //! `run.html`: the verdict of one run, a diagram of its messages over time, and message statistics.
 //!
-//! The page is self-contained. [`data`] encodes the run for three scripts: `axis.js` decodes the data,
-//! `draw.js` draws the visible part of the diagram into the elements of [`view`], and `view.js` handles
-//! input. `load.js` starts them once it has decompressed the data. Everything else, including the statistics of
+//! The page is self-contained. [`data`] encodes the run for four scripts: `axis.js` decodes the data,
+//! `draw.js` draws the visible part of the diagram into the elements of [`view`], `search.js` finds a value's
+//! messages, and `view.js` handles input. `load.js` starts them once it has decompressed the data. Everything else, including the statistics of
 //! [`sent`], is static HTML that can be read without JavaScript.
 
 mod data;
@@ -98,12 +98,7 @@ impl RunPage<'_> {
     }
 
     fn scene<'a>(&'a self, highlights: Highlights<'a>) -> Scene<'a> {
-        Scene::new(
-            self.history,
-            self.stories,
-            self.sent.map(|sent| sent.journal),
-            highlights,
-        )
+        Scene::new(self.history, self.stories, self.sent, highlights)
     }
 
     fn render(&self, scene: &Scene<'_>, heading: &str, is_in_folder: bool) -> String {
@@ -150,7 +145,7 @@ impl RunPage<'_> {
         let scripts = html! {
             (data::scripts(scene, history, counterexamples, journal))
             script type="text/plain" id="viewer" {
-                (PreEscaped(concat!(include_str!("axis.js"), include_str!("draw.js"), include_str!("view.js"))))
+                (PreEscaped(concat!(include_str!("axis.js"), include_str!("draw.js"), include_str!("search.js"), include_str!("view.js"))))
             }
             script { (PreEscaped(include_str!("load.js"))) }
         };

@@ -2,6 +2,7 @@
 //! retransmissions and of messages that told the receiver nothing new.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::hash::{Hash as _, Hasher as _};
 
@@ -12,15 +13,20 @@ use bench_harness::network::Loss;
 use maud::{Markup, html};
 use rustc_hash::{FxHashMap, FxHashSet, FxHasher};
 
+use crate::explain::fields::{self, MESSAGE_IDS, ValueFields};
 use crate::output::html;
 use crate::output::sheet::Sheet;
-use crate::store::journal::{COUNTERS, Journal};
+use crate::store::journal::Journal;
 
 /// Statistics of the messages that nodes sent to other nodes and to services.
 #[derive(Debug)]
 pub struct Traffic<'a> {
     pub(super) journal: &'a Journal,
     nodes: &'a [String],
+    /// The fields of the nodes' messages that carry no values.
+    pub(super) counters: BTreeSet<String>,
+    /// Whether values travel in a form that we cannot read, so that nothing shows which node got one.
+    pub(super) has_hidden_values: bool,
     /// The counts for each message type, with the most frequent type first.
     kinds: Vec<MessageType<'a>>,
     /// The number of client invocations, but at least 1 because it is a divisor.
@@ -34,8 +40,8 @@ struct MessageType<'a> {
     /// The name of the receiving service, or "" for messages to nodes.
     to: &'static str,
     sent: usize,
-    /// The number of retransmissions: messages that equal an earlier one between the same nodes, ignoring the
-    /// fields in [`COUNTERS`].
+    /// The number of retransmissions: messages that equal an earlier one between the same nodes, ignoring
+    /// message ids, and the counters of a workload that replicates a set.
     repeated: usize,
     /// The number of messages whose values the receiver already had. Counted only in workloads that replicate
     /// a set.
@@ -46,21 +52,28 @@ struct MessageType<'a> {
 }
 
 /// Counts the messages of each type, and returns the most frequent type first.
-fn count_by_type<'a>(history: &History, journal: &'a Journal) -> Vec<MessageType<'a>> {
+fn count_by_type<'a>(
+    history: &History,
+    journal: &'a Journal,
+    set: Option<&ValueFields<'_>>,
+) -> Vec<MessageType<'a>> {
     let mut kinds: Vec<MessageType<'a>> = Vec::new();
     let mut indices: FxHashMap<(&str, &str), usize> = FxHashMap::default();
     let mut before: FxHashSet<(NodeId, NodeId, u64)> = FxHashSet::default();
     // One entry per delivered message: the time, the receiver, the body and, if a node sent the message, the
     // index of its type in `kinds`.
     let mut arrivals: Vec<(u64, NodeId, &str, Option<usize>)> = Vec::new();
-    let is_set = history.workload().is_set();
+    let set = set.filter(|fields| !fields.has_hidden_values);
+    let is_set = set.is_some();
+    // Elsewhere, a number that is no value may still be the news of a message, as a committed offset is.
+    let counters = set.map(ValueFields::counters).unwrap_or_default();
     for message in journal.messages() {
         let MessageContent {
             name,
             hash,
             is_empty,
             is_reply,
-        } = MessageContent::parse(&message.body);
+        } = MessageContent::parse(&message.body, &counters);
         let to = if let Address::Service(service) = message.dest {
             service.name()
         } else {
@@ -101,7 +114,12 @@ fn count_by_type<'a>(history: &History, journal: &'a Journal) -> Vec<MessageType
         arrivals.sort_by_key(|(at, ..)| *at);
         let mut known = vec![SeenValues::default(); history.nodes().len()];
         for (_, node, body, index) in arrivals {
-            let is_new = known[node.index()].add_all(body);
+            let counters = if index.is_some() {
+                &counters
+            } else {
+                &BTreeSet::new()
+            };
+            let is_new = known[node.index()].add_all(body, counters);
             if let Some(index) = index.filter(|_| !is_new) {
                 kinds[index].known += 1;
             }
@@ -125,10 +143,18 @@ impl<'a> Traffic<'a> {
     /// Counts the messages of a run.
     pub fn of(history: &'a History, journal: &'a Journal) -> Traffic<'a> {
         let operations = operations(history);
+        let set = history
+            .workload()
+            .is_set()
+            .then(|| ValueFields::of(history, journal));
         Traffic {
             journal,
             nodes: history.nodes(),
-            kinds: count_by_type(history, journal),
+            counters: set
+                .as_ref()
+                .map_or_else(|| fields::counters(history, journal), ValueFields::counters),
+            has_hidden_values: set.as_ref().is_some_and(|fields| fields.has_hidden_values),
+            kinds: count_by_type(history, journal, set.as_ref()),
             operations,
         }
     }
@@ -208,6 +234,7 @@ pub(super) fn section(sent: &Traffic<'_>) -> Markup {
         nodes,
         kinds,
         operations,
+        ..
     } = sent;
     if kinds.is_empty() {
         return Markup::default();
@@ -285,7 +312,7 @@ fn pairs(names: &[String], journal: &Journal) -> Markup {
     )
 }
 
-/// The type of a message and a hash of its payload, ignoring [`COUNTERS`] such as `msg_id`.
+/// The type of a message and a hash of its payload, ignoring counters such as `msg_id`.
 struct MessageContent<'a> {
     name: &'a str,
     hash: u64,
@@ -294,7 +321,7 @@ struct MessageContent<'a> {
 }
 
 impl MessageContent<'_> {
-    fn parse(body: &str) -> MessageContent<'_> {
+    fn parse<'a>(body: &'a str, counters: &BTreeSet<String>) -> MessageContent<'a> {
         let mut content = MessageContent {
             name: "?",
             hash: 0,
@@ -302,16 +329,16 @@ impl MessageContent<'_> {
             is_reply: false,
         };
         let mut hasher = FxHasher::default();
-        let (mut field, mut is_counter) = ("", false);
+        let (mut field, mut is_skipped) = ("", false);
         for token in Tokens(body) {
             match token {
                 Token::Name(name) => {
                     content.is_reply |= name == "in_reply_to";
-                    (field, is_counter) = (name, COUNTERS.contains(&name));
+                    (field, is_skipped) = (name, is_counter(name, counters));
                     name.hash(&mut hasher);
                 }
                 Token::Text(name) if field == "type" && content.name == "?" => content.name = name,
-                Token::Number(_) if is_counter => {}
+                Token::Number(_) if is_skipped => {}
                 Token::Text(value) | Token::Number(value) => {
                     value.hash(&mut hasher);
                     content.is_empty = false;
@@ -325,13 +352,17 @@ impl MessageContent<'_> {
     }
 }
 
+fn is_counter(field: &str, counters: &BTreeSet<String>) -> bool {
+    MESSAGE_IDS.contains(&field) || counters.contains(field)
+}
+
 /// A bit set of the workload values that a node has received.
 #[derive(Clone, Debug, Default)]
 struct SeenValues(Vec<u64>);
 
 impl SeenValues {
     /// Inserts the integers in a message body, and returns whether any of them was new.
-    fn add_all(&mut self, body: &str) -> bool {
+    fn add_all(&mut self, body: &str, counters: &BTreeSet<String>) -> bool {
         /// Integers of this size or larger are assumed to be timestamps or the like, not workload values.
         const MAX_VALUE: usize = 1 << 24;
         let (mut is_skipped, mut is_new) = (false, false);
@@ -340,7 +371,7 @@ impl SeenValues {
                 Token::Name(name) => {
                     // In a map such as `{"17": 1}`, the key 17 is the workload's value and 1 is a
                     // placeholder.
-                    is_skipped = COUNTERS.contains(&name) || name.parse::<usize>().is_ok();
+                    is_skipped = is_counter(name, counters) || name.parse::<usize>().is_ok();
                     name
                 }
                 Token::Text(value) => value,
@@ -458,13 +489,13 @@ mod tests {
             (
                 node(0),
                 node(1),
-                r#"{"type":"gossip","values":[7],"msg_id":1}"#,
+                r#"{"type":"gossip","values":[7],"batch":2,"msg_id":1}"#,
             ),
             // A retransmission, then the same value sent back to n0.
             (
                 node(0),
                 node(1),
-                r#"{"type":"gossip","values":[7],"msg_id":2}"#,
+                r#"{"type":"gossip","values":[7],"batch":3,"msg_id":2}"#,
             ),
             (
                 node(1),
@@ -490,7 +521,7 @@ mod tests {
             lost: 0,
         };
         assert_eq!(
-            count_by_type(&history, &journal),
+            Traffic::of(&history, &journal).kinds,
             [kind("gossip", 3, 1, 2, 0), kind("gossip_ok", 2, 0, 0, 2)]
         );
         assert_eq!(

@@ -5,7 +5,7 @@ use bench_harness::network::Loss;
 use maud::{Markup, html};
 
 use super::data::{Scene, ShownMessage};
-use crate::store::journal::mentions_all;
+use crate::explain::search::mentions_all;
 
 const MAX_ROWS: usize = 60;
 /// How many messages before and after the diagram's starting time are searched for the highlighted values.
@@ -24,7 +24,7 @@ fn rows<'a>(scene: &'a Scene<'a>) -> Vec<&'a ShownMessage<'a>> {
     let is_relevant = |message: &&ShownMessage<'_>| {
         near.len() <= MAX_ROWS
             || message.sent == scene.at
-            || mentions_all(&message.body, &scene.follow)
+            || mentions_all(&message.body, &scene.follow, &scene.counters)
     };
     let mut rows: Vec<_> = near.iter().filter(is_relevant).collect();
     if rows.len() < 2 {

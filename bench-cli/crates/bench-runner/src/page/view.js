@@ -1,73 +1,7 @@
-// Search, playback and input handling for the message diagram. Runs after draw.js and shares its globals.
-const plain = (value) => (typeof value === "string" ? value : JSON.stringify(value));
-const isObject = (json) => typeof json === "object" && json !== null;
-const fields = (json) =>
-  Array.isArray(json)
-    ? json.map((item) => ["", item])
-    : Object.entries(json).filter(([name]) => !data.counters.includes(name));
-function parsed(i) {
-  try {
-    return JSON.parse(texts[i]);
-  } catch {
-    return texts[i];
-  }
-}
-
-// Returns whether a body contains `value` as a number, string or key. Scans the text, because parsing long
-// lists would take seconds.
-function mentions(text, value) {
-  for (let at = text.indexOf(value); at >= 0; at = text.indexOf(value, at + 1)) {
-    const [before, after] = [text[at - 1] ?? "", text[at + value.length] ?? ""];
-    if (before === '"' && after === '"') return true;
-    if (!" ,:[".includes(before) || !" ,}]".includes(after)) continue;
-    const field = /"([^"]*)"\s*:\s*$/.exec(text.slice(Math.max(0, at - 40), at))?.[1];
-    // In {"17": 1} the key is the value, and the number is only a placeholder.
-    if (field === undefined || !(data.counters.includes(field) || /^-?\d+$/.test(field))) return true;
-  }
-  return false;
-}
-
-// Returns whether `json` contains `value` at any depth, as a value or as a key.
-function has(json, value) {
-  if (!isObject(json)) return plain(json) === value;
-  // In {"17": 1} the key is the value, and the number is only a placeholder.
-  return fields(json).some(
-    ([name, part]) => name === value || (!(typeof part === "number" && /^-?\d+$/.test(name)) && has(part, value)),
-  );
-}
-
-// Returns whether `json` pairs `key` with `value`: as a field's name and content, or as siblings.
-function hasTogether(json, key, value) {
-  if (!isObject(json)) return false;
-  const parts = fields(json);
-  const mayHaveKey = !Array.isArray(json) || typeof json[0] === "string";
-  return parts.some(
-    ([name, part], place) =>
-      (name === key && has(part, value)) ||
-      (mayHaveKey &&
-        !isObject(part) &&
-        plain(part) === key &&
-        parts.some(([, other], i) => i !== place && has(other, value))) ||
-      hasTogether(part, key, value),
-  );
-}
+// Playback and input handling for the message diagram. Runs after search.js and shares its globals.
 
 // The terms of the current search.
 let followed = [];
-// Returns the indices of the messages that match a search, and its terms. Looks for a value, then for a key
-// with a value, and falls back to substrings.
-function about(text) {
-  const words = text.split(/[\s,:]+/).filter(Boolean);
-  const texted = (values) => [...texts.keys()].filter((i) => values.every((value) => texts[i].includes(value)));
-  for (const values of [[text], words]) {
-    const isAbout = (i) =>
-      values.length === 2 ? hasTogether(parsed(i), ...values) : values.every((value) => mentions(texts[i], value));
-    const found = texted(values).filter(isAbout);
-    if (found.length > 0) return [found, values];
-  }
-  return [texted(words), words];
-}
-
 function follow(text) {
   text = text.trim();
   $("follow").value = text;
@@ -120,7 +54,7 @@ function content(i) {
   const isList = Array.isArray(value) && value.length > 4 && !isObject(value[0]);
   if (!isList) return short(plain(value));
   if (followed.length !== 1) return `${value.length} values`;
-  return `${value.length} values, ${mentions(texts[i], followed[0]) ? "with" : "without"} ${followed[0]}`;
+  return `${value.length} values, ${mentions(i, followed[0]) ? "with" : "without"} ${followed[0]}`;
 }
 const labels = new Map();
 function label(i) {

@@ -4,8 +4,6 @@ use std::hash::Hasher as _;
 use std::sync::Arc;
 
 use bench_harness::address::{Address, ClientId, NodeId};
-use bench_harness::checker::counterexample::Counterexample;
-use bench_harness::history::History;
 use bench_harness::network::traffic::{Traffic, TrafficMeter, compact_len};
 use bench_harness::network::{Loss, Lost};
 use bench_harness::payload::Payload;
@@ -313,80 +311,6 @@ impl Journal {
         self.bytes <= MAX_BYTES && !self.has_gaps
     }
 
-    /// Iterates over the messages that contain all `values`, in the order sent. Two values are taken as a key
-    /// and its value, which must appear together.
-    pub(crate) fn about(&self, values: &[Json]) -> impl Iterator<Item = &Message> {
-        self.matching(values, |body, texts| match texts {
-            [key, value] => has_together(body, key, value),
-            texts => texts.iter().all(|text| has(body, text, false)),
-        })
-    }
-
-    /// Iterates over the messages that contain a counterexample's values and were sent during its operations.
-    /// Other messages are excluded because the same values may mean something else at other times.
-    pub(crate) fn of_counterexample<'a>(
-        &'a self,
-        history: &History,
-        counterexample: &'a Counterexample,
-    ) -> impl Iterator<Item = &'a Message> {
-        let operations = || {
-            counterexample
-                .moments
-                .iter()
-                .map(|witness| witness.operation)
-        };
-        let begin = operations()
-            .map(|index| history.began(index))
-            .min()
-            .unwrap_or_default();
-        let end = operations()
-            .map(|index| history.event(index).time)
-            .max()
-            .unwrap_or(u64::MAX);
-        self.about(&counterexample.subjects)
-            .filter(move |message| (begin..=end).contains(&message.sent))
-    }
-
-    /// Iterates over the messages whose text contains all `values`, and for which `matches` accepts the
-    /// parsed body and the values as strings.
-    fn matching(
-        &self,
-        values: &[Json],
-        matches: impl Fn(&Json, &[String]) -> bool,
-    ) -> impl Iterator<Item = &Message> {
-        let texts: Vec<String> = values.iter().map(plain).collect();
-        self.messages.iter().filter(move |message| {
-            // A substring search rules out most messages without parsing them.
-            texts.iter().all(|text| message.body.contains(text))
-                && serde_json::from_str(&message.body).is_ok_and(|body| matches(&body, &texts))
-        })
-    }
-
-    /// Returns the last successful request that stored `values` in a service, and the later `write` to the
-    /// same key that replaced them.
-    pub(crate) fn overwritten<'a>(&'a self, values: &'a [Json]) -> Option<[&'a Message; 2]> {
-        let is_done = |message: &&Message, by: &str| {
-            message
-                .reply
-                .as_ref()
-                .is_some_and(|reply| reply.contains(by))
-        };
-        let key = |message: &Message| {
-            Some(serde_json::from_str::<Json>(&message.body).ok()?["key"].clone())
-        };
-        let stored = self
-            .about(values)
-            .filter(|message| is_done(message, "write_ok") || is_done(message, "cas_ok"));
-        let stored = stored.max_by_key(|message| message.delivered)?;
-        let later = self
-            .messages
-            .iter()
-            .filter(|message| message.delivered > stored.delivered);
-        let mut writes =
-            later.filter(|message| message.dest == stored.dest && is_done(message, "write_ok"));
-        Some([stored, writes.find(|write| key(write) == key(stored))?])
-    }
-
     /// Finds the first lost update in a key-value service. Returns one node's `write` or `cas`, and the
     /// `write` with which another node replaced it after a stale read.
     pub(crate) fn overwritten_unread(&self) -> Option<[&Message; 2]> {
@@ -431,13 +355,6 @@ impl Journal {
         None
     }
 
-    /// Returns whether any message contains all `values`, even as substrings of strings.
-    pub(crate) fn mentions(&self, values: &[Json]) -> bool {
-        let has_all =
-            |body: &Json, texts: &[String]| texts.iter().all(|text| has(body, text, true));
-        self.matching(values, has_all).next().is_some()
-    }
-
     /// Returns the messages that nodes sent to each other and to services, in the order sent.
     pub fn messages(&self) -> &[Message] {
         &self.messages
@@ -455,84 +372,11 @@ fn sort_and_rebase<S, P: Payload>(messages: &mut [Message<S>], run: &Run<P>) {
     }
 }
 
-/// Fields that hold protocol counters or timestamps. Searches for a workload's values skip them.
-pub(crate) const COUNTERS: [&str; 12] = [
-    "msg_id",
-    "in_reply_to",
-    "version",
-    "offset",
-    "term",
-    "seq",
-    "ack",
-    "round",
-    "timestamp",
-    "ts",
-    "secs",
-    "nanos",
-];
-
 /// Formats a JSON value, without quotes if it is a string, so that `3` and `"3"` compare equal.
 pub(crate) fn plain(value: &Json) -> String {
     value
         .as_str()
         .map_or_else(|| value.to_string(), str::to_owned)
-}
-
-/// Returns whether the JSON text `body` contains all `values`, as [`plain`] formats them.
-pub(crate) fn mentions_all(body: &str, values: &[String]) -> bool {
-    values.is_empty()
-        || values.iter().all(|value| body.contains(value))
-            && serde_json::from_str(body)
-                .is_ok_and(|body| values.iter().all(|value| has(&body, value, false)))
-}
-
-/// Returns the children of a JSON value with their names: an object's fields except [`COUNTERS`], or an
-/// array's items, whose names are empty.
-fn parts(body: &Json) -> Vec<(&str, &Json)> {
-    match body {
-        Json::Array(items) => items.iter().map(|item| ("", item)).collect(),
-        Json::Object(fields) => {
-            let fields = fields.iter().map(|(name, field)| (name.as_str(), field));
-            fields
-                .filter(|(name, _)| !COUNTERS.contains(name))
-                .collect()
-        }
-        _ => Vec::new(),
-    }
-}
-
-/// Returns whether `value` occurs anywhere in `body`, as a value or a field name. If `in_texts` is true, it
-/// also matches as a substring.
-fn has(body: &Json, value: &str, in_texts: bool) -> bool {
-    let is_in = |text: &str| text == value || in_texts && text.contains(value);
-    let parts = parts(body);
-    // In a map such as {"16": 17}, the key is the workload's value, and the number is only metadata.
-    let fills =
-        |name: &str, part: &Json| !in_texts && part.is_number() && name.parse::<i64>().is_ok();
-    parts
-        .iter()
-        .any(|(name, part)| is_in(name) || !fills(name, part) && has(part, value, in_texts))
-        || parts.is_empty() && is_in(&plain(body))
-}
-
-/// Returns whether `body` associates `key` with `value`. It does if a field named `key` contains `value`, or
-/// if `key` is an element of an object or array in which another element contains `value`.
-fn has_together(body: &Json, key: &str, value: &str) -> bool {
-    let parts = parts(body);
-    // A list of values has no key, but an operation such as ["append", 9, 4] has one.
-    let may_have_key = body.is_object() || body.get(0).is_some_and(Json::is_string);
-    let is_key = |part: &Json| !part.is_array() && !part.is_object() && plain(part) == key;
-    let is_next_to = |own: usize| {
-        parts
-            .iter()
-            .enumerate()
-            .any(|(place, (_, part))| place != own && has(part, value, false))
-    };
-    parts.iter().enumerate().any(|(place, (name, part))| {
-        *name == key && has(part, value, false)
-            || may_have_key && is_key(part) && is_next_to(place)
-            || has_together(part, key, value)
-    })
 }
 
 #[cfg(test)]
@@ -559,54 +403,6 @@ mod tests {
             text(body),
             reply.as_ref().map(text),
         );
-    }
-
-    #[test]
-    fn messages_are_found_by_their_content() {
-        let n1 = Address::Node(NodeId(1));
-        let mut journal = Journal::default();
-        let bodies = [
-            json!({"type": "gossip", "values": [16, 17]}),
-            json!({"type": "gossip", "msg_id": 17, "values": {"16": 17}}),
-            json!({"logs": {"3": [17]}}),
-        ];
-        (0..)
-            .zip(&bodies)
-            .for_each(|(now, body)| note(&mut journal, now, 0, n1, body, None));
-        let sent = |values: &[Json]| {
-            journal
-                .about(values)
-                .map(|message| message.sent)
-                .collect::<Vec<_>>()
-        };
-        assert_eq!(sent(&[json!(17)]), [0, 2]);
-        assert_eq!(sent(&[json!("3"), json!(17)]), [2]);
-    }
-
-    #[test]
-    fn a_value_that_a_service_lost_was_overwritten() {
-        let mut journal = Journal::default();
-        for (now, value) in [(0, json!([6, 7])), (1, json!([6])), (2, json!([6, 8]))] {
-            let body = json!({"type": "write", "key": "all", "value": value});
-            let lin_kv = Address::Service(Service::LinKv);
-            note(
-                &mut journal,
-                now,
-                0,
-                lin_kv,
-                &body,
-                Some(json!({"type": "write_ok"})),
-            );
-        }
-        for (value, expected) in [(7, Some([0, 1])), (8, None)] {
-            let values = [json!(value)];
-            assert_eq!(
-                journal
-                    .overwritten(&values)
-                    .map(|all| all.map(|message| message.sent)),
-                expected
-            );
-        }
     }
 
     #[test]
@@ -660,19 +456,5 @@ mod tests {
             None,
             "each may hold the whole sum"
         );
-    }
-
-    #[test]
-    fn a_value_belongs_to_the_key_next_to_it() {
-        for (body, is_about) in [
-            (json!({"type": "write", "key": 9, "value": [1, 4]}), true),
-            (json!({"txn": [["append", 9, 4]]}), true),
-            (json!({"lists": {"9": [4]}}), true),
-            (json!({"key": 8, "value": [9, 4]}), false),
-            (json!({"txn": [["append", 8, 4], ["r", 9, null]]}), false),
-            (json!({"key": 9, "version": 4}), false),
-        ] {
-            assert_eq!(has_together(&body, "9", "4"), is_about, "{body}");
-        }
     }
 }

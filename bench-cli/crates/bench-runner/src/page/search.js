@@ -1,0 +1,73 @@
+// Finds the messages that contain a value. Runs after draw.js and shares its globals.
+const plain = (value) => (typeof value === "string" ? value : JSON.stringify(value));
+const isObject = (json) => typeof json === "object" && json !== null;
+const fields = (json) => (Array.isArray(json) ? json.map((item) => ["", item]) : Object.entries(json));
+
+// Returns whether a field of message `i` numbers or counts something. The run has shown which of the nodes' fields do.
+const isCounter = (i, name) =>
+  name === "msg_id" || name === "in_reply_to" || (data.counters.includes(name) && kindOf(i) !== "clients");
+
+// Returns the body of message `i` without its counters, or its text if that was truncated.
+function parsed(i) {
+  try {
+    return JSON.parse(texts[i], (name, part) => (isCounter(i, name) ? undefined : part));
+  } catch {
+    return texts[i];
+  }
+}
+
+// Returns whether message `i` contains `value` as a number, string or key. Scans the text, because parsing long
+// lists would take seconds.
+function mentions(i, value) {
+  const text = texts[i];
+  for (let at = text.indexOf(value); at >= 0; at = text.indexOf(value, at + 1)) {
+    const [before, after] = [text[at - 1] ?? "", text[at + value.length] ?? ""];
+    if (before === '"' && after === '"') return true;
+    if (!" ,:[".includes(before) || !" ,}]".includes(after)) continue;
+    const endOfField = text.lastIndexOf('"', at);
+    const field = text.slice(text.lastIndexOf('"', endOfField - 1) + 1, endOfField);
+    // In {"17": 1} the key is the value, and the number is only a placeholder.
+    const isPlaceholder = /^-?\d+$/.test(field) && text.slice(endOfField + 1, at).trim() === ":";
+    if (!isCounter(i, field) && !isPlaceholder) return true;
+  }
+  return false;
+}
+
+// Returns whether `json` contains `value` at any depth, as a value or as a key.
+function has(json, value) {
+  if (!isObject(json)) return plain(json) === value;
+  // In {"17": 1} the key is the value, and the number is only a placeholder.
+  return fields(json).some(
+    ([name, part]) => name === value || (!(typeof part === "number" && /^-?\d+$/.test(name)) && has(part, value)),
+  );
+}
+
+// Returns whether `json` pairs `key` with `value`: as a field's name and content, or as siblings.
+function hasTogether(json, key, value) {
+  if (!isObject(json)) return false;
+  const parts = fields(json);
+  const mayHaveKey = !Array.isArray(json) || typeof json[0] === "string";
+  return parts.some(
+    ([name, part], place) =>
+      (name === key && has(part, value)) ||
+      (mayHaveKey &&
+        !isObject(part) &&
+        plain(part) === key &&
+        parts.some(([, other], i) => i !== place && has(other, value))) ||
+      hasTogether(part, key, value),
+  );
+}
+
+// Returns the indices of the messages that match a search, and its terms. Looks for a value, then for a key
+// with a value, and falls back to substrings.
+function about(text) {
+  const words = text.split(/[\s,:]+/).filter(Boolean);
+  const texted = (values) => [...texts.keys()].filter((i) => values.every((value) => texts[i].includes(value)));
+  for (const values of [[text], words]) {
+    const isAbout = (i) =>
+      values.length === 2 ? hasTogether(parsed(i), ...values) : values.every((value) => mentions(i, value));
+    const found = texted(values).filter(isAbout);
+    if (found.length > 0) return [found, values];
+  }
+  return [texted(words), words];
+}
