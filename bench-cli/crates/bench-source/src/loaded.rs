@@ -12,6 +12,7 @@ use crate::tokens::{self, Kind, Language};
 use crate::toolchain::imported_modules;
 use crate::tree::{self, parent, read};
 
+mod python;
 mod shell;
 #[cfg(test)]
 mod tests;
@@ -21,57 +22,95 @@ const SYSTEM_FOLDERS: [&str; 11] = [
     "usr", "bin", "sbin", "lib", "lib64", "etc", "opt", "nix", "snap", "System", "Library",
 ];
 
-/// Returns the code that `program` imports or starts, directly or not, in a stable order. Nothing is executed.
-pub fn loaded_files(program: &Path) -> Vec<PathBuf> {
+/// Returns the code that `program` imports or starts, directly or not, in a stable order. `launch` has its variables and
+/// arguments, as a shell would get them. Nothing is executed.
+pub fn loaded_files(program: &Path, launch: &str) -> Vec<PathBuf> {
     let Ok(program) = program.canonicalize() else {
         return Vec::new();
     };
+    let home = parent(&program).to_owned();
+    let named = shell::Named::in_commands(&home, launch);
     let mut search = Search {
-        home: parent(&program).to_owned(),
-        found: BTreeSet::from([program.clone()]),
+        home,
         followed_imports: BTreeSet::new(),
-        search_path: Vec::new(),
+        search_path: named.folders.into_iter().collect(),
+        packages: python::Packages::default(),
     };
+    let mut started = Vec::from_iter(
+        named
+            .code
+            .iter()
+            .filter_map(|file| search.as_users_file(file)),
+    );
+    started.push(program.clone());
 
-    let mut pending = vec![program.clone()];
-    while let Some(file) = pending.pop() {
-        for loaded in search.loaded_by(&file) {
-            if let Some(real) = search.as_users_file(&loaded)
-                && search.found.insert(real.clone())
-            {
-                pending.push(real);
-            }
+    // A module may extend the search path of the file that imports it.
+    loop {
+        let known_folders = search.search_path.len();
+        let found = search.reachable_from(&started);
+        if search.search_path.len() == known_folders {
+            return found.into_iter().filter(|file| *file != program).collect();
         }
     }
-
-    search.found.remove(&program);
-    search.found.into_iter().collect()
 }
 
 struct Search {
     /// The folder of the program.
     home: PathBuf,
-    found: BTreeSet<PathBuf>,
     followed_imports: BTreeSet<PathBuf>,
-    /// The folders that shell scripts name, in which an interpreter may look for modules.
-    search_path: Vec<PathBuf>,
+    /// The folders that scripts name, in which an interpreter may look for modules.
+    search_path: BTreeSet<PathBuf>,
+    packages: python::Packages,
 }
 
 impl Search {
+    fn reachable_from(&mut self, started: &[PathBuf]) -> BTreeSet<PathBuf> {
+        self.followed_imports.clear();
+        let mut found = BTreeSet::from_iter(started.iter().cloned());
+        let mut pending = started.to_vec();
+        while let Some(file) = pending.pop() {
+            for loaded in self.loaded_by(&file) {
+                if let Some(real) = self.as_users_file(&loaded)
+                    && found.insert(real.clone())
+                {
+                    pending.push(real);
+                }
+            }
+        }
+        found
+    }
+
     fn loaded_by(&mut self, file: &Path) -> Vec<PathBuf> {
         let head = program::head(file).unwrap_or_default();
         if shell::is_shell_script(file, &head) {
-            let named = shell::Named::in_script(file, &read(file));
+            let named = shell::Named::in_commands(parent(file), &read(file));
             self.search_path.extend(named.folders);
             return named.code;
+        }
+        if is_perl(file, &head) {
+            return perl_modules(file, &self.home);
         }
         let Some(language) = Language::of(file, &head) else {
             return assemblies_beside(file);
         };
 
         let mut loaded = named_code(file, language);
-        if !self.followed_imports.contains(file) {
-            let modules = imported_modules(file, language, &self.search_path);
+        if language == Language::Python {
+            let is_started = !self.followed_imports.contains(file);
+            let modules =
+                python::imported(file, is_started, &mut self.search_path, &mut self.packages);
+            self.followed_imports.extend(
+                modules
+                    .iter()
+                    .filter_map(|module| module.canonicalize().ok()),
+            );
+            loaded.extend(modules);
+        } else if !self.followed_imports.contains(file) {
+            let modules = imported_modules(
+                file,
+                language,
+                &Vec::from_iter(self.search_path.iter().cloned()),
+            );
             self.followed_imports.extend(modules.iter().cloned());
             loaded.extend(modules);
         }
@@ -152,4 +191,36 @@ fn assemblies_beside(file: &Path) -> Vec<PathBuf> {
     let mut assemblies = listing::paths(parent(file));
     assemblies.retain(|path| has_extension(path, &["dll"]));
     assemblies
+}
+
+fn is_perl(file: &Path, head: &[u8]) -> bool {
+    let first_line = head.split(|byte| *byte == b'\n').next().unwrap_or_default();
+    has_extension(file, &["pl", "pm"])
+        || head.starts_with(b"#!") && String::from_utf8_lossy(first_line).contains("perl")
+}
+
+/// Returns the files that `file` names, and the modules below `home` that it uses.
+fn perl_modules(file: &Path, home: &Path) -> Vec<PathBuf> {
+    let text = read(file);
+    let used: Vec<String> = text
+        .split([';', '\n'])
+        .filter_map(
+            |statement| match statement.split_whitespace().collect::<Vec<_>>()[..] {
+                ["use" | "require", module, ..] => {
+                    Some(format!("{}.pm", module.replace("::", "/")))
+                }
+                _ => None,
+            },
+        )
+        .collect();
+
+    let mut modules = files_below(home);
+    modules.retain(|module| used.iter().any(|name| module.ends_with(name)));
+    modules.extend(named_code(file, Language::Other(true, "#")));
+    modules
+}
+
+fn files_below(folder: &Path) -> Vec<PathBuf> {
+    let all = (!tree::is_shared(folder)).then(|| tree::walk(folder).ok());
+    all.flatten().unwrap_or_else(|| listing::paths(folder))
 }

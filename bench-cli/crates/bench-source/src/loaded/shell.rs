@@ -1,12 +1,14 @@
-//! Finds the code that a shell script starts. Variables are not expanded, but guessed to be folders near the script.
+//! Finds the code that a shell script starts. A variable is not expanded, but guessed to be a folder near the script,
+//! or any part of a file's name.
 
 use std::path::{Path, PathBuf};
 
 use bench_runner::listing;
+use bench_runner::options::template::BATCH_TIMEOUT;
 
-use super::{has_extension, is_built, is_code};
+use super::{files_below, has_extension, is_built, is_code};
 use crate::tokens::Language;
-use crate::tree::{self, parent, surroundings};
+use crate::tree::{read, surroundings};
 
 /// Commands that compile. What they write changes while the node runs, so their sources count instead.
 const BUILD_COMMANDS: [&[&str]; 12] = [
@@ -23,6 +25,11 @@ const BUILD_COMMANDS: [&[&str]; 12] = [
     &["./gradlew"],
     &["make"],
 ];
+/// The programs that take a script or a folder to run, without their version numbers.
+const INTERPRETERS: [&str; 10] = [
+    "python", "pypy", "node", "bun", "deno", "tsx", "ruby", "perl", "php", "lua",
+];
+const PACKAGE_MANAGERS: [&str; 3] = ["npm", "yarn", "pnpm"];
 const CLASS_PATH_FLAGS: [&str; 3] = ["-cp", "-classpath", "--class-path"];
 
 pub(super) fn is_shell_script(file: &Path, head: &[u8]) -> bool {
@@ -40,16 +47,20 @@ pub(super) fn is_shell_script(file: &Path, head: &[u8]) -> bool {
 pub(super) struct Named {
     pub code: Vec<PathBuf>,
     pub folders: Vec<PathBuf>,
+    /// Whether the script sets `PATH`, so that a bare word may be a program in one of `folders`.
+    sets_path: bool,
 }
 
 impl Named {
-    pub fn in_script(script: &Path, text: &str) -> Named {
-        let home = parent(script);
+    /// Reads `text`, the commands of a script in the folder `home`.
+    pub fn in_commands(home: &Path, text: &str) -> Named {
         let mut named = Named::default();
         let (mut builds, mut has_class_path) = (false, false);
 
+        let text = with_package_scripts(text, home);
         for line in text.lines().map(without_comment) {
             let words = words(line);
+            named.sets_path |= words.contains(&"PATH");
             builds |= BUILD_COMMANDS.iter().any(|command| runs(line, command));
             has_class_path |= words.iter().any(|word| CLASS_PATH_FLAGS.contains(word));
 
@@ -59,6 +70,12 @@ impl Named {
             // A path with blanks is in quotes.
             for quoted in line.split(['"', '\'']).filter(|part| part.contains('/')) {
                 named.add(home, "", quoted);
+            }
+            for command in line.split([';', '&', '|']).map(without_redirection) {
+                for word in command.split_whitespace() {
+                    named.add_matching(home, word);
+                }
+                named.add_script(home, &self::words(command));
             }
         }
 
@@ -87,15 +104,74 @@ impl Named {
             return;
         };
         // A bare word is a command on `PATH`, or an argument.
-        let is_path = word.contains(['/', '.']);
+        let is_path = word.contains(['/', '.']) || self.sets_path;
         if path.is_dir() {
-            if ["node", "bun"].contains(&previous) {
-                self.code.push(path.join("index.js"));
-            }
             self.folders.push(path);
         } else if [".", "source"].contains(&previous) || is_path && is_code(&path) {
             self.code.push(path);
         }
+    }
+
+    /// Notes what `command` runs if it starts an interpreter, whose script needs no extension and may be a folder.
+    fn add_script(&mut self, home: &Path, command: &[&str]) {
+        let Some(index) = command.iter().position(|word| is_interpreter(word)) else {
+            return;
+        };
+        let operands = command[index + 1..]
+            .iter()
+            .take_while(|word| **word != "-m");
+        let Some(script) = operands
+            .filter(|word| !word.starts_with('-'))
+            .find(|word| !["$", "$0", "dirname"].contains(word))
+        else {
+            return;
+        };
+
+        match self
+            .find(home, script)
+            .or_else(|| self.find(home, &format!("{script}.js")))
+        {
+            Some(folder) if folder.is_dir() => {
+                let main =
+                    package_field(&folder, &["main"]).unwrap_or_else(|| "index.js".to_owned());
+                let entries = [format!("{main}.js"), main, "__main__.py".to_owned()];
+                self.code.extend(entries.map(|entry| folder.join(entry)));
+            }
+            Some(file) if is_code(&file) || file.extension().is_none() => self.code.push(file),
+            _ => {}
+        }
+    }
+
+    /// Notes the code that `word` may name, if its last part has a wildcard or a variable, as in `target/node-*.jar`.
+    fn add_matching(&mut self, home: &Path, word: &str) {
+        let word = word
+            .rsplit('=')
+            .next()
+            .unwrap_or_default()
+            .replace(['"', '\''], "");
+        let (folder, name) = word.rsplit_once('/').unwrap_or(("", &word));
+        let pattern = with_wildcards(name);
+        let has_extension = pattern
+            .rsplit_once('.')
+            .is_some_and(|(_, extension)| !extension.contains('*'));
+        // A `--param` may choose among the scripts of a folder.
+        let is_chosen_script =
+            name.starts_with('{') && !name.contains(BATCH_TIMEOUT) && !folder.is_empty();
+        if !pattern.contains('*') || !(has_extension || is_chosen_script) {
+            return;
+        }
+
+        // What `$(dirname "$0")` leaves of the word is the script's own folder.
+        let folder = match folder.rsplit(')').next().unwrap_or_default() {
+            "" => Some(home.to_owned()),
+            named => self.find(home, &format!("{named}/.")),
+        };
+        let Some(folder) = folder else { return };
+        let files = listing::paths(&folder).into_iter();
+        self.code.extend(files.filter(|file| {
+            let name = file.file_name().unwrap_or_default().to_string_lossy();
+            matches(&pattern, &name) && is_code(file)
+        }));
     }
 
     fn find(&self, home: &Path, word: &str) -> Option<PathBuf> {
@@ -147,13 +223,73 @@ impl Named {
     }
 }
 
-fn is_compiled(language: Language) -> bool {
-    !language.is_script() && language != Language::Other(true, "#")
+/// A user's own program may be called `node`, so a path counts only if it leads into a folder `bin`.
+fn is_interpreter(word: &str) -> bool {
+    let name = word.rsplit_once("/bin/").map_or(word, |(_, name)| name);
+    let is_users = name != word && name == "node" && !word.starts_with("/usr/");
+    !is_users
+        && INTERPRETERS.contains(
+            &name.trim_end_matches(|letter: char| letter.is_ascii_digit() || letter == '.'),
+        )
 }
 
-fn files_below(folder: &Path) -> Vec<PathBuf> {
-    let all = (!tree::is_shared(folder)).then(|| tree::walk(folder).ok());
-    all.flatten().unwrap_or_else(|| listing::paths(folder))
+/// Reads a text from the `package.json` in `folder`.
+fn package_field(folder: &Path, path: &[&str]) -> Option<String> {
+    let package: serde_json::Value =
+        serde_json::from_str(&read(&folder.join("package.json"))).ok()?;
+    let field = path.iter().fold(&package, |json, key| &json[key]);
+    field.as_str().map(str::to_owned)
+}
+
+/// Appends the scripts of `package.json` that `text` runs.
+fn with_package_scripts(text: &str, home: &Path) -> String {
+    let mut all = text.to_owned();
+    for line in text.lines().map(without_comment) {
+        let words = words(line).into_iter();
+        for name in words.skip_while(|word| !PACKAGE_MANAGERS.contains(word)) {
+            if let Some(script) =
+                surroundings(home).find_map(|folder| package_field(folder, &["scripts", name]))
+            {
+                all = format!("{all}\n{script}");
+            }
+        }
+    }
+    all
+}
+
+fn is_in_name(letter: char) -> bool {
+    letter.is_ascii_alphanumeric() || letter == '_'
+}
+
+/// Replaces each `$NAME`, `${NAME}` and `{placeholder}` with `*`.
+fn with_wildcards(name: &str) -> String {
+    let mut pattern = String::new();
+    let mut rest = name;
+    while let Some(start) = rest.find(['$', '{']) {
+        pattern = format!("{pattern}{}*", &rest[..start]);
+        rest = match rest[start..].trim_start_matches('$').strip_prefix('{') {
+            Some(inside) => inside.split_once('}').map_or("", |(_, after)| after),
+            None => rest[start + 1..].trim_start_matches(is_in_name),
+        };
+    }
+    pattern + rest
+}
+
+fn matches(pattern: &str, name: &str) -> bool {
+    let Some((first, rest)) = pattern.split_once('*') else {
+        return pattern == name;
+    };
+    name.strip_prefix(first).is_some_and(|name| {
+        let mut starts = name
+            .char_indices()
+            .map(|(start, _)| start)
+            .chain([name.len()]);
+        starts.any(|start| matches(rest, &name[start..]))
+    })
+}
+
+fn is_compiled(language: Language) -> bool {
+    !language.is_script() && language != Language::Other(true, "#")
 }
 
 fn without_comment(line: &str) -> &str {
@@ -163,6 +299,11 @@ fn without_comment(line: &str) -> &str {
     } else {
         line.split(" #").next().unwrap_or(line)
     }
+}
+
+/// A file that a command writes is no code, even if its name has no extension.
+fn without_redirection(line: &str) -> &str {
+    line.split('>').next().unwrap_or(line)
 }
 
 fn words(line: &str) -> Vec<&str> {

@@ -6,6 +6,11 @@ const BINARY: &str = "\x7fELF";
 
 /// Writes `files`, and lists those that the first one loads. `ROOT` in a text stands for their folder.
 fn loaded(files: &[(&str, &str)]) -> String {
+    loaded_with("", files)
+}
+
+/// Like [`loaded`], for a program that gets the variables and arguments in `launch`.
+fn loaded_with(launch: &str, files: &[(&str, &str)]) -> String {
     let place = tempfile::tempdir().unwrap();
     let root = place.path().canonicalize().unwrap().join("my node");
     for (name, text) in files {
@@ -14,7 +19,10 @@ fn loaded(files: &[(&str, &str)]) -> String {
         fs::write(file, text.replace("ROOT", root.to_str().unwrap())).unwrap();
     }
 
-    let found = loaded_files(&root.join(files[0].0));
+    let found = loaded_files(
+        &root.join(files[0].0),
+        &launch.replace("ROOT", root.to_str().unwrap()),
+    );
     let names: Vec<&str> = (found.iter())
         .map(|file| file.strip_prefix(&root).unwrap().to_str().unwrap())
         .collect();
@@ -146,4 +154,143 @@ fn a_script_counts_with_the_program_that_it_starts() {
         ("bin/server", BINARY),
     ];
     assert_eq!(loaded(&files), "bin/server");
+}
+
+#[test]
+fn python_modules_are_found_by_their_paths_and_not_by_their_names() {
+    let others = [
+        ("app/__init__.py", ""),
+        ("app/config.py", ""),
+        ("app/net/__init__.py", "from ..config import A"),
+        ("config.py", ""),
+        ("tests/config.py", ""),
+        ("tests/queue.py", ""),
+        ("lib/wire.py", ""),
+        ("src/installed/__init__.py", ""),
+        ("src/single.py", ""),
+        ("paths.py", "sys.path.append(Path(__file__).parent / 'lib')"),
+        ("plot.py", ""),
+    ];
+    let (config, whole) = (
+        "app/__init__.py app/config.py",
+        "app/__init__.py app/config.py app/net/__init__.py",
+    );
+    for (code, expected) in [
+        ("from app.config import A", config),
+        ("import json, app.config as c", config),
+        (
+            "from app import (  # noqa\n  nothing,\n  config,\n)",
+            config,
+        ),
+        ("if True: import app.net; x = 1", whole),
+        ("from app import \\\n net", whole),
+        ("import config", "config.py"),
+        ("import single", "src/single.py"),
+        ("import paths, wire", "lib/wire.py paths.py"),
+        ("import installed", "src/installed/__init__.py"),
+        (
+            "sys.path.append(Path(__file__).parent / 'lib')\nimport wire",
+            "lib/wire.py",
+        ),
+        ("import_module('app.config')", config),
+        ("import_module(f'app.{name}')", config),
+        (
+            "os.execvp('python3', ['python3', '-m', 'app.config'])",
+            config,
+        ),
+        (
+            "import queue  # it is important to plot\nprint('import plot')",
+            "",
+        ),
+    ] {
+        assert_eq!(
+            loaded(&[&[("node.py", code)], &others[..]].concat()),
+            expected,
+            "{code}"
+        );
+    }
+}
+
+#[test]
+fn a_wrapper_need_not_spell_out_what_it_starts() {
+    let others = [
+        (
+            "package.json",
+            r#"{"main": "src/main", "scripts": {"start": "node src/start.js", "lint": "node src/lint.js"}}"#,
+        ),
+        ("src/main.js", ""),
+        ("src/start.js", ""),
+        ("src/lint.js", ""),
+        ("app/__main__.py", ""),
+        ("server", ""),
+        ("impl.py", ""),
+        ("target/node-1.0.jar", ""),
+        ("target/other.jar", ""),
+        ("tools/mynode", BINARY),
+        ("node.log", ""),
+    ];
+    for (command, expected) in [
+        (
+            r#"java -jar "$(dirname "$0")"/target/node-*.jar"#,
+            "target/node-1.0.jar",
+        ),
+        (
+            "java -jar $DIR/target/node-${VERSION}.jar",
+            "target/node-1.0.jar",
+        ),
+        (r#"python3 "$(dirname "$0")/$NAME.py" "$@""#, "impl.py"),
+        ("exec node .", "src/main.js"),
+        ("exec npm start --silent", "src/start.js"),
+        (r#"exec node "$(dirname "$0")/src/start""#, "src/start.js"),
+        ("exec python3.12 -u $DIR/app 2>node.log", "app/__main__.py"),
+        ("exec python3 server", "server"),
+        ("exec python3 $SCRIPT 2>server", ""),
+        ("python3 $SCRIPT | tee server", ""),
+        ("exec ./node --state server", ""),
+        ("export PATH=$DIR/tools:$PATH; exec mynode", "tools/mynode"),
+        (r#"exec cat "$@" $* $ARGS 2>"$DIR/$NAME.log""#, ""),
+    ] {
+        let script = format!("#!/bin/sh\n{command}\n");
+        assert_eq!(
+            loaded(&[&[("run", &*script)], &others[..]].concat()),
+            expected,
+            "{command}"
+        );
+    }
+}
+
+#[test]
+fn code_in_arguments_and_variables_counts_and_data_does_not() {
+    let files = [
+        ("interpreter", BINARY),
+        ("n.py", "import wire"),
+        ("lib/wire.py", ""),
+        ("state.json", ""),
+    ];
+    assert_eq!(
+        loaded_with("'ROOT/n.py' --state 'ROOT/state.json'", &files),
+        "n.py"
+    );
+    assert_eq!(
+        loaded_with("PYTHONPATH='ROOT/lib'\n'ROOT/n.py'", &files),
+        "lib/wire.py n.py"
+    );
+    assert_eq!(loaded_with("IMPL='lib/{name}.py'", &files), "lib/wire.py");
+    for launch in [
+        "--timeout {batch_timeout_s}s",
+        "LOG='/no/such/{k}'",
+        "--log ./{batch_timeout_ms}",
+    ] {
+        assert_eq!(loaded_with(launch, &files), "", "{launch}");
+    }
+}
+
+#[test]
+fn perl_counts_with_its_modules() {
+    let files = [
+        ("node.pl", "use strict; use My::Conf qw(a);"),
+        ("lib/My/Conf.pm", ""),
+        ("lib/Other.pm", ""),
+    ];
+    assert_eq!(loaded(&files), "lib/My/Conf.pm");
 }

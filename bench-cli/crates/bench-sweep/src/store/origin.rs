@@ -88,8 +88,21 @@ pub(crate) fn joint_checksum(files: &[PathBuf]) -> anyhow::Result<String> {
     Ok(format!("{:016x}", digest.finish()))
 }
 
-fn digest_of_loaded(program: &Path) -> anyhow::Result<Option<String>> {
-    let files = loaded_files(program);
+/// Returns the variables and the arguments of `spec` for [`loaded_files`]. Placeholders stay, so that more values change nothing.
+pub(crate) fn launch_text(spec: &SweepSpec) -> String {
+    let variables = spec.env.iter().filter(|variable| variable.is_from_user());
+    let mut lines: Vec<String> = variables
+        .map(|variable| format!("{variable}'").replacen('=', "='", 1))
+        .collect();
+    lines.push(spec.args.to_string());
+    lines.join(
+        "
+",
+    )
+}
+
+fn digest_of_loaded(program: &Path, spec: &SweepSpec) -> anyhow::Result<Option<String>> {
+    let files = loaded_files(program, &launch_text(spec));
     (!files.is_empty())
         .then(|| joint_checksum(&files))
         .transpose()
@@ -97,10 +110,14 @@ fn digest_of_loaded(program: &Path) -> anyhow::Result<Option<String>> {
 
 impl Origin {
     /// Creates the origin of an unsharded sweep of the user's node, by hashing the node, its script, and what these load.
-    pub(crate) fn of_node(node: &Path, script: Option<&Path>) -> anyhow::Result<Origin> {
+    pub(crate) fn of_node(
+        node: &Path,
+        script: Option<&Path>,
+        spec: &SweepSpec,
+    ) -> anyhow::Result<Origin> {
         Ok(Origin {
             script: script.map(|script| digest(&[script])).transpose()?,
-            loaded: digest_of_loaded(script.unwrap_or(node))?,
+            loaded: digest_of_loaded(script.unwrap_or(node), spec)?,
             ..Origin::of_digest(digest(&[node])?)
         })
     }
@@ -170,11 +187,12 @@ impl Origin {
 
     /// Names what differs between the measured node and `file`, which is its script or else its program, and is called
     /// `name`. Returns `None` also if the file is not on this machine.
-    pub(crate) fn edited_part(&self, file: &Path, name: &str) -> Option<String> {
+    pub(crate) fn edited_part(&self, file: &Path, name: &str, spec: &SweepSpec) -> Option<String> {
         if *self.script.as_ref().or(self.node.as_ref())? != digest(&[file]).ok()? {
             return Some(name.to_owned());
         }
-        let is_edited = self.loaded.is_some() && self.loaded != digest_of_loaded(file).ok()?;
+        let is_edited =
+            self.loaded.is_some() && self.loaded != digest_of_loaded(file, spec).ok()?;
         is_edited.then(|| format!("a file that {name} loads"))
     }
 
@@ -352,6 +370,7 @@ pub(crate) fn edited_program(folder: &Path, spec: &SweepSpec, program: &Path) ->
     stored.edited_part(
         &spec.start(folder).unwrap_or_default().join(program),
         &spec.node.shown(),
+        spec,
     )
 }
 

@@ -127,5 +127,5 @@ pub(super) fn replaced_programs(folder: &Path, spec: &SweepSpec, program: &Path)
     };
 
     let first = files.into_iter().find(|file| start.join(file).is_file());
-    Vec::from_iter(first.and_then(|file| origin.edited_part(&start.join(&file), &file)))
+    Vec::from_iter(first.and_then(|file| origin.edited_part(&start.join(&file), &file, spec)))
 }

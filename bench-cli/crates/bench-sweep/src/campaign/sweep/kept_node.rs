@@ -283,11 +283,16 @@ impl KeptNode {
     ///
     /// # Errors
     /// If the program cannot be read.
-    pub(super) fn keep(&self, node: &NodeCommand, folder: &Path) -> anyhow::Result<()> {
+    pub(super) fn keep(
+        &self,
+        node: &NodeCommand,
+        launch: &str,
+        folder: &Path,
+    ) -> anyhow::Result<()> {
         let mut kept = self.lock();
         if kept.as_ref().is_none_or(|kept| kept.program != node.bin) {
             let (program, script) = (node.bin.clone(), script(node));
-            let files = files(&program, script.as_deref());
+            let files = files(&program, script.as_deref(), launch);
             let (seen, build) = (Stamp::read(&files), joint_checksum(&files)?);
             // A failed copy is not fatal: the sweep works as long as the node is not rebuilt.
             let copy = if files.len() > 1 {
@@ -382,10 +387,10 @@ impl Kept {
 }
 
 /// Returns the program, its script if there is one, and the user's files that these load.
-fn files(program: &Path, script: Option<&Path>) -> Vec<PathBuf> {
+fn files(program: &Path, script: Option<&Path>, launch: &str) -> Vec<PathBuf> {
     let named = std::iter::once(program).chain(script).map(Path::to_owned);
     named
-        .chain(loaded_files(script.unwrap_or(program)))
+        .chain(loaded_files(script.unwrap_or(program), launch))
         .collect()
 }
 
@@ -443,7 +448,7 @@ mod tests {
         let (dir, main) = node(b"first");
         let shell = on_path("sh").unwrap();
         let kept = KeptNode::default();
-        kept.keep(&command(&shell, &[Path::new("-x"), &main]), dir.path())
+        kept.keep(&command(&shell, &[Path::new("-x"), &main]), "", dir.path())
             .unwrap();
         assert!(kept.current(&shell, None).is_ok() && !dir.path().join(COPY_FOLDER).exists());
         fs::write(&main, b"second").unwrap();
@@ -460,7 +465,7 @@ mod tests {
     fn a_program_that_is_built_again_is_replaced_by_its_copy() {
         let (dir, program) = node(b"\x7fELF first");
         let kept = KeptNode::default();
-        kept.keep(&command(&program, &[]), dir.path()).unwrap();
+        kept.keep(&command(&program, &[]), "", dir.path()).unwrap();
         let current = |run| kept.current(&program, run).unwrap();
         assert_eq!(current(Some(0)).program, program);
         assert!(kept.was_one_build(0, false));
@@ -476,7 +481,7 @@ mod tests {
         assert_eq!(copy.program.file_name(), program.file_name());
         assert!(!kept.was_one_build(2, true) && kept.was_one_build(3, false));
         // A later sweep of the same search still uses the first build.
-        kept.keep(&command(&program, &[]), &dir.path().join("check-1"))
+        kept.keep(&command(&program, &[]), "", &dir.path().join("check-1"))
             .unwrap();
         assert!(!current(None).is_first_copy);
         fs::remove_file(&program).unwrap();
@@ -489,7 +494,7 @@ mod tests {
     fn a_script_that_changes_ends_its_sweep_and_one_that_is_written_again_does_not() {
         let (dir, program) = node(b"#!/bin/sh\n");
         let kept = KeptNode::default();
-        kept.keep(&command(&program, &[]), dir.path()).unwrap();
+        kept.keep(&command(&program, &[]), "", dir.path()).unwrap();
         assert!(!dir.path().join(COPY_FOLDER).exists());
         kept.current(&program, Some(0)).unwrap();
         kept.current(&program, Some(1)).unwrap();

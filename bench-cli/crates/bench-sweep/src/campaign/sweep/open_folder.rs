@@ -215,7 +215,11 @@ fn keep_node(spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
     let node = options
         .programs
         .unchecked_node_command(&spec.first_run()?)?;
-    options.kept_node.keep(&node, &options.directory)
+    options.kept_node.keep(
+        &node,
+        &crate::store::origin::launch_text(spec),
+        &options.directory,
+    )
 }
 
 /// Opens `latencies.csv`. Only plots need that file, so the sweep goes on without it, unless the disk is full.

@@ -13,7 +13,7 @@ use super::{Existing, Options, kept_node};
 use crate::campaign::slurm::submitted_code;
 use crate::store::code::Code;
 use crate::store::folder::has_runs_of_answer;
-use crate::store::origin::{Origin, stored_provenance};
+use crate::store::origin::{Origin, launch_text, stored_provenance};
 use crate::store::resume;
 
 /// Fails if the user's node has changed since it made `records`. A node that is built from a source has been checked
@@ -36,7 +36,7 @@ pub(super) fn check_node(
     let script = kept_node::script(&node);
     let of_users_node = match spec.node {
         _ if has_source => source_origin,
-        Node::Program(_) => Some(Origin::of_node(&program, script.as_deref())?),
+        Node::Program(_) => Some(Origin::of_node(&program, script.as_deref(), spec)?),
         Node::Bundled => None,
     };
 
@@ -54,7 +54,7 @@ pub(super) fn check_node(
                 .is_some_and(|stored| stored.loaded.is_some());
             let file = script.as_deref().unwrap_or(&program);
             let loaded = if knows_loaded {
-                loaded_files(file)
+                loaded_files(file, &launch_text(spec))
             } else {
                 Vec::new()
             };
@@ -83,6 +83,7 @@ impl Options {
         Ok(Code::Program(Origin::of_node(
             &node.bin,
             script.as_deref(),
+            spec,
         )?))
     }
 }
