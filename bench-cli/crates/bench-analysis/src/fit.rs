@@ -4,6 +4,7 @@ use std::ops::RangeInclusive;
 
 use bench_data::model::LatencyModel;
 use bench_data::record::Quantile;
+use bench_data::record::RunRecord;
 use bench_data::spec::FitRange;
 use bench_data::stats::groups::Groups;
 use bench_data::stats::least_squares::{FitError, Line};
@@ -11,10 +12,9 @@ use bench_data::stats::median::Spread;
 use bench_data::stats::misses::{self, Misses};
 use bench_data::stats::outliers;
 use bench_data::stats::theil_sen::TheilSen;
+use bench_runner::options::durations::milliseconds;
 
 use crate::series::Series;
-use bench_data::record::RunRecord;
-use bench_runner::options::durations::milliseconds;
 
 /// The relative distance within which two lines count as the same, whatever a test says.
 pub(crate) const NEGLIGIBLE: f64 = 0.05;

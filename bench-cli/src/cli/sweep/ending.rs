@@ -152,7 +152,7 @@ pub(super) fn finish(
     let could_be_gated = has_named_limits && !args.fail_if.given() && args.shard.is_none();
     if could_be_gated
         && status == ExitCode::SUCCESS
-        && runs.missing_data.unfinished_search.is_none()
+        && runs.has_finished_search()
         && runs.of_variant(NodeVariant::BATCHER).is_none()
         && let Some(condition) = unmet(&conclusions)
     {

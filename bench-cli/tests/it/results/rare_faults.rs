@@ -71,6 +71,10 @@ fn slow_a_lucky_timeout_is_undecided_and_its_command_ends_the_luck() {
     let (result, screen) = sweep(&place, &format!("{SWEEP} {grid}"));
     assert_eq!(result, "undecided", "{screen}");
 
+    let drop = "sweep --bin ./node.py --out out --drop-timeout 600,900";
+    let refusal = stderr(&bench(&place.path(""), drop));
+    assert!(refusal.contains("pass by luck"), "{refusal}");
+
     let next = screen
         .lines()
         .rev()
@@ -97,6 +101,31 @@ fn slow_neither_a_drop_behind_an_overload_nor_a_rare_pause_passes() {
         let (result, screen) = sweep(&with_node(node), &search);
         assert_ne!(result, "passed", "{screen}");
     }
+}
+
+/// Thirty timeouts of 400 ms are longer than the recovery, but the lost values are older than that.
+#[test]
+fn slow_a_long_pause_at_a_long_timeout_asks_for_twelve_runs_too() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = with_node("pauses");
+    let node = fs::read_to_string(place.path("node.py"))
+        .unwrap()
+        .replace("BATCH_MS = 200", "BATCH_MS = 400")
+        .replace(
+            "22 if random.random() < 0.15",
+            "24 if random.random() < (0.6 if BATCH_MS >= 400 else 0)",
+        );
+    fs::write(place.path("node.py"), node).unwrap();
+
+    let search = "--source node.py --vary BATCH_MS --answer-only --out out --rate 30 --time-limit 6 --seed 4";
+    let (result, screen) = sweep(&place, &format!("{SWEEP} {search}"));
+    let runs = fs::read_to_string(place.path("out/all-runs.csv")).unwrap();
+    let at_200 = runs
+        .lines()
+        .filter(|run| run.split(',').nth(2) == Some("200"));
+    assert!(result == "passed" && at_200.count() >= 12, "{screen}");
 }
 
 #[test]

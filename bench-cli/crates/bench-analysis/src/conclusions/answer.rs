@@ -213,7 +213,7 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
             self.outcome,
             ChallengeOutcome::Undecided(Doubt::Unfinished | Doubt::Machine(_))
         );
-        let has_ended = sweep.missing_data.unfinished_search.is_none() && !is_open;
+        let has_ended = sweep.has_finished_search() && !is_open;
 
         match (&self.outcome, simulated.value()) {
             (

@@ -47,7 +47,7 @@ fn finished(sweep: &SweepRuns) -> Option<&SweepRuns> {
     sweep
         .simulated
         .as_deref()
-        .filter(|simulated| simulated.missing_data.unfinished_search.is_none())
+        .filter(|simulated| simulated.has_finished_search())
 }
 
 /// Returns the timeout that Maelstrom checks first: the simulated answer, or else the one that came closest.

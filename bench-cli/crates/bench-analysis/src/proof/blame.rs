@@ -280,7 +280,7 @@ impl SweepRuns {
             return match self.blame_by_extremes(&crash) {
                 Some((blame, _)) => blame,
                 // A stored failure stays a failure.
-                None if self.is_finished() && no_survivor_excuses(failed) => Blame::Node,
+                None if self.has_finished_search() && no_survivor_excuses(failed) => Blame::Node,
                 None => Blame::Unexplained,
             };
         }

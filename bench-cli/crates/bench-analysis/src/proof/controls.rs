@@ -147,7 +147,7 @@ impl SweepRuns {
             ..failure.attempt
         };
         let is_settled =
-            failure.blame == Blame::Node && self.planning.is_some() && self.is_finished();
+            failure.blame == Blame::Node && self.planning.is_some() && self.has_finished_search();
         !is_settled
             && self.blame_without_controls(attempt, attempt).is_none()
             && self.blame_by_controls(attempt) == Err(lacking)

@@ -3,6 +3,8 @@
 //! Such a delay strikes at any timeout, and three runs often miss it. A shorter timeout may still be the cure, as for a node
 //! that gossips at random, so it is not ruled out: it needs [`CLEAN_RUNS`] runs that are correct and within the limits.
 
+use std::time::Duration;
+
 use bench_data::record::RunRecord;
 use bench_data::spec::{Limits, RunSpec};
 use bench_runner::judge::has_healthy_network;
@@ -74,6 +76,11 @@ impl<'a> RareDelays<'a> {
         }
     }
 
+    /// Returns the runs in which a value was late.
+    pub fn delayed(&self) -> &[&'a RunRecord] {
+        &self.delayed
+    }
+
     pub fn judge(&self, run: &RunSpec) -> CleanRuns {
         let is_above = |delayed: &&RunRecord| {
             delayed.run.batch_timeout > run.batch_timeout
@@ -115,16 +122,31 @@ impl SweepRuns {
         let explained = failed.run.batch_timeout.unwrap_or_default() * MIN_FURTHER_TICKS as u32;
         failure.blame == Blame::Configuration
             && has_healthy_network(failed.settings())
-            && failed.settings().recovery > explained
+            && self.age_of_lost_values(failed) > explained
             && self.blame_by_recovery(failure.attempt) == Some(SLOW)
             && !self.is_loss_by_overload(failed)
     }
+
+    /// Returns a lower bound on the age of the oldest value that the final reads of `failed` lack.
+    fn age_of_lost_values(&self, failed: &RunRecord) -> Duration {
+        let recovery = failed.settings().recovery;
+        let max = max_latency(failed);
+        match self.delivering_control(failed).map(max_latency) {
+            // The replay has a slower value, which is thus a lost one. It was that old before the recovery began.
+            Some(with_lost_values) if with_lost_values > max => recovery + with_lost_values,
+            _ => recovery.max(max),
+        }
+    }
+}
+
+/// Unlike a [`Metric`](bench_data::record::Metric), this also reads a run that has failed.
+fn max_latency(record: &RunRecord) -> Duration {
+    let stable = record.metrics().and_then(|metrics| metrics.stable.as_ref());
+    stable.and_then(|stable| stable.max).unwrap_or_default()
 }
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use bench_data::examples::example;
 
     use super::*;

@@ -13,10 +13,6 @@ const IDLE_RATE: f64 = 2.0;
 const IDLE_TIME: Duration = Duration::from_secs(1);
 
 impl SweepRuns {
-    pub(super) fn is_finished(&self) -> bool {
-        self.missing_data.unfinished_search.is_none()
-    }
-
     /// Returns whether the sweep has ended by blaming the node for `failed`, which has no runs at a more extreme timeout.
     pub(super) fn has_blamed_node(&self, failed: &RunRecord) -> bool {
         let mut controls = self.controls().filter(|control| {
@@ -28,7 +24,7 @@ impl SweepRuns {
         };
 
         match Symptom::of(failed) {
-            _ if !self.is_finished() => false,
+            _ if !self.has_finished_search() => false,
             // Its control run with a longer recovery has lost values too.
             Symptom::Loss => true,
             Symptom::Crash => controls.any(|control| {

@@ -216,6 +216,11 @@ pub struct SweepRuns {
 }
 
 impl SweepRuns {
+    /// Returns whether the runs that follow the grid have all been made.
+    pub fn has_finished_search(&self) -> bool {
+        self.missing_data.unfinished_search.is_none()
+    }
+
     /// Returns the swept parameter that the node is known to ignore, if there is one.
     pub fn ignored_parameter(&self) -> Option<Parameter> {
         self.ignored.as_ref()?.parameter_in(self.spec.as_ref()?)

@@ -36,7 +36,7 @@ impl SweepRuns {
     /// Returns whether the runs with partitions were all made, but only `sweep.toml` has their failures, as in a clone.
     pub(crate) fn has_only_record_of_partitions(&self) -> bool {
         let mut gone = self.missing_data.deleted_files.iter();
-        self.missing_data.unfinished_search.is_none()
+        self.has_finished_search()
             && gone.any(|file| {
                 NodeVariant::FOLDERS_WITH_PARTITIONS
                     .iter()

@@ -7,8 +7,10 @@ use std::str::FromStr;
 
 use anyhow::{bail, ensure};
 use bench_analysis::conclusions::ChallengeOutcome;
+use bench_analysis::conclusions::default_limits_at;
 use bench_analysis::grid_plan::GridPlan;
 use bench_analysis::proof::Blame;
+use bench_analysis::proof::{CleanRuns, RareDelays};
 use bench_analysis::runs::{Attempt, Purpose};
 use bench_analysis::{SweepRuns, View, conclude};
 use bench_data::record::RunRecord;
@@ -160,6 +162,12 @@ impl DroppedTimeouts {
             )));
         }
 
+        if self.hides_rare_delay(stored, sweep) {
+            return Ok(Some(format!(
+                "a value came far too late there by chance, and dropping that run would let a shorter timeout pass by luck. {INSTEAD}"
+            )));
+        }
+
         let has_search = sweep.tuned.is_some()
             || sweep.simulated.is_some()
             || sweep
@@ -203,6 +211,23 @@ impl DroppedTimeouts {
             }
         }
         None
+    }
+
+    /// Returns whether a timeout that stays still lacks the clean runs which a run at one of the dropped ones asks for.
+    fn hides_rare_delay(&self, stored: &SweepSpec, sweep: &SweepRuns) -> bool {
+        let failures = sweep.failures();
+        let defaults = default_limits_at(sweep.grid().iter().map(RunRecord::settings));
+        let limits = if stored.limits.is_empty() {
+            defaults
+        } else {
+            &stored.limits
+        };
+        limits.iter().any(|limits| {
+            let delays = RareDelays::new(sweep, sweep.variant, limits, &failures);
+            let mut kept = sweep.grid().iter().filter(|row| !self.includes(row));
+            delays.delayed().iter().any(|run| self.includes(run))
+                && kept.any(|row| delays.judge(&row.run) == CleanRuns::TooFew)
+        })
     }
 
     fn includes(&self, row: &RunRecord) -> bool {
