@@ -39,6 +39,22 @@ fn slow_a_node_that_ignores_the_timeout_stops_the_sweep() {
 }
 
 #[test]
+fn slow_noisy_medians_near_0_do_not_hide_that_the_timeout_is_ignored() {
+    if !has(Tool::Python) {
+        return;
+    }
+    for seed in 1..=3 {
+        let sweep = format!(
+            "sweep --engine simulated --seed {seed} --node-count 3 --rate 20 --time-limit 4 --batch-timeout 400,600,800 \
+             --node-env BATCH_TIMEOUT_MS=100 --out out --bin {}",
+            example_node("batching.py").display()
+        );
+        let output = bench(Place::new().0.path(), &sweep);
+        assert_eq!(output.status.code(), Some(4), "{seed}: {}", stderr(&output));
+    }
+}
+
+#[test]
 fn slow_a_small_effect_is_no_reason_to_stop() {
     if !has(Tool::Python) {
         return;

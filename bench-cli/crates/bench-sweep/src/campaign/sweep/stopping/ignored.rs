@@ -334,7 +334,7 @@ impl Evidence {
             match (a.is_ok(), b.is_ok()) {
                 _ if !is_pair => Evidence::None,
                 (false, false) => Evidence::None,
-                (true, true) if are_similar(&[a], &[b]) => Evidence::Similar,
+                (true, true) if are_similar(&[a], &[b], 0.0) => Evidence::Similar,
                 _ => Evidence::Different,
             }
         };
@@ -395,6 +395,8 @@ pub(super) fn is_flat(spec: &SweepSpec, records: &[RunRecord]) -> bool {
 
 /// Returns whether the correct runs with the shortest timeout and those with the longest are similar on average.
 pub(super) fn are_extreme_timeouts_similar(records: &[RunRecord]) -> bool {
+    const MIN_SLOPE: f64 = 0.2;
+
     let mut by_timeout: BTreeMap<u64, Vec<&RunRecord>> = BTreeMap::new();
     for record in records.iter().filter(|record| record.is_ok()) {
         if let Some(ms) = record.batch_timeout_ms() {
@@ -402,18 +404,29 @@ pub(super) fn are_extreme_timeouts_similar(records: &[RunRecord]) -> bool {
         }
     }
 
-    match (by_timeout.pop_first(), by_timeout.pop_last()) {
-        (Some((_, shortest)), Some((_, longest))) => are_similar(&shortest, &longest),
-        _ => false,
-    }
+    let (Some((short_ms, shortest)), Some((long_ms, longest))) =
+        (by_timeout.pop_first(), by_timeout.pop_last())
+    else {
+        return false;
+    };
+    // A median near 0 differs by any factor, so a latency must also move by a part of the timeouts' span.
+    let least_change_ms = MIN_SLOPE * (long_ms - short_ms) as f64;
+    let maxima = mean(Metric::Max, &shortest).zip(mean(Metric::Max, &longest));
+    let has_max_risen = maxima.is_some_and(|(short, long)| long - short > least_change_ms);
+    are_similar(
+        &shortest,
+        &longest,
+        if has_max_risen { 0.0 } else { least_change_ms },
+    )
 }
 
-/// Compares the means of two groups of runs, neither of which is empty.
-fn are_similar(first: &[&RunRecord], second: &[&RunRecord]) -> bool {
+/// Compares the means of two groups of runs, neither of which is empty. Their latencies may be `slack_ms` further apart.
+fn are_similar(first: &[&RunRecord], second: &[&RunRecord], slack_ms: f64) -> bool {
     NOISE.into_iter().all(
         |(metric, factor)| match mean(metric, first).zip(mean(metric, second)) {
             Some((a, b)) => {
-                a.max(b) <= tolerance(factor, first[0]) * a.min(b) + metric.resolution()
+                let slack = if metric.is_latency() { slack_ms } else { 0.0 };
+                a.max(b) <= tolerance(factor, first[0]) * a.min(b) + metric.resolution() + slack
             }
             None => true,
         },
