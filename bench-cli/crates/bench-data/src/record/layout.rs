@@ -7,6 +7,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::columns::{Column, TIME, all, blank};
 use super::table::Table;
+use super::table::column_name;
 use super::{RunRecord, localized, parameter_columns};
 use crate::spec::run::UNKNOWN_NODE_COUNT;
 
@@ -47,7 +48,7 @@ impl ColumnLayout {
         let indices: FxHashMap<String, usize> = named
             .iter()
             .rev()
-            .map(|(index, name)| (name.to_ascii_lowercase(), *index))
+            .map(|(index, name)| (column_name(name), *index))
             .collect();
         let own = own.iter().map(|own| match indices.get(own) {
             None if !OPTIONAL.contains(&own.as_str()) => Err(format!("there is no column {own:?}")),
@@ -64,15 +65,12 @@ impl ColumnLayout {
             .chain(own.iter().flatten().copied())
             .collect();
         let parameters = named.iter().filter(|(index, name)| {
-            !known.contains(index)
-                && !all()
-                    .iter()
-                    .any(|column| name.eq_ignore_ascii_case(column.name))
+            !known.contains(index) && !all().iter().any(|column| column_name(name) == column.name)
         });
-        // Some programs convert all column names to upper case. Undo that for parameter columns.
+        // Some programs convert all column names to upper case, or to words. Undo that for parameter columns.
         let restored = |name: &str| {
-            if name.starts_with("PARAM_") {
-                name.to_lowercase()
+            if name.starts_with("PARAM_") || name.starts_with("Param ") {
+                column_name(name)
             } else {
                 name.to_owned()
             }
@@ -180,7 +178,5 @@ pub(super) const REQUIRED: [&str; 5] = [
 ];
 
 pub(super) fn is_header(fields: &StringRecord) -> bool {
-    fields
-        .iter()
-        .any(|field| field.eq_ignore_ascii_case(REQUIRED[0]))
+    fields.iter().any(|field| column_name(field) == REQUIRED[0])
 }

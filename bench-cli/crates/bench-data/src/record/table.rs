@@ -50,9 +50,10 @@ impl<'a> Table<'a> {
                 .next()
                 .unwrap_or_default()
                 .split(table.delimiter);
-            let names: Vec<&str> = names.map(|name| name.trim().trim_matches('"')).collect();
-            let is_missing =
-                |name: &&str| names.iter().all(|other| !other.eq_ignore_ascii_case(name));
+            let names: Vec<String> = names
+                .map(|name| column_name(name.trim().trim_matches('"')))
+                .collect();
+            let is_missing = |name: &&str| names.iter().all(|other| other != name);
             required.iter().copied().filter(is_missing).collect()
         };
         let complete = tables.iter().find(|table| missing(table).is_empty());
@@ -89,7 +90,7 @@ impl<'a> Table<'a> {
         let header = self.verbatim_rows().next().unwrap_or_default();
         let arguments = header
             .iter()
-            .position(|name| name.eq_ignore_ascii_case("node_args"));
+            .position(|name| column_name(name) == "node_args");
         let unescaped = move |(index, field): (usize, &str)| {
             if Some(index) == arguments {
                 cell::unescaped_arguments(field)
@@ -170,4 +171,9 @@ fn with_points(fields: &StringRecord) -> StringRecord {
         .iter()
         .map(|field| with_point(field).unwrap_or_else(|| field.to_owned()))
         .collect()
+}
+
+/// Returns the name of the column that has this `heading`, which a spreadsheet may have turned into `Batch Timeout Ms`.
+pub(super) fn column_name(heading: &str) -> String {
+    heading.to_ascii_lowercase().replace(' ', "_")
 }

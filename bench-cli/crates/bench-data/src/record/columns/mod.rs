@@ -305,9 +305,10 @@ pub(super) fn blank() -> RunRecord {
 
 /// Returns whether `name`, in any case, is a numeric fixed column.
 pub(super) fn is_number(name: &str) -> bool {
+    let name = super::table::column_name(name);
     all()
         .iter()
-        .any(|column| column.is_number() && name.eq_ignore_ascii_case(column.name))
+        .any(|column| column.is_number() && name == column.name)
 }
 
 #[cfg(test)]

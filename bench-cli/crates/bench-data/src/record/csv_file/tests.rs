@@ -241,6 +241,12 @@ fn a_file_means_the_same_whoever_saved_it() {
                 1,
             ),
         ),
+        (
+            "words",
+            clean
+                .replacen("batch_timeout_ms", "Batch Timeout Ms", 1)
+                .replacen("node_args", "Node Args", 1),
+        ),
         ("pandas", saved(",", &in_pandas)),
         ("R", numbered(saved(",", &in_r))),
         ("title", format!("My sweep{}\n\n{clean}", ",".repeat(last))),
