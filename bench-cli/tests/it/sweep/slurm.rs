@@ -462,6 +462,20 @@ fn pretending(sbatch: &str, squeue: &str) -> (TempDir, Output) {
 }
 
 #[test]
+fn a_number_in_a_banner_is_not_taken_for_the_job() {
+    let banner = r"printf 'Welcome\n\033[0m701\nRemaining core hours:\n5000\n'";
+    let knows_701 = "case \"$*\" in *701*) echo '701|701|COMPLETED|None|';; esac";
+    let said = stderr(&pretending(banner, knows_701).1);
+    assert!(
+        said.contains("as job 701") && !said.contains("5000"),
+        "{said}"
+    );
+
+    let said = stderr(&pretending(banner, "exit 0").1);
+    assert!(said.contains("may have submitted a job"), "{said}");
+}
+
+#[test]
 fn an_error_of_sbatch_is_quoted_with_the_fix() {
     let array = "sbatch: error: Batch job submission failed: Invalid job array specification";
     let (_, output) = pretending(&format!("echo '{array}' >&2; exit 1"), "exit 0");

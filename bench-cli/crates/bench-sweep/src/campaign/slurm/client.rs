@@ -7,8 +7,9 @@ use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use anyhow::{Context as _, ensure};
+use anyhow::{Context as _, bail, ensure};
 use bench_runner::options::secrets;
+use bench_runner::quote::without_colours;
 
 /// An error reported by a Slurm command.
 #[derive(Debug, thiserror::Error)]
@@ -71,16 +72,24 @@ impl Task {
 
     /// Returns whether the task asks for more than its partition, account or QOS allows for one job.
     pub(crate) fn cannot_start(&self) -> bool {
-        const REASONS: [&str; 6] = [
+        const REASONS: [&str; 9] = [
             "PartitionTimeLimit",
             "PartitionNodeLimit",
             "PartitionConfig",
             "BadConstraints",
             "InvalidAccount",
             "InvalidQOS",
+            "AccountNotAllowed",
+            "QOSNotAllowed",
+            "MaxMemPerLimit",
         ];
-        self.obstacle()
-            .is_some_and(|reason| REASONS.contains(&reason) || reason.contains("PerJob"))
+        self.obstacle().is_some_and(|reason| {
+            // `QOSMaxCpuPerNode` is a limit on one job, and so is each minimum.
+            REASONS.contains(&reason)
+                || reason.contains("PerJob")
+                || reason.ends_with("PerNode")
+                || reason.starts_with("QOSMin")
+        })
     }
 
     /// Returns whether the task has ended, successfully or not.
@@ -113,19 +122,40 @@ pub(crate) fn submit(script: &Path, after: Option<&Submitted>) -> anyhow::Result
             .arg(format!("--dependency=afterany:{job}"));
     }
     let said = output(SBATCH, sbatch.arg(script))?;
-    said.lines().rev().find_map(Submitted::parse).with_context(|| {
-        format!("sbatch has printed no job ID ({:?}), but may have submitted a job; look for it with: squeue --me", one_line(&said))
-    })
+    let said = without_colours(&said);
+    let mut ids: Vec<Submitted> = said.lines().filter_map(Submitted::parse).collect();
+    ids.dedup();
+    // A banner may have a number on a line of its own.
+    if ids.len() > 1 {
+        ids.retain(Submitted::is_in_queue);
+    }
+    match <[Submitted; 1]>::try_from(ids) {
+        Ok([submitted]) => Ok(submitted),
+        Err(_) => bail!(
+            "sbatch has printed no job ID that can be told from its other output ({:?}), but may have submitted a job; look for it with: squeue --me",
+            one_line(&said)
+        ),
+    }
 }
 
 impl Submitted {
     /// Reads `ID` or `ID;CLUSTER`. A site's `sbatch` may print other lines too.
     fn parse(line: &str) -> Option<Submitted> {
-        let (job, cluster) = line.trim().split_once(';').unwrap_or((line.trim(), ""));
+        // A wrapper may drop `--parsable`.
+        let line = line.trim().trim_start_matches("Submitted batch job ");
+        let (job, cluster) = line
+            .split_once(';')
+            .or(line.split_once(" on cluster "))
+            .unwrap_or((line, ""));
         Some(Submitted {
             job: job.parse().ok()?,
             cluster: Some(cluster.to_owned()).filter(|cluster| !cluster.is_empty()),
         })
+    }
+
+    fn is_in_queue(&self) -> bool {
+        let known = tasks(&[self.job], self.cluster.as_deref()).unwrap_or_default();
+        known.iter().any(|task| task.job == self.job)
     }
 }
 
@@ -243,6 +273,7 @@ mod tests {
         let task = |line| Task::parse(line).unwrap();
         assert!(task("17|19|PENDING|PartitionTimeLimit|").cannot_start());
         assert!(task("17|19|PENDING|QOSMaxWallDurationPerJobLimit|").cannot_start());
+        assert!(task("17|19|PENDING|QOSMinCpuNotSatisfied|").cannot_start());
         assert!(!task("17|19|PENDING|QOSMaxJobsPerUserLimit|").cannot_start());
         assert_eq!(task("17|19|PENDING|Priority|").obstacle(), Some("Priority"));
         assert_eq!(task("17|19|RUNNING|None|").obstacle(), None);
@@ -251,6 +282,10 @@ mod tests {
     #[test]
     fn the_id_is_found_among_the_lines_of_a_banner() {
         let said = "==== Cluster 3 ====\nchecking; ok\n701;north\nthank you";
+        assert_eq!(
+            Submitted::parse("Submitted batch job 701 on cluster north"),
+            Submitted::parse("701;north")
+        );
         let found: Vec<_> = said.lines().filter_map(Submitted::parse).collect();
         assert_eq!(
             found,
