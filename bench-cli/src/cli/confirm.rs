@@ -3,20 +3,28 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use bench_analysis::SweepRuns;
 use bench_analysis::conclusions::Grade;
 use bench_analysis::gate::{Task, exit_status};
 use bench_analysis::{Series, View, Warning, conclude};
 use bench_data::record::RunRecord;
 use bench_data::spec::SweepSpec;
+use bench_data::spec::command;
+use bench_data::spec::description::Build;
 use bench_report::block::{Block, Ending};
 use bench_report::formats::markdown;
 use bench_report::sentences;
 use bench_report::tables::confirmation::{self, Confirmation, LEGEND};
-use bench_runner::options::usage::random_seed;
+use bench_runner::options::shell;
+use bench_runner::options::size_limits::{MAX_RUNS, count};
+use bench_runner::options::usage::PROGRAM;
+use bench_runner::options::usage::{UsageError, random_seed};
 use bench_runner::output::wrap;
 use bench_runner::{errln, out, outln};
 use bench_sweep::campaign::confirm;
 use bench_sweep::campaign::sweep::CSV_FILE;
+use bench_sweep::campaign::sweep::StoredSweep;
+use bench_sweep::store::typed_here;
 use bench_sweep::store::{Session, SweepFolder, folder, read_runs, read_runs_with_grid};
 use clap::Args;
 
@@ -31,14 +39,6 @@ use super::output::{answer, answer_files, artifacts, files, invocation};
 use super::signals::INTERRUPTED;
 use super::sweep::derived::{ensure_separate_folder, measure_derived};
 use super::sweep::read;
-use bench_analysis::SweepRuns;
-use bench_data::spec::command;
-use bench_data::spec::description::Build;
-use bench_runner::options::shell;
-use bench_runner::options::size_limits::{MAX_RUNS, count};
-use bench_runner::options::usage::PROGRAM;
-use bench_sweep::campaign::sweep::StoredSweep;
-use bench_sweep::store::typed_here;
 
 /// Repeat the configurations that a sweep recommends, and check its predictions
 #[derive(Clone, Debug, Args)]
@@ -152,6 +152,12 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     };
     (spec.engine, _) = args.engine.choose(Some(spec.engine), on_engine)?;
     spec.grid.repetitions = args.repetitions;
+    anyhow::ensure!(
+        spec.run_count() as u64 <= MAX_RUNS,
+        UsageError::new(format!(
+            "the confirmation would have more than {MAX_RUNS} runs; lower --runs"
+        ))
+    );
     spec.seed = seed_in(&directory, !args.force, random_seed)?;
     let mut chosen = spec.runs()?;
     chosen.retain(|run| {

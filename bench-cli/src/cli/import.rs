@@ -7,6 +7,7 @@ use std::time::Duration;
 use anyhow::{bail, ensure};
 use bench_analysis::{SweepRuns, conclude, names};
 use bench_data::record::{RunRecord, Status, Validity};
+use bench_data::spec::parameter::NO_BATCH_TIMEOUT;
 use bench_data::spec::{Limits, Parameter};
 use bench_harness::plural::count;
 use bench_harness::results::Plots;
@@ -18,6 +19,7 @@ use bench_runner::options::command_line::{with_flags, without_options};
 use bench_runner::options::shell;
 use bench_runner::options::usage::UsageError;
 use bench_runner::{errln, outln};
+use bench_sweep::campaign::import::named_order;
 use bench_sweep::campaign::import::{self, StoredRun};
 use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::store::folder::files_in;
@@ -25,6 +27,7 @@ use bench_sweep::store::versions::{Lock, Relocation};
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 
+use super::flags::cargo_workspace;
 use super::flags::display::{Extent, FormatArgs};
 use super::flags::limits::LimitArgs;
 use super::flags::runs::named_folder;
@@ -72,8 +75,12 @@ pub(super) struct ImportArgs {
 impl ImportArgs {
     fn folder(&self) -> Result<PathBuf, UsageError> {
         match &self.name {
-            Some(name) => named_folder(name),
-            None => Ok(self.out.clone().unwrap_or_else(|| DEFAULT_OUT.into())),
+            Some(name) => named_folder(name, None),
+            None => {
+                let out = self.out.clone().unwrap_or_else(|| DEFAULT_OUT.into());
+                cargo_workspace::ensure_no_member(&out)?;
+                Ok(out)
+            }
         }
     }
 
@@ -486,33 +493,19 @@ fn listing(runs: &[StoredRun], records: &[RunRecord]) -> String {
 /// Fails if the runs or their folders are named after the timeouts, but in another order. A shell sorts `T100` before `T25`.
 fn ensure_named_order(runs: &[StoredRun], timeouts: &[Option<Duration>]) -> anyhow::Result<()> {
     const FLAG: &str = "--batch-timeout";
-    let given: Vec<u128> = timeouts.iter().flatten().map(Duration::as_millis).collect();
-    let named_at = |level: usize, run: &StoredRun| {
-        let name = run.path.iter().rev().nth(level)?.to_str()?;
-        let mut numbers = name
-            .split(|c: char| !c.is_ascii_digit())
-            .filter_map(|part| part.parse().ok());
-        numbers.find(|ms| given.contains(ms))
-    };
-
-    let depth = runs
-        .iter()
-        .map(|run| run.path.iter().count())
-        .min()
-        .unwrap_or(0);
-    let mut orders = (0..depth).filter_map(|level| {
-        runs.iter()
-            .map(|run| named_at(level, run))
-            .collect::<Option<Vec<u128>>>()
-    });
-    let Some(named) = orders
-        .find(|named| given.iter().all(|ms| named.contains(ms)))
-        .filter(|named| *named != given)
-    else {
+    let paths: Vec<&Path> = runs.iter().map(|run| run.path.as_path()).collect();
+    let Some(named) = named_order::other_than(timeouts, &paths) else {
         return Ok(());
     };
 
-    let list: Vec<String> = named.iter().map(u128::to_string).collect();
+    let list: Vec<String> = named
+        .iter()
+        .map(|timeout| {
+            timeout.map_or(NO_BATCH_TIMEOUT.to_owned(), |timeout| {
+                timeout.as_millis().to_string()
+            })
+        })
+        .collect();
     let words = with_flags(
         without_options(invocation::command_line(), &[FLAG]),
         [FLAG.to_owned(), list.join(",")],

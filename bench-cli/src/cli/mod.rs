@@ -50,6 +50,9 @@ use clap::{Parser, Subcommand};
 
 use self::output::invocation;
 
+/// The folder in which tests store their runs.
+const STORE: &str = "store";
+
 /// Sweep the batch timeout of a Maelstrom node, write a CSV, and plot a linear fit of its latency
 #[derive(Debug, Parser)]
 #[command(version, max_term_width = HELP_WIDTH, args_override_self = true, disable_help_subcommand = true)]
@@ -125,6 +128,9 @@ pub fn run() -> ExitCode {
         }
     };
     usage::warn_of_overridden(manual::command);
+    if let Command::Plot(_) | Command::Compare(_) | Command::Merge(_) = cli.command {
+        bench_source::distrust_projects();
+    }
     let result = match cli.command {
         Command::Test | Command::Node => unreachable!("run_as_child has executed it"),
         Command::Check(args) => args.run(),

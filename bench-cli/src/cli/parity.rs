@@ -10,6 +10,7 @@ use bench_analysis::parity::Parity;
 use bench_data::record::RunRecord;
 use bench_report::formats::{data, terminal};
 use bench_runner::options::engine::EngineKind;
+use bench_runner::options::size_limits::{MAX_RUNS, count};
 use bench_runner::out;
 use bench_sweep::campaign::parity::{RecordedNodes, Reference};
 use bench_sweep::campaign::sweep::StoredSweep;
@@ -29,7 +30,6 @@ use super::signals::INTERRUPTED;
 use super::sweep::derived::{ensure_separate_folder, measure_derived};
 use super::sweep::read;
 use super::usage::one_of;
-use bench_runner::options::size_limits::{MAX_RUNS, count};
 
 /// Compare an engine's results with recorded runs of real Maelstrom
 #[derive(Clone, Debug, Args)]

@@ -13,6 +13,7 @@ use bench_harness::plural::count;
 use bench_harness::settings::Settings;
 use bench_harness::{checker, history, results};
 use bench_runner::options::durations::{DefaultUnit, parse_duration};
+use bench_runner::options::size_limits::ensure_size_can_run;
 use bench_runner::options::usage::UsageError;
 use bench_runner::output::wrap;
 use bench_runner::page::{FILE, Highlights, RunPage, Traffic};
@@ -83,8 +84,10 @@ impl SimulateArgs {
         } else {
             Storage::Log
         };
+        let settings = self.settings.applied_to(Settings::default())?;
+        ensure_size_can_run(&settings, None).map_err(|error| UsageError::new(error.0))?;
         Ok(Case {
-            settings: self.settings.applied_to(Settings::default())?,
+            settings,
             config,
             storage,
             seed: self.seed,

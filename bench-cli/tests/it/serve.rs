@@ -390,7 +390,31 @@ fn slow_a_search_is_one_card_and_a_later_test_is_listed() {
             && !index.contains("running"),
         "{index}"
     );
+    assert_sideways_position_outlives_a_reload(&chromium, &place, &server);
     // The address is the one that a server gives which starts now.
     assert!(index.contains("href=\"./mine/report.html\""), "{index}");
     assert!(open("mine/report.html").contains("all sweeps and tests"));
+}
+
+/// Swipes the index's table of tests, leaves the page, and runs its script again. A real reload would keep Chromium from
+/// printing the page.
+#[cfg(simulated)]
+fn assert_sideways_position_outlives_a_reload(chromium: &Path, place: &Place, server: &Server) {
+    let swipe = r#"<style>.wide { width: 200px }</style><script>
+        const table = document.querySelector(".wide");
+        table.scrollLeft = 40;
+        dispatchEvent(new Event("pagehide"));
+        table.scrollLeft = 0;
+        const again = document.createElement("script");
+        again.textContent = document.scripts[0].textContent;
+        document.body.append(again);
+        document.body.dataset.position = table.scrollLeft;
+        </script></body>"#;
+    let answer = server.get("/");
+    let (_, index) = answer.split_once("\r\n\r\n").unwrap();
+    let page = place.path("index.html");
+    fs::write(&page, index.replacen("</body>", swipe, 1)).unwrap();
+
+    let (document, _) = opened(chromium, &format!("file://{}", page.display()));
+    assert!(document.contains(r#"data-position="40""#), "{document}");
 }

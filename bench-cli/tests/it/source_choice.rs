@@ -136,6 +136,9 @@ fn a_sweep_of_two_challenges_is_refused_if_each_has_its_own_program() {
         "{printed}"
     );
 
+    let of_limits = sweep.replace("--challenge", "--limit");
+    says(&two, &of_limits, 2, "--source 3d.py --limit 3d\n");
+
     let one = with_files(&[("echo.py", PYTHON), ("3e.py", PYTHON)]);
     assert!(!says(&one, sweep, 0, "node: 3e.py").contains("warning"));
 }

@@ -153,6 +153,49 @@ fn slow_cargo_builds_a_workspace_or_an_absolute_dependency() {
 }
 
 #[test]
+fn slow_a_sweep_leaves_a_workspace_of_all_folders_working() {
+    let place = lay_out(
+        r#"mkdir app/src; printf '[package]\nname = "app"\nedition = "2021"\n' >app/Cargo.toml
+        printf 'const WAIT: u64 = 100;\nfn main() { eprintln!("waits {WAIT}") }\n' >app/src/main.rs
+        printf '[workspace]\nmembers = ["*"]\nresolver = "2"\n' >Cargo.toml"#,
+    );
+    let said = |flags: &str| {
+        let line = format!(
+            "sweep --batch-timeout 250 --runs 1 --node-count 1 --real-time --skip-preflight {flags}"
+        );
+        let mut command = place.bench(&line.split(' ').collect::<Vec<_>>());
+        let output = command
+            .current_dir(place.path("home/code"))
+            .output()
+            .unwrap();
+        stdout(&output) + &stderr(&output)
+    };
+
+    let of_source = said("--source app --vary WAIT:ms --name a");
+    assert!(of_source.contains("waits 250"), "{of_source}");
+    assert!(place.path("home/code/app/results/a/sweep.csv").exists());
+
+    let of_bundled_node = said("--name b");
+    assert!(
+        of_bundled_node.contains(r#"add "results" to `exclude`"#),
+        "{of_bundled_node}"
+    );
+    let test = place
+        .bench(&["test", "-w", "echo", "--bin", "/bin/cat"])
+        .current_dir(place.path("home/code"))
+        .output()
+        .unwrap();
+    assert!(
+        stdout(&test).contains(r#"add "store" to `exclude`"#),
+        "{test:?}"
+    );
+    shell(
+        &place,
+        "cd code; cargo metadata --no-deps --format-version 1",
+    );
+}
+
+#[test]
 fn slow_a_build_command_shares_no_folder_of_cargo_with_the_user() {
     let layout = r#"cd app; mkdir src .cargo; echo old >word.txt; printf '[package]\nname = "app"\nedition = "2021"\n' >Cargo.toml
         printf 'const WAIT: u64 = 100;\nfn main() { eprintln!("waits {WAIT} {}", include_str!("../word.txt")) }\n' >src/main.rs

@@ -2,10 +2,10 @@
 
 use std::fmt;
 
-use crate::named;
-
 /// A node, identified by its index in the list of nodes.
 pub use node::PeerId as NodeId;
+
+use crate::named;
 
 /// A client, identified by the number in its name: `c7` is 7.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -36,6 +36,7 @@ mod suggestion;
 mod tokens;
 mod toolchain;
 mod tree;
+mod trust;
 mod units;
 mod vary;
 
@@ -67,6 +68,7 @@ pub use self::repository::Repository;
 pub use self::suggestion::NeedsBuild;
 use self::tokens::Language;
 pub use self::tree::has_ignore_file_of_sweep;
+pub use self::trust::distrust_projects;
 use self::vary::Varied;
 pub use self::vary::{Anchor, Vary};
 

@@ -56,7 +56,7 @@ much smaller changes.
 
 Exit status: 1 if the sweeps cannot be read or compared; 2 if the flags are wrong; else 0. With --fail-on-regression: 3 \
 if such a metric is worse, or a configuration newly fails, has doubled or no longer meets its limits; 4 if \
-runs or metrics are missing, or the runs are so noisy that a doubling could go unnoticed.")]
+the sweeps have different settings, runs or metrics are missing, or the runs are so noisy that a doubling could go unnoticed.")]
 pub struct CompareArgs {
     /// The folders of the sweeps, or their CSVs; the others are compared with the first [default: the two latest in
     /// results or this folder]
@@ -122,6 +122,22 @@ pub(super) enum DifferencesFormat {
 
 /// Compares each later sweep with the first one, and prints the differences.
 pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
+    let print_error = |error: &anyhow::Error| args.print_as_json(error);
+    let sweeps = read_sweeps(args).inspect_err(print_error)?;
+    let combined = sweeps.combine(View::new(&sweeps.limits()));
+    fit_notes::note_stored_ranges(&sweeps.in_folders(&combined));
+    let outcome =
+        report(args, &sweeps, &combined, args.output.is_some()).inspect_err(print_error)?;
+    if let Some(file) = &args.output {
+        let selection = Selection::from_combined(&combined, Choices::ALL)?;
+        write_picture(&Figures::new(&selection).draw_comparison()?, file)?;
+        args.format.note(&format!("drew {}\n", file.display()));
+    }
+    print_latest_result(args, &sweeps);
+    Ok(outcome.finish())
+}
+
+fn read_sweeps(args: &CompareArgs) -> anyhow::Result<Sweeps> {
     args.output.as_deref().map_or(Ok(()), plot::check_output)?;
     let mut paths: Vec<PathBuf> = args.csvs.iter().map(|path| latest::by_name(path)).collect();
     if paths.is_empty() {
@@ -133,17 +149,7 @@ pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
         );
         args.format.note(&wrapped(&note, output::prose_width()));
     }
-    let sweeps = Sweeps::read(&paths, Vec::new())?;
-    let combined = sweeps.combine(View::new(&sweeps.limits()));
-    fit_notes::note_stored_ranges(&sweeps.in_folders(&combined));
-    let outcome = report(args, &sweeps, &combined, args.output.is_some())?;
-    if let Some(file) = &args.output {
-        let selection = Selection::from_combined(&combined, Choices::ALL)?;
-        write_picture(&Figures::new(&selection).draw_comparison()?, file)?;
-        args.format.note(&format!("drew {}\n", file.display()));
-    }
-    print_latest_result(args, &sweeps);
-    Ok(outcome.finish())
+    Sweeps::read(&paths, Vec::new())
 }
 
 /// Prints the result of the last sweep, if that was made for a challenge or other limits.
@@ -169,6 +175,13 @@ fn print_latest_result(args: &CompareArgs, sweeps: &Sweeps) {
 }
 
 impl CompareArgs {
+    /// Gives a program that reads stdout its JSON, although the command has failed.
+    fn print_as_json(&self, error: &anyhow::Error) {
+        if self.format == DifferencesFormat::Json {
+            outln!("{}", serde_json::json!({ "error": format!("{error:#}") }));
+        }
+    }
+
     /// Returns what precedes and what follows the differences, of which one is the table of `designs`.
     fn place_designs(&self, designs: String) -> [String; 2] {
         if self.begins_with_designs {

@@ -14,12 +14,14 @@ use bench_data::spec::template::{ArgsTemplate, EnvTemplate};
 use bench_data::spec::{Parameter, SweepSpec};
 use bench_harness::settings::Settings;
 use bench_runner::options::engine::EngineKind;
+use bench_runner::options::size_limits::{MAX_RUNS, count};
 use bench_runner::options::usage::UsageError;
 use bench_runner::options::value_list::ValueList;
 use bench_runner::outln;
 use bench_sweep::campaign::sweep::KeptNode;
 use bench_sweep::store::folder;
 use bench_test::flags::settings_args::SettingsArgs;
+use bench_test::flags::shared::environment_variable;
 use bench_test::flags::shared::{BatcherArgs, BuildArgs, LaunchArgs, SourceArgs};
 use clap::builder::NonEmptyStringValueParser;
 use clap::{ArgAction, Args};
@@ -30,8 +32,6 @@ use super::engine::EngineArgs;
 use super::limits::LimitArgs;
 use super::resumed::Resumed;
 use super::{challenges, no_effect, source};
-use bench_runner::options::size_limits::{MAX_RUNS, count};
-use bench_test::flags::shared::environment_variable;
 
 /// The flags that describe a sweep.
 #[derive(Clone, Debug, Args)]
@@ -247,6 +247,11 @@ impl DescriptionArgs {
         BuildArgs {
             command: build.command.clone(),
         }
+    }
+
+    /// Returns the value of `--source`.
+    pub(crate) fn source(&self) -> Option<&Path> {
+        self.node.program.source.source.as_deref()
     }
 
     /// Returns whether the node is built from a source, which either `--source` or `--spec` names.

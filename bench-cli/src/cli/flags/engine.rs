@@ -9,6 +9,7 @@ use bench_data::spec::{Node, SweepSpec};
 use bench_harness::settings::Faults;
 use bench_report::sentences::heading::engine_name;
 use bench_runner::options::engine::{ClockKind, EngineKind};
+use bench_runner::options::shell;
 use bench_runner::options::usage::UsageError;
 use bench_runner::output::terminal;
 use bench_runner::runner::probe;
@@ -18,14 +19,13 @@ use bench_sweep::engine::locate::Places;
 use bench_sweep::engine::programs::Programs;
 use bench_sweep::preflight::maelstrom;
 use bench_sweep::store::folder;
+use bench_sweep::store::folder::StoredMaelstrom;
+use bench_sweep::store::typed_here;
 use bench_test::flags::shared::ClockArgs;
 use clap::Args;
 
 use crate::cli::container;
 use crate::cli::output::invocation;
-use bench_runner::options::shell;
-use bench_sweep::store::folder::StoredMaelstrom;
-use bench_sweep::store::typed_here;
 
 /// The flags that choose the engine.
 #[derive(Clone, Debug, Args)]

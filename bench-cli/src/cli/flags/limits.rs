@@ -20,7 +20,7 @@ pub struct LimitArgs {
     limit: Vec<Limits>,
     #[command(flatten)]
     own: OwnLimitArgs,
-    /// Limit on bytes/op, the size of the messages between nodes per operation; adds to the other limits
+    /// Limit on bytes/op, the size of the messages between nodes per operation
     #[arg(long, value_name = "N", value_parser = bytes, hide_short_help = true)]
     max_bytes_per_op: Option<f64>,
     /// Whether no limits apply, not even stored or default ones.

@@ -1,5 +1,6 @@
 //! Flags that several commands share, and their conversion into specs and options.
 
+pub(crate) mod cargo_workspace;
 pub mod challenges;
 pub mod description;
 pub mod display;

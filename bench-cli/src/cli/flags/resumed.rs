@@ -2,7 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::cli::output::invocation;
 use anyhow::anyhow;
 use bench_data::spec::defaults::{CodeChange, Inheritance, StoredDefaults, TypedCommand};
 use bench_data::spec::description::Description;
@@ -12,6 +11,8 @@ use bench_source::Source;
 use bench_sweep::campaign::sweep::{CSV_FILE, CannotResume, Existing};
 use bench_sweep::store::versions::{History, Version};
 use bench_sweep::store::{compare_program, compare_source, folder, read_defaults, typed_here};
+
+use crate::cli::output::invocation;
 
 /// The sweep that a command resumes, if there is one.
 #[derive(Debug, Default)]

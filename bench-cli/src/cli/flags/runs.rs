@@ -10,12 +10,14 @@ use bench_data::spec::SweepSpec;
 use bench_runner::errln;
 use bench_runner::options::durations;
 use bench_runner::options::durations::DefaultUnit;
+use bench_runner::options::size_limits::{MAX_JOBS, count};
 use bench_runner::options::usage::UsageError;
 use bench_sweep::campaign::sweep::{Existing, Keep, KeptNode, Options};
 use bench_test::flags::settings_args::positive;
 use bench_test::flags::shared::VerbosityArgs;
 use clap::Args;
 
+use super::cargo_workspace;
 use super::display::{Detail, Extent};
 use super::engine::EngineArgs;
 use super::new_folder::NewFolder;
@@ -24,7 +26,6 @@ use super::source::Mode;
 use crate::cli::output::invocation;
 use crate::cli::signals;
 use crate::cli::usage::one_of;
-use bench_runner::options::size_limits::{MAX_JOBS, count};
 
 /// The flags that say how runs are executed.
 #[derive(Clone, Debug, Args)]
@@ -81,36 +82,55 @@ impl OutputDirArgs {
         self.name.is_some() || self.out.is_some()
     }
 
-    /// Returns the output folder: `--out`, else `results/NAME`, else a new `results/COMMAND-TIMESTAMP`.
-    pub(crate) fn directory(&self, command: &str) -> anyhow::Result<PathBuf> {
+    /// Returns the output folder: `--out`, else `results/NAME`, else a new `results/COMMAND-TIMESTAMP`. `source` is the
+    /// value of `--source`.
+    pub(crate) fn directory(
+        &self,
+        command: &str,
+        source: Option<&Path>,
+    ) -> anyhow::Result<PathBuf> {
         if let Some(out) = &self.out {
             check_if_named_like_file(out)?;
+            cargo_workspace::ensure_no_member(out)?;
             return Ok(out.clone());
         }
-        let results = Path::new(RESULTS_FOLDER);
         let Some(name) = &self.name else {
+            let results = results_folder(source)?;
             let name = format!(
                 "{command}-{}",
                 jiff::Timestamp::now().strftime("%Y%m%d-%H%M%S")
             );
             return Ok(self
                 .unnamed
-                .get_or_init(|| NewFolder::new(results, &name))
+                .get_or_init(|| NewFolder::new(&results, &name))
                 .path()
                 .to_owned());
         };
-        Ok(named_folder(name)?)
+        Ok(named_folder(name, source)?)
     }
 }
 
+/// Returns `results`. If that would break a Cargo workspace, it lies in the package of `source`.
+fn results_folder(source: Option<&Path>) -> Result<PathBuf, UsageError> {
+    let Err(refusal) = cargo_workspace::ensure_no_member(Path::new(RESULTS_FOLDER)) else {
+        return Ok(RESULTS_FOLDER.into());
+    };
+    let package = source
+        .and_then(cargo_workspace::package_of)
+        .ok_or(refusal)?;
+    let results = package.join(RESULTS_FOLDER);
+    cargo_workspace::ensure_no_member(&results)?;
+    Ok(results)
+}
+
 /// Returns the folder that `--name` stands for.
-pub(crate) fn named_folder(name: &str) -> Result<PathBuf, UsageError> {
+pub(crate) fn named_folder(name: &str, source: Option<&Path>) -> Result<PathBuf, UsageError> {
     if name.is_empty() || name.starts_with('.') || name.contains(['/', '\\']) {
         return Err(UsageError::new(format!(
             "--name {name:?} is not a plain folder name; --out takes a path"
         )));
     }
-    Ok(Path::new(RESULTS_FOLDER).join(name))
+    Ok(results_folder(source)?.join(name))
 }
 
 /// Refuses a new folder that is named like a picture. One that is named like a table still gets its table, so scripts may

@@ -93,7 +93,14 @@ pub(crate) fn read(
     signals::is_hup_ignored();
     let mut source = Source::open(recipe, purpose, Profile::Release, mode.is_quiet)?;
     if recipe.bin.is_none() {
-        ensure_one_program(&path, given.challenges, purpose)?;
+        ensure_one_program(&path, "--challenge", given.challenges, purpose)?;
+        if given.challenges.is_empty() && !given.is_resumed {
+            let limited = file
+                .limits
+                .iter()
+                .filter_map(|limits| Some(limits.challenge?.to_owned()));
+            ensure_one_program(&path, "--limit", &Vec::from_iter(limited), purpose)?;
+        }
     }
     source.set_description(given.spec);
     Ok(Some(source))
@@ -236,9 +243,10 @@ fn list_default_timeouts(file: &mut SpecFile) {
     );
 }
 
-/// Fails if `folder` has different programs for the `challenges`, since one sweep measures only one.
+/// Fails if `folder` has different programs for the `challenges` that `flag` names, since one sweep measures only one.
 fn ensure_one_program(
     folder: &Path,
+    flag: &str,
     challenges: &[String],
     purpose: Purpose<'_>,
 ) -> anyhow::Result<()> {
@@ -272,15 +280,9 @@ fn ensure_one_program(
     for (challenge, program) in programs {
         let words = without_options(
             invocation::command_line(),
-            &["--source", "--challenge", "--out", "-o", "--name"],
+            &["--source", flag, "--out", "-o", "--name"],
         );
-        let own = [
-            "--source",
-            &shell::path_argument(&program),
-            "--challenge",
-            challenge,
-        ]
-        .map(str::to_owned);
+        let own = ["--source", &shell::path_argument(&program), flag, challenge].map(str::to_owned);
         let command = shell::join(&with_flags(words, own));
         message = format!(
             "{message}

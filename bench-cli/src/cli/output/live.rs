@@ -43,6 +43,12 @@ impl LiveReport {
         }
     }
 
+    /// Rewrites the report at once, since a run that is repeated loses the files to which it links.
+    pub(crate) fn update_now(&mut self) -> anyhow::Result<()> {
+        self.next = None;
+        self.update()
+    }
+
     /// Rewrites the report after a run has finished, unless the last update was too recent. The first run also
     /// removes the plots and tables, which lack it.
     pub(crate) fn update(&mut self) -> anyhow::Result<()> {

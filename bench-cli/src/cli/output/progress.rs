@@ -291,7 +291,10 @@ impl Screen {
 
     /// Adds a progress bar for a run.
     pub(crate) fn started(&mut self, index: usize, name: &str) {
-        self.sweep.inc_length(self.finished.remove(&index).into());
+        if self.finished.remove(&index) {
+            self.sweep.inc_length(1);
+            self.update_report(LiveReport::update_now);
+        }
         self.note_overlap();
         self.measuring.insert(index);
         let mut bar = ProgressBar::hidden()
@@ -389,8 +392,12 @@ impl Screen {
             None if !(record.is_ok() && is_on_bar) => self.note(&line),
             _ => {}
         }
-        // A failed update is not fatal: the final report is written when the sweep ends.
-        if let Some(Err(error)) = self.live.as_mut().map(LiveReport::update) {
+        self.update_report(LiveReport::update);
+    }
+
+    /// A failed update is not fatal: the final report is written when the sweep ends.
+    fn update_report(&mut self, update: fn(&mut LiveReport) -> anyhow::Result<()>) {
+        if let Some(Err(error)) = self.live.as_mut().map(update) {
             log::warn!("the report is not up to date: {error:#}");
         }
     }

@@ -31,9 +31,8 @@ use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 
 use self::files::{PAGE, TEXT};
+use super::STORE;
 
-/// The folder in which tests store their runs.
-const STORE: &str = "store";
 /// How long the server waits for a request's headers.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause after a failed `accept`, so that other connections can close and free file descriptors.
@@ -45,8 +44,9 @@ const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
   bench-cli serve
   bench-cli serve results --bind 127.0.0.1:9000
 
-The server only reads, and hands out only the files of sweeps and tests in the folder, and without DIR in ./store. Ctrl-C ends it. Everyone who can \
-reach the address can read them. To look at a remote machine's sweeps, use an SSH tunnel:
+The server hands out only the files of sweeps and tests, and changes nothing. Without DIR, it also shows the tests in ./store. Ctrl-C ends it.
+
+Everyone who can reach the address can read those files. To look at a remote machine's sweeps, use an SSH tunnel:
   ssh -L 8080:127.0.0.1:8080 HOST
 
 Exit status: 0 after Ctrl-C or SIGTERM; 1 if it cannot listen on the address; 2 if the flags are wrong or there is no such \

@@ -7,9 +7,9 @@ use bench_data::spec::shard::SHARDS_FOLDER;
 use bench_runner::listing;
 use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::store::ANSWER_FOLDER;
-use bench_sweep::store::folder::{CONFIRM_FOLDER, is_named_like_ours};
+use bench_sweep::store::folder::{CONFIRM_FOLDER, MAELSTROM_FILE, is_named_like_ours};
 
-use super::stored_runs::is_run;
+use super::stored_runs::{is_file_of_run, is_named_by_time, is_run};
 use crate::cli::output::artifacts;
 
 /// A stored test lies this many levels below its store, in `WORKLOAD/TIME`.
@@ -17,9 +17,20 @@ const STORE_DEPTH: usize = 2;
 
 /// Returns whether `path`, which lies below `root`, may be shown.
 pub(super) fn is_result(root: &Path, path: &Path) -> bool {
+    // This file has paths of this machine.
+    if path.ends_with(MAELSTROM_FILE) {
+        return false;
+    }
     let mut upwards = path.ancestors().take_while(|part| part.starts_with(root));
-    upwards.any(|part| is_run(part) || part != root && is_entry_of_sweep(part))
+    upwards.any(|part| part != root && (is_entry_of_run(part) || is_entry_of_sweep(part)))
         || path.is_dir() && leads_to_results(path, STORE_DEPTH)
+}
+
+/// The folder that a store gives to a run has nothing else. A run's files may also have been put beside the user's own.
+fn is_entry_of_run(entry: &Path) -> bool {
+    entry
+        .parent()
+        .is_some_and(|folder| is_run(folder) && (is_named_by_time(folder) || is_file_of_run(entry)))
 }
 
 fn is_sweep(folder: &Path) -> bool {
@@ -28,10 +39,9 @@ fn is_sweep(folder: &Path) -> bool {
         .any(|file| folder.join(file).is_file())
 }
 
-/// A sweep may share its folder with the user's own files, and `maelstrom.toml` has paths of this machine.
+/// A sweep may share its folder with the user's own files.
 fn is_entry_of_sweep(entry: &Path) -> bool {
     entry.parent().is_some_and(is_sweep)
-        && !entry.ends_with("maelstrom.toml")
         && (is_named_like_ours(entry)
             || artifacts::is_own(entry)
             || [SHARDS_FOLDER, ANSWER_FOLDER, CONFIRM_FOLDER]
@@ -62,9 +72,13 @@ mod tests {
             ("results/a/report.html", true),
             ("results/a/runs/r1/log.txt", true),
             ("results/a/answer/search/probe-1/sweep.csv", true),
-            ("store/echo/1/history.edn", true),
-            ("store/echo/1/node-logs/n0.log", true),
+            ("store/echo/20260101T093000.000+0100/history.edn", true),
+            ("store/echo/20260101T093000.000+0100/rate.png", true),
+            ("store/echo/renamed/history.edn", true),
+            ("store/echo/renamed/node-logs/n0.log", true),
+            ("history.edn", true),
             ("results/a/maelstrom.toml", false),
+            ("results/a/confirm/maelstrom.toml", false),
             ("results/a/notes.txt", false),
             ("results/notes.txt", false),
             ("private/sweep.txt", false),

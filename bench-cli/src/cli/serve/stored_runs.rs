@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use bench_report::formats::html::index::{ListedTest, Tests};
+use bench_report::formats::html::index::{ListedTest, Tests, start_time};
 use bench_runner::store::verdict::StoredVerdict;
 use bench_runner::{listing, page};
 
@@ -47,6 +47,18 @@ pub(super) fn is_run(folder: &Path) -> bool {
     ["jepsen.log", "history.edn"]
         .iter()
         .any(|file| folder.join(file).is_file())
+}
+
+pub(super) fn is_named_by_time(folder: &Path) -> bool {
+    start_time(&name(folder)).is_some()
+}
+
+/// Returns whether `entry` is one of the files of a run that the index or the run's page links to.
+pub(super) fn is_file_of_run(entry: &Path) -> bool {
+    let mut linked = FILES
+        .iter()
+        .chain(&["history.edn", "history.txt", "messages.svg"]);
+    linked.any(|file| entry.ends_with(file))
 }
 
 fn name(path: &Path) -> String {

@@ -23,16 +23,18 @@ use bench_test::search::{
 use bench_test::suite::{Observer, RunReport};
 use indicatif::{ProgressBar, ProgressStyle};
 
+use crate::cli::flags::cargo_workspace;
 use crate::cli::output::invocation;
 use crate::cli::test::ending::{self, Headline};
 use crate::cli::test::text::{CHECKING_REPETITION, spinner};
-use crate::cli::{container, gate, signals, usage};
+use crate::cli::{STORE, container, gate, signals, usage};
 
 /// The longest plan file that is also printed.
 const MAX_PRINTED_LINES: usize = 40;
 
 /// Searches for a run in which the node `bin` fails, and prints the smallest such run.
 pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
+    cargo_workspace::ensure_no_member(Path::new(STORE))?;
     let explorer = args.explorer(bin)?;
     let (search, bin) = (&explorer.search, &explorer.search.node.bin);
     if let Some(problem) = Unrunnable::of_file(bin) {

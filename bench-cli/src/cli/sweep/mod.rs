@@ -91,7 +91,7 @@ was measured before, its results are reused.
 Exit status: 0 if every run in sweep.csv passed, except at values that --answer-only has rejected; 1 if such a run, a run of your unmodified code or a requested \
 challenge failed, or nothing \
 could be measured; 2 if the flags are wrong; 3 if every run passed and a --fail-if holds; 4 if a --fail-if is \
-undecided, a failed run passed when tried alone, or a run was stopped before it could be checked; 130 if it was \
+undecided, the node ignores a parameter, a failed run passed when tried alone, or a run was stopped before it could be checked; 130 if it was \
 interrupted."
 )]
 pub struct SweepArgs {
@@ -310,6 +310,6 @@ impl SweepArgs {
         if self.shard.is_some() && !self.place.given() {
             bail!("--shard needs --out or --name: all shards of a sweep go into the same folder");
         }
-        self.place.directory("sweep")
+        self.place.directory("sweep", self.description.source())
     }
 }

@@ -9,6 +9,7 @@ use bench_analysis::SweepRuns;
 use bench_data::record::{CAUSES_FILE, LATENCIES_FILE, ROUTES_FILE, TALLIES_FILE};
 use bench_data::spec::file::SPEC_FILE;
 use bench_harness::plural::count;
+use bench_runner::options::size_limits::{self, MAX_RUNS};
 use bench_runner::options::usage::random_seed;
 use bench_runner::{errln, out, outln};
 use bench_sweep::campaign::slurm::script::Scripts;
@@ -26,7 +27,6 @@ use crate::cli::output::artifacts;
 use crate::cli::output::invocation::Commands;
 use crate::cli::output::progress::Screen;
 use crate::cli::signals::{DETACHING, INTERRUPTED};
-use bench_runner::options::size_limits::{self, MAX_RUNS};
 
 /// The flags for running on a cluster.
 #[derive(Clone, Debug, Args)]

@@ -19,15 +19,16 @@ use bench_runner::options::node::NodeCommand;
 use bench_runner::process::orphans;
 use bench_runner::runner::probe;
 use bench_runner::{errln, out};
-use bench_test::flags::test_args::{Invocation, TestFormat};
+use bench_test::flags::test_args::{EarlyExit, Invocation, TestFormat};
 use bench_test::suite::roster::Roster;
 
-use super::container;
+use super::flags::cargo_workspace;
+use super::{STORE, container};
 
 /// Runs the command with the arguments that follow its name.
 pub fn main(arguments: impl Iterator<Item = OsString>) -> ExitCode {
     let arguments: Vec<OsString> = arguments.collect();
-    ExitCode::from(match Invocation::prepare(&arguments) {
+    ExitCode::from(match prepare(&arguments) {
         Ok((invocation, roster)) => run(invocation, &roster),
         Err(exit) => {
             match TestFormat::typed(&arguments).filter(|_| exit.status != 0) {
@@ -43,6 +44,12 @@ pub fn main(arguments: impl Iterator<Item = OsString>) -> ExitCode {
             exit.status
         }
     })
+}
+
+fn prepare(arguments: &[OsString]) -> Result<(Invocation, Roster), EarlyExit> {
+    let prepared = Invocation::prepare(arguments)?;
+    cargo_workspace::ensure_no_member(Path::new(STORE)).map_err(anyhow::Error::from)?;
+    Ok(prepared)
 }
 
 fn run(

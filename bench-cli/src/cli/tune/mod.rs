@@ -157,7 +157,7 @@ const MINIMIZE: [(&str, Metric); 6] = [
 
 /// Searches for the best configuration, and prints it. Exits with 1 if none is confirmed.
 pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
-    let directory = args.place.directory("tune")?;
+    let directory = args.place.directory("tune", args.description.source())?;
     let _lock = (!args.dry_run)
         .then(|| SweepFolder::lock(&directory))
         .transpose()?;

@@ -14,6 +14,7 @@ use bench_report::sentences::{answer, findings};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::list::Choice;
 use bench_runner::options::shell;
+use bench_runner::options::usage::PROGRAM;
 use bench_runner::output::wrap;
 use bench_runner::{out, outln};
 use bench_sweep::campaign::sweep::{Options, StoredSweep};
@@ -323,11 +324,8 @@ fn print_edge(
         {
             words.extend(["--minimize".to_owned(), (*name).to_owned()]);
         }
-        outln!(
-            "  to go on: {} {}",
-            invocation::program(),
-            shell::join(&words)
-        );
+        let command = format!("{PROGRAM} {}", shell::join(&words));
+        outln!("  to go on: {}", invocation::as_typed(&command, None));
     }
 }
 

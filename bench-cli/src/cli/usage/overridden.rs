@@ -86,6 +86,7 @@ impl<'a> Flag<'a> {
             // `--param rate=5` sets the same as `--rate 5`.
             "param" => Some(name.to_owned()),
             "node-env" => Some(format!("${name}")),
+            "challenge" => None,
             _ => matches!(arg.get_action(), ArgAction::Set).then(|| long.replace('-', "_")),
         };
         Flag { long, value, key }

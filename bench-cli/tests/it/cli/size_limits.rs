@@ -5,7 +5,9 @@ use crate::common::{Place, bench, stderr, stdout};
 const HUGE: &str = "999999999999";
 
 /// Each command, with what it needs besides the flag.
-const COMMANDS: [&str; 12] = [
+const COMMANDS: [&str; 14] = [
+    "simulate",
+    "doctor --engine simulated",
     "sweep --dry-run --engine simulated --out new",
     "tune --challenge 3e --engine simulated",
     "test --bin /bin/cat",
@@ -73,4 +75,32 @@ fn each_numeric_flag_refuses_a_huge_value_and_is_named() {
     }
     assert!(count > 60, "{count} flags");
     assert!(unlimited.is_empty(), "{unlimited:#?}");
+}
+
+#[test]
+fn each_command_refuses_a_run_that_is_too_large_as_a_whole() {
+    let place = Place::new();
+    for command in [
+        "sweep --engine simulated",
+        "tune --challenge 3e --engine simulated",
+        "doctor --engine simulated",
+        "simulate",
+        "test -w broadcast --bin /bin/cat",
+        "soak -w broadcast --bin /bin/cat",
+    ] {
+        for (size, flag) in [
+            ("--rate 1000000 --time-limit 1000", "--time-limit"),
+            (
+                "--node-count 10000 --topology total --rate 1 --time-limit 1",
+                "--node-count",
+            ),
+        ] {
+            let output = bench(&place.path(""), &format!("{command} {size}"));
+            let screen = stderr(&output) + &stdout(&output);
+            assert!(
+                matches!(output.status.code(), Some(2 | 254)) && screen.contains(flag),
+                "{command} {size}: {screen}"
+            );
+        }
+    }
 }

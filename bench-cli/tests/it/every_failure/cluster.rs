@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 use std::fs;
+use std::path::Path;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -146,6 +147,7 @@ impl Cluster {
             let mut history = history.borrow_mut();
             let index = history.runs.len();
             history.runs.push(request.clone());
+            assert_no_row_links_to(&request.directory);
             fs::write(request.directory.join("log.txt"), "").unwrap();
             if mishap == Mishap::Stops(index) {
                 stop.send_replace(Stop::Soon);
@@ -270,4 +272,11 @@ fn overloaded() -> EngineResult {
         timer_p99: Some(Duration::from_secs(2)),
         ..Outcome::of(metrics, Duration::MAX, || None).into()
     }
+}
+
+/// A run empties its directory, so the report's links to an earlier attempt would lead nowhere.
+fn assert_no_row_links_to(directory: &Path) {
+    let rows = fs::read_to_string(directory.join("../../sweep.csv")).unwrap_or_default();
+    let log = format!(",runs/{}/log.txt", directory.file_name().unwrap().display());
+    assert!(!rows.contains(&log), "{log}: {rows}");
 }

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::process::Command;
+use std::time::Duration;
 
 use bench_data::examples::with_max;
 use bench_data::record::Status;
@@ -9,7 +10,6 @@ use node::StrategyKind;
 
 use crate::common::tool::{Tool, has};
 use crate::common::{self, Place, stderr, stdout};
-use std::time::Duration;
 
 /// Writes a sweep whose maximum latency is flat up to 200 ms, and 2 · timeout + 1 ms from there.
 fn bent_sweep() -> Place {
@@ -58,7 +58,7 @@ fn one_line_is_drawn_printed_and_exported() {
     assert!(verbose.contains("ms: mean "), "{verbose}");
     let said = stdout(
         &place
-            .bench(&["plot", "out", "--fit-range", "200..500", "--limit", "3e"])
+            .bench(&["plot", "out", "--fit-range", "200..500", "--limit", "3d,3e"])
             .output()
             .unwrap(),
     );
@@ -82,7 +82,9 @@ fn one_line_is_drawn_printed_and_exported() {
         "{fits}"
     );
     assert!(read("msgs-per-op.svg").contains("msgs/op &lt; 20<"));
-    assert!(read("report.html").contains("<td class=\"passed\">"));
+    for verdict in ["passed", "failed"] {
+        assert!(read("report.html").contains(&format!("<td class=\"{verdict}\">")));
+    }
 }
 
 #[test]

@@ -269,7 +269,10 @@ fn the_timeout_and_both_latencies_are_on_the_screen_of_a_phone() {
             const box = cell.getBoundingClientRect();
             return box.right <= 390 && document.elementFromPoint(box.right - 2, box.bottom - 4) === cell;
         };
-        document.body.dataset.seen = cells.filter(isSeen).map((cell) => cell.textContent).join(" ");
+        const seen = () => cells.filter(isSeen).map((cell) => cell.textContent).join(" ");
+        document.body.dataset.seen = seen();
+        cells[0].closest(".wide").scrollLeft = 1000;
+        document.body.dataset.swiped = seen();
         </script></body>"##;
     let page = place.path().join("phone.html");
     fs::write(&page, report.replace("</body>", columns)).unwrap();
@@ -284,6 +287,11 @@ fn the_timeout_and_both_latencies_are_on_the_screen_of_a_phone() {
             .iter()
             .all(|column| seen.contains(column)),
         "{seen}"
+    );
+    let swiped = between(&document, "data-swiped=\"", "\"");
+    assert!(
+        swiped.starts_with("series timeout") && swiped.ends_with("3e"),
+        "{swiped}"
     );
 }
 

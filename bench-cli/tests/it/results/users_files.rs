@@ -91,6 +91,17 @@ fn a_column_of_the_users_stays_with_its_rows() {
     assert_eq!(extended.lines().take(4).collect::<Vec<_>>(), lines);
     assert_eq!(extended.lines().count(), 7);
 
+    let (start, end) = extended.split_once("battery").unwrap();
+    let in_windows_1252 = [start.as_bytes(), b"caf\xe9", end.as_bytes()].concat();
+    fs::write(&file, &in_windows_1252).unwrap();
+    let refusal = stderr(&bench(&place.path(""), &format!("{GRID} --runs 3")));
+    assert!(
+        refusal.contains("all-runs.csv: it is not text (line 2"),
+        "{refusal}"
+    );
+    assert_eq!(fs::read(&file).unwrap(), in_windows_1252);
+    fs::write(&file, &extended).unwrap();
+
     assert_eq!(status(place, &format!("{GRID} --runs 1 --force")), 0);
     assert_eq!(
         fs::read_to_string(place.path("out/all-runs.csv.bak")).unwrap(),

@@ -89,3 +89,22 @@ fn a_failed_build_leaves_a_report_in_the_format_that_was_asked_for() {
         "{report}"
     );
 }
+
+#[test]
+fn an_interrupted_build_and_a_failed_comparison_end_in_json() {
+    let place = Place::new();
+    let test = [
+        "test", "-w", "echo", "--bin", "/bin/cat", "--format", "json",
+    ];
+    let interrupted = place
+        .bench(&test)
+        .args(["--build", "kill -INT $PPID; sleep 0.2"])
+        .output()
+        .unwrap();
+    let line: serde_json::Value = serde_json::from_slice(&interrupted.stdout).unwrap();
+    assert_eq!(line["exit_status"], 130);
+
+    let failed = bench(&place.path(""), "compare none nothing --format json");
+    let document: serde_json::Value = serde_json::from_slice(&failed.stdout).unwrap();
+    assert!(document["error"].as_str().unwrap().contains("none"));
+}

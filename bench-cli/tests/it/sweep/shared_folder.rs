@@ -3,7 +3,9 @@
 use std::fs;
 
 use crate::common::scripts::write_shell_node;
-use crate::common::{Place, built_node, copy_folder, stderr, stdout};
+use crate::common::tool::{Tool, has};
+use crate::common::{Place, built_node, called, copy_folder, program, stderr, stdout};
+use crate::source_helpers::python_node;
 
 const SWEEP: &str = "sweep --engine simulated --seed 1 --no-plots --node-count 3 --rate 20 --time-limit 3 --name mine --runs 1";
 
@@ -101,6 +103,75 @@ fn a_note_holds_for_one_value_and_one_folder() {
 }
 
 #[test]
+fn a_word_that_fills_a_placeholder_needs_a_note_and_a_number_does_not() {
+    let place = &place_with_node();
+    measure(
+        place,
+        "here",
+        "--node-env CODE={script}{k} --param script=first --param k=1",
+    );
+    let edit = |old: &str, new: &str| {
+        let file = place.path("results/mine/sweep.toml");
+        let text = fs::read_to_string(&file).unwrap();
+        assert!(text.contains(old), "{text}");
+        fs::write(&file, text.replace(old, new)).unwrap();
+    };
+    let resume = "sweep --name mine --bin ./node --skip-preflight";
+
+    edit("k = [1]", "k = [1, 2]");
+    succeed(place, "here", resume);
+
+    edit(r#"script = ["first"]"#, r#"script = ["first", "pulled"]"#);
+    for command in [resume.to_owned(), format!("{resume} --param script=third")] {
+        let (status, screen) = run(place, "here", &command);
+        assert!(status == 1 && screen.contains("pulled"), "{screen}");
+    }
+    let (_, screen) = run(place, "here", &format!("{resume} --param script=third"));
+    let (_, printed) = screen.rsplit_once(&called()).unwrap();
+    assert!(printed.contains("script=first,pulled,third"), "{printed}");
+
+    succeed(
+        place,
+        "here",
+        &format!("{resume} --param script=first,pulled,third --runs 3"),
+    );
+    succeed(place, "here", "confirm results/mine --runs 1");
+}
+
+#[test]
+fn slow_a_gate_starts_no_interpreter_that_came_with_the_folder() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = &python_node();
+    let gate = "--fail-if unmet-without-patch";
+    succeed(
+        place,
+        "here",
+        &format!("{SWEEP} --source . --vary WINDOW --batch-timeout 200 --max-latency 9s {gate}"),
+    );
+    // A clone has only the files for git.
+    for file in ["sweep.toml", "sweep.csv", "all-runs.csv"] {
+        fs::create_dir_all(place.path("results/clone")).unwrap();
+        fs::copy(
+            place.path("results/mine").join(file),
+            place.path("results/clone").join(file),
+        )
+        .unwrap();
+    }
+    fs::create_dir_all(place.path(".venv/bin")).unwrap();
+    write_shell_node(
+        &place.path(".venv/bin/python"),
+        &format!("touch {}", place.path("started").display()),
+        &built_node(),
+        "--help",
+    );
+
+    succeed(place, "there", &format!("plot results/clone {gate}"));
+    assert!(!place.path("started").exists());
+}
+
+#[test]
 fn the_bundled_node_needs_no_note() {
     let place = &Place::new();
     succeed(place, "here", &format!("{SWEEP} --batch-timeout 300"));
@@ -114,6 +185,29 @@ fn without_a_cache_the_typed_command_runs_and_a_refusal_names_the_variable() {
     measure(place, "node/cache", "");
     let (status, screen) = run(place, "node/cache", "sweep --name mine --runs 2");
     assert!(status != 0 && screen.contains("XDG_CACHE_HOME"), "{screen}");
+}
+
+#[test]
+fn an_exported_secret_is_hidden_in_a_crash_and_reaches_the_replay() {
+    let place = &Place::new();
+    program(
+        &place.path("node"),
+        "#!/bin/sh\necho \"panic: $MY_TOKEN\" >&2; exit 1\n",
+    );
+    let sweep = format!(
+        "{SWEEP} --bin ./node --batch-timeout none --challenge 3e --skip-preflight --node-env MY_TOKEN=***"
+    );
+    let mut command = place.bench(&Vec::from_iter(sweep.split(' ')));
+    let output = command.env("MY_TOKEN", "hunter2222").output().unwrap();
+
+    let screen = stderr(&output) + &stdout(&output);
+    let rows = fs::read_to_string(place.path("results/mine/sweep.csv")).unwrap();
+    assert!(rows.contains("panic: ***"), "{rows}");
+    assert!(
+        !screen.contains("hunter2222") && !rows.contains("hunter2222"),
+        "{screen}"
+    );
+    assert!(screen.contains("--node-env 'MY_TOKEN=***'"), "{screen}");
 }
 
 #[test]

@@ -152,6 +152,17 @@ pub fn has_notes(folder: &Path) -> bool {
     })
 }
 
+/// Fails if the user has added a column to the file in `folder`, and saved it in an encoding that we cannot keep.
+pub fn ensure_notes_are_text(folder: &Path) -> anyhow::Result<()> {
+    let path = folder.join(ALL_RUNS_FILE);
+    match text::read(&path) {
+        Err(error) if has_notes(folder) => {
+            Err(error).with_context(|| format!("cannot read {}", path.display()))
+        }
+        _ => Ok(()),
+    }
+}
+
 /// Returns the [`Entry::notes`] of each row, or nothing if the table has only our columns.
 fn notes_in(table: &Table<'_>) -> Vec<Vec<(String, String)>> {
     let mut rows = table.verbatim_rows();

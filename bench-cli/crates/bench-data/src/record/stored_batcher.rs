@@ -3,12 +3,12 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use bench_runner::options::secrets;
 use bench_runner::options::template::{ArgsTemplate, EnvTemplate};
 use serde::{Deserialize, Serialize};
 
 use crate::spec::RunSpec;
 use crate::spec::file::NodeTable;
-use bench_runner::options::secrets;
 
 const VARIABLE: &str = "BENCH_CLI_BATCHER_MS";
 

@@ -6,6 +6,7 @@ use bench_harness::settings::{Nemesis, Settings};
 use bench_runner::challenge::{Challenge, maelstrom_defaults};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::node::Node;
+use bench_runner::options::secrets;
 use bench_runner::options::shell;
 use bench_runner::options::usage::{differing_flags, node_flags};
 
@@ -89,6 +90,10 @@ impl SweepSpec {
             run.environment()
         };
         words.extend(node_flags(bin, run.batcher, &mut variables));
+        // An assignment would replace the exported value of a secret with the asterisks.
+        for (name, value) in variables.extract_if(.., |(_, value)| value == secrets::HIDDEN) {
+            words.extend(["--node-env".to_owned(), format!("{name}={value}")]);
+        }
         if !run.args.is_empty() {
             words.push("--".to_owned());
             words.extend(run.args.iter().cloned());

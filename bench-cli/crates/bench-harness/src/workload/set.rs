@@ -165,3 +165,24 @@ pub(super) fn unsent_value(history: &History) -> Option<Counterexample> {
     }
     None
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_single_node_gets_the_topology_that_maelstrom_sends() {
+        for (topology, expected) in [
+            (Topology::Line, json!({})),
+            (Topology::Grid, json!({"n0": []})),
+        ] {
+            let set = Set {
+                topology: Some(topology),
+                next_value: 0,
+                next_is_read: false,
+            };
+            let call = set.set_up(&["n0".to_owned()]).unwrap();
+            assert_eq!(call.fields["topology"], expected);
+        }
+    }
+}

@@ -1,12 +1,13 @@
 //! The results below a grid whose user has not asked for them. Each takes one line, and only a failure gets a block.
 
+use std::collections::BTreeSet;
+
 use bench_analysis::Conclusions;
+use bench_analysis::conclusions::Curve;
 use bench_analysis::conclusions::{Candidate, ChallengeOutcome, ChallengeResult, Doubt, Miss};
 use bench_data::record::Metric;
 
 use super::{Ending, MAX_BLOCKS, Part, cause, caveats, figures, undecided, untested_partitions};
-use bench_analysis::conclusions::Curve;
-use std::collections::BTreeSet;
 
 /// Returns a line for each result that has no block in the [`ending`], and one on what was not tested.
 pub fn lines(conclusions: &Conclusions<'_>) -> Vec<String> {

@@ -1,11 +1,11 @@
 //! The table of the fitted lines.
 
 use bench_analysis::{Conclusions, Fit, Series};
+use bench_data::record::Quantile;
 use bench_runner::output::sheet::Sheet;
 
 use super::cells::range;
 use crate::sentences::equation;
-use bench_data::record::Quantile;
 
 /// Builds the table of linear fits, one row per series and quantile. A warning explains each missing fit.
 pub(crate) fn fit_table(conclusions: &Conclusions<'_>) -> Sheet {

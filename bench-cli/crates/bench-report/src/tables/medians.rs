@@ -6,6 +6,7 @@ use bench_analysis::conclusions::{Curve, Row, RowVerdict};
 use bench_analysis::passing::ConfigurationVerdict;
 use bench_analysis::series::in_place_of_timeout;
 use bench_analysis::{Conclusions, Series};
+use bench_data::model::MessageModel;
 use bench_data::record::Metric;
 use bench_data::spec::{Limits, Parameter};
 use bench_data::stats::median::Spread;
@@ -13,7 +14,6 @@ use bench_runner::output::sheet::Sheet;
 
 use super::cells::axis_title;
 use crate::plot::{Metrics, Selection};
-use bench_data::model::MessageModel;
 
 /// The title of the column that compares measured messages with the message model.
 pub(crate) const ABOVE_MODEL: &str = "vs. theory";
@@ -75,6 +75,7 @@ fn build(
     metrics.retain(|metric| chosen.allows(*metric));
 
     let mut sheet = Sheet::new(&["series", &axis_title(series)]);
+    sheet.has_two_keys = true;
     sheet.header.extend(
         metrics
             .iter()

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use anyhow::ensure;
+use anyhow::Context as _;
 
 /// Stands for the value of a secret. A command that has it takes the value from its own environment.
 pub const HIDDEN: &str = "***";
@@ -62,16 +62,18 @@ pub(crate) fn keep_read(name: &str, value: &str) -> String {
     }
 }
 
-/// Fails if the value of a secret among `variables` is neither typed nor in the environment.
-pub fn ensure_known(variables: &[(String, String)]) -> anyhow::Result<()> {
+/// Takes the secrets among `variables` that were not typed from the environment, so that messages hide them too.
+///
+/// # Errors
+/// If the environment lacks one.
+pub fn load_inherited(variables: &[(String, String)]) -> anyhow::Result<()> {
     for (name, value) in variables {
-        ensure!(
-            value != HIDDEN
-                || !is_secret(name, value)
-                || values().contains_key(name)
-                || std::env::var_os(name).is_some(),
-            "the value of {name} is a secret, and so is not stored; give --node-env {name}=VALUE, or export {name}"
-        );
+        if value == HIDDEN && is_secret(name, value) && !values().contains_key(name) {
+            let inherited = std::env::var(name).ok().with_context(|| {
+                format!("the value of {name} is a secret, and so is not stored; give --node-env {name}=VALUE, or export {name}")
+            })?;
+            values().insert(name.clone(), inherited);
+        }
     }
     Ok(())
 }
@@ -159,8 +161,8 @@ mod tests {
         assert_eq!(variables[0].1, HIDDEN);
         assert_eq!(revealed(&variables)[0].1, "a=b{c 4711");
         assert_eq!(hidden_in_text("bad token a=b{c 4711!"), "bad token ***!");
-        assert!(ensure_known(&variables).is_ok());
-        assert!(ensure_known(&[("UNTYPED_TOKEN".to_owned(), HIDDEN.to_owned())]).is_err());
+        assert!(load_inherited(&variables).is_ok());
+        assert!(load_inherited(&[("UNTYPED_TOKEN".to_owned(), HIDDEN.to_owned())]).is_err());
     }
 
     #[test]

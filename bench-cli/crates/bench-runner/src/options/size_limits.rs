@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use bench_harness::settings::{Concurrency, InvalidSetting, Settings};
+use bench_harness::settings::{Concurrency, InvalidSetting, Settings, Topology};
 
 /// The most runs of a command, and so the most shards.
 pub const MAX_RUNS: u64 = 1_000_000;
@@ -15,6 +15,8 @@ pub const MAX_JOBS: u64 = 1000;
 const MAX_OPERATIONS: f64 = 3e6;
 /// Every node keeps a copy of every value.
 const MAX_COPIES: f64 = 1e8;
+/// In a total topology, the message that every node gets grows with the square of their number.
+const MAX_NODES_IN_TOTAL_TOPOLOGY: usize = 1000;
 /// Timers tick even while no operation is made.
 const MAX_SECONDS: f64 = 1e5;
 
@@ -61,6 +63,12 @@ pub fn ensure_size_can_run(
     max_operations: Option<u64>,
 ) -> Result<(), InvalidSetting> {
     ensure_each_can_run(settings)?;
+
+    if settings.topology == Topology::Total && settings.node_count > MAX_NODES_IN_TOTAL_TOPOLOGY {
+        return Err(InvalidSetting(format!(
+            "--topology total has at most {MAX_NODES_IN_TOTAL_TOPOLOGY} nodes; lower --node-count, or choose another --topology"
+        )));
+    }
 
     let operations = (settings.rate * settings.time_limit.as_secs_f64())
         .min(max_operations.map_or(f64::MAX, |max| max as f64))

@@ -36,7 +36,10 @@ pub fn document(title: &str, refresh: Option<u32>, body: Markup, scripts: Markup
                 title { (printable(html! { (title) })) }
                 style { (PreEscaped(STYLE)) }
             }
-            body { (printable(body)) (scripts) }
+            body {
+                (printable(body)) (scripts)
+                @if refresh.is_some() { script { (PreEscaped(include_str!("scroll.js"))) } }
+            }
         }
         "\n"
     };
@@ -106,7 +109,12 @@ pub fn sheet(caption: &str, sheet: &Sheet) -> Markup {
             }
         }
     };
-    table(&caption, None, &header, rows)
+    table(
+        &caption,
+        sheet.has_two_keys.then_some("two-keys"),
+        &header,
+        rows,
+    )
 }
 
 /// Wraps `<tr>` elements in a table that scrolls horizontally. `header` has the title of each column, and

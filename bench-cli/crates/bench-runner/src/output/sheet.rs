@@ -22,6 +22,8 @@ pub struct Sheet {
     pub rows: Vec<Vec<String>>,
     /// The indices of the numeric columns, which are right-aligned. By default, all but the first.
     pub numbers: Range<usize>,
+    /// Whether a row is identified by its first two cells, and not by the first alone.
+    pub has_two_keys: bool,
 }
 
 impl Sheet {
@@ -32,12 +34,14 @@ impl Sheet {
             header,
             rows: Vec::new(),
             numbers: 1..usize::MAX,
+            has_two_keys: false,
         }
     }
 
     /// Removes the column of this name, if there is one.
     pub fn remove(&mut self, name: &str) {
         if let Some(index) = self.header.iter().position(|title| title == name) {
+            self.has_two_keys &= index > 1;
             self.header.remove(index);
             self.rows.iter_mut().for_each(|row| drop(row.remove(index)));
         }

@@ -16,7 +16,7 @@ use crate::linux::Needs;
 use crate::project::Project;
 use crate::snapshot::Snapshot;
 use crate::tree::{self, parent, read};
-use crate::{Profile, cache, references, shown};
+use crate::{Profile, cache, references, shown, trust};
 
 const WITHOUT_GIT: &str = "Cargo ran in a copy of the source, which has no .git. If build.rs needs that, let it go on \
     without, or let the node read BATCH_TIMEOUT_MS and give --bin instead of --source.";
@@ -71,29 +71,20 @@ impl Metadata {
                 shown(path).display()
             ))
         })?;
-        let text = output(
-            Command::new("cargo")
-                .args(["metadata", "--no-deps", "--format-version", "1"])
-                .current_dir(folder),
-            None,
-        )
-        .map_err(with_advice_on_members)?;
+        let mut cargo = Command::new("cargo");
+        cargo.args(["metadata", "--no-deps", "--format-version", "1"]);
+        if trust::may_run_tools_of_project() {
+            cargo.current_dir(folder);
+        } else {
+            // The working directory selects the toolchain and Cargo's configuration.
+            cargo
+                .current_dir("/")
+                .arg("--manifest-path")
+                .arg(folder.join("Cargo.toml"));
+        }
+        let text = output(&mut cargo, None)?;
         serde_json::from_str(&text).context("cannot read the output of cargo metadata")
     }
-}
-
-/// Cargo takes each folder that a pattern in `members` matches for a package, even the one that a sweep has just made.
-fn with_advice_on_members(error: anyhow::Error) -> anyhow::Error {
-    let text = format!("{error:#}");
-    if !text.contains("failed to load manifest for workspace member")
-        || !text.contains("No such file")
-    {
-        return error;
-    }
-    anyhow!(
-        "{text}\nIf that folder is the one for the results, a pattern in `members` covers it. Add it to `exclude` in the workspace's \
-         Cargo.toml, as in exclude = [\"results\"], or give --out with a folder outside the workspace."
-    )
 }
 
 impl Target {

@@ -10,11 +10,11 @@ use anyhow::{Context as _, anyhow, ensure};
 use bench_data::spec::{Node, RunSpec};
 use bench_runner::options::engine::ClockKind;
 use bench_runner::options::node::NodeCommand;
+use bench_runner::options::secrets;
 use bench_runner::program::{Unrunnable, is_executable};
 
 use super::Backend;
 use super::locate::{Launcher, Places};
-use bench_runner::options::secrets;
 
 /// The subcommand that runs the bundled node. Maelstrom's `--bin` takes only a path, so the subcommand is
 /// passed as the node's first argument.
@@ -138,7 +138,7 @@ impl Programs {
         };
         command.args.extend(run.args.iter().cloned());
         command.env = run.environment();
-        secrets::ensure_known(&command.env)?;
+        secrets::load_inherited(&command.env)?;
         command.batcher = run.batcher;
         Ok(command)
     }

@@ -47,7 +47,7 @@ pub(crate) const EXTENSION_FILE: &str = "extension.toml";
 pub(crate) const SOURCE_FILE: &str = "source.toml";
 
 /// The file that has the path of `--maelstrom`, for later commands on the sweep.
-pub(crate) const MAELSTROM_FILE: &str = "maelstrom.toml";
+pub const MAELSTROM_FILE: &str = "maelstrom.toml";
 
 /// The file that keeps the files of runs out of the user's repository.
 pub(crate) const IGNORE_FILE: &str = ".gitignore";

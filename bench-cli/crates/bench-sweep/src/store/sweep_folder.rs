@@ -8,6 +8,7 @@ use anyhow::Context as _;
 use bench_analysis::runs::{Check, patch_file};
 use bench_data::recent;
 use bench_data::record::RunRecord;
+use bench_data::record::all_runs;
 use bench_data::record::attempts::{self, Replaced};
 use bench_data::spec::description::Description;
 use bench_data::spec::file::SPEC_FILE;
@@ -81,6 +82,7 @@ impl SweepFolder {
     /// If another command has the lock, or a file cannot be moved.
     pub fn lock(directory: &Path) -> anyhow::Result<Lock> {
         let lock = Lock::take(directory)?;
+        all_runs::ensure_notes_are_text(directory)?;
         Relocation::complete(directory)?;
         folder::remove_temporary_files(directory);
         session::set_aside_orphans(directory)?;

@@ -43,15 +43,34 @@ fn launch_flags(spec: &SweepSpec, build: &Build) -> Vec<Vec<String>> {
 
 /// Notes that `flag`, with its value, has been typed for `sweep`.
 pub(crate) fn note(sweep: &Path, flag: &[String]) {
-    if let Some(folder) = writable_folder()
-        && let Err(error) = fs::write(folder.join(digest(sweep, flag)), "")
-    {
-        log::warn!("cannot write to {}: {error}", folder.display());
+    let Some(folder) = writable_folder() else {
+        return;
+    };
+    for part in parts(flag) {
+        if let Err(error) = fs::write(folder.join(digest(sweep, &part)), "") {
+            log::warn!("cannot write to {}: {error}", folder.display());
+        }
     }
 }
 
 pub(crate) fn has_note(sweep: &Path, flag: &[String]) -> bool {
-    folder_of_notes().is_some_and(|folder| folder.join(digest(sweep, flag)).exists())
+    folder_of_notes().is_some_and(|folder| {
+        parts(flag)
+            .iter()
+            .all(|part| folder.join(digest(sweep, part)).exists())
+    })
+}
+
+/// Splits a `--param` into one flag for each value, since a later command may run only some of them.
+fn parts(flag: &[String]) -> Vec<Vec<String>> {
+    if let [name, assignment] = flag
+        && name == "--param"
+        && let Some((parameter, list)) = assignment.split_once('=')
+    {
+        let of_value = |value: &str| vec![name.clone(), format!("{parameter}={value}")];
+        return list.split(',').map(of_value).collect();
+    }
+    vec![flag.to_vec()]
 }
 
 /// Returns what a refusal must add if no note can be written, since the user would meet it again and again.

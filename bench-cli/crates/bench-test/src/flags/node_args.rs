@@ -8,6 +8,7 @@ use bench_harness::settings::Settings;
 use bench_runner::options::durations::DefaultUnit;
 use bench_runner::options::list::{self, Choice};
 use bench_runner::options::node::NodeCommand;
+use bench_runner::options::secrets;
 use bench_runner::options::setting_table::SettingDef;
 use bench_runner::options::template::{self, BATCH_TIMEOUT};
 use bench_runner::options::usage::{BATCH_TIMEOUT_VARIABLE, UsageError};
@@ -15,7 +16,6 @@ use bench_source::{Conditions, Effort, Found, Profile, Purpose, Recipe, Source, 
 use clap::{ArgGroup, Args};
 
 use super::shared::{BatcherArgs, BuildArgs, LaunchArgs, SourceArgs, variable};
-use bench_runner::options::secrets;
 
 #[derive(Clone, Debug, Args)]
 #[command(mut_arg("node_args", |flag| flag.requires("program")), mut_arg("node_env", |flag| flag.requires("program")))]
@@ -59,7 +59,7 @@ impl NodeArgs {
             env: node_env.clone(),
             ..NodeCommand::default()
         };
-        secrets::ensure_known(&node.env)?;
+        secrets::load_inherited(&node.env)?;
 
         let bindings = self.bindings()?;
         let timeout = bindings.iter().find(|(name, ..)| *name == BATCH_TIMEOUT);

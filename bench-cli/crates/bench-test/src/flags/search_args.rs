@@ -10,6 +10,8 @@ use bench_runner::config::{DATA_VARIABLE, ensure_valid_settings};
 use bench_runner::options::durations::DefaultUnit;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::setting_table::SettingDef;
+use bench_runner::options::size_limits::ensure_size_can_run;
+use bench_runner::options::size_limits::{MAX_JOBS, MAX_RUNS, MAX_SOAK_RUNS, count};
 use bench_runner::options::usage::UsageError;
 use bench_runner::options::value_list::ValueList;
 use bench_runner::parallel::cores;
@@ -21,7 +23,6 @@ use super::node_args::NodeArgs;
 use super::settings_args::{SettingsArgs, positive};
 use super::shared::{BuildArgs, ClockArgs, VerbosityArgs};
 use crate::search::{Explorer, Search, tactic_named};
-use bench_runner::options::size_limits::{MAX_JOBS, MAX_RUNS, MAX_SOAK_RUNS, count};
 
 /// How long a search runs if neither `--for` nor `--runs` is given.
 const DEFAULT_TIME: Duration = Duration::from_secs(300);
@@ -182,6 +183,7 @@ impl SearchArgs {
         }
         let given = &self.settings.given;
         let settings = self.settings.applied_to(self.base_settings()?)?;
+        ensure_size_can_run(&settings, None)?;
         let has_clients = given.contains_key("concurrency");
         if has_clients {
             ensure_valid_settings(&settings)?;

@@ -9,12 +9,12 @@ use bench_runner::challenge::RunLimits;
 use bench_runner::errln;
 use bench_runner::options::durations::DefaultUnit;
 use bench_runner::options::engine::EngineKind;
+use bench_runner::options::secrets;
 use bench_source::Vary;
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 
 use super::settings_args::positive;
-use bench_runner::options::secrets;
 
 /// The flags that give the node its arguments and its environment. Their placeholders are not yet checked.
 #[derive(Clone, Debug, Args)]
@@ -115,7 +115,7 @@ pub struct OwnLimitArgs {
     /// Limit on messages between nodes per operation
     #[arg(long, value_name = "N", value_parser = messages)]
     max_msgs_per_op: Option<f64>,
-    /// Limit on the median latency, the time until no read lacks a value
+    /// Limit on the median stable latency
     #[arg(long, value_name = "TIME", value_parser = latency, hide_short_help = true)]
     max_median: Option<Duration>,
     /// Limit on the max latency

@@ -16,9 +16,10 @@ use bench_runner::error::RunError;
 use bench_runner::options::engine::{ClockKind, EngineKind};
 use bench_runner::options::node::NodeCommand;
 use bench_runner::options::setting_table::SettingDef;
+use bench_runner::options::size_limits;
 use bench_runner::options::start_date::StartDate;
 use bench_runner::options::usage::{PROGRAM, UsageError, random_seed};
-use bench_runner::signals::SIGNAL_EXIT_BASE;
+use bench_runner::signals::{self, SIGNAL_EXIT_BASE};
 use bench_runner::text;
 use bench_source::NeedsBuild;
 use clap::parser::ValueSource;
@@ -34,7 +35,6 @@ use super::{no_effect, refusal};
 use crate::suite::plan_file::PlanFile;
 use crate::suite::roster::Roster;
 use crate::suite::{CRASHED_STATUS, Keep, STALE_STATUS, TestCase, TestSuite, anchor};
-use bench_runner::options::size_limits;
 
 /// The maximum width of help texts, in columns.
 pub const HELP_WIDTH: usize = 100;
@@ -96,12 +96,9 @@ impl Invocation {
     pub fn prepare(arguments: &[OsString]) -> Result<(Invocation, Roster), EarlyExit> {
         if split_flag(arguments, "--build").0.is_some() {
             let args = TestArgs::from_arg_matches(&matches(arguments)?)?;
-            let failed = |error| EarlyExit {
-                status: CRASHED_STATUS,
-                ..EarlyExit::from(error)
-            };
             if args.node_flags.source.source.is_none() {
-                args.build.run(args.verbosity.quiet).map_err(failed)?;
+                signals::interruptible(|| args.build.run(args.verbosity.quiet))
+                    .map_err(|error| failed_build(error, arguments))?;
             }
         }
         Invocation::parse(arguments)
@@ -304,8 +301,8 @@ fn split_flag(arguments: &[OsString], flag: &str) -> (Option<String>, Vec<OsStri
 #[command(after_long_help = "Exit status:
   0    All tests passed
   1    A test failed
-  2    Undecided: Maelstrom's :unknown, a finding in doubt, a replay that checked nothing, or a
-       challenge without a program
+  2    Undecided: Maelstrom's :unknown, a finding in doubt with --strict, a replay that checked
+       nothing, or a challenge without a program
   3    The plan of --replay is stale (not in Maelstrom)
   130  Interrupted
   253  bench-cli could not continue, or a node flooded its output (not in Maelstrom)

@@ -8,12 +8,12 @@ use bench_harness::schedule::{Plan, PlanOption};
 use bench_harness::settings::{
     Latency, LatencyDistribution, MessageFaults, Noise, Settings, Topology,
 };
+use bench_runner::shrink::reduce;
 
 use super::candidate::Candidate;
 use super::explorer::Session;
 use super::focus::disturbances;
 use super::{FailedTrial, SearchStage, Trial, simplify};
-use bench_runner::shrink::reduce;
 
 /// The number of seeds to try for each simplified trial, in each pass. The first pass uses few seeds, to
 /// quickly remove settings that have no effect on the failure.

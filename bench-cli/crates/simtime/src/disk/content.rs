@@ -236,9 +236,9 @@ impl Content {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-
     use std::collections::BTreeSet;
+
+    use super::*;
 
     fn write(offset: usize, byte: u8, length: usize) -> Change {
         Change {

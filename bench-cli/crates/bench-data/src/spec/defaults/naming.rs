@@ -1,14 +1,16 @@
 //! The flags that a command must repeat, because the stored sweep may not choose them.
 //!
 //! A program is always named with `--bin`. Whatever else decides which code runs (the source, its build command, the
-//! node's arguments and environment) is kept only if it has been typed on this machine.
+//! node's arguments and environment, and the words that fill their placeholders) is kept only if it has been typed on this machine.
 
 use bench_runner::options::shell;
+use bench_runner::options::value::Value;
+use bench_runner::options::value_list::ValueList;
 
-use super::stored_flag::{StoredFlag, user_variables};
-use super::{StoredDefaults, TypedCommand};
+use super::stored_flag::{StoredFlag, is_passed_to, user_variables};
+use super::{StoredDefaults, TypedCommand, read_values};
 use crate::spec::description::Description;
-use crate::spec::parameter::STRATEGY;
+use crate::spec::parameter::{Parameter, STRATEGY};
 
 /// The flags without which a command would run other code than its sweep has measured.
 #[derive(Debug, thiserror::Error)]
@@ -65,7 +67,10 @@ impl StoredDefaults {
             .iter()
             .any(|flag| matches!(flag, StoredFlag::Variable(variable) if variable.is_secret()));
         if is_untyped || has_secret {
-            flags.extend(left.iter().flat_map(StoredFlag::words));
+            flags.extend(
+                left.into_iter()
+                    .flat_map(|flag| with_typed_values(flag, command).words()),
+            );
             reason = if is_untyped {
                 "its sweep.toml names code that has not been typed on this machine"
             } else {
@@ -101,6 +106,19 @@ impl StoredDefaults {
                     && !command.clears_variables
                     && user_variables(&file.node).next().is_none()
             }
+            // A word that fills a placeholder may name a script.
+            StoredFlag::Parameter(name, stored) => {
+                let listed = file
+                    .parameters
+                    .get(name)
+                    .map(|list| words(name, list))
+                    .unwrap_or_default();
+                is_continued
+                    && is_passed_to(&self.description.file.node, name)
+                    && words(name, stored)
+                        .iter()
+                        .any(|word| !listed.contains(word))
+            }
             _ => false,
         }
     }
@@ -120,4 +138,34 @@ impl StoredDefaults {
             (stored, named) => stored == named,
         }
     }
+}
+
+/// Returns the values in the `list` of a `--param` that are neither numbers nor durations.
+fn words(parameter: &str, list: &ValueList) -> Vec<Value> {
+    let choices = read_values(&Parameter::User(parameter.to_owned()), &list.0);
+    let values = choices.into_iter().map(|choice| choice.value);
+    values
+        .filter(|value| matches!(value, Value::Word(_)))
+        .collect()
+}
+
+/// Adds the values that `command` lists to a stored `--param`, whose flag would otherwise override them.
+fn with_typed_values(flag: StoredFlag, command: &TypedCommand) -> StoredFlag {
+    let StoredFlag::Parameter(name, stored) = flag else {
+        return flag;
+    };
+    let parameter = Parameter::User(name.clone());
+    let known = read_values(&parameter, &stored.0);
+    let typed = command.description.file.parameters.get(&name);
+
+    let mut list = stored.0;
+    for choice in typed
+        .iter()
+        .flat_map(|typed| read_values(&parameter, &typed.0))
+    {
+        if !known.contains(&choice) {
+            list = format!("{list},{}", choice.text);
+        }
+    }
+    StoredFlag::Parameter(name, ValueList(list))
 }

@@ -9,7 +9,6 @@ use super::anomalies::{Analysis, Anomaly, AnomalyKind, InventedMessage};
 use super::operations::{LogAction, LogOperation, LogOperations};
 use crate::checker::Exceptions;
 use crate::checker::counterexample::CAUSES_FIRST;
-
 use crate::workload::prelude::*;
 
 /// Returns one counterexample per anomaly type, omitting anomalies that follow from those already reported.

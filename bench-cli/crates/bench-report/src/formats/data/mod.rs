@@ -9,6 +9,7 @@ mod series_keys;
 
 use std::collections::HashMap;
 
+use bench_analysis::conclusions::Curve;
 use bench_analysis::pareto::Fronts;
 use bench_analysis::{Conclusions, Fit, Series};
 use bench_data::record::columns::{Cell, Column};
@@ -18,7 +19,6 @@ use bench_harness::settings::WorkloadKind;
 use serde::{Serialize, Serializer};
 
 use self::series_keys::SeriesKeys;
-use bench_analysis::conclusions::Curve;
 
 /// Renders `sweep.json`: an array with one object per run. The keys are the columns of `sweep.csv`, in the
 /// same order. A missing metric is `null`.

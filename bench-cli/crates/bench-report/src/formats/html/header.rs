@@ -6,7 +6,7 @@ use bench_data::spec::Parameter;
 use bench_data::spec::names::{distinct, first_names};
 use bench_harness::plural::count;
 use bench_runner::options::engine::EngineKind;
-use bench_runner::output::html::prose;
+use bench_runner::output::html::{join, prose};
 use maud::{Markup, html};
 
 use crate::sentences::failures::shown_series;
@@ -25,8 +25,25 @@ pub(super) fn render(report: &SweepReport<'_>, conclusions: &Conclusions<'_>) ->
     }
 }
 
-/// Returns the series, engines and start time of a sweep, which identify it better than its folder name.
-pub(super) fn heading(records: &[RunRecord]) -> String {
+/// Renders the series, engines and start time of a sweep, which identify it better than its folder name.
+pub(super) fn heading(records: &[RunRecord]) -> Markup {
+    let [subjects, engines, began] = identity(records);
+    let parts = [subjects, engines]
+        .into_iter()
+        .filter(|part| !part.is_empty());
+    // A browser would break a date at its hyphens.
+    let began = (!began.is_empty()).then(|| html! { time { (began) } });
+    join(parts.map(|part| html! { (part) }).chain(began), " · ")
+}
+
+/// Like [`heading`], as the title of a window.
+pub(super) fn title(records: &[RunRecord]) -> String {
+    let mut parts = identity(records).to_vec();
+    parts.retain(|part| !part.is_empty());
+    parts.join(" · ")
+}
+
+fn identity(records: &[RunRecord]) -> [String; 3] {
     let subjects = first_names(&distinct(records.iter().map(RunRecord::series)), 4);
     let engine = |record: &RunRecord| match record.run.engine {
         EngineKind::Embedded => "real time".to_owned(),
@@ -43,14 +60,8 @@ pub(super) fn heading(records: &[RunRecord]) -> String {
         .iter()
         .filter_map(|record| record.measured.started_at)
         .min();
-    // No-break spaces keep the timestamp on one line.
-    let began = began.map(|at| at.strftime("%Y-%m-%d\u{a0}%H:%M\u{a0}UTC").to_string());
-    [subjects, engines]
-        .into_iter()
-        .filter(|part| !part.is_empty())
-        .chain(began)
-        .collect::<Vec<_>>()
-        .join(" · ")
+    let began = began.map(|at| at.strftime("%Y-%m-%d %H:%M UTC").to_string());
+    [subjects, engines, began.unwrap_or_default()]
 }
 
 /// Renders the progress bar of a running sweep.

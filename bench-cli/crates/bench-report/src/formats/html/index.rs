@@ -4,6 +4,7 @@ use bench_data::record::RunRecord;
 use bench_harness::plural::count;
 use bench_runner::output::html;
 use bench_runner::store::verdict::{Outcome, StoredVerdict};
+use jiff::civil::DateTime;
 use maud::{Markup, html};
 
 use super::header::{heading, progress};
@@ -132,7 +133,9 @@ fn test_row(
         .chain([link("", "all")]);
     html! {
         tr {
-            th scope="row" class="date" { (start_time(started).as_deref().unwrap_or(started)) }
+            th scope="row" {
+                time { (start_time(started).map_or(started.clone(), |start| start.strftime("%F %T").to_string())) }
+            }
             td class="text" { (workload) }
             td.text.prose.bad[verdict.outcome != Outcome::Passed] {
                 (link(files.first().copied().unwrap_or_default(), &verdict.sentence))
@@ -142,19 +145,9 @@ fn test_row(
     }
 }
 
-/// Formats a folder name such as `20260101T093000.000+0100` as `2026-01-01 09:30:00`.
-fn start_time(name: &str) -> Option<String> {
-    let (date, time) = name
-        .get(..15)
-        .filter(|start| start.is_ascii())?
-        .split_once('T')?;
-    let [year, month, day] = [date.get(..4)?, date.get(4..6)?, date.get(6..8)?];
-    Some(format!(
-        "{year}-{month}-{day} {}:{}:{}",
-        time.get(..2)?,
-        time.get(2..4)?,
-        time.get(4..6)?
-    ))
+/// Reads a folder name such as `20260101T093000.000+0100`.
+pub fn start_time(name: &str) -> Option<DateTime> {
+    DateTime::strptime("%Y%m%dT%H%M%S", name.get(..15)?).ok()
 }
 
 fn entry(listed: &Listed) -> Markup {
@@ -255,7 +248,7 @@ mod tests {
             "<a href=\"./a%20%3Cb%3E/report.html\">a &lt;b&gt;</a>",
             "<a href=\"./live/x/sweep.csv\">sweep.csv</a>",
             "<p class=\"bad\">no &lt;columns&gt;</p>",
-            "<p>hub · real time · 2026-01-01\u{a0}00:00\u{a0}UTC</p>",
+            "<p>hub · real time · <time>2026-01-01 00:00 UTC</time></p>",
             "http-equiv=\"refresh\"",
         ] {
             at(part);

@@ -68,8 +68,7 @@ pub fn render(
         }
     };
 
-    let heading = header::heading(report.sweep.records);
-    let title = format!("{heading} – {}", report.title).replace('\u{a0}', " ");
+    let title = format!("{} – {}", header::title(report.sweep.records), report.title);
     let script = html! { script { (PreEscaped(SCRIPT)) } };
     html::document(&title, is_running.then_some(REFRESH_SECONDS), body, script)
 }
@@ -230,7 +229,7 @@ mod tests {
         report.sweep.spec = Some(&spec);
         let page = page(&report);
         for part in [
-            "<h1>a &lt;sweep&gt;: hub · real time · 2026-01-01\u{a0}00:00\u{a0}UTC</h1>",
+            "<h1>a &lt;sweep&gt;: hub · real time · <time>2026-01-01 00:00 UTC</time></h1>",
             "<title>hub · real time · 2026-01-01 00:00 UTC – a &lt;sweep&gt;</title>",
             "<code>bench-cli sweep --spec a</code>",
             "role=\"img\" aria-label=\"One &amp; all\"><svg width=\"1\">",

@@ -1,5 +1,6 @@
 //! The fitted lines on a terminal: equations for one series, and a table with a row each for several.
 
+use bench_analysis::Fit;
 use bench_analysis::conclusions::Curve;
 use bench_analysis::rounding::Rounded;
 use bench_analysis::runs::NodeVariant;
@@ -12,7 +13,6 @@ use super::columns;
 use crate::plot::{Metrics, Selection};
 use crate::sentences::slope_remark::SlopeRemark;
 use crate::sentences::{equation, fit_remarks};
-use bench_analysis::Fit;
 
 const R_SQUARED: &str = "R²";
 

@@ -1,9 +1,10 @@
 //! Extracts from a history the times of client operations and faults.
 
-use crate::plot::style::Colour;
 use bench_harness::history::{Function, History, OpType};
 use bench_harness::nemesis::timeline;
 use bench_harness::settings::Fault;
+
+use crate::plot::style::Colour;
 
 /// Nanoseconds per second.
 const SECOND: f64 = 1e9;

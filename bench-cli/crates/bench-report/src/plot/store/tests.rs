@@ -2,8 +2,9 @@
 
 use std::fs;
 
-use super::*;
 use bench_harness::history::file::read_edn;
+
+use super::*;
 
 fn recorded(run: &str) -> History {
     let path = Path::new(env!("CARGO_MANIFEST_DIR"))

@@ -3,6 +3,7 @@
 use anyhow::ensure;
 use bench_analysis::Series;
 use bench_data::record::{Quantile, RunRecord};
+use bench_data::spec::names::first_names;
 
 use super::grid::Grid;
 use super::group::Group;
@@ -18,7 +19,6 @@ use crate::plot::layout::{self, MARGIN};
 use crate::plot::levels::{self, Levels};
 use crate::plot::runs::nothing_to_draw;
 use crate::plot::style::{INK, PALE};
-use bench_data::spec::names::first_names;
 
 /// With more series, the figure would be no overview, and slow to render.
 const MAX_SERIES: usize = 36;
@@ -266,8 +266,10 @@ fn add_shared_notes(
         }
     }
     for entry @ (symbol, meaning) in &all {
-        // One symbol with several meanings must say which series each is about.
-        if all.iter().filter(|(other, _)| other == symbol).count() == 1 {
+        // One symbol with several meanings must say which series each is about, and so must a range that only some have.
+        let is_range_of_some =
+            *symbol == KeySymbol::Hollow && !symbols.iter().all(|own| own.contains(entry));
+        if all.iter().filter(|(other, _)| other == symbol).count() == 1 && !is_range_of_some {
             caption.add_note(Some(*symbol), meaning);
             continue;
         }

@@ -2,6 +2,7 @@
 
 use anyhow::ensure;
 use bench_analysis::{Series, caveat};
+use bench_data::record::Quantile;
 use bench_data::record::RunRecord;
 
 use super::scale::MetricScale;
@@ -17,7 +18,6 @@ use crate::plot::page::Page;
 use crate::plot::runs::{self, nothing_to_draw};
 use crate::plot::style::{self, GREEN, Look};
 use crate::plot::{Content, metrics};
-use bench_data::record::Quantile;
 
 // Lengths are in pixels.
 /// Above the charts, for stars.

@@ -8,6 +8,7 @@ use serde::Deserialize;
 
 use crate::cache::within;
 use crate::toolchain::output;
+use crate::trust;
 
 /// Most installers add such a package to `sys.path`. setuptools only records its folder.
 const QUESTION: &str = r#"
@@ -34,11 +35,12 @@ pub(super) struct Installed {
 
 impl Installed {
     pub(crate) fn ask(interpreter: &str) -> Installed {
-        if !interpreter
+        let is_python = interpreter
             .rsplit('/')
             .next()
-            .is_some_and(|name| name.starts_with("py"))
-        {
+            .is_some_and(|name| name.starts_with("py"));
+        let is_on_path = !interpreter.contains('/');
+        if !is_python || !(is_on_path || trust::may_run_tools_of_project()) {
             return Installed::default();
         }
         let mut python = Command::new(interpreter);

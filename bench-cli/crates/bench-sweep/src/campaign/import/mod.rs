@@ -2,6 +2,7 @@
 
 mod arguments;
 mod earlier;
+pub mod named_order;
 
 use std::collections::HashSet;
 use std::fs;
@@ -21,6 +22,7 @@ use bench_harness::history;
 use bench_harness::settings::WorkloadKind;
 use bench_runner::options::batcher;
 use bench_runner::options::engine::EngineKind;
+use bench_runner::output::private::for_sharing;
 use bench_runner::store::invocation::Invocation;
 use bench_runner::{listing, text};
 use jiff::Timestamp;
@@ -30,7 +32,6 @@ pub use self::earlier::{is_import, keep_as_version};
 use super::sweep::CSV_FILE;
 use crate::engine::EngineResult;
 use crate::engine::child::stored;
-use bench_runner::output::private::for_sharing;
 
 const RESULTS_FILE: &str = "results.edn";
 const LOG_FILE: &str = "jepsen.log";

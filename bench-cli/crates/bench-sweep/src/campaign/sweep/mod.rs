@@ -193,7 +193,7 @@ pub fn validate(spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
 pub fn validate_without_engine(spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
     if spec.run_count() > MAX_RUNS {
         bail!(
-            "the sweep has more than {MAX_RUNS} runs; give fewer values, or --sample to choose among them"
+            "the sweep has more than {MAX_RUNS} runs; give fewer values, or --sample to choose among them, or lower --runs"
         );
     }
     validate_node(spec, options)

@@ -15,6 +15,7 @@ use bench_harness::{history, verdict};
 use bench_runner::explain::EXPLANATION_FILE;
 use bench_runner::options::engine::ClockKind;
 use bench_runner::options::node::NodeCommand;
+use bench_runner::output::private::for_sharing;
 use bench_runner::page::RunPage;
 
 use super::scheduler::{Completed, Job};
@@ -24,7 +25,6 @@ use crate::engine::EngineResult;
 use crate::engine::child::{LOG_FILE, latest_store};
 use crate::store::resume::ensure_not_rebuilt;
 use crate::store::{VERSION, receipts, removal, replaced};
-use bench_runner::output::private::for_sharing;
 
 /// Writes records, and reports them to the observer.
 pub(super) struct Recorder<'a, O> {
@@ -61,22 +61,26 @@ impl<O: Observer> Recorder<'_, O> {
         })
     }
 
-    pub(crate) fn keep_failed_files(&mut self, index: usize, job: &Job) -> anyhow::Result<()> {
+    pub(crate) fn vacate_directory(&mut self, index: usize, job: &Job) -> anyhow::Result<()> {
         if !self.saved.contains(&index) && self.tried[index] == 0 {
             return Ok(());
         }
         let log = self.log_in(&job.directory);
-        let failed = self
+        let Some(earlier) = self
             .records
             .iter()
-            .position(|record| !record.is_ok() && record.measured.log == log);
-        if let Some(failed) = failed
-            && job.directory.exists()
-        {
-            self.records[failed].measured.log = self.log_in(&replaced::set_aside(&job.directory)?);
-            self.csv.rewrite(&self.records)?;
-        }
-        Ok(())
+            .position(|record| record.measured.log == log)
+        else {
+            return Ok(());
+        };
+
+        let keeps_files = !self.records[earlier].is_ok() && job.directory.exists();
+        self.records[earlier].measured.log = if keeps_files {
+            self.log_in(&replaced::set_aside(&job.directory)?)
+        } else {
+            String::new()
+        };
+        self.csv.rewrite(&self.records)
     }
 
     pub(crate) fn discarded(
@@ -198,11 +202,7 @@ impl<O: Observer> Recorder<'_, O> {
             .extract_if(.., |row| row.run.identity() == identity)
             .collect();
         let mut retired = Vec::new();
-        for mut record in rows {
-            if record.is_ok() {
-                // The new attempt has overwritten its files.
-                record.measured.log.clear();
-            }
+        for record in rows {
             let reason = reason.unwrap_or_else(|| self.reason_on_resuming(&record, job));
             retired.push(Replaced { record, reason });
         }

@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 
 use bench_data::record::RunRecord;
 use bench_runner::options::durations::{DefaultUnit, parse_duration};
+use bench_runner::options::size_limits::{MAX_RUNS, count};
 
 use super::Tuner;
-use bench_runner::options::size_limits::{MAX_RUNS, count};
 
 /// A limit on the cost of a search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -15,6 +15,7 @@ use bench_runner::config::DATA_VARIABLE;
 use bench_runner::judge::Cause;
 use bench_runner::options::engine::ClockKind;
 use bench_runner::options::node::NodeCommand;
+use bench_runner::options::secrets;
 use bench_runner::options::{batcher, shell};
 use bench_runner::process::orphans;
 use bench_runner::program::PATH_WITHOUT_PYENV;
@@ -35,7 +36,6 @@ use crate::engine::{
 };
 use crate::supervise::process::Exit;
 use crate::supervise::stop::is_job_being_cancelled;
-use bench_runner::options::secrets;
 
 /// Why a child process has given no result.
 enum NoResult {

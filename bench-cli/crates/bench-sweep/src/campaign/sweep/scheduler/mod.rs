@@ -97,8 +97,8 @@ pub(super) trait Events {
     /// Returns whether all nodes of a finished run came from one build. If not, the run is repeated.
     fn is_of_one_build(&mut self, index: usize, is_ok: bool) -> bool;
 
-    /// Moves the files of a failed attempt to another directory, so that the next attempt does not overwrite them.
-    fn keep_failed_files(&mut self, _index: usize, _job: &Job) -> anyhow::Result<()> {
+    /// Frees a run's directory for its next attempt. The files of a failed attempt move aside, and no row names the others.
+    fn vacate_directory(&mut self, _index: usize, _job: &Job) -> anyhow::Result<()> {
         Ok(())
     }
 
@@ -368,7 +368,7 @@ impl<E: Execute> Scheduler<'_, E> {
         job: &Job,
         events: &mut impl Events,
     ) -> anyhow::Result<()> {
-        events.keep_failed_files(index, job)?;
+        events.vacate_directory(index, job)?;
         let node = events.node(index, job)?;
         let request = prepare(job, node, self.schedule, self.engine.as_ref())?;
         let is_only_job = self.attempts.len() == 1;

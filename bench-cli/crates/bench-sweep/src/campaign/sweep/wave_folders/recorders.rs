@@ -107,8 +107,8 @@ impl<O: Observer> Events for Recorders<'_, O> {
             .was_one_build(index, is_ok)
     }
 
-    fn keep_failed_files(&mut self, index: usize, job: &Job) -> anyhow::Result<()> {
-        self.recorder_of(index).keep_failed_files(index, job)
+    fn vacate_directory(&mut self, index: usize, job: &Job) -> anyhow::Result<()> {
+        self.recorder_of(index).vacate_directory(index, job)
     }
 
     fn discarded(
