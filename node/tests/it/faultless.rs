@@ -3,9 +3,10 @@
 
 use std::time::Duration;
 
-use crate::sim::{Latency, MS, Network, Sim, Stall};
 use node::cost_model::{self, Poisson};
 use node::{Config, PeerMessage, Plan, Request, StrategyKind, Target, Time};
+
+use crate::sim::{Latency, MS, Network, Sim, Stall};
 
 const NODES: usize = 25;
 const SECONDS: u32 = 20;

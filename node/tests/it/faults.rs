@@ -3,10 +3,11 @@
 
 use std::time::Duration;
 
-use crate::props;
-use crate::sim::{Dice, Latency, MS, Network, Partition, Sim};
 use node::{Config, PeerId, Request, StrategyKind, Target, Time, Value};
 use proptest::prelude::*;
+
+use crate::props;
+use crate::sim::{Dice, Latency, MS, Network, Partition, Sim};
 
 /// When the last fault ends, in milliseconds.
 const HEALED: u64 = 20_000;
