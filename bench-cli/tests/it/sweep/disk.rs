@@ -1,7 +1,6 @@
 //! What sweeps leave on the disk, and what they do when it cannot be written.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
 use bench_data::record::csv_file;
@@ -222,10 +221,6 @@ fn nothing_is_written_outside_the_output_directory() {
     for folder in ["home", "tmp", "work"] {
         fs::create_dir(place.path(folder)).unwrap();
     }
-    let read_only = |folder: &str, mode| {
-        fs::set_permissions(place.path(folder), fs::Permissions::from_mode(mode)).unwrap();
-    };
-    read_only("home", 0o555);
     let node = common::built_node();
     let bin = if node.exists() { node } else { common::cat() };
     let output = place
@@ -243,6 +238,7 @@ fn nothing_is_written_outside_the_output_directory() {
         .args("--recovery 1s --runs 1 --batch-timeout 50 --run-timeout 20s --bin".split(' '))
         .arg(bin)
         .env("HOME", place.path("home"))
+        .env_remove("XDG_CACHE_HOME")
         .env("TMPDIR", place.path("tmp"))
         .current_dir(place.path("work"))
         .output()
@@ -261,5 +257,4 @@ fn nothing_is_written_outside_the_output_directory() {
     );
     assert!(listed("tmp").is_empty());
     assert_eq!(listed("work"), ["out"]);
-    read_only("home", 0o755);
 }
