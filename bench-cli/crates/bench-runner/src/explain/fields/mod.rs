@@ -38,7 +38,7 @@ pub(crate) fn counters(history: &History, journal: &Journal) -> BTreeSet<String>
 
 /// Returns the first messages of a run. They show how its fields are used, so only they are parsed.
 fn sample(journal: &Journal) -> &[Message] {
-    const MAX_BYTES: usize = 2 << 20;
+    const MAX_BYTES: usize = 512 << 10;
     let mut bytes = 0;
     let fitting = journal.messages().iter().take_while(|message| {
         bytes += message.body.len();
