@@ -60,6 +60,7 @@ function hasTogether(json, key, value) {
 
 // Returns the indices of the messages that match a search, and its terms. Looks for a value, then for a key
 // with a value, and falls back to substrings.
+// oxlint-disable-next-line no-unused-vars -- view.js calls it.
 function about(text) {
   const words = text.split(/[\s,:]+/).filter(Boolean);
   const texted = (values) => [...texts.keys()].filter((i) => values.every((value) => texts[i].includes(value)));
