@@ -109,7 +109,7 @@ mod tests {
     use super::*;
 
     proptest! {
-        #![proptest_config(ProptestConfig::with_cases(256))]
+        #![proptest_config(crate::props::config(256))]
 
         #[test]
         fn the_first_is_the_earliest(

@@ -45,7 +45,7 @@ pub fn opened_with(chromium: &Path, url: &str, more: &[&str]) -> (String, Vec<St
     // On a busy machine, Chromium sometimes exits or hangs before it has opened the page.
     let mut output = start();
     for _ in 0..2 {
-        if !output.status.success() {
+        if !output.status.success() || output.stdout.is_empty() {
             output = start();
         }
     }

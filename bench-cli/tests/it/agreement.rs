@@ -124,7 +124,7 @@ fn row(
         if fault == "refuses" { 2 } else { strict },
     );
 
-    let text = command(&format!("{SOAK} --node-count 1 --for 6s"), soak);
+    let text = command(&format!("{SOAK} --node-count 1"), soak);
     if let Some((_, again)) = text.split_once("Replay: ") {
         let mut shell = Command::new("sh");
         cell(

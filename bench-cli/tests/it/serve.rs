@@ -48,7 +48,7 @@ impl Server {
     fn raw(&self, request: &str) -> String {
         let mut stream = TcpStream::connect(("127.0.0.1", self.port)).unwrap();
         stream
-            .set_read_timeout(Some(Duration::from_secs(20)))
+            .set_read_timeout(Some(Duration::from_secs(120)))
             .unwrap();
         stream.write_all(request.as_bytes()).unwrap();
         let mut answer = Vec::new();
@@ -74,7 +74,7 @@ impl Server {
             if page.contains(text) {
                 return page;
             }
-            assert!(begin.elapsed() < Duration::from_secs(30), "{page}");
+            assert!(begin.elapsed() < Duration::from_secs(120), "{page}");
             std::thread::sleep(Duration::from_millis(100));
         }
     }

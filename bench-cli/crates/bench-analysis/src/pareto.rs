@@ -418,6 +418,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(crate::props::config(256))]
+
         #[test]
         fn the_front_is_that_of_comparing_every_pair(
             settings in (1_usize..4).prop_flat_map(|repetitions| {

@@ -72,7 +72,7 @@ pub fn claims_change(line: &str) -> bool {
     // b1f6f35f puts a reservation after each figure.
     let has_two = line.matches("(within the noise)").count() == 2;
     // A version that lacks runs is not called worse.
-    verdicts.contains('→') && !verdicts.contains("undecided →")
+    verdicts.replace("undecided →", "").contains('→')
         || figures.contains("msgs/op")
             && !(has_two || is_reserved("msgs/op") && is_reserved("median"))
 }

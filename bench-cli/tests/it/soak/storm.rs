@@ -29,7 +29,7 @@ fn slow_a_storm_fails_soak_with_its_files_and_its_command() {
     }
     let folder = tempfile::tempdir().unwrap();
     let node = go_program(&fixture_node("workloads/faulty.go"));
-    let flags = "-w broadcast --node-count 2 --nemesis none --latency 1000 --runs 1 --for 1s --shrink-runs 4 -- burst";
+    let flags = "-w broadcast --node-count 2 --nemesis none --latency 1000 --runs 1 --shrink-runs 4 -- burst";
     let (text, status) = soak(&node, flags, folder.path());
     assert!(
         status == 1 && text.contains(STORM) && text.contains(" --replay "),

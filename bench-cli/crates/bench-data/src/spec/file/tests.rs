@@ -343,6 +343,8 @@ fn sorted(mut spec: SweepSpec) -> SweepSpec {
 }
 
 proptest::proptest! {
+    #![proptest_config(crate::props::config(256))]
+
     /// A folder's spec is widened by each batch of runs. Those with added faults join only runs without any.
     #[test]
     fn a_spec_reads_back_as_it_was_written(
