@@ -194,9 +194,8 @@ fn assemblies_beside(file: &Path) -> Vec<PathBuf> {
 }
 
 fn is_perl(file: &Path, head: &[u8]) -> bool {
-    let first_line = head.split(|byte| *byte == b'\n').next().unwrap_or_default();
     has_extension(file, &["pl", "pm"])
-        || head.starts_with(b"#!") && String::from_utf8_lossy(first_line).contains("perl")
+        || program::shebang(head).is_some_and(|line| line.contains("perl"))
 }
 
 /// Returns the files that `file` names, and the modules below `home` that it uses.
@@ -214,13 +213,8 @@ fn perl_modules(file: &Path, home: &Path) -> Vec<PathBuf> {
         )
         .collect();
 
-    let mut modules = files_below(home);
+    let mut modules = tree::files_below(home);
     modules.retain(|module| used.iter().any(|name| module.ends_with(name)));
     modules.extend(named_code(file, Language::Other(true, "#")));
     modules
-}
-
-fn files_below(folder: &Path) -> Vec<PathBuf> {
-    let all = (!tree::is_shared(folder)).then(|| tree::walk(folder).ok());
-    all.flatten().unwrap_or_else(|| listing::paths(folder))
 }

@@ -1,5 +1,6 @@
 //! Splits source code of any language into tokens. This is no parser: the experiment checks what is guessed from them.
 
+use bench_runner::program;
 use std::ops::Range;
 use std::path::Path;
 
@@ -36,11 +37,7 @@ impl Language {
     /// Returns the language of a file that begins with `head`: by its extension, or else by its `#!` line.
     pub(crate) fn of(path: &Path, head: &[u8]) -> Option<Language> {
         Language::from_path(path).or_else(|| {
-            let line = String::from_utf8_lossy(
-                head.strip_prefix(b"#!")?
-                    .split(|byte| *byte == b'\n')
-                    .next()?,
-            );
+            let line = program::shebang(head)?;
             let has = |names: &[&str]| names.iter().any(|name| line.contains(name));
             Some(match () {
                 () if has(&["python", "pypy", "uv run"]) => Language::Python,

@@ -36,6 +36,26 @@ pub(crate) fn surroundings(folder: &Path) -> impl Iterator<Item = &Path> {
     std::iter::once(folder).chain(above.map(|(_, parent)| parent))
 }
 
+/// Returns the outermost of the [`surroundings`] of `folder` that has one of the `markers`, or else `folder` itself.
+pub(crate) fn project_root<'a>(folder: &'a Path, markers: &[&str]) -> &'a Path {
+    surroundings(folder)
+        .filter(|above| has_any(above, markers))
+        .last()
+        .unwrap_or(folder)
+}
+
+pub(crate) fn has_any(folder: &Path, names: &[&str]) -> bool {
+    names.iter().any(|name| folder.join(name).exists())
+}
+
+/// Lists the files below `folder`. Of a folder that is no project's own, lists only the top.
+pub(crate) fn files_below(folder: &Path) -> Vec<PathBuf> {
+    if is_shared(folder) {
+        return listing::paths(folder);
+    }
+    walk(folder).unwrap_or_else(|_| listing::paths(folder))
+}
+
 pub(crate) fn parent(path: &Path) -> &Path {
     path.parent().unwrap_or(path)
 }
@@ -61,10 +81,7 @@ pub(crate) fn is_foreign(path: &Path, root: &Path) -> bool {
     path.ancestors()
         .take_while(|above| *above != root && above.starts_with(root))
         .any(|folder| {
-            folder.ends_with("vendor")
-                || [".git", "src/maelstrom/core.clj"]
-                    .iter()
-                    .any(|name| folder.join(name).exists())
+            folder.ends_with("vendor") || has_any(folder, &[".git", "src/maelstrom/core.clj"])
         })
 }
 

@@ -18,6 +18,7 @@ use rustix::io::Errno;
 
 use crate::options::node::NodeCommand;
 use crate::options::shell;
+use std::borrow::Cow;
 
 /// The number of bytes read from the start of a program to detect its format.
 const HEAD_BYTES: u64 = 256;
@@ -289,13 +290,16 @@ pub fn head(bin: &Path) -> Option<Vec<u8>> {
     Some(head)
 }
 
+/// Returns what follows `#!` in the first line of a file that begins with `head`.
+pub fn shebang(head: &[u8]) -> Option<Cow<'_, str>> {
+    let mut lines = head.strip_prefix(b"#!")?.split(|&byte| byte == b'\n');
+    lines.next().map(String::from_utf8_lossy)
+}
+
 /// Diagnoses a `#!` line that ends in a carriage return or names a missing interpreter.
 fn diagnose_shebang(bin: &Path, head: &[u8]) -> Option<Unrunnable> {
-    let line = head
-        .strip_prefix(b"#!")?
-        .split(|&byte| byte == b'\n')
-        .next()?;
-    if line.ends_with(b"\r") {
+    let line = shebang(head)?;
+    if line.ends_with('\r') {
         let problem =
             "has a carriage return at the end of its first line, as files from Windows have";
         return Some(Unrunnable::new(
@@ -303,7 +307,6 @@ fn diagnose_shebang(bin: &Path, head: &[u8]) -> Option<Unrunnable> {
             format!("{EDIT_IN_PLACE} 's/\\r$//' {}", shell::path(bin)),
         ));
     }
-    let line = String::from_utf8_lossy(line);
     let mut words = line.split_whitespace();
     let mut program = words.next()?;
     if Path::new(program).exists() && Path::new(program).file_name()? == "env" {

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 
 use bench_runner::listing;
 
-use super::{files_below, has_extension};
+use super::has_extension;
 use crate::references;
 use crate::tokens::{self, Kind, Language, Token};
-use crate::tree::{parent, read, surroundings};
+use crate::tree::{files_below, parent, project_root, read, surroundings};
 
 const PACKAGE_FILE: &str = "__init__.py";
 /// The functions that import a module whose name is a string.
@@ -60,10 +60,7 @@ pub(super) struct Packages(BTreeMap<PathBuf, Vec<PathBuf>>);
 impl Packages {
     /// Returns the folders of the project around `folder` from which `name` may be installed.
     fn folders_with(&mut self, name: &str, folder: &Path) -> Vec<PathBuf> {
-        let root = surroundings(folder)
-            .filter(|above| is_root(above))
-            .last()
-            .unwrap_or(folder);
+        let root = project_root(folder, &["pyproject.toml", "setup.py", ".git"]);
         let packages = self
             .0
             .entry(root.to_owned())
@@ -75,12 +72,6 @@ impl Packages {
             .chain([root.join("src")])
             .collect()
     }
-}
-
-fn is_root(folder: &Path) -> bool {
-    ["pyproject.toml", "setup.py", ".git"]
-        .iter()
-        .any(|name| folder.join(name).exists())
 }
 
 fn top_level_packages(root: &Path) -> Vec<PathBuf> {

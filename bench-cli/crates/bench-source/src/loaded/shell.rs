@@ -3,12 +3,12 @@
 
 use std::path::{Path, PathBuf};
 
-use bench_runner::listing;
 use bench_runner::options::template::BATCH_TIMEOUT;
+use bench_runner::{listing, program};
 
-use super::{files_below, has_extension, is_built, is_code};
+use super::{has_extension, is_built, is_code};
 use crate::tokens::Language;
-use crate::tree::{read, surroundings};
+use crate::tree::{files_below, read, surroundings};
 
 /// Commands that compile. What they write changes while the node runs, so their sources count instead.
 const BUILD_COMMANDS: [&[&str]; 12] = [
@@ -33,13 +33,9 @@ const PACKAGE_MANAGERS: [&str; 3] = ["npm", "yarn", "pnpm"];
 const CLASS_PATH_FLAGS: [&str; 3] = ["-cp", "-classpath", "--class-path"];
 
 pub(super) fn is_shell_script(file: &Path, head: &[u8]) -> bool {
-    let first_line = head.split(|byte| *byte == b'\n').next().unwrap_or_default();
-    let is_shell = |word: &str| word.ends_with("sh");
+    let shebang = program::shebang(head).unwrap_or_default();
     has_extension(file, &["sh", "bash", "env"])
-        || first_line.starts_with(b"#!")
-            && String::from_utf8_lossy(first_line)
-                .split_whitespace()
-                .any(is_shell)
+        || shebang.split_whitespace().any(|word| word.ends_with("sh"))
 }
 
 /// What the commands of a script name.

@@ -58,19 +58,12 @@ fn is_other_script(file: &Path) -> bool {
         && read(file).contains("_ok")
 }
 
-fn is_root(folder: &Path) -> bool {
-    ["pyproject.toml", "package.json", ".git"]
-        .iter()
-        .any(|name| folder.join(name).exists())
-}
+/// The entries by which the top folder of a project is known.
+const ROOT_MARKERS: [&str; 3] = ["pyproject.toml", "package.json", ".git"];
 
-/// Lists the modules at or below `path`. Of a folder that is no project's own, lists only the top.
+/// Lists the modules at or below `path`.
 fn modules(path: &Path, language: Language) -> Vec<PathBuf> {
-    let below = (!tree::is_shared(path))
-        .then(|| tree::walk(path).ok())
-        .flatten()
-        .unwrap_or_else(|| listing::paths(path));
-    below
+    tree::files_below(path)
         .into_iter()
         .chain([path.to_owned()])
         .filter(|file| Language::from_path(file) == Some(language) && file.is_file())
@@ -95,10 +88,7 @@ fn search_path(language: Language) -> Vec<PathBuf> {
 
 /// Returns the outermost folder of the project that has `folder`.
 fn root_of(folder: &Path) -> &Path {
-    surroundings(folder)
-        .filter(|above| is_root(above))
-        .last()
-        .unwrap_or(folder)
+    tree::project_root(folder, &ROOT_MARKERS)
 }
 
 /// Lists `script` and the modules that it seems to import, also from `folders`. Unlike [`Script::open`], this starts no interpreter.
@@ -395,7 +385,7 @@ impl Toolchain for Script {
                 .folder
                 .ancestors()
                 .take(4)
-                .find(|above| is_root(above))
+                .find(|above| tree::has_any(above, &ROOT_MARKERS))
                 .unwrap_or(&project.folder),
         )?;
         inputs.retain(|file| file.metadata().is_ok_and(|file| file.len() < 1 << 20));
