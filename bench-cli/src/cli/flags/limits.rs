@@ -15,7 +15,7 @@ use clap::Args;
 pub struct LimitArgs {
     /// Limits of a challenge: 3d or 3e
     #[arg(long, value_name = "NAME", value_delimiter = ',', long_help = format!(
-        "{}; both: 3d,3e [default: those of sweep.toml, else both for 25 nodes at 100 op/s and 100 ms]",
+        "{}; both: 3d,3e [default: those of sweep.toml; without those or a --max- flag, both for 25 nodes at 100 op/s and 100 ms]",
         challenges()))]
     limit: Vec<Limits>,
     #[command(flatten)]
