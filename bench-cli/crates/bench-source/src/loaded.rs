@@ -155,7 +155,7 @@ fn is_code(file: &Path) -> bool {
 
 /// Returns the code that the strings in `file` name.
 fn named_code(file: &Path, language: Language) -> Vec<PathBuf> {
-    let text = read(file);
+    let text = without_writes(&read(file));
     let strings = tokens::tokens(&text, language)
         .into_iter()
         .filter(|token| token.kind == Kind::Text);
@@ -178,6 +178,45 @@ fn named_code(file: &Path, language: Language) -> Vec<PathBuf> {
     named
         .filter(|path| is_code(path) || is_imported_json(path))
         .collect()
+}
+
+/// Removes the arguments of the calls that write a file.
+fn without_writes(text: &str) -> String {
+    const WRITERS: [&str; 3] = ["writeFile", "writeFileSync", "File.write"];
+    const MODES: [&str; 5] = ["w", "wb", "w+", "a", "ab"];
+
+    let mut kept = String::new();
+    let mut rest = text;
+    while let Some((before, after)) = rest.split_once('(') {
+        kept.push_str(before);
+        kept.push('(');
+        let is_open = before.ends_with("open") && !before.ends_with("Popen");
+        let is_writer = WRITERS.iter().any(|name| before.ends_with(name));
+        let arguments = if is_open || is_writer {
+            arguments_on_line(after)
+        } else {
+            ""
+        };
+        let has_mode = arguments
+            .split(['"', '\''])
+            .any(|part| MODES.contains(&part));
+        rest = if is_writer || has_mode {
+            &after[arguments.len()..]
+        } else {
+            after
+        };
+    }
+    kept + rest
+}
+
+/// Returns what precedes the parenthesis that closes a call, if that is on the first line of `text`.
+fn arguments_on_line(text: &str) -> &str {
+    let mut depth = 0;
+    let end = text.lines().next().unwrap_or_default().find(|letter| {
+        depth += i32::from(letter == '(') - i32::from(letter == ')');
+        depth < 0
+    });
+    &text[..end.unwrap_or(0)]
 }
 
 /// Returns the libraries of a .NET program, whose launcher stays the same when its code changes.

@@ -1,8 +1,9 @@
 //! Splits source code of any language into tokens. This is no parser: the experiment checks what is guessed from them.
 
-use bench_runner::program;
 use std::ops::Range;
 use std::path::Path;
+
+use bench_runner::program;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Language {

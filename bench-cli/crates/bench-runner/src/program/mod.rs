@@ -4,6 +4,7 @@ pub(crate) mod directory;
 pub mod executable;
 pub mod folder;
 
+use std::borrow::Cow;
 use std::ffi::OsString;
 use std::fs::File;
 use std::io;
@@ -18,7 +19,6 @@ use rustix::io::Errno;
 
 use crate::options::node::NodeCommand;
 use crate::options::shell;
-use std::borrow::Cow;
 
 /// The number of bytes read from the start of a program to detect its format.
 const HEAD_BYTES: u64 = 256;

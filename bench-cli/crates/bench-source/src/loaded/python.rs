@@ -28,6 +28,7 @@ pub(super) fn imported(
         let variable = std::env::var_os("PYTHONPATH").unwrap_or_default();
         search_path.extend(std::env::split_paths(&variable).filter(|path| path.is_absolute()));
         search_path.insert(folder.to_owned());
+        search_path.extend(installed_for_editing(folder));
     }
     search_path.extend(
         folder
@@ -51,6 +52,25 @@ pub(super) fn imported(
         .iter()
         .flat_map(|module| resolve(module, folder, &bases, packages))
         .collect()
+}
+
+/// Lists the folders that `pip install -e` has added to the virtual environment whose scripts are in `folder`.
+fn installed_for_editing(folder: &Path) -> Vec<PathBuf> {
+    let environment = parent(folder);
+    if !environment.join("pyvenv.cfg").exists() {
+        return Vec::new();
+    }
+
+    let mut folders = Vec::new();
+    for version in listing::paths(&environment.join("lib")) {
+        for file in listing::paths(&version.join("site-packages")) {
+            if has_extension(&file, &["pth"]) {
+                folders.extend(read(&file).lines().map(PathBuf::from));
+            }
+        }
+    }
+    folders.retain(|folder| folder.is_absolute());
+    folders
 }
 
 /// The top-level packages of each project, by its root. Any of them may be installed for editing.

@@ -54,7 +54,8 @@ impl Named {
         let (mut builds, mut has_class_path) = (false, false);
 
         let text = with_package_scripts(text, home);
-        for line in text.lines().map(without_comment) {
+        for line in text.lines() {
+            let line = &without_redirections(without_comment(line));
             let words = words(line);
             named.sets_path |= words.contains(&"PATH");
             builds |= BUILD_COMMANDS.iter().any(|command| runs(line, command));
@@ -63,15 +64,23 @@ impl Named {
             for (previous, word) in std::iter::once(&"").chain(&words).zip(&words) {
                 named.add(home, previous, word);
             }
-            // A path with blanks is in quotes.
+            // A path with blanks has backslashes or quotes.
+            for word in shlex::split(line)
+                .into_iter()
+                .flatten()
+                .filter(|word| word.contains(' '))
+            {
+                named.add(home, "", &word);
+            }
             for quoted in line.split(['"', '\'']).filter(|part| part.contains('/')) {
                 named.add(home, "", quoted);
             }
-            for command in line.split([';', '&', '|']).map(without_redirection) {
+            for command in line.split([';', '&', '|']) {
                 for word in command.split_whitespace() {
                     named.add_matching(home, word);
                 }
                 named.add_script(home, &self::words(command));
+                named.add_sourced(home, command);
             }
         }
 
@@ -82,13 +91,17 @@ impl Named {
             });
         } else if has_class_path {
             named.add_class_path(home);
+        } else if named.code.is_empty() {
+            named
+                .code
+                .extend(text.lines().filter_map(executed_from_path));
         }
         named
     }
 
     /// Notes what `word` names, which follows `previous` in a script in the folder `home`.
     fn add(&mut self, home: &Path, previous: &str, word: &str) {
-        if previous == "-m" {
+        if ["-m", "import", "from"].contains(&previous) {
             let module = word.replace('.', "/");
             for file in [format!("{module}.py"), format!("{module}/__main__.py")] {
                 self.code.extend(self.find(home, &file));
@@ -106,6 +119,18 @@ impl Named {
         } else if [".", "source"].contains(&previous) || is_path && is_code(&path) {
             self.code.push(path);
         }
+    }
+
+    /// Notes the file that `command` reads into the shell, even if `$(…)` precedes its name.
+    fn add_sourced(&mut self, home: &Path, command: &str) {
+        if !runs(command, &["."]) && !runs(command, &["source"]) {
+            return;
+        }
+        let mut named = words(command)
+            .into_iter()
+            .filter_map(|word| self.find(home, word));
+        let file = named.find(|path| path.is_file());
+        self.code.extend(file);
     }
 
     /// Notes what `command` runs if it starts an interpreter, whose script needs no extension and may be a folder.
@@ -297,9 +322,39 @@ fn without_comment(line: &str) -> &str {
     }
 }
 
-/// A file that a command writes is no code, even if its name has no extension.
-fn without_redirection(line: &str) -> &str {
-    line.split('>').next().unwrap_or(line)
+/// Removes each `>` with its target. A file that a command writes is no code, whatever its name.
+fn without_redirections(line: &str) -> String {
+    let mut quote = None;
+    let mut is_in_target = false;
+    let mut previous = ' ';
+    let mut kept = line.to_owned();
+    kept.retain(|letter| {
+        match (quote, letter) {
+            (Some(open), _) => quote = (letter != open).then_some(open),
+            (None, '"' | '\'') => quote = Some(letter),
+            (None, '>') => is_in_target = true,
+            (None, ' ' | '\t' | '&') if previous == '>' => return false,
+            (None, ' ' | '\t' | ';' | '&' | '|') => is_in_target = false,
+            _ => {}
+        }
+        previous = letter;
+        !is_in_target
+    });
+    kept
+}
+
+/// Returns the program on `PATH` by which `line` replaces the shell, such as one that `go install` has put there.
+pub(super) fn executed_from_path(line: &str) -> Option<PathBuf> {
+    let mut command = without_comment(line)
+        .split_whitespace()
+        .skip_while(|word| *word != "exec");
+    let name = command.find(|word| !["exec", "env"].contains(word) && !word.contains('='))?;
+    // A launcher, such as `uv` or `java`, is told what to run.
+    let is_launcher = is_interpreter(name)
+        || command
+            .next()
+            .is_some_and(|word| !word.starts_with("--") && !word.contains('$'));
+    (!name.contains('/') && !is_launcher).then(|| program::on_path(name))?
 }
 
 fn words(line: &str) -> Vec<&str> {
@@ -311,9 +366,9 @@ fn words(line: &str) -> Vec<&str> {
 /// Returns whether one of the commands in `line` begins with the words of `command`.
 fn runs(line: &str, command: &[&str]) -> bool {
     line.split([';', '&', '|', '(']).any(|part| {
-        let words = part
-            .split_whitespace()
-            .skip_while(|word| ["exec", "env", "then"].contains(word) || word.contains('='));
+        let words = part.split_whitespace().skip_while(|word| {
+            ["exec", "env", "if", "then", "else", "do", "{"].contains(word) || word.contains('=')
+        });
         words.take(command.len()).eq(command.iter().copied())
     })
 }

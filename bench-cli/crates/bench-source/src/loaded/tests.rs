@@ -79,6 +79,8 @@ fn a_wrapper_counts_with_what_it_starts() {
         ("out/Main.class", ""),
         ("bin/server", BINARY),
         ("vars", ""),
+        ("stop.sh", ""),
+        ("my app/n.py", ""),
         ("node.log", ""),
         (".venv/pyvenv.cfg", ""),
         (".venv/bin/python", BINARY),
@@ -99,6 +101,17 @@ fn a_wrapper_counts_with_what_it_starts() {
             "exec java -cp \"$DIR/out:$DIR/target/*\" Main",
             "out/Main.class target/x.jar",
         ),
+        (r#". "$(dirname "$0")/vars""#, "vars"),
+        ("if true; then source $DIR/vars node.log; fi", "vars"),
+        ("exec python3 -c 'import node'", "node.py settings.py"),
+        (r"exec python3 my\ app/n.py", "my app/n.py"),
+        (
+            r#"echo "kill $$" >"$(dirname "$0")/stop.sh"; exec bin/server 2>&1"#,
+            "bin/server",
+        ),
+        (r#"echo >&2 "==> starting"; exec bin/server"#, "bin/server"),
+        (r#"exec bin/server 2>> "$LOGS/bin/server""#, "bin/server"),
+        (r#"exec bash -c "source ./vars && exec cat""#, "vars"),
         ("echo 'make sure that it runs' >&2; exec cat", ""),
     ] {
         let script = format!("#!/bin/sh\n{command}\n");
@@ -293,4 +306,40 @@ fn perl_counts_with_its_modules() {
         ("lib/Other.pm", ""),
     ];
     assert_eq!(loaded(&files), "lib/My/Conf.pm");
+}
+
+#[test]
+fn code_that_the_node_writes_does_not_count() {
+    let loaded_by = |code| loaded(&[("node.py", code), ("state.py", "")]);
+    assert_eq!(loaded_by("open('state.py', 'w').write(repr(seen))"), "");
+    assert_eq!(loaded_by("exec(open('state.py').read())"), "state.py");
+    assert_eq!(
+        loaded_by("run(['python3', 'state.py'], stderr=open('log', 'w'))"),
+        "state.py"
+    );
+}
+
+#[test]
+fn a_script_of_a_virtual_environment_counts_with_what_is_installed_for_editing() {
+    let files = [
+        (
+            "env/bin/mynode",
+            "#!/usr/bin/python3\nfrom p.main import run\nimport left",
+        ),
+        ("env/pyvenv.cfg", ""),
+        (
+            "env/lib/python3.11/site-packages/p.pth",
+            "ROOT/project/src\nimport sys",
+        ),
+        ("env/lib/python3.11/site-packages/left.py", ""),
+        ("project/src/p/main.py", ""),
+    ];
+    assert_eq!(loaded(&files), "project/src/p/main.py");
+}
+
+#[test]
+fn a_program_on_the_path_counts_unless_it_only_launches_another() {
+    let executed = |line| shell::executed_from_path(line).is_some();
+    assert!(executed(r#"exec env A=1 cat "$@""#) && executed("exec cat --number"));
+    assert!(!executed("exec cat run mynode") && !executed("exec cat -jar $JAR"));
 }
