@@ -9,7 +9,7 @@ use bench_data::spec::{Limits, RunSpec};
 use bench_data::stats::median::Spread;
 use bench_runner::judge::has_healthy_network;
 
-use super::overload::slower_runs;
+use super::overload::{is_far_slower, slower_runs};
 use crate::passing::CLEAR_MISS;
 use crate::runs::{Attempt, NodeVariant};
 use crate::{SweepRuns, lateness};
@@ -162,7 +162,8 @@ fn far_miss<'a>(group: &Group<'a>, longer: &[Group<'a>], limit_ms: f64) -> Optio
         .max_by(|a, b| max_ms(a).total_cmp(&max_ms(b)))?;
 
     let is_systematic = max.min >= limit_ms;
-    let overloaded_runs = if is_systematic {
+    let longer_runs = longer.iter().flat_map(|other| &other.attempts);
+    let overloaded_runs = if is_systematic || is_far_slower(&group.attempts, longer_runs) {
         slower_runs(
             &group.attempts,
             longer.iter().map(|other| &other.attempts[..]),
@@ -254,6 +255,21 @@ mod tests {
         assert!(delayed_ms(&[(260, 600, 2399), (260, 600, 1900), longer]).is_empty());
         assert!(delayed_ms(&[(10, 800, 5000), (10, 750, 4000), longer]).is_empty());
         assert!(delayed_ms(&[(10, 2500, 5000), longer]).is_empty());
+    }
+
+    #[test]
+    fn a_miss_in_some_runs_is_an_overload_only_if_every_median_is_far_higher() {
+        let missed = (30, 1421, 2994);
+        assert!(delayed_ms(&[missed, (30, 801, 1765), (500, 242, 852)]).is_empty());
+        assert_eq!(
+            delayed_ms(&[missed, (30, 600, 1765), (500, 242, 852)]),
+            [30]
+        );
+        // In a small cluster, a median near 0 differs by any factor.
+        assert_eq!(
+            delayed_ms(&[(30, 90, 2994), (30, 80, 200), (45, 0, 200)]),
+            [30]
+        );
     }
 
     #[test]

@@ -6,7 +6,7 @@
 //! | the values are | the node is overloaded if the median of each run is |
 //! |---|---|
 //! | late | higher than at a longer timeout; a search makes sure that it is so in two runs |
-//! | lost | more than twice as high |
+//! | late in only some runs, or lost | more than twice as high |
 //!
 //! A queue holds back the last values of a run. It does not explain one that is missing among later ones of its origin.
 
@@ -116,6 +116,22 @@ pub(super) fn slower_runs<'a>(
     } else {
         0
     }
+}
+
+/// Returns whether the median of each of the longest runs `here` is far higher than that of some `longer` run.
+pub(super) fn is_far_slower<'a>(
+    here: &[Attempt<'_>],
+    longer: impl Iterator<Item = &'a Attempt<'a>>,
+) -> bool {
+    // A lower median than half a timeout and one hop is noise.
+    let median_at_least = |attempt: &Attempt<'_>| {
+        let record = attempt.record;
+        let without_queue = record.run.batch_timeout? / 2 + record.settings().latency.mean;
+        Some(record.median_of_delivered()?.max(without_queue))
+    };
+    (medians(&longest_runs(here)).min())
+        .zip(longer.filter_map(median_at_least).min())
+        .is_some_and(|(here, longer)| here > FAR_HIGHER * longer)
 }
 
 /// Keeps the runs with the most operations. A short run, or its control run, ends before a queue has grown.

@@ -5,6 +5,7 @@ use bench_runner::options::engine::EngineKind;
 
 use super::Search;
 use crate::plan::check::FRESH_RUNS;
+use crate::plan::line::{Line, Sample};
 use crate::plan::wave::at_timeouts;
 use crate::plan::{Batch, Halt};
 use crate::proof::{CLEAN_RUNS, CleanRuns, RareDelays};
@@ -34,6 +35,16 @@ impl Search<'_> {
             }
         }
         Ok(false)
+    }
+
+    /// Halts to make the clean runs of each checked timeout that is only too close to a limit. A gate waits for them.
+    pub(super) fn settle_rare_delays(&self, line: &Line, known: &[Sample<'_>]) -> Result<(), Halt> {
+        for ms in self.checks().iter().map(|check| check.timeout_ms()) {
+            if self.may_pass(ms, line, known) && self.has_clean_runs(ms)? {
+                break;
+            }
+        }
+        Ok(())
     }
 
     /// Halts to make the runs of `spec` as control runs, which are the only simulated ones in a sweep under Maelstrom.

@@ -75,9 +75,8 @@ impl<'a> Search<'a> {
         });
         self.ensure_stored(&checks, &confirmed)?;
         let best = confirmed.last().map(|check| check.timeout_ms());
-        let may_go_on = failed_checks < MAX_FAILED_CHECKS + usize::from(best.is_none())
-            && checks.len() < MAX_CHECKS
-            && !self.is_starving();
+        let may_go_on =
+            failed_checks < MAX_FAILED_CHECKS + usize::from(best.is_none()) && !self.is_starving();
         let next = match (best, last_chance(&checks, &line)) {
             _ if checks.is_empty()
                 && self.proposed_ms.is_some_and(|ms| self.may_work(ms, &line)) =>
@@ -105,6 +104,7 @@ impl<'a> Search<'a> {
         if let Some(ms) = best.max(next) {
             self.repeat_single_slow_runs(ms)?;
         }
+        let may_go_on = may_go_on && self.count_spent(&checks, next) < MAX_CHECKS;
         // The last check may have confirmed a patch that is no better than the source's own timeout.
         let may_go_on = may_go_on || best.is_some() && next == self.source_timeout_ms;
         match next {
@@ -119,11 +119,35 @@ impl<'a> Search<'a> {
             {
                 Err(Halt::Inconclusive)
             }
-            _ => Ok(Found {
-                confirmed_ms: best,
-                aim,
-                line,
-            }),
+            _ => {
+                if best.is_none() {
+                    self.settle_rare_delays(&line, &known)?;
+                }
+                Ok(Found {
+                    confirmed_ms: best,
+                    aim,
+                    line,
+                })
+            }
+        }
+    }
+
+    /// Counts the `checks` against the budget of the `next` one. Above an overload, the search begins anew.
+    fn count_spent(&self, checks: &[&Check], next: Option<u64>) -> usize {
+        let overloaded_ms = (checks.iter())
+            .filter(|check| {
+                check
+                    .planned()
+                    .is_ok_and(|run| self.sweep.is_overloaded(&run))
+            })
+            .map(|check| check.timeout_ms())
+            .max();
+        match overloaded_ms.zip(next) {
+            Some((overloaded_ms, next_ms)) if next_ms > overloaded_ms => checks
+                .iter()
+                .filter(|check| check.timeout_ms() > overloaded_ms)
+                .count(),
+            _ => checks.len(),
         }
     }
 

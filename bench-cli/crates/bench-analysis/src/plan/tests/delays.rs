@@ -7,6 +7,7 @@ use bench_data::record::{Metric, RunRecord, Status};
 use bench_data::spec::RunSpec;
 
 use crate::conclusions::Grade;
+use crate::plan::check::MAX_CHECKS;
 use crate::plan::examples::models::{go_node, measure, normal, with_lost_values};
 use crate::plan::examples::rows::Sweep;
 use crate::proof::Blame;
@@ -159,6 +160,27 @@ fn an_overloaded_node_gets_a_longer_timeout() {
             assert_ne!(answer.current_grade(), Grade::Passed, "{case}");
         }
     }
+}
+
+#[test]
+fn checks_that_were_spent_below_an_overload_leave_some_for_a_longer_timeout() {
+    // Short runs are fast enough, and the more so at shorter timeouts, so that the search goes down first.
+    let misleads = |run: RunSpec| {
+        let ms = run.batch_timeout_ms().unwrap_or(0) as f64;
+        let is_whole = run.settings.time_limit.as_secs() >= 20;
+        match (ms < 300.0, is_whole) {
+            (true, true) => with_max(measure(run, |_| (2.0, 1200.0), 0.003), 2600.0),
+            (true, false) => with_max(measure(run, |_| (2.0, 500.0), 0.003), 1000.0 + 8.0 * ms),
+            (false, _) => measure(run, |ms| (300.0 / ms, ms / 2.0), 0.003),
+        }
+    };
+    let sweep = Sweep::with_timer(100, 1).answer_only().searched(&misleads);
+    assert!(
+        sweep.attempts.checks.len() > MAX_CHECKS,
+        "{:#?}",
+        sweep.waves
+    );
+    assert!(sweep.answer_ms() > Some(300), "{:#?}", sweep.waves);
 }
 
 /// Measures an overloaded node whose first short run passes. With `has_bug`, its full runs lose values at any timeout.
