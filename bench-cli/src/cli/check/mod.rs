@@ -246,7 +246,6 @@ pub(super) fn check(
     if report.stats.invocations == 0 {
         errln!("\nNote: this history has no operations, so nothing was checked.");
     }
-    let counterexamples = findings.counterexamples(history, &counterexamples);
     // Without their logs, it is unknown how many nodes there were.
     let evidence = Evidence::completed(findings, report.validity(), history)
         .under(Circumstance::UnknownNodes, history.nodes().is_empty());
@@ -258,6 +257,10 @@ pub(super) fn check(
     let others = others.filter(|finding| !(judges_limits && finding.cause == Cause::Limits));
     let others: Vec<String> = others.filter_map(paragraph).collect();
     others.iter().for_each(|problem| errln!("\n{problem}"));
+    let counterexamples = judgement.counterexamples(history, &counterexamples);
+    if explained.is_empty() && judgement.findings().has(&Cause::MissingValues) {
+        errln!("\n{}", explain::text(history, &counterexamples, journal));
+    }
     let problems = [breaches, others].concat().join("\n\n");
     if let Some(followed) = &routes_result {
         errln!(

@@ -31,8 +31,12 @@ fn count_planned(folder: &Path, rows: &[RunRecord]) -> Option<usize> {
     }
 }
 
-/// Adds the runs that a sweep has made beyond its `rows`. It does not know their number in advance.
-fn add_runs_of_answer(folder: &Path, rows: &mut Vec<RunRecord>, planned: &mut Option<usize>) {
+/// Adds the runs that a sweep has made beyond its `rows`, and returns their number, which it does not know in advance.
+fn add_runs_of_answer(
+    folder: &Path,
+    rows: &mut Vec<RunRecord>,
+    planned: &mut Option<usize>,
+) -> usize {
     let runs = read_runs_with_grid(folder, spec_in(folder).ok().flatten().as_ref(), rows);
     let further = runs
         .attempts()
@@ -45,7 +49,9 @@ fn add_runs_of_answer(folder: &Path, rows: &mut Vec<RunRecord>, planned: &mut Op
     *planned = planned
         .filter(|_| !skips_grid)
         .map(|grid| grid + further.len());
+    let count = further.len();
     rows.extend(further);
+    count
 }
 
 fn search(root: &Path, relative: &Path, depth: usize, entries: &mut Vec<Listed>) {
@@ -61,14 +67,15 @@ fn search(root: &Path, relative: &Path, depth: usize, entries: &mut Vec<Listed>)
             StoredSweep::rows(&csv).map(|sweep| sweep.records)
         };
         let mut planned = count_planned(&folder, records.as_deref().unwrap_or_default());
-        if let Ok(records) = &mut records {
-            add_runs_of_answer(&folder, records, &mut planned);
-        }
+        let further = (records.as_mut()).map_or(0, |records| {
+            add_runs_of_answer(&folder, records, &mut planned)
+        });
         // The files that the index page links to.
         let files = [REPORT, SUMMARY, CSV_FILE, LATENCIES_FILE, SPEC_FILE];
         entries.push(Listed {
             folder: relative.display().to_string(),
             records: records.map_err(|error| format!("{error:#}")),
+            further,
             planned,
             is_running,
             files: files

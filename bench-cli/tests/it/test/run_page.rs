@@ -15,7 +15,7 @@ use serde_json::{Value as Json, json};
 
 use crate::common::browser::{chromium, opened_with};
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, fixtures, program};
+use crate::common::{Place, bench, example_node, fixtures, program, stderr, stdout};
 
 /// Opens a page 1,000 pixels wide and runs `deeds`, the body of an async JavaScript function. Returns the
 /// object `seen` that it fills, or `None` without Chromium.
@@ -74,7 +74,11 @@ seen.header = document.querySelector("header").textContent;
 const link = () => `${lanes[messages.from[state.chosen]].name} → ${lanes[messages.to[state.chosen]].name}`;
 seen.rows = [...document.querySelectorAll("tr[data-at]")].filter((row) => row.cells[2].textContent !== "fault").map((row) => {
   row.click();
-  return state.chosen >= 0 && link().includes(`${row.dataset.from ?? ""} → ${row.dataset.to ?? ""}`);
+  const [who, what] = [row.cells[2].textContent, row.cells[3].textContent];
+  const hasBody = !what.startsWith("{") || texts[state.chosen].startsWith(what.replace("…", ""));
+  // A client that has timed out gets a new number in the history, but keeps its lane.
+  const isClient = (number) => link().startsWith(`client ${number % lanes.filter((lane) => lane.kind === "client").length} `);
+  return hasBody && link().endsWith(who.split(" → ")[1] ?? "") && (link() === who || isClient(who.split(" ")[1]));
 });
 
 moveTo(data.end);
@@ -123,7 +127,7 @@ fn slow_the_page_opens_on_a_loss_that_maelstroms_checker_accepts() {
     ];
     let output = place.bench(&flags).arg(node).output().unwrap();
     assert!(
-        crate::common::stdout(&output).contains("Maelstrom would have accepted"),
+        stdout(&output).contains("Maelstrom would have accepted"),
         "{output:?}"
     );
 
@@ -136,6 +140,127 @@ fn slow_the_page_opens_on_a_loss_that_maelstroms_checker_accepts() {
         "{seen}"
     );
     assert_rows_and_keys_work(&seen);
+}
+
+/// Runs `test` with `flags` on the example `batching.py` after some `edits`, and returns the screen.
+fn test_edited_example(place: &Place, edits: &[(&str, &str)], flags: &str) -> String {
+    let mut node = fs::read_to_string(example_node("batching.py")).unwrap();
+    for (from, to) in edits {
+        assert!(node.contains(from), "{from}");
+        node = node.replace(from, to);
+    }
+    program(&place.path("node.py"), &node);
+    let output = bench(
+        &place.path(""),
+        &format!("{flags} --bin ./node.py --time-limit 6"),
+    );
+    stdout(&output) + &stderr(&output)
+}
+
+const SENDS: &str = "self.send_batch(other, self.pending)";
+const STORES: &str = r#"fromkeys(body["values"])"#;
+const ACCEPTS: &str = r#"self.accept(body["message"])"#;
+
+#[test]
+fn slow_a_row_selects_its_own_message_among_several_of_one_instant() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = Place::new();
+    let edits = [
+        (SENDS, "[self.send_batch(other, [v]) for v in self.pending]"),
+        (
+            STORES,
+            r#"fromkeys(v for v in body["values"] if v != 9 or self.id != "n3")"#,
+        ),
+    ];
+    test_edited_example(&place, &edits, "test --challenge 3b --seed 1");
+
+    let deeds = format!("seen.opened = texts[state.chosen]; {ROWS_AND_KEYS}");
+    let Some(seen) = used(&place.path("store/latest/run.html"), &deeds) else {
+        return;
+    };
+    assert!(seen["opened"].as_str().unwrap().contains("[9]"), "{seen}");
+    assert_rows_and_keys_work(&seen);
+}
+
+#[test]
+fn slow_the_page_opens_on_a_failure_that_is_no_anomaly() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let refuses = r#"return self.reply(message, {"type": "error", "code": 11, "text": "no"})"#;
+    let races = r#"print("WARNING: DATA RACE", file=sys.stderr, flush=True)"#;
+    for (bug, shown) in [(refuses, r#""message":15"#), (races, "DATA RACE")] {
+        let place = Place::new();
+        let edit = format!("if 15 <= body['message'] <= 18: {bug}\n            {ACCEPTS}");
+        let screen =
+            test_edited_example(&place, &[(ACCEPTS, &edit)], "test --challenge 3b --seed 1");
+        assert!(screen.contains("3b: failed"), "{screen}");
+
+        let deeds = r#"seen.shown = text("found") + text("message") + text("logs");"#;
+        let Some(seen) = used(&place.path("store/latest/run.html"), deeds) else {
+            return;
+        };
+        let seen = seen["shown"].as_str().unwrap();
+        assert!(seen.contains(shown) && !seen.contains("slowest"), "{seen}");
+    }
+}
+
+#[test]
+fn slow_the_cause_names_the_only_node_that_omits_a_value_and_the_search_skips_counters_in_tuples() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = Place::new();
+    let edits = [
+        (
+            SENDS,
+            r#"self.send_batch(other, [v for v in self.pending if (self.id, v, other) != ("n3", 7, "n2")])"#,
+        ),
+        (
+            r#""values": values}"#,
+            r#""values": [[self.next_id // 4, v] for v in values]}"#,
+        ),
+        (STORES, r#"fromkeys(v for _, v in body["values"])"#),
+    ];
+    let screen = test_edited_example(&place, &edits, "test --challenge 3b --seed 2");
+    assert!(
+        screen.contains("n3 never sent the value 7 to n2"),
+        "{screen}"
+    );
+
+    let Some(seen) = used(
+        &place.path("store/latest/run.html"),
+        r#"seen.found = text("found");"#,
+    ) else {
+        return;
+    };
+    assert!(
+        seen["found"]
+            .as_str()
+            .unwrap()
+            .ends_with("n2 never received 7"),
+        "{seen}"
+    );
+}
+
+#[test]
+fn slow_the_page_of_a_run_that_fails_only_a_sweep_does_not_say_that_it_passed() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = Place::new();
+    let kind = r#"kind = body["type"]"#;
+    let edit = format!(
+        "{kind}\n        if self.id == 'n1' and len(self.values) > 12 and kind == 'read': return"
+    );
+    let sweep = "sweep --engine simulated --node-count 3 --rate 20 --batch-timeout 100 --runs 1 --seed 1 --out out";
+    test_edited_example(&place, &[(kind, &edit)], sweep);
+
+    let log = place.path("out").join(&place.records()[0].measured.log);
+    let page = fs::read_to_string(log.with_file_name("store/latest/run.html")).unwrap();
+    assert!(page.contains("<h1>Run failed: Node stuck: n1"));
 }
 
 /// Each batch has a number, which soon equals a value that it does not carry.

@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 use super::Stats;
 use crate::address::NodeId;
 use crate::edn::Value;
-use crate::history::{Function, History, MalformedReply, Op, OpType, TIMED_OUT};
+use crate::history::{Function, History, MalformedReply, Op, OpType, OpValue, Process, TIMED_OUT};
 use crate::plural::enumeration;
 use crate::{history, json};
 
@@ -269,38 +269,58 @@ pub fn never_successful(history: &History, stats: &Stats) -> Vec<Counterexample>
 impl Counterexample {
     /// Shows the different ways in which the operations of `function` ended, none of which succeeded.
     pub fn never_successful(history: &History, function: Function) -> Counterexample {
-        const SHOWN: usize = 3;
-        let mut witnesses: Vec<WitnessOp> = Vec::new();
-        for (index, event) in (0..).zip(history.events()) {
-            let is_end = event.function == function && event.kind != OpType::Invoke;
-            if is_end
-                && witnesses
-                    .iter()
-                    .all(|witness| witness.answer != truncated(problem(event)))
-            {
-                let value = json::from_edn(&history::file::value(history, &event.value, SHOWN));
-                let value = if value.is_null() {
-                    String::new()
-                } else {
-                    format!(" {value}")
-                };
-                witnesses.push(WitnessOp::new(
-                    history,
-                    index,
-                    format!("{}{value}", function.name()),
-                    "",
-                ));
-                if witnesses.len() == SHOWN {
-                    break;
-                }
-            }
-        }
         Counterexample::new(
             "never-successful",
             &[("function", &function.name())],
-            witnesses,
+            different_failures(history, |event| event.function == function),
         )
     }
+
+    /// Shows the different ways in which the clients' operations have failed, if any has.
+    pub fn failed_operations(history: &History, headline: String) -> Option<Counterexample> {
+        let moments =
+            different_failures(history, |event| matches!(event.process, Process::Client(_)));
+        let subject = match history
+            .event(history.event(moments.first()?.operation).invocation)
+            .value
+        {
+            OpValue::Element(element) => Some(json::from_edn(&history.edn(element))),
+            _ => None,
+        };
+        Some(Counterexample {
+            headline,
+            subjects: Vec::from_iter(subject),
+            ..Counterexample::new(FAILED_OPERATIONS, &[], moments)
+        })
+    }
+}
+
+/// The kind of [`Counterexample::failed_operations`].
+pub const FAILED_OPERATIONS: &str = "failed-operations";
+
+/// Returns the first operations that are `wanted` and have failed, each with another error.
+fn different_failures(history: &History, wanted: impl Fn(&Op) -> bool) -> Vec<WitnessOp> {
+    const SHOWN: usize = 3;
+    let mut witnesses: Vec<WitnessOp> = Vec::new();
+    for (index, event) in (0..).zip(history.events()) {
+        if !matches!(event.kind, OpType::Fail | OpType::Info) || !wanted(event) {
+            continue;
+        }
+        let answer = truncated(problem(event));
+        if witnesses.iter().any(|witness| witness.answer == answer) {
+            continue;
+        }
+
+        let request = match json::from_edn(&history::file::value(history, &event.value, SHOWN)) {
+            Json::Null => event.function.name().to_owned(),
+            value => format!("{} {value}", event.function.name()),
+        };
+        witnesses.push(WitnessOp::new(history, index, request, ""));
+        if witnesses.len() == SHOWN {
+            break;
+        }
+    }
+    witnesses
 }
 
 /// Returns a counterexample if a node returned a number as a JSON string, such as `"7"` for `7`.

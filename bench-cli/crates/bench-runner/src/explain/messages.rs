@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bench_harness::address::{Address, NodeId};
-use bench_harness::checker::counterexample::{Claim, Counterexample, list};
+use bench_harness::checker::counterexample::{Claim, Counterexample, FAILED_OPERATIONS, list};
 use bench_harness::history::{Function, History, Op, OpType};
 use bench_harness::plural::{count, were};
 use bench_harness::settings::WorkloadKind;
@@ -12,7 +12,7 @@ use serde_json::Value as Json;
 
 use super::search::Search;
 use super::stale_read::StaleRead;
-use super::{TimelineRow, performer, spread};
+use super::{Subject, TimelineRow, performer, spread};
 use crate::store::journal::{Journal, Message, plain};
 
 /// The maximum length of a message excerpt, in characters.
@@ -24,7 +24,10 @@ pub(crate) fn advice(
     counterexample: &Counterexample,
     journal: Option<&Journal>,
 ) -> String {
-    let Some(journal) = journal.filter(|_| counterexample.claim() != Claim::Stuck) else {
+    // The messages between nodes say nothing about why a node has not served its client.
+    let is_unserved =
+        counterexample.claim() == Claim::Stuck || counterexample.kind == FAILED_OPERATIONS;
+    let Some(journal) = journal.filter(|_| !is_unserved) else {
         return counterexample.advice.clone();
     };
     let cause = match history.workload() {
@@ -269,7 +272,7 @@ fn row(names: &[String], values: &[Json], message: &Message) -> TimelineRow {
         is_cause: false,
         began: message.sent,
         ended: message.delivered,
-        link: Some((message.src, message.dest)),
+        subject: Some(Subject::Message(message.clone())),
         who: format!(
             "{} → {}",
             names[message.src.index()],

@@ -24,7 +24,6 @@ mod stale_read;
 
 use std::fmt::Write as _;
 
-use bench_harness::address::{Address, NodeId};
 use bench_harness::checker::counterexample::{Counterexample, Diagram, WitnessOp, list, seconds};
 use bench_harness::history::{History, OpType};
 use bench_harness::nemesis::timeline;
@@ -35,7 +34,7 @@ use bench_harness::settings::{Fault, WorkloadKind};
 pub(crate) use self::messages::advice;
 pub(crate) use self::page::section;
 use crate::output::{terminal, wrap};
-use crate::store::journal::Journal;
+use crate::store::journal::{Journal, Message};
 
 /// The file in a run's directory that explains its anomalies.
 pub const EXPLANATION_FILE: &str = "explanation.html";
@@ -49,6 +48,14 @@ pub fn width() -> usize {
 /// The maximum number of lines that an explanation takes up on the terminal.
 const MAX_LINES: usize = 15;
 
+/// The message of a diagram that a row of a proof stands for.
+#[derive(Clone, Debug)]
+pub(crate) enum Subject {
+    /// The request of the operation with this index in the history.
+    Request(u32),
+    Message(Message),
+}
+
 /// A row in a counterexample's timeline: an operation, a message or a nemesis event.
 #[derive(Default)]
 struct TimelineRow {
@@ -61,8 +68,8 @@ struct TimelineRow {
     what: String,
     answer: String,
     remark: String,
-    /// For a message, its sender and receiver.
-    link: Option<(NodeId, Address)>,
+    /// `None` for a nemesis event.
+    subject: Option<Subject>,
     /// Whether it is the fault that explains the anomaly.
     is_cause: bool,
 }
@@ -82,7 +89,7 @@ impl TimelineRow {
             what: witness.request.clone(),
             answer: witness.answer.clone(),
             remark: witness.remark.clone(),
-            link: None,
+            subject: Some(Subject::Request(witness.operation)),
         }
     }
 
@@ -116,7 +123,7 @@ impl TimelineRow {
     /// above them.
     fn importance(&self) -> u8 {
         match (
-            self.link.is_some(),
+            matches!(self.subject, Some(Subject::Message(_))),
             self.answer.is_empty(),
             self.remark.is_empty(),
         ) {
@@ -135,13 +142,12 @@ impl TimelineRow {
 }
 
 /// Returns the time, in nanoseconds, of the event that best explains a counterexample. This is the first
-/// message that has a remark, or else the first operation that has one, or else the earliest row. If the
-/// event is a message, also returns its sender and receiver.
+/// message that has a remark, or else the first operation that has one, or else the earliest row.
 pub(crate) fn decisive(
     history: &History,
     counterexample: &Counterexample,
     journal: Option<&Journal>,
-) -> (u64, Option<(NodeId, Address)>) {
+) -> (u64, Option<Subject>) {
     let rows = proofs(history, counterexample, journal);
     let (operations, messages) = rows.split_at(counterexample.moments.len());
     let decisive = messages
@@ -150,7 +156,7 @@ pub(crate) fn decisive(
         .find(|row| !row.remark.is_empty());
     decisive
         .or_else(|| rows.iter().min_by_key(|row| row.began))
-        .map_or((0, None), |row| (row.began, row.link))
+        .map_or((0, None), |row| (row.began, row.subject.clone()))
 }
 
 /// Returns rows for a counterexample's operations, and for the messages that show where a value was lost.

@@ -4,10 +4,13 @@ use bench_harness::checker::counterexample::{Counterexample, Diagram};
 use bench_harness::history::History;
 use maud::{Markup, html};
 
-use super::{TimelineRow, advice, picture, rows};
+use super::{Subject, TimelineRow, advice, picture, rows};
 use crate::output::html;
 use crate::output::html::prose;
 use crate::store::journal::Journal;
+
+/// Returns the index of a message in the page's diagram.
+type Locate<'a> = &'a dyn Fn(&Subject) -> Option<usize>;
 
 /// Renders a counterexample: its operations as a table, and its diagram. `with_headline` adds the headline and
 /// the advice, which the page header already shows for the first counterexample.
@@ -16,6 +19,7 @@ pub(crate) fn section(
     counterexample: &Counterexample,
     journal: Option<&Journal>,
     with_headline: bool,
+    locate: Locate<'_>,
 ) -> Markup {
     let rows = rows(history, counterexample, journal);
     html! {
@@ -25,7 +29,7 @@ pub(crate) fn section(
                 h2 { (prose(&counterexample.headline)) }
                 p { (prose(format!("{advice} {}", counterexample.more()).trim())) }
             }
-            (table(&rows))
+            (table(&rows, locate))
             @match &counterexample.picture {
                 // No separate timeline is drawn, because the page's message diagram already serves as one.
                 Diagram::Timeline => {}
@@ -37,14 +41,13 @@ pub(crate) fn section(
 }
 
 /// Renders the operations of a counterexample as a table. Each row has its time, in microseconds, in the
-/// attribute `data-at`. With `data-from` and `data-to`, that identifies the message which `view.js` selects on a click.
-fn table(rows: &[TimelineRow]) -> Markup {
+/// attribute `data-at`. `data-message` has the index of the message which `view.js` selects on a click.
+fn table(rows: &[TimelineRow], locate: Locate<'_>) -> Markup {
     let header = ["time", "took", "who", "what", "answer", ""]
         .map(|name| (name, !["time", "took"].contains(&name)));
     let rows = html! {
         @for row in rows {
-            @let (from, to) = row.who.split_once(" → ").unzip();
-            tr data-at=(row.began / 1000) data-from=[from.filter(|_| row.link.is_some())] data-to=[to] {
+            tr data-at=(row.began / 1000) data-message=[row.subject.as_ref().and_then(locate)] {
                 td { (row.time()) }
                 td {
                     @if let Some(ended) = row.ended {

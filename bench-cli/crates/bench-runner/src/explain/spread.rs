@@ -1,6 +1,6 @@
 //! Explains why a value that was added to a set never reached a node, or why the node later lost it.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use bench_harness::address::{Address, NodeId};
 use bench_harness::checker::counterexample::Claim;
@@ -64,9 +64,10 @@ pub(crate) fn last_messages<'a>(
 }
 
 /// Where a missing value has been sent.
-struct Trail<'a> {
+struct Trail<'a, 'f> {
     history: &'a History,
     journal: &'a Journal,
+    fields: &'f ValueFields<'f>,
     /// The operation that has added the value.
     add: u32,
     /// The nodes that lack the value, each with the time of its last successful read.
@@ -75,15 +76,17 @@ struct Trail<'a> {
     carriers: Vec<&'a Message>,
     /// The messages that have its number in a field that may be a counter.
     doubtful: Vec<&'a Message>,
+    /// The node that got the value from a client.
+    origin: Option<NodeId>,
 }
 
-impl<'a> Trail<'a> {
+impl<'a, 'f> Trail<'a, 'f> {
     fn new(
         history: &'a History,
         counterexample: &'a Counterexample,
         journal: &'a Journal,
-        fields: &ValueFields<'_>,
-    ) -> Trail<'a> {
+        fields: &'f ValueFields<'f>,
+    ) -> Trail<'a, 'f> {
         let add = counterexample.moments[0].operation;
         // A node's last successful read may be long before the run ends, so search all messages that were sent
         // after the value was added, not only those before that read.
@@ -104,10 +107,12 @@ impl<'a> Trail<'a> {
         Trail {
             history,
             journal,
+            fields,
             add,
             lacking: counterexample.lacking_nodes(history).collect(),
             carriers,
             doubtful,
+            origin: history.node_named(&history.node_at(add)),
         }
     }
 
@@ -144,24 +149,23 @@ impl<'a> Trail<'a> {
 
     /// Returns the time at which `node` first had the value.
     fn has_value_since(&self, node: NodeId) -> u64 {
-        let origin = self.history.node_named(&self.history.node_at(self.add));
         let received = self
             .carriers_to(node)
             .filter_map(|message| message.delivered)
             .min();
         received
-            .filter(|_| origin != Some(node))
+            .filter(|_| self.origin != Some(node))
             .unwrap_or(self.history.began(self.add))
     }
 
-    /// Finds the message that shows where the last sender to `node` probably dropped the value: a request that was still
+    /// Finds the message that shows where the sender to `node` probably dropped the value: a request that was still
     /// awaiting its reply when the sender got the value, or else the sender's next message, or else its last.
     fn message_without_value(&self, node: NodeId, last_read: u64) -> Option<&'a Message> {
         let mut requests: Vec<&Message> = (self.journal.messages().iter())
             .filter(|message| message.dest == Address::Node(node) && !message.is_answer())
             .filter(|message| message.sent < last_read && !self.lacks_value(message.src))
             .collect();
-        let sender = requests.last()?.src;
+        let sender = self.responsible_sender(&requests)?;
         requests.retain(|request| request.src == sender);
 
         let since = self.has_value_since(sender);
@@ -175,6 +179,30 @@ impl<'a> Trail<'a> {
             .find(|request| request.sent > since);
         let awaited = before.filter(|before| is_answered_after(self.journal, before, since));
         awaited.or(after).or(before)
+    }
+
+    /// Returns which sender of these `requests` to one node should have passed the value on: one that does so with other
+    /// values of its origin, or else the origin itself, or else the only one.
+    fn responsible_sender(&self, requests: &[&Message]) -> Option<NodeId> {
+        /// The first requests show the routes, and parsing all would take long.
+        const MAX_PARSED: usize = 1000;
+
+        let origins = origins(self.history);
+        let (mut all, mut usual) = (BTreeSet::new(), BTreeSet::new());
+        for request in requests.iter().take(MAX_PARSED) {
+            all.insert(request.src);
+            let mut values = self.fields.values(request, HasValue::Yes);
+            if values.any(|value| origins.get(&value) == Some(&self.origin)) {
+                usual.insert(request.src);
+            }
+        }
+
+        let senders = if usual.is_empty() { &all } else { &usual };
+        match self.origin {
+            Some(origin) if senders.contains(&origin) => Some(origin),
+            _ if usual.is_empty() && all.len() > 1 => None,
+            _ => senders.first().copied(),
+        }
     }
 
     fn lacks_value(&self, node: NodeId) -> bool {
@@ -241,12 +269,8 @@ fn is_working_off_backlog(
     newest.is_some_and(|added| *added <= since)
 }
 
-/// Finds one of `nodes` to which no message has brought a value that it did not get from a client, unlike to other nodes.
-pub(crate) fn skipped_node(
-    history: &History,
-    journal: &Journal,
-    nodes: &[NodeId],
-) -> Option<NodeId> {
+/// Returns, for each value, the node to which a client has sent it.
+fn origins(history: &History) -> HashMap<String, Option<NodeId>> {
     let mut origins = HashMap::new();
     for invocation in history
         .events()
@@ -255,18 +279,25 @@ pub(crate) fn skipped_node(
     {
         if let OpValue::Element(element) = invocation.value {
             let origin = history.node_named(&history.node_of(invocation.process));
-            origins.insert(
-                json::from_edn(&history.edn(element)).to_string(),
-                origin.map(Address::Node),
-            );
+            origins.insert(json::from_edn(&history.edn(element)).to_string(), origin);
         }
     }
+    origins
+}
+
+/// Finds one of `nodes` to which no message has brought a value that it did not get from a client, unlike to other nodes.
+pub(crate) fn skipped_node(
+    history: &History,
+    journal: &Journal,
+    nodes: &[NodeId],
+) -> Option<NodeId> {
+    let origins = origins(history);
     let fields = ValueFields::of(history, journal);
     let brings_value = |message: &Message, surely: HasValue| {
         fields
             .values(message, surely)
             .filter_map(|number| origins.get(&number))
-            .any(|origin| *origin != Some(message.dest))
+            .any(|origin| origin.map(Address::Node) != Some(message.dest))
     };
 
     let messages = journal.messages();

@@ -135,6 +135,21 @@ impl Cause {
         )
     }
 
+    /// Returns whether this finding shows in operations that did not succeed.
+    pub(super) const fn fails_operations(&self) -> bool {
+        use Cause::*;
+        matches!(
+            self,
+            WrongValue(_)
+                | Stuck
+                | StrayLine
+                | NeverSucceeded
+                | NeverAnswered
+                | Availability
+                | NoFinalRead
+        )
+    }
+
     /// Returns whether a run with this finding has not tested what it was asked to, so that it cannot pass.
     pub(super) const fn is_gap(&self) -> bool {
         use Cause::*;

@@ -1,16 +1,18 @@
 //! The findings that follow from a history.
 
 use bench_harness::checker::counterexample::{Claim, Counterexample};
-use bench_harness::checker::{Outcomes, Report, Validity, WorkloadResult, missing_values};
+use bench_harness::checker::{
+    Outcomes, Report, Validity, WorkloadResult, missing_at_the_end, missing_values,
+};
 use bench_harness::history::{Function, History, MalformedReply, OpType};
 use bench_harness::plural::count;
 use bench_harness::settings::{Settings, WorkloadKind};
 
-use super::{Cause, Finding, Findings, unanswered};
+use super::{Cause, Finding, Findings, Judgement, unanswered};
 use crate::explain;
 use crate::store::journal::Journal;
 
-impl Findings {
+impl Judgement {
     /// Returns what a page shows: the checker's `anomalies`, or else the proof of what it has let pass.
     pub fn counterexamples(
         &self,
@@ -18,16 +20,43 @@ impl Findings {
         anomalies: &[Counterexample],
     ) -> Vec<Counterexample> {
         if !anomalies.is_empty() {
-            anomalies.to_vec()
-        } else if self.has(&Cause::MissingValues) {
-            Vec::from_iter(bench_harness::checker::missing_at_the_end(history))
-        } else if self.has(&Cause::Overlooked) {
-            Vec::from_iter(history.workload().overlooked(history))
-        } else {
-            Vec::new()
+            return anomalies.to_vec();
         }
+        // A wrong value may be why the right one is missing.
+        let proof = if self.findings().has(&Cause::Overlooked) {
+            history.workload().overlooked(history)
+        } else if self.findings().has(&Cause::MissingValues) {
+            missing_at_the_end(history)
+        } else {
+            let finding = self
+                .main_finding()
+                .filter(|finding| finding.cause.fails_operations());
+            finding
+                .and_then(|finding| Counterexample::failed_operations(history, finding.headline()))
+        };
+        Vec::from_iter(proof)
     }
 
+    /// Returns when a node has logged the error that the verdict quotes.
+    pub fn logged_error_at(&self, journal: &Journal) -> Option<u64> {
+        let finding = self
+            .main_finding()
+            .filter(|finding| matches!(finding.cause, Cause::DataRace | Cause::ReportedError))?;
+        // A single word may be in the sentence by chance.
+        let is_quoted = |text: &str| text.contains(' ') && finding.sentence.contains(text);
+        let line = journal
+            .logs()
+            .iter()
+            .find(|line| is_quoted(line.text.trim()))?;
+        Some(line.at)
+    }
+
+    fn main_finding(&self) -> Option<&Finding> {
+        self.lead().or_else(|| self.reservations().next())
+    }
+}
+
+impl Findings {
     /// Judges a complete history by what Maelstrom's checkers report, and by what they let pass. `anomalies` are
     /// the counterexamples of `report`, perhaps with better advice.
     pub fn from_history(

@@ -27,7 +27,7 @@ use serde_json::{Value as Json, json};
 use simtime::StallEvent;
 
 use super::{Highlights, Traffic};
-use crate::explain;
+use crate::explain::{self, Subject};
 use crate::store::journal::{Journal, LogLine, Message, plain};
 
 /// The maximum number of messages on a page. A browser opens a page of this size in a second.
@@ -66,6 +66,8 @@ struct Data {
     logs: Vec<(usize, u64, String)>,
     /// The fields of the nodes' messages whose numbers the search ignores.
     counters: BTreeSet<String>,
+    /// How many messages before the first one are omitted. The rows of a proof count them.
+    skipped: usize,
     /// The number of messages omitted to keep the page small.
     left_out: usize,
     /// Whether the page has every message of the run, with no body truncated and no value hidden.
@@ -98,6 +100,7 @@ struct Messages {
 }
 
 /// A message between two lanes. Times are in nanoseconds.
+#[derive(PartialEq)]
 pub(super) struct ShownMessage<'a> {
     pub(super) from: usize,
     pub(super) to: usize,
@@ -129,7 +132,11 @@ impl<'a> Scene<'a> {
         history: &History,
         counterexamples: &[Counterexample],
         sent: Option<&'a Traffic<'a>>,
-        Highlights { stalls, slowest }: Highlights<'a>,
+        Highlights {
+            stalls,
+            slowest,
+            error_at,
+        }: Highlights<'a>,
     ) -> Scene<'a> {
         let journal = sent.map(|sent| sent.journal);
         let lanes = Lanes::new(history, journal);
@@ -139,36 +146,48 @@ impl<'a> Scene<'a> {
         );
         messages.sort_by_key(|message| message.sent);
 
-        let (follow, at, decisive) = match counterexamples.first() {
-            Some(counterexample) => {
-                let (at, link) = explain::decisive(history, counterexample, journal);
-                let decisive = messages.iter().position(|message| match link {
-                    Some((src, dest)) => {
-                        (message.sent, message.from, Some(message.to))
-                            == (at, src.index(), lanes.address_lane(dest))
-                    }
-                    None => message.sent >= at && lanes.all[message.from].kind == "client",
-                });
+        let (follow, at, subject) = match (counterexamples.first(), error_at) {
+            (Some(counterexample), _) => {
+                let (at, subject) = explain::decisive(history, counterexample, journal);
                 (
                     counterexample.subjects.iter().map(plain).collect(),
                     at,
-                    decisive,
+                    subject,
                 )
             }
-            None => {
+            (None, Some(at)) => (Vec::new(), at, None),
+            (None, None) => {
                 let (value, at) = slowest_value(history, slowest).unzip();
                 (value.into_iter().collect(), at.unwrap_or_default(), None)
             }
         };
-        Scene {
+        let mut scene = Scene {
             lanes,
             messages,
             follow,
             counters: sent.map(|sent| sent.counters.clone()).unwrap_or_default(),
             has_hidden_values: sent.is_some_and(|sent| sent.has_hidden_values),
             at,
-            decisive,
+            decisive: None,
             stalls,
+        };
+        scene.decisive = subject.and_then(|subject| scene.locate(history, &subject));
+        scene
+    }
+
+    /// Returns the index of a message. Its time and its link are not enough, since a node may send several at once.
+    pub(super) fn locate(&self, history: &History, subject: &Subject) -> Option<usize> {
+        let mut messages = self.messages.iter();
+        match subject {
+            Subject::Request(operation) => {
+                let client = self.lanes.process_lane(history.event(*operation).process)?;
+                let began = history.began(*operation);
+                messages.position(|message| message.from == client && message.sent >= began)
+            }
+            Subject::Message(wanted) => {
+                let wanted = shown(wanted, Address::Node(wanted.src), &self.lanes)?;
+                messages.position(|message| *message == wanted)
+            }
         }
     }
 
@@ -242,6 +261,7 @@ pub(super) fn scripts(
             .map(|journal| logs(journal, *at))
             .unwrap_or_default(),
         counters: scene.counters.clone(),
+        skipped: window.start,
         left_out,
         is_complete: journal.is_some_and(Journal::is_complete)
             && !scene.has_hidden_values

@@ -10,6 +10,9 @@ mod sent;
 mod svg;
 mod view;
 
+use std::path::Path;
+use std::{fs, io};
+
 use bench_harness::address::NodeId;
 use bench_harness::checker::Validity;
 use bench_harness::checker::counterexample::Counterexample;
@@ -49,6 +52,25 @@ pub struct Highlights<'a> {
     pub stalls: &'a [(NodeId, StallEvent)],
     /// The value with the slowest route, on which the page of a run without anomalies opens.
     pub slowest: Option<i64>,
+    /// When a node has logged the error that the page is about. Without anomalies, the page opens there instead.
+    pub error_at: Option<u64>,
+}
+
+/// Replaces the heading of the page in `folder` if it says that the run has passed. A sweep demands more than `test`.
+///
+/// # Errors
+/// If the page cannot be read or written.
+pub fn mark_as_failed(folder: &Path, reason: &str) -> io::Result<()> {
+    let file = folder.join(FILE);
+    let page = fs::read_to_string(&file)?;
+    let Some((before, rest)) = page.split_once("<h1>Test passed") else {
+        return Ok(());
+    };
+    let Some((_, after)) = rest.split_once("</h1>") else {
+        return Ok(());
+    };
+    let heading = html! { h1 { "Run failed: " (reason) } };
+    fs::write(file, format!("{before}{}{after}", heading.into_string()))
 }
 
 impl RunPage<'_> {
@@ -125,7 +147,7 @@ impl RunPage<'_> {
             main {
                 (view::section())
                 @for (index, counterexample) in counterexamples.iter().enumerate() {
-                    (explain::section(history, counterexample, journal, index > 0))
+                    (explain::section(history, counterexample, journal, index > 0, &|subject| scene.locate(history, subject)))
                 }
                 @if !problems.trim().is_empty() {
                     pre { (problems.trim()) }

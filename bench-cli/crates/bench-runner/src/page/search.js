@@ -7,10 +7,19 @@ const fields = (json) => (Array.isArray(json) ? json.map((item) => ["", item]) :
 const isCounter = (i, name) =>
   name === "msg_id" || name === "in_reply_to" || (data.counters.includes(name) && kindOf(i) !== "clients");
 
+// A counter may also be one place of the tuples in a list, such as "values[0]".
+const hasCounterInTuples = data.counters.some((name) => name.endsWith("]"));
+function withoutCounters(i, name, part) {
+  if (isCounter(i, name)) return undefined;
+  if (!hasCounterInTuples || !Array.isArray(part)) return part;
+  const values = (tuple) => tuple.filter((_, place) => !isCounter(i, `${name}[${place}]`));
+  return part.map((item) => (Array.isArray(item) ? values(item) : item));
+}
+
 // Returns the body of message `i` without its counters, or its text if that was truncated.
 function parsed(i) {
   try {
-    return JSON.parse(texts[i], (name, part) => (isCounter(i, name) ? undefined : part));
+    return JSON.parse(texts[i], (name, part) => withoutCounters(i, name, part));
   } catch {
     return texts[i];
   }
@@ -19,6 +28,7 @@ function parsed(i) {
 // Returns whether message `i` contains `value` as a number, string or key. Scans the text, because parsing long
 // lists would take seconds.
 function mentions(i, value) {
+  if (hasCounterInTuples && kindOf(i) !== "clients") return has(parsed(i), value);
   const text = texts[i];
   for (let at = text.indexOf(value); at >= 0; at = text.indexOf(value, at + 1)) {
     const [before, after] = [text[at - 1] ?? "", text[at + value.length] ?? ""];

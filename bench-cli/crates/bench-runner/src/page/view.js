@@ -339,25 +339,20 @@ document.addEventListener("keydown", (event) => {
   event.preventDefault();
   keys[event.key]();
 });
-// Returns the index of the message that a table row stands for, or -1. A row without a sender is a client's request.
-function messageOfRow({ at, from, to }) {
-  const isFromSender = (lane) => (from === undefined ? lane.kind === "client" : lane.name === from);
-  const isToReceiver = (lane) => to === undefined || lane.name === to;
-  const candidates = [...sent.keys()].filter(
-    (i) =>
-      realTime(sent[i]) === Number(at) && isFromSender(lanes[messages.from[i]]) && isToReceiver(lanes[messages.to[i]]),
-  );
-  return candidates.find((i) => state.about?.[i]) ?? candidates[0] ?? -1;
+// Returns the index of the message that a table row stands for, or -1 if the page lacks it.
+function messageOfRow(row) {
+  const i = Number(row.dataset.message) - data.skipped;
+  return i >= 0 && i < count ? i : -1;
 }
 // A click on a table row scrolls to its time, and selects its message, if any.
 document.addEventListener("click", (event) => {
   const row = event.target.closest?.("tr[data-at]");
   if (!row) return;
   pause();
-  const time = position(Number(row.dataset.at));
-  state.now = time;
-  show(time, 0.3);
-  choose(messageOfRow(row.dataset));
+  const i = messageOfRow(row);
+  state.now = i < 0 ? position(Number(row.dataset.at)) : sent[i];
+  show(state.now, 0.3);
+  choose(i);
   $("run").scrollIntoView({ block: "nearest" });
 });
 

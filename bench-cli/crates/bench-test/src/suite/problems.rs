@@ -12,6 +12,7 @@ use bench_harness::nemesis::timeline;
 use bench_harness::settings::Fault;
 use bench_runner::config::TestConfig;
 use bench_runner::explain::{self, performer};
+use bench_runner::judge::Judgement;
 use bench_runner::judge::{Cause, Class};
 use bench_runner::output::wrap;
 use bench_runner::page::{self, Highlights, RunPage, Traffic};
@@ -204,7 +205,7 @@ pub(crate) fn write_page(
     preface: &str,
     highlights: Highlights<'_>,
     result: &TestResult,
-    findings: &bench_runner::judge::Findings,
+    judgement: &Judgement,
 ) -> io::Result<PathBuf> {
     let overlooked = result.overlooked.as_deref().unwrap_or_default();
     let problems = [
@@ -219,7 +220,7 @@ pub(crate) fn write_page(
         title,
         validity: result.validity,
         history: &result.history,
-        stories: &findings.counterexamples(&result.history, &result.stories),
+        stories: &judgement.counterexamples(&result.history, &result.stories),
         sent: Some(&Traffic::of(&result.history, &result.journal)),
         problems: &problems,
     };

@@ -9,6 +9,7 @@ use bench_harness::history::History;
 use bench_runner::causes::{CAUSES_FILE, Causes, Miss};
 use bench_runner::challenge::ChallengeVerdict;
 use bench_runner::error::RunError;
+use bench_runner::explain;
 use bench_runner::judge::{Cause, Finding, Judgement, judge};
 use bench_runner::options::usage::PROGRAM;
 use bench_runner::page::{self, Highlights};
@@ -217,11 +218,19 @@ impl RunReport {
             .limits
             .and(of_challenge.map(Into::into).unwrap_or_default());
         self.miss = performance::miss(limits, &run.measurements, result.validity);
-        let paragraphs = if routes::exist_in(&result.history) {
+        let mut paragraphs = if routes::exist_in(&result.history) {
             problems::paragraphs_with(self.traffic_warning(run), result)
         } else {
             problems::paragraphs(&run.spec, result, &run.measurements)
         };
+        if result.stories.is_empty() && self.judgement.findings().has(&Cause::MissingValues) {
+            let proof = self.judgement.counterexamples(&result.history, &[]);
+            paragraphs.push(explain::text(
+                &result.history,
+                &proof,
+                Some(&result.journal),
+            ));
+        }
         self.explanation = paragraphs.join("\n\n");
     }
 
@@ -398,9 +407,10 @@ impl RunReport {
                     .flatten()
                     .map(|routes| routes.slowest.value)
                     .next(),
+                error_at: self.judgement.logged_error_at(&result.journal),
             },
             result,
-            &run.evidence.findings,
+            &self.judgement,
         );
         self.page =
             Some(written.map_err(|error| format!("{} cannot be written: {error}", page::FILE)));

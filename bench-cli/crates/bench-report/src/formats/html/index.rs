@@ -17,6 +17,8 @@ pub struct Listed {
     pub folder: String,
     /// The finished runs, or the error from reading them.
     pub records: Result<Vec<RunRecord>, String>,
+    /// How many of them are not rows of the grid, but have searched for the answer or proved it.
+    pub further: usize,
     /// The total number of runs in the sweep's spec, if it has one.
     pub planned: Option<usize>,
     /// Whether the sweep is still running.
@@ -154,6 +156,7 @@ fn entry(listed: &Listed) -> Markup {
     let Listed {
         folder,
         records,
+        further,
         planned,
         is_running,
         files,
@@ -184,6 +187,7 @@ fn entry(listed: &Listed) -> Markup {
                 Ok(records) => {
                     @if !records.is_empty() { p { (heading(records)) } }
                     (state(records, *planned, *is_running))
+                    @if *further > 0 { p class="note" { "That includes " (count(*further, "run")) " beyond the grid." } }
                 }
             }
             p class="note" { (html::join(links, " · ")) }
@@ -226,6 +230,7 @@ mod tests {
         let listed = |folder: &str, records, planned, is_running| Listed {
             folder: folder.to_owned(),
             records: Ok(records),
+            further: 0,
             planned,
             is_running,
             files: vec!["report.html".to_owned(), "sweep.csv".to_owned()],

@@ -16,7 +16,7 @@ use bench_runner::explain::EXPLANATION_FILE;
 use bench_runner::options::engine::ClockKind;
 use bench_runner::options::node::NodeCommand;
 use bench_runner::output::private::for_sharing;
-use bench_runner::page::RunPage;
+use bench_runner::page::{self, RunPage};
 
 use super::scheduler::{Completed, Job};
 use super::stopping::{EarlyStop, StoppingRule};
@@ -293,6 +293,9 @@ impl<O: Observer> Recorder<'_, O> {
 /// own page, but Maelstrom does not.
 fn explain(directory: &Path, name: &str, record: &RunRecord) -> anyhow::Result<()> {
     let store = latest_store(directory);
+    if store.join(page::FILE).exists() {
+        page::mark_as_failed(&store, &record.measured.reason)?;
+    }
     let page = store.join(EXPLANATION_FILE);
     if page.exists() {
         return Ok(());
