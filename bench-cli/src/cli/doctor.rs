@@ -10,7 +10,6 @@ use bench_data::spec::{Node, RunSpec, SweepSpec};
 use bench_harness::settings::{Settings, WorkloadKind};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::node::NodeCommand;
-use bench_runner::options::size_limits::ensure_size_can_run;
 use bench_runner::options::usage::UsageError;
 use bench_runner::runner::probe;
 use bench_runner::{out, outln};
@@ -105,7 +104,7 @@ pub fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
     .run(is_quiet && args.build.command.is_some())?;
     let spec = resolved(&file, engine)?;
     for run in spec.outline()? {
-        ensure_size_can_run(&run.settings, None).map_err(|error| UsageError::new(error.0))?;
+        run.ensure_size_can_run()?;
     }
     let run = spec.first_run()?;
     let workload = has_workload.then_some(run.settings.workload);

@@ -13,7 +13,7 @@ use bench_harness::plural::count;
 use bench_harness::settings::Settings;
 use bench_harness::{checker, history, results};
 use bench_runner::options::durations::{DefaultUnit, parse_duration};
-use bench_runner::options::size_limits::ensure_size_can_run;
+use bench_runner::options::size_limits::{ensure_size_can_run, ensure_strategy_can_run};
 use bench_runner::options::usage::UsageError;
 use bench_runner::output::wrap;
 use bench_runner::page::{FILE, Highlights, RunPage, Traffic};
@@ -25,6 +25,7 @@ use bench_test::flags::settings_args::SettingsArgs;
 use clap::Args;
 use node::StrategyKind;
 
+use super::flags::cargo_workspace::ensure_no_member;
 use super::flags::no_effect;
 use super::output::{artifacts, prose_width};
 
@@ -85,7 +86,9 @@ impl SimulateArgs {
             Storage::Log
         };
         let settings = self.settings.applied_to(Settings::default())?;
-        ensure_size_can_run(&settings, None).map_err(|error| UsageError::new(error.0))?;
+        ensure_size_can_run(&settings, None)
+            .and(ensure_strategy_can_run(self.strategy, &settings))
+            .map_err(|error| UsageError::new(error.0))?;
         Ok(Case {
             settings,
             config,
@@ -101,6 +104,7 @@ pub fn run(args: &SimulateArgs) -> anyhow::Result<ExitCode> {
     if let Some(out) = args.out.as_ref().filter(|_| !args.force) {
         ensure_no_earlier_run(out)?;
     }
+    args.out.as_deref().map_or(Ok(()), ensure_no_member)?;
     let case = args.case()?;
     no_effect::of_settings(&args.settings, std::slice::from_ref(&case.settings));
     anyhow::ensure!(

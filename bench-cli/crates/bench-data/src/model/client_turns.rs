@@ -23,6 +23,8 @@ use super::cluster::{BROADCAST_FRACTION, Cluster};
 /// The magnitude of the argument beyond which erfc is approximated as 0 or 2, since erfc(6) = 2 · 10⁻¹⁷. The
 /// cutoff speeds up plots, which evaluate erfc about 100,000 times.
 const ERFC_CUTOFF: f64 = 6.0;
+/// From this many turns on, the scatter has blurred the single turns of any cluster of up to 10,000 nodes.
+const LONG_WINDOW_TURNS: f64 = 1e4;
 
 impl Cluster {
     /// Returns the number of operations in one round, in which the clients take turns. It is one more than
@@ -39,6 +41,12 @@ impl Cluster {
         // `turn` intervals, each uniform on `0..2/rate`.
         let scatter = (turn / 3.0).sqrt() / self.rate;
         let turn = turn / self.rate;
+        if window > LONG_WINDOW_TURNS * turn {
+            // Renewal theory gives the limit of the sum below, whose cost grows with the window.
+            let operations = window / turn + ((scatter / turn).powi(2) - 1.0) / 2.0;
+            return 1.0 / (turn * (operations + 1.0 / BROADCAST_FRACTION));
+        }
+
         let late =
             |operation: f64| (operation * turn - window) / (scatter * operation.sqrt()) / SQRT_2;
         let probability_within = |late: f64| {
@@ -90,5 +98,30 @@ impl Arrivals for Cluster {
     fn all_nodes_send(&self, window: Duration) -> f64 {
         let leaves = self.node_count.saturating_sub(1) as f64;
         self.sends_per_second(window, self.turn() / 2.0) + leaves * self.leaf_sends(window)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_formula_for_long_windows_continues_the_sum() {
+        for node_count in [2, 25, 1000] {
+            let cluster = Cluster {
+                node_count,
+                rate: 100.0,
+                latency: Duration::ZERO,
+            };
+            let turn = cluster.turn() / cluster.rate;
+            let turns_between_sends =
+                |turns: f64| 1.0 / cluster.leaf_sends(Duration::from_secs_f64(turns * turn)) / turn;
+            let [summed, computed] =
+                [-0.5, 0.5].map(|more| turns_between_sends(LONG_WINDOW_TURNS + more));
+            assert!(
+                (computed - summed - 1.0).abs() < 1e-3,
+                "{summed} {computed}"
+            );
+        }
     }
 }

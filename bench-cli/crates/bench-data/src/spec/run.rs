@@ -7,6 +7,8 @@ use bench_runner::options::batcher::WITH_A_BATCHER;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::node::Node;
 use bench_runner::options::shell;
+use bench_runner::options::size_limits;
+use bench_runner::options::usage::UsageError;
 use bench_runner::options::usage::{BATCH_TIMEOUT_VARIABLE, SOURCE_VARIABLE};
 use bench_runner::options::value::Value;
 use node::StrategyKind;
@@ -50,6 +52,14 @@ pub struct ConfigurationId {
 }
 
 impl RunSpec {
+    /// Fails if this run is too large to be made. A stored one may be larger.
+    pub fn ensure_size_can_run(&self) -> Result<(), UsageError> {
+        let of_strategy = |strategy| size_limits::ensure_strategy_can_run(strategy, &self.settings);
+        size_limits::ensure_size_can_run(&self.settings, None)
+            .and(self.strategy.map_or(Ok(()), of_strategy))
+            .map_err(|error| UsageError::new(error.0))
+    }
+
     pub fn configuration(&self) -> ConfigurationId {
         ConfigurationId {
             strategy: self.strategy,

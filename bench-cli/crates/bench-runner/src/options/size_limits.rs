@@ -2,7 +2,8 @@
 
 use std::str::FromStr;
 
-use bench_harness::settings::{Concurrency, InvalidSetting, Settings, Topology};
+use bench_harness::settings::{Concurrency, Fault, InvalidSetting, Nemesis, Settings, Topology};
+use node::StrategyKind;
 
 /// The most runs of a command, and so the most shards.
 pub const MAX_RUNS: u64 = 1_000_000;
@@ -15,8 +16,14 @@ pub const MAX_JOBS: u64 = 1000;
 const MAX_OPERATIONS: f64 = 3e6;
 /// Every node keeps a copy of every value.
 const MAX_COPIES: f64 = 1e8;
-/// In a total topology, the message that every node gets grows with the square of their number.
-const MAX_NODES_IN_TOTAL_TOPOLOGY: usize = 1000;
+/// If every node knows every other, memory grows with the square of their number.
+const MAX_FULLY_CONNECTED_NODES: usize = 1000;
+/// A transaction takes about 300 bytes for each step of --max-txn-length.
+const MAX_MICRO_OPERATIONS: f64 = 5e6;
+/// The start or the end of a fault takes about a kilobyte.
+const MAX_FAULTS: f64 = 1e6;
+/// The history of a partition lists each link that it cuts.
+const MAX_CUT_LINKS: f64 = 2e8;
 /// Timers tick even while no operation is made.
 const MAX_SECONDS: f64 = 1e5;
 
@@ -64,9 +71,9 @@ pub fn ensure_size_can_run(
 ) -> Result<(), InvalidSetting> {
     ensure_each_can_run(settings)?;
 
-    if settings.topology == Topology::Total && settings.node_count > MAX_NODES_IN_TOTAL_TOPOLOGY {
+    if settings.topology == Topology::Total && settings.node_count > MAX_FULLY_CONNECTED_NODES {
         return Err(InvalidSetting(format!(
-            "--topology total has at most {MAX_NODES_IN_TOTAL_TOPOLOGY} nodes; lower --node-count, or choose another --topology"
+            "--topology total has at most {MAX_FULLY_CONNECTED_NODES} nodes; lower --node-count, or choose another --topology"
         )));
     }
 
@@ -86,6 +93,53 @@ pub fn ensure_size_can_run(
             "--rate, --time-limit and --node-count ask for {operations} operations on {} nodes, and the product of the two is at most \
              {MAX_COPIES}; lower one of these flags",
             settings.node_count
+        )));
+    }
+
+    if settings.workload.has_transactions()
+        && operations * settings.max_txn_length as f64 > MAX_MICRO_OPERATIONS
+    {
+        return Err(InvalidSetting(format!(
+            "--rate, --time-limit and --max-txn-length ask for {operations} transactions of up to {} micro-operations, and the \
+             product of the two is at most {MAX_MICRO_OPERATIONS}; lower one of these flags",
+            settings.max_txn_length
+        )));
+    }
+    ensure_faults_can_run(settings)
+}
+
+fn ensure_faults_can_run(settings: &Settings) -> Result<(), InvalidSetting> {
+    let Nemesis { faults, interval } = settings.nemesis;
+    if faults.is_empty() || interval.is_zero() {
+        return Ok(());
+    }
+
+    let count = settings.time_limit.div_duration_f64(interval).round();
+    if count > MAX_FAULTS {
+        return Err(InvalidSetting(format!(
+            "--time-limit and --nemesis-interval ask for {count} faults, and a run has at most {MAX_FAULTS}; lower the first, or \
+             raise the second"
+        )));
+    }
+
+    let nodes = settings.node_count as f64;
+    if faults.contains(Fault::Partition) && count * nodes * nodes > MAX_CUT_LINKS {
+        return Err(InvalidSetting(format!(
+            "{count} partitions of {nodes} nodes are too many, since their number times the square of the nodes is at most \
+             {MAX_CUT_LINKS}; lower --node-count or --time-limit, or raise --nemesis-interval"
+        )));
+    }
+    Ok(())
+}
+
+/// Fails if the bundled node cannot run `strategy` in a cluster of this size.
+pub fn ensure_strategy_can_run(
+    strategy: StrategyKind,
+    settings: &Settings,
+) -> Result<(), InvalidSetting> {
+    if strategy == StrategyKind::Direct && settings.node_count > MAX_FULLY_CONNECTED_NODES {
+        return Err(InvalidSetting(format!(
+            "--strategy direct has at most {MAX_FULLY_CONNECTED_NODES} nodes; lower --node-count, or choose another --strategy"
         )));
     }
     Ok(())
@@ -173,6 +227,59 @@ mod tests {
                 .0
                 .contains("--node-count")
         );
+    }
+
+    #[test]
+    fn faults_and_transactions_count_towards_the_size_of_a_run() {
+        let refusal = |flags: &[(&str, &str)]| {
+            let mut settings = Settings::default();
+            for (name, text) in flags {
+                let setting = SettingDef::named(name).unwrap();
+                setting
+                    .apply(&mut settings, &setting.parse_list(text).unwrap()[0])
+                    .unwrap();
+            }
+            ensure_size_can_run(&settings, None)
+                .err()
+                .map(|error| error.0)
+                .unwrap_or_default()
+        };
+        let (often, long) = (("nemesis_interval", "10ms"), ("time_limit", "20000"));
+        let (partitions, many_nodes) = (("nemesis", "partition"), ("node_count", "1000"));
+        let (transactions, huge) = (
+            ("workload", "txn-list-append"),
+            ("max_txn_length", "100000"),
+        );
+
+        assert!(refusal(&[partitions, often, long]).contains("2000000 faults"));
+        assert!(refusal(&[partitions, often, many_nodes]).contains("partitions of 1000 nodes"));
+        assert!(refusal(&[transactions, huge]).contains("--max-txn-length"));
+        for usual in [
+            &[often, long][..],
+            &[partitions, often],
+            &[partitions, ("node_count", "10000")],
+            &[("nemesis", "kill"), often, many_nodes],
+            &[transactions, ("time_limit", "10000")],
+            &[huge],
+        ] {
+            assert_eq!(refusal(usual), "", "{usual:?}");
+        }
+    }
+
+    #[test]
+    fn only_the_direct_strategy_has_fewer_nodes() {
+        let can_run = |strategy, node_count| {
+            ensure_strategy_can_run(
+                strategy,
+                &Settings {
+                    node_count,
+                    ..Settings::default()
+                },
+            )
+            .is_ok()
+        };
+        assert!(can_run(StrategyKind::Direct, 1000) && can_run(StrategyKind::Hub, 10_000));
+        assert!(!can_run(StrategyKind::Direct, 1001));
     }
 
     #[test]

@@ -15,7 +15,6 @@ use std::time::Duration;
 
 use bench_data::spec::RunSpec;
 use bench_runner::options::engine::EngineKind;
-use bench_runner::options::size_limits::ensure_size_can_run;
 use tokio::runtime::Runtime;
 
 use self::first_run::FirstRun;
@@ -151,8 +150,7 @@ impl WaveFolders {
     ) -> anyhow::Result<Passed> {
         // A spec may have any rate, since a stored sweep must open.
         for run in pending.iter().flat_map(|folder| &folder.runs) {
-            ensure_size_can_run(&run.settings, None)
-                .map_err(|error| bench_runner::options::usage::UsageError::new(error.0))?;
+            run.ensure_size_can_run()?;
         }
 
         for PendingFolder { folder_runs, runs } in pending {
