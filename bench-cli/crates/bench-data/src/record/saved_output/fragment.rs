@@ -28,6 +28,25 @@ const COUNTS: [&str; 4] = [
     ":never-read-count",
 ];
 
+/// The other keys that may follow the latencies of a broadcast. Any further key is of another workload.
+const AFTER_LATENCIES: [&str; 15] = [
+    ":valid?",
+    ":never-read",
+    ":duplicated",
+    ":duplicated-count",
+    ":lost",
+    ":lost-latencies",
+    ":stale",
+    ":stale-count",
+    ":servers",
+    ":all",
+    ":clients",
+    ":send-count",
+    ":recv-count",
+    ":msg-count",
+    ":msgs-per-op",
+];
+
 pub(super) struct Fragment<'a> {
     pub(super) metrics: Metrics,
     /// The line of its first map of figures.
@@ -205,7 +224,8 @@ impl<'a> Fragment<'a> {
             return self.is_finished || self.has(key);
         }
         if !is_map(key, after) {
-            return self.is_finished && key == ":valid?";
+            let is_foreign = self.awaits_verdict && !AFTER_LATENCIES.contains(&key);
+            return is_foreign || self.is_finished && key == ":valid?";
         }
 
         let is_in_workload = self.has(":workload") || COUNTS.iter().any(|count| self.has(count));

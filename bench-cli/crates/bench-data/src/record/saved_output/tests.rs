@@ -145,6 +145,20 @@ fn figures_never_get_the_verdict_of_another_output() {
 }
 
 #[test]
+fn the_tail_of_another_workload_gives_no_verdict() {
+    let verdict_after = |tail| {
+        verdicts(&format!(
+            "{SERVERS}{LATENCIES}\n{tail},\n :valid? true}}\n\nEverything looks good!"
+        ))
+    };
+    assert_eq!(verdict_after(":duplicated {},\n :range [0 9]}"), [None]);
+    assert_eq!(
+        verdict_after(":attempt-count 9,\n :never-read (),\n :duplicated {}}"),
+        [Some(Validity::Valid)]
+    );
+}
+
+#[test]
 fn a_doubtful_verdict_is_named_with_its_line() {
     let runs = parse(&format!(
         "\n{SERVERS}{LATENCIES}Later:\nEverything looks good!"

@@ -70,7 +70,7 @@ impl RunFiles {
     }
 
     pub(super) fn text(&self, name: &str) -> Option<String> {
-        std::fs::read_to_string(self.store.join(name)).ok()
+        bench_runner::text::read_lossy(&self.store.join(name)).ok()
     }
 
     /// Returns the parsed history, or `None` if `history.edn` is missing or malformed.

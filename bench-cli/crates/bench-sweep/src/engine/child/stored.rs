@@ -2,9 +2,11 @@
 
 use std::path::Path;
 
+use anyhow::bail;
 use bench_data::record::{Details, Outcome, Status, results};
 use bench_data::spec::RunSpec;
 use bench_harness::checker::missing_values;
+use bench_harness::history::file::read_edn;
 use bench_harness::settings::WorkloadKind;
 use bench_runner::store::recorded;
 
@@ -43,6 +45,14 @@ pub(crate) fn measure(
     };
     let files = RunFiles::new(folder.to_owned());
     let Some(history) = files.history() else {
+        // Only the history shows a loss that Maelstrom has overlooked.
+        if let Some(Err(error)) = files.text("history.edn").map(|text| read_edn(&text)) {
+            let file = folder.join("history.edn");
+            bail!(
+                "cannot read {}: {error:#}; repair that file, or remove it to import only Maelstrom's verdict",
+                file.display()
+            );
+        }
         return Ok(as_stored(metrics).into());
     };
     if !run.has_settings() {
