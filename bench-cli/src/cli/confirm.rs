@@ -28,6 +28,7 @@ use bench_sweep::store::typed_here;
 use bench_sweep::store::{Session, SweepFolder, folder, read_runs, read_runs_with_grid};
 use clap::Args;
 
+use super::flags::cargo_workspace::ensure_no_member;
 use super::flags::description::{ensure_same_working_directory, seed_in};
 use super::flags::engine::{EngineArgs, engine_help};
 use super::flags::limits::LimitArgs;
@@ -133,6 +134,7 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
         .unwrap_or_else(|| recorded.csv.with_file_name(confirm::CONFIRM_FOLDER));
     let itself = "the sweep that recommends, which cannot confirm itself";
     ensure_separate_folder(&recorded.csv, &directory, itself)?;
+    ensure_no_member(&directory)?;
     // A sweep that cannot be written can still be confirmed into another folder.
     let root = recorded.csv.with_file_name(".");
     let _lock = SweepFolder::lock(&root)?;
@@ -158,7 +160,8 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
             "the confirmation would have more than {MAX_RUNS} runs; lower --runs"
         ))
     );
-    spec.seed = seed_in(&directory, !args.force, random_seed)?;
+    // It differs from the sweep's seed even if `random_seed` repeats itself.
+    spec.seed = seed_in(&directory, !args.force, || spec.seed ^ random_seed())?;
     let mut chosen = spec.runs()?;
     chosen.retain(|run| {
         wanted

@@ -146,7 +146,7 @@ pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
         let version = import::keep_as_version(&out, output::artifacts::is_own)?;
         outln!("The earlier import is now {}.\n", version.display());
     }
-    import::write(&out, &records)?;
+    import::write(&out, &mut records)?;
     let own = args.challenge.and_then(|it| {
         Limits::challenges()
             .iter()

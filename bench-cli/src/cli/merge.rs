@@ -15,6 +15,7 @@ use bench_sweep::campaign::merge::Missing;
 use bench_sweep::store::{Session, folder};
 use clap::Args;
 
+use super::flags::cargo_workspace::ensure_no_member;
 use super::flags::display::{Extent, FormatArgs, PlotsArgs};
 use super::flags::limits::LimitArgs;
 use super::gate::{self, FailIfArgs};
@@ -66,6 +67,7 @@ pub fn run(args: &MergeArgs) -> anyhow::Result<ExitCode> {
     } else {
         args.shards.clone()
     };
+    ensure_no_member(out)?;
     artifacts::ensure_no_foreign_files(out)?;
     if args.force {
         folder::ensure_owned_by_sweep(out, &[])?;

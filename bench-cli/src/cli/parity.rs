@@ -18,6 +18,7 @@ use bench_sweep::store::folder::{Extras, csv_of};
 use bench_sweep::store::{gated_sweep, read_runs};
 use clap::Args;
 
+use super::flags::cargo_workspace::ensure_no_member;
 use super::flags::description::seed_in;
 use super::flags::engine::{EngineArgs, engine_help};
 use super::flags::no_effect;
@@ -104,6 +105,7 @@ pub fn run(args: &ParityArgs) -> anyhow::Result<ExitCode> {
     if args.force && args.out.is_none() {
         no_effect::warn("--force", "without --out, since nothing is saved");
     }
+    args.out.as_deref().map_or(Ok(()), ensure_no_member)?;
     let reference = match &args.recorded {
         Some(path) => Reference::of_sweep(path)?,
         None => Reference::built_in(args.reference)?,

@@ -13,6 +13,7 @@ use bench_runner::options::command_line::{end_of_flags, values_of, with_flags, w
 use bench_runner::options::secrets;
 use bench_runner::options::shell;
 use bench_runner::options::usage::PROGRAM;
+use bench_sweep::store::read_defaults;
 
 /// The flags that name the output folder.
 pub(super) const FOLDER_FLAGS: [&str; 3] = ["--out", "-o", "--name"];
@@ -34,7 +35,39 @@ pub(crate) fn program() -> String {
 /// Replaces the leading `bench-cli` of a command with the path by which the user started the program. If
 /// `start` is given, the returned command first changes to that directory.
 pub(crate) fn as_typed(text: &str, start: Option<&Path>) -> String {
-    from_directory(&with_kept_flags(text), start)
+    let command = with_untyped_code(text, start).unwrap_or_else(|| text.to_owned());
+    from_directory(&with_kept_flags(&command), start)
+}
+
+/// Spells out what the `--spec` of a suggested command would run, if that has not been typed on this machine. A user who
+/// has not chosen that flag must see what a shared folder makes it run.
+fn with_untyped_code(command: &str, start: Option<&Path>) -> Option<String> {
+    if !values_of(&command_line(), "--spec").is_empty() {
+        return None;
+    }
+    let words = shlex::split(command)?;
+    let spec = start
+        .unwrap_or(Path::new("."))
+        .join(values_of(&words, "--spec").pop()?);
+    let folder = if spec.is_file() {
+        spec.parent()?
+    } else {
+        &spec
+    };
+
+    let mut flags = read_defaults(folder).ok()??.unseen_flags();
+    flags.retain(|flag| !is_replaced_in(&words, flag));
+    (!flags.is_empty()).then(|| format!("{command} {}", shell::join(&flags.concat())))
+}
+
+/// Returns whether the command line `words` has its own values for the `--param` in `flag`.
+fn is_replaced_in(words: &[String], flag: &[String]) -> bool {
+    let [name, stored] = flag else { return false };
+    let parameter = stored.split('=').next();
+    name == "--param"
+        && values_of(words, name)
+            .iter()
+            .any(|own| own.split('=').next() == parameter)
 }
 
 /// Returns the typed command with `flags` added.

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::common::{Place, bench, built_node, fixtures, stderr, stdout};
+use crate::common::{Place, bench, built_node, copy_folder, fixtures, stderr, stdout};
 
 const SWEEP: &str = "sweep --engine simulated --seed 1 --runs 1 --node-count 3 --time-limit 3 --batch-timeout 100 --out out";
 
@@ -53,6 +53,30 @@ fn a_run_without_values_is_not_said_to_lose_them() {
         screen.contains("nothing to decide on") && !screen.contains("were lost"),
         "{screen}"
     );
+}
+
+#[test]
+fn a_run_without_values_is_not_blamed_on_the_node() {
+    let command = format!(
+        "{SWEEP} --rate 0 --max-latency 2s --bin {}",
+        built_node().display()
+    );
+    let screen = screen(&Place::new(), &command, 1);
+    assert!(
+        screen.contains("no client has sent a value") && !screen.contains("work correctly"),
+        "{screen}"
+    );
+}
+
+#[test]
+fn no_output_folder_breaks_a_cargo_workspace() {
+    let place = &Place::new();
+    screen(place, SWEEP, 0);
+    fs::write(place.path("Cargo.toml"), "[workspace]\nmembers = ['*']").unwrap();
+    for command in ["simulate --out new", "parity --out new", "merge new out"] {
+        assert!(screen(place, command, 2).contains("would break `cargo build`"));
+        assert!(!place.path("new").exists());
+    }
 }
 
 #[test]
@@ -107,4 +131,19 @@ fn an_interrupted_build_and_a_failed_comparison_end_in_json() {
     let failed = bench(&place.path(""), "compare none nothing --format json");
     let document: serde_json::Value = serde_json::from_slice(&failed.stdout).unwrap();
     assert!(document["error"].as_str().unwrap().contains("none"));
+}
+
+#[test]
+fn an_import_does_not_overlook_a_damaged_history() {
+    let place = &Place::new();
+    copy_folder(&fixtures().join("maelstrom/fail-lost"), &place.path("run"));
+    let file = place.path("run/history.edn");
+    let history = fs::read(&file).unwrap();
+    fs::write(&file, [&history[..], b"\xe9\n"].concat()).unwrap();
+
+    let refusal = screen(place, "import run --batch-timeout 100 --out out", 1);
+    assert!(
+        refusal.contains("history.edn") && refusal.contains("line"),
+        "{refusal}"
+    );
 }

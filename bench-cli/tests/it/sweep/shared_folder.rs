@@ -4,7 +4,7 @@ use std::fs;
 
 use crate::common::scripts::write_shell_node;
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, built_node, called, copy_folder, program, stderr, stdout};
+use crate::common::{Place, built_node, called, copy_folder, program, recorded, stderr, stdout};
 use crate::source_helpers::python_node;
 
 const SWEEP: &str = "sweep --engine simulated --seed 1 --no-plots --node-count 3 --rate 20 --time-limit 3 --name mine --runs 1";
@@ -247,4 +247,84 @@ fn a_label_with_a_minus_stays_text() {
     let csv = fs::read_to_string(place.path("results/mine/sweep.csv")).unwrap();
     assert!(csv.contains(",'-1+2") && !csv.contains(",-1+2"), "{csv}");
     assert!(succeed(place, "here", "sweep --name mine --runs 2").contains("-1+2"));
+}
+
+#[test]
+fn a_suggested_spec_spells_out_code_that_was_not_typed_here() {
+    let place = &place_with_node();
+    let flags = "--bin ./node --batch-timeout 100 --max-latency 9s --node-env DESIGN=tree";
+    succeed(place, "here", &format!("{SWEEP} {flags}"));
+    let suggestion = |cache| {
+        let screen = succeed(place, cache, "plot results/mine");
+        let line = screen
+            .lines()
+            .find(|line| line.contains(" --spec "))
+            .expect(&screen);
+        line.split_once(&called()).unwrap().1.to_owned()
+    };
+    assert!(!suggestion("here").contains("DESIGN"));
+
+    let command = suggestion("there");
+    assert!(
+        command.contains("--bin ./node") && command.contains("DESIGN=tree"),
+        "{command}"
+    );
+    succeed(
+        place,
+        "there",
+        &command.replace('\'', "").replace("--runs 5", "--runs 1"),
+    );
+    assert!(!place.path("results/mine.v1").exists());
+
+    let file = place.path("results/mine/sweep.toml");
+    let pulled = fs::read_to_string(&file).unwrap() + "\n[build]\ncommand = 'touch marker'\n";
+    fs::write(file, pulled).unwrap();
+    assert!(suggestion("here").contains("--build 'touch marker'"));
+}
+
+#[test]
+fn the_reports_of_a_test_hide_a_secret() {
+    let place = &place_with_node();
+    let test = "test -w broadcast --node-count 2 --time-limit 1 --no-plots --bin ./node --node-env MY_TOKEN=hunter2";
+    for format in ["junit", "json"] {
+        let screen = succeed(place, "here", &format!("{test} --format {format}"));
+        assert!(
+            screen.contains("MY_TOKEN=***") && !screen.contains("hunter2"),
+            "{screen}"
+        );
+    }
+}
+
+#[test]
+fn an_import_links_to_its_logs_without_naming_the_project() {
+    let place = &Place::new();
+    copy_folder(&recorded().join("pass"), &place.path("store/run"));
+    fs::write(place.path("store/run/jepsen.log"), "").unwrap();
+    succeed(
+        place,
+        "here",
+        "import store/run --batch-timeout 100 --out out",
+    );
+
+    assert_eq!(place.records()[0].measured.log, "../store/run/jepsen.log");
+    let report = fs::read_to_string(place.path("out/report.html")).unwrap();
+    assert!(report.contains("./../store/run/jepsen.log") && !report.contains("store/latest"));
+}
+
+#[test]
+fn a_program_with_a_minus_stays_a_path_in_commands() {
+    let place = &place_with_node();
+    fs::rename(place.path("node"), place.path("-node")).unwrap();
+    let screen = succeed(
+        place,
+        "here",
+        &format!("{SWEEP} --bin=-node --batch-timeout 100 --max-latency 9s"),
+    );
+
+    let line = screen
+        .lines()
+        .find(|line| line.contains("Next:"))
+        .expect(&screen);
+    succeed(place, "here", line.split_once(&called()).unwrap().1);
+    assert!(!place.path("results/mine.v1").exists());
 }

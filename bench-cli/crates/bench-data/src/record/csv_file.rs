@@ -4,7 +4,7 @@ use std::fs::{File, TryLockError};
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context as _, anyhow, bail, ensure};
+use anyhow::{Context as _, anyhow, bail};
 use bench_runner::text;
 
 use super::lines::{Lines, is_torn_header};
@@ -147,18 +147,20 @@ fn open_locked(path: &Path) -> anyhow::Result<TableFile> {
 
 /// Takes an exclusive lock, and fails if another sweep holds it.
 fn lock(file: &File, path: &Path) -> anyhow::Result<()> {
-    /// [`is_being_written`] holds a shared lock briefly, so retry once after this delay.
+    /// [`is_being_written`] holds a shared lock briefly, but for longer on a busy machine.
+    const TRIES: usize = 10;
     const RETRY_DELAY: Duration = Duration::from_millis(50);
 
-    if !try_lock(file) {
+    for _ in 0..TRIES {
+        if try_lock(file) {
+            return Ok(());
+        }
         std::thread::sleep(RETRY_DELAY);
-        ensure!(
-            try_lock(file),
-            "another sweep is writing to {}; wait for it, or give another --out or --name",
-            path.display()
-        );
     }
-    Ok(())
+    bail!(
+        "another sweep is writing to {}; wait for it, or give another --out or --name",
+        path.display()
+    )
 }
 
 /// Tries to take an exclusive lock, and returns `false` only if the file is already locked.

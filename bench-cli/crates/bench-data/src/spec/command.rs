@@ -150,6 +150,9 @@ impl SweepSpec {
         let Node::Program(program) = &self.node else {
             return Vec::new();
         };
+        if !self.has_source() {
+            return vec![shell::path_flag("--bin", program)];
+        }
         let mut env = self.first_run().map(|run| run.env).unwrap_or_default();
         node_flags(program, None, &mut env)
             .chunks(2)

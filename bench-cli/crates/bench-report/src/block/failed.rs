@@ -5,7 +5,7 @@ use bench_analysis::cause::cause_of_miss;
 use bench_analysis::conclusions::ChallengeResult;
 use bench_analysis::proof::Symptom;
 use bench_analysis::runs::PartitionKind;
-use bench_data::record::{RunRecord, Validity};
+use bench_data::record::{RunRecord, Status, Validity};
 use bench_data::spec::Limits;
 
 use super::figures::table;
@@ -18,6 +18,14 @@ pub(super) fn describe(
     partition_kind: Option<PartitionKind>,
     answer: &ChallengeResult<'_, '_>,
 ) -> (String, Vec<Part>) {
+    if has_nothing_to_check(failure) {
+        let remedy = "Raise --rate or --time-limit.".to_owned();
+        return (
+            ", because no client has sent a value".to_owned(),
+            vec![Part::Text(remedy)],
+        );
+    }
+
     let sweep = answer.conclusions.runs();
     let circumstance = match partition_kind {
         Some(_) => " under network partitions",
@@ -64,6 +72,13 @@ pub(super) fn describe(
         parts.extend(without_partitions(answer));
     }
     (reason, parts)
+}
+
+fn has_nothing_to_check(failure: &RunRecord) -> bool {
+    failure.measured.status == Status::Unknown
+        && failure
+            .metrics()
+            .is_some_and(|metrics| metrics.attempt_count == Some(0))
 }
 
 fn is_at_tried_timeout(failure: &RunRecord, sweep: &SweepRuns) -> bool {

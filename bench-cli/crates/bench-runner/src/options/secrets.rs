@@ -70,7 +70,7 @@ pub fn load_inherited(variables: &[(String, String)]) -> anyhow::Result<()> {
     for (name, value) in variables {
         if value == HIDDEN && is_secret(name, value) && !values().contains_key(name) {
             let inherited = std::env::var(name).ok().with_context(|| {
-                format!("the value of {name} is a secret, and so is not stored; give --node-env {name}=VALUE, or export {name}")
+                format!("the value of {name} is a secret, and so is not stored; first run: export {name}=VALUE")
             })?;
             values().insert(name.clone(), inherited);
         }

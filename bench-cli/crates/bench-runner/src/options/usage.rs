@@ -2,7 +2,7 @@
 
 use bench_harness::settings::Settings;
 
-use super::batcher;
+use super::{batcher, shell};
 use crate::options::setting_table::SettingDef;
 
 /// The program's name in generated files, regardless of how it was invoked.
@@ -61,7 +61,7 @@ pub fn node_flags(
     if flags.iter().flatten().any(|flag| flag == "--batch-timeout") {
         env.retain(|(name, _)| name != BATCH_TIMEOUT_VARIABLE);
     }
-    let mut flags = flags.unwrap_or_else(|| vec!["--bin".to_owned(), bin.display().to_string()]);
+    let mut flags = flags.unwrap_or_else(|| vec!["--bin".to_owned(), shell::path_argument(bin)]);
     if let [switch, timeout @ ..] = &batcher::flags(batcher)[..] {
         flags.extend(timeout.iter().chain([switch]).cloned());
     }
@@ -71,7 +71,7 @@ pub fn node_flags(
 /// The tests put a number into this variable, so that none of them passes or fails by luck.
 const TEST_SEED_VARIABLE: &str = "BENCH_CLI_TEST_SEED";
 
-/// Derives a seed from the current time. It has 32 bits, so that it is short enough to type.
+/// Derives a seed from the current time, unless a test has fixed it. It has 32 bits, so that it is short enough to type.
 pub fn random_seed() -> u64 {
     let of_tests = std::env::var(TEST_SEED_VARIABLE).ok();
     of_tests

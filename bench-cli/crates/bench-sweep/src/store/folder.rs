@@ -423,17 +423,24 @@ pub(crate) fn has_runs_of_answer(directory: &Path) -> bool {
         .any(SweepFolder::has_rows)
 }
 
-/// Makes a record's log path relative to `out`, or absolute if the log is outside `out`.
+/// Makes the path of a record's log relative to `out` instead of `folder`. An absolute one would tell others of this machine.
 pub(crate) fn relocate_log(record: &mut RunRecord, folder: &Path, out: &Path) {
     if record.measured.log.is_empty() {
         return;
     }
-    let log = folder.join(&record.measured.log);
-    let absolute = |path: &Path| std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
-    let log = absolute(&log);
-    record.measured.log = log
-        .strip_prefix(absolute(out))
-        .unwrap_or(&log)
+    if let Ok(below) = folder.strip_prefix(out) {
+        return record.prefix_log(below);
+    }
+
+    // `..` leaves the real folder, not a link to it.
+    let real = |path: &Path| {
+        let path = Path::new(".").join(path);
+        path.canonicalize()
+            .or_else(|_| std::path::absolute(&path))
+            .unwrap_or(path)
+    };
+    let log = real(folder).join(&record.measured.log);
+    record.measured.log = bench_source::relative(&log, &real(out))
         .display()
         .to_string();
 }

@@ -15,6 +15,7 @@ use bench_runner::config::{CrashPoint, TestConfig, Verbosity};
 use bench_runner::error::RunError;
 use bench_runner::options::engine::{ClockKind, EngineKind};
 use bench_runner::options::node::NodeCommand;
+use bench_runner::options::secrets;
 use bench_runner::options::setting_table::SettingDef;
 use bench_runner::options::size_limits;
 use bench_runner::options::start_date::StartDate;
@@ -155,13 +156,10 @@ impl Invocation {
                 node: node.clone(),
                 ..args.config(stage)?
             };
-            let typed = arguments
-                .iter()
-                .map(|word| word.to_string_lossy().into_owned());
             let name = stage
                 .map(Stage::flags)
                 .into_iter()
-                .chain(typed)
+                .chain(shown(&arguments))
                 .collect::<Vec<_>>()
                 .join(" ");
             let plan = replay
@@ -234,13 +232,17 @@ pub(crate) fn ensure_complete(
     Ok(invocation)
 }
 
+/// Returns `arguments` as reports and messages may show them.
+fn shown(arguments: &[OsString]) -> Vec<String> {
+    let words = arguments
+        .iter()
+        .map(|word| word.to_string_lossy().into_owned());
+    secrets::hidden_in(words.collect())
+}
+
 fn failed_build(error: anyhow::Error, arguments: &[OsString]) -> EarlyExit {
     let mut words = vec![PROGRAM.to_owned(), "test".to_owned()];
-    words.extend(
-        arguments
-            .iter()
-            .map(|word| word.to_string_lossy().into_owned()),
-    );
+    words.extend(shown(arguments));
     let error = NeedsBuild::explain(error, &words);
 
     let status = match error.downcast_ref() {

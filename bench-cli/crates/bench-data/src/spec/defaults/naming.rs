@@ -40,6 +40,23 @@ impl StoredDefaults {
             .collect()
     }
 
+    /// Lists the flags for code that `--spec` would run, and that the user may never have seen.
+    pub fn unseen_flags(&self) -> Vec<Vec<String>> {
+        let mut flags = if self.untyped_flags.is_empty() {
+            Vec::new()
+        } else {
+            self.launch_flags()
+        };
+        // Only `--spec` runs the build command of a program, so that has no note.
+        let build = self
+            .description
+            .build
+            .command()
+            .filter(|_| !self.has_source());
+        flags.extend(build.map(|command| StoredFlag::Build(command.to_owned()).words()));
+        flags
+    }
+
     fn program_flag(&self) -> Option<Vec<String>> {
         let program = self
             .description
@@ -48,7 +65,7 @@ impl StoredDefaults {
             .bin
             .as_ref()
             .filter(|_| !self.has_source())?;
-        Some(vec!["--bin".to_owned(), shell::path_argument(program)])
+        Some(shell::path_flag("--bin", program))
     }
 
     pub(super) fn ensure_node_is_named(&self, command: &TypedCommand) -> Result<(), NodeNotNamed> {

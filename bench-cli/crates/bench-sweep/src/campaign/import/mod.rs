@@ -32,6 +32,7 @@ pub use self::earlier::{is_import, keep_as_version};
 use super::sweep::CSV_FILE;
 use crate::engine::EngineResult;
 use crate::engine::child::stored;
+use crate::store::folder::relocate_log;
 
 const RESULTS_FILE: &str = "results.edn";
 const LOG_FILE: &str = "jepsen.log";
@@ -403,9 +404,13 @@ pub fn set_timeouts(records: &mut [RunRecord], timeouts: &[Option<Duration>], la
     number_repetitions(records);
 }
 
-/// Writes the tables of a sweep into `folder`.
-pub fn write(folder: &Path, records: &[RunRecord]) -> anyhow::Result<()> {
+/// Writes the tables of a sweep into `folder`, to which the logs of `records` are relative from then on.
+pub fn write(folder: &Path, records: &mut [RunRecord]) -> anyhow::Result<()> {
     fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
+    for record in &mut *records {
+        relocate_log(record, Path::new("."), folder);
+    }
+
     let (mut csv, _) = CsvFile::open(
         &folder.join(CSV_FILE),
         ParameterColumns::default(),
