@@ -187,12 +187,11 @@ impl<'a, 'f> Trail<'a, 'f> {
         /// The first requests show the routes, and parsing all would take long.
         const MAX_PARSED: usize = 1000;
 
-        let origins = origins(self.history);
         let (mut all, mut usual) = (BTreeSet::new(), BTreeSet::new());
         for request in requests.iter().take(MAX_PARSED) {
             all.insert(request.src);
             let mut values = self.fields.values(request, HasValue::Yes);
-            if values.any(|value| origins.get(&value) == Some(&self.origin)) {
+            if values.any(|value| self.fields.origin(&value) == Some(self.origin)) {
                 usual.insert(request.src);
             }
         }
@@ -269,34 +268,17 @@ fn is_working_off_backlog(
     newest.is_some_and(|added| *added <= since)
 }
 
-/// Returns, for each value, the node to which a client has sent it.
-fn origins(history: &History) -> HashMap<String, Option<NodeId>> {
-    let mut origins = HashMap::new();
-    for invocation in history
-        .events()
-        .iter()
-        .filter(|event| event.kind == OpType::Invoke)
-    {
-        if let OpValue::Element(element) = invocation.value {
-            let origin = history.node_named(&history.node_of(invocation.process));
-            origins.insert(json::from_edn(&history.edn(element)).to_string(), origin);
-        }
-    }
-    origins
-}
-
 /// Finds one of `nodes` to which no message has brought a value that it did not get from a client, unlike to other nodes.
 pub(crate) fn skipped_node(
     history: &History,
     journal: &Journal,
     nodes: &[NodeId],
 ) -> Option<NodeId> {
-    let origins = origins(history);
     let fields = ValueFields::of(history, journal);
     let brings_value = |message: &Message, surely: HasValue| {
         fields
             .values(message, surely)
-            .filter_map(|number| origins.get(&number))
+            .filter_map(|number| fields.origin(&number))
             .any(|origin| origin.map(Address::Node) != Some(message.dest))
     };
 

@@ -20,6 +20,7 @@ pub(crate) enum HasValue {
 
 pub(crate) struct ValueFields<'a> {
     nodes: &'a [String],
+    broadcasts: Broadcasts,
     usages: FxHashMap<String, Usage>,
     roles: FxHashMap<String, HasValue>,
     /// Whether a node has read a value that no field had brought it. Values then travel in a form that we cannot read,
@@ -79,6 +80,7 @@ impl<'a> ValueFields<'a> {
             .collect();
         ValueFields {
             nodes,
+            broadcasts,
             usages,
             roles,
             has_hidden_values,
@@ -125,6 +127,11 @@ impl<'a> ValueFields<'a> {
             .filter(|name| has_likely_field || self.role(name) == HasValue::No)
             .cloned()
             .collect()
+    }
+
+    /// Returns `None` if no client has sent `value`, and otherwise the node that got it, if that is known.
+    pub(crate) fn origin(&self, value: &str) -> Option<Option<NodeId>> {
+        self.broadcasts.get(value).map(|(_, origin)| *origin)
     }
 
     fn role(&self, field: &str) -> HasValue {
