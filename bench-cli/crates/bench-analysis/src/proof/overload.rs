@@ -123,15 +123,16 @@ pub(super) fn is_far_slower<'a>(
     here: &[Attempt<'_>],
     longer: impl Iterator<Item = &'a Attempt<'a>>,
 ) -> bool {
-    // A lower median than half a timeout and one hop is noise.
-    let median_at_least = |attempt: &Attempt<'_>| {
-        let record = attempt.record;
-        let without_queue = record.run.batch_timeout? / 2 + record.settings().latency.mean;
-        Some(record.median_of_delivered()?.max(without_queue))
-    };
     (medians(&longest_runs(here)).min())
-        .zip(longer.filter_map(median_at_least).min())
+        .zip(longer.filter_map(median_above_noise).min())
         .is_some_and(|(here, longer)| here > FAR_HIGHER * longer)
+}
+
+/// Returns the median of a run, but at least half its timeout plus one hop. A lower median is noise.
+fn median_above_noise(attempt: &Attempt<'_>) -> Option<Duration> {
+    let record = attempt.record;
+    let without_queue = record.run.batch_timeout? / 2 + record.settings().latency.mean;
+    Some(record.median_of_delivered()?.max(without_queue))
 }
 
 /// Keeps the runs with the most operations. A short run, or its control run, ends before a queue has grown.

@@ -8,8 +8,7 @@ use bench_runner::options::engine::EngineKind;
 use bench_runner::options::node::Node;
 use bench_runner::options::shell;
 use bench_runner::options::size_limits;
-use bench_runner::options::usage::UsageError;
-use bench_runner::options::usage::{BATCH_TIMEOUT_VARIABLE, SOURCE_VARIABLE};
+use bench_runner::options::usage::{BATCH_TIMEOUT_VARIABLE, SOURCE_VARIABLE, UsageError};
 use bench_runner::options::value::Value;
 use node::StrategyKind;
 

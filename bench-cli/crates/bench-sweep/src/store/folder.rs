@@ -423,7 +423,7 @@ pub(crate) fn has_runs_of_answer(directory: &Path) -> bool {
         .any(SweepFolder::has_rows)
 }
 
-/// Makes the path of a record's log relative to `out` instead of `folder`. An absolute one would tell others of this machine.
+/// Makes the path of a record's log relative to `out` instead of `folder`. An absolute path would leak the user's folders.
 pub(crate) fn relocate_log(record: &mut RunRecord, folder: &Path, out: &Path) {
     if record.measured.log.is_empty() {
         return;
@@ -432,17 +432,18 @@ pub(crate) fn relocate_log(record: &mut RunRecord, folder: &Path, out: &Path) {
         return record.prefix_log(below);
     }
 
-    // `..` leaves the real folder, not a link to it.
-    let real = |path: &Path| {
-        let path = Path::new(".").join(path);
-        path.canonicalize()
-            .or_else(|_| std::path::absolute(&path))
-            .unwrap_or(path)
-    };
-    let log = real(folder).join(&record.measured.log);
-    record.measured.log = bench_source::relative(&log, &real(out))
+    let log = resolved(folder).join(&record.measured.log);
+    record.measured.log = bench_source::relative(&log, &resolved(out))
         .display()
         .to_string();
+}
+
+/// Makes `folder` absolute, and resolves its symlinks if it exists, since `..` follows the physical path.
+fn resolved(folder: &Path) -> PathBuf {
+    let path = Path::new(".").join(folder);
+    path.canonicalize()
+        .or_else(|_| std::path::absolute(&path))
+        .unwrap_or(path)
 }
 
 /// Reads the records in `folder`. A sweep that was stopped before its first run ended has none.
