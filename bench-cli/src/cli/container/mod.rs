@@ -61,7 +61,9 @@ fn advice_for(words: &[String], bin: &Path, env: &[(String, String)]) -> Option<
     let flags = node_flags(bin, None, &mut env.to_vec());
     let flag = |name: &str| {
         flags
-            .chunks_exact(2)
+            .as_chunks::<2>()
+            .0
+            .iter()
             .find(|pair| pair[0] == name)
             .map(|pair| pair[1].as_str())
     };

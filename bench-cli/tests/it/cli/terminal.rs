@@ -234,7 +234,7 @@ fn the_default_sweep_ends_in_its_engine_table_and_lines_on_one_small_screen() {
     let place = Place::with_plots();
     let mut sweep = terminal_command(&place, 80, &["sweep", "--seed", "1", "--name", "x"]);
     let output = sweep.env_remove("RUST_LOG").output().unwrap();
-    let mut terminal = vt100::Parser::new(24, 80, 0);
+    let mut terminal = vt100::Parser::new(24.try_into().unwrap(), 80.try_into().unwrap(), 0);
     let printed = stdout(&output).replace(&called(), "bench-cli");
     terminal.process(printed.trim_end().as_bytes());
 

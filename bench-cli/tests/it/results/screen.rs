@@ -29,7 +29,8 @@ fn sweep(flags: &str, cue: Option<&str>) -> (Option<i32>, String) {
     .spawn()
     .unwrap();
 
-    let mut terminal = vt100::Parser::new(24, COLUMNS, 1000);
+    let mut terminal =
+        vt100::Parser::new(24.try_into().unwrap(), COLUMNS.try_into().unwrap(), 1000);
     let mut cue = cue;
     let mut buffer = [0; 4096];
     while let length @ 1.. = child.stdout.as_mut().unwrap().read(&mut buffer).unwrap() {

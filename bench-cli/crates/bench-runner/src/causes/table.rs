@@ -582,5 +582,5 @@ fn sends_to_itself(Run { exchanges, .. }: &Run<'_>) -> Option<Count> {
     let text = format!(
         "{percent:.0} % of the messages are from nodes to themselves. Leave the node's own name out of its peers."
     );
-    Some(Count { percent, text }).filter(|_| exchanges.to_self_count > 0)
+    (exchanges.to_self_count > 0).then_some(Count { percent, text })
 }

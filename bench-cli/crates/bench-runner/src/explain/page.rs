@@ -2,7 +2,7 @@
 
 use bench_harness::checker::counterexample::{Counterexample, Diagram};
 use bench_harness::history::History;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{Subject, TimelineRow, advice, picture, rows};
 use crate::output::html;
@@ -20,7 +20,7 @@ pub(crate) fn section(
     journal: Option<&Journal>,
     with_headline: bool,
     locate: Locate<'_>,
-) -> Markup {
+) -> Html {
     let rows = rows(history, counterexample, journal);
     html! {
         section {
@@ -42,7 +42,7 @@ pub(crate) fn section(
 
 /// Renders the operations of a counterexample as a table. Each row has its time, in microseconds, in the
 /// attribute `data-at`. `data-message` has the index of the message which `view.js` selects on a click.
-fn table(rows: &[TimelineRow], locate: Locate<'_>) -> Markup {
+fn table(rows: &[TimelineRow], locate: Locate<'_>) -> Html {
     let header = ["time", "took", "who", "what", "answer", ""]
         .map(|name| (name, !["time", "took"].contains(&name)));
     let rows = html! {

@@ -1,7 +1,7 @@
 //! Diagrams of counterexamples, for `run.html`.
 
 use bench_harness::checker::counterexample::ValueRow;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::TimelineRow;
 
@@ -18,7 +18,7 @@ fn truncate(text: &str) -> String {
 }
 
 /// Draws a dependency cycle as a column of transactions, with an arrow from each to the one it must precede.
-pub(crate) fn cycle(rows: &[TimelineRow]) -> Markup {
+pub(crate) fn cycle(rows: &[TimelineRow]) -> Html {
     const LEFT: usize = 60;
     const STEP: usize = 92;
     let height = 10 + STEP * rows.len();
@@ -63,7 +63,7 @@ pub(crate) fn cycle(rows: &[TimelineRow]) -> Markup {
 }
 
 /// Renders rows of values as a table, and highlights the values that are part of the anomaly.
-pub(crate) fn values(rows: &[ValueRow]) -> Markup {
+pub(crate) fn values(rows: &[ValueRow]) -> Html {
     html! {
         div class="wide" {
             table {

@@ -1,9 +1,9 @@
 //! The HTML building blocks that all pages share.
 //!
-//! Pages are `maud` templates, which escape everything except [`Markup`]. Use [`PreEscaped`] only for our own
+//! Pages are `maud` templates, which escape everything except [`Html`]. Use [`Html::from_already_escaped`] only for our own
 //! CSS, JavaScript and SVG plots, and for data that has been made safe for a `<script>` element.
 
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::markup::is_unprintable;
@@ -22,7 +22,7 @@ pub const MAX_ROWS: usize = 1000;
 /// Renders a self-contained page, which reloads itself every `refresh` seconds.
 ///
 /// Control characters in `title` and `body` become U+FFFD. `scripts` follows the body unchanged.
-pub fn document(title: &str, refresh: Option<u32>, body: Markup, scripts: Markup) -> String {
+pub fn document(title: &str, refresh: Option<u32>, body: Html, scripts: Html) -> String {
     let page = html! {
         (DOCTYPE)
         html lang="en" {
@@ -34,11 +34,11 @@ pub fn document(title: &str, refresh: Option<u32>, body: Markup, scripts: Markup
                 }
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 title { (printable(html! { (title) })) }
-                style { (PreEscaped(STYLE)) }
+                style { (Html::from_already_escaped_const(STYLE)) }
             }
             body {
                 (printable(body)) (scripts)
-                @if refresh.is_some() { script { (PreEscaped(include_str!("scroll.js"))) } }
+                @if refresh.is_some() { script { (Html::from_already_escaped_const(include_str!("scroll.js"))) } }
             }
         }
         "\n"
@@ -47,13 +47,12 @@ pub fn document(title: &str, refresh: Option<u32>, body: Markup, scripts: Markup
 }
 
 /// Replaces control characters, which `maud` passes through, with U+FFFD.
-fn printable(mut markup: Markup) -> Markup {
-    markup.0 = markup.0.replace(is_unprintable, "\u{fffd}");
-    markup
+fn printable(markup: Html) -> Html {
+    Html::from_already_escaped(markup.into_string().replace(is_unprintable, "\u{fffd}"))
 }
 
 /// Renders text with no-break spaces between a number and its unit, and around `±`.
-pub fn prose(text: &str) -> Markup {
+pub fn prose(text: &str) -> Html {
     const UNITS: [&str; 4] = ["ms", "s", "µs", "%"];
     let is_unit = |word: &str| UNITS.contains(&word.trim_end_matches([',', ';', ':', '.', ')']));
     let mut words = text.split(' ');
@@ -82,7 +81,7 @@ pub fn truncation_note(rows: usize, file: &str) -> String {
 }
 
 /// Renders up to [`MAX_ROWS`] evenly spaced rows of `sheet`, with the first column as row headers.
-pub fn sheet(caption: &str, sheet: &Sheet) -> Markup {
+pub fn sheet(caption: &str, sheet: &Sheet) -> Html {
     let header: Vec<(&str, bool)> = (0..)
         .zip(&sheet.header)
         .map(|(n, name)| (name.as_str(), !sheet.numbers.contains(&n)))
@@ -119,7 +118,7 @@ pub fn sheet(caption: &str, sheet: &Sheet) -> Markup {
 
 /// Wraps `<tr>` elements in a table that scrolls horizontally. `header` has the title of each column, and
 /// whether the column holds text (aligned left) rather than numbers.
-pub fn table(caption: &str, class: Option<&str>, header: &[(&str, bool)], rows: Markup) -> Markup {
+pub fn table(caption: &str, class: Option<&str>, header: &[(&str, bool)], rows: Html) -> Html {
     html! {
         div class="wide" tabindex="0" role="region" aria-label=(caption) {
             table class=[class] {
@@ -155,12 +154,12 @@ pub fn percent_encode(path: &str) -> String {
 }
 
 /// Renders a link to `path`, which is relative to the page's folder.
-pub fn file_link(path: &str, label: &str) -> Markup {
+pub fn file_link(path: &str, label: &str) -> Html {
     html! { a href=(relative_url(path)) { (label) } }
 }
 
 /// Concatenates `items` with `separator` between them.
-pub fn join(items: impl IntoIterator<Item = Markup>, separator: &str) -> Markup {
+pub fn join(items: impl IntoIterator<Item = Html>, separator: &str) -> Html {
     html! {
         @for (index, item) in items.into_iter().enumerate() {
             @if index > 0 { (separator) }
@@ -170,12 +169,12 @@ pub fn join(items: impl IntoIterator<Item = Markup>, separator: &str) -> Markup 
 }
 
 /// Renders a bulleted list with one item per line.
-pub fn list(lines: &[String]) -> Markup {
+pub fn list(lines: &[String]) -> Html {
     html! { ul { @for line in lines { li { (prose(line)) } } } }
 }
 
 /// Renders pairs of a name and a value as a description list.
-pub fn definitions(pairs: &[(&str, String)]) -> Markup {
+pub fn definitions(pairs: &[(&str, String)]) -> Html {
     html! { dl { @for (name, value) in pairs { div { dt { (name) } dd { (prose(value)) } } } } }
 }
 
@@ -209,7 +208,7 @@ mod tests {
             text,
             None,
             html! { p title=(text) { (text) } },
-            Markup::default(),
+            Html::default(),
         );
         assert_eq!(
             page.matches("a\u{fffd}[0m\u{fffd}\u{fffd}\u{fffd}\tb\n")

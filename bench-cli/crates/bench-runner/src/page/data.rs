@@ -19,7 +19,7 @@ use bench_harness::settings::Fault;
 use bench_harness::{history, json};
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use memchr::memchr2;
 use rustc_hash::FxHashMap;
 use serde::Serialize;
@@ -217,7 +217,7 @@ pub(super) fn scripts(
     history: &History,
     counterexamples: &[Counterexample],
     journal: Option<&Journal>,
-) -> Markup {
+) -> Html {
     let Scene {
         lanes,
         messages,
@@ -278,7 +278,7 @@ pub(super) fn scripts(
 }
 
 /// Renders a `<script>` element with `content`, which has no `<`. `load.js` decompresses large content.
-fn script(id: &str, kind: &str, content: &str) -> Markup {
+fn script(id: &str, kind: &str, content: &str) -> Html {
     let gzip = (content.len() >= MIN_COMPRESSED_BYTES).then(|| {
         let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
         let bytes = encoder
@@ -286,7 +286,7 @@ fn script(id: &str, kind: &str, content: &str) -> Markup {
             .and_then(|()| encoder.finish());
         BASE64_STANDARD.encode(bytes.expect("writing to memory does not fail"))
     });
-    html! { script type=(kind) id=(id) data-gzip[gzip.is_some()] { (PreEscaped(gzip.as_deref().unwrap_or(content))) } }
+    html! { script type=(kind) id=(id) data-gzip[gzip.is_some()] { (Html::from_already_escaped(gzip.unwrap_or_else(|| content.to_owned()))) } }
 }
 
 /// Encodes as many lines of stderr as fit into [`MAX_LOG_BYTES`], choosing those around the time `at`.
@@ -385,7 +385,7 @@ fn stall_area((node, stall): &(NodeId, StallEvent)) -> Json {
 fn common_prefix_len(one: &[u8], other: &[u8]) -> usize {
     // Comparing whole chunks first is faster for long bodies.
     const STEP: usize = 64;
-    let steps = std::iter::zip(one.chunks_exact(STEP), other.chunks_exact(STEP));
+    let steps = std::iter::zip(one.as_chunks::<STEP>().0, other.as_chunks::<STEP>().0);
     let begin = STEP * steps.take_while(|(one, other)| one == other).count();
     let rest = std::iter::zip(&one[begin..], &other[begin..]);
     begin + rest.take_while(|(one, other)| one == other).count()

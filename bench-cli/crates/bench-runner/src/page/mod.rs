@@ -17,7 +17,7 @@ use bench_harness::address::NodeId;
 use bench_harness::checker::Validity;
 use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::history::History;
-use maud::{DOCTYPE, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 use simtime::StallEvent;
 
 use self::data::Scene;
@@ -134,7 +134,7 @@ impl RunPage<'_> {
         } = *self;
         let journal = sent.map(|sent| sent.journal);
         let body = html! {
-            style { (PreEscaped(include_str!("run.css"))) }
+            style { (Html::from_already_escaped_const(include_str!("run.css"))) }
             header {
                 h1 { (heading) }
                 @if let Some(first) = counterexamples.first() {
@@ -167,9 +167,9 @@ impl RunPage<'_> {
         let scripts = html! {
             (data::scripts(scene, history, counterexamples, journal))
             script type="text/plain" id="viewer" {
-                (PreEscaped(concat!(include_str!("axis.js"), include_str!("draw.js"), include_str!("search.js"), include_str!("view.js"))))
+                (Html::from_already_escaped_const(concat!(include_str!("axis.js"), include_str!("draw.js"), include_str!("search.js"), include_str!("view.js"))))
             }
-            script { (PreEscaped(include_str!("load.js"))) }
+            script { (Html::from_already_escaped_const(include_str!("load.js"))) }
         };
         html::document(title, None, body, scripts)
     }

@@ -10,7 +10,7 @@ use bench_harness::address::{Address, NodeId};
 use bench_harness::checker::Stats;
 use bench_harness::history::History;
 use bench_harness::network::Loss;
-use maud::{Markup, html};
+use maud::{Html, html};
 use rustc_hash::{FxHashMap, FxHashSet, FxHasher};
 
 use crate::explain::fields::{self, MESSAGE_IDS, ValueFields};
@@ -225,7 +225,7 @@ impl MessageType<'_> {
 }
 
 /// Renders the tables of messages by type and by pair of nodes, or nothing if the nodes sent no messages.
-pub(super) fn section(sent: &Traffic<'_>) -> Markup {
+pub(super) fn section(sent: &Traffic<'_>) -> Html {
     /// The maximum number of message types in the table. Without a limit, a node that puts a counter into its
     /// type names would get one row per message.
     const MAX_TYPES: usize = 20;
@@ -237,7 +237,7 @@ pub(super) fn section(sent: &Traffic<'_>) -> Markup {
         ..
     } = sent;
     if kinds.is_empty() {
-        return Markup::default();
+        return Html::default();
     }
     let mut sheet = Sheet::new(&[
         "type",
@@ -277,7 +277,7 @@ pub(super) fn section(sent: &Traffic<'_>) -> Markup {
 }
 
 /// Renders a heat map of the number of messages from each node to each other node.
-fn pairs(names: &[String], journal: &Journal) -> Markup {
+fn pairs(names: &[String], journal: &Journal) -> Html {
     let mut counts = vec![vec![0_usize; names.len()]; names.len()];
     for message in journal.messages() {
         if let Address::Node(dest) = message.dest {
@@ -286,7 +286,7 @@ fn pairs(names: &[String], journal: &Journal) -> Markup {
     }
     let max_count = counts.iter().flatten().copied().max().unwrap_or_default();
     if max_count == 0 {
-        return Markup::default();
+        return Html::default();
     }
     let header =
         std::iter::once(("from, to", true)).chain(names.iter().map(|name| (name.as_str(), false)));

@@ -2,7 +2,7 @@
 //! first.
 
 use bench_harness::network::Loss;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::data::{Scene, ShownMessage};
 use crate::explain::search::mentions_all;
@@ -49,7 +49,7 @@ fn label(text: &str) -> String {
         .collect()
 }
 
-pub(super) fn diagram(scene: &Scene<'_>) -> Markup {
+pub(super) fn diagram(scene: &Scene<'_>) -> Html {
     let rows = rows(scene);
     let mut lanes: Vec<usize> = rows
         .iter()

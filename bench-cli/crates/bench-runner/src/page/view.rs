@@ -1,11 +1,11 @@
 //! The elements of the message diagram. `view.js` and `draw.js` find them by their ids.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 const TITLE: &str = "Messages over time";
 
 /// Renders the toolbar, the empty canvases, the side panel and the legend.
-pub(super) fn section() -> Markup {
+pub(super) fn section() -> Html {
     let icon_button = |id: &str, icon: &str, label: &str, key: &str| {
         html! { button id=(id) type="button" title={ (label) " (" (key) ")" } aria-label=(label) { (icon) } }
     };

@@ -107,7 +107,11 @@ fn digest(sweep: &Path, flag: &[String]) -> String {
         digest.update((part.len() as u64).to_le_bytes());
         digest.update(part);
     }
-    format!("{:x}", digest.finalize())
+    digest
+        .finalize()
+        .iter()
+        .map(|byte| format!("{byte:02x}"))
+        .collect()
 }
 
 /// Returns the path that a sweep shares with its shards and its earlier versions.

@@ -213,9 +213,7 @@ impl SearchArgs {
             has_all_nodes: self.challenge.is_some(),
             seed: self.seed,
             runs: self.runs,
-            time: self
-                .time
-                .or(Some(DEFAULT_TIME).filter(|_| self.runs.is_none())),
+            time: self.time.or(self.runs.is_none().then_some(DEFAULT_TIME)),
             jobs: self.jobs(),
         })
     }

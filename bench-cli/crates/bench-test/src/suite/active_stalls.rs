@@ -145,7 +145,7 @@ mod tests {
         let crash = Failure {
             node: Some(NodeId(0)),
             stderr: "\t/x/a.go:4 +0x1",
-            times: vec![50..=50],
+            times: std::iter::once(50..=50).collect(),
         };
         assert_eq!(chosen(&crash, 4), [1, 3]);
         assert_eq!(chosen(&crash, 1), [3]);

@@ -194,8 +194,10 @@ pub fn auxiliary_vector(pid: Pid) -> impl Fn(u64) -> Option<u64> {
     let bytes = fs::read(format!("/proc/{pid}/auxv")).unwrap_or_default();
     move |key| {
         let mut pairs = bytes
-            .chunks_exact(16)
-            .map(bytemuck::pod_read_unaligned::<[u64; 2]>);
+            .as_chunks::<16>()
+            .0
+            .iter()
+            .map(|pair| bytemuck::cast::<_, [u64; 2]>(*pair));
         pairs
             .find(|[found, _]| *found == key)
             .map(|[_, value]| value)

@@ -82,10 +82,10 @@ fn entries_in(line: &str) -> Vec<&str> {
         .filter(|word| !word.chars().all(|c| ".…".contains(c)))
         .collect();
     words
-        .chunks_exact(2)
-        .take_while(|entry| {
-            (entry[0].starts_with(':') || is_number(entry[0])) && is_number(entry[1])
-        })
+        .as_chunks::<2>()
+        .0
+        .iter()
+        .take_while(|[key, value]| (key.starts_with(':') || is_number(key)) && is_number(value))
         .flatten()
         .copied()
         .collect()

@@ -44,7 +44,7 @@ fn small_histories_get_the_verdict_of_trying_all_orders() {
         let mut times: Vec<u32> = (0..2 * count as u32).collect();
         rng.shuffle(&mut times);
         let op = |times: &[u32]| {
-            let end = Some(times[0].max(times[1])).filter(|_| rng.below(4) > 0);
+            let end = (rng.below(4) > 0).then_some(times[0].max(times[1]));
             RegisterOp {
                 action: action(&mut rng),
                 begin: times[0].min(times[1]),

@@ -5,7 +5,7 @@ use std::path::Path;
 use bench_analysis::Conclusions;
 use bench_runner::output::html;
 use bench_runner::output::html::prose;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::location::{Location, where_to_run};
 use crate::SweepReport;
@@ -17,7 +17,7 @@ pub(super) fn render(
     report: &SweepReport<'_>,
     conclusions: &Conclusions<'_>,
     first: Option<&Answer>,
-) -> Option<Markup> {
+) -> Option<Html> {
     let location = Location::new(Path::new(report.folder), report.sweep.spec);
     let sweep = report.sweep.spec.map(|spec| Described {
         spec,

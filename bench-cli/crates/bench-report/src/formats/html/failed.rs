@@ -5,14 +5,14 @@ use bench_analysis::warning::Subject;
 use bench_data::record::RunRecord;
 use bench_runner::output::html;
 use bench_runner::output::html::prose;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::runs;
 use crate::sentences;
 use crate::sentences::failures::{self, FailureGroup, Section};
 
 /// Returns `None` if no run failed and all results could be read.
-pub(super) fn render(conclusions: &Conclusions<'_>) -> Option<Markup> {
+pub(super) fn render(conclusions: &Conclusions<'_>) -> Option<Html> {
     let sections = failures::sections(conclusions);
     let unreadable = failures::unreadable(conclusions);
     if sections.is_empty() && unreadable.is_empty() {
@@ -34,7 +34,7 @@ fn failure_table(
     Section {
         heading, groups, ..
     }: &Section<'_>,
-) -> Markup {
+) -> Html {
     let header = ["status", "reason", "runs"].map(|name| (name, true));
     let rows = html! {
         @for FailureGroup { status, reason, runs } in groups {
@@ -49,7 +49,7 @@ fn failure_table(
 }
 
 /// Links `name` to what explains the failure of `record`, if that was kept.
-fn link(name: &str, record: &RunRecord) -> Markup {
+fn link(name: &str, record: &RunRecord) -> Html {
     match runs::explanation(record) {
         Some(path) => html::file_link(&path, name),
         None => html! { span { (name) } },

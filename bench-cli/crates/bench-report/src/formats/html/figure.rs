@@ -1,7 +1,7 @@
 //! Plots as HTML figures.
 
 use bench_runner::output::html::file_link;
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 use crate::Picture;
 use crate::plot::{HEAT_MAP, versions};
@@ -10,14 +10,14 @@ use crate::plot::{HEAT_MAP, versions};
 const MIN_FULL_WIDTH: u32 = 1000;
 
 /// Renders a plot with its caption and links to its files. The image is omitted unless `embedded` is set.
-pub(crate) fn picture(picture: &Picture, embedded: bool) -> Markup {
+pub(crate) fn picture(picture: &Picture, embedded: bool) -> Html {
     let Picture { name, caption, svg } = picture;
     let link = |extension| file_link(&format!("{name}.{extension}"), extension);
     html! {
         figure class=[(embedded && width(svg) >= MIN_FULL_WIDTH).then_some("full")] {
             @if embedded {
                 // Dark mode would invert the shades that the heat map's caption explains.
-                div.picture.shaded[name.ends_with(HEAT_MAP)] role="img" aria-label=(caption) { (PreEscaped(svg)) }
+                div.picture.shaded[name.ends_with(HEAT_MAP)] role="img" aria-label=(caption) { (Html::from_already_escaped(svg.to_string())) }
             }
             @if name == versions::NAME {
                 figcaption { (caption) ". " code { "bench-cli plot --versions" } " writes it to a file." }
@@ -29,7 +29,7 @@ pub(crate) fn picture(picture: &Picture, embedded: bool) -> Markup {
 }
 
 /// Like [`picture`], but a narrow screen shows the layout `narrow` instead.
-pub(super) fn responsive(wide: &Picture, narrow: Option<&Picture>) -> Markup {
+pub(super) fn responsive(wide: &Picture, narrow: Option<&Picture>) -> Html {
     let Some(narrow) = narrow else {
         return picture(wide, true);
     };

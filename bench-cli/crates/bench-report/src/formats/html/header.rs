@@ -7,14 +7,14 @@ use bench_data::spec::names::{distinct, first_names};
 use bench_harness::plural::count;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::output::html::{join, prose};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::sentences::failures::shown_series;
 use crate::{RunsDone, Sweep, SweepReport};
 
 pub(super) const RUNNING: &str = " running: ";
 
-pub(super) fn render(report: &SweepReport<'_>, conclusions: &Conclusions<'_>) -> Markup {
+pub(super) fn render(report: &SweepReport<'_>, conclusions: &Conclusions<'_>) -> Html {
     let settings = names::settings(report.sweep.records).join(", ");
     html! {
         header {
@@ -26,7 +26,7 @@ pub(super) fn render(report: &SweepReport<'_>, conclusions: &Conclusions<'_>) ->
 }
 
 /// Renders the series, engines and start time of a sweep, which identify it better than its folder name.
-pub(super) fn heading(records: &[RunRecord]) -> Markup {
+pub(super) fn heading(records: &[RunRecord]) -> Html {
     let [subjects, engines, began] = identity(records);
     let parts = [subjects, engines]
         .into_iter()
@@ -65,7 +65,7 @@ fn identity(records: &[RunRecord]) -> [String; 3] {
 }
 
 /// Renders the progress bar of a running sweep.
-pub(super) fn progress(RunsDone { done, planned }: RunsDone) -> Markup {
+pub(super) fn progress(RunsDone { done, planned }: RunsDone) -> Html {
     html! {
         p class="progress" {
             @if done < planned {

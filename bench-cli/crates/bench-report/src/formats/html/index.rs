@@ -5,7 +5,7 @@ use bench_harness::plural::count;
 use bench_runner::output::html;
 use bench_runner::store::verdict::{Outcome, StoredVerdict};
 use jiff::civil::DateTime;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::header::{heading, progress};
 use crate::RunsDone;
@@ -75,7 +75,7 @@ pub fn page(root: &str, mut sweeps: Vec<Listed>, tests: &Tests) -> String {
             @if tests.all > 0 { (test_table(tests)) }
         }
     };
-    html::document(&title, Some(5), body, Markup::default())
+    html::document(&title, Some(5), body, Html::default())
 }
 
 /// Renders a directory listing with the title `shown` and a link to each of `names`. `path` is the URL path
@@ -99,10 +99,10 @@ pub fn folder(shown: &str, path: &str, names: &[String]) -> String {
             }
         }
     };
-    html::document(shown, None, body, Markup::default())
+    html::document(shown, None, body, Html::default())
 }
 
-fn test_table(Tests { newest, all }: &Tests) -> Markup {
+fn test_table(Tests { newest, all }: &Tests) -> Html {
     let caption = match newest.len() {
         listed if listed < *all => format!("The newest {listed} of {all} test runs"),
         _ => format!("{}, newest first", count(*all, "test run")),
@@ -124,7 +124,7 @@ fn test_row(
         verdict,
         files,
     }: &ListedTest,
-) -> Markup {
+) -> Html {
     let link = |file: &str, label: &str| {
         html::file_link(&format!("{prefix}{workload}/{started}/{file}"), label)
     };
@@ -152,7 +152,7 @@ pub fn start_time(name: &str) -> Option<DateTime> {
     DateTime::strptime("%Y%m%dT%H%M%S", name.get(..15)?).ok()
 }
 
-fn entry(listed: &Listed) -> Markup {
+fn entry(listed: &Listed) -> Html {
     let Listed {
         folder,
         records,
@@ -196,7 +196,7 @@ fn entry(listed: &Listed) -> Markup {
 }
 
 /// Renders the progress of a sweep, and how many of its runs are ok.
-fn state(records: &[RunRecord], planned: Option<usize>, is_running: bool) -> Markup {
+fn state(records: &[RunRecord], planned: Option<usize>, is_running: bool) -> Html {
     let done = records.len();
     let planned = planned.unwrap_or(done);
     let ok = records.iter().filter(|record| record.is_ok()).count();

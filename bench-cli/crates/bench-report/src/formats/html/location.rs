@@ -5,7 +5,7 @@ use std::path::{Component, Path};
 
 use bench_data::spec::{Node, SweepSpec};
 use bench_source::relative;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// The default parent of a sweep's folder.
 const RESULTS: &str = "results";
@@ -54,7 +54,7 @@ impl Location {
 }
 
 /// Renders a note that names the working directory.
-pub(super) fn where_to_run(location: &Location) -> Markup {
+pub(super) fn where_to_run(location: &Location) -> Html {
     html! {
         @if location.landmark.starts_with("..") {
             p class="note" { "Run it in the node's folder." }

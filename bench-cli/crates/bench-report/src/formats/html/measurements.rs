@@ -3,12 +3,12 @@
 use bench_analysis::Conclusions;
 use bench_runner::output::html;
 use bench_runner::output::html::prose;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::tables::{self, Part};
 
 /// Renders the tables. Those that few readers need are folded away.
-pub(super) fn render(conclusions: &Conclusions<'_>) -> Markup {
+pub(super) fn render(conclusions: &Conclusions<'_>) -> Html {
     html! {
         @for part in tables::all(conclusions) {
             @match part.title {
@@ -19,11 +19,11 @@ pub(super) fn render(conclusions: &Conclusions<'_>) -> Markup {
     }
 }
 
-fn folded_table(part: &Part) -> Markup {
+fn folded_table(part: &Part) -> Html {
     html! { details { summary { (part.title) } (table(part)) } }
 }
 
-fn table(part: &Part) -> Markup {
+fn table(part: &Part) -> Html {
     html! {
         @if !part.sheet.rows.is_empty() {
             (html::sheet(part.title, &part.sheet))

@@ -1,7 +1,7 @@
 //! Decides where each plot goes in `report.html`.
 
 use bench_analysis::Conclusions;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::figure;
 use crate::plot::{
@@ -75,12 +75,12 @@ fn take_named<'a>(pictures: &mut Vec<&'a Picture>, name: &str) -> Option<&'a Pic
 }
 
 /// Renders a plot that has a section to itself.
-pub(super) fn single(picture: &Picture) -> Markup {
+pub(super) fn single(picture: &Picture) -> Html {
     figure::picture(picture, picture.svg.len() < MAX_PLOT_BYTES)
 }
 
 /// Renders plots side by side, or returns `None` if there are none.
-pub(super) fn grid(pictures: &[&Picture]) -> Option<Markup> {
+pub(super) fn grid(pictures: &[&Picture]) -> Option<Html> {
     if pictures.is_empty() {
         return None;
     }

@@ -2,7 +2,7 @@
 
 use bench_analysis::Conclusions;
 use bench_runner::output::html;
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 use super::plots::{self, Plots};
 use super::{advice, failed, header, measurements, runs, settings, top};
@@ -69,7 +69,7 @@ pub fn render(
     };
 
     let title = format!("{} – {}", header::title(report.sweep.records), report.title);
-    let script = html! { script { (PreEscaped(SCRIPT)) } };
+    let script = html! { script { (Html::from_already_escaped_const(SCRIPT)) } };
     html::document(&title, is_running.then_some(REFRESH_SECONDS), body, script)
 }
 
@@ -89,23 +89,23 @@ pub fn as_served(page: &str, is_running: bool) -> String {
 struct Section {
     id: &'static str,
     title: &'static str,
-    body: Markup,
+    body: Html,
 }
 
 impl Section {
-    fn link(&self) -> Markup {
+    fn link(&self) -> Html {
         html! { a href={ "#" (self.id) } { (self.title) } }
     }
 
-    fn heading(&self) -> Markup {
+    fn heading(&self) -> Html {
         html! { h2 id=(self.id) { (self.title) } }
     }
 
-    fn plain(&self) -> Markup {
+    fn plain(&self) -> Html {
         html! { section aria-labelledby=(self.id) { (self.heading()) (self.body) } }
     }
 
-    fn foldable(&self, is_open: bool) -> Markup {
+    fn foldable(&self, is_open: bool) -> Html {
         html! {
             section class="foldable" aria-labelledby=(self.id) {
                 details open[is_open] { summary { (self.heading()) } (self.body) }
@@ -115,7 +115,7 @@ impl Section {
 }
 
 fn non_empty_sections(
-    parts: impl IntoIterator<Item = (&'static str, &'static str, Option<Markup>)>,
+    parts: impl IntoIterator<Item = (&'static str, &'static str, Option<Html>)>,
 ) -> Vec<Section> {
     parts
         .into_iter()
@@ -124,7 +124,7 @@ fn non_empty_sections(
 }
 
 /// Renders the runs of the grid, followed by those of its search and of its forecast.
-fn all_runs(report: &SweepReport<'_>, conclusions: &Conclusions<'_>) -> Markup {
+fn all_runs(report: &SweepReport<'_>, conclusions: &Conclusions<'_>) -> Html {
     let forecast = conclusions.with_batcher();
     let further: Vec<_> = conclusions.runs().further().into_iter().cloned().collect();
     let rows = [
@@ -303,7 +303,7 @@ mod tests {
             .map(|words| prose(words.trim_start_matches("Challenge 3d: passed")));
         for words in findings
             .chain(commands.map(|words| html! { (words) }))
-            .map(Markup::into_string)
+            .map(Html::into_string)
         {
             assert!(page.contains(&words), "{words}\n{page}");
         }

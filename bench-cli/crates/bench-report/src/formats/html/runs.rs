@@ -10,7 +10,7 @@ use bench_runner::options::engine::EngineKind;
 use bench_runner::output::html;
 use bench_runner::page::FILE;
 use bench_runner::spacing::evenly_spaced;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// The first columns, which are shown even if all runs have the same value.
 const LEADING_COLUMNS: [&str; 9] = [
@@ -39,7 +39,7 @@ const OMITTED_COLUMNS: [&str; 8] = [
 
 /// Renders the table. Each row has the same `data-run` as the run's points in the plots, so that `script.js`
 /// can highlight both. `csv` is the name of the file that has all columns.
-pub(super) fn table(records: &[RunRecord], csv: &str) -> Markup {
+pub(super) fn table(records: &[RunRecord], csv: &str) -> Html {
     let parameters = ParameterColumns::of(records.iter().map(|record| &record.run));
     let names: Vec<String> = columns::names(&parameters).collect();
     let cells = |record| columns::cells(record, &parameters).collect::<Vec<Cell>>();
@@ -101,10 +101,10 @@ pub(super) fn table(records: &[RunRecord], csv: &str) -> Markup {
 }
 
 /// Renders links to a run's log and, if the run produced metrics, to its messages and its history.
-fn files(record: &RunRecord) -> Markup {
+fn files(record: &RunRecord) -> Html {
     let path = record.measured.log.as_str();
     if path.is_empty() {
-        return Markup::default();
+        return Html::default();
     }
     let mut links = vec![html::file_link(path, "log")];
     if let Some(store) = store(record) {

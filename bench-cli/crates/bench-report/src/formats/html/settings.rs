@@ -9,13 +9,13 @@ use bench_data::spec::{Parameter, SweepSpec};
 use bench_runner::options::shell;
 use bench_runner::options::usage::PROGRAM;
 use bench_runner::output::html;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::location::{Location, where_to_run};
 use crate::sentences::heading::engine_and_version;
 use crate::{Sweep, SweepReport};
 
-pub(super) fn render(report: &SweepReport<'_>) -> Markup {
+pub(super) fn render(report: &SweepReport<'_>) -> Html {
     let Sweep { records, spec, .. } = report.sweep;
     let values =
         |text: &dyn Fn(&RunRecord) -> String| distinct(records.iter().map(text)).join(" / ");
@@ -62,7 +62,7 @@ pub(super) fn render(report: &SweepReport<'_>) -> Markup {
 }
 
 /// Renders the command that repeats the sweep.
-fn repeat_command(report: &SweepReport<'_>) -> Markup {
+fn repeat_command(report: &SweepReport<'_>) -> Html {
     let location = Location::new(Path::new(report.folder), report.sweep.spec);
     html! {
         h3 { "To repeat it" }
@@ -94,7 +94,7 @@ fn parameters(records: &[RunRecord]) -> String {
 }
 
 /// Renders a command that the reader can paste, with a note on the directory to run it in.
-fn command_block(location: &Location, command: &str) -> Markup {
+fn command_block(location: &Location, command: &str) -> Html {
     html! {
         pre { code { (command) } }
         (where_to_run(location))

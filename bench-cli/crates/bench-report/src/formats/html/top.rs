@@ -3,7 +3,7 @@
 use bench_analysis::Conclusions;
 use bench_runner::output::html;
 use bench_runner::output::html::prose;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::figure;
 use super::plots::Plots;
@@ -21,7 +21,7 @@ pub(crate) fn section(
     conclusions: &Conclusions<'_>,
     checked: Option<&Answer>,
     plots: &Plots<'_>,
-) -> Markup {
+) -> Html {
     let ending = match checked {
         Some(answer) => Ending {
             blocks: Vec::new(),
@@ -59,7 +59,7 @@ fn is_plain_grid(conclusions: &Conclusions<'_>) -> bool {
     !has_question && conclusions.failures().is_empty() && !conclusions.records().is_empty()
 }
 
-fn results(ending: &Ending, conclusions: &Conclusions<'_>) -> Markup {
+fn results(ending: &Ending, conclusions: &Conclusions<'_>) -> Html {
     html! {
         div class="results" {
             @if ending.blocks.is_empty() { (total_failure(conclusions)) }
@@ -79,7 +79,7 @@ fn results(ending: &Ending, conclusions: &Conclusions<'_>) -> Markup {
 }
 
 /// Renders the first failure if no run was correct, since nothing else on the page matters then.
-fn total_failure(conclusions: &Conclusions<'_>) -> Markup {
+fn total_failure(conclusions: &Conclusions<'_>) -> Html {
     let has_correct_run = conclusions.records().iter().any(|record| record.is_ok());
     html! {
         @if let Some(first) = conclusions.failures().first().filter(|_| !has_correct_run) {
@@ -93,7 +93,7 @@ fn total_failure(conclusions: &Conclusions<'_>) -> Markup {
 }
 
 /// Renders the table of the terminal. The section on measurements adds the ranges, and a large grid has only that one.
-fn medians(conclusions: &Conclusions<'_>) -> Markup {
+fn medians(conclusions: &Conclusions<'_>) -> Html {
     const MAX_ROWS: usize = 120;
     let mut sheet = tables::medians::medians(conclusions, cells::median);
     // A phone has room for the median and the max only.
@@ -109,7 +109,7 @@ fn medians(conclusions: &Conclusions<'_>) -> Markup {
 }
 
 /// Repeats the equations of the figure as text, which can be copied and read aloud.
-fn equations(conclusions: &Conclusions<'_>) -> Markup {
+fn equations(conclusions: &Conclusions<'_>) -> Html {
     html! {
         @match fitted_lines::lines(conclusions.with_lines()) {
             Some(all) => @for Lines { series: name, equations, cause } in all {
@@ -127,7 +127,7 @@ fn equations(conclusions: &Conclusions<'_>) -> Markup {
 }
 
 /// Renders the remark that all series share. Without a heading, it would seem to belong to the last of them.
-fn slope_remark(conclusions: &Conclusions<'_>) -> Markup {
+fn slope_remark(conclusions: &Conclusions<'_>) -> Html {
     html! {
         @if let Some(remark) = SlopeRemark::in_report(conclusions) {
             h3 { "Before you quote a slope" }
@@ -137,7 +137,7 @@ fn slope_remark(conclusions: &Conclusions<'_>) -> Markup {
     }
 }
 
-fn table_of_fits(conclusions: &Conclusions<'_>) -> Markup {
+fn table_of_fits(conclusions: &Conclusions<'_>) -> Html {
     let selection = Selection::whole(conclusions);
     let curves = fits::named_curves(&selection);
     html! {
@@ -148,7 +148,7 @@ fn table_of_fits(conclusions: &Conclusions<'_>) -> Markup {
     }
 }
 
-fn render_part(part: &Part, conclusions: &Conclusions<'_>) -> Markup {
+fn render_part(part: &Part, conclusions: &Conclusions<'_>) -> Html {
     match part {
         Part::Text(text) | Part::Cause(text) => html! { p { (prose(text)) } },
         Part::Step(step) => html! {

@@ -77,7 +77,7 @@ impl Deadline {
 
 /// Returns whether a JVM runs in the process group of `leader`, which may be the user's own script.
 pub(super) fn has_jvm_in_group(leader: u32) -> bool {
-    let mut system = System::new();
+    let mut system = System::new().expect("sysinfo supports Linux and macOS");
     system.refresh_processes_specifics(ProcessesToUpdate::All, true, ProcessRefreshKind::nothing());
 
     system

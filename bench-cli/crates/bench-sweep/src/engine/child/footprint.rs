@@ -89,7 +89,7 @@ struct ProcessTree {
 
 impl ProcessTree {
     fn read(root: u32) -> ProcessTree {
-        let mut system = System::new();
+        let mut system = System::new().expect("sysinfo supports Linux and macOS");
         let details = ProcessRefreshKind::nothing()
             .without_tasks()
             .with_cmd(UpdateKind::OnlyIfNotSet)

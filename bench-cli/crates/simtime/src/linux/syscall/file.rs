@@ -165,7 +165,10 @@ fn record_path(
     existing: Option<&Metadata>,
     intent: Intent,
 ) -> Option<PathBuf> {
-    let path = Some(Path::new(OsStr::from_bytes(path))).filter(|_| !path.is_empty())?;
+    if path.is_empty() {
+        return None;
+    }
+    let path = Path::new(OsStr::from_bytes(path));
     let path = if path.is_absolute() {
         path.to_owned()
     } else {

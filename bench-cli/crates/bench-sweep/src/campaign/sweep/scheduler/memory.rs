@@ -29,7 +29,7 @@ impl Memory {
 
     /// Measures the free memory, within the limits of a container or of a cluster's job.
     pub(crate) fn measure() -> Memory {
-        let mut system = System::new();
+        let mut system = System::new().expect("sysinfo supports Linux and macOS");
         system.refresh_memory();
         let on_machine = if cfg!(target_os = "macos") {
             free_on_macos(
@@ -60,7 +60,7 @@ impl Memory {
 
 /// Returns the memory that macOS can give without compressing or swapping that of other programs.
 ///
-/// There, `sysinfo` 0.38 counts all active and inactive pages as `available`, whichever program holds them. Its `used`
+/// There, `sysinfo` counts all active and inactive pages as `available`, whichever program holds them. Its `used`
 /// is the memory of programs, the kernel and the compressor, so the rest is free or a cache.
 fn free_on_macos(total: u64, used: u64, available: u64) -> u64 {
     total.saturating_sub(used).min(available)
