@@ -1,9 +1,7 @@
-//! What the lateness of a run can excuse. The scheduler, verdicts, gates, `tune` and `confirm` all
-//! ask here.
+//! What a busy machine has done to a run. The scheduler, verdicts, gates, `tune` and `confirm` all ask here.
 //!
-//! A busy machine delivers messages late, which inflates latencies. That puts in doubt only a latency that is too high
-//! by less than the lateness can add. A run on an *overloaded* machine has lost so many operations, or was so late, that
-//! its figures do not count for the node, and count against it only beyond that margin. Nothing excuses a failed run.
+//! A busy machine delivers messages late, which inflates latencies. [`machine_effect`] says what that means for one run,
+//! and [`evidence`] selects the runs of a configuration that still count. Lateness never excuses a failed run.
 
 use bench_data::record::{Metric, RunRecord, max_operations};
 use bench_data::spec::{Limits, RunSpec};
@@ -14,6 +12,96 @@ use crate::SweepRuns;
 
 /// A simulated pass does not stand if all runs of Maelstrom exceed a limit by this factor, however late they were.
 const FAR_MISS: f64 = 2.0;
+
+/// How the machine has affected what a run says about the node, within some limits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum MachineEffect {
+    /// The run counts. If it was late, it meets the limits all the same, or misses them by more than lateness can add.
+    None,
+    /// The run misses a limit on latency, but by less than its lateness can add.
+    MayExplainMiss,
+    /// The machine was overloaded, so that the run's figures count neither for nor against the node.
+    Spoiled,
+    /// The run could not be made, or was killed before it had a result.
+    NoResult,
+}
+
+/// Says how the machine has affected what `record` shows within `limits`.
+pub(crate) fn machine_effect(limits: &Limits, record: &RunRecord) -> MachineEffect {
+    // A run that was stopped for a storm of messages has no figures either, but that is the node's doing.
+    if !record.is_result() && record.storm().is_none() {
+        MachineEffect::NoResult
+    } else if record.had_overloaded_machine() && !misses_on_any_machine(limits, record) {
+        MachineEffect::Spoiled
+    } else if may_explain_miss(limits, record) {
+        MachineEffect::MayExplainMiss
+    } else {
+        MachineEffect::None
+    }
+}
+
+/// Returns whether `record` misses the limits, but by so little that its lateness can be the cause.
+pub fn may_explain_miss(limits: &Limits, record: &RunRecord) -> bool {
+    limits.are_exceeded_by(record)
+        && limits.bounds.iter().all(|&(metric, limit)| {
+            lowest_if_punctual(metric, record).is_some_and(|lowest| lowest < limit)
+        })
+}
+
+/// Returns whether `record` misses a limit by more than an overloaded machine can explain.
+fn misses_on_any_machine(limits: &Limits, record: &RunRecord) -> bool {
+    let is_too_slow = limits.bounds.iter().any(|&(metric, limit)| {
+        metric.is_latency()
+            && lowest_if_punctual(metric, record).is_some_and(|lowest| lowest >= limit)
+    });
+    let has_too_many_messages = lowest_msgs_per_op(record)
+        .zip(limits.msgs_per_op())
+        .is_some_and(|(lowest, limit)| lowest >= limit);
+
+    is_too_slow || has_too_many_messages
+}
+
+/// Returns the lowest value that `metric` could have had if the run had not been late.
+pub(crate) fn lowest_if_punctual(metric: Metric, record: &RunRecord) -> Option<f64> {
+    let value = metric.of(record)?;
+    let lateness_ms = match record.measured.timer_p99 {
+        Some(p99) if metric.is_latency() && record.is_late() => milliseconds(p99),
+        _ => return Some(value),
+    };
+
+    // Assume that every hop was late. A stable latency can end a hop before the value arrives.
+    let hop_ms = milliseconds(record.settings().latency.mean) + lateness_ms;
+    let hops = (value / hop_ms + 1.0).min(f64::from(MAX_HOPS));
+    Some((value - hops * lateness_ms).max(0.0))
+}
+
+/// Returns the msgs/op of `record` if its clients had made all their operations, and no further message had been sent.
+fn lowest_msgs_per_op(record: &RunRecord) -> Option<f64> {
+    let share_of_operations = match record.metrics()?.operations {
+        Some(made) => (made as f64 / max_operations(record.settings())).min(1.0),
+        None => 1.0,
+    };
+    Some(share_of_operations * record.msgs_per_op()?)
+}
+
+/// Returns the runs of one configuration that count for its verdict. There may be none.
+///
+/// If lateness may explain every miss, all late runs are left out: keeping those that meet the limits would select
+/// lucky ones.
+pub fn evidence<'a>(
+    limits: &Limits,
+    runs: impl IntoIterator<Item = &'a RunRecord>,
+) -> Vec<&'a RunRecord> {
+    let mut runs: Vec<&RunRecord> = runs.into_iter().collect();
+    runs.retain(|run| run.is_result() && machine_effect(limits, run) != MachineEffect::Spoiled);
+
+    let mut misses = runs.clone();
+    misses.retain(|run| !limits.are_met_by(run));
+    if !misses.is_empty() && misses.iter().all(|run| may_explain_miss(limits, run)) {
+        runs.retain(|run| !run.is_late());
+    }
+    runs
+}
 
 /// The runs of a sweep that say nothing about the node, because of the machine.
 #[derive(Clone, Copy, Debug)]
@@ -26,6 +114,29 @@ pub struct Trouble<'a> {
 }
 
 impl SweepRuns {
+    /// Finds the first run that the machine has affected, and counts those on its engine that have the same problem.
+    pub(crate) fn trouble(&self, limits: &Limits) -> Option<Trouble<'_>> {
+        let mut runs: Vec<&RunRecord> = (self.attempts().iter())
+            .filter(|attempt| attempt.retried.is_none())
+            .map(|attempt| attempt.record)
+            .collect();
+        let example = *runs
+            .iter()
+            .find(|run| machine_effect(limits, run) != MachineEffect::None)?;
+
+        runs.retain(|run| run.run.engine == example.run.engine);
+        let affected = if example.is_ok() {
+            runs.iter().filter(|run| run.is_late()).count()
+        } else {
+            runs.iter().filter(|run| !run.is_result()).count()
+        };
+        Some(Trouble {
+            example,
+            affected,
+            total: runs.len(),
+        })
+    }
+
     /// Returns the correct runs at the configuration of `proposed`, if each of them has missed a limit on latency by far.
     pub(crate) fn far_too_slow(
         &self,
@@ -36,133 +147,39 @@ impl SweepRuns {
         runs.retain(|record| {
             record.is_ok() && record.run.configuration() == proposed.configuration()
         });
-        let are_far = runs.iter().all(|record| {
-            limits
-                .loads(&[record])
-                .iter()
-                .any(|(metric, load)| metric.is_latency() && *load >= FAR_MISS)
-        });
-        (are_far && !runs.is_empty()).then_some(runs)
-    }
 
-    pub(crate) fn trouble(&self, limits: &Limits) -> Option<Trouble<'_>> {
-        let attempts = self.attempts();
-        let last = attempts
-            .iter()
-            .filter(|attempt| attempt.retried.is_none())
-            .map(|attempt| attempt.record);
-        let example = last.clone().find(|record| is_void(limits, record))?;
-
-        let of_engine = last.filter(|record| record.run.engine == example.run.engine);
-        let affected = of_engine.clone().filter(|record| {
-            if example.is_ok() {
-                record.is_late()
-            } else {
-                !record.is_result()
-            }
-        });
-        Some(Trouble {
-            example,
-            affected: affected.count(),
-            total: of_engine.count(),
-        })
+        let are_all_far = runs.iter().all(|run| misses_latency_by_far(limits, run));
+        (are_all_far && !runs.is_empty()).then_some(runs)
     }
 }
 
-/// Returns the lowest value that `metric` could have had if the run had not been late.
-pub(crate) fn lowest_if_punctual(metric: Metric, record: &RunRecord) -> Option<f64> {
-    let value = metric.of(record)?;
-    let Some(p99) = record
-        .measured
-        .timer_p99
-        .filter(|_| metric.is_latency() && record.is_late())
-    else {
-        return Some(value);
-    };
-    let (late, latency) = (
-        milliseconds(p99),
-        milliseconds(record.settings().latency.mean),
-    );
-    // Assume that every hop was late. A stable latency can end a hop before the value arrives.
-    let hops = (value / (latency + late) + 1.0).min(f64::from(MAX_HOPS));
-    Some((value - hops * late).max(0.0))
-}
-
-/// Returns whether `record` misses the limits, but by so little that its lateness can be the cause.
-pub fn is_excused(limits: &Limits, record: &RunRecord) -> bool {
-    let could_be_met = |(metric, limit): (Metric, f64)| {
-        lowest_if_punctual(metric, record).is_some_and(|low| low < limit)
-    };
-    limits.are_exceeded_by(record) && limits.bounds.iter().copied().all(could_be_met)
-}
-
-/// Returns whether the machine has kept `record` from deciding anything within these limits.
-pub(crate) fn is_void(limits: &Limits, record: &RunRecord) -> bool {
-    let has_no_result = !record.is_result() && record.storm().is_none();
-    has_no_result || is_ignored(limits, record) || record.is_late() && is_excused(limits, record)
-}
-
-/// Returns whether `record` was overloaded, unless it misses a limit by more than that can explain.
-pub(crate) fn is_ignored(limits: &Limits, record: &RunRecord) -> bool {
-    if !record.was_overloaded() {
-        return false;
-    }
-    let mut latencies = limits
-        .bounds
+fn misses_latency_by_far(limits: &Limits, record: &RunRecord) -> bool {
+    let loads = limits.loads(&[record]);
+    loads
         .iter()
-        .copied()
-        .filter(|(metric, _)| metric.is_latency());
-    if latencies.any(|(metric, limit)| {
-        lowest_if_punctual(metric, record).is_some_and(|lowest| lowest >= limit)
-    }) {
-        return false;
-    }
-
-    let operations = record.metrics().and_then(|metrics| metrics.operations);
-    let share = operations.map_or(1.0, |operations| {
-        (operations as f64 / max_operations(record.settings())).min(1.0)
-    });
-    let messages = record.msgs_per_op().zip(limits.msgs_per_op());
-    messages.is_none_or(|(sent, limit)| share * sent < limit)
-}
-
-/// Returns the runs of one configuration that count for its verdict. There may be none.
-///
-/// If lateness excuses every miss, all late runs are left out: keeping those that meet the limits would select
-/// lucky ones. Runs that say nothing about the node never count.
-pub fn evidence<'a>(
-    limits: &Limits,
-    runs: impl IntoIterator<Item = &'a RunRecord>,
-) -> Vec<&'a RunRecord> {
-    let mut runs: Vec<&RunRecord> = runs
-        .into_iter()
-        .filter(|run| run.is_result() && !is_ignored(limits, run))
-        .collect();
-    let are_excused = runs.iter().any(|run| is_excused(limits, run))
-        && runs
-            .iter()
-            .all(|run| is_excused(limits, run) || limits.are_met_by(run));
-    runs.retain(|run| !(are_excused && run.is_late()));
-    runs
+        .any(|(metric, load)| metric.is_latency() && *load >= FAR_MISS)
 }
 
 /// Returns whether one of the `late` runs shared its machine with another of `all` even when it was repeated. The
 /// scheduler repeats every late run that did not run alone.
 pub(crate) fn ran_in_parallel(late: &[&RunRecord], all: &[&RunRecord]) -> bool {
-    let overlaps = |run: &RunRecord, other: &RunRecord| {
-        let apart = run
-            .measured
-            .started_at?
-            .duration_since(other.measured.started_at?)
-            .unsigned_abs();
-        Some(run.measured.host == other.measured.host && apart < run.measured.duration? / 2)
-    };
-    let is_shared = |run: &RunRecord| {
+    let mut repeated = late.iter().filter(|run| run.measured.attempts > 1);
+    repeated.any(|run| {
         all.iter()
-            .any(|other| !std::ptr::eq(run, *other) && overlaps(run, other) == Some(true))
+            .any(|other| !std::ptr::eq(*run, *other) && started_together(run, other))
+    })
+}
+
+/// Returns whether both runs are known to have started on one host, less than half the duration of `run` apart.
+fn started_together(run: &RunRecord, other: &RunRecord) -> bool {
+    let (run, other) = (&run.measured, &other.measured);
+    let (Some(start), Some(other_start), Some(duration)) =
+        (run.started_at, other.started_at, run.duration)
+    else {
+        return false;
     };
-    late.iter()
-        .any(|run| run.measured.attempts > 1 && is_shared(run))
+
+    run.host == other.host && start.duration_since(other_start).unsigned_abs() < duration / 2
 }
 
 #[cfg(test)]

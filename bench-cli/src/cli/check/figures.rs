@@ -76,11 +76,11 @@ impl Stored {
     }
 
     /// Returns whether the run misses the limits of `challenge` by no more than its lateness can explain.
-    fn is_excused(&self, challenge: &Challenge) -> bool {
+    fn may_miss_by_lateness(&self, challenge: &Challenge) -> bool {
         let limits = challenge.name.parse::<Limits>().ok();
         limits
             .zip(self.record.as_ref())
-            .is_some_and(|(limits, record)| lateness::is_excused(&limits, record))
+            .is_some_and(|(limits, record)| lateness::may_explain_miss(&limits, record))
     }
 
     /// Judges a valid run, and returns whether it meets the limits.
@@ -166,7 +166,7 @@ pub(super) fn report(
             errln!("Challenge {name} is not passed, since that needs a valid run.");
             status
         }
-        Some(stored) if stored.is_excused(challenge) => {
+        Some(stored) if stored.may_miss_by_lateness(challenge) => {
             errln!(
                 "Cannot decide challenge {name}: the late messages may be why the run misses a limit. Repeat it."
             );

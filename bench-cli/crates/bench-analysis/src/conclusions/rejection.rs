@@ -32,6 +32,19 @@ pub enum Objection {
     TooClose,
 }
 
+/// What has become of a check.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum CheckOutcome {
+    /// It was cut short, or the machine spoiled it, before any run spoke against its configuration.
+    Unfinished,
+    Confirmed,
+    /// It may have confirmed its configuration before `tune` was resumed, and found one that is at least as good.
+    Superseded,
+    /// Its own runs were fine. The configuration has failed in another attempt, or serves clients less.
+    RuledOutElsewhere,
+    Rejected(Objection),
+}
+
 impl<'a> Rejection<'a> {
     /// Lists the checks within `limits` that rejected one of `candidates`, where the sweep has `recommended` another.
     pub(super) fn all(
@@ -40,73 +53,82 @@ impl<'a> Rejection<'a> {
         candidates: &[Candidate<'a>],
         recommended: Option<&Candidate<'a>>,
     ) -> Vec<Rejection<'a>> {
+        // `tune` stores only its latest confirmation, which is that of its recommendation.
+        let latest_of_tune = sweep.tuned.as_ref().and(recommended);
+
         let mut rejections = Vec::new();
-        for check in sweep
-            .checks
-            .iter()
-            .filter(|check| check.limits.bounds == limits.bounds)
-        {
-            let Some(checked) = check.runs.first().map(|fresh| fresh.run.configuration()) else {
-                continue;
-            };
-            let Some(candidate) = candidates
-                .iter()
-                .find(|other| other.run().configuration() == checked)
-            else {
-                continue;
-            };
-            let objection = match Objection::new(check, limits) {
-                // The failed attempt was replaced, or was one of another check.
-                Some(Objection::TooClose) if candidate.failure.is_some() => continue,
-                // `Decision::serving_less` has that reason.
-                Some(Objection::TooClose)
-                    if candidate.judgement == ConfigurationVerdict::ServesLess =>
-                {
-                    continue;
-                }
-                Some(objection) => objection,
-                None => continue,
-            };
-            // A resumed `tune` keeps only its latest confirmation, so an earlier one looks like a rejection.
-            let may_be_superseded = sweep.tuned.is_some()
-                && recommended.is_some_and(|best| best.messages() <= candidate.messages());
-            if objection == Objection::TooClose
-                && (candidate.confirmation.is_some() || may_be_superseded)
+        for check in &sweep.checks {
+            if check.limits.bounds == limits.bounds
+                && let Some(candidate) = checked_candidate(check, candidates)
+                && let CheckOutcome::Rejected(objection) =
+                    CheckOutcome::new(check, limits, candidate, latest_of_tune)
             {
-                continue;
+                rejections.push(Rejection {
+                    candidate: candidate.clone(),
+                    fresh_runs: check.runs.len(),
+                    objection,
+                });
             }
-            rejections.push(Rejection {
-                candidate: candidate.clone(),
-                fresh_runs: check.runs.len(),
-                objection,
-            });
         }
         rejections
     }
 }
 
+fn checked_candidate<'c, 'a>(
+    check: &Check,
+    candidates: &'c [Candidate<'a>],
+) -> Option<&'c Candidate<'a>> {
+    let checked = check.runs.first()?.run.configuration();
+    candidates
+        .iter()
+        .find(|candidate| candidate.run().configuration() == checked)
+}
+
+impl CheckOutcome {
+    fn new(
+        check: &Check,
+        limits: &Limits,
+        candidate: &Candidate<'_>,
+        latest_of_tune: Option<&Candidate<'_>>,
+    ) -> CheckOutcome {
+        let evidence = lateness::evidence(limits, &check.runs);
+        if let Some(objection) = Objection::from_runs(&evidence, limits) {
+            return CheckOutcome::Rejected(objection);
+        }
+
+        // No run speaks against the configuration. A safety margin is the one reason that is left after all others.
+        if !check.is_complete() || evidence.is_empty() || is_inconclusive(&check.runs, limits) {
+            CheckOutcome::Unfinished
+        } else if candidate.failure.is_some()
+            || candidate.judgement == ConfigurationVerdict::ServesLess
+        {
+            CheckOutcome::RuledOutElsewhere
+        } else if candidate.confirmation.is_some() {
+            CheckOutcome::Confirmed
+        } else if latest_of_tune.is_some_and(|latest| latest.messages() <= candidate.messages()) {
+            CheckOutcome::Superseded
+        } else {
+            CheckOutcome::Rejected(Objection::TooClose)
+        }
+    }
+}
+
 impl Objection {
-    /// Returns `None` for a check that was cut short before any run spoke against its configuration.
-    fn new(check: &Check, limits: &Limits) -> Option<Objection> {
-        let evidence: Vec<&RunRecord> = lateness::evidence(limits, &check.runs);
-        let failed = evidence.iter().filter(|run| !run.is_ok()).count();
+    /// Returns `None` if all `runs` were correct and within the limits.
+    fn from_runs(runs: &[&RunRecord], limits: &Limits) -> Option<Objection> {
+        let failed = runs.iter().filter(|run| !run.is_ok()).count();
         if failed > 0 {
             return Some(Objection::Failed(failed));
         }
-        if let Some(&metric) = limits.missed_by(&evidence).first() {
-            let runs = evidence
-                .iter()
-                .filter(|run| limits.missed_by(&[run]).contains(&metric))
-                .count();
-            let highest = metric.spread(evidence.iter().copied())?.max;
-            return Some(Objection::Missed {
-                runs,
-                metric,
-                highest,
-            });
-        }
-        let is_conclusive =
-            check.is_complete() && !evidence.is_empty() && !is_inconclusive(&check.runs, limits);
-        is_conclusive.then_some(Objection::TooClose)
+
+        let metric = *limits.missed_by(runs).first()?;
+        let misses = runs
+            .iter()
+            .filter(|run| limits.missed_by(&[run]).contains(&metric));
+        Some(Objection::Missed {
+            runs: misses.count(),
+            metric,
+            highest: metric.spread(runs.iter().copied())?.max,
+        })
     }
 }

@@ -3,9 +3,10 @@
 use bench_data::record::RunRecord;
 use bench_data::spec::Limits;
 
+use crate::Series;
 use crate::advice::assess;
+use crate::lateness::{MachineEffect, machine_effect};
 use crate::passing::{ConfigurationVerdict, Judge, NextRun};
-use crate::{Series, lateness};
 
 /// A check begins with this many runs, and grows by as many.
 pub const FRESH_RUNS: u32 = 4;
@@ -68,5 +69,9 @@ pub(crate) fn is_inconclusive(fresh: &[RunRecord], limits: &Limits) -> bool {
 }
 
 pub(super) fn awaits_repetition(record: &RunRecord, limits: &Limits) -> bool {
-    lateness::is_void(limits, record) && (!record.is_result() || record.awaits_idle_machine())
+    match machine_effect(limits, record) {
+        MachineEffect::None => false,
+        MachineEffect::MayExplainMiss => record.awaits_idle_machine(),
+        MachineEffect::Spoiled | MachineEffect::NoResult => true,
+    }
 }

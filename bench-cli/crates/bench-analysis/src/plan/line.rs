@@ -9,7 +9,7 @@ use bench_runner::causes::Defect;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::runner::estimate::latency_factor;
 
-use crate::lateness;
+use crate::lateness::{self, MachineEffect, machine_effect};
 use crate::proof::distance::is_too_near;
 use crate::runs::{Attempt, Length};
 use crate::service::{Baseline, ServiceChange};
@@ -109,7 +109,7 @@ impl<'a> Sample<'a> {
 
     /// Lists the metrics in which a whole run would reach `factor` times its limit. A late run misses no latency.
     pub(super) fn missed(&self, limits: &Limits, factor: f64) -> Vec<Metric> {
-        if lateness::is_ignored(limits, self.record) {
+        if machine_effect(limits, self.record) == MachineEffect::Spoiled {
             return Vec::new();
         }
 
@@ -177,7 +177,8 @@ impl Line {
             floor_ms: 0.0,
         };
         for &sample in samples.iter().filter(|sample| {
-            sample.record.is_result() && !lateness::is_ignored(limits, sample.record)
+            sample.record.is_result()
+                && machine_effect(limits, sample.record) != MachineEffect::Spoiled
         }) {
             let ms = sample.record.batch_timeout_ms().unwrap_or(0);
             if sample.spoils_forecast() {

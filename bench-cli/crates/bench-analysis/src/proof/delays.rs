@@ -10,9 +10,9 @@ use bench_data::stats::median::Spread;
 use bench_runner::judge::has_healthy_network;
 
 use super::overload::{is_far_slower, slower_runs};
+use crate::SweepRuns;
 use crate::passing::CLEAR_MISS;
 use crate::runs::{Attempt, NodeVariant};
-use crate::{SweepRuns, lateness};
 
 /// A run of full length on a healthy network that has missed the limit on the max latency by far.
 #[derive(Clone, Copy, Debug)]
@@ -111,7 +111,7 @@ impl SweepRuns {
         };
 
         let mut attempts = self.attempts();
-        attempts.retain(|attempt| attempt.variant == variant && is_usable(attempt.record, limits));
+        attempts.retain(|attempt| attempt.variant == variant && is_usable(attempt.record));
 
         let mut misses = Vec::new();
         for groups in by_series(&attempts) {
@@ -124,10 +124,9 @@ impl SweepRuns {
     }
 }
 
-fn is_usable(record: &RunRecord, limits: &Limits) -> bool {
+fn is_usable(record: &RunRecord) -> bool {
     record.is_ok()
         && !record.is_late()
-        && !lateness::is_ignored(limits, record)
         && has_healthy_network(record.settings())
         && record.run.batch_timeout.is_some()
         && Metric::Max.of(record).is_some()

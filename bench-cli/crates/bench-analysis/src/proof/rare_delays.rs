@@ -11,8 +11,9 @@ use bench_runner::judge::has_healthy_network;
 
 use super::Blame;
 use super::controls::{MIN_FURTHER_TICKS, SLOW};
+use crate::SweepRuns;
+use crate::lateness::{MachineEffect, machine_effect};
 use crate::runs::{Attempt, Failure, NodeVariant, Purpose};
-use crate::{SweepRuns, lateness};
 
 /// A delay that strikes one run in four shows among these with a probability of 97 %.
 pub const CLEAN_RUNS: usize = 12;
@@ -66,7 +67,7 @@ impl<'a> RareDelays<'a> {
                 is_whole
                     && attempt.variant == variant
                     && attempt.is_result()
-                    && !lateness::is_ignored(limits, attempt.record)
+                    && machine_effect(limits, attempt.record) != MachineEffect::Spoiled
             });
         }
         RareDelays {

@@ -40,7 +40,7 @@ impl RunRecord {
     /// Returns whether resuming repeats this late run. A node that makes its own runs a little late must not be repeated for ever.
     pub fn awaits_idle_machine(&self) -> bool {
         const MAX_ATTEMPTS: u32 = 3;
-        self.was_overloaded()
+        self.had_overloaded_machine()
             || self.is_ok() && self.is_late() && self.measured.attempts < MAX_ATTEMPTS
     }
 
@@ -49,7 +49,11 @@ impl RunRecord {
     /// A slow node lets the clients make few operations too. Its replies then take longer than the lateness explains:
     /// a request may wait for one message between nodes, and both it and its reply may be late.
     pub fn is_spoiled(&self) -> bool {
-        let Some(p99) = self.measured.timer_p99.filter(|_| self.was_overloaded()) else {
+        let Some(p99) = self
+            .measured
+            .timer_p99
+            .filter(|_| self.had_overloaded_machine())
+        else {
             return false;
         };
         let latency = self.settings().latency.mean;
@@ -61,7 +65,7 @@ impl RunRecord {
     }
 
     /// Returns whether the run was correct, but so late that its latencies and its number of operations mean nothing.
-    pub fn was_overloaded(&self) -> bool {
+    pub fn had_overloaded_machine(&self) -> bool {
         let (Some(p99), Some(metrics)) = (self.measured.timer_p99, self.metrics()) else {
             return false;
         };
@@ -108,6 +112,6 @@ mod tests {
         assert!(!run(80, 2000, 1).is_spoiled());
 
         let slow_node = run(80, 100, 4000);
-        assert!(slow_node.was_overloaded() && !slow_node.is_spoiled());
+        assert!(slow_node.had_overloaded_machine() && !slow_node.is_spoiled());
     }
 }

@@ -46,7 +46,7 @@ impl<'a> Confirmation<'a> {
 
     /// Returns whether all runs meet every limit, and a busy machine has left at least one of them meaningful.
     pub fn is_confirmed(&self) -> bool {
-        self.runs.iter().any(|run| !run.was_overloaded())
+        self.runs.iter().any(|run| !run.had_overloaded_machine())
             && self.runs_within_limits() == self.runs.len()
     }
 

@@ -72,7 +72,7 @@ impl Mismatch {
         // run cannot, and its few operations raise its msgs/op.
         let counts = |record: &RunRecord| {
             let meets_limits = limits.iter().any(|limits| limits.are_met_by(record));
-            !record.is_late() || meets_limits && !record.was_overloaded()
+            !record.is_late() || meets_limits && !record.had_overloaded_machine()
         };
         let records = records.filter(|record| {
             record.is_ok() && record.run.batch_timeout.is_some() && counts(record)

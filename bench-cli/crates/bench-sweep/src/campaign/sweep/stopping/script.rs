@@ -158,7 +158,7 @@ impl<'r> Pair<'r> {
         let others: Vec<&Parameter> = varying(spec).filter(|axis| *axis != parameter).collect();
         let mut groups: Vec<Vec<&RunRecord>> = Vec::new();
         for record in records {
-            let is_usable = record.is_ok() && !record.was_overloaded();
+            let is_usable = record.is_ok() && !record.had_overloaded_machine();
             if !is_usable || record.run.engine != EngineKind::Maelstrom {
                 continue;
             }
