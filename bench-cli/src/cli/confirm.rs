@@ -4,13 +4,14 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use bench_analysis::SweepRuns;
+use bench_analysis::advice::BestConfiguration;
 use bench_analysis::conclusions::Grade;
 use bench_analysis::gate::{Task, exit_status};
-use bench_analysis::{Series, View, Warning, conclude};
+use bench_analysis::{Conclusions, Series, View, Warning, conclude};
 use bench_data::record::RunRecord;
-use bench_data::spec::SweepSpec;
 use bench_data::spec::command;
 use bench_data::spec::description::Build;
+use bench_data::spec::{Limits, RunSpec, SweepSpec};
 use bench_report::block::{Block, Ending};
 use bench_report::formats::markdown;
 use bench_report::sentences;
@@ -122,169 +123,266 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     let limits = args
         .limits
         .for_runs(&recorded.records, recorded.spec.as_ref());
-    let folder = recorded.csv.with_file_name("");
     let runs = read_runs(&recorded);
-    args.engine.recall(&folder)?;
+    args.engine.recall(&recorded.csv.with_file_name(""))?;
+
     let conclusions = conclude(&runs, View::new(&limits));
-    let recommended = confirm::recommended(&recorded, &conclusions)?;
-    let wanted: Vec<_> = recommended.iter().map(|(_, runs)| &runs[0].run).collect();
-    let directory = args
-        .out
-        .clone()
-        .unwrap_or_else(|| recorded.csv.with_file_name(confirm::CONFIRM_FOLDER));
+    let job = Job {
+        args,
+        recorded: &recorded,
+        limits: &limits,
+        recommended: confirm::recommended(&recorded, &conclusions)?,
+        directory: output_directory(args, &recorded)?,
+    };
+
+    let root = recorded.csv.with_file_name(".");
+    let _lock = SweepFolder::lock(&root)?;
+    // An error waits until the end, since a sweep that cannot be written can still be confirmed into another folder.
+    let session = Session::begin(&root);
+
+    let spec = job.prepare(&runs)?;
+    match job.measure(&spec, session)? {
+        Some(records) => job.report(&spec, &records).map(ExitCode::from),
+        None => Ok(ExitCode::from(INTERRUPTED)),
+    }
+}
+
+fn output_directory(args: &ConfirmArgs, recorded: &StoredSweep) -> anyhow::Result<PathBuf> {
+    let directory = match &args.out {
+        Some(out) => out.clone(),
+        None => recorded.csv.with_file_name(confirm::CONFIRM_FOLDER),
+    };
+
     let itself = "the sweep that recommends, which cannot confirm itself";
     ensure_separate_folder(&recorded.csv, &directory, itself)?;
     ensure_no_member(&directory)?;
-    // A sweep that cannot be written can still be confirmed into another folder.
-    let root = recorded.csv.with_file_name(".");
-    let _lock = SweepFolder::lock(&root)?;
-    let session = Session::begin(&root);
-    if !args.force && directory.join(CSV_FILE).exists() {
-        confirm::ensure_no_older_runs(&recorded, &read(&directory)?)?;
+    Ok(directory)
+}
+
+/// What one `confirm` command works on.
+struct Job<'a> {
+    args: &'a ConfirmArgs,
+    /// The sweep that recommends.
+    recorded: &'a StoredSweep,
+    limits: &'a [Limits],
+    /// Each configuration to repeat, with the runs on which its recommendation rests.
+    recommended: Vec<(BestConfiguration, Vec<&'a RunRecord>)>,
+    /// The folder for the new runs.
+    directory: PathBuf,
+}
+
+impl Job<'_> {
+    fn sweep_folder(&self) -> PathBuf {
+        self.recorded.csv.with_file_name("")
     }
-    let mut spec = confirm::sweep_of(&recorded, &wanted)?;
-    ensure_same_working_directory(&spec, &recorded.csv)?;
-    let extras = folder::Extras::read(&folder);
-    ensure_typed_here(&spec, &extras.build, &recorded, &runs)?;
-    let on_engine = |engine| {
-        Some(SweepSpec {
-            engine,
-            ..spec.clone()
-        })
-    };
-    (spec.engine, _) = args.engine.choose(Some(spec.engine), on_engine)?;
-    spec.grid.repetitions = args.repetitions;
-    anyhow::ensure!(
-        spec.run_count() as u64 <= MAX_RUNS,
-        UsageError::new(format!(
-            "the confirmation would have more than {MAX_RUNS} runs; lower --runs"
-        ))
-    );
-    // It differs from the sweep's seed even if `random_seed` repeats itself.
-    spec.seed = seed_in(&directory, !args.force, || spec.seed ^ random_seed())?;
-    let mut chosen = spec.runs()?;
-    chosen.retain(|run| {
-        wanted
+
+    /// Returns one run of each recommended configuration.
+    fn configurations(&self) -> Vec<&RunSpec> {
+        self.recommended
             .iter()
-            .any(|one| one.configuration() == run.configuration())
-    });
-    let chosen = Some(chosen).filter(|runs| runs.len() < spec.run_count());
-    let records = measure_derived(
-        &spec,
-        extras,
-        chosen,
-        Some(&directory),
-        args.force,
-        &args.runs,
-        &args.engine,
-    )?;
-    if let Err(error) = confirm::keep_failures(&recorded, &directory)
-        .and(session)
-        .and_then(Session::save)
-    {
-        errln!(
-            "warning: {} will not know of these runs: {error:#}",
-            recorded.csv.display()
-        );
+            .map(|(_, runs)| &runs[0].run)
+            .collect()
     }
-    let Some(records) = records else {
-        return Ok(ExitCode::from(INTERRUPTED));
-    };
 
-    let series = Series::group(&records);
-    let confirmations: Vec<Confirmation<'_>> = recommended
-        .iter()
-        .map(|(best, earlier)| Confirmation::from_runs(best, earlier, &records))
-        .collect();
-    let mut warnings = Warning::timing(&series);
-    if confirm::is_another_build(&recorded, &directory)? {
-        warnings.push(Warning::another_build());
-    }
-    warnings.extend(Warning::several_revisions(
-        recorded.records.iter().chain(&records),
-    ));
-    outln!(
-        "{}\n",
-        confirmation::sheet(&confirmations).text(0, output::width())
-    );
-    out!("{}", wrap::wrapped(LEGEND, output::width()));
-    for warning in &warnings {
-        out!(
-            "{}",
-            wrap::wrapped(&format!("warning: {warning}"), output::width())
-        );
-    }
-    let fresh = read_runs_with_grid(&directory, Some(&spec), &records);
+    /// Returns a sweep with the values of all recommended configurations. Fails if that sweep must not run here.
+    fn prepare(&self, runs: &SweepRuns) -> anyhow::Result<SweepSpec> {
+        let Job {
+            args,
+            recorded,
+            directory,
+            ..
+        } = self;
+        if !args.force && directory.join(CSV_FILE).exists() {
+            confirm::ensure_no_older_runs(recorded, &read(directory)?)?;
+        }
 
-    // The new runs count for the sweep's result, and may have refuted its patch.
-    let runs = read_runs(&recorded);
-    if let Err(error) = files::rewrite_all(&recorded, &runs) {
-        errln!("warning: {error:#}");
+        let mut spec = confirm::sweep_of(recorded, &self.configurations())?;
+        ensure_same_working_directory(&spec, &recorded.csv)?;
+        let extras = folder::Extras::read(&self.sweep_folder());
+        ensure_typed_here(&spec, &extras.build, recorded, runs)?;
+
+        (spec.engine, _) = args.engine.choose(Some(spec.engine), |engine| {
+            Some(SweepSpec {
+                engine,
+                ..spec.clone()
+            })
+        })?;
+
+        spec.grid.repetitions = args.repetitions;
+        anyhow::ensure!(
+            spec.run_count() as u64 <= MAX_RUNS,
+            UsageError::new(format!(
+                "the confirmation would have more than {MAX_RUNS} runs; lower --runs"
+            ))
+        );
+
+        // It differs from the sweep's seed even if `random_seed` repeats itself.
+        spec.seed = seed_in(directory, !args.force, || spec.seed ^ random_seed())?;
+        Ok(spec)
     }
-    let updated = conclude(&runs, View::new(&limits))
-        .with_foreign_limits(answer_files::are_foreign(&limits, &runs));
-    let results = updated.answers();
-    let failure = results
+
+    /// Makes the runs, and stores their failures in the sweep. Returns `None` if the user has interrupted them.
+    fn measure(
+        &self,
+        spec: &SweepSpec,
+        session: anyhow::Result<Session>,
+    ) -> anyhow::Result<Option<Vec<RunRecord>>> {
+        // The grid of `spec` also has combinations of values that are not recommended.
+        let configurations = self.configurations();
+        let mut chosen = spec.runs()?;
+        chosen.retain(|run| {
+            configurations
+                .iter()
+                .any(|recommended| recommended.configuration() == run.configuration())
+        });
+        let is_part_of_grid = chosen.len() < spec.run_count();
+
+        let records = measure_derived(
+            spec,
+            folder::Extras::read(&self.sweep_folder()),
+            is_part_of_grid.then_some(chosen),
+            Some(&self.directory),
+            self.args.force,
+            &self.args.runs,
+            &self.args.engine,
+        )?;
+
+        let saved = confirm::keep_failures(self.recorded, &self.directory)
+            .and(session)
+            .and_then(Session::save);
+        if let Err(error) = saved {
+            errln!(
+                "warning: {} will not know of these runs: {error:#}",
+                self.recorded.csv.display()
+            );
+        }
+        Ok(records)
+    }
+
+    /// Prints and writes what the new `records` show, and returns the exit status.
+    fn report(&self, spec: &SweepSpec, records: &[RunRecord]) -> anyhow::Result<u8> {
+        let confirmations: Vec<Confirmation<'_>> = self
+            .recommended
+            .iter()
+            .map(|(best, earlier)| Confirmation::from_runs(best, earlier, records))
+            .collect();
+        let warnings = self.warnings(records)?;
+        print_table(&confirmations, &warnings);
+
+        // The new runs count for the sweep's result, and may have refuted its patch.
+        let fresh = read_runs_with_grid(&self.directory, Some(spec), records);
+        let runs = read_runs(self.recorded);
+        if let Err(error) = files::rewrite_all(self.recorded, &runs) {
+            errln!("warning: {error:#}");
+        }
+        let updated = conclude(&runs, View::new(self.limits))
+            .with_foreign_limits(answer_files::are_foreign(self.limits, &runs));
+
+        let failure = headline_of_failure(&updated);
+        let programs = self.args.engine.programs()?;
+        let suspicion = confirm::suspicion_of_script(&runs, spec, records, &programs);
+        let mut problems = sentences::failures::in_short("these runs", Path::new(""), &fresh);
+        problems.extend(failure.clone());
+        problems.extend(suspicion.clone());
+        self.write_markdown(&confirmations, &warnings, &problems)?;
+
+        if failure.is_none()
+            && let Some(doubt) = suspicion.or_else(|| doubt_of_busy_machine(&confirmations))
+        {
+            outln!();
+            print_wrapped(&format!("undecided: {doubt}"));
+            return Ok(UNDECIDED);
+        }
+        Ok(self.print_verdict(&confirmations, &fresh, &updated))
+    }
+
+    fn warnings(&self, records: &[RunRecord]) -> anyhow::Result<Vec<Warning>> {
+        let mut warnings = Warning::timing(&Series::group(records));
+        if confirm::is_another_build(self.recorded, &self.directory)? {
+            warnings.push(Warning::another_build());
+        }
+        warnings.extend(Warning::several_revisions(
+            self.recorded.records.iter().chain(records),
+        ));
+        Ok(warnings)
+    }
+
+    fn write_markdown(
+        &self,
+        confirmations: &[Confirmation<'_>],
+        warnings: &[Warning],
+        problems: &[String],
+    ) -> anyhow::Result<()> {
+        let command = invocation::resume(&invocation::command_line(), &self.directory);
+        let text = markdown::confirmation::markdown(confirmations, warnings, problems, &command);
+        artifacts::write(&self.directory, [(CONFIRMATION, text)])?;
+
+        outln!(
+            "wrote {CSV_FILE} and {CONFIRMATION} into {}",
+            self.directory.display()
+        );
+        Ok(())
+    }
+
+    /// Prints the failures of the `fresh` runs, the `updated` result of the sweep and the verdict. Returns the exit status.
+    fn print_verdict(
+        &self,
+        confirmations: &[Confirmation<'_>],
+        fresh: &SweepRuns,
+        updated: &Conclusions<'_>,
+    ) -> u8 {
+        let are_within_limits = confirmations.iter().all(Confirmation::is_confirmed);
+        let task = Task::Confirm {
+            fresh,
+            are_within_limits,
+        };
+        let status = exit_status(task, updated);
+        if status == UNDECIDED && fresh.grid().iter().any(RunRecord::is_undecided) {
+            print_killed(fresh.grid());
+            return status;
+        }
+
+        output::print_failures(
+            &conclude(fresh, View::new(self.limits)),
+            &self.directory,
+            self.args.runs.extent(),
+        );
+        let ending = Ending::from_answers(&updated.answers());
+        answer::print(ending, updated, &self.sweep_folder());
+
+        let verdict = if status == UNDECIDED {
+            "undecided: a run failed, but not when repeated"
+        } else if are_within_limits && headline_of_failure(updated).is_some() {
+            "not confirmed: the node has failed, whatever its figures"
+        } else {
+            confirmation::verdict(confirmations)
+        };
+        outln!("\n{verdict}");
+        status
+    }
+}
+
+fn print_table(confirmations: &[Confirmation<'_>], warnings: &[Warning]) {
+    let table = confirmation::sheet(confirmations).text(0, output::width());
+    outln!("{table}\n");
+
+    print_wrapped(LEGEND);
+    for warning in warnings {
+        print_wrapped(&format!("warning: {warning}"));
+    }
+}
+
+fn print_wrapped(text: &str) {
+    out!("{}", wrap::wrapped(text, output::width()));
+}
+
+/// Returns the headline of the first challenge that the node has failed.
+fn headline_of_failure(conclusions: &Conclusions<'_>) -> Option<String> {
+    conclusions
+        .answers()
         .iter()
         .find(|result| result.outcome.grade() == Grade::Failed)
-        .map(|result| Block::new(result).headline());
-
-    let suspicion = confirm::suspicion_of_script(&runs, &spec, &records, &args.engine.programs()?);
-    let mut failed = sentences::failures::in_short("these runs", Path::new(""), &fresh);
-    failed.extend(failure.clone());
-    failed.extend(suspicion.clone());
-    let command = invocation::resume(&invocation::command_line(), &directory);
-    artifacts::write(
-        &directory,
-        [(
-            CONFIRMATION,
-            markdown::confirmation::markdown(&confirmations, &warnings, &failed, &command),
-        )],
-    )?;
-    outln!(
-        "wrote {CSV_FILE} and {CONFIRMATION} into {}",
-        directory.display()
-    );
-
-    let doubt = suspicion.or_else(|| doubt_of_busy_machine(&confirmations));
-    if failure.is_none()
-        && let Some(doubt) = doubt
-    {
-        out!(
-            "\n{}",
-            wrap::wrapped(&format!("undecided: {doubt}"), output::width())
-        );
-        return Ok(ExitCode::from(UNDECIDED));
-    }
-
-    let are_within_limits = confirmations.iter().all(Confirmation::is_confirmed);
-    let status = exit_status(
-        Task::Confirm {
-            fresh: &fresh,
-            are_within_limits,
-        },
-        &updated,
-    );
-    if status == UNDECIDED && records.iter().any(RunRecord::is_undecided) {
-        print_killed(&records);
-        return Ok(ExitCode::from(status));
-    }
-
-    output::print_failures(
-        &conclude(&fresh, View::new(&limits)),
-        &directory,
-        args.runs.extent(),
-    );
-    answer::print(Ending::from_answers(&results), &updated, &folder);
-    let verdict = if status == UNDECIDED {
-        "undecided: a run failed, but not when repeated"
-    } else if are_within_limits && failure.is_some() {
-        "not confirmed: the node has failed, whatever its figures"
-    } else {
-        confirmation::verdict(&confirmations)
-    };
-    outln!("\n{verdict}");
-    Ok(ExitCode::from(status))
+        .map(|result| Block::new(result).headline())
 }
 
 /// Returns why the runs confirm nothing, if only a busy machine keeps them from doing so.
