@@ -173,7 +173,7 @@ fn slow_a_budget_ends_the_search_and_a_larger_one_resumes_it() {
     let (said, first) = within("--budget 12", "one");
     assert!(said.contains("ended: the budget is used up"), "{said}");
     assert!(first.len() <= 12 - 4, "{}", first.len());
-    let (_, resumed) = within("--budget 1h", "one");
+    let (_, resumed) = within("--for 1h", "one");
     assert!(first.iter().all(|record| resumed.contains(record)));
     let (said, whole) = within("", "two");
     assert!(said.contains("ended: further runs are unlikely"), "{said}");
@@ -277,7 +277,7 @@ fn a_dry_run_prints_its_plan_and_does_nothing() {
     let place = tempfile::tempdir().unwrap();
     let output = tune(
         place.path(),
-        &["--dry-run", "--budget", "30m", "--topology", "grid,line"],
+        &["--dry-run", "--for", "30m", "--topology", "grid,line"],
     );
     let said = stdout(&output);
     assert!(output.status.success(), "{said}");
@@ -297,6 +297,9 @@ fn a_dry_run_prints_its_plan_and_does_nothing() {
     let refused = tune(place.path(), &["--budget", "0"]);
     assert_eq!(refused.status.code(), Some(2));
     assert!(String::from_utf8_lossy(&refused.stderr).contains("at least 1 and"));
+    let time = tune(place.path(), &["--budget", "30m"]);
+    assert_eq!(time.status.code(), Some(2));
+    assert!(common::stderr(&time).contains("for a time, use --for"));
 }
 
 #[test]

@@ -13,7 +13,7 @@ fn search() -> Duration {
     // Nothing meets this limit, so the search goes on. A run takes more than a second, however fast the machine is.
     let budget = format!("{}s", BUDGET.as_secs());
     let args = [
-        "--budget",
+        "--for",
         &budget,
         "--max-msgs-per-op",
         "0.1",

@@ -13,10 +13,11 @@ use bench_data::record::Metric;
 use bench_data::spec::SweepSpec;
 use bench_runner::options::durations::DefaultUnit;
 use bench_runner::options::engine::{ClockKind, EngineKind};
+use bench_runner::options::size_limits::{MAX_RUNS, count};
 use bench_runner::{errln, outln};
 use bench_sweep::campaign::answer;
 use bench_sweep::campaign::sweep::{CSV_FILE, Existing, Watch};
-use bench_sweep::campaign::tune::{self, Budget, Searches};
+use bench_sweep::campaign::tune::{self, Searches};
 use bench_sweep::engine::Backend;
 use bench_sweep::store::{SweepFolder, read_runs_with_grid};
 use bench_sweep::supervise::stop::Stop;
@@ -91,9 +92,8 @@ pub struct TuneArgs {
     #[arg(value_parser = |text: &str| settings_args::positive(text, DefaultUnit::Seconds))]
     time: Option<Duration>,
     /// Maximum number of runs, including those that confirm the result [default: no limit]
-    // This also takes a time, as it did before there was `--for`.
-    #[arg(long, value_name = "N", hide_short_help = true)]
-    budget: Option<Budget>,
+    #[arg(long, value_name = "N", hide_short_help = true, value_parser = run_budget)]
+    budget: Option<usize>,
     /// Print what would run, and run nothing
     #[arg(long)]
     dry_run: bool,
@@ -143,6 +143,10 @@ fn repetitions_help() -> String {
         "Minimum number of runs that confirm the result [default: that of --spec, else {simulated} of the bundled node in \
          simulated time, else {real}]"
     )
+}
+
+fn run_budget(text: &str) -> Result<usize, String> {
+    count::<usize, MAX_RUNS>(text).map_err(|error| format!("{error}; for a time, use --for"))
 }
 
 /// The values of `--minimize`.

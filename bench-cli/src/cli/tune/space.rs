@@ -108,7 +108,10 @@ impl TuneArgs {
                 "--runs 1 is not enough for a check; give at least 2"
             ));
         }
-        let budget = self.time.map(Budget::Time).or(self.budget);
+        let budget = self
+            .time
+            .map(Budget::Time)
+            .or(self.budget.map(Budget::Runs));
         Ok((
             TuneSpec {
                 sweep,

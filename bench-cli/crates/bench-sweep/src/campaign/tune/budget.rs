@@ -1,12 +1,9 @@
 //! The budget of a search: a number of runs, or wall-clock time.
 
 use std::num::NonZeroUsize;
-use std::str::FromStr;
 use std::time::{Duration, Instant};
 
 use bench_data::record::RunRecord;
-use bench_runner::options::durations::{DefaultUnit, parse_duration};
-use bench_runner::options::size_limits::{MAX_RUNS, count};
 
 use super::Tuner;
 
@@ -17,19 +14,6 @@ pub enum Budget {
     Runs(usize),
     /// A wall-clock duration, during which runs may execute in parallel.
     Time(Duration),
-}
-
-impl FromStr for Budget {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Budget, String> {
-        if text.bytes().all(|byte| byte.is_ascii_digit()) {
-            return count::<usize, MAX_RUNS>(text).map(Budget::Runs);
-        }
-        parse_duration(text, DefaultUnit::Seconds).map(Budget::Time).map_err(|_| {
-            format!("{text:?} is not a budget; give a number of runs such as 200, or a time such as 30m")
-        })
-    }
 }
 
 impl Budget {
