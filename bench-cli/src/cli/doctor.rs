@@ -125,13 +125,8 @@ pub fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
     {
         outln!("{finding}");
     }
-    if let RunSpec {
-        node: Node::Program(bin),
-        env,
-        ..
-    } = &spec.first_run()?
-    {
-        container::advice(bin, env)
+    if let Node::Program(bin) = &spec.node {
+        container::advice(bin, spec.source.as_ref())
             .iter()
             .for_each(|advice| out!("\n{advice}\n"));
     }

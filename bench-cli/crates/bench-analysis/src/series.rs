@@ -30,7 +30,7 @@ pub fn in_place_of_timeout(runs: &[&RunRecord]) -> &'static str {
 
 /// Returns whether values wait in a node in whose source no batch timeout was found.
 fn has_unknown_timer(record: &RunRecord) -> bool {
-    record.run.source_flags().is_some()
+    record.run.source.is_some()
         && record.run.batch_timeout.is_none()
         && wait_in_each_node_ms(record).is_some()
 }

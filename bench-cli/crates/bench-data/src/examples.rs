@@ -97,6 +97,7 @@ pub fn example(batch_timeout_ms: u64, repetition: u32) -> RunRecord {
             settings: Settings::default(),
             args: ["--strategy", "hub"].map(str::to_owned).into(),
             env: Vec::new(),
+            source: None,
             batcher: None,
             repetition,
             seed: Some(7),

@@ -40,15 +40,14 @@ mod trust;
 mod units;
 mod vary;
 
-use std::collections::HashSet;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, Once, OnceLock};
 
 use anyhow::Context as _;
-use bench_runner::options::shell;
-use bench_runner::options::template::{BATCH_TIMEOUT, EnvTemplate};
-use bench_runner::options::usage::{SOURCE_VARIABLE, UsageError};
+use bench_runner::options::source_flags::SourceFlags;
+use bench_runner::options::template::BATCH_TIMEOUT;
+use bench_runner::options::usage::UsageError;
 use bench_runner::options::value::Value;
 use bench_runner::{errln, signals};
 
@@ -93,36 +92,23 @@ pub struct Recipe<'a> {
 }
 
 impl Recipe<'_> {
-    /// Returns the template of [`SOURCE_VARIABLE`]: the flags that build the node for one configuration.
-    pub fn variable(&self, varied: &[Vary]) -> EnvTemplate {
-        let mut words = vec!["--source".to_owned(), self.path.display().to_string()];
-        if let Some(command) = self.command {
-            words.extend(["--build".to_owned(), command.to_owned()]);
-        }
-        if let Some(bin) = self.bin {
-            words.extend(["--bin".to_owned(), bin.display().to_string()]);
-        }
-        for vary in varied {
-            words.extend(["--vary".to_owned(), vary.to_string()]);
+    /// Returns the flags that build the node, with a placeholder for the value of each parameter.
+    pub fn flags(&self, varied: &[Vary]) -> SourceFlags {
+        let mut values = Vec::new();
+        for Vary { parameter, .. } in varied {
+            let value = (parameter.clone(), format!("{{{parameter}}}"));
+            if !values.contains(&value) {
+                values.push(value);
+            }
         }
 
-        let mut flags = shell::join(&words).replace('{', "{{").replace('}', "}}");
-        let mut seen = HashSet::new();
-        for name in varied
-            .iter()
-            .map(|vary| &vary.parameter)
-            .filter(|name| seen.insert(*name))
-        {
-            flags += &if name == BATCH_TIMEOUT {
-                format!(" --batch-timeout {{{name}}}")
-            } else {
-                format!(" --param '{name}={{{name}}}'")
-            };
+        SourceFlags {
+            path: self.path.to_owned(),
+            command: self.command.map(str::to_owned),
+            bin: self.bin.map(Path::to_owned),
+            vary: varied.iter().map(Vary::to_string).collect(),
+            values,
         }
-
-        format!("{SOURCE_VARIABLE}={flags}")
-            .parse()
-            .expect("its braces are matched")
     }
 }
 

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use bench_data::spec::{Node, SweepSpec};
 use bench_runner::options::command_line::{with_flags, with_value, without_options};
 use bench_runner::options::shell;
-use bench_runner::options::usage::node_flags;
+use bench_runner::options::source_flags::SourceFlags;
 use bench_runner::process::orphans;
 use bench_runner::program::{is_executable, on_path};
 use bench_runner::system::IS_LINUX;
@@ -28,8 +28,8 @@ const CACHE: &str = "bench-cli-cache:/root/.cache/bench-cli";
 /// not help, in the run of a sweep, and if `bin` is no program.
 ///
 /// Print it with `out!`, since `outln!` would wrap the command.
-pub(super) fn advice(bin: &Path, env: &[(String, String)]) -> Option<String> {
-    advice_for(&invocation::command_line(), bin, env)
+pub(super) fn advice(bin: &Path, source: Option<&SourceFlags>) -> Option<String> {
+    advice_for(&invocation::command_line(), bin, source)
 }
 
 /// Like [`advice`], for a sweep. The container has no Maelstrom, and must not resume the folder's runs in real time.
@@ -40,10 +40,10 @@ pub(super) fn advice_for_sweep(spec: &SweepSpec) -> Option<String> {
     let words = without_options(invocation::command_line(), &["--engine", "--maelstrom"]);
     let words = with_flags(words, ["--engine", "simulated"].map(str::to_owned));
 
-    advice_for(&words, program, &spec.first_run().ok()?.env)
+    advice_for(&words, program, spec.source.as_ref())
 }
 
-fn advice_for(words: &[String], bin: &Path, env: &[(String, String)]) -> Option<String> {
+fn advice_for(words: &[String], bin: &Path, source: Option<&SourceFlags>) -> Option<String> {
     if IS_LINUX || orphans::is_marked() {
         return None;
     }
@@ -58,21 +58,12 @@ fn advice_for(words: &[String], bin: &Path, env: &[(String, String)]) -> Option<
         here: std::env::current_dir().ok()?,
         is_terminal: std::io::stdout().is_terminal(),
     };
-    let flags = node_flags(bin, None, &mut env.to_vec());
-    let flag = |name: &str| {
-        flags
-            .as_chunks::<2>()
-            .0
-            .iter()
-            .find(|pair| pair[0] == name)
-            .map(|pair| pair[1].as_str())
-    };
-    let node = match flag("--source").map(Path::new) {
-        Some(path) => LinuxNode::from_source(
+    let node = match source {
+        Some(source) => LinuxNode::from_source(
             Needs::of(Recipe {
-                path,
-                command: flag("--build"),
-                bin: flag("--bin").map(Path::new),
+                path: &source.path,
+                command: source.command.as_deref(),
+                bin: source.bin.as_deref(),
             })
             .ok()?,
         ),

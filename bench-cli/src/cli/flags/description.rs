@@ -176,6 +176,8 @@ impl ProgramArgs {
             label,
             args,
             env,
+            // Known once the source has been read.
+            source: None,
             has_batcher: *batcher,
         })
     }
@@ -283,11 +285,7 @@ impl DescriptionArgs {
     ) -> anyhow::Result<Description> {
         let mut described = self.described()?;
         if self.node.program.clears_variables() {
-            described
-                .file
-                .node
-                .env
-                .retain(|variable| !variable.is_from_user());
+            described.file.node.env.clear();
         }
         let challenge = self.challenge.clone().unwrap_or_default().1.into();
         let flags = self.flags(settings, limits, build)?;

@@ -65,8 +65,8 @@ pub(crate) fn of_inherited(file: &SpecFile, flags: &NodeTable, merged: &NodeTabl
         }
         None => {}
     }
-    let own = file.node.env.iter().filter(|old| old.is_from_user());
-    for lost in own.filter(|old| merged.env.iter().all(|new| new.name() != old.name())) {
+    let stored = file.node.env.iter();
+    for lost in stored.filter(|old| merged.env.iter().all(|new| new.name() != old.name())) {
         let flag = shell::quote(&lost.to_string()).into_owned();
         errln!("warning: a variable of --spec is dropped; to keep it, add --node-env {flag}");
     }

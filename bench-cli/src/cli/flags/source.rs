@@ -13,7 +13,7 @@ use bench_runner::options::command_line::{with_flags, without_options};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::node::NodeCommand;
 use bench_runner::options::shell;
-use bench_runner::options::usage::{SOURCE_VARIABLE, UsageError};
+use bench_runner::options::usage::UsageError;
 use bench_runner::options::value_list::ValueList;
 use bench_runner::{errln, signals};
 use bench_source::{
@@ -114,9 +114,7 @@ pub(crate) fn prepare(
     mode: Mode,
 ) -> anyhow::Result<KeptNode> {
     let Description { file, build, .. } = description;
-    file.node
-        .env
-        .retain(|variable| variable.name() != SOURCE_VARIABLE);
+    file.node.source = None;
     taken_names::check(file, given.parameters, given.vary, source.as_ref())?;
     let mut lacked_timeout = restore_timeouts(file, build, given);
 
@@ -161,7 +159,7 @@ pub(crate) fn prepare(
         engine: Some(EngineKind::Simulated),
         ..file.clone()
     };
-    provisional.node.env.push(recipe.variable(&source.varied()));
+    provisional.node.source = Some(recipe.flags(&source.varied()));
     let adds_timeout = mode.wants_timeout
         && !provisional.has_default_timeouts()
         && !file.parameters.contains_key(BATCH_TIMEOUT);
@@ -200,7 +198,7 @@ pub(crate) fn prepare(
         list_default_timeouts(file);
     }
     source.announce(&found);
-    file.node.env.push(recipe.variable(&source.varied()));
+    file.node.source = Some(recipe.flags(&source.varied()));
     file.node
         .label
         .get_or_insert_with(|| source.name().to_owned());
@@ -222,7 +220,7 @@ fn offer_variable(TimerVariable { name, placeholder }: &TimerVariable, spec: &Sw
     // A typed `--node-env` replaces all stored variables, so the command lists the others too.
     let mut flags = Vec::new();
     for variable in &spec.env {
-        if variable.is_from_user() && variable.name() != name {
+        if variable.name() != name {
             flags.extend(["--node-env".to_owned(), variable.to_string()]);
         }
     }

@@ -86,7 +86,7 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
         Progress::RealTime(reason) => bar.suspend(|| {
             outln!("Searching in real time, since {reason}");
             outln!("That is slower, has no stalls or aimed faults, and a failure may not repeat.");
-            container::advice(bin, &search.node.env)
+            container::advice(bin, search.node.source.as_ref())
                 .iter()
                 .for_each(|advice| out!("{advice}\n"));
         }),

@@ -98,6 +98,6 @@ fn with_address_notice(show: impl FnOnce(&str)) {
 fn container_advice(node: &NodeCommand) -> Option<String> {
     static SHOWN: Once = Once::new();
     let mut advice = None;
-    SHOWN.call_once(|| advice = container::advice(&node.bin, &node.env));
+    SHOWN.call_once(|| advice = container::advice(&node.bin, node.source.as_ref()));
     advice
 }

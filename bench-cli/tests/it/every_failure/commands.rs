@@ -100,7 +100,7 @@ impl Project {
         file.parameters
             .insert("batch_timeout".to_owned(), ValueList(timeouts));
         file.node.bin = Some(path.clone());
-        file.node.env.push(recipe.variable(&source.varied()));
+        file.node.source = Some(recipe.flags(&source.varied()));
         let spec = file.resolve(EngineKind::Simulated, seed).unwrap();
         table.vary = source.anchors(&spec.first_run().unwrap().values());
         let node = KeptNode::new(

@@ -6,8 +6,9 @@ use std::path::PathBuf;
 use std::sync::LazyLock;
 
 use crate::common::built::go_program;
+use crate::common::scripts::write_shell_node;
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, fixture_node, stderr, stdout};
+use crate::common::{Place, built_node, fixture_node, stderr, stdout};
 
 static NODE: LazyLock<PathBuf> = LazyLock::new(|| go_program(&fixture_node("workloads/habits.go")));
 
@@ -114,6 +115,22 @@ fn each_attempt_has_an_empty_working_directory_whose_files_are_kept() {
         );
     }
     assert_eq!(fs::read_dir(place.path("tmp")).unwrap().count(), 0);
+}
+
+#[test]
+fn a_node_of_a_source_folder_has_its_own_working_directory() {
+    let place = Place::new();
+    let lines = r#"echo "[$BENCH_CLI_SOURCE]" > left"#;
+    write_shell_node(&place.path("node"), lines, &built_node(), "");
+
+    let line = "test -w broadcast --node-count 1 --time-limit 1 --source .";
+    let output = place
+        .bench(&Vec::from_iter(line.split(' ')))
+        .output()
+        .unwrap();
+
+    assert!(output.status.success(), "{}", stderr(&output));
+    assert_eq!(latest(&place, "node-files/left"), "[]\n");
 }
 
 #[test]

@@ -42,7 +42,7 @@ impl Warning {
                 if messages_vary(series) { "" } else { why }.to_owned()
             } else if messages_vary(series) {
                 ", although msgs/op does: the node forwards values without waiting for its timer".to_owned()
-            } else if series.records.iter().any(|record| record.run.source_flags().is_some()) {
+            } else if series.records.iter().any(|record| record.run.source.is_some()) {
                 ": is it the right constant? --vary names another".to_owned()
             } else if let Some(carrier) = timeout_carrier(series) {
                 format!(": does the node read {carrier}?")

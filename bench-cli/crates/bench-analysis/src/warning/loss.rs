@@ -167,7 +167,7 @@ fn is_given_with_unit(record: &RunRecord) -> bool {
         .iter()
         .chain(record.run.env.iter().map(|(_, value)| value));
     matches!(record.run.node, Node::Program(_))
-        && record.run.source_flags().is_none()
+        && record.run.source.is_none()
         && given.any(|word| word.ends_with(&format!("{}ms", timeout.as_millis())))
 }
 
@@ -198,7 +198,7 @@ fn may_take_seconds(record: &RunRecord) -> bool {
             .any(|number| number == seconds)
     });
     matches!(record.run.node, Node::Program(_))
-        && record.run.source_flags().is_none()
+        && record.run.source.is_none()
         && !is_given_seconds
         && timeout < record.settings().time_limit
         && timeout * 1000 >= record.settings().time_limit

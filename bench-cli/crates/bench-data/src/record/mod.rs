@@ -29,7 +29,7 @@ mod revision;
 mod routes;
 pub mod saved_output;
 mod side_table;
-pub(crate) mod stored_batcher;
+pub(crate) mod stored_variables;
 pub mod table;
 mod table_file;
 pub mod typed;

@@ -6,7 +6,7 @@ use bench_harness::settings::Settings;
 use bench_runner::options::list::Choice;
 use bench_runner::options::node::Node;
 use bench_runner::options::shell;
-use bench_runner::options::usage::{PROGRAM, SOURCE_VARIABLE, node_flags};
+use bench_runner::options::usage::PROGRAM;
 
 use super::defaults::EARLIER_DEFAULT_TIMEOUTS;
 use super::limits::Limits;
@@ -65,9 +65,7 @@ impl SweepSpec {
 
     /// Returns whether the node is built by `--source`.
     pub fn has_source(&self) -> bool {
-        self.env
-            .iter()
-            .any(|variable| variable.name() == SOURCE_VARIABLE)
+        self.source.is_some()
     }
 
     /// Returns whether the batch timeouts include all the default ones.
@@ -150,15 +148,10 @@ impl SweepSpec {
         let Node::Program(program) = &self.node else {
             return Vec::new();
         };
-        if !self.has_source() {
-            return vec![shell::path_flag("--bin", program)];
+        match &self.source {
+            Some(source) => source.program_flags().into_iter().map(Vec::from).collect(),
+            None => vec![shell::path_flag("--bin", program)],
         }
-        let mut env = self.first_run().map(|run| run.env).unwrap_or_default();
-        node_flags(program, None, &mut env)
-            .chunks(2)
-            .filter(|pair| !["--batch-timeout", "--param"].contains(&&*pair[0]))
-            .map(<[String]>::to_vec)
-            .collect()
     }
 
     /// Returns the flags with the node's arguments and environment.
@@ -168,9 +161,7 @@ impl SweepSpec {
             words.extend(["--node-args".to_owned(), self.args.to_string()]);
         }
         for variable in &self.env {
-            if variable.is_from_user() {
-                words.extend(["--node-env".to_owned(), variable.to_string()]);
-            }
+            words.extend(["--node-env".to_owned(), variable.to_string()]);
         }
         words
     }

@@ -1,6 +1,7 @@
 //! Whether two specs describe one sweep, and the spec that covers both.
 
 use bench_runner::options::list::Choice;
+use bench_runner::options::shell;
 
 use super::{Parameter, SweepSpec};
 
@@ -56,6 +57,10 @@ pub fn differences<'a>(
                 .map(ToString::to_string)
                 .collect::<Vec<_>>()
                 .join(" ")
+        }),
+        both("source", &|spec| match &spec.source {
+            Some(source) => shell::join(&source.program_flags().concat()),
+            None => String::new(),
         }),
         both("seed", &|spec| spec.seed.to_string()),
     ];

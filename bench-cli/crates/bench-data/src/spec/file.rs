@@ -13,6 +13,7 @@ use bench_runner::options::engine::EngineKind;
 use bench_runner::options::list::Choice;
 use bench_runner::options::node::Node;
 use bench_runner::options::setting_table::SettingDef;
+use bench_runner::options::source_flags::SourceFlags;
 use bench_runner::options::start_date::StartDate;
 use bench_runner::options::usage::UsageError;
 use bench_runner::options::value_list::ValueList;
@@ -25,7 +26,7 @@ use super::limits::Limits;
 use super::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT, Parameter, STRATEGY};
 use super::sweep::{Grid, SweepSpec};
 use super::template::{ArgsTemplate, EnvTemplate};
-use crate::record::stored_batcher::StoredNodeTable;
+use crate::record::stored_variables::StoredNodeTable;
 
 const NEMESIS: &str = "nemesis";
 const NO_FAULTS: &str = "none";
@@ -127,15 +128,18 @@ pub struct NodeTable {
     pub args: Option<ArgsTemplate>,
     /// Variables added to the environment, each as `NAME=TEMPLATE`.
     pub env: Vec<EnvTemplate>,
+    /// Present if `--source` builds the node.
+    pub source: Option<SourceFlags>,
     /// Whether the node runs behind a batcher.
     pub has_batcher: bool,
 }
 
 impl NodeTable {
-    /// Returns whether an argument, a variable or the batcher gets the value of `parameter`.
+    /// Returns whether an argument, a variable, a constant or the batcher gets the value of `parameter`.
     pub fn uses(&self, parameter: &str) -> bool {
         self.args.iter().any(|args| args.uses(parameter))
             || self.env.iter().any(|variable| variable.uses(parameter))
+            || self.source.iter().any(|source| source.varies(parameter))
             || self.has_batcher && parameter == BATCH_TIMEOUT
     }
 
@@ -165,6 +169,7 @@ impl NodeTable {
             label,
             args,
             env,
+            source,
             has_batcher,
         } = over;
         NodeTable {
@@ -172,6 +177,7 @@ impl NodeTable {
             label: label.or(self.label.filter(|_| is_same_program)),
             args: args.or(self.args),
             env: if env.is_empty() { self.env } else { env },
+            source: source.or(self.source),
             // Another program does not inherit the batcher.
             has_batcher: has_batcher || self.has_batcher && is_same_program,
         }
@@ -293,6 +299,7 @@ impl SpecFile {
             label: self.node.label,
             args: self.node.args.unwrap_or_default(),
             env: self.node.env,
+            source: self.node.source,
             has_batcher: self.node.has_batcher,
             grid,
             limits: self.limits,
@@ -340,6 +347,7 @@ impl From<&SweepSpec> for SpecFile {
                 label: spec.label.clone(),
                 args: Some(spec.args.clone()).filter(|args| !args.is_empty()),
                 env: spec.env.clone(),
+                source: spec.source.clone(),
                 has_batcher: spec.has_batcher,
             },
             parameters: parameters(&spec.grid),

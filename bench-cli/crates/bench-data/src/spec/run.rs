@@ -8,7 +8,8 @@ use bench_runner::options::engine::EngineKind;
 use bench_runner::options::node::Node;
 use bench_runner::options::shell;
 use bench_runner::options::size_limits;
-use bench_runner::options::usage::{BATCH_TIMEOUT_VARIABLE, SOURCE_VARIABLE, UsageError};
+use bench_runner::options::source_flags::SourceFlags;
+use bench_runner::options::usage::{BATCH_TIMEOUT_VARIABLE, UsageError};
 use bench_runner::options::value::Value;
 use node::StrategyKind;
 
@@ -33,6 +34,8 @@ pub struct RunSpec {
     pub args: Vec<String>,
     /// The user's additions to the node's environment.
     pub env: Vec<(String, String)>,
+    /// Present if `--source` builds the node.
+    pub source: Option<SourceFlags>,
     /// The timeout of the batcher, if the node runs behind one.
     pub batcher: Option<Duration>,
     /// The repetition number within the run's grid point, starting at 1.
@@ -104,6 +107,7 @@ impl RunSpec {
             settings: Settings::default(),
             args: Vec::new(),
             env: Vec::new(),
+            source: None,
             batcher: None,
             repetition: 1,
             seed: None,
@@ -191,14 +195,6 @@ impl RunSpec {
             .into_iter()
             .chain(self.parameters.iter().cloned())
             .collect()
-    }
-
-    /// Returns the flags with which `--source` has built the node, if it has.
-    pub fn source_flags(&self) -> Option<&str> {
-        self.env
-            .iter()
-            .find(|(name, _)| name == SOURCE_VARIABLE)
-            .map(|(_, flags)| flags.as_str())
     }
 
     /// Returns the variables to add to the node's environment: the batch timeout, then the user's.

@@ -9,6 +9,7 @@ use bench_runner::options::engine::EngineKind;
 use bench_runner::options::list::Choice;
 use bench_runner::options::node::Node;
 use bench_runner::options::setting_table::SettingDef;
+use bench_runner::options::source_flags::SourceFlags;
 use bench_runner::options::value::Value;
 use bench_runner::options::value_list::ValueList;
 use node::StrategyKind;
@@ -33,6 +34,8 @@ pub struct SweepSpec {
     pub args: ArgsTemplate,
     /// Variables added to the node's environment, in addition to the batch timeout.
     pub env: Vec<EnvTemplate>,
+    /// Present if `--source` builds the node.
+    pub source: Option<SourceFlags>,
     /// Whether the batch timeouts are those of a batcher in front of the node.
     pub has_batcher: bool,
     /// The parameter combinations to measure, and the number of repetitions.
@@ -279,6 +282,7 @@ impl SweepSpec {
             label: None,
             args: ArgsTemplate::default(),
             env: Vec::new(),
+            source: None,
             has_batcher: false,
             grid,
             seed: 1,
@@ -412,6 +416,9 @@ impl SweepSpec {
             .iter()
             .map(|one| one.fill(&bindings))
             .collect::<Result<_, _>>()?;
+        if let Some(source) = &self.source {
+            run.source = Some(source.fill(&bindings)?);
+        }
         Ok(run)
     }
 
@@ -503,10 +510,11 @@ impl SweepSpec {
         }
     }
 
-    /// Returns whether the node's arguments, its environment or its batcher get the value of `parameter`.
+    /// Returns whether the node's arguments, its environment, its source or its batcher get the value of `parameter`.
     pub fn mentions(&self, parameter: &str) -> bool {
         self.args.uses(parameter)
             || self.env.iter().any(|variable| variable.uses(parameter))
+            || self.source.iter().any(|source| source.varies(parameter))
             || self.has_batcher && parameter == BATCH_TIMEOUT
     }
 
@@ -564,7 +572,8 @@ impl RunSpec {
             .args
             .strip_prefix(bundled_args(self.strategy, self.batch_timeout).as_slice())?;
         let strategies = self.strategy.as_slice();
-        (own.is_empty() && self.env.is_empty() && !self.has_batcher()).then(|| {
+        let is_bare = own.is_empty() && self.env.is_empty() && self.source.is_none();
+        (is_bare && !self.has_batcher()).then(|| {
             let mut sweep =
                 SweepSpec::bundled(self.engine, strategies, self.batch_timeout.as_slice());
             sweep.node.clone_from(&self.node);
@@ -584,6 +593,7 @@ impl RunSpec {
         let bare = RunSpec {
             args: Vec::new(),
             env: Vec::new(),
+            source: None,
             batcher: None,
             parameters: Vec::new(),
             ..self.clone()
@@ -597,6 +607,7 @@ impl RunSpec {
         Some(SweepSpec {
             args: bare.args.extended(&self.args).ok()?,
             env,
+            source: self.source.clone(),
             has_batcher: self.has_batcher(),
             ..bare
         })

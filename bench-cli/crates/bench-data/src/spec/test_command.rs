@@ -89,7 +89,12 @@ impl SweepSpec {
         } else {
             run.environment()
         };
-        words.extend(node_flags(bin, run.batcher, &mut variables));
+        words.extend(node_flags(
+            bin,
+            run.source.as_ref(),
+            run.batcher,
+            &mut variables,
+        ));
         // An assignment would replace the exported value of a secret with the asterisks.
         for (name, value) in variables.extract_if(.., |(_, value)| value == secrets::HIDDEN) {
             words.extend(["--node-env".to_owned(), format!("{name}={value}")]);

@@ -3,7 +3,7 @@
 //! - [`setting_table`] defines each setting of a run once.
 //! - [`value`], [`durations`], [`list`] and [`value_list`] parse values, lists and ranges.
 //! - [`template`] fills the placeholders in a node's arguments.
-//! - [`engine`] and [`node`] select how a run is executed and which program it tests.
+//! - [`engine`], [`node`] and [`source_flags`] select how a run is executed and which program it tests.
 //! - [`usage`] and [`shell`] report usage errors and print commands that can be pasted.
 
 pub mod batcher;
@@ -17,6 +17,7 @@ pub mod secrets;
 pub mod setting_table;
 pub mod shell;
 pub mod size_limits;
+pub mod source_flags;
 pub mod start_date;
 pub mod template;
 pub mod usage;

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use super::source_flags::SourceFlags;
 use super::start_date::StartDate;
 
 /// The program under test.
@@ -45,6 +46,8 @@ pub struct NodeCommand {
     pub args: Vec<String>,
     /// Variables added to the inherited environment.
     pub env: Vec<(String, String)>,
+    /// Present if `--source` has built the program.
+    pub source: Option<SourceFlags>,
     /// The timeout of the batcher, if the node runs behind one.
     pub batcher: Option<Duration>,
     /// The date on which the node's simulated clock starts.

@@ -8,7 +8,6 @@ use anyhow::{Context as _, bail};
 use super::durations::seconds;
 use super::secrets;
 use super::shell;
-use super::usage::SOURCE_VARIABLE;
 use super::value::Value;
 
 /// The name of the batch timeout as a parameter.
@@ -100,13 +99,12 @@ impl EnvTemplate {
         &self.name
     }
 
-    pub fn is_secret(&self) -> bool {
-        self.value == secrets::HIDDEN && secrets::shown(&self.name, "value") == secrets::HIDDEN
+    pub fn value(&self) -> &str {
+        &self.value
     }
 
-    /// Returns whether the variable is one of `--node-env`, and not one that `--source` has added.
-    pub fn is_from_user(&self) -> bool {
-        self.name() != SOURCE_VARIABLE
+    pub fn is_secret(&self) -> bool {
+        self.value == secrets::HIDDEN && secrets::shown(&self.name, "value") == secrets::HIDDEN
     }
 
     /// Returns the variable's name and its value with the placeholders filled in.

@@ -2,6 +2,8 @@
 
 use bench_harness::settings::Settings;
 
+use super::source_flags::SourceFlags;
+use super::template::BATCH_TIMEOUT;
 use super::{batcher, shell};
 use crate::options::setting_table::SettingDef;
 
@@ -42,26 +44,22 @@ pub fn differing_flags(settings: &Settings, others: &Settings) -> Vec<String> {
 /// The environment variable that passes the batch timeout to a node, in milliseconds.
 pub const BATCH_TIMEOUT_VARIABLE: &str = "BATCH_TIMEOUT_MS";
 
-/// The environment variable of a node that `--source` has built, with the flags that build it again. So each row of a
-/// sweep says how its node was made, and printed commands name the source instead of a file in the cache.
-pub const SOURCE_VARIABLE: &str = "BENCH_CLI_SOURCE";
-
-/// Returns the flags that name a node, and removes the variables that stand for them. `--batcher` comes last,
+/// Returns the flags that name a node, and removes from `env` the variable that they set. `--batcher` comes last,
 /// since it alone has no value.
 pub fn node_flags(
     bin: &std::path::Path,
+    source: Option<&SourceFlags>,
     batcher: Option<std::time::Duration>,
     env: &mut Vec<(String, String)>,
 ) -> Vec<String> {
-    let source = env
-        .iter()
-        .position(|(name, _)| name == SOURCE_VARIABLE)
-        .map(|index| env.remove(index).1);
-    let flags = source.and_then(|flags| shlex::split(&flags));
-    if flags.iter().flatten().any(|flag| flag == "--batch-timeout") {
+    if source.is_some_and(|source| source.varies(BATCH_TIMEOUT)) {
         env.retain(|(name, _)| name != BATCH_TIMEOUT_VARIABLE);
     }
-    let mut flags = flags.unwrap_or_else(|| vec!["--bin".to_owned(), shell::path_argument(bin)]);
+
+    let mut flags = match source {
+        Some(source) => source.words(),
+        None => vec!["--bin".to_owned(), shell::path_argument(bin)],
+    };
     if let [switch, timeout @ ..] = &batcher::flags(batcher)[..] {
         flags.extend(timeout.iter().chain([switch]).cloned());
     }

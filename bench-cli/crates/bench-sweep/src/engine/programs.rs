@@ -139,6 +139,7 @@ impl Programs {
         command.args.extend(run.args.iter().cloned());
         command.env = run.environment();
         secrets::load_inherited(&command.env)?;
+        command.source.clone_from(&run.source);
         command.batcher = run.batcher;
         Ok(command)
     }

@@ -5,7 +5,7 @@ use bench_harness::settings::{WorkloadKind, node_names};
 use bench_runner::error::RunError;
 use bench_runner::options::node::NodeCommand;
 use bench_runner::options::shell;
-use bench_runner::options::usage::{PROGRAM, SOURCE_VARIABLE, node_flags};
+use bench_runner::options::usage::{PROGRAM, node_flags};
 use bench_runner::program::{self, Unrunnable};
 use bench_runner::runner::probe;
 use bench_runner::runner::probe::Refusal;
@@ -92,13 +92,9 @@ fn with_stderr(error: &RunError) -> String {
     format!("{brief}\n        {}", lines.join("\n        "))
 }
 
-fn is_built_from_source(node: &NodeCommand) -> bool {
-    node.env.iter().any(|(name, _)| name == SOURCE_VARIABLE)
-}
-
 /// Returns the program's path, unless that leads into the cache.
 fn name_of(node: &NodeCommand) -> String {
-    if is_built_from_source(node) {
+    if node.source.is_some() {
         "your node".to_owned()
     } else {
         node.bin.display().to_string()
@@ -108,7 +104,7 @@ fn name_of(node: &NodeCommand) -> String {
 /// Returns a command that runs a workload as [`check_workload`] does, and keeps the node's log.
 fn test_command(node: &NodeCommand, workload: WorkloadKind, node_count: usize) -> String {
     let mut env = node.env.clone();
-    let mut words = node_flags(&node.bin, node.batcher, &mut env);
+    let mut words = node_flags(&node.bin, node.source.as_ref(), node.batcher, &mut env);
     for (name, value) in env {
         words.extend(["--node-env".to_owned(), format!("{name}={value}")]);
     }
@@ -211,7 +207,7 @@ fn failed_probe(node: &NodeCommand, names: &[String], refusal: &Refusal) -> Find
 /// directory, where relative paths resolve differently than in the user's shell.
 fn manual_command(node: &NodeCommand, names: &[String]) -> String {
     // The program that `--source` has built is deleted when this command ends.
-    if is_built_from_source(node) {
+    if node.source.is_some() {
         return test_command(node, WorkloadKind::default(), names.len());
     }
 

@@ -91,7 +91,7 @@ pub(crate) fn belongs_to(part: &SweepFolder, rows: &[RunRecord], sweep: &SweepFo
         && match Code::read(&sweep.path()).compare(&Code::read(&part.path())) {
             Sameness::Same => true,
             Sameness::Other => false,
-            Sameness::Unknown => first_row.run.source_flags().is_none(),
+            Sameness::Unknown => first_row.run.source.is_none(),
         }
 }
 

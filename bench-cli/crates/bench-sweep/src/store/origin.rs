@@ -90,8 +90,9 @@ pub(crate) fn joint_checksum(files: &[PathBuf]) -> anyhow::Result<String> {
 
 /// Returns the variables and the arguments of `spec` for [`loaded_files`]. Placeholders stay, so that more values change nothing.
 pub(crate) fn launch_text(spec: &SweepSpec) -> String {
-    let variables = spec.env.iter().filter(|variable| variable.is_from_user());
-    let mut lines: Vec<String> = variables
+    let mut lines: Vec<String> = spec
+        .env
+        .iter()
         .map(|variable| format!("{variable}'").replacen('=', "='", 1))
         .collect();
     lines.push(spec.args.to_string());
@@ -423,6 +424,7 @@ pub fn is_same_node(
     is_same_code
         && first.args == second.args
         && first.env == second.env
+        && first.source == second.source
         && first.has_batcher == second.has_batcher
         && build_in(first_folder).source == build_in(second_folder).source
 }

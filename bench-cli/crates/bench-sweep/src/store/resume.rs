@@ -166,8 +166,7 @@ pub fn extended(existing: &SweepSpec, wanted: &SweepSpec) -> anyhow::Result<Swee
 fn ensure_extends(existing: &SweepSpec, wanted: &SweepSpec) -> anyhow::Result<()> {
     let mut differing = differences(existing, wanted, true);
     if existing.has_source() != wanted.has_source() {
-        // The stored keys of a source would show a variable that the user has never typed.
-        differing.retain(|(name, ..)| !["node_bin", "node_env"].contains(name));
+        differing.retain(|(name, ..)| !["node_bin", "source"].contains(name));
         differing.insert(0, ("node", as_named(existing), as_named(wanted)));
     }
 

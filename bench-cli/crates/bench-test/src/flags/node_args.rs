@@ -170,8 +170,7 @@ impl NodeArgs {
             path: source.chosen().unwrap_or(path),
             ..recipe
         };
-        node.env
-            .push(recipe.variable(&source.varied()).fill(&bindings)?);
+        node.source = Some(recipe.flags(&source.varied()).fill(&bindings)?);
         Ok(())
     }
 

@@ -341,7 +341,12 @@ fn kind_of(action: &FaultAction) -> Option<FaultKind> {
 fn command_line(program: &str, command: &str, flags: Vec<String>, mut node: NodeCommand) -> String {
     let mut words = [
         vec![command.to_owned()],
-        bench_runner::options::usage::node_flags(&node.bin, node.batcher, &mut node.env),
+        bench_runner::options::usage::node_flags(
+            &node.bin,
+            node.source.as_ref(),
+            node.batcher,
+            &mut node.env,
+        ),
         flags,
     ]
     .concat();

@@ -3,7 +3,7 @@
 use bench_data::spec::description::Build;
 use bench_data::spec::file::SpecFile;
 use bench_data::spec::{FitRange, SweepSpec};
-use bench_runner::options::usage::SOURCE_VARIABLE;
+use bench_runner::options::source_flags::SourceFlags;
 use clap::Parser;
 
 use super::*;
@@ -104,9 +104,11 @@ fn resolved(description: &Description) -> anyhow::Result<Measured> {
     if description.build.source.is_some() {
         let names = ["fanout", "size"].into_iter();
         let varied = names.filter(|name| description.file.parameters.contains_key(*name));
-        let placeholders: String = varied.map(|name| format!("{{{name}}}")).collect();
-        let variable = format!("{SOURCE_VARIABLE}={placeholders}");
-        description.file.node.env.push(variable.parse()?);
+        let values = varied.map(|name| (name.to_owned(), format!("{{{name}}}")));
+        description.file.node.source = Some(SourceFlags {
+            values: values.collect(),
+            ..SourceFlags::default()
+        });
     }
 
     let mut spec = description.resolve(EngineKind::Simulated, 1)?;

@@ -9,7 +9,7 @@ use node::StrategyKind;
 use super::{Access, Column, TIME};
 use crate::record::cell::{Cell, Field, parse, seconds};
 use crate::record::localized::flag;
-use crate::record::{Metrics, RunRecord, Validity, stored_batcher};
+use crate::record::{Metrics, RunRecord, Validity, stored_variables};
 use crate::spec::Node;
 use crate::spec::parameter::strategy;
 
@@ -240,7 +240,8 @@ pub(super) fn provenance() -> Vec<Column> {
             "node_env",
             "text",
             |record| {
-                let words = stored_batcher::variables_of(&record.run)
+                let words = stored_variables::variables_of(&record.run)
+                    .into_iter()
                     .map(|(name, value)| format!("{name}={value}"));
                 Cell::Text(shell::join(&words.collect::<Vec<_>>()))
             },
@@ -250,7 +251,7 @@ pub(super) fn provenance() -> Vec<Column> {
                     word.split_once('=')
                         .map(|(a, b)| (a.to_owned(), b.to_owned()))
                 };
-                stored_batcher::set_variables(&mut record.run, words.iter().filter_map(variable));
+                stored_variables::set_variables(&mut record.run, words.iter().filter_map(variable));
                 Ok(())
             },
         ),

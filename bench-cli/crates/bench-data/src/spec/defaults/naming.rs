@@ -7,7 +7,7 @@ use bench_runner::options::shell;
 use bench_runner::options::value::Value;
 use bench_runner::options::value_list::ValueList;
 
-use super::stored_flag::{StoredFlag, is_passed_to, user_variables};
+use super::stored_flag::{StoredFlag, is_passed_to};
 use super::{StoredDefaults, TypedCommand, read_values};
 use crate::spec::description::Description;
 use crate::spec::parameter::{Parameter, STRATEGY};
@@ -119,9 +119,7 @@ impl StoredDefaults {
                 is_continued && !arguments.is_empty() && file.node.args.is_none()
             }
             StoredFlag::Variable(_) => {
-                is_continued
-                    && !command.clears_variables
-                    && user_variables(&file.node).next().is_none()
+                is_continued && !command.clears_variables && file.node.env.is_empty()
             }
             // A word that fills a placeholder may name a script.
             StoredFlag::Parameter(name, stored) => {

@@ -8,7 +8,6 @@ use bench_runner::options::engine::EngineKind;
 use bench_runner::options::list::Choice;
 use bench_runner::options::setting_table::SettingDef;
 use bench_runner::options::shell;
-use bench_runner::options::usage::SOURCE_VARIABLE;
 use bench_runner::options::value_list::ValueList;
 use node::StrategyKind;
 
@@ -92,11 +91,7 @@ impl StoredDefaults {
         flags.extend(strategies.cloned().map(StoredFlag::Strategies));
 
         flags.extend(file.node.args.clone().map(StoredFlag::Arguments));
-        flags.extend(
-            user_variables(&file.node)
-                .cloned()
-                .map(StoredFlag::Variable),
-        );
+        flags.extend(file.node.env.iter().cloned().map(StoredFlag::Variable));
         if file.node.has_batcher {
             flags.push(StoredFlag::Batcher);
         }
@@ -257,12 +252,9 @@ fn list_flag(parameter: &Parameter, values: &ValueList) -> Vec<String> {
 
 /// Returns whether `file` gets the default timeouts if it lists none.
 fn uses_defaults(file: &SpecFile) -> bool {
-    // The variable that marks a stored source has placeholders of its own, which no command has typed.
+    // No command has typed the constants that a stored source varies.
     let mut typed = file.clone();
-    typed
-        .node
-        .env
-        .retain(|variable| variable.name() != SOURCE_VARIABLE);
+    typed.node.source = None;
     typed.has_default_timeouts()
 }
 
@@ -278,7 +270,7 @@ pub(super) fn is_default_setting(setting: &'static SettingDef, values: &ValueLis
 /// Returns whether the arguments or the variables that the user has given to `node` have a placeholder for `parameter`.
 pub(super) fn is_passed_to(node: &NodeTable, parameter: &str) -> bool {
     node.args.iter().any(|arguments| arguments.uses(parameter))
-        || user_variables(node).any(|variable| variable.uses(parameter))
+        || node.env.iter().any(|variable| variable.uses(parameter))
 }
 
 pub(super) fn user_parameters(file: &SpecFile) -> BTreeSet<String> {
@@ -287,9 +279,4 @@ pub(super) fn user_parameters(file: &SpecFile) -> BTreeSet<String> {
         .filter(|name| matches!(Parameter::named(name), Ok(Parameter::User(_))))
         .cloned()
         .collect()
-}
-
-/// Iterates over the variables of `--node-env`.
-pub(super) fn user_variables(node: &NodeTable) -> impl Iterator<Item = &EnvTemplate> {
-    node.env.iter().filter(|variable| variable.is_from_user())
 }

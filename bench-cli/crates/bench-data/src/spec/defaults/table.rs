@@ -14,9 +14,7 @@ use bench_runner::options::engine::EngineKind;
 use bench_runner::options::setting_table::SettingDef;
 
 use super::are_default_timeouts;
-use super::stored_flag::{
-    StoredFlag, is_default_setting, is_none, is_passed_to, user_parameters, user_variables,
-};
+use super::stored_flag::{StoredFlag, is_default_setting, is_none, is_passed_to, user_parameters};
 use super::{CodeChange, StoredDefaults, TypedCommand, includes_default_timeouts, read_values};
 use crate::spec::description::Description;
 use crate::spec::file::SpecFile;
@@ -69,9 +67,11 @@ impl StoredFlag {
             StoredFlag::BuiltProgram(_) => build.source.iter().any(|table| table.bin.is_some()),
             StoredFlag::Strategies(_) => file.parameters.contains_key(STRATEGY),
             StoredFlag::Arguments(_) => file.node.args.iter().any(|words| !words.is_empty()),
-            StoredFlag::Variable(stored) => {
-                user_variables(&file.node).any(|typed| typed.name() == stored.name())
-            }
+            StoredFlag::Variable(stored) => file
+                .node
+                .env
+                .iter()
+                .any(|typed| typed.name() == stored.name()),
             StoredFlag::Batcher => file.node.has_batcher,
             StoredFlag::Parameter(name, _) | StoredFlag::Constant(name, _) => {
                 file.parameters.contains_key(name)
@@ -257,9 +257,7 @@ impl StoredDefaults {
 
         match flag {
             StoredFlag::Arguments(_) if typed.node.args.is_some() => Some(Reason::Cleared),
-            StoredFlag::Variable(_) if user_variables(&typed.node).next().is_some() => {
-                Some(Reason::OtherVariables)
-            }
+            StoredFlag::Variable(_) if !typed.node.env.is_empty() => Some(Reason::OtherVariables),
             StoredFlag::Variable(_) if command.clears_variables => Some(Reason::Cleared),
             StoredFlag::Arguments(arguments) if has_no_timeout && arguments.uses(BATCH_TIMEOUT) => {
                 with("--batch-timeout none")

@@ -19,7 +19,6 @@ use bench_data::spec::parameter::BATCH_TIMEOUT;
 use bench_data::spec::{FitRange, Node, RunSpec, SweepSpec};
 use bench_runner::options::node::NodeCommand;
 use bench_runner::options::start_date::StartDate;
-use bench_runner::options::usage::SOURCE_VARIABLE;
 use bench_runner::options::value::Value;
 use bench_runner::options::value_list::ValueList;
 use bench_runner::program::{is_native, on_path};
@@ -204,12 +203,7 @@ impl KeptNode {
             .iter_mut()
             .for_each(|vary| TIMER.clone_into(&mut vary.parameter));
         let mut batched = spec.behind_batcher(&ValueList(DEFAULT_BATCH_TIMEOUTS.to_owned()))?;
-        batched
-            .env
-            .retain(|variable| variable.name() != SOURCE_VARIABLE);
-        batched
-            .env
-            .extend(build.recipe(path).map(|recipe| recipe.variable(&varied)));
+        batched.source = build.recipe(path).map(|recipe| recipe.flags(&varied));
         Ok(Some(batched))
     }
 

@@ -7,7 +7,6 @@ use bench_data::spec::compatibility::differences;
 use bench_data::spec::description::SourceTable;
 use bench_data::spec::file::SPEC_FILE;
 use bench_data::spec::parameter::RUN_LENGTH;
-use bench_runner::options::usage::SOURCE_VARIABLE;
 use bench_source::Source;
 
 use super::{Flaw, IsReport, Relocation, Version, unmarked};
@@ -407,14 +406,10 @@ pub(crate) fn is_varied_by_only_one(name: &str, first: &SweepSpec, second: &Swee
 /// Names the settings in which `wanted` cannot resume `stored`, apart from the seed and what an edit changes.
 pub(crate) fn settings_that_differ(stored: &SweepSpec, wanted: &SweepSpec) -> Vec<String> {
     let other_kind = (stored.has_source() != wanted.has_source()).then(|| "--source".to_owned());
-    let [stored, wanted] = [stored, wanted].map(|spec| {
-        let mut spec = SweepSpec {
-            seed: 0,
-            ..spec.clone()
-        };
-        spec.env
-            .retain(|variable| variable.name() != SOURCE_VARIABLE);
-        spec
+    let [stored, wanted] = [stored, wanted].map(|spec| SweepSpec {
+        seed: 0,
+        source: None,
+        ..spec.clone()
     });
     differences(&stored, &wanted, true)
         .into_iter()

@@ -13,6 +13,7 @@ use bench_analysis::runs::IgnoredFinding;
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{Parameter, SweepSpec};
 use bench_runner::options::engine::EngineKind;
+use bench_runner::options::shell;
 use bench_runner::options::usage::BATCH_TIMEOUT_VARIABLE;
 use bench_runner::runner::probe;
 
@@ -135,9 +136,10 @@ impl IgnoredParameter {
             received: words.join(" ").trim_end().to_owned(),
             warning: record.warning().map(str::to_owned),
             built_with: run
-                .source_flags()
-                .filter(|flags| flags.contains("--vary"))
-                .map(str::to_owned),
+                .source
+                .as_ref()
+                .filter(|source| !source.vary.is_empty())
+                .map(|source| shell::join(&source.words())),
             loss: None,
         }
     }

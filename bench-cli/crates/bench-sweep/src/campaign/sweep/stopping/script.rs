@@ -10,7 +10,6 @@ use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{Parameter, RunSpec, SweepSpec};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::shell;
-use bench_runner::options::usage::SOURCE_VARIABLE;
 
 use super::control_runs;
 use super::ignored::{can_simulate, mean, tolerance, varying};
@@ -83,9 +82,7 @@ impl Loss {
     pub(crate) fn new(script: Option<&Script>, digest: &str, run: &RunSpec) -> Loss {
         let mut variables = Vec::new();
         for (name, _) in run.environment() {
-            // Only bench-cli reads that one.
-            let is_for_node = name != SOURCE_VARIABLE;
-            if is_for_node && !variables.contains(&name) {
+            if !variables.contains(&name) {
                 variables.push(name);
             }
         }
@@ -94,7 +91,7 @@ impl Loss {
             path: script.map(|script| script.path.clone()),
             digest: digest.to_owned(),
             variables,
-            has_arguments: !run.args.is_empty() || run.source_flags().is_some(),
+            has_arguments: !run.args.is_empty() || run.source.is_some(),
             mismatch: None,
         }
     }
