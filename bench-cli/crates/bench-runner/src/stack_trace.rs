@@ -35,6 +35,7 @@ const LIBRARIES: &[&str] = &[
     // Rust
     "/rustc/",
     "/.cargo/",
+    "/cargo/registry/",
     "/rustlib/",
     "/library/std/",
 ];

@@ -75,10 +75,27 @@ fn occurrences(source: &[String], text: &str) -> Vec<u32> {
         .collect()
 }
 
-/// Compares the names of functions. Closures are numbered, so a new one renames those after it.
 fn is_same_function(one: &str, other: &str) -> bool {
-    let letters = |name: &str| name.replace(|c: char| c.is_ascii_digit(), "");
-    letters(one) == letters(other)
+    lasting_name(one) == lasting_name(other)
+}
+
+/// Returns the letters of a function's name that outlast an edit or a new compiler. Closures are numbered, so a new one
+/// renames those after it. Rust's two mangling schemes differ in generic arguments, and in the brackets around a type.
+fn lasting_name(name: &str) -> String {
+    let mut letters = String::new();
+    let (mut depth, mut previous) = (0, ' ');
+    for character in name.chars() {
+        match character {
+            '<' if depth > 0 || previous == ':' || previous.is_alphanumeric() => depth += 1,
+            '>' if depth > 0 && previous != '-' => depth -= 1,
+            _ if depth == 0 && (character.is_alphabetic() || character == '_') => {
+                letters.push(character)
+            }
+            _ => {}
+        }
+        previous = character;
+    }
+    letters
 }
 
 impl Anchor {
@@ -451,5 +468,21 @@ mod tests {
             [3, 5]
         );
         assert_eq!(followed("f unlock, g.func1 read"), [0; 0]);
+    }
+
+    #[test]
+    fn a_function_keeps_its_name_under_both_of_rusts_mangling_schemes() {
+        for (legacy, v0) in [
+            ("node::main::{closure}", "node::main::{closure#2}"),
+            ("node::Server<T>::next", "<node::Server<u32>>::next"),
+            ("node::spawn", "node::spawn::<fn() -> u8, Vec<()>>"),
+            ("<node::Log as Drop>::drop", "<node::Log as Drop>::drop"),
+        ] {
+            assert!(is_same_function(legacy, v0), "{v0}");
+        }
+        assert!(!is_same_function(
+            "<node::Log>::next",
+            "<node::Server>::next"
+        ));
     }
 }

@@ -11,12 +11,13 @@ use super::{Elf, Row};
 pub(super) type Slice<'a> = EndianSlice<'a, LittleEndian>;
 
 /// Parts of the paths of toolchains and dependencies.
-const FOREIGN: [&str; 9] = [
+const FOREIGN: [&str; 10] = [
     "/rustc/",
     "/rust/deps/",
     "/rustlib/",
     "/.cargo/",
     "/cargo/git/",
+    "/cargo/registry/",
     "/registry/src/",
     "/vendor/",
     "/include/c++/",
@@ -188,6 +189,7 @@ mod tests {
         for path in [
             "/rustc/5980/library/std/src/rt.rs",
             "/home/a/.cargo/registry/src/index/serde-1.0.0/src/de.rs",
+            "/cargo/registry/25cdd57fae9f0462/gimli-0.34.0/src/read/abbrev.rs",
             "/usr/include/stdio.h",
             "csu/init.c",
         ] {
