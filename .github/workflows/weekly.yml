@@ -18,6 +18,7 @@ jobs:
       matrix:
         command:
           - make statistical
+          - make props
           - make soak-embedded
           - cargo test --locked --workspace --test it -- --ignored sweep::interruption_table
     env:
@@ -26,3 +27,20 @@ jobs:
       - uses: actions/checkout@v7
       - run: rustup update --no-self-update stable
       - run: ${{ matrix.command }}
+
+  # All tests, with other seeds than the fixed ones. A failure has usually found a fault of the product.
+  other-seeds:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        draw: [1, 2, 3]
+    steps:
+      - uses: actions/checkout@v7
+      - run: rustup update --no-self-update stable
+      - run: |
+          seed=$(od -An -N4 -tu4 /dev/urandom | tr -d ' ')
+          seeds=("BENCH_CLI_TEST_SEED=$seed" "PROPTEST_RNG_SEED=$seed")
+          echo "To repeat these tests: ${seeds[*]} make test-all" | tee -a "$GITHUB_STEP_SUMMARY"
+          sudo env "PATH=$PATH" "HOME=$HOME" SKIP_LINTS=1 "${seeds[@]}" .ci/run

@@ -8,7 +8,7 @@ pub mod scripts;
 mod skip;
 pub mod tool;
 
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
@@ -88,11 +88,23 @@ fn reset_signals_of_children() {
     });
 }
 
-pub fn bench_cli() -> Command {
-    reset_signals_of_children();
-    let mut command = Command::new(assert_cmd::cargo::cargo_bin!("bench-cli"));
+/// Holds the seed of each command that has no `--seed`. Set it to try another seed than 20.
+const TEST_SEED_VARIABLE: &str = "BENCH_CLI_TEST_SEED";
+
+/// Creates a command for bench-cli, or for a program that starts it, whose result does not depend on luck.
+pub fn seeded(program: impl AsRef<OsStr>) -> Command {
+    let mut command = Command::new(program);
+    if std::env::var_os(TEST_SEED_VARIABLE).is_none() {
+        command.env(TEST_SEED_VARIABLE, "20");
+    }
     // A figure in which a label covers another then fails the command.
     command.env("BENCH_CLI_STRICT_PLOTS", "1");
+    command
+}
+
+pub fn bench_cli() -> Command {
+    reset_signals_of_children();
+    let mut command = seeded(called());
     // Ask pyenv once, and not in each test.
     command.envs(
         bench_runner::program::PATH_WITHOUT_PYENV

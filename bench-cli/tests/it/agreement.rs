@@ -6,12 +6,14 @@
 
 use std::fs;
 use std::path::PathBuf;
-use std::process::{Child, Command, Output, Stdio};
+use std::process::{Child, Output, Stdio};
 use std::sync::LazyLock;
 
 use crate::common::built::go_program;
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, called, copy_program, fixture_node, program, stderr, stdout, tools};
+use crate::common::{
+    Place, called, copy_program, fixture_node, program, seeded, stderr, stdout, tools,
+};
 
 const RUN: &str = "-w broadcast --node-count 1 --rate 10 --time-limit 12 --latency 0 --seed 1";
 /// A few runs of shrinking suffice to turn the failing run into a plan.
@@ -126,7 +128,7 @@ fn row(
 
     let text = command(&format!("{SOAK} --node-count 1"), soak);
     if let Some((_, again)) = text.split_once("Replay: ") {
-        let mut shell = Command::new("sh");
+        let mut shell = seeded("sh");
         cell(
             again,
             said(
@@ -332,7 +334,7 @@ fn a_warning_of_soak_comes_with_its_command() {
         .split_once(" -- panic")
         .unwrap()
         .0;
-    let again = Command::new("sh")
+    let again = seeded("sh")
         .args(["-c", &format!("{again} -q -- panic")])
         .current_dir(&place.0)
         .output();

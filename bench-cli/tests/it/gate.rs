@@ -1,13 +1,14 @@
 //! Gates, from their flags to their exit statuses. The unit tests of `bench_analysis::gate` have the rules.
 
 use std::fs;
-use std::process::{Command, Output};
+use std::process::Output;
 
 use crate::common::built::go_program;
 use crate::common::scripts::write_shell_node;
 use crate::common::tool::{Tool, has};
 use crate::common::{
-    Place, called, example_node, records, repository, small_sweep, stderr, stdout, write_csv,
+    Place, called, example_node, records, repository, seeded, small_sweep, stderr, stdout,
+    write_csv,
 };
 
 #[track_caller]
@@ -30,7 +31,7 @@ fn follow_advice(place: &Place, output: &Output) {
         .lines()
         .take_while(|line| line.starts_with("  "));
     for command in commands {
-        let mut shell = Command::new("sh");
+        let mut shell = seeded("sh");
         let output = shell
             .args(["-c", &format!("{command} --no-plots")])
             .current_dir(place.0.path())
@@ -178,7 +179,7 @@ fn slow_the_workflow_of_the_manual_passes_a_harmless_commit_and_stops_bad_ones()
     let shell = |script: &str| {
         let git = "git() { command git -c user.name=n -c user.email=n@example.org \"$@\"; }";
         let script = format!("{git}\nbench-cli() {{ '{}' \"$@\"; }}\n{script}", called());
-        let mut bash = Command::new("bash");
+        let mut bash = seeded("bash");
         bash.args(["-ec", &script])
             .current_dir(place.path("repo"))
             .env("SWEEP", &flags);

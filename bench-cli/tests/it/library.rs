@@ -103,10 +103,10 @@ fn test_node_passes_a_correct_node_and_explains_a_faulty_one() {
         return;
     }
     let node = fixtures().join("nodes/workloads/echo.py");
-    bench_cli::test_node(&node, "--challenge 1 --time-limit 1").expect("a right node");
+    bench_cli::test_node(&node, "--challenge 1 --time-limit 1 --seed 1").expect("a right node");
     let failure = bench_cli::test_node(
         &node,
-        "-w echo --node-count 1 --time-limit 1 --rate 50 -- changed",
+        "-w echo --node-count 1 --time-limit 1 --rate 50 --seed 1 -- changed",
     );
     let failure = failure.expect_err("a node that changes texts").to_string();
     // Without simulated time, the first line says so.
@@ -140,7 +140,11 @@ fn slow_search_node_gives_the_command_that_fails() {
         return;
     }
     let node = fixture_node("workloads/logs.py");
-    bench_cli::search_node(&node, "-w kafka --node-count 2 --rate 20 --runs 3 -- cas").unwrap();
+    bench_cli::search_node(
+        &node,
+        "-w kafka --node-count 2 --rate 20 --runs 3 --seed 1 -- cas",
+    )
+    .unwrap();
     let failure = bench_cli::search_node(
         &node,
         "-w kafka --node-count 2 --rate 20 --time-limit 1 --seed 6 --runs 200 --shrink-runs 0",

@@ -2,14 +2,12 @@
 //!
 //! Each node here prints its constant and what else it is made of, and exits.
 
-use std::process::Command;
-
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, stderr, stdout};
+use crate::common::{Place, seeded, stderr, stdout};
 
 /// Runs a script in the home folder of a user who keeps that in git, beside a private file.
 fn shell(place: &Place, script: &str) -> String {
-    let mut shell = Command::new("sh");
+    let mut shell = seeded("sh");
     let output = shell
         .args(["-ec", script])
         .current_dir(place.path("home"))

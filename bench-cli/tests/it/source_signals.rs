@@ -2,10 +2,10 @@
 
 use std::fs;
 use std::os::unix::process::CommandExt as _;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::time::{Duration, Instant};
 
-use crate::common::{Place, stderr, stdout};
+use crate::common::{Place, seeded, stderr, stdout};
 
 /// The arguments of `kill` for Ctrl-C, which reaches a whole process group.
 const GROUP: &str = "-s INT -- -";
@@ -42,7 +42,7 @@ fn assert_interrupted_in(place: &Place, words: &[&str], kill: &str, status: i32)
         std::thread::sleep(Duration::from_millis(10));
     }
     let signalled = Instant::now();
-    Command::new("sh")
+    seeded("sh")
         .args(["-c", &format!("kill {kill}{}", child.id())])
         .status()
         .unwrap();

@@ -8,6 +8,8 @@ use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use crate::common::seeded;
+
 /// The resident memory and the file descriptors of a process.
 #[derive(Clone, Copy, Debug)]
 struct Holding {
@@ -63,7 +65,7 @@ fn many_runs_leave_nothing_behind() {
     // The path of the copy identifies this test's processes.
     let bench: PathBuf = place.path().join("bench-cli");
     fs::copy(assert_cmd::cargo::cargo_bin!("bench-cli"), &bench).expect("a copy");
-    let mut sweep = Command::new(&bench)
+    let mut sweep = seeded(&bench)
         .args([
             "sweep",
             "--engine",

@@ -7,7 +7,7 @@ use std::fs;
 use std::io::{BufRead, BufReader};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Output, Stdio};
+use std::process::{Child, Output, Stdio};
 use std::time::{Duration, Instant};
 
 use bench_harness::edn::Value;
@@ -16,7 +16,7 @@ use tempfile::TempDir;
 
 use crate::common::scripts::copy_misbehaving_node;
 use crate::common::tool::{Tool, has};
-use crate::common::{bench_cli, built_node, fixture_node, fixtures, is_gone_soon, program};
+use crate::common::{bench_cli, built_node, fixture_node, fixtures, is_gone_soon, program, seeded};
 
 /// A running test and its temporary working directory.
 struct Started {
@@ -238,7 +238,7 @@ fn the_runner_raises_its_soft_limit_on_open_files() {
                 "#!/bin/sh\nread -r init\necho \"$init\" | sed '{reply}'\nread -r topology\nexit 3\n"
             ),
         );
-        let output = Command::new("sh")
+        let output = seeded("sh")
             .args(["-c", &format!("ulimit {limit} 64; exec \"$0\" \"$@\"")])
             .arg(env!("CARGO_BIN_EXE_bench-cli"))
             .args([
@@ -535,7 +535,7 @@ fn run_hostile(script: &str, seconds: u32) -> (Output, bool) {
         ),
     );
     // Limits the address space, in kB, on systems that support it.
-    let output = Command::new("sh")
+    let output = seeded("sh")
         .args(["-c", "ulimit -v 700000 2>/dev/null; exec \"$0\" \"$@\""])
         .arg(env!("CARGO_BIN_EXE_bench-cli"))
         .args(

@@ -46,9 +46,6 @@ struct Flags {
     /// Store which tests were slowest, so that they start first from now on
     #[arg(long, conflicts_with_all = ["only", "tier"])]
     record: bool,
-    /// The seed of each command that has no --seed, in place of one from the clock
-    #[arg(long, default_value_t = 20)]
-    seed: u32,
     /// End a test that has run for this many seconds
     // The slowest tests share their core from the pool's start almost to its end.
     #[arg(long, default_value_t = 1800)]
@@ -99,10 +96,6 @@ fn main() -> anyhow::Result<ExitCode> {
         environment.apply(&mut test.command);
         test.command
             .envs(in_memory.as_ref().map(|folder| ("TMPDIR", folder.path())));
-        // Every figure is then checked for labels that cover others, also one that a script draws.
-        test.command.env("BENCH_CLI_STRICT_PLOTS", "1");
-        test.command
-            .env("BENCH_CLI_TEST_SEED", flags.seed.to_string());
     }
 
     let began = Instant::now();

@@ -4,9 +4,8 @@
 use std::fs;
 use std::path::Path;
 
-use assert_cmd::Command;
-
 use crate::common;
+use crate::common::seeded;
 
 /// Builds a `history.edn` from the type, process and remaining fields of each event.
 fn history(events: &[(&str, u32, &str)]) -> String {
@@ -24,7 +23,7 @@ fn check(folder: &Path, files: &[(&str, &str)], arguments: &[&str]) -> (i32, Str
     for (name, text) in files {
         fs::write(folder.join(name), text).expect("a file");
     }
-    let mut check = Command::new(common::called());
+    let mut check = seeded(common::called());
     let output = check
         .arg("check")
         .arg(folder)

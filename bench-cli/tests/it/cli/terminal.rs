@@ -4,7 +4,7 @@ use std::fs;
 use std::process::{Command, Stdio};
 
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, called, program, stderr, stdout};
+use crate::common::{Place, called, program, seeded, stderr, stdout};
 
 /// Control sequences for `printf`: set the title, clear the screen, red text by a C1 character, and DEL.
 const COMMANDS: &str = r"\033]0;owned\007\033[2J\302\23331m\177";
@@ -117,7 +117,7 @@ fn slow_a_flood_on_stderr_fills_neither_memory_nor_disk() {
                 head -c 70000000 /dev/zero >&2\nhead -c 1000000 /dev/zero | tr '\\0' '\\n' >&2\n\
                 echo the end >&2\nexit 4\n";
     program(&place.path("floods"), node);
-    let output = Command::new("sh")
+    let output = seeded("sh")
         // Limits the address space, in kB.
         .args(["-c", "ulimit -v 300000 2>/dev/null; exec \"$0\" \"$@\""])
         .arg(place.bench(&[]).get_program())
@@ -165,7 +165,7 @@ pub(crate) fn terminal_command(place: &Place, columns: u32, args: &[&str]) -> Co
     let script =
         "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))";
     let sized = format!("stty cols {columns} rows 24; exec \"$0\" \"$@\"");
-    let mut command = Command::new("python3");
+    let mut command = seeded("python3");
     command
         .args(["-c", script, "sh", "-c", &sized])
         .arg(place.bench(&[]).get_program())

@@ -5,7 +5,7 @@ use std::io::Read as _;
 use std::process::{Command, Stdio};
 
 use crate::common::tool::{Tool, has};
-use crate::common::{self, called, cli_with, stderr, stdout};
+use crate::common::{self, called, cli_with, seeded, stderr, stdout};
 
 #[test]
 fn completions_and_manual_pages_are_valid() {
@@ -38,7 +38,7 @@ fn completions_and_manual_pages_are_valid() {
     ] {
         let complete = "eval \"$(\"$0\" completions bash)\"; COMP_WORDS=($1); COMP_CWORD=2
             _bench__cli bench-cli ${COMP_WORDS[2]} ${COMP_WORDS[1]}; echo ${COMPREPLY[*]}";
-        let mut shell = Command::new("bash");
+        let mut shell = seeded("bash");
         let output = shell
             .args(["-c", complete, &called(), typed])
             .output()
@@ -512,7 +512,7 @@ fn a_closed_pipe_ends_any_command_quietly() {
         "simulate --time-limit 1s".to_owned(),
     ] {
         let script = format!("'{}' {command} | true", common::called());
-        let output = std::process::Command::new("sh")
+        let output = seeded("sh")
             .args(["-c", &script])
             .output()
             .expect("a shell");

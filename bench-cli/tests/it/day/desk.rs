@@ -15,7 +15,7 @@ use bench_sweep::store::versions::{Flaw, History, read_named_with_paths};
 use super::grid::Grid;
 use super::screen::{Advice, Screen, claims_change};
 use super::steps::{Engine, Git, Step, Sweep};
-use crate::common::{Place, built_node, called, copy_folder, fixtures, kill, program};
+use crate::common::{Place, built_node, called, copy_folder, fixtures, kill, program, seeded};
 use crate::versions::git;
 
 /// The settings of the fixtures `sweeps/day-…` too.
@@ -337,7 +337,7 @@ impl Desk {
             self.outside.path("bin").display(),
             std::env::var("PATH").unwrap()
         );
-        let mut shell = Command::new("sh");
+        let mut shell = seeded("sh");
         shell
             .args(["-c", &format!("exec env {command} 2>&1")])
             .current_dir(place.0.path())
@@ -443,12 +443,14 @@ impl Desk {
             {
                 self.assert_made_by(folder, code);
             }
-            let is_same =
-                earlier.is_some_and(|earlier| self.behaves_alike(&earlier, &history.latest));
-            assert!(
-                !(is_same && claims_change(&line)),
-                "equal code is called better or worse: {line}"
-            );
+            if let Some(earlier) = earlier
+                && self.behaves_alike(&earlier, &history.latest)
+            {
+                assert!(
+                    !claims_change(&line, lacks_runs(&earlier)),
+                    "equal code is called better or worse: {line}"
+                );
+            }
         }
     }
 
@@ -772,4 +774,10 @@ fn verdict(status: Option<i32>, folder: &Path) -> Verdict {
     let mut decisions = conclusions.decisions();
     let has_answer = decisions.all(|(_, decision)| decision.outcome().passed().is_some());
     Verdict { status, has_answer }
+}
+
+/// Returns whether the sweep in `folder` was stopped before it had made all its runs.
+fn lacks_runs(folder: &Path) -> bool {
+    let runs = read_runs(&StoredSweep::read(folder).unwrap());
+    !runs.has_finished_search() || runs.missing_data.unfinished_grid.is_some()
 }

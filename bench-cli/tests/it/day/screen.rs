@@ -60,8 +60,8 @@ impl Screen {
     }
 }
 
-/// Returns whether a line of change calls a version better or worse.
-pub fn claims_change(line: &str) -> bool {
+/// Returns whether a line of change calls a version better or worse. An earlier version that lacks runs may be undecided.
+pub fn claims_change(line: &str, earlier_lacks_runs: bool) -> bool {
     let (figures, verdicts) = line.split_once("; ").unwrap_or((line, ""));
     let (figures, reservations) = figures.split_once(" (").unwrap_or((figures, ""));
     let is_reserved = |metric| {
@@ -71,8 +71,12 @@ pub fn claims_change(line: &str) -> bool {
     };
     // b1f6f35f puts a reservation after each figure.
     let has_two = line.matches("(within the noise)").count() == 2;
-    // A version that lacks runs is not called worse.
-    verdicts.replace("undecided →", "").contains('→')
+    let excused = if earlier_lacks_runs {
+        verdicts.matches("undecided →").count()
+    } else {
+        0
+    };
+    verdicts.matches('→').count() > excused
         || figures.contains("msgs/op")
             && !(has_two || is_reserved("msgs/op") && is_reserved("median"))
 }

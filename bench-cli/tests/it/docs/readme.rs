@@ -15,7 +15,9 @@ use std::process::Command;
 use tempfile::TempDir;
 
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, called, fixture_node, program, repository, stderr, stdout, tools};
+use crate::common::{
+    Place, called, fixture_node, program, repository, seeded, stderr, stdout, tools,
+};
 
 /// The prefixes of commands that are not run, with the reason.
 const NOT_RUN: [(&str, &str); 5] = [
@@ -213,7 +215,7 @@ fn the_first_page_leads_from_a_grid_to_a_csv_and_a_figure() {
 /// Writes a file such as `300.log` into `folder`. `bench-cli test` prints its results as Maelstrom does.
 #[cfg(simulated)]
 fn save_output_of_a_run(timeout_ms: u64, folder: &std::path::Path) {
-    let output = Command::new(called())
+    let output = seeded(called())
         .args(
             "test -w broadcast --node-count 3 --time-limit 2 --recovery 1 --seed 1 --no-plots"
                 .split(' '),
@@ -263,7 +265,7 @@ fn the_csv_lines_of_the_readme_are_those_of_its_record() {
     let command = lines.next().unwrap()[2..].replace("results/designs", "results/hub-maelstrom");
     let shown: Vec<&str> = lines.take_while(|line| *line != "```").collect();
 
-    let mut shell = Command::new("sh");
+    let mut shell = seeded("sh");
     let output = shell
         .args(["-c", &command])
         .current_dir(repository())
@@ -352,7 +354,7 @@ fn run_examples(page: &str, folder: &TempDir, adapt: impl Fn(&str) -> String) {
                 current.push(subfolder);
                 continue;
             }
-            let mut shell = Command::new("sh");
+            let mut shell = seeded("sh");
             shell
                 .args(["-c", &adapt(command)])
                 .current_dir(&current)
@@ -391,7 +393,7 @@ fn make_sweep_leaves_a_sweep_that_the_same_command_resumes() {
     program(&place.path("cargo"), &cargo);
     let sweep = || {
         let out = place.path("out").display().to_string();
-        let mut make = Command::new("make");
+        let mut make = seeded("make");
         make.args([
             "sweep",
             &format!("CARGO={}", place.path("cargo").display()),
@@ -471,7 +473,7 @@ fn make_sweep_compares_two_strategies_unless_the_node_is_chosen() {
         ("--bin x", false),
         ("--strategy=hub", false),
     ] {
-        let mut make = Command::new("make");
+        let mut make = seeded("make");
         make.args(["-n", "sweep", &format!("SWEEP_FLAGS={flags}")])
             .current_dir(repository());
         assert_eq!(
@@ -489,7 +491,7 @@ fn the_makefile_does_not_assume_the_target_directory() {
         return;
     }
     for target in ["sweep", "bench"] {
-        let output = Command::new("make")
+        let output = seeded("make")
             .args(["-n", target])
             .current_dir(repository())
             .output()

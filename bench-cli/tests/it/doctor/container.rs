@@ -1,10 +1,10 @@
 //! bench-cli as process 1 of a container.
 
 use std::fs;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use crate::common::tool::{Tool, has};
-use crate::common::{called, program, stderr, stdout};
+use crate::common::{called, program, seeded, stderr, stdout};
 
 #[test]
 fn as_process_1_it_reaps_orphans() {
@@ -22,7 +22,7 @@ fn as_process_1_it_reaps_orphans() {
         &place.path().join("node"),
         &format!("#!/bin/sh\n{script}\n"),
     );
-    let mut unshare = Command::new("unshare");
+    let mut unshare = seeded("unshare");
     unshare.args(["--pid", "--fork", "--mount-proc", "--", &called()]);
     unshare.args(["doctor", "--engine", "embedded", "--bin", "./node"]);
     let output = unshare

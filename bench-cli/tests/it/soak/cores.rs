@@ -4,12 +4,11 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::process::Command;
 
 use rustix::thread::CpuSet;
 
 use crate::common::tool::{Tool, has};
-use crate::common::{called, program, stderr, stdout};
+use crate::common::{called, program, seeded, stderr, stdout};
 
 /// `taskset` and Slurm restrict a process to some cores.
 #[test]
@@ -40,7 +39,7 @@ fn parallel_runs_are_pinned_to_different_allowed_cores() {
             .map(usize::to_string)
             .collect();
         // Leases are abstract sockets, so a network namespace hides those of the other tests.
-        let mut command = Command::new("unshare");
+        let mut command = seeded("unshare");
         command.args(["-rn", "taskset"]);
         command
             .args([

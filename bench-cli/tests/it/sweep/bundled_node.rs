@@ -6,7 +6,7 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
-use crate::common::{Place, bench, called, copy_program, program, records, stderr, stdout};
+use crate::common::{Place, bench, called, copy_program, program, records, seeded, stderr, stdout};
 
 /// Copies bench-cli next to a `glomers-node` of another build, which fails every run.
 fn beside_stale_node() -> (TempDir, PathBuf) {
@@ -21,7 +21,7 @@ fn beside_stale_node() -> (TempDir, PathBuf) {
 /// Sweeps one short run with the copy.
 fn sweeps(engine: &[&str]) {
     let (folder, copy) = beside_stale_node();
-    let mut command = Command::new(&copy);
+    let mut command = seeded(&copy);
     command.args([
         "sweep",
         "--no-plots",
@@ -64,7 +64,7 @@ fn a_copy_of_bench_cli_sweeps_with_the_embedded_runner() {
 #[test]
 fn real_maelstrom_gets_bench_cli_as_the_node_s_program() {
     let (folder, copy) = beside_stale_node();
-    let mut command = Command::new(&copy);
+    let mut command = seeded(&copy);
     command
         .args(["sweep", "--engine", "maelstrom", "--maelstrom"])
         .arg(crate::common::fake());
@@ -94,10 +94,10 @@ fn the_subcommand_node_has_the_flags_of_glomers_node() {
     let help = |command: &mut Command| stdout(&command.arg("--help").output().unwrap());
     let own = help(&mut Command::new(crate::common::built_node()));
     assert_eq!(
-        help(Command::new(&copy).arg("node")),
+        help(seeded(&copy).arg("node")),
         own.replace("Usage: glomers-node", "Usage: node")
     );
-    let wrong = Command::new(&copy)
+    let wrong = seeded(&copy)
         .args(["node", "--strategy", "none"])
         .output()
         .unwrap();

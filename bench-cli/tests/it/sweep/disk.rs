@@ -1,12 +1,11 @@
 //! What sweeps leave on the disk, and what they do when it cannot be written.
 
 use std::fs;
-use std::process::Command;
 
 use bench_data::record::csv_file;
 
 use crate::common::tool::{Tool, has};
-use crate::common::{self, Place, stderr, tools};
+use crate::common::{self, Place, seeded, stderr, tools};
 
 #[test]
 fn keep_selects_which_runs_keep_their_files() {
@@ -79,7 +78,7 @@ fn a_file_size_limit_ends_a_sweep_and_keeps_its_rows() {
         "trap '' XFSZ; ulimit -f {}; exec \"$0\" \"$@\"",
         (length / 512).max(1)
     );
-    let mut limited = Command::new("sh");
+    let mut limited = seeded("sh");
     let sweep = place.sweep(&args);
     limited
         .args(["-c", &script])
@@ -122,7 +121,7 @@ fn a_full_disk_is_reported_and_leaves_no_partial_row() {
         "3",
     ];
     let many = ["--runs", "100", "--batch-timeout", "50", "--seed", "1"];
-    let output = Command::new("unshare")
+    let output = seeded("unshare")
         .args(["-rm", "sh", "-c", script])
         .arg(place.bench(&[]).get_program())
         .args(sweep)
@@ -176,7 +175,7 @@ fn slow_runs_that_a_full_disk_broke_are_executed_when_there_is_space_again() {
     fs::create_dir(place.path("out")).unwrap();
     let script = "mount -t tmpfs -o size=600k none out || exit 9\n\"$0\" \"$@\"; first=$?\nmount --options-mode ignore -o remount,size=50m out\n\
                   \"$0\" \"$@\" && cp out/sweep.csv kept.csv && exit $first";
-    let output = Command::new("unshare")
+    let output = seeded("unshare")
         .args(["-rm", "sh", "-c", script])
         .arg(place.bench(&[]).get_program())
         .args([

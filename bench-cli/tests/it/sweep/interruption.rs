@@ -8,7 +8,9 @@ use std::time::{Duration, Instant};
 
 use bench_data::record::Status;
 
-use crate::common::{self, Place, is_gone_soon, is_running, kill, start_stuck_sweep, stderr};
+use crate::common::{
+    self, Place, is_gone_soon, is_running, kill, seeded, start_stuck_sweep, stderr,
+};
 
 /// Starts a sweep whose second run hangs. Returns it with the process id of that run's node.
 fn hanging(place: &Place, args: &[&str]) -> (Child, String) {
@@ -45,7 +47,7 @@ fn an_interrupted_sweep_keeps_its_rows_and_leaves_no_process() {
         };
         assert!(kept.contains("1 of 3 runs is in out/sweep.csv"), "{said:?}");
         // The printed command resumes the sweep.
-        let mut again = Command::new("sh");
+        let mut again = seeded("sh");
         again
             .args(["-c", command])
             .current_dir(place.0.path())
@@ -121,7 +123,7 @@ fn an_inherited_ignore_of_sighup_is_respected() {
             .success()
     );
     let sweep = place.sweep(&["--batch-timeout", "50,100", "--runs", "1"]);
-    let mut sweep = Command::new("sh")
+    let mut sweep = seeded("sh")
         .args(["-c", "trap '' HUP; exec \"$0\" \"$@\""])
         .arg(sweep.get_program())
         .args(sweep.get_args())

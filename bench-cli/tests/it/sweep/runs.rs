@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bench_data::record::{StableLatencies, Status, Validity};
 
-use crate::common::{self, Place, bench, cat, fake, stderr, stdout};
+use crate::common::{self, Place, bench, cat, fake, seeded, stderr, stdout};
 
 #[test]
 fn a_sweep_writes_rows_plots_and_a_summary() {
@@ -384,7 +384,7 @@ fn a_dry_run_prints_working_commands_and_writes_nothing() {
         panic!("{said}")
     };
     assert!(
-        Command::new("sh")
+        seeded("sh")
             .args(["-c", second])
             .current_dir(place.0.path())
             .status()

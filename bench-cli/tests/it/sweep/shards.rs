@@ -14,7 +14,7 @@ use tempfile::TempDir;
 
 use crate::common::tool::{Tool, has};
 use crate::common::{
-    bench, bench_cli, bench_with_plots, called, program, records, stderr, stdout, timeless,
+    bench, bench_cli, bench_with_plots, called, program, records, seeded, stderr, stdout, timeless,
 };
 
 /// Two batch timeouts, three repetitions.
@@ -215,7 +215,7 @@ fn slow_a_missing_shard_is_named_with_the_command_that_runs_it() {
         command.ends_with("sweep --spec out/sweep.toml --out out --shard 2/3"),
         "{command}"
     );
-    let run = Command::new("sh")
+    let run = seeded("sh")
         .args(["-c", command])
         .current_dir(place.path())
         .output()
@@ -510,7 +510,7 @@ fn gnu_parallel_executes_the_documented_line() {
     }
     let place = tempfile::tempdir().unwrap();
     let line = LINE.replace("sweep", SHORT).replace("bench-cli", &called());
-    let output = Command::new("sh")
+    let output = seeded("sh")
         .args(["-c", &line])
         .current_dir(place.path())
         .output()

@@ -17,7 +17,7 @@ use tempfile::TempDir;
 
 use crate::common::scripts::write_node_with_timeout;
 use crate::common::tool::{Tool, has};
-use crate::common::{bench_cli, fixtures, kill, program, records, stderr, stdout};
+use crate::common::{bench_cli, fixtures, kill, program, records, seeded, stderr, stdout};
 
 /// Returns the arguments of a sweep of four runs. It uses `echo`, which has no 10 s recovery period.
 fn sweep(flags: &str) -> Vec<String> {
@@ -78,7 +78,7 @@ fn daemon(name: &str, args: &[&str], conf: &str) -> Child {
 }
 
 fn guard(place: &Path) -> Child {
-    let mut guard = Command::new("sh");
+    let mut guard = seeded("sh");
     guard
         .args(["-c", GUARD, "guard"])
         .arg(place)
@@ -558,7 +558,7 @@ fn a_task_refuses_code_that_has_changed_in_the_queue() {
             .map(|entry| entry.unwrap().path());
         let mut scripts = script
             .filter(|file| fs::read_to_string(file).is_ok_and(|text| text.contains("--array")));
-        let mut bash = Command::new("bash");
+        let mut bash = seeded("bash");
         bash.arg(scripts.next().unwrap())
             .current_dir(&place)
             .env("SLURM_ARRAY_TASK_ID", number)

@@ -2,10 +2,9 @@
 #![cfg(linux)]
 
 use std::fs;
-use std::process::Command;
 
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, bench, called, fixture_node, program, stderr, stdout, tools};
+use crate::common::{Place, bench, called, fixture_node, program, seeded, stderr, stdout, tools};
 
 /// Returns the script of a node that answers `init`. At its first request, n1 executes `flood`, and the other
 /// nodes stop reading.
@@ -40,7 +39,7 @@ fn slow_a_flood_ends_the_run_with_the_name_of_its_node() {
         let place = Place::new();
         program(&place.path("node"), &flooding_node(flood));
         // Limits the address space, in kB.
-        let mut shell = Command::new("sh");
+        let mut shell = seeded("sh");
         shell
             .args(["-c", "ulimit -v 1000000; exec \"$0\" \"$@\"", &called()])
             .current_dir(&place.0);
@@ -57,7 +56,7 @@ fn slow_a_flood_ends_the_run_with_the_name_of_its_node() {
 /// Tests two copies of `bursts.py` in 2 GB of address space. Returns the exit status and the output.
 fn test_bursts(arguments: &str) -> (Option<i32>, String) {
     let place = Place::new();
-    let output = Command::new("sh")
+    let output = seeded("sh")
         .args(["-c", "ulimit -v 2000000; exec \"$0\" \"$@\"", &called()])
         .args(
             "test -w echo --node-count 2 --rate 5 --time-limit 1 --seed 1 --no-plots -q --bin"

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::Command;
 
 use crate::common::tool::{Tool, has};
-use crate::common::{copy_program, fixture_node, program, stdout};
+use crate::common::{copy_program, fixture_node, program, seeded, stdout};
 
 /// Neither root nor any capability is needed.
 #[test]
@@ -35,7 +35,7 @@ fn an_ordinary_user_can_simulate() {
         .arg(folder.path())
         .status();
     assert!(allowed.expect("chown").success());
-    let output = Command::new("setpriv")
+    let output = seeded("setpriv")
         .args(flags.split(' '))
         .arg(&own)
         .args("test -w echo --node-count 2 --rate 20 --time-limit 2 --no-plots --bin".split(' '))

@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, bench, called, example_node, program, stderr, stdout};
+use crate::common::{Place, bench, called, example_node, program, seeded, stderr, stdout};
 use crate::source_helpers::{python_node, says};
 
 const FLAGS: &str = "-w broadcast --node-count 1 --time-limit 1 --recovery 0.2 --rate 20";
@@ -58,7 +58,7 @@ fn the_container_command_builds_a_go_node_for_linux_and_runs_the_same_test() {
             .filter(|line| line.contains("docker run"))
             .collect();
         assert_eq!(commands.len(), 1, "{said}");
-        let mut shell = Command::new("sh");
+        let mut shell = seeded("sh");
         let pasted = shell
             .args(["-c", commands[0]])
             .env("PATH", &path)
@@ -100,7 +100,7 @@ fn the_container_command_builds_the_same_files_with_the_same_flags() {
         fs::write(place.path(name), format!("package main\n{text}\n")).unwrap();
     }
     let shell = |script: &str| {
-        let output = Command::new("sh")
+        let output = seeded("sh")
             .args(["-c", script])
             .current_dir(&place.0)
             .output()

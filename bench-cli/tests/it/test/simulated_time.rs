@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Command, Output};
 
 use crate::common::tool::{Tool, has};
-use crate::common::{bench_cli, built_node, called, fixture_node, program, stdout};
+use crate::common::{bench_cli, built_node, called, fixture_node, program, seeded, stdout};
 
 fn test(folder: &Path, bin: &Path, flags: &str) -> Output {
     let mut command = bench_cli();
@@ -203,7 +203,7 @@ fn slow_a_failed_test_prints_the_command_that_repeats_it() {
         .lines()
         .find_map(|line| line.strip_prefix("  Replay:  "))
         .expect("a command");
-    let output = Command::new("sh")
+    let output = seeded("sh")
         .args(["-c", again])
         .current_dir(&folder)
         .output();
@@ -349,7 +349,7 @@ fn slow_every_run_of_a_challenge_must_meet_its_limits() {
         again.contains("--challenge 3d") && again.contains("--seed 4"),
         "{again}"
     );
-    let output = Command::new("sh")
+    let output = seeded("sh")
         .args(["-c", again])
         .current_dir(&folder)
         .output();
@@ -424,7 +424,7 @@ fn nodes_inherit_only_the_standard_streams_under_both_clocks() {
     for clock in ["", "--real-time"] {
         let flags = "-w broadcast --node-count 1 --time-limit 1 --recovery 0 --rate 50 --no-plots";
         let script = format!("exec \"$0\" test {flags} {clock} --bin ./node 7</dev/null");
-        let mut shell = Command::new("/bin/sh");
+        let mut shell = seeded("/bin/sh");
         let output = shell
             .args(["-c", &script, &called()])
             .current_dir(&folder)

@@ -363,9 +363,13 @@ mod tests {
             prop_assert_eq!(judge(&after, policy).findings().len(), found.len() + 1);
             // Nor does a doubt make a pass, unless the finding was to be expected.
             let expected: Vec<_> = circumstances.iter().copied().filter(|one| one.weight() == Weight::Expected).collect();
-            // A plain test fails only on proof, though.
-            let needs_proof = policy.fails(Class::Safety, &wrong()) && !policy.demands(Class::Safety, &wrong());
-            prop_assert!(needs_proof || rank(&before, policy) > 0 || rank(&evidence(&found, &expected, validity), policy) == 0);
+            // Without `--strict`, a test fails a finding of safety only on proof, though.
+            let mut undoubted = found.clone();
+            if !policy.demands(Class::Safety, &wrong()) {
+                let is_in_doubt = |cause: &Cause| circumstances.iter().any(|circumstance| circumstance.explains(cause));
+                undoubted.retain(|cause| cause.class() != Class::Safety || !is_in_doubt(cause));
+            }
+            prop_assert!(rank(&before, policy) > 0 || rank(&evidence(&undoubted, &expected, validity), policy) == 0);
             if found.contains(&wrong()) && policy.demands(Class::Safety, &wrong()) {
                 prop_assert_eq!(rank(&before, policy), 2);
             }
