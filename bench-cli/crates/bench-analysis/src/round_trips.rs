@@ -184,6 +184,7 @@ mod tests {
             (&[50, 300, 400, 500, 800][..], "400..=800"),
             (&[399, 450, 500, 2000], "450..=2000"),
             (&[1000, 2000], "1000..=2000"),
+            (&[400, 800], "400..=800"),
             (&[50, 100, 200], "50..=200 add [400, 600, 800]"),
             (&[300, 500, 800], "300..=800 add [400, 600]"),
             (&[100, 400, 600, 799], "100..=799 add [800]"),
@@ -224,5 +225,20 @@ mod tests {
             outcome(&runs(&[100, 200, 500], 1300), None),
             "100..=500 add []"
         );
+    }
+
+    #[test]
+    fn no_timeout_is_advised_at_which_the_line_of_the_max_outlasts_the_recovery() {
+        // The recovery is 10 s, and the advice would be 1600, 2400 and 3200 ms.
+        let with_slope = |slope: u64| {
+            let mut records = runs(&[100, 200, 400], 400);
+            for record in &mut records {
+                let max_ms = slope * record.batch_timeout_ms().unwrap();
+                record.stable_mut().max = Some(Duration::from_millis(max_ms));
+            }
+            outcome(&records, None)
+        };
+        assert_eq!(with_slope(3), "100..=400 add [1600, 2400, 3200]");
+        assert_eq!(with_slope(4), "100..=400 add []");
     }
 }

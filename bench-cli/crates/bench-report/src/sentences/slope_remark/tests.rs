@@ -225,11 +225,12 @@ fn a_short_grid_comes_before_short_runs_even_if_its_line_is_straight() {
 #[test]
 fn a_short_grid_names_its_series_only_if_another_is_long_enough() {
     let short = [(50, 200), (100, 400), (200, 800)];
-    let (finding, _) = said(
+    let (finding, command) = said(
         &[runs(Tree, &short, 200), runs(Hub, &short, 200)].concat(),
         None,
     );
     assert!(finding.contains("this network, so"), "{finding}");
+    assert_eq!(command, "add [400, 600, 800]");
 
     let (finding, command) = said(
         &[runs(Tree, &short, 200), runs(Hub, &STRAIGHT, 200)].concat(),
