@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use assert_cmd::Command;
 use bench_harness::edn;
 use bench_harness::settings::Settings;
 use bench_harness::{checker, history};
@@ -46,7 +45,7 @@ fn name(run: &Path) -> String {
 
 /// Returns the results that `bench-cli check` prints for a run, and those that Maelstrom recorded.
 fn printed_and_recorded(run: &Path) -> (String, String) {
-    let mut check = Command::cargo_bin("bench-cli").expect("the binary");
+    let mut check = common::assert_cli();
     check.arg("check").arg(run.join("history.edn"));
     if name(run) == "availability" {
         check.args(["--availability", "0.9"]);
@@ -218,28 +217,16 @@ fn a_malformed_history_is_refused_with_the_reason() {
     ];
     for (text, problem) in cases {
         fs::write(&path, text).expect("a written history");
-        let assert = Command::cargo_bin("bench-cli")
-            .expect("the binary")
-            .arg("check")
-            .arg(&path)
-            .assert();
+        let assert = common::assert_cli().arg("check").arg(&path).assert();
         assert.code(254).stderr(predicates::str::contains(problem));
     }
     let missing = directory.path().join("nowhere");
-    let assert = Command::cargo_bin("bench-cli")
-        .expect("the binary")
-        .arg("check")
-        .arg(&missing)
-        .assert();
+    let assert = common::assert_cli().arg("check").arg(&missing).assert();
     assert
         .code(254)
         .stderr(predicates::str::contains("cannot read"));
     let results = common::recorded().join("pass/results.edn");
-    let assert = Command::cargo_bin("bench-cli")
-        .expect("the binary")
-        .arg("check")
-        .arg(&results)
-        .assert();
+    let assert = common::assert_cli().arg("check").arg(&results).assert();
     let advice = "has the results of a run; check its history";
     assert.code(254).stderr(predicates::str::contains(advice));
 }
@@ -262,7 +249,7 @@ fn a_history_decides_the_exit_status() {
         (no_broadcast.to_owned(), 2, ":valid? :unknown}"),
     ] {
         fs::write(directory.path().join("history.edn"), text).expect("a written history");
-        let mut check = Command::cargo_bin("bench-cli").expect("the binary");
+        let mut check = common::assert_cli();
         let assert = check
             .arg("check")
             .arg(directory.path())

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use assert_cmd::Command;
 use bench_harness::edn::Value;
 use bench_harness::settings::Settings;
 use bench_harness::{edn, history, results};
@@ -110,7 +109,7 @@ fn verdicts_and_anomalies_are_those_of_maelstrom() {
 #[test]
 fn the_models_decide_the_exit_status() {
     let check = |run: &str, flags: &[&str]| {
-        let mut check = Command::cargo_bin("bench-cli").expect("the binary");
+        let mut check = common::assert_cli();
         check
             .arg("check")
             .arg(common::recorded().join("txn-list-append").join(run))
