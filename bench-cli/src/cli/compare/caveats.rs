@@ -5,18 +5,66 @@ use std::fmt::Write as _;
 use bench_analysis::conclusions::ChallengeOutcome;
 use bench_analysis::conclusions::combined::Combined;
 use bench_analysis::gate::GatedSweep;
-use bench_analysis::{SweepRuns, View, Warning, conclude, names};
+use bench_analysis::{Series, SweepRuns, View, Warning, conclude, names};
 use bench_data::record::RunRecord;
 use bench_data::spec::{Limits, Parameter};
 use bench_report::sentences::standings::Unfinished;
 use bench_report::sentences::{failures, unfinished};
 use bench_runner::errln;
+use bench_sweep::store::origin::have_same_code_and_launch;
 
 use crate::cli::gate;
 use crate::cli::sweeps::Sweeps;
 
+/// Prints what the sweeps have measured, where that would surprise: one build twice, other dates or engines, and, if
+/// `expects_same_design`, rewritten code.
+pub(super) fn note_origins(all: &Sweeps, gated: &[GatedSweep<'_>], expects_same_design: bool) {
+    for (later, label) in all.stored.iter().zip(&all.labels).skip(1) {
+        if have_same_code_and_launch(&all.stored[0], later) {
+            errln!(
+                "note: {} and {label} measured the same build of the node",
+                all.labels[0]
+            );
+        }
+    }
+    for later in &gated[1..] {
+        if expects_same_design && let Some(note) = gated[0].rewritten_in(later) {
+            errln!("note: {note}");
+        }
+        if let Some(note) = gated[0].other_date_in(later) {
+            errln!("note: {note}");
+        }
+    }
+    if let Some(warning) = Warning::mixed_engines(all.records()) {
+        errln!("warning: {warning}");
+    }
+}
+
+/// Describes the failed and the missing runs, given the `series` of each sweep.
+pub(super) fn describe_failures(
+    all: &Sweeps,
+    series: &[Vec<Series<'_>>],
+    are_versions: bool,
+) -> Vec<String> {
+    let limits = all.limits();
+    let mut sentences = Vec::new();
+    for ((label, runs), series) in all.labels.iter().zip(&all.runs).zip(series) {
+        if !(are_versions && is_shown_as_failed(runs, &limits)) {
+            sentences.extend(failures::by_configuration(label, series));
+        }
+    }
+    sentences.extend(failed_attempts(all, &limits, are_versions));
+    // The overview names a sweep that lacks listed runs.
+    sentences.extend(describe_missing_data(all, &limits, |runs| {
+        runs.missing_data.unfinished_grid.is_none()
+            || !runs.changed_files.is_empty()
+            || runs.ignored_parameter().is_some()
+    }));
+    sentences
+}
+
 /// Returns whether the table of versions says that this one has failed.
-pub(super) fn is_shown_as_failed(runs: &SweepRuns, limits: &[Limits]) -> bool {
+fn is_shown_as_failed(runs: &SweepRuns, limits: &[Limits]) -> bool {
     conclude(runs, View::new(limits))
         .answers()
         .iter()
@@ -24,7 +72,7 @@ pub(super) fn is_shown_as_failed(runs: &SweepRuns, limits: &[Limits]) -> bool {
 }
 
 /// Describes the failed attempts that are not rows of their sweeps.
-pub(super) fn failed_attempts(all: &Sweeps, limits: &[Limits], are_versions: bool) -> Vec<String> {
+fn failed_attempts(all: &Sweeps, limits: &[Limits], are_versions: bool) -> Vec<String> {
     let mut sentences = Vec::new();
     for ((label, runs), sweep) in all.labels.iter().zip(&all.runs).zip(&all.stored) {
         if !(are_versions && is_shown_as_failed(runs, limits)) {
@@ -39,7 +87,7 @@ pub(super) fn failed_attempts(all: &Sweeps, limits: &[Limits], are_versions: boo
 }
 
 /// Says what each chosen sweep lacks.
-pub(super) fn describe_missing_data(
+fn describe_missing_data(
     all: &Sweeps,
     limits: &[Limits],
     is_chosen: fn(&SweepRuns) -> bool,

@@ -1,6 +1,7 @@
 //! `bench-cli compare`: tests sweeps for significant differences.
 
 mod caveats;
+mod documents;
 mod report;
 mod screen;
 
@@ -11,6 +12,7 @@ use bench_analysis::{View, conclude};
 use bench_report::block::{Ending, MAX_BLOCKS};
 use bench_report::plot;
 use bench_report::plot::{Choices, Figures, Selection};
+use bench_report::tables::comparison::Shown;
 use bench_runner::output::wrap::wrapped;
 use bench_runner::{errln, out, outln};
 use clap::{Args, ValueEnum};
@@ -163,6 +165,14 @@ impl CompareArgs {
     fn print_as_json(&self, error: &anyhow::Error) {
         if self.format == DifferencesFormat::Json {
             outln!("{}", serde_json::json!({ "error": format!("{error:#}") }));
+        }
+    }
+
+    fn shown(&self) -> Shown {
+        if self.all {
+            Shown::All
+        } else {
+            Shown::Relevant
         }
     }
 

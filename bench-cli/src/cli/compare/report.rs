@@ -1,36 +1,31 @@
-//! Tests each later sweep against the first, and prints the result as text, JSON or Markdown.
+//! Tests each later sweep against the first. `screen` and `documents` format the resulting [`Report`].
 
 use std::process::ExitCode;
 
 use anyhow::bail;
+use bench_analysis::Series;
 use bench_analysis::compare::answers::{changes, has_searched, have_comparable_rows};
 use bench_analysis::compare::{
-    CompareOptions, NEGLIGIBLE, compare, compare_bytes, new_failures, standings_of_sweeps,
+    BytesChange, CompareOptions, Difference, NEGLIGIBLE, NewFailure, Standing, compare,
+    compare_bytes, new_failures, standings_of_sweeps,
 };
 use bench_analysis::conclusions::combined::Combined;
 use bench_analysis::gate::{Gate, regression};
-use bench_analysis::{Series, Warning};
-use bench_data::record::{Metric, RunRecord};
+use bench_data::record::Metric;
 use bench_data::spec::{Limits, Names};
-use bench_report::formats::{data, markdown};
-use bench_report::plot::{Choices, Selection};
-use bench_report::sentences::standings::Overview;
-use bench_report::sentences::{bytes, change, failures, slopes};
+use bench_report::sentences::standings::{Overview, Unfinished};
+use bench_report::sentences::{bytes, change};
 use bench_report::tables::cells;
-use bench_report::tables::comparison::{Comparison, Shown};
+use bench_report::tables::comparison::Comparison;
 use bench_runner::{errln, out};
 use bench_sweep::store::gated_sweep;
-use bench_sweep::store::origin::have_same_code_and_launch;
 
 use super::caveats::{
-    describe_missing_data, failed_attempts, is_shown_as_failed, nothing_to_compare, unfinished,
-    warn_of_runs,
+    describe_failures, note_origins, nothing_to_compare, unfinished, warn_of_runs,
 };
-use super::screen::{self, Screen};
-use super::{CompareArgs, DifferencesFormat};
+use super::{CompareArgs, DifferencesFormat, documents, screen};
 use crate::cli::flags::no_effect;
 use crate::cli::gate;
-use crate::cli::output::fit_notes;
 use crate::cli::sweeps::Sweeps;
 
 /// What remains of a comparison after its report.
@@ -54,299 +49,283 @@ impl ComparisonEnding {
 /// each gets its answer.
 pub(crate) fn report(
     args: &CompareArgs,
-    all: &Sweeps,
+    sweeps: &Sweeps,
     combined: &Combined<'_>,
     draws: bool,
 ) -> anyhow::Result<ComparisonEnding> {
     if args.subset.subset && !args.fail_on_regression {
         no_effect::warn("--subset", "without --fail-on-regression");
     }
-    let Sweeps {
-        stored,
-        labels,
-        runs,
-        ..
-    } = all;
-    let question =
-        CompareOptions::of_limits(all.deciding_limits(), args.threshold.unwrap_or(NEGLIGIBLE));
-    let gated: Vec<_> = stored
-        .iter()
-        .zip(labels)
-        .zip(runs)
-        .map(|((sweep, label), runs)| gated_sweep(label, sweep, runs))
-        .collect();
-    let sweeps: Vec<&[RunRecord]> = stored
-        .iter()
-        .map(|sweep| sweep.records.as_slice())
-        .collect();
-    let names = Names::among_sweeps(all.records().map(|record| &record.run));
-    let mut groups: Vec<Vec<Series<'_>>> = sweeps
-        .iter()
-        .map(|rows| Series::group_named(&names, rows))
-        .collect();
-    let named: Vec<(String, Vec<Series<'_>>)> =
-        labels.iter().cloned().zip(groups.clone()).collect();
     warn_of_runs(combined);
-    for (other, label) in stored.iter().zip(labels).skip(1) {
-        if have_same_code_and_launch(&stored[0], other) {
-            errln!(
-                "note: {} and {label} measured the same build of the node",
-                labels[0]
-            );
+    let report = Report::new(args, sweeps, combined, draws);
+    report.ensure_pairs()?;
+
+    let mut closing = None;
+    match args.format {
+        DifferencesFormat::Text => closing = screen::print(&report),
+        DifferencesFormat::Json => out!("{}", documents::json(&report)?),
+        DifferencesFormat::Markdown => out!("{}", documents::markdown(&report)?),
+    }
+    if args.format != DifferencesFormat::Text && args.fail_on_regression {
+        // The document usually goes into a file, and the job's log should say why it failed.
+        errln!("{}", report.gate_answers(gate::text).trim_end());
+    }
+
+    Ok(ComparisonEnding {
+        status: gate::exit_status(&report.gates),
+        closing,
+    })
+}
+
+/// Everything that a comparison has found.
+pub(super) struct Report<'r, 'a> {
+    pub args: &'r CompareArgs,
+    pub sweeps: &'r Sweeps,
+    pub combined: &'r Combined<'a>,
+    /// Whether the command draws a figure.
+    pub draws: bool,
+    pub later: Vec<LaterSweep<'r>>,
+    /// With `--fail-on-regression`, the answer for each later sweep.
+    pub gates: Vec<Gate>,
+    pub unfinished: Vec<Unfinished>,
+    /// The sentences on failed and missing runs.
+    pub failed: Vec<String>,
+    pub has_limit_on_bytes: bool,
+    question: CompareOptions,
+    axis: String,
+}
+
+/// How a later sweep differs from the first.
+pub(super) struct LaterSweep<'r> {
+    /// Its index in [`Sweeps`].
+    pub index: usize,
+    pub label: &'r str,
+    /// Whether its rows can stand beside those of the first sweep.
+    pub has_comparable_rows: bool,
+    pub sizes: Vec<BytesChange>,
+    /// The sentence that compares the two sweeps at their answers.
+    change_at_answers: Option<String>,
+    differences: Vec<Difference>,
+    failures: Vec<NewFailure>,
+    standings: Vec<Standing>,
+}
+
+impl<'r, 'a> Report<'r, 'a> {
+    fn new(
+        args: &'r CompareArgs,
+        sweeps: &'r Sweeps,
+        combined: &'r Combined<'a>,
+        draws: bool,
+    ) -> Report<'r, 'a> {
+        let limits = sweeps.limits();
+        let threshold = args.threshold.unwrap_or(NEGLIGIBLE);
+        let question = CompareOptions::of_limits(sweeps.deciding_limits(), threshold);
+
+        let names = Names::among_sweeps(sweeps.records().map(|record| &record.run));
+        let mut series = Vec::new();
+        let mut gated = Vec::new();
+        let mut unfinished_sweeps = Vec::new();
+        for ((stored, label), runs) in sweeps.stored.iter().zip(&sweeps.labels).zip(&sweeps.runs) {
+            let sweep = gated_sweep(label, stored, runs);
+            series.push(Series::group_named(&names, &stored.records));
+            unfinished_sweeps.extend(unfinished(&sweep, label));
+            gated.push(sweep);
         }
-    }
-    for later in &gated[1..] {
-        gated[0]
-            .rewritten_in(later)
-            // `plot` mostly draws different designs.
-            .filter(|_| !draws || args.fail_on_regression)
-            .into_iter()
-            .chain(gated[0].other_date_in(later))
-            .for_each(|note| errln!("note: {note}"));
-    }
-    Warning::mixed_engines(all.records())
-        .iter()
-        .for_each(|warning| errln!("warning: {warning}"));
-    let others = groups.split_off(1);
-    let mut compared = compare(&question, &groups[0], &others);
-    let limits = all.limits();
-    let at_answers: Vec<Option<String>> = (1..runs.len())
-        .map(|index| change_at_answers(all, index, &limits))
-        .collect();
-    if args.format != DifferencesFormat::Json {
-        for (index, differences) in compared.iter_mut().enumerate() {
-            if at_answers[index].is_some() && !have_comparable_rows(&runs[0], &runs[index + 1]) {
-                differences.clear();
-            }
-        }
-    }
-    let gates = match args.fail_on_regression {
-        true => regression(
-            &gated[0],
-            &gated[1..],
-            (&question, &limits),
-            args.subset.required(),
-        ),
-        false => Vec::new(),
-    };
-    let answers = |format: fn(&Gate) -> String| -> String {
-        let heading = |label: &String| {
-            if gates.len() > 1 {
-                format!("{label}: ")
-            } else {
-                String::new()
-            }
+        // `plot` mostly draws different designs.
+        note_origins(sweeps, &gated, !draws || args.fail_on_regression);
+
+        let gates = if args.fail_on_regression {
+            let required = args.subset.required();
+            regression(&gated[0], &gated[1..], (&question, &limits), required)
+        } else {
+            Vec::new()
         };
-        gates
-            .iter()
-            .zip(&labels[1..])
-            .map(|(gate, label)| heading(label) + &format(gate))
-            .collect()
-    };
-    for index in (0..others.len()).filter(|&index| compared[index].is_empty()) {
-        let why = nothing_to_compare([
-            (&labels[0], sweeps[0]),
-            (&labels[index + 1], sweeps[index + 1]),
-        ]);
-        match (gates.is_empty(), draws) {
-            _ if at_answers[index].is_some() && args.format != DifferencesFormat::Json => {}
-            (true, false) => {
+
+        Report {
+            args,
+            sweeps,
+            combined,
+            draws,
+            later: test_later_sweeps(sweeps, &series, &question, args.format),
+            gates,
+            unfinished: unfinished_sweeps,
+            failed: describe_failures(sweeps, &series, args.are_versions),
+            has_limit_on_bytes: limits
+                .iter()
+                .any(|limits| limits.bound(Metric::BytesPerOp).is_some()),
+            axis: cells::axis_title(&series[0]),
+            question,
+        }
+    }
+
+    /// Fails if a sweep has nothing in common with the first, unless a gate or a figure still gives a result.
+    fn ensure_pairs(&self) -> anyhow::Result<()> {
+        let Sweeps { labels, stored, .. } = self.sweeps;
+        for later in &self.later {
+            if !later.differences.is_empty() || later.change_at_answers.is_some() {
+                continue;
+            }
+
+            let why = nothing_to_compare([
+                (&labels[0], &stored[0].records),
+                (later.label, &stored[later.index].records),
+            ]);
+            if self.args.fail_on_regression {
+                errln!("warning: {why}");
+            } else if !self.draws {
                 bail!(
                     "{why}\nbench-cli plot draws any sweeps together, without a test of significance"
-                )
+                );
+            } else if self.args.all {
+                errln!("note: no test of significance; {why}");
             }
-            (true, true) if args.all => errln!("note: no test of significance; {why}"),
-            (true, true) => {}
-            (false, _) => errln!("warning: {why}"),
+        }
+        Ok(())
+    }
+
+    /// Iterates over the sweeps whose tests are shown. A gate, and a program that reads JSON, get an answer for every sweep.
+    pub fn tested(&self) -> impl Iterator<Item = &LaterSweep<'r>> {
+        self.later.iter().filter(|later| {
+            !later.differences.is_empty()
+                || self.args.fail_on_regression && later.change_at_answers.is_none()
+                || self.args.format == DifferencesFormat::Json
+        })
+    }
+
+    pub fn comparisons(&self) -> Vec<Comparison<'_>> {
+        self.tested()
+            .map(|later| Comparison {
+                first: &self.sweeps.labels[0],
+                other: later.label,
+                question: &self.question,
+                differences: &later.differences,
+                failures: &later.failures,
+                axis: &self.axis,
+            })
+            .collect()
+    }
+
+    pub fn standings(&self) -> Vec<Vec<Standing>> {
+        self.tested().map(|later| later.standings.clone()).collect()
+    }
+
+    /// Returns the standings that prose lists. The sentence on the answers has their figures, and a sweep owes none within
+    /// the limits of another.
+    pub fn listed_standings(&self) -> Vec<Vec<Standing>> {
+        self.tested()
+            .map(|later| match later.change_at_answers {
+                Some(_) => Vec::new(),
+                None => later.standings.clone(),
+            })
+            .collect()
+    }
+
+    /// Returns the unfinished sweeps that prose lists. An undecided gate has already named them.
+    pub fn listed_unfinished(&self) -> &[Unfinished] {
+        match self.gates[..] {
+            [Gate::Undecided(_)] => &[],
+            _ => &self.unfinished,
         }
     }
-    // A gate, and a program that reads JSON, get an answer for every sweep.
-    let is_reported = |index: &usize| {
-        let is_gated_by_rows = !gates.is_empty() && at_answers[*index].is_none();
-        !compared[*index].is_empty() || is_gated_by_rows || args.format == DifferencesFormat::Json
-    };
-    let reported = || (0..others.len()).filter(is_reported);
-    let new_failures: Vec<_> = others
-        .iter()
-        .map(|other| new_failures(&groups[0], other))
-        .collect();
-    let axis = cells::axis_title(&groups[0]);
-    let comparison = |index: usize| Comparison {
-        first: &labels[0],
-        other: &labels[index + 1],
-        question: &question,
-        differences: &compared[index],
-        failures: &new_failures[index],
-        axis: &axis,
-    };
-    let comparisons: Vec<Comparison<'_>> = reported().map(comparison).collect();
-    let standings: Vec<_> = reported()
-        .map(|index| {
-            standings_of_sweeps(
-                &limits,
-                [&groups[0], &others[index]],
-                [&runs[0], &runs[index + 1]],
-            )
-        })
-        .collect();
-    let unfinished: Vec<_> = gated
-        .iter()
-        .zip(labels)
-        .filter_map(|(sweep, label)| unfinished(sweep, label))
-        .collect();
-    let overview = Overview {
-        comparisons: &comparisons,
-        standings: &standings,
-        unfinished: &unfinished,
-    };
-    // An undecided gate has already said which sweep is unfinished.
-    let is_undecided = matches!(gates.as_slice(), [Gate::Undecided(_)]);
-    // The sentence on the answers has their figures, and a sweep owes none within the limits of another.
-    let listed: Vec<_> = reported()
-        .zip(&standings)
-        .map(|(index, standings)| {
-            if at_answers[index].is_some() {
-                Vec::new()
-            } else {
-                standings.clone()
-            }
-        })
-        .collect();
-    let prose = Overview {
-        unfinished: if is_undecided { &[] } else { &unfinished },
-        standings: &listed,
-        ..overview
-    };
-    let mut failed: Vec<String> = named
-        .iter()
-        .zip(&all.runs)
-        .filter(|(_, runs)| !(args.are_versions && is_shown_as_failed(runs, &limits)))
-        .filter_map(|((label, series), _)| failures::by_configuration(label, series))
-        .collect();
-    failed.extend(failed_attempts(all, &limits, args.are_versions));
-    // The overview names a sweep that lacks listed runs.
-    failed.extend(describe_missing_data(all, &limits, |runs| {
-        runs.missing_data.unfinished_grid.is_none()
-            || !runs.changed_files.is_empty()
-            || runs.ignored_parameter().is_some()
-    }));
-    let can_repeat = all.records().all(|record| record.run.has_settings());
-    // A gate's answer is the verdict.
-    let mut verdicts: Vec<String> = at_answers.iter().flatten().cloned().collect();
-    if gates.is_empty() {
-        for (index, verdict) in reported().zip(overview.verdicts(can_repeat)) {
-            verdicts.push(if all.has_other_length(index + 1) {
+
+    /// Formats the answers of the gates, each with the name of its sweep if there are several.
+    pub fn gate_answers(&self, format: fn(&Gate) -> String) -> String {
+        if let [only] = &self.gates[..] {
+            return format(only);
+        }
+        let answers = self.later.iter().zip(&self.gates);
+        answers
+            .map(|(later, gate)| format!("{}: {}", later.label, format(gate)))
+            .collect()
+    }
+
+    /// Returns the sentences that say which sweep is better.
+    pub fn verdicts(&self) -> Vec<String> {
+        let mut verdicts = Vec::new();
+        for later in &self.later {
+            verdicts.extend(later.change_at_answers.clone());
+        }
+        // A gate's answer is the verdict.
+        if self.args.fail_on_regression {
+            return verdicts;
+        }
+
+        let overview = Overview {
+            comparisons: &self.comparisons(),
+            standings: &self.standings(),
+            unfinished: &[],
+        };
+        let can_repeat = self.sweeps.records().all(|row| row.run.has_settings());
+        for (later, verdict) in self.tested().zip(overview.verdicts(can_repeat)) {
+            verdicts.push(if self.sweeps.has_other_length(later.index) {
                 format!(
                     "{} and {} have measured the same node in runs of different lengths, so neither is better.",
-                    labels[0],
-                    labels[index + 1]
+                    self.sweeps.labels[0], later.label
                 )
             } else {
                 verdict
             });
         }
+        verdicts
     }
-    let beside_first = |index: usize| {
-        let [before, after] = [0, index + 1].map(|index| &combined.conclusions()[index].1);
-        slopes::section([(&labels[0], before), (&labels[index + 1], after)])
-    };
-    let limits_bytes = limits
-        .iter()
-        .any(|limits| limits.bound(Metric::BytesPerOp).is_some());
-    let sizes: Vec<_> = others
-        .iter()
-        .map(|other| compare_bytes(question.threshold, &groups[0], other))
-        .collect();
-    let ranked = reported().filter(|index| !all.has_other_length(index + 1));
-    let size_sections = ranked.filter_map(|index| {
-        bytes::section(
-            [&labels[0], &labels[index + 1]],
-            &sizes[index],
-            question.threshold,
-            limits_bytes,
-        )
-    });
-    // `plot` leaves bytes to `compare`, unless they have a limit.
-    let shows_sizes = !args.begins_with_designs || args.all || limits_bytes;
-    let size_sections: Vec<_> = size_sections.take_while(|_| shows_sizes).collect();
-    let shown = if args.all {
-        Shown::All
-    } else {
-        Shown::Relevant
-    };
-    let mut closing = None;
-    match args.format {
-        DifferencesFormat::Text => {
-            let tabled = (1..runs.len()).filter(|&index| {
-                !args.are_versions
-                    && (at_answers[index - 1].is_none()
-                        || have_comparable_rows(&runs[0], &runs[index]))
-            });
-            let screen = Screen {
-                args,
-                sweeps: all,
-                combined,
-                draws,
-                tabled: tabled.collect(),
-                verdicts: answers(gate::text) + &screen::lines(&verdicts),
-                overview: prose,
-                shown,
-                sizes: &size_sections,
-                failed: &failed,
-            };
-            closing = screen.print();
+
+    /// Returns the headings and lines on the size of the messages.
+    pub fn size_sections(&self) -> Vec<(String, Vec<String>)> {
+        // `plot` leaves bytes to `compare`, unless they have a limit.
+        if self.args.begins_with_designs && !self.args.all && !self.has_limit_on_bytes {
+            return Vec::new();
         }
-        DifferencesFormat::Json => {
-            let sizes: Vec<_> = reported()
-                .map(|index| data::comparison::bytes_json(&sizes[index], limits_bytes))
-                .collect();
-            out!(
-                "{}",
-                overview.json(&gates.iter().map(gate::json).collect::<Vec<_>>(), &sizes)?
-            )
-        }
-        DifferencesFormat::Markdown => {
-            let failed: String = failed
-                .iter()
-                .map(|line| format!("\n{}\n", markdown::escape(line)))
-                .collect();
-            let tables = markdown::comparison::markdown(&comparisons, shown);
-            let verdicts: String = verdicts
-                .iter()
-                .map(|line| format!("**{}**\n\n", markdown::escape(line)))
-                .collect();
-            let mut sections = size_sections;
-            sections.extend(reported().filter_map(beside_first));
-            let mut slopes = markdown::comparison::sections_markdown(&sections);
-            let remark = fit_notes::slope_remark_as_markdown(
-                &Selection::from_combined(combined, Choices::ALL)?,
-                &all.in_folders(combined),
-            );
-            if !remark.is_empty() {
-                slopes = format!("{slopes}{}\n", remark.trim_start());
-            }
-            let best = if draws {
-                markdown::comparison::rankings(combined)
-            } else {
-                String::new()
-            };
-            let [first, last] = args.place_designs(best);
-            let gap = if last.is_empty() { "" } else { "\n" };
-            out!(
-                "{first}{}{verdicts}{}{slopes}{tables}{gap}{last}{failed}",
-                answers(gate::markdown),
-                prose.markdown()
-            );
-        }
+        self.tested()
+            .filter(|later| !self.sweeps.has_other_length(later.index))
+            .filter_map(|later| {
+                let labels = [&self.sweeps.labels[0], later.label];
+                bytes::section(
+                    labels,
+                    &later.sizes,
+                    self.question.threshold,
+                    self.has_limit_on_bytes,
+                )
+            })
+            .collect()
     }
-    if args.format != DifferencesFormat::Text && !gates.is_empty() {
-        // The document usually goes into a file, and the job's log should say why it failed.
-        errln!("{}", answers(gate::text).trim_end());
+}
+
+/// Tests all later sweeps at once, given the `series` of each sweep.
+fn test_later_sweeps<'r>(
+    sweeps: &'r Sweeps,
+    series: &[Vec<Series<'_>>],
+    question: &CompareOptions,
+    format: DifferencesFormat,
+) -> Vec<LaterSweep<'r>> {
+    let limits = sweeps.limits();
+    let mut later = Vec::new();
+    for (index, mut differences) in (1..).zip(compare(question, &series[0], &series[1..])) {
+        let [first, other] = [&series[0][..], &series[index]];
+        let runs = [&sweeps.runs[0], &sweeps.runs[index]];
+
+        // JSON has no such sentence, and keeps the differences of the rows instead.
+        let change_at_answers = match format {
+            DifferencesFormat::Json => None,
+            _ => change_at_answers(sweeps, index, &limits),
+        };
+        let has_comparable_rows =
+            change_at_answers.is_none() || have_comparable_rows(runs[0], runs[1]);
+        if !has_comparable_rows {
+            differences.clear();
+        }
+
+        later.push(LaterSweep {
+            index,
+            label: &sweeps.labels[index],
+            has_comparable_rows,
+            sizes: compare_bytes(question.threshold, first, other),
+            change_at_answers,
+            differences,
+            failures: new_failures(first, other),
+            standings: standings_of_sweeps(&limits, [first, other], runs),
+        });
     }
-    Ok(ComparisonEnding {
-        status: gate::exit_status(&gates),
-        closing,
-    })
+    later
 }
 
 /// Compares the sweep at `index` with the first, if either has searched for its answer, or does not batch.
