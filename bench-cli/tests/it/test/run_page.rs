@@ -10,6 +10,7 @@ use bench_harness::history::History;
 use bench_harness::settings::WorkloadKind;
 use bench_runner::page::{Highlights, RunPage, Traffic};
 use bench_runner::store::journal::Journal;
+use bench_runner::store::verdict::{Outcome, StoredVerdict};
 use node::Time;
 use serde_json::{Value as Json, json};
 
@@ -261,6 +262,9 @@ fn slow_the_page_of_a_run_that_fails_only_a_sweep_does_not_say_that_it_passed() 
     let log = place.path("out").join(&place.records()[0].measured.log);
     let page = fs::read_to_string(log.with_file_name("store/latest/run.html")).unwrap();
     assert!(page.contains("<h1>Run failed: Node stuck: n1"));
+    assert!(!page.contains("Test passed"));
+    let verdict = StoredVerdict::read(&log.with_file_name("store/latest"));
+    assert_eq!(verdict.outcome, Outcome::Failed, "{verdict:?}");
 }
 
 /// Each batch has a number, which soon equals a value that it does not carry.

@@ -47,7 +47,7 @@ pub fn document(title: &str, refresh: Option<u32>, body: Html, scripts: Html) ->
 }
 
 /// Replaces control characters, which `maud` passes through, with U+FFFD.
-fn printable(markup: Html) -> Html {
+pub(crate) fn printable(markup: Html) -> Html {
     Html::from_already_escaped(markup.into_string().replace(is_unprintable, "\u{fffd}"))
 }
 

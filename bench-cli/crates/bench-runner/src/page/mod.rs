@@ -25,6 +25,7 @@ pub use self::sent::Traffic;
 use crate::explain;
 use crate::output::html;
 use crate::output::html::prose;
+use crate::store::verdict::StoredVerdict;
 
 /// The file name of the page in the run's folder.
 pub const FILE: &str = "run.html";
@@ -56,21 +57,26 @@ pub struct Highlights<'a> {
     pub error_at: Option<u64>,
 }
 
-/// Replaces the heading of the page in `folder` if it says that the run has passed. A sweep demands more than `test`.
-///
-/// # Errors
-/// If the page cannot be read or written.
-pub fn mark_as_failed(folder: &Path, reason: &str) -> io::Result<()> {
+/// Makes `verdict` the heading of the page in `folder`. Only the process that made the run has its messages, so
+/// the rest of the page cannot be rendered again.
+pub(crate) fn show_verdict(folder: &Path, verdict: &StoredVerdict) -> io::Result<()> {
     let file = folder.join(FILE);
-    let page = fs::read_to_string(&file)?;
-    let Some((before, rest)) = page.split_once("<h1>Test passed") else {
-        return Ok(());
+    let mut page = fs::read_to_string(&file)?;
+
+    // All text is escaped, so these are the tags of `heading_element`.
+    let (Some(start), Some(end)) = (page.find("<h1>"), page.find("</h1>")) else {
+        return Err(io::Error::other(format!(
+            "{} has no heading",
+            file.display()
+        )));
     };
-    let Some((_, after)) = rest.split_once("</h1>") else {
-        return Ok(());
-    };
-    let heading = html! { h1 { "Run failed: " (reason) } };
-    fs::write(file, format!("{before}{}{after}", heading.into_string()))
+    let heading = html::printable(heading_element(&verdict.sentence));
+    page.replace_range(start..end + "</h1>".len(), &heading.into_string());
+    fs::write(file, page)
+}
+
+fn heading_element(sentence: &str) -> Html {
+    html! { h1 { (sentence) } }
 }
 
 impl RunPage<'_> {
@@ -136,7 +142,7 @@ impl RunPage<'_> {
         let body = html! {
             style { (Html::from_already_escaped_const(include_str!("run.css"))) }
             header {
-                h1 { (heading) }
+                (heading_element(heading))
                 @if let Some(first) = counterexamples.first() {
                     @let advice = explain::advice(history, first, journal);
                     p { (prose(format!("{advice} {}", first.more()).trim())) }

@@ -2,6 +2,7 @@
 //! `--strict` decide which of them fail a run.
 
 use std::path::Path;
+use std::{fs, io};
 
 use bench_harness::checker::Validity;
 use bench_harness::edn::{self, Value};
@@ -9,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::recorded;
 use crate::judge::{Answer, Evidence, Findings, Policy, judge};
-use crate::text;
+use crate::{page, text};
 
 pub const FILE: &str = "verdict.json";
 
@@ -45,6 +46,15 @@ impl StoredVerdict {
             .ok()
             .and_then(|text| serde_json::from_str(&text).ok());
         stored.unwrap_or_else(|| StoredVerdict::from_results(folder))
+    }
+
+    /// Makes this the verdict of the run in `folder`, in `verdict.json` and on its page.
+    ///
+    /// # Errors
+    /// If the run has no page, or a file cannot be written.
+    pub fn replace_in(&self, folder: &Path) -> io::Result<()> {
+        page::show_verdict(folder, self)?;
+        fs::write(folder.join(FILE), format!("{}\n", serde_json::json!(self)))
     }
 
     fn from_results(folder: &Path) -> StoredVerdict {

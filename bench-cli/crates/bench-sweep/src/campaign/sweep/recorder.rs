@@ -17,6 +17,7 @@ use bench_runner::options::engine::ClockKind;
 use bench_runner::options::node::NodeCommand;
 use bench_runner::output::private::for_sharing;
 use bench_runner::page::{self, RunPage};
+use bench_runner::store::verdict::{Outcome as RunOutcome, StoredVerdict};
 
 use super::scheduler::{Completed, Job};
 use super::stopping::{EarlyStop, StoppingRule};
@@ -293,9 +294,16 @@ impl<O: Observer> Recorder<'_, O> {
 /// own page, but Maelstrom does not.
 fn explain(directory: &Path, name: &str, record: &RunRecord) -> anyhow::Result<()> {
     let store = latest_store(directory);
-    if store.join(page::FILE).exists() {
-        page::mark_as_failed(&store, &record.measured.reason)?;
+    // A sweep demands more of a run than `test`, which has written the page.
+    if store.join(page::FILE).exists() && StoredVerdict::read(&store).outcome == RunOutcome::Passed
+    {
+        let verdict = StoredVerdict {
+            outcome: RunOutcome::Failed,
+            sentence: format!("Run failed: {}", record.measured.reason),
+        };
+        verdict.replace_in(&store)?;
     }
+
     let page = store.join(EXPLANATION_FILE);
     if page.exists() {
         return Ok(());
