@@ -128,9 +128,6 @@ pub fn run() -> ExitCode {
         }
     };
     usage::warn_of_overridden(manual::command);
-    if let Command::Plot(_) | Command::Compare(_) | Command::Merge(_) = cli.command {
-        bench_source::distrust_projects();
-    }
     let result = match cli.command {
         Command::Test | Command::Node => unreachable!("run_as_child has executed it"),
         Command::Check(args) => args.run(),

@@ -67,7 +67,7 @@ pub use self::repository::Repository;
 pub use self::suggestion::NeedsBuild;
 use self::tokens::Language;
 pub use self::tree::has_ignore_file_of_sweep;
-pub use self::trust::distrust_projects;
+pub use self::trust::Trust;
 use self::vary::Varied;
 pub use self::vary::{Anchor, Vary};
 
@@ -190,11 +190,12 @@ impl Source {
         recipe: Recipe<'_>,
         purpose: Purpose<'_>,
         profile: Profile,
+        trust: Trust,
         is_quiet: bool,
     ) -> anyhow::Result<Source> {
         signals::clean_up_before_exit(cache::clean_up_for_exit)?;
         let folder = signals::interruptible(cache::claim)?;
-        let (project, choice) = signals::interruptible(|| Project::open(recipe, purpose))?;
+        let (project, choice) = signals::interruptible(|| Project::open(recipe, purpose, trust))?;
 
         if !is_quiet && let Some(Choice { path, has_rivals }) = &choice {
             let why = if *has_rivals {

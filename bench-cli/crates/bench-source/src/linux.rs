@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::project::Project;
 use super::tree::{parent, surroundings};
-use super::{Purpose, Recipe};
+use super::{Purpose, Recipe, Trust};
 
 /// What a container needs to build or run a node.
 #[derive(Debug, Default, PartialEq)]
@@ -22,7 +22,7 @@ pub struct Needs {
 
 impl Needs {
     /// Returns what `--source` needs.
-    pub fn of(recipe: Recipe<'_>) -> anyhow::Result<Needs> {
+    pub fn of(recipe: Recipe<'_>, trust: Trust) -> anyhow::Result<Needs> {
         let (
             Project {
                 folder,
@@ -31,7 +31,7 @@ impl Needs {
                 ..
             },
             _,
-        ) = Project::open(recipe, Purpose::default())?;
+        ) = Project::open(recipe, Purpose::default(), trust)?;
         let mut all: BTreeSet<&Path> = snapshot.files().map(|(file, _)| parent(file)).collect();
         // Versions are named after their commits.
         all.extend(surroundings(&folder).find(|above| above.join(".git").exists()));

@@ -283,7 +283,9 @@ mod tests {
                 command,
                 bin: bin.map(Path::new),
             };
-            Project::open(recipe, Purpose::default()).unwrap().0
+            Project::open(recipe, Purpose::default(), crate::Trust::Trusted)
+                .unwrap()
+                .0
         }
 
         fn digests(&self, command: Option<&str>, bin: Option<&str>) -> OtherFiles {

@@ -10,7 +10,7 @@ use super::suggestion::TsConfig;
 use super::tokens::Language;
 use super::toolchain::{Cargo, Go, Script, Toolchain, UserCommand};
 use super::tree::parent;
-use super::{NeedsBuild, Purpose, Recipe, Repository};
+use super::{NeedsBuild, Purpose, Recipe, Repository, Trust};
 
 #[derive(Debug)]
 pub(crate) struct Project {
@@ -36,6 +36,7 @@ impl Project {
     pub(crate) fn open(
         Recipe { path, command, bin }: Recipe<'_>,
         purpose: Purpose<'_>,
+        trust: Trust,
     ) -> anyhow::Result<(Project, Option<Choice>)> {
         let unknown = |error| {
             UsageError::new(format!(
@@ -60,12 +61,12 @@ impl Project {
                 {
                     return Err(NeedsBuild::for_typescript(&project, &found)?.into_error());
                 }
-                return Ok((Project::from_main(&found)?, None));
+                return Ok((Project::from_main(&found, trust)?, None));
             }
             _ => {}
         }
 
-        let repository = Repository::scan(path, &found)?;
+        let repository = Repository::scan(path, &found, trust)?;
         let chosen = repository.choose(purpose);
         let mut best = Vec::from_iter(&chosen);
         // The user has asked for a node here, whose messages may be in a library that was not read.
@@ -74,18 +75,18 @@ impl Project {
         }
         match best[..] {
             [] => Err(NeedsBuild::new(&found, purpose)?.into_error()),
-            [only] => Ok((Project::from_main(only)?, repository.choice(only))),
+            [only] => Ok((Project::from_main(only, trust)?, repository.choice(only))),
             ref several => bail!(repository.ambiguity(several)),
         }
     }
 
     /// Opens a main file, or the folder of a Go package.
-    pub(crate) fn from_main(main: &Path) -> anyhow::Result<Project> {
+    pub(crate) fn from_main(main: &Path, trust: Trust) -> anyhow::Result<Project> {
         match Language::from_path(main) {
             _ if main.is_dir() => Go::open(main, None),
             Some(Language::Go) => Go::open(parent(main), Some(main)),
-            Some(Language::Rust) => Cargo::open(main),
-            _ => Script::open(&main.canonicalize()?),
+            Some(Language::Rust) => Cargo::open(main, trust),
+            _ => Script::open(&main.canonicalize()?, trust),
         }
     }
 }

@@ -9,9 +9,9 @@ use bench_runner::options::usage::UsageError;
 use crate::project::{Choice, Project};
 use crate::purpose::Naming;
 use crate::suggestion::TsConfig;
-use crate::toolchain::{Cargo, Go, Script, Toolchain as _};
+use crate::toolchain::{Go, Script, Toolchain as _, cargo};
 use crate::tree::{self, parent};
-use crate::{Purpose, relative, shown};
+use crate::{Purpose, Trust, relative, shown};
 
 /// The folder of `--source`, with the programs that bench-cli can build by itself.
 #[derive(Debug)]
@@ -20,23 +20,25 @@ pub struct Repository {
     typed: PathBuf,
     folder: PathBuf,
     pub(crate) programs: Vec<PathBuf>,
+    trust: Trust,
 }
 
 impl Repository {
     /// Returns `None` unless `path` is a folder with programs. [`Source::open`](crate::Source::open) says why.
-    pub fn open(path: &Path) -> Option<Repository> {
+    pub fn open(path: &Path, trust: Trust) -> Option<Repository> {
         let folder = path.canonicalize().ok().filter(|folder| folder.is_dir())?;
-        Repository::scan(path, &folder)
+        Repository::scan(path, &folder, trust)
             .ok()
             .filter(|repository| !repository.programs.is_empty())
     }
 
     /// `typed` names the canonical `folder`, or a manifest in it.
-    pub(crate) fn scan(typed: &Path, folder: &Path) -> anyhow::Result<Repository> {
+    pub(crate) fn scan(typed: &Path, folder: &Path, trust: Trust) -> anyhow::Result<Repository> {
         Ok(Repository {
             typed: if typed.is_dir() { typed } else { parent(typed) }.to_owned(),
             folder: folder.to_owned(),
-            programs: programs(folder)?,
+            programs: programs(folder, trust)?,
+            trust,
         })
     }
 
@@ -62,8 +64,12 @@ impl Repository {
         let is_only_program = self.programs.len() == 1;
         match purpose.naming(program, &self.folder) {
             Naming::ThisWorkload => true,
-            Naming::Neutral => is_only_program || may_mention(program, purpose.keyword()),
-            Naming::OtherWorkload => is_only_program && may_mention(program, purpose.keyword()),
+            Naming::Neutral => {
+                is_only_program || may_mention(program, purpose.keyword(), self.trust)
+            }
+            Naming::OtherWorkload => {
+                is_only_program && may_mention(program, purpose.keyword(), self.trust)
+            }
         }
     }
 
@@ -139,8 +145,8 @@ impl Repository {
 }
 
 /// Returns false only if the program's code can be read, and lacks `keyword` in any letter case.
-fn may_mention(program: &Path, keyword: &str) -> bool {
-    let Ok(project) = Project::from_main(program) else {
+fn may_mention(program: &Path, keyword: &str, trust: Trust) -> bool {
+    let Ok(project) = Project::from_main(program, trust) else {
         return true;
     };
     project
@@ -149,9 +155,9 @@ fn may_mention(program: &Path, keyword: &str) -> bool {
         .any(|file| tree::read(file).to_lowercase().contains(keyword))
 }
 
-fn programs(folder: &Path) -> anyhow::Result<Vec<PathBuf>> {
+fn programs(folder: &Path, trust: Trust) -> anyhow::Result<Vec<PathBuf>> {
     if tree::is_shared(folder) {
-        let at_top_level = programs_among(&listing::paths(folder), folder);
+        let at_top_level = programs_among(&listing::paths(folder), folder, trust);
         if !at_top_level.is_empty() {
             return Ok(at_top_level);
         }
@@ -160,17 +166,20 @@ fn programs(folder: &Path) -> anyhow::Result<Vec<PathBuf>> {
     let (foreign, own): (Vec<_>, Vec<_>) = tree::walk(folder)?
         .into_iter()
         .partition(|file| tree::is_foreign(parent(file), folder));
-    let own_programs = programs_among(&own, folder);
+    let own_programs = programs_among(&own, folder, trust);
     if own_programs.is_empty() {
-        return Ok(programs_among(&foreign, folder));
+        return Ok(programs_among(&foreign, folder, trust));
     }
     Ok(own_programs)
 }
 
-fn programs_among(files: &[PathBuf], folder: &Path) -> Vec<PathBuf> {
-    let mut programs = [Go::programs, Cargo::programs, Script::programs]
-        .map(|list| list(folder, files))
-        .concat();
+fn programs_among(files: &[PathBuf], folder: &Path, trust: Trust) -> Vec<PathBuf> {
+    let mut programs = [
+        Go::programs(folder, files),
+        cargo::binaries(folder, files, trust),
+        Script::programs(folder, files),
+    ]
+    .concat();
     programs.retain(|program| {
         TsConfig::above(program)
             .is_none_or(|project| !project.generates(program) && !project.must_compile(program))

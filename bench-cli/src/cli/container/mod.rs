@@ -12,9 +12,9 @@ use bench_runner::options::source_flags::SourceFlags;
 use bench_runner::process::orphans;
 use bench_runner::program::{is_executable, on_path};
 use bench_runner::system::IS_LINUX;
-use bench_source::Recipe;
 use bench_source::linux::Needs;
 use bench_source::rebuild::Rebuild;
+use bench_source::{Recipe, Trust};
 
 use self::linux_node::{Build, LinuxNode};
 use super::output::invocation;
@@ -60,11 +60,14 @@ fn advice_for(words: &[String], bin: &Path, source: Option<&SourceFlags>) -> Opt
     };
     let node = match source {
         Some(source) => LinuxNode::from_source(
-            Needs::of(Recipe {
-                path: &source.path,
-                command: source.command.as_deref(),
-                bin: source.bin.as_deref(),
-            })
+            Needs::of(
+                Recipe {
+                    path: &source.path,
+                    command: source.command.as_deref(),
+                    bin: source.bin.as_deref(),
+                },
+                Trust::Trusted,
+            )
             .ok()?,
         ),
         None => is_executable(bin).then(|| LinuxNode::new(bin, &host.here))?,

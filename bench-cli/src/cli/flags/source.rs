@@ -18,7 +18,7 @@ use bench_runner::options::value_list::ValueList;
 use bench_runner::{errln, signals};
 use bench_source::{
     Conditions, Effort, Found, Profile, Purpose, RepeatedCrash, Repository, Source, Timer,
-    TimerVariable, Vary,
+    TimerVariable, Trust, Vary,
 };
 use bench_sweep::campaign::sweep::KeptNode;
 use bench_sweep::store::versions::History;
@@ -91,7 +91,13 @@ pub(crate) fn read(
     };
     // The runs that find the batch timeout catch signals, after which this could not be told.
     signals::is_hup_ignored();
-    let mut source = Source::open(recipe, purpose, Profile::Release, mode.is_quiet)?;
+    let mut source = Source::open(
+        recipe,
+        purpose,
+        Profile::Release,
+        Trust::Trusted,
+        mode.is_quiet,
+    )?;
     if recipe.bin.is_none() {
         ensure_one_program(&path, "--challenge", given.challenges, purpose)?;
         if given.challenges.is_empty() && !given.is_resumed {
@@ -249,7 +255,7 @@ fn ensure_one_program(
     purpose: Purpose<'_>,
 ) -> anyhow::Result<()> {
     let Some(repository) = (challenges.len() > 1)
-        .then(|| Repository::open(folder))
+        .then(|| Repository::open(folder, Trust::Trusted))
         .flatten()
     else {
         return Ok(());

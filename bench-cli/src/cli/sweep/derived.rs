@@ -7,6 +7,7 @@ use bench_data::record::RunRecord;
 use bench_data::spec::{RunSpec, SweepSpec};
 use bench_runner::errln;
 use bench_runner::options::usage::UsageError;
+use bench_source::Trust;
 use bench_sweep::campaign::sweep::{self, CSV_FILE, Existing, KeptNode};
 use bench_sweep::store::folder::Extras;
 
@@ -41,7 +42,8 @@ pub(crate) fn measure_derived(
         directory,
         existing,
         engine,
-        KeptNode::from_stored(extras.build, &spec.node)?.with_start_date(extras.start_date),
+        KeptNode::from_stored(extras.build, &spec.node, Trust::Trusted)?
+            .with_start_date(extras.start_date),
         signals::STOPPING,
     )?;
     runs.warn_if_in_process(spec);

@@ -13,7 +13,7 @@ use bench_data::spec::file::{DEFAULT_BATCH_TIMEOUTS, SpecFile};
 use bench_data::spec::{Limits, RunSpec, SweepSpec};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::value_list::ValueList;
-use bench_source::{Profile, Purpose, Recipe, Source};
+use bench_source::{Profile, Purpose, Recipe, Source, Trust};
 use bench_sweep::campaign::sweep::{
     self, Event, Existing, KeptNode, Observer, Options, StoredSweep,
 };
@@ -84,7 +84,14 @@ impl Project {
             command: None,
             bin: None,
         };
-        let mut source = Source::open(recipe, Purpose::default(), Profile::Release, true).unwrap();
+        let mut source = Source::open(
+            recipe,
+            Purpose::default(),
+            Profile::Release,
+            Trust::Trusted,
+            true,
+        )
+        .unwrap();
         let mut table = SourceTable::default();
         let timeouts = if let Some(timeouts) = timeouts {
             source.select(&["FLUSH_MS".parse().unwrap()], &[]).unwrap();
@@ -171,7 +178,14 @@ impl Project {
     }
 
     fn node_with_timer(&self, recipe: Recipe<'_>) -> KeptNode {
-        let mut source = Source::open(recipe, Purpose::default(), Profile::Release, true).unwrap();
+        let mut source = Source::open(
+            recipe,
+            Purpose::default(),
+            Profile::Release,
+            Trust::Trusted,
+            true,
+        )
+        .unwrap();
         source.select(&["FLUSH_MS".parse().unwrap()], &[]).unwrap();
         let table = SourceTable {
             vary: source.anchors(&self.spec.first_run().unwrap().values()),

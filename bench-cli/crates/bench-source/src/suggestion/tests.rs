@@ -40,7 +40,13 @@ fn a_folder_without_a_program_is_a_usage_error_for_a_library_caller() {
         bin: None,
     };
 
-    let opened = Source::open(recipe, Purpose::default(), Profile::Release, true);
+    let opened = Source::open(
+        recipe,
+        Purpose::default(),
+        Profile::Release,
+        crate::Trust::Trusted,
+        true,
+    );
     let usage: UsageError = opened.unwrap_err().downcast().unwrap();
     assert!(usage.to_string().contains("--build COMMAND"), "{usage}");
 }

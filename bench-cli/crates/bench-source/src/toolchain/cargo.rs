@@ -16,7 +16,7 @@ use crate::linux::Needs;
 use crate::project::Project;
 use crate::snapshot::Snapshot;
 use crate::tree::{self, parent, read};
-use crate::{Profile, cache, references, shown, trust};
+use crate::{Profile, Trust, cache, references, shown};
 
 const WITHOUT_GIT: &str = "Cargo ran in a copy of the source, which has no .git. If build.rs needs that, let it go on \
     without, or let the node read BATCH_TIMEOUT_MS and give --bin instead of --source.";
@@ -61,7 +61,7 @@ struct Dependency {
 
 impl Metadata {
     /// Reads the workspace around `path`. Without dependencies, Cargo writes no lock file.
-    fn read(path: &Path) -> anyhow::Result<Metadata> {
+    fn read(path: &Path, trust: Trust) -> anyhow::Result<Metadata> {
         let folder = path
             .ancestors()
             .find(|above| above.join("Cargo.toml").exists());
@@ -73,7 +73,7 @@ impl Metadata {
         })?;
         let mut cargo = Command::new("cargo");
         cargo.args(["metadata", "--no-deps", "--format-version", "1"]);
-        if trust::may_run_tools_of_project() {
+        if trust == Trust::Trusted {
             cargo.current_dir(folder);
         } else {
             // The working directory selects the toolchain and Cargo's configuration.
@@ -96,10 +96,11 @@ impl Target {
 /// Returns the variables with which any Cargo that runs in `folder` writes only into `copy`. The user's settings may
 /// name folders that all copies would share.
 pub(super) fn folders_within(copy: &Path, folder: &Path) -> Vec<(&'static str, PathBuf)> {
+    // The user's build command is about to run in the project.
     let asked = folder
         .join("Cargo.toml")
         .exists()
-        .then(|| Metadata::read(folder).ok())
+        .then(|| Metadata::read(folder, Trust::Trusted).ok())
         .flatten();
     let target = asked
         .map(|metadata| metadata.target_directory)
@@ -111,7 +112,7 @@ pub(super) fn folders_within(copy: &Path, folder: &Path) -> Vec<(&'static str, P
 }
 
 /// Lists the main files of the binaries in `folder`, which has `files`.
-fn binaries(folder: &Path, files: &[PathBuf]) -> Vec<PathBuf> {
+pub(crate) fn binaries(folder: &Path, files: &[PathBuf], trust: Trust) -> Vec<PathBuf> {
     let has_main = |file: &&PathBuf| {
         file.extension().is_some_and(|extension| extension == "rs")
             && !file.ends_with("build.rs")
@@ -119,7 +120,7 @@ fn binaries(folder: &Path, files: &[PathBuf]) -> Vec<PathBuf> {
     };
     let mut mains: Vec<PathBuf> = files.iter().filter(has_main).cloned().collect();
     if let Some(metadata) = (!mains.is_empty())
-        .then(|| Metadata::read(folder).ok())
+        .then(|| Metadata::read(folder, trust).ok())
         .flatten()
     {
         let targets = || {
@@ -144,12 +145,12 @@ fn binaries(folder: &Path, files: &[PathBuf]) -> Vec<PathBuf> {
 
 impl Cargo {
     /// Describes the binary whose main file is `file`, or else the only binary of its package.
-    pub(crate) fn open(file: &Path) -> anyhow::Result<Project> {
+    pub(crate) fn open(file: &Path, trust: Trust) -> anyhow::Result<Project> {
         let Metadata {
             mut packages,
             workspace_root,
             ..
-        } = Metadata::read(file)?;
+        } = Metadata::read(file, trust)?;
         let folder_of = |package: &Package| {
             package
                 .manifest_path
@@ -191,7 +192,7 @@ impl Cargo {
         let mut next = 0;
         while let Some(path) = used.get(next).cloned() {
             if !packages.iter().any(|package| folder_of(package) == path) {
-                let other = Metadata::read(&path)?;
+                let other = Metadata::read(&path, trust)?;
                 roots.insert(other.workspace_root);
                 packages.extend(other.packages);
             }
@@ -340,10 +341,6 @@ fn modules(file: &Path, is_crate_root: bool) -> Vec<PathBuf> {
 }
 
 impl Toolchain for Cargo {
-    fn programs(folder: &Path, files: &[PathBuf]) -> Vec<PathBuf> {
-        binaries(folder, files)
-    }
-
     fn activity(&self) -> Option<String> {
         Some("cargo build (the first time, with all dependencies)".to_owned())
     }

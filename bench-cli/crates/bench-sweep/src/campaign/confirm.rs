@@ -11,6 +11,7 @@ use bench_data::spec::{Limits, Node, RunSpec, SweepSpec};
 use bench_harness::plural::{are, count};
 use bench_runner::options::shell;
 use bench_runner::options::usage::UsageError;
+use bench_source::Trust;
 
 use super::sweep::{KeptNode, StoredSweep};
 use crate::campaign::sweep::{Mismatch, Script};
@@ -114,9 +115,10 @@ pub fn is_another_build(sweep: &StoredSweep, directory: &Path) -> anyhow::Result
 fn is_other_code(sweep: &Path, fresh: &Path, node: &Node) -> bool {
     let measured = Code::read(sweep);
     let mut sameness = measured.compare(&Code::read(fresh));
-    // Releases differ in their digests of one source, but the source itself can be compared with each.
+    // Releases differ in their digests of one source, but the source itself can be compared with each. It is
+    // trusted, since the fresh runs have just executed it.
     if sameness == Sameness::Unknown
-        && let Ok(node) = KeptNode::from_stored(folder::build_in(fresh), node)
+        && let Ok(node) = KeptNode::from_stored(folder::build_in(fresh), node, Trust::Trusted)
         && let Some(source) = node.source()
     {
         sameness = measured.compare(&Code::Source(source));

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use bench_analysis::SweepRuns;
 use bench_data::spec::description::Build;
 use bench_data::spec::{Node, SweepSpec};
-use bench_source::{Profile, Provenance, Purpose, Recipe, Source};
+use bench_source::{Profile, Provenance, Purpose, Recipe, Source, Trust};
 
 use super::folder::build_in;
 use super::integrity::has_files_of_other_sweep;
@@ -99,7 +99,7 @@ fn find_source(
         challenge: spec.limits.last().and_then(|limits| limits.challenge),
         workload: runs.grid().first().map(|row| row.settings().workload),
     };
-    let mut source = match Source::open(recipe, purpose, Profile::Release, true) {
+    let mut source = match Source::open(recipe, purpose, Profile::Release, Trust::default(), true) {
         Ok(source) => source,
         Err(error) if with_constants.is_some() => return Today::Unreadable(error),
         Err(_) => return Today::Absent,

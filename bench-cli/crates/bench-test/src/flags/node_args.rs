@@ -12,7 +12,7 @@ use bench_runner::options::secrets;
 use bench_runner::options::setting_table::SettingDef;
 use bench_runner::options::template::{self, BATCH_TIMEOUT};
 use bench_runner::options::usage::{BATCH_TIMEOUT_VARIABLE, UsageError};
-use bench_source::{Conditions, Effort, Found, Profile, Purpose, Recipe, Source, Timer};
+use bench_source::{Conditions, Effort, Found, Profile, Purpose, Recipe, Source, Timer, Trust};
 use clap::{ArgGroup, Args};
 
 use super::shared::{BatcherArgs, BuildArgs, LaunchArgs, SourceArgs, variable};
@@ -133,7 +133,7 @@ impl NodeArgs {
         {
             bail!(UsageError::new(vary.without_values()));
         }
-        let mut source = Source::open(recipe, purpose, Profile::Debug, is_quiet)?;
+        let mut source = Source::open(recipe, purpose, Profile::Debug, Trust::Trusted, is_quiet)?;
         source.select(&self.source.vary, &[])?;
         let LaunchArgs {
             node_args,

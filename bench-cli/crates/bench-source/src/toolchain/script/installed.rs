@@ -6,9 +6,9 @@ use std::process::Command;
 use bench_runner::options::shell;
 use serde::Deserialize;
 
+use crate::Trust;
 use crate::cache::within;
 use crate::toolchain::output;
-use crate::trust;
 
 /// Most installers add such a package to `sys.path`. setuptools only records its folder.
 const QUESTION: &str = r#"
@@ -34,13 +34,13 @@ pub(super) struct Installed {
 }
 
 impl Installed {
-    pub(crate) fn ask(interpreter: &str) -> Installed {
+    pub(crate) fn ask(interpreter: &str, trust: Trust) -> Installed {
         let is_python = interpreter
             .rsplit('/')
             .next()
             .is_some_and(|name| name.starts_with("py"));
         let is_on_path = !interpreter.contains('/');
-        if !is_python || !(is_on_path || trust::may_run_tools_of_project()) {
+        if !is_python || !(is_on_path || trust == Trust::Trusted) {
             return Installed::default();
         }
         let mut python = Command::new(interpreter);

@@ -14,6 +14,7 @@ use bench_runner::options::shell;
 use self::imports::Modules;
 use self::installed::Installed;
 use super::{Build, Toolchain};
+use crate::Trust;
 use crate::cache::within;
 use crate::copy::Times;
 use crate::linux::Needs;
@@ -110,7 +111,7 @@ pub(crate) fn imported_modules(
 }
 
 impl Script {
-    pub(crate) fn open(script: &Path) -> anyhow::Result<Project> {
+    pub(crate) fn open(script: &Path, trust: Trust) -> anyhow::Result<Project> {
         let language = Language::of(script, read(script).as_bytes())
             .with_context(|| start::unknown_language(script))?;
         let interpreter = start::interpreter(script, language)?;
@@ -120,7 +121,7 @@ impl Script {
             (None, None)
         };
         let search_path = search_path(language).into_iter().chain(base).collect();
-        let installed = Installed::ask(&interpreter[0]);
+        let installed = Installed::ask(&interpreter[0], trust);
         let this = Script {
             script: script.to_owned(),
             language,

@@ -22,7 +22,7 @@ use bench_runner::options::start_date::StartDate;
 use bench_runner::options::value::Value;
 use bench_runner::options::value_list::ValueList;
 use bench_runner::program::{is_native, on_path};
-use bench_source::{Profile, Purpose, Source, loaded_files};
+use bench_source::{Profile, Purpose, Source, Trust, loaded_files};
 
 use crate::engine::programs::Programs;
 use crate::store::folder::COPY_FOLDER;
@@ -137,7 +137,7 @@ impl KeptNode {
     }
 
     /// Creates the state for `node` as a sweep has stored it.
-    pub fn from_stored(build: Build, node: &Node) -> anyhow::Result<KeptNode> {
+    pub fn from_stored(build: Build, node: &Node, trust: Trust) -> anyhow::Result<KeptNode> {
         let (Node::Program(path), Some(table)) = (node, &build.source) else {
             return Ok(KeptNode::new(build, None));
         };
@@ -147,6 +147,7 @@ impl KeptNode {
             recipe,
             Purpose::default(),
             Profile::Release,
+            trust,
             recipe.command.is_none(),
         )?;
         source.select(&[], &table.vary)?;

@@ -11,7 +11,7 @@ use bench_runner::options::engine::ClockKind;
 use bench_runner::options::node::NodeCommand;
 use bench_runner::options::usage::UsageError;
 use bench_runner::runner::probe;
-use bench_source::{Purpose, Repository};
+use bench_source::{Purpose, Repository, Trust};
 
 use super::TestArgs;
 use crate::flags::node_args::NodeArgs;
@@ -38,7 +38,7 @@ impl Programs {
                 .source
                 .source
                 .as_deref()
-                .and_then(Repository::open)
+                .and_then(|path| Repository::open(path, Trust::Trusted))
         {
             return Programs::one_for_each(args, challenges, &repository);
         }
