@@ -136,6 +136,11 @@ impl Engine {
             parts.push(format!("{name}={}", shell::quote(value)));
         }
         parts.push(shell::join(&words));
+        if let Some(source) = &node.source {
+            // A path in the cache does not say which program it is. A line break would end the comment.
+            let flags = shell::join(&source.words()).replace(char::is_control, " ");
+            parts.push(format!("# built with {flags}"));
+        }
         Some(parts.join(" "))
     }
 
