@@ -255,6 +255,7 @@ fn print_recommendation(
     let Recommendation {
         configuration,
         sweep,
+        ..
     } = recommendation;
     // Scripts look for this line. A reader gets the answer once, at the end.
     if extent == Extent::Full || !std::io::stdout().is_terminal() {

@@ -70,7 +70,9 @@ fn tuned(grid: &SweepSpec, limits: &Limits, runs: usize, seed: u64) -> (SweepSpe
         minimize: Metric::MsgsPerOp,
         budget,
     };
-    let found = tune::run(&spec, &Options::new(place.path()).unwrap(), &mut ()).unwrap();
+    let options = Options::new(place.path()).unwrap();
+    let mut searches = tune::run_each(&spec, None, &options, &mut ()).unwrap();
+    let (_, found) = searches.found.remove(0);
     (
         found.recommended.unwrap().sweep,
         found.searched.records.len() + found.checks,

@@ -25,7 +25,9 @@
 //! | `partitions` | when to make the runs that prove a configuration correct, such as those with partitions |
 //! | `proposal` | where a search under Maelstrom starts, in place of its probes |
 //! | `search` | the probes and the checks within one series |
-//! | `check` | whether fresh runs confirm a value |
+//! | `tune` | the race of `tune`, which proposes a configuration in place of that search |
+//! | `checker` | how many fresh runs a proposed configuration gets, and what they show |
+//! | `check` | whether the figures of those runs confirm it |
 //! | `line` | which timeout the runs so far point to |
 //! | `loss` | whether a shorter timeout may stop the node from losing values |
 //! | `short_runs` | how long the initial run and a probe last |
@@ -33,6 +35,7 @@
 //! | `outlook` | what is expected after the next wave |
 
 pub mod check;
+mod checker;
 mod each_series;
 #[cfg(any(test, feature = "test-support"))]
 pub mod examples;
@@ -50,10 +53,12 @@ mod short_runs;
 mod steps;
 #[cfg(test)]
 mod tests;
+pub mod tune;
 mod wave;
 
 use std::borrow::Cow;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use bench_data::spec::defaults::are_default_timeouts;
 use bench_data::spec::file::DEFAULT_BATCH_TIMEOUTS;
@@ -68,17 +73,17 @@ pub(crate) use self::proposal::has_objection;
 pub use self::search::has_lost;
 use self::steps::Planner;
 pub use self::wave::{Batch, Wave};
-use crate::SweepRuns;
 use crate::conclusions::is_tried_with_partitions;
 use crate::grid_plan::PlanChange;
 use crate::runs::{Length, NodeVariant};
+use crate::{SweepRuns, Warning};
 
 /// What the user asks of a sweep.
 #[derive(Clone, Debug)]
 pub struct SweepRequest {
     /// The node and its settings.
     pub spec: SweepSpec,
-    /// Whether all runs of `spec` are wanted. They are not after `tune`, which has chosen among them.
+    /// Whether all runs of `spec` are wanted. They are not for `tune`, which chooses among them.
     pub wants_whole_grid: bool,
     /// How the command changes the plan of a stored sweep. `None` if it asks for the runs of `spec`.
     pub plan_change: Option<PlanChange>,
@@ -142,6 +147,11 @@ pub struct NextSteps {
     pub skip_reason: Option<SkipReason>,
     /// The variants whose search has ended.
     pub searched: Vec<NodeVariant>,
+    /// What to tell the user before `wave`.
+    pub notes: Vec<String>,
+    pub warnings: Vec<Warning>,
+    /// The time after which no further run of `wave` may start, because of a budget.
+    pub starts_within: Option<Duration>,
 }
 
 impl NextSteps {

@@ -72,12 +72,12 @@ impl Planner<'_> {
             wave,
             missing,
             runs_after: steps.iter().map(|(_, runs)| runs).sum(),
-            revisions: Vec::new(),
             has_runs_beyond_grid: self.request.has_runs_beyond_grid(),
             is_answered: self.is_answered,
             is_blocked: self.is_blocked,
             skip_reason: self.skip_reason,
             searched: self.searched,
+            ..NextSteps::default()
         }
     }
 

@@ -7,9 +7,12 @@ use super::steps::Planner;
 use super::{Batch, Halt, SweepRequest, Wave};
 use crate::Conclusions;
 use crate::proof::missing::{self, batches};
+use crate::proof::{Proof, prove};
 use crate::runs::{NodeVariant, Purpose};
 
-impl Planner<'_> {
+const NOTE: &str = "Testing with network partitions";
+
+impl<'a> Planner<'a> {
     /// Fills a wave of whole runs with those that the answer needs too, which saves a round.
     pub(super) fn add_further_runs(&self, wave: &mut Wave) -> anyhow::Result<()> {
         let Batch {
@@ -77,14 +80,33 @@ impl Planner<'_> {
         if !self.request.has_runs_beyond_grid() {
             return Ok(());
         }
+
+        let is_under_way = self.sweep.planning.is_some() && self.sweep.searched.is_empty();
+        self.explain_failures(is_under_way)
+    }
+
+    /// Makes the control runs and the [references](missing::reference) for the failures so far.
+    pub(super) fn explain_failures(&self, doubts_luck: bool) -> Result<(), Halt> {
         let spec = &self.request.spec;
         halt(missing::control(self.sweep, spec)?)?;
         if self.has_fault() || !self.request.can_search && !self.sweep.source_values.is_empty() {
             return Ok(());
         }
+        halt(missing::reference(self.sweep, spec, doubts_luck)?)
+    }
 
-        let is_under_way = self.sweep.planning.is_some() && self.sweep.searched.is_empty();
-        halt(missing::reference(self.sweep, spec, is_under_way)?)
+    /// Makes the runs that the proof of one checked configuration lacks, and returns what they prove.
+    pub(super) fn prove(&self, run: &RunSpec, limits: &Limits) -> Result<Proof<'a>, Halt> {
+        self.explain_failures(true)?;
+
+        let proof = prove(self.sweep, run, limits);
+        if matches!(proof, Proof::Proven | Proof::LacksPartitions) {
+            let variant = NodeVariant::ORIGINAL;
+            let runs = self.missing_partitions(variant, run, limits);
+            halt(missing::wave(NOTE, variant, &self.request.spec, &runs)?)?;
+            self.prove_as_written()?;
+        }
+        Ok(proof)
     }
 
     /// Returns whether the node has a bug on a healthy network, so that no search can help.
@@ -133,12 +155,7 @@ impl Planner<'_> {
                 }
             }
         }
-        halt(missing::wave(
-            "Testing with network partitions",
-            variant,
-            spec,
-            &runs,
-        )?)
+        halt(missing::wave(NOTE, variant, spec, &runs)?)
     }
 
     /// Runs a node that has no timeout to choose with partitions, whatever its figures. A loss is what it must hear first.

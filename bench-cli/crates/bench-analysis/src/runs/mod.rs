@@ -263,6 +263,10 @@ impl SweepRuns {
         self.grid.push(row);
     }
 
+    pub(crate) fn set_rows(&mut self, rows: impl Iterator<Item = RunRecord>) {
+        self.grid = rows.collect();
+    }
+
     /// Adds the last attempts of runs that followed the grid.
     pub fn add(&mut self, purpose: Purpose, records: impl IntoIterator<Item = RunRecord>) {
         let variant = self.variant;

@@ -1,79 +1,13 @@
 //! Reads the folders in which `tune` and `confirm` have checked a recommendation.
 
 use std::collections::HashSet;
-use std::path::Path;
 
-use bench_analysis::advice::{Assessed, Verdict};
 use bench_analysis::runs::RunCount;
-use bench_analysis::{Advice, Series};
 use bench_data::record::RunRecord;
-use bench_data::spec::{Limits, Names, SweepSpec};
+use bench_data::spec::SweepSpec;
 
 use super::SweepFolder;
 use super::code::{Code, Sameness};
-
-/// Assesses a configuration, and names it by the parameters that varied among the `searched` runs. Only the `fresh` runs
-/// of its check count: those of the search made it the winner, and so are luckier than the next run.
-pub(crate) fn assess<'a>(
-    fresh: &'a [RunRecord],
-    searched: impl Iterator<Item = &'a RunRecord>,
-    limits: &Limits,
-) -> Option<Assessed> {
-    let assessed = Advice::on(&Series::group(fresh), limits)
-        .assessed
-        .into_iter()
-        .next()?;
-    let run = &fresh[0].run;
-    let searched = searched
-        .map(|record| &record.run)
-        .filter(|other| other.engine == run.engine);
-    let names = Names::among(searched.chain([run]).collect::<Vec<_>>());
-    let x = names.axis.number(run).unwrap_or(assessed.x);
-    Some(Assessed {
-        series: names.series(run),
-        x,
-        label: names.axis.label(run),
-        ..assessed
-    })
-}
-
-/// A check that is stored in the folder of a search.
-#[derive(Clone, Debug)]
-pub(crate) struct StoredCheck {
-    /// The name of the check's folder.
-    pub(crate) folder: String,
-    pub(crate) is_confirmed: bool,
-}
-
-/// Reads the checks of the search in `directory`, whose own runs are `searched`, and assesses them as the
-/// search did. A folder that holds no search has none.
-pub(crate) fn stored_checks(
-    directory: &Path,
-    searched: &[RunRecord],
-    limits: &Limits,
-) -> Vec<StoredCheck> {
-    let sweep = SweepFolder::open(directory);
-    let manifest = sweep.manifest().ok().flatten();
-    let read = |folder: String| {
-        let checked = sweep.part(&folder).rows().ok()?;
-        let configuration = assess(&checked, searched.iter(), limits)?;
-        let is_confirmed = match manifest
-            .as_ref()
-            .filter(|manifest| manifest.tuned == Some(limits.clone()))
-        {
-            Some(manifest) => manifest
-                .confirmed
-                .iter()
-                .any(|confirmed| confirmed.check == Path::new(&folder)),
-            None => configuration.verdict == Verdict::Pass,
-        };
-        Some(StoredCheck {
-            folder,
-            is_confirmed,
-        })
-    };
-    sweep.checks().into_iter().filter_map(read).collect()
-}
 
 /// Returns whether the runs in `part` have measured the same node as the `rows` of `sweep`.
 pub(crate) fn belongs_to(part: &SweepFolder, rows: &[RunRecord], sweep: &SweepFolder) -> bool {

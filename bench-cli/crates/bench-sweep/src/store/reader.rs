@@ -20,8 +20,10 @@ use std::collections::HashSet;
 use std::path::{Component, Path, PathBuf};
 
 use bench_analysis::SweepRuns;
+use bench_analysis::advice::Verdict;
 use bench_analysis::conclusions::is_tried_with_partitions;
 use bench_analysis::grid_plan::GridPlan;
+use bench_analysis::plan::tune::assess_check;
 use bench_analysis::runs::{
     Check, Confirmation, Length, NodeVariant, PatchBase, Purpose, RunCount, Searcher, StoredAttempt,
 };
@@ -395,8 +397,8 @@ impl Reader<'_> {
 
     fn add_manifest(&mut self, spec: &SweepSpec) {
         let mut manifest = self.or_note(self.folder.manifest()).unwrap_or_default();
-        if manifest.tuned.is_none() && !self.folder.checks().is_empty() {
-            derive_from_checks(&mut manifest, &self.folder.path(), spec, self.runs.grid());
+        if manifest.tuned.is_none() {
+            derive_from_checks(&mut manifest, self.folder, spec);
         }
         for Confirmed {
             check,
@@ -487,20 +489,20 @@ impl Reader<'_> {
 }
 
 /// Completes the manifest of a `tune` that has stored no result, from the verdicts of its checks.
-fn derive_from_checks(
-    manifest: &mut Manifest,
-    directory: &Path,
-    spec: &SweepSpec,
-    searched: &[RunRecord],
-) {
+fn derive_from_checks(manifest: &mut Manifest, sweep: &SweepFolder, spec: &SweepSpec) {
     let Some(limits) = spec.limits.first() else {
         return;
     };
-    for check in checks::stored_checks(directory, searched, limits) {
+    for check in sweep.checks() {
+        let fresh = sweep.part(&check).rows().unwrap_or_default();
+        let Some(assessed) = assess_check(&fresh, std::iter::empty(), limits) else {
+            continue;
+        };
+
         manifest.tuned = Some(limits.clone());
-        if check.is_confirmed {
+        if assessed.verdict == Verdict::Pass {
             manifest.confirm(Confirmed {
-                check: check.folder.into(),
+                check: check.into(),
                 scenario: String::new(),
                 limits: limits.clone(),
             });

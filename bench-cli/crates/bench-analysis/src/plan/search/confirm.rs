@@ -8,14 +8,13 @@ use bench_data::spec::{Limits, SweepSpec};
 use super::next_timeout::last_chance;
 use super::{Found, Search, full_runs_at};
 use crate::passing::{CLEAR_MISS, Judge, NextRun};
-use crate::plan::check::{
-    FRESH_RUNS, MAX_CHECKS, Room, Ruling, awaits_repetition, is_inconclusive, rule,
-};
+use crate::plan::check::{FRESH_RUNS, MAX_CHECKS, Room, awaits_repetition};
+use crate::plan::checker::{self, Checker, Outcome, Size};
 use crate::plan::line::{Aim, Line, Sample, rounded_down};
 use crate::plan::wave::at_timeouts;
-use crate::plan::{Batch, Halt, Revision, Wave};
+use crate::plan::{Halt, Revision, Wave};
 use crate::proof::{Proof, prove};
-use crate::runs::{Check, NodeVariant, Purpose};
+use crate::runs::{Check, NodeVariant};
 
 /// After so many failed checks, only the source's own timeout is left to try.
 const MAX_FAILED_CHECKS: usize = 2;
@@ -208,7 +207,6 @@ impl<'a> Search<'a> {
         let ms = check.timeout_ms();
         let is_contradicted = self.source_timeout_ms != Some(ms) && self.is_contradicted(ms, known);
         if is_contradicted
-            || self.is_beyond_delay(ms)
             || matches!(
                 prove(self.sweep, &check.planned()?, &self.limits),
                 Proof::Rejected(_)
@@ -217,24 +215,18 @@ impl<'a> Search<'a> {
         {
             return Ok(false);
         }
-        if is_inconclusive(&check.runs, &self.limits)
-            && !self.sweep.has_confirmed(self.variant, check)
-        {
-            return Err(Halt::Inconclusive);
-        }
 
-        match rule(&check.runs, self.room(ms, line), &self.limits, judge) {
-            Ruling::NeedsMoreRuns => {
-                let longer =
-                    at_timeouts(&check.spec, &[ms], check.spec.grid.repetitions + FRESH_RUNS);
-                Err(Halt::Run(self.check_wave(
-                    longer,
-                    &check.folder,
-                    &check.runs,
-                )?))
-            }
-            Ruling::Confirmed => self.has_clean_runs(ms),
-            Ruling::Rejected => Ok(false),
+        let checker = Checker {
+            sweep: self.sweep,
+            variant: self.variant,
+            limits: &self.limits,
+            judge,
+            size: Size::Least,
+        };
+        match checker.complete(check, self.room(ms, line))? {
+            Outcome::Confirmed => Ok(true),
+            Outcome::TooFewCleanRuns => self.has_clean_runs(ms),
+            Outcome::TooFewRuns | Outcome::BeyondDelay(_) | Outcome::Rejected => Ok(false),
         }
     }
 
@@ -319,25 +311,7 @@ impl<'a> Search<'a> {
         folder: &Path,
         done: &[RunRecord],
     ) -> anyhow::Result<Wave> {
-        let mut runs = spec.runs()?;
-        runs.retain(|run| {
-            done.iter()
-                .all(|record| record.run.repetition != run.repetition)
-        });
-        let note = format!(
-            "Confirming {} ms{}",
-            spec.first_run()?.batch_timeout_ms().unwrap_or(0),
-            self.variant.suffix()
-        );
-        let batch = Batch::new(self.variant, Purpose::Check, spec, runs);
-        Ok(Wave::new(
-            note,
-            Batch {
-                folder: self.variant.folder().join(folder),
-                ends_at_miss: Some(self.limits.clone()),
-                ..batch
-            },
-        ))
+        checker::wave(self.variant, Size::Least, spec, folder, done)
     }
 }
 

@@ -3,7 +3,6 @@
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
-use anyhow::Context as _;
 use bench_analysis::SweepRuns;
 use bench_analysis::plan::{Batch, SweepRequest, Wave};
 use bench_analysis::runs::{NodeVariant, PartitionKind, Purpose};
@@ -14,7 +13,7 @@ use crate::campaign::sweep::{Ended, Event, Existing, Keep, Observer, Options, Ru
 use crate::store::resume::runs_to_repeat;
 use crate::store::{SweepFolder, folder};
 
-/// A wave of a sweep. Every wave opens the sweep's top folder, even if it has no runs there, because opening that
+/// A wave of `sweep` or `tune`. Every wave opens the sweep's top folder, even if it has no runs there, because opening that
 /// folder locks it and checks that the node has not changed.
 pub(super) struct SweepWave<'a> {
     request: &'a SweepRequest,
@@ -30,15 +29,23 @@ impl<'a> SweepWave<'a> {
         request: &'a SweepRequest,
         options: &'a Options,
     ) -> SweepWave<'a> {
+        let purpose = if request.wants_whole_grid {
+            Purpose::Grid
+        } else {
+            Purpose::Search
+        };
         let mut sweep_wave = SweepWave {
             request,
             options,
-            grid: Batch::new(
-                NodeVariant::ORIGINAL,
-                Purpose::Grid,
-                request.spec.clone(),
-                Vec::new(),
-            ),
+            grid: Batch {
+                folder: PathBuf::new(),
+                ..Batch::new(
+                    NodeVariant::ORIGINAL,
+                    purpose,
+                    request.spec.clone(),
+                    Vec::new(),
+                )
+            },
             in_subfolders: Vec::new(),
         };
         for batch in &wave.batches {
@@ -65,7 +72,7 @@ impl<'a> SweepWave<'a> {
         }
         let retries_failed = *existing == Existing::RetryFailed;
         let to_repeat = runs_to_repeat(attempts.grid(), retries_failed);
-        if !to_repeat.is_empty() {
+        if !to_repeat.is_empty() && self.request.wants_whole_grid {
             let slots: HashSet<_> = to_repeat.iter().map(RunSpec::slot).collect();
             let mut listed = self.request.listed_runs()?;
             listed.retain(|run| slots.contains(&run.slot()));
@@ -135,17 +142,19 @@ impl<'a> SweepWave<'a> {
     }
 
     fn wave_folders(&self) -> anyhow::Result<WaveFolders> {
-        let mut folders = wave_folders(&self.grid, &self.in_subfolders, self.options)?;
-        folders
-            .main
-            .plan_change
-            .clone_from(&self.request.plan_change);
-        Ok(folders)
+        let main = FolderRuns {
+            plan_change: self.request.plan_change.clone(),
+            ..folder_runs(&self.grid, self.options)?
+        };
+        let others = (self.in_subfolders.iter())
+            .map(|batch| folder_runs(batch, self.options))
+            .collect::<anyhow::Result<_>>()?;
+        Ok(WaveFolders { main, others })
     }
 }
 
 /// Creates or opens the output folder for `request`, without executing any run.
-pub(super) fn open(
+pub(crate) fn open(
     request: &SweepRequest,
     options: &Options,
     preflight: Preflight,
@@ -164,27 +173,6 @@ impl Observer for OnlyWarnings<'_> {
             _ => Ok(()),
         }
     }
-}
-
-/// Executes a wave of `tune`, which has no grid, and returns how its first batch has ended.
-pub(crate) fn execute_for_tune(
-    wave: &Wave,
-    options: &Options,
-    preflight: Preflight,
-    observer: &mut dyn Observer,
-) -> anyhow::Result<Ended> {
-    let (main, others) = wave.batches.split_first().context("a wave has no batch")?;
-    wave_folders(main, others, options)?.execute(&options.directory, preflight, observer)
-}
-
-fn wave_folders(main: &Batch, others: &[Batch], options: &Options) -> anyhow::Result<WaveFolders> {
-    Ok(WaveFolders {
-        main: folder_runs(main, options)?,
-        others: others
-            .iter()
-            .map(|batch| folder_runs(batch, options))
-            .collect::<anyhow::Result<_>>()?,
-    })
 }
 
 /// Where a batch is stored.

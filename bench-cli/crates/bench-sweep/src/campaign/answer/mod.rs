@@ -8,7 +8,7 @@ pub(crate) mod batches;
 mod patches;
 
 pub mod simulation;
-mod waves;
+pub(crate) mod waves;
 
 use std::time::Duration;
 
@@ -23,7 +23,7 @@ use bench_source::{Source, relative};
 pub use self::patches::PatchState;
 use self::simulation::Simulation;
 use super::sweep::{Ended, Existing, Observer, Options, SweepResult};
-use super::tune::{self, Searches};
+use super::tune::Searches;
 use crate::campaign::sweep::in_session;
 use crate::store::manifest::{self, Confirmed, Manifest};
 use crate::store::{
@@ -245,7 +245,7 @@ pub fn adopt(searches: &Searches, limits: &Limits, options: &Options) -> anyhow:
             manifest
                 .confirmed
                 .extend(result.recommended.as_ref().map(|answer| Confirmed {
-                    check: tune::check_folder(&attempts.checks, &answer.sweep),
+                    check: answer.check.clone(),
                     scenario: scenario.flags.clone(),
                     limits: answer.sweep.limits[0].clone(),
                 }));

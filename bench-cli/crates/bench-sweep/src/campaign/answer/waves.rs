@@ -1,8 +1,11 @@
-//! The loop of a sweep on one engine: plan a wave, execute it, and store what it has shown.
+//! The loop of `sweep` and `tune`: plan a wave, execute it, and store what it has shown.
+
+use std::time::Instant;
 
 use bench_analysis::SweepRuns;
 use bench_analysis::plan::{NextSteps, SweepRequest, Wave, plan};
 use bench_analysis::runs::Purpose;
+use bench_data::spec::RunSpec;
 
 use super::batches::SweepWave;
 use super::{Narrator, attempts_so_far, read, store};
@@ -13,13 +16,62 @@ use crate::supervise::stop::Stop;
 /// The search skips at most this many timeouts at which the node fails to build. More suggest a broken build.
 const MAX_UNBUILDABLE: usize = 12;
 
+/// Chooses the waves of a command, and stores what they have shown.
+pub(crate) trait Planning {
+    fn request(&self) -> &SweepRequest;
+
+    fn plan(&mut self, attempts: &SweepRuns) -> anyhow::Result<NextSteps>;
+
+    fn store(
+        &self,
+        next_steps: &NextSteps,
+        attempts: &mut SweepRuns,
+        options: &Options,
+    ) -> anyhow::Result<()>;
+
+    /// Removes what `--force` has left of the earlier folder. The first wave has opened the new one by now.
+    fn remove_replaced(&mut self) -> anyhow::Result<()> {
+        Ok(())
+    }
+}
+
+impl Planning for &SweepRequest {
+    fn request(&self) -> &SweepRequest {
+        self
+    }
+
+    fn plan(&mut self, attempts: &SweepRuns) -> anyhow::Result<NextSteps> {
+        plan(self, attempts)
+    }
+
+    fn store(
+        &self,
+        next_steps: &NextSteps,
+        attempts: &mut SweepRuns,
+        options: &Options,
+    ) -> anyhow::Result<()> {
+        store(self, next_steps, attempts, options)
+    }
+}
+
 pub(super) fn run(
-    request: &SweepRequest,
+    mut request: &SweepRequest,
+    options: &Options,
+    narrator: &mut dyn Narrator,
+) -> anyhow::Result<(Ended, NextSteps)> {
+    run_with(&mut request, options, narrator)
+}
+
+pub(crate) fn run_with(
+    planning: &mut dyn Planning,
     options: &Options,
     narrator: &mut dyn Narrator,
 ) -> anyhow::Result<(Ended, NextSteps)> {
     let mut unbuildable_ms = Vec::new();
-    let mut ended = run_first(request, options, &mut unbuildable_ms, narrator)?;
+    let mut ended = run_first(planning, options, &mut unbuildable_ms, narrator)?;
+    if !has_no_folder(&ended) {
+        planning.remove_replaced()?;
+    }
 
     let options = &Options {
         existing: Existing::Resume,
@@ -27,9 +79,8 @@ pub(super) fn run(
     };
     let mut progress_before = None;
     loop {
-        // If the user stopped the sweep while the nodes were being built, no folder is open and nothing can be stored.
-        if ended.sweep.stopped && ended.sweep.records.is_empty() {
-            return Ok((ended, plan(request, &attempts_so_far(options))?));
+        if has_no_folder(&ended) {
+            return Ok((ended, planning.plan(&attempts_so_far(options))?));
         }
 
         let mut attempts = read(&ended.sweep, options);
@@ -41,11 +92,15 @@ pub(super) fn run(
         }
         update_ignored(&mut attempts, &ended);
         attempts.log_blames();
-        let next_steps = plan(request, &attempts)?;
-        store(request, &next_steps, &mut attempts, options)?;
+        let next_steps = planning.plan(&attempts)?;
+        planning.store(&next_steps, &mut attempts, options)?;
 
-        let progress = attempts.attempts().len() + unbuildable_ms.len();
-        let is_stuck = progress_before.replace(progress) == Some(progress);
+        // A resumed race passes through its stored rounds without a new attempt, but never asks for the same runs twice.
+        let planned = next_steps.wave.iter().flat_map(Wave::runs);
+        let planned: Vec<RunSpec> = planned.map(|(_, run)| run.clone()).collect();
+        let progress = Some((attempts.attempts().len() + unbuildable_ms.len(), planned));
+        let is_stuck = progress == progress_before;
+        progress_before = progress;
         if !matches!(ended.end, End::Finished) || is_stuck {
             return Ok((ended, next_steps));
         }
@@ -55,9 +110,10 @@ pub(super) fn run(
             return Ok((ended, next_steps));
         };
 
-        match SweepWave::new(wave, request, options).execute(Preflight::Skip, narrator) {
+        let options = &within_budget(options, &next_steps);
+        match SweepWave::new(wave, planning.request(), options).execute(Preflight::Skip, narrator) {
             // This wave was stopped before it returned any rows. Keep those of the earlier waves for the report.
-            Ok(stopped) if stopped.sweep.stopped && stopped.sweep.records.is_empty() => {
+            Ok(stopped) if has_no_folder(&stopped) => {
                 ended = Ended {
                     sweep: SweepResult {
                         stopped: true,
@@ -69,6 +125,19 @@ pub(super) fn run(
             Ok(finished) => ended = finished,
             Err(error) => skip_unbuildable(error, wave, options, &mut unbuildable_ms, narrator)?,
         }
+    }
+}
+
+/// Returns whether the user has stopped a wave while its nodes were being built, so that nothing can be stored.
+fn has_no_folder(ended: &Ended) -> bool {
+    ended.sweep.stopped && ended.sweep.records.is_empty()
+}
+
+fn within_budget(options: &Options, next_steps: &NextSteps) -> Options {
+    let latest_start = next_steps.starts_within.map(|time| Instant::now() + time);
+    Options {
+        latest_start: latest_start.or(options.latest_start),
+        ..options.clone()
     }
 }
 
@@ -86,7 +155,7 @@ fn update_ignored(attempts: &mut SweepRuns, ended: &Ended) {
 
 /// Executes the first wave, which also opens the folder and repeats the runs that have no result.
 fn run_first(
-    request: &SweepRequest,
+    planning: &mut dyn Planning,
     options: &Options,
     unbuildable_ms: &mut Vec<u64>,
     narrator: &mut dyn Narrator,
@@ -94,11 +163,12 @@ fn run_first(
     let mut attempts = attempts_so_far(options);
     loop {
         attempts.unbuildable_ms.clone_from(unbuildable_ms);
-        let next_steps = plan(request, &attempts)?;
+        let next_steps = planning.plan(&attempts)?;
         narrator.planned(&next_steps, None)?;
 
+        let options = &within_budget(options, &next_steps);
         let wave = next_steps.wave.unwrap_or_default();
-        let mut first = SweepWave::new(&wave, request, options);
+        let mut first = SweepWave::new(&wave, planning.request(), options);
         first.add_retries(&attempts)?;
         // A finished sweep needs neither Maelstrom nor its tools.
         let preflight = if first.has_runs() {
@@ -129,7 +199,9 @@ fn skip_unbuildable(
     }
 
     for (batch, run) in wave.runs() {
-        let is_listed = batch.purpose == Purpose::Grid && !batch.variant.tree4;
+        // Neither the grid nor the race of `tune` can do without its rows.
+        let is_listed = batch.purpose == Purpose::Grid && !batch.variant.tree4
+            || batch.folder.as_os_str().is_empty();
         let is_chosen =
             !is_listed && !batch.variant.batcher && !run.has_values(&node.source_values());
         if is_chosen

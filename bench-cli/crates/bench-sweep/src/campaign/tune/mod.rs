@@ -1,73 +1,49 @@
-//! Finds the best configuration within limits. Configurations race against each other, and the winner is then
-//! checked with fresh runs.
+//! Finds the best configuration within limits. The [planner](bench_analysis::plan::tune) chooses the runs, and the loop
+//! of `sweep` executes them.
 //!
-//! ```text
-//! SweepSpec ─► Space ─► Race ── next runs ──► a wave ──► DIR/sweep.csv ──► Race …
-//!                        └──── winner ──► a wave ──► DIR/check-1 ──► confirmed, or back to the race
-//! ```
-//!
-//! The next runs depend only on the records so far. Repeating the command therefore resumes an interrupted
-//! search: it requests the same runs, and skips those that are already on disk.
+//! The runs of the race are the rows of `sweep.csv`, and each check has a folder `check-N`.
 //!
 //! | module | what it does |
 //! |---|---|
 //! | `scenarios` | gives each combination of settings its own search |
-//! | `space` | defines the configurations to choose from |
-//! | `race` | decides what to measure next |
-//! | `rounds` | runs the race and checks its leader in turn |
 //! | `reuse` | starts from the runs of an earlier sweep |
-//! | `progress` | reports the runs so far and the best result |
-//! | `check` | confirms or refutes the leader |
-//! | `proof` | proves the confirmed leader correct, as `sweep` does |
-//! | `confirmed` | keeps what an earlier command has confirmed, until something better is |
-//! | `no_result` | ends a search whose runs say nothing about the node |
+//! | `progress` | reports what the planner does, and counts the time that a budget has used |
 //! | `edge` | notices a winner at the end of its range |
-//! | `budget` | tracks the runs or time that remain |
 
-mod budget;
-mod check;
-mod confirmed;
 mod edge;
-mod no_result;
 mod progress;
-mod proof;
-mod race;
 mod reuse;
-mod rounds;
 mod scenarios;
-mod space;
 
 use std::collections::HashSet;
 use std::num::NonZeroUsize;
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::ensure;
 use bench_analysis::SweepRuns;
-use bench_analysis::advice::{Assessed, PROOF};
-use bench_analysis::passing::Judge;
+use bench_analysis::advice::PROOF;
 use bench_analysis::plan::check::FRESH_RUNS;
-use bench_analysis::plan::{Batch, Wave};
-use bench_analysis::runs::{Check, Purpose, Searcher};
-use bench_data::record::{Metric, RunRecord};
-use bench_data::spec::{Grid, Limits, Node, RunSpec, SweepSpec};
+pub use bench_analysis::plan::tune::{Budget, Ending, Recommendation};
+use bench_analysis::plan::tune::{Clock, Space, Tuner, Tuning};
+use bench_analysis::plan::{NextSteps, SweepRequest};
+use bench_analysis::runs::Searcher;
+use bench_data::record::Metric;
+use bench_data::spec::{Grid, Limits, Node, SweepSpec};
 use bench_harness::plural::count;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::usage::UsageError;
 use bench_runner::parallel::cores;
 
-pub use self::budget::Budget;
-pub(super) use self::check::check_folder;
 pub use self::edge::Edge;
-use self::progress::Relay;
-use self::race::{Cost, Race};
+use self::progress::{Progress, time_spent};
 pub use self::scenarios::{Scenario, Searches, run_each};
-use self::space::Space;
-use super::answer::batches;
-use super::sweep::{self, Existing, Observer, Options, StoredSweep, SweepResult};
-use crate::campaign::sweep::in_session;
-use crate::campaign::sweep::wave_folders::Preflight;
-use crate::engine::{Backend, Engine};
-use crate::store::{attempts_table, folder, read_runs_so_far, read_runs_with_grid};
+use super::answer::attempts_so_far;
+use super::answer::waves::{self, Planning};
+use super::sweep::{self, EarlyStop, End, Existing, Observer, Options, StoredSweep, SweepResult};
+use crate::engine::Engine;
+use crate::store::{attempts_table, folder, remove_entry};
+use crate::supervise::stop::Stop;
 
 /// The input to a search.
 #[derive(Clone, Debug)]
@@ -83,17 +59,6 @@ pub struct TuneSpec {
     pub budget: Option<Budget>,
 }
 
-/// Why a search ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Ending {
-    /// Further runs are unlikely to confirm a better configuration.
-    Settled,
-    /// The budget is used up.
-    Budget,
-    /// The user stopped the search.
-    Interrupted,
-}
-
 /// The result of a search.
 #[derive(Clone, Debug)]
 pub struct TuneResult {
@@ -106,15 +71,6 @@ pub struct TuneResult {
     pub searched: SweepResult,
     /// The total number of runs spent on checks.
     pub checks: usize,
-}
-
-/// A configuration that meets the limits.
-#[derive(Clone, Debug)]
-pub struct Recommendation {
-    /// The configuration, with the predictions from the runs that confirmed it.
-    pub configuration: Assessed,
-    /// A sweep that runs only this configuration.
-    pub sweep: SweepSpec,
 }
 
 /// The size and estimated cost of a search, computed before it starts.
@@ -161,10 +117,6 @@ impl TuneSpec {
         search
     }
 
-    fn space(&self, options: &Options) -> Space {
-        Space::new(&self.search(), &options.kept_node.source_values())
-    }
-
     /// Estimates the size and duration of the search, without running anything.
     ///
     /// # Errors
@@ -199,7 +151,7 @@ impl TuneSpec {
         let first_look =
             |budget: Budget| (FIRST_ROUND_SHARE * budget.runs(likely, each) as f64) as usize;
         let most = self.budget.map_or(FIRST_CONFIGURATIONS, first_look).max(1);
-        let first = self.space(options).coarse(most).len();
+        let first = Space::new(&search, &options.kept_node.source_values()).first_round_size(most);
         Ok(Outlook {
             engine: search.engine,
             most,
@@ -212,36 +164,8 @@ impl TuneSpec {
     }
 }
 
-/// Runs one search, which chooses among all listed values, including those of settings. Replacing an earlier search
-/// also removes its checks.
-///
-/// # Errors
-/// If a run cannot be executed, or the folder holds a different search.
-pub fn run(
-    spec: &TuneSpec,
-    options: &Options,
-    observer: &mut impl Observer,
-) -> anyhow::Result<TuneResult> {
-    run_from(spec, None, options, observer)
-}
-
-/// Like [`run`], but reuses the runs of the earlier sweep `given` that have the same settings and the same
-/// build of the node. Reused runs do not count against the budget.
-///
-/// # Errors
-/// As [`run`].
-pub(crate) fn run_from(
-    spec: &TuneSpec,
-    given: Option<&StoredSweep>,
-    options: &Options,
-    observer: &mut impl Observer,
-) -> anyhow::Result<TuneResult> {
-    in_session(options, || {
-        search(spec, &spec.sweep.grid, given, options, observer)
-    })
-}
-
-/// Runs a search in a folder that it may share with other searches of the grid `whole`.
+/// Runs a search in a folder that it may share with other searches of the grid `whole`. It reuses the runs of the
+/// earlier sweep `given` that have the same settings and the same build of the node.
 fn search(
     spec: &TuneSpec,
     whole: &Grid,
@@ -249,163 +173,135 @@ fn search(
     options: &Options,
     observer: &mut dyn Observer,
 ) -> anyhow::Result<TuneResult> {
-    let mut search = Tuner::new(spec, whole, options, observer)?;
-    if search.resumes() {
-        search.take_attempts(read_runs_so_far(&options.directory)?);
-        search.confirmed_before = search.recall();
-    }
-    if let Some(given) = given {
-        search.reuse(given)?;
-    }
+    let mut search = Search::new(spec, whole, options)?;
+    let reused = match given {
+        Some(given) => search.reuse(given, observer)?,
+        None => HashSet::new(),
+    };
+
     if let Some(Budget::Time(time)) = spec.budget {
-        search.ends = Some(Instant::now() + time.saturating_sub(search.spent_before()));
+        let spent = time_spent(spec, &attempts_so_far(&search.options), &reused);
+        search.ends = Instant::now() + time.saturating_sub(spent);
     }
-    let ending = search.race_and_check()?;
-    let ending = search.conclude(ending)?;
-    let stopped = ending == Ending::Interrupted;
-    search.attempts.missing_data.unfinished_search = stopped.then_some(Searcher::Tune);
-    let records = search.attempts.grid().to_vec();
-    // A search that is stopped during its first build has not opened its folder yet.
-    if !stopped || !records.is_empty() {
-        attempts_table::write(&options.directory, &search.attempts)?;
+
+    let options = search.options.clone();
+    let (ended, _) = waves::run_with(&mut search, &options, &mut Progress(observer))?;
+    if let End::StoppedEarly(EarlyStop::Ignored(ignored)) = ended.end {
+        return Err(ignored.into());
     }
+
+    let tuner = &search.tuner;
+    let ending = match tuner.ending() {
+        Some(ending) => ending,
+        None if search.is_stopped() => Ending::Interrupted,
+        None => Ending::Settled,
+    };
     Ok(TuneResult {
-        recommended: search.confirmed.take(),
+        recommended: tuner.recommended.clone(),
         ending,
-        tried: search.race.candidates.len(),
-        checks: search.race.checked,
+        tried: tuner.configurations_tried(),
+        checks: tuner.runs_of_checks(),
         searched: SweepResult {
-            planned: records.len(),
-            spec: search.tried(),
-            records,
-            stopped,
+            spec: tuner.request().spec.clone(),
+            planned: ended.sweep.records.len(),
+            records: ended.sweep.records,
+            stopped: ending == Ending::Interrupted,
         },
     })
 }
 
-/// A search in progress.
-struct Tuner<'a> {
-    spec: &'a TuneSpec,
-    /// The values of all searches that share the folder.
-    whole: &'a Grid,
+/// Connects the planner to the folder and the clock.
+struct Search {
+    tuner: Tuner,
     options: Options,
     outlook: Outlook,
-    race: Race,
-    /// What the folder holds.
-    attempts: SweepRuns,
-    observer: &'a mut dyn Observer,
-    confirmed: Option<Recommendation>,
-    /// The identities of the runs that come from an earlier sweep.
-    reused: HashSet<RunSpec>,
-    /// The runs of each check.
-    checks: Vec<Vec<RunRecord>>,
-    confirmed_before: Option<Check>,
-    ruled_out: Vec<proof::RuledOut>,
+    /// The checks of the search that `--force` replaces.
+    replaced_checks: Vec<PathBuf>,
     /// The instant at which a time budget runs out.
-    ends: Option<Instant>,
-    /// Whether the first check needs preflight checks of its own, because the race does not start Maelstrom.
-    is_maelstrom_unchecked: bool,
+    ends: Instant,
 }
 
-impl<'a> Tuner<'a> {
-    fn new(
-        spec: &'a TuneSpec,
-        whole: &'a Grid,
-        options: &Options,
-        observer: &'a mut dyn Observer,
-    ) -> anyhow::Result<Tuner<'a>> {
-        // Validate first, so that a problem that would prevent the final check is reported before the search.
+impl Search {
+    /// Fails now if a problem would prevent the final check.
+    fn new(spec: &TuneSpec, whole: &Grid, options: &Options) -> anyhow::Result<Search> {
         let outlook = spec.outlook(options)?;
-        let is_maelstrom_unchecked = options.preflight
+        if options.preflight
             && spec.sweep.engine == EngineKind::Maelstrom
-            && outlook.engine != EngineKind::Maelstrom;
-        if is_maelstrom_unchecked {
+            && outlook.engine != EngineKind::Maelstrom
+        {
             sweep::ensure_maelstrom_works(&spec.sweep, options)?;
         }
 
-        let spawns_process = Backend::new(outlook.engine, &spec.sweep.node).spawns_process();
-        let cost = if spawns_process {
-            Cost::Seconds
-        } else {
-            Cost::Milliseconds
+        let mut replaced_checks = Vec::new();
+        if options.existing == Existing::Replace {
+            replaced_checks = folder::check_folders(&options.directory);
+            folder::ensure_owned_by_sweep(&options.directory, &replaced_checks)?;
+        }
+
+        let tuning = Tuning {
+            spec: spec.search(),
+            whole: whole.clone(),
+            source_values: options.kept_node.source_values(),
+            check_engine: spec.sweep.engine,
+            limits: spec.limits.clone(),
+            minimize: spec.minimize,
+            budget: spec.budget,
+            first_round: outlook.most,
         };
-        Ok(Tuner {
-            spec,
-            whole,
+        Ok(Search {
+            tuner: Tuner::new(tuning, &attempts_so_far(options)),
             options: options.clone(),
             outlook,
-            race: Race::new(spec.space(options), &spec.limits, spec.minimize, cost),
-            attempts: SweepRuns::default(),
-            observer,
-            confirmed: None,
-            reused: HashSet::new(),
-            checks: Vec::new(),
-            confirmed_before: None,
-            ruled_out: Vec::new(),
-            ends: None,
-            is_maelstrom_unchecked,
+            replaced_checks,
+            ends: Instant::now(),
         })
     }
 
-    /// Executes `batch`, whose runs are expected to take the time `each`. The first batch replaces an earlier search, if
-    /// the user has asked for that. Returns whether the user has stopped the search.
-    fn execute(&mut self, batch: Batch, each: Option<Duration>) -> anyhow::Result<bool> {
-        let directory = self.options.directory.clone();
-        let earlier = if self.resumes() {
-            Vec::new()
-        } else {
-            folder::check_folders(&directory)
-        };
-        if !self.resumes() {
-            folder::ensure_owned_by_sweep(&directory, &earlier)?;
+    fn is_stopped(&self) -> bool {
+        self.options.stop.current() != Stop::No
+    }
+}
+
+impl Planning for Search {
+    fn request(&self) -> &SweepRequest {
+        self.tuner.request()
+    }
+
+    fn plan(&mut self, attempts: &SweepRuns) -> anyhow::Result<NextSteps> {
+        // The planner would take the part of an interrupted wave for all of it.
+        if self.is_stopped() {
+            return Ok(NextSteps::default());
         }
-        let purpose = batch.purpose;
-        let preflight = if purpose == Purpose::Check && self.is_maelstrom_unchecked {
-            self.is_maelstrom_unchecked = false;
-            Preflight::Check
-        } else {
-            Preflight::from_options(&self.options)
+
+        let pacing = self.options.measured_jobs.get();
+        let jobs = pacing.and_then(|pacing| pacing.jobs.now);
+        let clock = Clock {
+            time_left: self.ends.saturating_duration_since(Instant::now()),
+            jobs: jobs.map_or(self.outlook.jobs, NonZeroUsize::get),
+            expected: self.outlook.each,
         };
-        let mut relay = Relay {
-            observer: self.observer,
-            each,
-            has_runs: !batch.runs.is_empty(),
-        };
-        let ended =
-            batches::execute_for_tune(&Wave::new("", batch), &self.options, preflight, &mut relay)?
-                .sweep;
-        if ended.stopped && ended.records.is_empty() && !self.resumes() {
-            return Ok(true);
+        self.tuner.plan(attempts, clock)
+    }
+
+    fn store(
+        &self,
+        next_steps: &NextSteps,
+        attempts: &mut SweepRuns,
+        options: &Options,
+    ) -> anyhow::Result<()> {
+        if next_steps.wave.is_some() {
+            return Ok(());
         }
-        self.options.existing = Existing::Resume;
-        self.options.preflight = false;
+        let is_unfinished = self.tuner.ending().is_none();
+        attempts.missing_data.unfinished_search = is_unfinished.then_some(Searcher::Tune);
+        attempts_table::write(&options.directory, attempts)
+    }
+
+    fn remove_replaced(&mut self) -> anyhow::Result<()> {
         // The last check goes first, since no check is found behind a missing one.
-        for check in earlier.iter().rev() {
-            crate::store::remove_entry(check)?;
+        while let Some(check) = self.replaced_checks.pop() {
+            remove_entry(&check)?;
         }
-        self.take_attempts(match purpose {
-            Purpose::Check => read_runs_with_grid(
-                &directory,
-                self.attempts.spec.as_ref(),
-                self.attempts.grid(),
-            ),
-            _ => read_runs_with_grid(&directory, Some(&ended.spec), &ended.records),
-        });
-        Ok(ended.stopped)
-    }
-
-    /// Stores `attempts`, and gives the race their failures, except the last attempts of checks.
-    fn take_attempts(&mut self, attempts: SweepRuns) {
-        let mut failures = attempts.failures();
-        failures.retain(|failure| {
-            failure.attempt.retried.is_some() || failure.attempt.purpose != Purpose::Check
-        });
-        self.race.judge = Judge::new(&failures).with_baseline(&attempts);
-        self.attempts = attempts;
-    }
-
-    /// Returns whether the records in the folder are kept, as opposed to replaced.
-    fn resumes(&self) -> bool {
-        self.options.existing != Existing::Replace
+        Ok(())
     }
 }

@@ -10,90 +10,86 @@ use bench_data::record::parameter_columns::ParameterColumns;
 use bench_data::spec::{Node, RunSpec};
 use bench_harness::plural::count;
 
-use super::Tuner;
-use super::space::Configuration;
-use crate::campaign::sweep::{self, CSV_FILE, Event, StoredSweep};
+use super::Search;
+use crate::campaign::answer::batches;
+use crate::campaign::answer::waves::Planning as _;
+use crate::campaign::sweep::wave_folders::Preflight;
+use crate::campaign::sweep::{self, CSV_FILE, Event, Existing, Observer, StoredSweep};
 use crate::store::folder::relocate_log;
 use crate::store::integrity::Flaw;
 use crate::store::origin::Origin;
-use crate::store::{attempts_table, read_runs, read_runs_so_far, receipts};
+use crate::store::{attempts_table, read_runs, receipts};
 
-impl Tuner<'_> {
+impl Search {
     /// Adds the runs of the earlier sweep `given` to the search, if they lie in the search space and used the
-    /// same build of the node.
-    pub(super) fn reuse(&mut self, given: &StoredSweep) -> anyhow::Result<()> {
+    /// same build of the node. Returns their identities.
+    pub(super) fn reuse(
+        &mut self,
+        given: &StoredSweep,
+        observer: &mut dyn Observer,
+    ) -> anyhow::Result<HashSet<RunSpec>> {
         let name = given.csv.display();
         let folder = given.csv.with_file_name("");
-        let (points, mut records) = self.matching(&given.records)?;
+        let mut records = self.matching(&given.records);
         if records.is_empty() {
             let why = format!(
                 "warning: no run of {name} is reused: none has the settings of this search"
             );
-            return self.observer.on(Event::Warned(&why));
+            return observer.on(Event::Warned(&why)).map(|()| HashSet::new());
         }
-        // Execute an empty sweep, which creates the folder and records the node's build in it.
-        let preflight = std::mem::replace(&mut self.options.preflight, false);
-        self.execute(self.round(Vec::new()), None)?;
-        self.options.preflight = preflight;
+
+        // Opening the folder records the node's build in it.
+        batches::open(self.request(), &self.options, Preflight::Skip, observer)?;
+        self.remove_replaced()?;
+        self.options.existing = Existing::Resume;
         if Flaw::find_replaced(&folder).is_some() || !self.is_same_build(&folder, &records)? {
             let why = format!(
                 "warning: no run of {name} is reused: the node may have been built again since"
             );
-            return self.observer.on(Event::Warned(&why));
+            return observer.on(Event::Warned(&why)).map(|()| HashSet::new());
         }
-        self.race.enter(points)?;
+
         for record in &mut records {
             relocate_log(record, &folder, &self.options.directory);
         }
         receipts::add_rows(&self.options.directory, &records)?;
         let records = self.copy(records)?;
         attempts_table::inherit(&self.options.directory, &read_runs(given), &folder)?;
-        self.take_attempts(read_runs_so_far(&self.options.directory)?);
-        self.reused = records.iter().map(|record| record.run.identity()).collect();
-        self.race.reused = records.len();
-        self.observer.on(Event::Noted(&format!(
-            "reusing {} of {name}",
-            count(records.len(), "run")
-        )))?;
-        self.race.take(records);
-        Ok(())
+
+        let runs = count(records.len(), "run");
+        observer.on(Event::Noted(&format!("reusing {runs} of {name}")))?;
+        let identities = records.iter().map(|record| record.run.identity()).collect();
+        self.tuner.reuse(records)?;
+        Ok(identities)
     }
 
-    /// Returns the configurations of `given` that lie in the search space, and their finished runs. If a
-    /// repetition is missing, the later ones are left out, because the search numbers them consecutively.
-    fn matching(
-        &self,
-        given: &[RunRecord],
-    ) -> anyhow::Result<(Vec<Configuration>, Vec<RunRecord>)> {
+    /// Returns the finished runs of `given` that lie in the search space. If a repetition is missing, the later ones
+    /// are left out, because the search numbers them consecutively.
+    fn matching(&self, given: &[RunRecord]) -> Vec<RunRecord> {
         let ended = sweep::ended_runs(given, false);
-        let (mut points, mut records) = (Vec::new(), Vec::new());
-        for first in given.iter().filter(|record| record.run.repetition == 1) {
-            let Some(point) = self
-                .race
-                .space
-                .point_of(&first.run)
-                .filter(|point| !points.contains(point))
-            else {
-                continue;
-            };
-            let run = self.race.space.run(&point, 1)?.identity();
-            let before = records.len();
-            let own = (1..).map_while(|repetition| {
+        let mut seen = HashSet::new();
+        let first_runs = given
+            .iter()
+            .filter(|record| record.run.repetition == 1)
+            .filter_map(|record| self.tuner.space().first_run_like(&record.run))
+            .map(|run| run.identity())
+            .filter(|run| seen.insert(run.clone()));
+
+        let mut records = Vec::new();
+        for run in first_runs {
+            let repetitions = (1..).map_while(|repetition| {
                 ended.get(&RunSpec {
                     repetition,
                     ..run.clone()
                 })
             });
-            records.extend(own.map(|&record| record.clone()));
-            if records.len() > before {
-                points.push(point);
-            }
+            records.extend(repetitions.map(|&record| record.clone()));
         }
-        Ok((points, records))
+        records
     }
 
     fn is_same_build(&self, folder: &Path, records: &[RunRecord]) -> anyhow::Result<bool> {
-        if self.spec.sweep.node == Node::Bundled {
+        if self.request().spec.node == Node::Bundled {
             return Ok(records
                 .iter()
                 .all(|record| record.measured.bench_version == env!("CARGO_PKG_VERSION")));
@@ -110,7 +106,7 @@ impl Tuner<'_> {
     /// they are stored in that CSV.
     fn copy(&self, mut records: Vec<RunRecord>) -> anyhow::Result<Vec<RunRecord>> {
         let directory = &self.options.directory;
-        let parameters = ParameterColumns::of(&self.tried().outline()?);
+        let parameters = ParameterColumns::of(&self.request().spec.outline()?);
         let (mut csv, rows) =
             CsvFile::open(&directory.join(CSV_FILE), parameters.clone(), false, false)?;
         let wanted: HashSet<RunSpec> = records.iter().map(|record| record.run.identity()).collect();

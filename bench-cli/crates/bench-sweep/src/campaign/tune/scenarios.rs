@@ -96,10 +96,10 @@ impl TuneSpec {
     }
 }
 
-/// Like [`run_from`](super::run_from), for each of the [scenarios](TuneSpec::scenarios) in turn.
+/// Searches each of the [scenarios](TuneSpec::scenarios) in turn. Replacing an earlier search also removes its checks.
 ///
 /// # Errors
-/// As [`run`](super::run).
+/// If a run cannot be executed, or the folder holds a different search.
 pub fn run_each(
     spec: &TuneSpec,
     given: Option<&StoredSweep>,

@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use bench_analysis::plan::timeout_step;
 use bench_data::spec::sample::{coordinates, sample};
 use bench_data::spec::{Parameter, RunSpec, SweepSpec};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::list::Choice;
 use bench_runner::options::value::{Number, Value};
 use bench_runner::spacing::evenly_spaced;
-use bench_source::Values;
+
+use crate::plan::timeout_step;
 
 /// A configuration: a value for each axis of a [`Space`], in the axes' order.
 pub(super) type Configuration = Vec<Choice>;
@@ -32,7 +32,7 @@ struct Dimension {
 
 /// The configurations to choose from.
 #[derive(Clone, Debug)]
-pub(super) struct Space {
+pub struct Space {
     /// The sweep over all values that were given.
     sweep: SweepSpec,
     axes: Vec<Dimension>,
@@ -156,7 +156,7 @@ fn rounded(value: f64) -> f64 {
 impl Space {
     /// Creates a space from the parameters of `sweep` that have several values.
     /// `own` are the values of the node's source, if it has one.
-    pub(super) fn new(sweep: &SweepSpec, own: &Values) -> Space {
+    pub fn new(sweep: &SweepSpec, own: &[(String, Value)]) -> Space {
         let several = sweep.grid.axes.iter().filter(|(parameter, values)| {
             values.len() > 1
                 || own
@@ -234,12 +234,20 @@ impl Space {
         self.axes.iter().map(choice).collect()
     }
 
+    /// Returns the first run that the search would make of the configuration of `run`, if that lies in the space.
+    pub fn first_run_like(&self, run: &RunSpec) -> Option<RunSpec> {
+        self.run(&self.point_of(run)?, 1).ok()
+    }
+
+    /// Counts the configurations of a first round that aims for `most`.
+    pub fn first_round_size(&self, most: usize) -> usize {
+        self.coarse(most).len()
+    }
+
     /// Returns whether the search could arrive at the configuration of `run`.
     pub(super) fn has_configuration_of(&self, run: &RunSpec) -> bool {
-        let possible = self
-            .point_of(run)
-            .and_then(|point| self.run(&point, 1).ok());
-        possible.is_some_and(|possible| possible.configuration() == run.configuration())
+        self.first_run_like(run)
+            .is_some_and(|possible| possible.configuration() == run.configuration())
     }
 
     /// Interpolates between two configurations that differ only along `axis`. `fraction` says how far to move

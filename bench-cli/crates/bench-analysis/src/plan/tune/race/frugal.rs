@@ -4,12 +4,12 @@
 //! to where that headroom is used up (regula falsi), and measures there. It does not try to get within a few per cent
 //! of a limit, where a verdict would take tens of runs.
 
-use bench_analysis::conclusions::MIN_GAIN;
-use bench_analysis::plan::AIMED_LOAD;
 use bench_data::record::Metric;
 
 use super::{Next, Race};
-use crate::campaign::tune::space::Configuration;
+use crate::conclusions::MIN_GAIN;
+use crate::plan::AIMED_LOAD;
+use crate::plan::tune::space::Configuration;
 
 /// The number of runs, checks included, after which no new candidate is tried.
 const MAX_RUNS: usize = 24;
@@ -77,13 +77,13 @@ impl Race {
 
     /// Allows the runs to look for the limit again, below the candidate whose check has failed. Without them, the search
     /// would fall back to whatever it had tried before, however far away.
-    pub(in crate::campaign::tune) fn extend_after_refutation(&mut self, refuted: usize) {
+    pub(in crate::plan::tune) fn extend_after_refutation(&mut self, refuted: usize) {
         self.extra_runs += self.candidates[refuted].fresh.len() + MIN_RUNS as usize;
     }
 
     fn is_overdue(&self) -> bool {
         let most = MAX_RUNS * self.space.dimensions().max(1).pow(2);
-        self.records().count() - self.reused + self.checked >= most + self.extra_runs
+        self.spent() >= most + self.extra_runs
     }
 
     /// Returns the lines along which the search may move, each with its axis.

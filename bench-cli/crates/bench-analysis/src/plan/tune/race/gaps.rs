@@ -3,7 +3,7 @@
 use bench_data::record::Metric;
 
 use super::{MIN_DIFFERENCE, Race};
-use crate::campaign::tune::space::Configuration;
+use crate::plan::tune::space::Configuration;
 
 /// The maximum number of gaps to bisect in one round.
 const MAX_GAPS: usize = 4;

@@ -2,11 +2,6 @@
 
 use std::time::Duration;
 
-use bench_analysis::plan::examples::models::{
-    LIMITS, Model, go_node, in_groups, measure, spread, with_outliers,
-};
-use bench_analysis::plan::examples::rows::Sweep;
-use bench_analysis::plan::room_for_maelstrom;
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{RunSpec, SweepSpec};
 use bench_runner::options::engine::EngineKind;
@@ -14,8 +9,13 @@ use bench_runner::options::value::Value;
 use node::StrategyKind;
 
 use super::*;
-use crate::campaign::tune::race::Cost;
-use crate::campaign::tune::space::Space;
+use crate::plan::examples::models::{
+    LIMITS, Model, go_node, in_groups, measure, spread, with_outliers,
+};
+use crate::plan::examples::rows::Sweep;
+use crate::plan::room_for_maelstrom;
+use crate::plan::tune::race::Cost;
+use crate::plan::tune::space::Space;
 
 const CHECK_RUNS: usize = 4;
 

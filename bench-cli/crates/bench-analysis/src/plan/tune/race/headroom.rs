@@ -1,9 +1,9 @@
 //! How close each candidate is to the limits, where runs are too costly for a verdict on each.
 
-use bench_analysis::plan::room_for_maelstrom;
 use bench_data::stats::ceiling::ceilings;
 
 use super::{Cost, Race};
+use crate::plan::room_for_maelstrom;
 
 impl Race {
     /// Recomputes the loads of all candidates, since each new run changes the pooled noise.
@@ -68,7 +68,7 @@ impl Race {
 
     /// Returns whether a candidate is far enough from the limits to be worth a check. The values of the node's source
     /// need no headroom: they yield only to better ones, or if a run misses.
-    pub(in crate::campaign::tune) fn has_headroom(&self, index: usize) -> bool {
+    pub(in crate::plan::tune) fn has_headroom(&self, index: usize) -> bool {
         self.cost == Cost::Seconds
             && self.is_open(index)
             && (self.load(index) < 1.0 || self.is_own(index))

@@ -33,9 +33,6 @@ mod thorough;
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 
-use bench_analysis::advice::Assessed;
-use bench_analysis::passing::{ConfigurationVerdict, Judge, NextRun};
-use bench_analysis::{Advice, Series, lateness};
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::run::ConfigurationId;
 use bench_data::spec::{Limits, RunSpec};
@@ -45,6 +42,9 @@ use bench_data::stats::least_squares::CONFIDENCE;
 use bench_runner::options::list::Choice;
 
 use super::space::{Configuration, Space};
+use crate::advice::Assessed;
+use crate::passing::{ConfigurationVerdict, Judge, NextRun};
+use crate::{Advice, Series, lateness};
 
 /// The smallest relative difference, in a parameter or a metric, that is worth searching for.
 const MIN_DIFFERENCE: f64 = 0.01;
@@ -234,6 +234,11 @@ impl Race {
     /// Returns the runs of all candidates.
     pub(super) fn records(&self) -> impl Iterator<Item = &RunRecord> {
         self.candidates.iter().flat_map(|one| &one.records)
+    }
+
+    /// Counts the runs of the race and its checks, without those of an earlier sweep.
+    pub(super) fn spent(&self) -> usize {
+        self.records().count() - self.reused + self.checked
     }
 
     /// Returns the runs by which a candidate is held to the limits.

@@ -1,0 +1,177 @@
+//! Whole searches of modelled nodes, on rows in memory.
+
+use std::collections::BTreeSet;
+
+use super::*;
+use crate::plan::examples::models::{
+    LIMITS, go_node, in_groups, measure, with_lost_values, with_outliers,
+};
+use crate::plan::examples::rows::{Measure, Sweep};
+
+/// The folder of `tune --source . --challenge 3e`, for a source with a timer of 120 ms.
+#[derive(Clone)]
+struct Folder {
+    tuning: Tuning,
+    attempts: SweepRuns,
+    /// The runs in the order in which they were made, each with its subfolder.
+    made: Vec<(PathBuf, RunSpec)>,
+}
+
+impl Folder {
+    fn new(seed: u64) -> Folder {
+        let Sweep {
+            request, attempts, ..
+        } = Sweep::with_timer(120, seed);
+        let mut spec = request.spec;
+        spec.grid.repetitions = 4;
+
+        let tuning = Tuning {
+            whole: spec.grid.clone(),
+            source_values: request.source_values,
+            check_engine: spec.engine,
+            limits: LIMITS.clone(),
+            minimize: Metric::MsgsPerOp,
+            budget: None,
+            first_round: 120,
+            spec,
+        };
+        Folder {
+            tuning,
+            attempts,
+            made: Vec::new(),
+        }
+    }
+
+    /// Runs one command, which is stopped once the folder has `max_runs`. Returns the recommended timeout.
+    fn tune(&mut self, max_runs: usize, measure: Measure<'_>) -> Option<u64> {
+        let mut tuner = Tuner::new(self.tuning.clone(), &self.attempts);
+        while let Some(wave) = tuner.plan(&self.attempts, Clock::default()).unwrap().wave {
+            for (batch, run) in wave.runs() {
+                let entry = (batch.folder.clone(), run.clone());
+                if self.made.contains(&entry) {
+                    continue;
+                }
+                if self.made.len() == max_runs {
+                    return None;
+                }
+                self.made.push(entry);
+                self.store(batch, measure(run.clone()));
+            }
+        }
+        tuner
+            .recommended?
+            .sweep
+            .first_run()
+            .unwrap()
+            .batch_timeout_ms()
+    }
+
+    /// Leaves out the runs of the proof. Once one of those has failed, a resumed search needs no other.
+    fn rows_and_checks(&self) -> Vec<&(PathBuf, RunSpec)> {
+        let made = self.made.iter();
+        made.filter(|(folder, _)| !folder.starts_with("answer"))
+            .collect()
+    }
+
+    fn store(&mut self, batch: &Batch, record: RunRecord) {
+        match batch.purpose {
+            Purpose::Search => self.attempts.add_row(record),
+            Purpose::Check => {
+                let checks = &mut self.attempts.checks;
+                let earlier = checks.pop_if(|check| check.folder == batch.folder);
+                let mut runs = earlier.map(|check| check.runs).unwrap_or_default();
+                runs.push(record);
+                checks.push(Check::new(batch.folder.clone(), batch.spec.clone(), runs));
+            }
+            purpose => self.attempts.add(purpose, [record]),
+        }
+    }
+}
+
+/// Measures a node that loses values in a partition if its timeout is above 400 ms.
+fn loses_in_partitions(run: RunSpec) -> RunRecord {
+    let is_lost = !run.settings.nemesis.faults.is_empty() && run.batch_timeout_ms() > Some(400);
+    let record = measure(run, go_node, 0.01);
+    if is_lost {
+        with_lost_values(record)
+    } else {
+        record
+    }
+}
+
+fn assert_any_stop_changes_nothing(seeds: u64) {
+    let models: [(&str, Measure<'_>); 4] = [
+        ("noise", &|run| measure(run, go_node, 0.05)),
+        ("fast runs", &|run| in_groups(run, 0.01, 30)),
+        ("slow runs", &with_outliers),
+        ("losses", &loses_in_partitions),
+    ];
+    let mut changed = BTreeSet::new();
+    for (name, model) in models {
+        for seed in (1..=seeds).map(|seed| 1000 * seed) {
+            let mut whole = Folder::new(seed);
+            let answer = whole.tune(usize::MAX, model);
+
+            // The last of these repeats a finished search.
+            for runs in 1..=whole.made.len() {
+                let mut stopped = Folder::new(seed);
+                stopped.tune(runs, model);
+                if stopped.tune(usize::MAX, model) != answer
+                    || stopped.rows_and_checks() != whole.rows_and_checks()
+                {
+                    changed.insert((name, seed, runs));
+                }
+            }
+        }
+    }
+    assert_eq!(changed, BTreeSet::new());
+}
+
+#[test]
+fn a_search_that_is_stopped_after_any_run_ends_alike() {
+    assert_any_stop_changes_nothing(1);
+}
+
+#[test]
+#[ignore = "slow: make statistical"]
+fn statistical_a_search_that_is_stopped_after_any_run_ends_alike() {
+    assert_any_stop_changes_nothing(20);
+}
+
+#[test]
+fn a_timeout_that_loses_values_in_a_partition_is_not_recommended() {
+    let correct = Folder::new(1000).tune(usize::MAX, &|run| measure(run, go_node, 0.01));
+    assert!(correct > Some(500), "{correct:?}");
+
+    let lossy = Folder::new(1000).tune(usize::MAX, &loses_in_partitions);
+    assert!(lossy.is_none_or(|ms| ms <= 400), "{lossy:?}");
+}
+
+#[test]
+fn no_timeout_above_one_with_a_far_too_late_value_is_recommended() {
+    let answer = Folder::new(1000).tune(usize::MAX, &|run| {
+        let is_late = run.batch_timeout_ms() == Some(120);
+        let record = measure(run, go_node, 0.01);
+        if is_late {
+            record.with(|record| record.stable_mut().max = Some(std::time::Duration::from_secs(9)))
+        } else {
+            record
+        }
+    });
+    assert!(answer.is_none_or(|ms| ms < 120), "{answer:?}");
+}
+
+/// The checks of `tune` are found by counting from `check-1`.
+#[test]
+fn the_checks_of_a_sweep_in_the_same_folder_take_no_number() {
+    let model: Measure<'_> = &|run| measure(run, go_node, 0.01);
+    let mut folder = Folder::new(1000);
+    folder.attempts.checks = Sweep::with_timer(120, 7).finished(model).attempts.checks;
+    let of_sweep = folder.attempts.checks.len();
+
+    assert!(of_sweep > 0 && folder.tune(usize::MAX, model).is_some());
+    assert_eq!(
+        folder.attempts.checks[of_sweep].folder,
+        PathBuf::from("check-1")
+    );
+}
