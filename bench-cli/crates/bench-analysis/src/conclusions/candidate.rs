@@ -28,7 +28,7 @@ pub struct Candidate<'a> {
     pub(crate) proof: Proof<'a>,
     /// Whether its own runs were correct, and its `failure` is that of a nearby timeout which breaks the node.
     pub(crate) is_near_failure: bool,
-    /// Whether it is within the limits so far, but a rare delay at a longer timeout asks for more runs.
+    /// Whether it is within the limits so far, but a delay at another timeout asks for more runs.
     pub lacks_clean_runs: bool,
     /// The runs of `confirm` on another engine, if they speak against it. They are in none of its figures.
     pub refutation: Vec<&'a RunRecord>,

@@ -315,7 +315,7 @@ fn doubt_evidence(decision: &Decision<'_>, sweep: &GatedSweep<'_>, checks: &mut 
         .is_some_and(|subject| subject.lacks_clean_runs)
     {
         missing +=
-            &format!(", since that takes {CLEAN_RUNS} runs after a rare delay at a longer timeout");
+            &format!(", since that takes {CLEAN_RUNS} runs after a delay at another timeout");
         let is_search = sweep
             .runs
             .planning

@@ -2,17 +2,16 @@
 //!
 //! A node that now and then delivers a value seconds late does so at every timeout, and a few runs at a longer one meet
 //! the limit only by luck. But a short timeout can also overload a node. Then every run is slow, and a longer timeout
-//! helps. Only [the median](super::overload) tells the two apart.
+//! helps. [`Overload`] tells the two apart.
 
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{Limits, RunSpec};
-use bench_data::stats::median::Spread;
 use bench_runner::judge::has_healthy_network;
 
-use super::overload::{is_far_slower, slower_runs};
+use super::Overload;
 use crate::SweepRuns;
 use crate::passing::CLEAR_MISS;
-use crate::runs::{Attempt, NodeVariant};
+use crate::runs::NodeVariant;
 
 /// A run of full length on a healthy network that has missed the limit on the max latency by far.
 #[derive(Clone, Copy, Debug)]
@@ -40,45 +39,32 @@ impl<'a> Delay<'a> {
     }
 }
 
-/// The usable runs of one configuration, full and short.
-struct Group<'a> {
-    attempts: Vec<Attempt<'a>>,
-    /// The spread of the max latency over the full-length runs.
-    max: Option<Spread>,
-}
-
-impl<'a> Group<'a> {
-    fn new(attempts: &[Attempt<'a>]) -> Group<'a> {
-        let mut group = Group {
-            attempts: attempts.to_vec(),
-            max: None,
-        };
-        group.max = Metric::Max.spread(group.full_runs());
-        group
-    }
-
-    fn full_runs(&self) -> impl Iterator<Item = &'a RunRecord> {
-        let full = self
-            .attempts
-            .iter()
-            .filter(|attempt| attempt.length.is_none());
-        full.map(|attempt| attempt.record)
-    }
-}
-
 /// The worst delay of a configuration.
 struct FarMiss<'a> {
     delay: Delay<'a>,
-    /// The number of its runs which show that the timeout overloads the node, so that a longer one cures the delay.
-    overloaded_runs: usize,
+    /// The number of the configuration's runs of full length.
+    runs: usize,
+    /// The overload that explains the delay, so that a longer timeout cures it.
+    overload: Option<Overload>,
 }
 
 impl SweepRuns {
     /// Lists the worst delay of each configuration of `variant`, by ascending timeout, unless a longer timeout cures it.
     pub(crate) fn incurable_delays(&self, variant: NodeVariant, limits: &Limits) -> Vec<Delay<'_>> {
         let misses = self.far_misses(variant, limits).into_iter();
-        let incurable = misses.filter(|miss| miss.overloaded_runs == 0);
+        let incurable = misses.filter(|miss| miss.overload.is_none());
         incurable.map(|miss| miss.delay).collect()
+    }
+
+    /// Lists the delayed runs that only a [partial overload](Overload::Partial) explains.
+    pub(super) fn partial_overloads(
+        &self,
+        variant: NodeVariant,
+        limits: &Limits,
+    ) -> Vec<&RunRecord> {
+        let misses = self.far_misses(variant, limits).into_iter();
+        let partial = misses.filter(|miss| miss.overload == Some(Overload::Partial));
+        partial.map(|miss| miss.delay.record).collect()
     }
 
     /// Lists the delayed runs that are the only evidence of their overload, here and in simulated time.
@@ -92,14 +78,14 @@ impl SweepRuns {
             .collect();
         let is_repeated_there = |record: &RunRecord| {
             in_simulated_time.iter().any(|miss| {
-                miss.overloaded_runs > 0
+                miss.overload.is_some()
                     && miss.delay.record.run.configuration() == record.run.configuration()
             })
         };
 
         let misses = self.far_misses(variant, limits).into_iter();
         misses
-            .filter(|miss| miss.overloaded_runs == 1)
+            .filter(|miss| miss.overload.is_some() && miss.runs == 1)
             .map(|miss| miss.delay.record)
             .filter(|record| !is_repeated_there(record))
             .collect()
@@ -111,16 +97,47 @@ impl SweepRuns {
         };
 
         let mut attempts = self.attempts();
-        attempts.retain(|attempt| attempt.variant == variant && is_usable(attempt.record));
+        attempts.retain(|attempt| {
+            attempt.variant == variant && attempt.length.is_none() && is_usable(attempt.record)
+        });
+        let runs = attempts.iter().map(|attempt| attempt.record);
 
         let mut misses = Vec::new();
-        for groups in by_series(&attempts) {
-            for (index, group) in groups.iter().enumerate() {
-                misses.extend(far_miss(group, &groups[index + 1..], limit_ms));
+        for series in by_series(runs) {
+            for here in series.chunk_by(|a, b| a.run.batch_timeout == b.run.batch_timeout) {
+                misses.extend(self.far_miss(variant, here, &series, limit_ms));
             }
         }
         misses.sort_by_key(|miss| miss.delay.record.batch_timeout_ms());
         misses
+    }
+
+    /// Judges the runs `here`, which are those of one timeout in `series`.
+    fn far_miss<'a>(
+        &self,
+        variant: NodeVariant,
+        here: &[&'a RunRecord],
+        series: &[&RunRecord],
+        limit_ms: f64,
+    ) -> Option<FarMiss<'a>> {
+        let worst = *here.iter().max_by(|a, b| max_ms(a).total_cmp(&max_ms(b)))?;
+        if max_ms(worst) < CLEAR_MISS * limit_ms {
+            return None;
+        }
+
+        let is_by_chance = series.iter().any(|other| {
+            other.run.batch_timeout >= worst.run.batch_timeout && max_ms(other) < limit_ms
+        });
+        let is_in_every_run = here.iter().all(|run| max_ms(run) >= limit_ms);
+        let mut overloads = self.overloads(variant, &worst.run).into_iter();
+        Some(FarMiss {
+            delay: Delay {
+                record: worst,
+                is_by_chance,
+            },
+            runs: here.len(),
+            overload: overloads.find(|overload| is_in_every_run || *overload != Overload::Mild),
+        })
     }
 }
 
@@ -132,57 +149,24 @@ fn is_usable(record: &RunRecord) -> bool {
         && Metric::Max.of(record).is_some()
 }
 
-/// Returns the groups of each series, by ascending timeout.
-fn by_series<'a>(attempts: &[Attempt<'a>]) -> Vec<Vec<Group<'a>>> {
-    let mut all: Vec<Vec<Attempt<'a>>> = Vec::new();
-    for &attempt in attempts {
-        let run = &attempt.record.run;
-        let is_its_series =
-            |series: &&mut Vec<Attempt<'a>>| series[0].record.run.differs_only_in_timeout(run);
-        match all.iter_mut().rfind(is_its_series) {
-            Some(series) => series.push(attempt),
-            None => all.push(vec![attempt]),
+/// Returns the runs of each series, by ascending timeout.
+fn by_series<'a>(runs: impl Iterator<Item = &'a RunRecord>) -> Vec<Vec<&'a RunRecord>> {
+    let mut all: Vec<Vec<&RunRecord>> = Vec::new();
+    for record in runs {
+        let mut known = all.iter_mut();
+        match known.rfind(|series| series[0].run.differs_only_in_timeout(&record.run)) {
+            Some(series) => series.push(record),
+            None => all.push(vec![record]),
         }
     }
 
-    let timeout = |attempt: &Attempt<'_>| attempt.record.run.batch_timeout;
-    let by_timeout = |mut series: Vec<Attempt<'a>>| {
-        series.sort_by_key(timeout);
-        let groups = series.chunk_by(|a, b| timeout(a) == timeout(b));
-        groups.map(Group::new).collect()
-    };
-    all.into_iter().map(by_timeout).collect()
+    for series in &mut all {
+        series.sort_by_key(|record| record.run.batch_timeout);
+    }
+    all
 }
 
-fn far_miss<'a>(group: &Group<'a>, longer: &[Group<'a>], limit_ms: f64) -> Option<FarMiss<'a>> {
-    let max = group.max.filter(|max| max.max >= CLEAR_MISS * limit_ms)?;
-    let worst = group
-        .full_runs()
-        .max_by(|a, b| max_ms(a).total_cmp(&max_ms(b)))?;
-
-    let is_systematic = max.min >= limit_ms;
-    let longer_runs = longer.iter().flat_map(|other| &other.attempts);
-    let overloaded_runs = if is_systematic || is_far_slower(&group.attempts, longer_runs) {
-        slower_runs(
-            &group.attempts,
-            longer.iter().map(|other| &other.attempts[..]),
-        )
-    } else {
-        0
-    };
-
-    let mut at_longer_timeouts = longer.iter().filter_map(|other| other.max);
-    let is_by_chance = !is_systematic || at_longer_timeouts.any(|max| max.min < limit_ms);
-    Some(FarMiss {
-        delay: Delay {
-            record: worst,
-            is_by_chance,
-        },
-        overloaded_runs,
-    })
-}
-
-fn has_longer_timeout(run: &RunSpec, other: &RunSpec) -> bool {
+pub(super) fn has_longer_timeout(run: &RunSpec, other: &RunSpec) -> bool {
     run.batch_timeout > other.batch_timeout && run.differs_only_in_timeout(other)
 }
 
@@ -194,7 +178,7 @@ fn max_ms(record: &RunRecord) -> f64 {
 mod tests {
     use std::time::Duration;
 
-    use bench_data::examples::example;
+    use bench_data::examples::{example, with_latencies};
 
     use super::*;
     use crate::{View, conclude};
@@ -272,7 +256,25 @@ mod tests {
     }
 
     #[test]
-    fn a_high_max_in_every_run_is_no_overload_unless_every_median_is_higher_too() {
+    fn a_high_p95_in_every_run_explains_a_miss_in_some_of_them() {
+        let is_incurable = |p95_of_second_run| {
+            let rows = [(100, 1, 2400), (100, 2, p95_of_second_run), (900, 1, 1000)];
+            let sweep = SweepRuns::from_rows(&rows.map(|(ms, repetition, p95)| {
+                with_latencies(ms, p95, 20).with(|record| {
+                    record.run.repetition = repetition;
+                    record.stable_mut().p50 = Some(Duration::from_millis(300));
+                })
+            }));
+            !sweep
+                .incurable_delays(sweep.variant, &Limits::of_3e())
+                .is_empty()
+        };
+        assert!(!is_incurable(1500));
+        assert!(is_incurable(400));
+    }
+
+    #[test]
+    fn one_slow_value_in_every_run_is_no_overload() {
         let longer = (340, 700, 1876);
         assert_eq!(
             delayed_ms(&[(10, 300, 5000), (10, 300, 4000), longer]),

@@ -46,6 +46,7 @@ pub use self::blame::{Blame, Symptom};
 pub use self::delays::Delay;
 use self::distance::Exclusion;
 pub use self::distance::SAFETY_FACTOR;
+pub(crate) use self::overload::Overload;
 pub use self::rare_delays::{CLEAN_RUNS, CleanRuns, RareDelays};
 use crate::SweepRuns;
 use crate::runs::{Failure, PartitionKind};

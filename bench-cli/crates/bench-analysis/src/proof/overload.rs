@@ -1,18 +1,14 @@
 //! Whether a timeout is too short for the node to keep up.
 //!
-//! A timer that feeds a queue faster than the queue is emptied delays most values, and so raises the median. The max is no
-//! such evidence: a short timeout has more batches, and so meets a rare pause more often.
-//!
-//! | the values are | the node is overloaded if the median of each run is |
-//! |---|---|
-//! | late | higher than at a longer timeout; a search makes sure that it is so in two runs |
-//! | late in only some runs, or lost | more than twice as high |
+//! Without a queue, a shorter timeout delivers values sooner. So a node is overloaded if many values of each run are slower
+//! than at a longer timeout. The max alone is no such evidence: a short timeout has more batches, and so meets a rare pause
+//! more often. The more values a queue has delayed, the more the [`Overload`] explains.
 //!
 //! A queue holds back the last values of a run. It does not explain one that is missing among later ones of its origin.
 
 use std::time::Duration;
 
-use bench_data::record::{RunRecord, Status};
+use bench_data::record::{Quantile, RunRecord, Status};
 use bench_data::spec::RunSpec;
 use bench_runner::causes::Defect;
 use bench_runner::judge::has_healthy_network;
@@ -20,25 +16,46 @@ use bench_runner::judge::has_healthy_network;
 use super::Symptom;
 use super::controls::is_variation_of;
 use crate::SweepRuns;
-use crate::runs::{Attempt, Purpose};
+use crate::passing::CLEAR_MISS;
+use crate::runs::{Attempt, NodeVariant, Purpose};
 
-/// A median is far higher than another from this factor on. Without an overload, a shorter timeout has a lower one.
-const FAR_HIGHER: u32 = 2;
+/// How far a node falls behind in each run at a timeout, compared with all correct runs at some longer one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Overload {
+    /// The median is more than twice as high. That explains any delay, and lost values.
+    Severe,
+    /// The median is higher. That explains a limit that every run has missed.
+    Mild,
+    /// One value in twenty is clearly slower than the slowest there, as when only some links have a queue. That explains any delay.
+    /// But frequent pauses look the same, so a longer timeout then needs twelve clean runs.
+    Partial,
+}
 
 impl SweepRuns {
-    /// Returns whether the median is far higher at the timeout of `run` than in a correct run at a longer one. That must
-    /// hold for each of its longest runs, since one long pause can raise the median of a single run.
-    pub fn is_overloaded(&self, run: &RunSpec) -> bool {
-        let Some(timeout) = run.batch_timeout else {
-            return false;
-        };
+    /// Lists the ways in which the timeout of `run` overloads this `variant` of the node, the surest first.
+    pub(crate) fn overloads(&self, variant: NodeVariant, run: &RunSpec) -> Vec<Overload> {
+        let (here, longer) = self.here_and_longer(variant, run);
 
-        let (here, longer) = self.here_and_longer(run);
-        // A median near zero is noise, so it counts as no lower than the timeout.
-        let lowest_longer = medians(&longer).min().map(|median| median.max(timeout));
-        (medians(&longest_runs(&here)).min())
-            .zip(lowest_longer)
-            .is_some_and(|(here, longer)| here > FAR_HIGHER * longer)
+        let mut overloads = Vec::new();
+        for (overload, quantile_here, factor, quantile_if_longer) in [
+            (Overload::Severe, Quantile::P50, 2.0, Quantile::P50),
+            (Overload::Mild, Quantile::P50, 1.0, Quantile::P50),
+            (Overload::Partial, Quantile::P95, CLEAR_MISS, Quantile::Max),
+        ] {
+            if let Some(latency) = lowest(&here, quantile_here)
+                && let Some(if_longer) = at_fastest_timeout(&longer, quantile_if_longer)
+                && latency > if_longer.mul_f64(factor)
+            {
+                overloads.push(overload);
+            }
+        }
+        overloads
+    }
+
+    /// Returns whether the timeout of `run` overloads the node so much that this explains lost values.
+    pub fn is_overloaded(&self, run: &RunSpec) -> bool {
+        self.overloads(self.variant, run)
+            .contains(&Overload::Severe)
     }
 
     /// Returns whether `failed` has lost values at a timeout that overloads the node.
@@ -67,31 +84,30 @@ impl SweepRuns {
         })
     }
 
-    /// Returns whether the runs at the timeout of `run` are slower than those at some longer one.
-    pub(crate) fn is_slower_than_longer_timeout(&self, run: &RunSpec) -> bool {
-        let (mut here, mut longer) = self.here_and_longer(run);
-        here.retain(|attempt| attempt.purpose != Purpose::Control);
-        longer.sort_by_key(|attempt| attempt.record.run.batch_timeout);
-
-        let by_timeout =
-            longer.chunk_by(|a, b| a.record.run.batch_timeout == b.record.run.batch_timeout);
-        slower_runs(&here, by_timeout) > 0
-    }
-
-    /// Returns the attempts in the series of `run` at its timeout, and the correct ones at longer timeouts.
-    fn here_and_longer(&self, run: &RunSpec) -> (Vec<Attempt<'_>>, Vec<Attempt<'_>>) {
+    /// Returns the longest runs in the series of `run` at its timeout, and the correct ones by ascending longer timeout.
+    fn here_and_longer(
+        &self,
+        variant: NodeVariant,
+        run: &RunSpec,
+    ) -> (Vec<Attempt<'_>>, Vec<Attempt<'_>>) {
         let mut attempts = self.attempts();
         attempts.retain(|attempt| {
-            attempt.variant == self.variant
+            attempt.variant == variant
+                && run.batch_timeout.is_some()
                 && attempt.record.run.batch_timeout >= run.batch_timeout
                 && !attempt.record.is_late()
                 && is_variation_of(&attempt.record.run, run)
         });
-
-        let (here, mut longer): (Vec<_>, Vec<_>) = attempts
+        let (mut here, mut longer): (Vec<_>, Vec<_>) = attempts
             .into_iter()
             .partition(|attempt| attempt.record.run.batch_timeout == run.batch_timeout);
+
+        // A short run, or its control run, ends before a queue has grown.
+        let longest = here.iter().map(time_of_operations).max();
+        here.retain(|attempt| Some(time_of_operations(attempt)) == longest);
+
         longer.retain(|attempt| attempt.record.is_ok() && attempt.purpose != Purpose::Control);
+        longer.sort_by_key(|attempt| attempt.record.run.batch_timeout);
         (here, longer)
     }
 }
@@ -101,54 +117,40 @@ pub(super) fn has_skipped_value(record: &RunRecord) -> bool {
     has_healthy_network(record.settings()) && record.causes().of(Defect::SkipsValue).is_some()
 }
 
-/// Counts the runs of one timeout whose median is higher than in every run at one of the `longer` timeouts. Returns 0
-/// unless all of its longest runs are among them.
-pub(super) fn slower_runs<'a>(
-    here: &[Attempt<'_>],
-    longer: impl Iterator<Item = &'a [Attempt<'a>]>,
-) -> usize {
-    let Some(fastest) = longer.filter_map(|runs| medians(runs).max()).min() else {
-        return 0;
-    };
-
-    if medians(&longest_runs(here)).min() > Some(fastest) {
-        medians(here).filter(|median| *median > fastest).count()
-    } else {
-        0
+fn time_of_operations(attempt: &Attempt<'_>) -> Duration {
+    match attempt.length {
+        Some(short) => short.operations,
+        None => attempt.record.settings().time_limit,
     }
 }
 
-/// Returns whether the median of each of the longest runs `here` is far higher than that of some `longer` run.
-pub(super) fn is_far_slower<'a>(
-    here: &[Attempt<'_>],
-    longer: impl Iterator<Item = &'a Attempt<'a>>,
-) -> bool {
-    (medians(&longest_runs(here)).min())
-        .zip(longer.filter_map(median_above_noise).min())
-        .is_some_and(|(here, longer)| here > FAR_HIGHER * longer)
+/// Returns the lowest value of `quantile` among `runs`, since one long pause can slow down a single run.
+fn lowest(runs: &[Attempt<'_>], quantile: Quantile) -> Option<Duration> {
+    let latencies = runs.iter().filter_map(|run| run.record.latencies());
+    latencies
+        .filter_map(|latencies| quantile.of(latencies))
+        .min()
 }
 
-/// Returns the median of a run, but at least half its timeout plus one hop. A lower median is noise.
-fn median_above_noise(attempt: &Attempt<'_>) -> Option<Duration> {
-    let record = attempt.record;
-    let without_queue = record.run.batch_timeout? / 2 + record.settings().latency.mean;
-    Some(record.median_of_delivered()?.max(without_queue))
+/// Takes the highest value of `quantile` at each timeout among `runs`, which ascend by timeout, and returns the lowest of those.
+fn at_fastest_timeout(runs: &[Attempt<'_>], quantile: Quantile) -> Option<Duration> {
+    runs.chunk_by(|a, b| a.record.run.batch_timeout == b.record.run.batch_timeout)
+        .filter_map(|runs| {
+            let values = runs.iter().map(|run| above_noise(run.record, quantile));
+            values.max()?
+        })
+        .min()
 }
 
-/// Keeps the runs with the most operations. A short run, or its control run, ends before a queue has grown.
-fn longest_runs<'a>(attempts: &[Attempt<'a>]) -> Vec<Attempt<'a>> {
-    let operations = |attempt: &Attempt<'_>| match attempt.length {
-        Some(short) => short.operations,
-        None => attempt.record.settings().time_limit,
+/// Returns `quantile` of a run, but at least one hop and the wait for the timer. In a small cluster, the reads often miss
+/// that a value was on its way, and latencies near zero differ by any factor.
+fn above_noise(record: &RunRecord, quantile: Quantile) -> Option<Duration> {
+    let timeout = record.run.batch_timeout?;
+    let wait = match quantile {
+        Quantile::P50 => timeout / 2,
+        _ => timeout,
     };
-    let most = attempts.iter().map(operations).max();
 
-    let mut longest = attempts.to_vec();
-    longest.retain(|attempt| Some(operations(attempt)) == most);
-    longest
-}
-
-fn medians<'a>(attempts: &'a [Attempt<'_>]) -> impl Iterator<Item = Duration> + 'a {
-    let records = attempts.iter().map(|attempt| attempt.record);
-    records.filter_map(RunRecord::median_of_delivered)
+    let measured = quantile.of(record.latencies()?)?;
+    Some(measured.max(wait + record.settings().latency.mean))
 }

@@ -2,6 +2,7 @@
 //!
 //! Such a delay strikes at any timeout, and three runs often miss it. A shorter timeout may still be the cure, as for a node
 //! that gossips at random, so it is not ruled out: it needs [`CLEAN_RUNS`] runs that are correct and within the limits.
+//! So does a timeout above a [partial overload](super::Overload::Partial), which may have been pauses that are now rarer.
 
 use std::time::Duration;
 
@@ -11,6 +12,7 @@ use bench_runner::judge::has_healthy_network;
 
 use super::Blame;
 use super::controls::{MIN_FURTHER_TICKS, SLOW};
+use super::delays::has_longer_timeout;
 use crate::SweepRuns;
 use crate::lateness::{MachineEffect, machine_effect};
 use crate::runs::{Attempt, Failure, NodeVariant, Purpose};
@@ -30,6 +32,7 @@ pub enum CleanRuns {
 /// The runs of one variant in which a value was late by chance.
 pub struct RareDelays<'a> {
     delayed: Vec<&'a RunRecord>,
+    partial_overloads: Vec<&'a RunRecord>,
     /// The whole runs that count. Those in simulated time count under Maelstrom too.
     evidence: Vec<Attempt<'a>>,
     limits: Limits,
@@ -53,8 +56,10 @@ impl<'a> RareDelays<'a> {
             .chain(late_values.map(|failure| failure.attempt.record))
             .collect();
 
+        let partial_overloads = sweep.partial_overloads(variant, limits);
+
         let mut evidence = Vec::new();
-        if !delayed.is_empty() {
+        if !delayed.is_empty() || !partial_overloads.is_empty() {
             evidence = sweep.attempts();
             evidence.extend(
                 sweep
@@ -72,22 +77,21 @@ impl<'a> RareDelays<'a> {
         }
         RareDelays {
             delayed,
+            partial_overloads,
             evidence,
             limits: limits.clone(),
         }
     }
 
     /// Returns the runs in which a value was late.
-    pub fn delayed(&self) -> &[&'a RunRecord] {
-        &self.delayed
+    pub fn delayed(&self) -> impl Iterator<Item = &'a RunRecord> {
+        self.delayed.iter().chain(&self.partial_overloads).copied()
     }
 
     pub fn judge(&self, run: &RunSpec) -> CleanRuns {
-        let is_above = |delayed: &&RunRecord| {
-            delayed.run.batch_timeout > run.batch_timeout
-                && delayed.run.differs_only_in_timeout(run)
-        };
-        if run.batch_timeout.is_none() || !self.delayed.iter().any(is_above) {
+        let is_in_doubt = (self.delayed.iter()).any(|late| has_longer_timeout(&late.run, run))
+            || (self.partial_overloads.iter()).any(|late| has_longer_timeout(run, &late.run));
+        if run.batch_timeout.is_none() || !is_in_doubt {
             return CleanRuns::Enough;
         }
 

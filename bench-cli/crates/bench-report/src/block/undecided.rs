@@ -131,9 +131,7 @@ pub(super) fn obstacle(candidate: &Candidate<'_>, obstacle: Obstacle) -> String 
     match obstacle {
         Obstacle::Missing(metric) => format!("has no value of {}", metric.label()),
         Obstacle::TooFewRuns if candidate.lacks_clean_runs => {
-            format!(
-                "needs {CLEAN_RUNS} runs within the limits, after a rare delay at a longer timeout"
-            )
+            format!("needs {CLEAN_RUNS} runs within the limits, after a delay at another timeout")
         }
         Obstacle::TooFewRuns if candidate.judgement.is_within_limits() => {
             "is within the limits, with too few runs to tell".to_owned()

@@ -17,15 +17,16 @@ pub fn go_node(ms: f64) -> (f64, f64) {
     (0.45 + 650.0 / (ms + 22.0), (1.457 * ms - 15.0).max(190.0))
 }
 
+/// Returns a number from 0 to 1 that depends only on `seed`.
+pub fn uniform(seed: u64) -> f64 {
+    let bits = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    let bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    ((bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb) >> 11) as f64 / (1_u64 << 53) as f64
+}
+
 /// Returns an approximately standard normal number that depends only on `seed`.
 pub fn normal(seed: u64) -> f64 {
-    let uniform = |index: u64| {
-        let bits = (seed * 12 + index).wrapping_mul(0x9e37_79b9_7f4a_7c15);
-        let bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        ((bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb) >> 11) as f64
-            / (1_u64 << 53) as f64
-    };
-    (0..12).map(uniform).sum::<f64>() - 6.0
+    (0..12).map(|index| uniform(seed * 12 + index)).sum::<f64>() - 6.0
 }
 
 /// A short run is noisier, and biased as those of a published node were: at 6 s, the median is 4 % low and the messages

@@ -21,9 +21,7 @@ impl Search<'_> {
             return Ok(state == CleanRuns::Enough);
         }
 
-        let note = format!(
-            "Adding runs at {ms} ms, because a value was late by chance at a longer timeout"
-        );
+        let note = format!("Adding runs at {ms} ms, because values were late at another timeout");
         let can_simulate =
             self.spec.engine == EngineKind::Maelstrom && self.sweep.simulated.is_some();
         for runs in (FRESH_RUNS..=CLEAN_RUNS as u32).step_by(FRESH_RUNS as usize) {

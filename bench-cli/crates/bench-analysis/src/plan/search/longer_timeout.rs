@@ -1,6 +1,6 @@
 //! Tries a clearly longer timeout before a search gives up, since a node that is overloaded needs one.
 
-use bench_data::record::Metric;
+use bench_data::record::{Metric, RunRecord};
 use bench_runner::options::durations::milliseconds;
 use bench_runner::options::engine::EngineKind;
 
@@ -9,6 +9,7 @@ use crate::passing::CLEAR_MISS;
 use crate::plan::Halt;
 use crate::plan::line::{Sample, rounded};
 use crate::plan::wave::at_timeouts;
+use crate::proof::Overload;
 use crate::runs::Purpose;
 
 /// The factor from the longest timeout so far to the next.
@@ -18,6 +19,11 @@ const MIN_STEP: f64 = 1.5;
 /// The shortest and the longest timeout to try, as shares of the longest that could meet the limits.
 const MIN_SHARE_OF_BOUND: f64 = 0.25;
 const MAX_SHARE_OF_BOUND: f64 = 0.75;
+/// A search that ends as too slow has tried a timeout within [`MIN_STEP`] of this share, or a longer one.
+const LONG_SHARE_OF_BOUND: f64 = 0.5;
+
+/// Chooses the next longer timeout from the runs so far.
+type NextLonger<'a> = fn(&Search<'a>, &[Sample<'a>]) -> Option<u64>;
 
 impl<'a> Search<'a> {
     /// Confirms a timeout. If none passes and a longer one shows an overload, searches on from there.
@@ -34,7 +40,7 @@ impl<'a> Search<'a> {
             Purpose::Search,
             Purpose::Check,
         ]));
-        let Some(longer) = self.try_longer_timeout(&tried)? else {
+        let Some(longer) = self.probe_upwards(&tried, Search::next_before_giving_up)? else {
             return Ok(found);
         };
         known.push(longer);
@@ -47,6 +53,14 @@ impl<'a> Search<'a> {
         &self,
         known: &[Sample<'a>],
     ) -> Result<Option<Sample<'a>>, Halt> {
+        self.probe_upwards(known, Search::next_longer_ms)
+    }
+
+    fn probe_upwards(
+        &self,
+        known: &[Sample<'a>],
+        next_ms: NextLonger<'a>,
+    ) -> Result<Option<Sample<'a>>, Halt> {
         // A part in simulated time has had its own probes, and the timeout of a batcher overloads no node.
         if self.sweep.simulated.is_some() || self.variant.batcher {
             return Ok(None);
@@ -54,7 +68,7 @@ impl<'a> Search<'a> {
 
         let mut tried = known.to_vec();
         tried.retain(|sample| sample.record.is_result() && !sample.record.is_late());
-        while let Some(ms) = self.next_longer_ms(&tried) {
+        while let Some(ms) = next_ms(self, &tried) {
             let Some(probe) = self.probes_at(&[ms])?.pop() else {
                 break;
             };
@@ -66,11 +80,28 @@ impl<'a> Search<'a> {
         Ok(None)
     }
 
+    /// Also goes longer if no median suggests an overload: a queue on a few links, or a short one, hardly raises it.
+    fn next_before_giving_up(&self, tried: &[Sample<'_>]) -> Option<u64> {
+        if let Some(ms) = self.next_longer_ms(tried) {
+            return Some(ms);
+        }
+
+        let longest_ms = longest_timeout_ms(tried)? as f64;
+        let long_ms = LONG_SHARE_OF_BOUND * self.limits.timeout_bound_ms()? as f64;
+        let is_too_slow = tried.iter().any(|sample| self.misses_latency(sample, 1.0));
+        if !is_too_slow || MIN_STEP * longest_ms > long_ms {
+            return None;
+        }
+        Some(rounded(self.step_from(longest_ms)?.min(long_ms)))
+    }
+
+    fn step_from(&self, ms: f64) -> Option<f64> {
+        let bound_ms = self.limits.timeout_bound_ms()? as f64;
+        Some((STEP * ms).clamp(MIN_SHARE_OF_BOUND * bound_ms, MAX_SHARE_OF_BOUND * bound_ms))
+    }
+
     fn next_longer_ms(&self, tried: &[Sample<'_>]) -> Option<u64> {
-        let longest_ms = tried
-            .iter()
-            .filter_map(|sample| sample.record.batch_timeout_ms())
-            .max()?;
+        let longest_ms = longest_timeout_ms(tried)?;
         let (longest, shorter): (Vec<_>, Vec<_>) =
             (tried.iter()).partition(|sample| sample.record.batch_timeout_ms() == Some(longest_ms));
 
@@ -86,12 +117,10 @@ impl<'a> Search<'a> {
             return None;
         }
 
-        let bound_ms = self.limits.timeout_bound_ms()? as f64;
-        let next_ms = (STEP * longest_ms as f64)
-            .clamp(MIN_SHARE_OF_BOUND * bound_ms, MAX_SHARE_OF_BOUND * bound_ms);
+        let next_ms = self.step_from(longest_ms as f64)?;
         // A run of Maelstrom is dear, so it is made only for a median that no timeout within the limits explains.
         let compared_ms = match self.run.engine {
-            EngineKind::Maelstrom => bound_ms,
+            EngineKind::Maelstrom => self.limits.timeout_bound_ms()? as f64,
             _ => next_ms,
         };
         // Even without a queue, a value waits half a timeout on average, and then crosses the network.
@@ -107,19 +136,42 @@ impl<'a> Search<'a> {
 
     /// Returns whether a run has lost values, or was too slow by more than the luck of its slowest value.
     fn is_troubled(&self, sample: &Sample<'_>) -> bool {
-        let far_misses = sample.missed(&self.limits, CLEAR_MISS);
         sample.record.has_lost_values()
-            || far_misses.iter().any(|metric| metric.is_latency())
+            || self.misses_latency(sample, CLEAR_MISS)
             || sample.missed(&self.limits, 1.0).contains(&Metric::P50)
     }
 
+    pub(super) fn misses_latency(&self, sample: &Sample<'_>, factor: f64) -> bool {
+        let missed = sample.missed(&self.limits, factor);
+        missed.iter().any(|metric| metric.is_latency())
+    }
+
+    /// Returns whether a run has lost values or was too slow, and an overload explains that.
     fn is_overloaded(&self, sample: &Sample<'_>) -> bool {
         let run = &sample.record.run;
         if sample.record.has_lost_values() {
-            self.sweep.is_overloaded(run)
+            self.sweep
+                .overloads(self.variant, run)
+                .contains(&Overload::Severe)
         } else {
-            self.is_troubled(sample) && self.sweep.is_slower_than_longer_timeout(run)
+            self.misses_latency(sample, 1.0) && !self.sweep.overloads(self.variant, run).is_empty()
         }
+    }
+
+    /// Returns the timeout above which the search begins anew: the longest among `known` that overloads the node, while a
+    /// clearly longer one is fast enough. A timeout that is only a little longer may have been faster by luck.
+    pub(super) fn overloaded_ms(&self, known: &[Sample<'_>]) -> Option<u64> {
+        let mut fast = known.to_vec();
+        fast.retain(|sample| {
+            sample.record.is_ok() && !sample.record.is_late() && !self.misses_latency(sample, 1.0)
+        });
+        let fast_ms = longest_timeout_ms(&fast)? as f64;
+
+        let mut overloaded = known.to_vec();
+        overloaded.retain(|sample| {
+            MIN_STEP * sample.timeout_ms() <= fast_ms && self.is_overloaded(sample)
+        });
+        longest_timeout_ms(&overloaded)
     }
 
     /// Halts to repeat the runs below `ms` that alone show an overload, since one long pause can raise a median too.
@@ -137,6 +189,11 @@ impl<'a> Search<'a> {
         }
         Ok(())
     }
+}
+
+fn longest_timeout_ms(samples: &[Sample<'_>]) -> Option<u64> {
+    let records = samples.iter().map(|sample| sample.record);
+    records.filter_map(RunRecord::batch_timeout_ms).max()
 }
 
 fn median_ms(sample: &Sample<'_>) -> Option<f64> {

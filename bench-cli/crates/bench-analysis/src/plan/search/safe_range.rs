@@ -104,6 +104,9 @@ impl Search<'_> {
                 None => line.floor_ms = line.floor_ms.max(ms),
             }
         }
+        if let Some(ms) = self.overloaded_ms(known) {
+            line.floor_ms = line.floor_ms.max(ms as f64);
+        }
         if let Some(ms) = self.delayed_ms {
             line.ceiling_ms = line.ceiling_ms.min(ms as f64);
         }

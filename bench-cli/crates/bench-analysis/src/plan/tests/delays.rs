@@ -165,13 +165,15 @@ fn an_overloaded_node_gets_a_longer_timeout() {
 #[test]
 fn checks_that_were_spent_below_an_overload_leave_some_for_a_longer_timeout() {
     // Short runs are fast enough, and the more so at shorter timeouts, so that the search goes down first.
+    // Above the overload they are too fast as well, so that it needs several checks there.
     let misleads = |run: RunSpec| {
         let ms = run.batch_timeout_ms().unwrap_or(0) as f64;
         let is_whole = run.settings.time_limit.as_secs() >= 20;
         match (ms < 300.0, is_whole) {
             (true, true) => with_max(measure(run, |_| (2.0, 1200.0), 0.003), 2600.0),
             (true, false) => with_max(measure(run, |_| (2.0, 500.0), 0.003), 1000.0 + 8.0 * ms),
-            (false, _) => measure(run, |ms| (300.0 / ms, ms / 2.0), 0.003),
+            (false, true) => measure(run, |ms| (300.0 / ms, 500.0 + ms), 0.003),
+            (false, false) => measure(run, |ms| (300.0 / ms, ms / 2.0), 0.003),
         }
     };
     let sweep = Sweep::with_timer(100, 1).answer_only().searched(&misleads);

@@ -2,6 +2,7 @@
 
 mod answers;
 mod delays;
+mod overload;
 mod service;
 
 use bench_data::record::RunRecord;

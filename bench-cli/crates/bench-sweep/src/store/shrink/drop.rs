@@ -225,7 +225,7 @@ impl DroppedTimeouts {
         limits.iter().any(|limits| {
             let delays = RareDelays::new(sweep, sweep.variant, limits, &failures);
             let mut kept = sweep.grid().iter().filter(|row| !self.includes(row));
-            delays.delayed().iter().any(|run| self.includes(run))
+            delays.delayed().any(|run| self.includes(run))
                 && kept.any(|row| delays.judge(&row.run) == CleanRuns::TooFew)
         })
     }
