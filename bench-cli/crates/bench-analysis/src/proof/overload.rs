@@ -53,14 +53,14 @@ impl SweepRuns {
     }
 
     /// Returns whether the timeout of `run` overloads the node so much that this explains lost values.
-    pub fn is_overloaded(&self, run: &RunSpec) -> bool {
+    pub fn is_severely_overloaded(&self, run: &RunSpec) -> bool {
         self.overloads(self.variant, run)
             .contains(&Overload::Severe)
     }
 
     /// Returns whether `failed` has lost values at a timeout that overloads the node.
     pub(super) fn is_loss_by_overload(&self, failed: &RunRecord) -> bool {
-        Symptom::of(failed) == Symptom::Loss && self.is_overloaded(&failed.run)
+        Symptom::of(failed) == Symptom::Loss && self.is_severely_overloaded(&failed.run)
     }
 
     /// Returns whether `control` lacks only the last values of an overloaded node. The checker overlooks values that few nodes lack,

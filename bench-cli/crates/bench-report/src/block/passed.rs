@@ -214,7 +214,7 @@ fn fault_of_own_value(
     };
 
     // A value that is still in a queue looks as if it had been omitted.
-    let cause = if answer.conclusions.runs().is_overloaded(own.run()) {
+    let cause = if answer.conclusions.runs().is_severely_overloaded(own.run()) {
         Some("It cannot keep up with so short a timeout: its median latency is far higher than with a longer one.".to_owned())
     } else {
         cause

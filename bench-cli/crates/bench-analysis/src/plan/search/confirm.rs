@@ -76,7 +76,11 @@ impl<'a> Search<'a> {
         let best = confirmed.last().map(|check| check.timeout_ms());
         let may_go_on =
             failed_checks < MAX_FAILED_CHECKS + usize::from(best.is_none()) && !self.is_starving();
-        let next = match (best, last_chance(&checks, &line)) {
+        // Checks at an overloaded timeout say nothing about longer ones, and so do not use up the budget.
+        let overloaded_ms = self.overloaded_ms(&known);
+        let mut spent = checks.clone();
+        spent.retain(|check| Some(check.timeout_ms()) > overloaded_ms);
+        let next = match (best, last_chance(&spent, &line)) {
             _ if checks.is_empty()
                 && self.proposed_ms.is_some_and(|ms| self.may_work(ms, &line)) =>
             {
@@ -91,7 +95,7 @@ impl<'a> Search<'a> {
             (None, _) => self
                 .next_to_check(aim, &line, &known, None)
                 .filter(|ms| checks.iter().all(|check| check.timeout_ms() != *ms))
-                .or_else(|| self.clearly_shorter(&checks, &line)),
+                .or_else(|| self.clearly_shorter(&spent, &line)),
             (Some(_), _) => self.next_to_check(aim, &line, &known, best),
         };
         log::debug!(
@@ -103,7 +107,7 @@ impl<'a> Search<'a> {
         if let Some(ms) = best.max(next) {
             self.repeat_single_slow_runs(ms)?;
         }
-        let may_go_on = may_go_on && self.count_spent(&checks, next) < MAX_CHECKS;
+        let may_go_on = may_go_on && spent.len() < MAX_CHECKS;
         // The last check may have confirmed a patch that is no better than the source's own timeout.
         let may_go_on = may_go_on || best.is_some() && next == self.source_timeout_ms;
         match next {
@@ -131,25 +135,6 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Counts the `checks` against the budget of the `next` one. Above an overload, the search begins anew.
-    fn count_spent(&self, checks: &[&Check], next: Option<u64>) -> usize {
-        let overloaded_ms = (checks.iter())
-            .filter(|check| {
-                check
-                    .planned()
-                    .is_ok_and(|run| self.sweep.is_overloaded(&run))
-            })
-            .map(|check| check.timeout_ms())
-            .max();
-        match overloaded_ms.zip(next) {
-            Some((overloaded_ms, next_ms)) if next_ms > overloaded_ms => checks
-                .iter()
-                .filter(|check| check.timeout_ms() > overloaded_ms)
-                .count(),
-            _ => checks.len(),
-        }
-    }
-
     /// Returns whether several checks behind a batcher were too slow, and one of them by far. Requests then queue in the
     /// node while its replies wait, which no line predicts.
     pub(crate) fn is_starving(&self) -> bool {
@@ -172,11 +157,7 @@ impl<'a> Search<'a> {
 
     /// Returns whether `run` has failed, or exceeds a limit on latency by `factor`.
     pub(super) fn is_too_slow(&self, run: &RunRecord, factor: f64) -> bool {
-        run.has_failed()
-            || Sample::whole(run)
-                .missed(&self.limits, factor)
-                .iter()
-                .any(|metric| metric.is_latency())
+        run.has_failed() || self.misses_latency(&Sample::whole(run), factor)
     }
 
     /// Returns the runs of `check` up to its first miss. Later ones depend on how many ran at a time.
