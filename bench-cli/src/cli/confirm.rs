@@ -16,9 +16,8 @@ use bench_report::block::{Block, Ending};
 use bench_report::formats::markdown;
 use bench_report::sentences;
 use bench_report::tables::confirmation::{self, Confirmation, LEGEND};
-use bench_runner::options::shell;
+use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::options::size_limits::{MAX_RUNS, count};
-use bench_runner::options::usage::PROGRAM;
 use bench_runner::options::usage::{UsageError, random_seed};
 use bench_runner::output::wrap;
 use bench_runner::{errln, out, outln};
@@ -96,19 +95,16 @@ fn ensure_typed_here(
         } else {
             "sweep"
         };
-        let words = [
-            &[PROGRAM.to_owned(), name.to_owned()],
-            &command::folder_flag(&folder),
-            &flags[..],
-        ]
-        .concat();
+        let command = CommandLine::new(name)
+            .with_flags(command::folder_flag(&folder))
+            .with_flags(flags);
         format!(
             "{} && {}",
-            invocation::as_typed(&shell::join(&words), None),
-            invocation::with_added(&[])
+            command.render(Reader::User),
+            invocation::typed().render(Reader::User)
         )
     } else {
-        invocation::as_typed(&spec.command(None), None)
+        spec.command(None).render(Reader::User)
     };
     anyhow::bail!(
         "{} names code that has not been typed on this machine. If that is what you want to run:\n  {remedy}{}",
@@ -313,7 +309,8 @@ impl Job<'_> {
         warnings: &[Warning],
         problems: &[String],
     ) -> anyhow::Result<()> {
-        let command = invocation::resume(&invocation::command_line(), &self.directory);
+        let command =
+            invocation::resume(invocation::typed(), &self.directory).render(Reader::Anyone);
         let text = markdown::confirmation::markdown(confirmations, warnings, problems, &command);
         artifacts::write(&self.directory, [(CONFIRMATION, text)])?;
 

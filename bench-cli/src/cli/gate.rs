@@ -4,11 +4,12 @@ use std::fmt::Write as _;
 use std::path::Path;
 use std::process::ExitCode;
 
-use bench_analysis::gate::{self, Command, Condition, Doubt, Gate, GatedSweep, Required, Task};
+use bench_analysis::gate::{self, Condition, Doubt, Gate, GatedSweep, Required, Task};
 use bench_analysis::{Conclusions, SweepRuns};
 use bench_data::record::RunRecord;
 use bench_harness::plural::{count, were};
 use bench_report::formats::markdown::escape;
+use bench_runner::options::command_line::Reader;
 use bench_runner::output::wrap;
 use bench_runner::{out, outln};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep, SweepResult};
@@ -16,7 +17,7 @@ use bench_sweep::store::{compare_with_todays_code, gated_sweep, read_runs};
 use clap::Args;
 use serde_json::json;
 
-use super::output::{self, invocation};
+use super::output::{self};
 
 /// The exit status of a gate that fails, distinct from those for errors.
 const FAILED: u8 = Gate::FAILED_STATUS;
@@ -231,9 +232,8 @@ fn commands(gate: &Gate) -> Vec<String> {
     let Gate::Undecided(doubt) = gate else {
         return Vec::new();
     };
-    doubt.commands.iter().map(as_typed).collect()
-}
-
-pub(super) fn as_typed(Command { text, start, .. }: &Command) -> String {
-    invocation::as_typed(text, start.as_deref())
+    let commands = doubt.commands.iter();
+    commands
+        .map(|command| command.line.render(Reader::User))
+        .collect()
 }

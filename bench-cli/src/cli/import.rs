@@ -15,8 +15,7 @@ use bench_harness::settings::WorkloadKind;
 use bench_report::Sweep;
 use bench_report::plot::Selection;
 use bench_runner::challenge::Challenge;
-use bench_runner::options::command_line::{with_flags, without_options};
-use bench_runner::options::shell;
+use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::options::usage::UsageError;
 use bench_runner::{errln, outln};
 use bench_sweep::campaign::import::named_order;
@@ -506,24 +505,19 @@ fn ensure_named_order(runs: &[StoredRun], timeouts: &[Option<Duration>]) -> anyh
             })
         })
         .collect();
-    let words = with_flags(
-        without_options(invocation::command_line(), &[FLAG]),
-        [FLAG.to_owned(), list.join(",")],
-    );
+    let command = invocation::typed()
+        .without(&[FLAG])
+        .with(FLAG, list.join(","));
     bail!(UsageError::new(format!(
         "the runs are named after the timeouts, but {FLAG} lists those in another order. If the names are wrong, rename the runs. Otherwise:
   {}",
-        invocation::as_typed(&shell::join(&words), None)
+        command.render(Reader::User)
     )))
 }
 
 fn command(runs: &[PathBuf], out: &Path) -> String {
-    let runs: Vec<String> = runs.iter().map(shell::path_argument).collect();
-    format!(
-        "bench-cli import {} --out {}",
-        shell::join(&runs),
-        shell::path(out)
-    )
+    let import = (runs.iter()).fold(CommandLine::new("import"), CommandLine::with_operand);
+    import.with_path("--out", out).render(Reader::User)
 }
 
 /// Returns the command that imports `runs` into a folder that does not exist yet.

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use bench_runner::errln;
+use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::options::usage::UsageError;
 use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::store::versions::Version;
@@ -50,9 +51,11 @@ pub(super) fn by_name(path: &Path) -> PathBuf {
 pub(super) fn sweep(root: &Path) -> Result<PathBuf, UsageError> {
     let latest = by_age(root).pop().map(|(_, folder)| folder);
     latest.ok_or_else(|| {
-        UsageError::new(
-            "there is no sweep in results or this folder; name one: bench-cli plot SWEEP",
-        )
+        let plot = CommandLine::new("plot").with_operand("SWEEP");
+        UsageError::new(format!(
+            "there is no sweep in results or this folder; name one:\n  {}",
+            plot.render(Reader::User)
+        ))
     })
 }
 
@@ -63,8 +66,12 @@ pub(super) fn two_sweeps(root: &Path) -> Result<[PathBuf; 2], UsageError> {
         [(_, only)] => format!("{} is the only sweep", only.display()),
         [] => "there is no sweep".to_owned(),
     };
+    let compare = CommandLine::new("compare")
+        .with_operand("BEFORE")
+        .with_operand("AFTER");
     Err(UsageError::new(format!(
-        "{problem} in results or this folder; name two: bench-cli compare BEFORE AFTER"
+        "{problem} in results or this folder; name two:\n  {}",
+        compare.render(Reader::User)
     )))
 }
 

@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::Context as _;
+use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::options::usage::{PROGRAM, UsageError};
 use bench_runner::output::terminal;
 use clap::{Args, CommandFactory as _};
 use clap_complete::Shell;
 
 use super::Cli;
-use super::output::invocation;
 
 /// Print shell completions
 #[derive(Clone, Debug, Args)]
@@ -98,8 +98,8 @@ fn described(name: Option<&str>) -> anyhow::Result<clap::Command> {
     let command = program.find_subcommand(name).cloned();
     let unknown = || {
         format!(
-            "there is no command {name:?}; {} help lists them",
-            invocation::program()
+            "there is no command {name:?}; {} lists them",
+            CommandLine::new("help").render(Reader::User)
         )
     };
     command.ok_or_else(|| UsageError::new(unknown()).into())

@@ -8,7 +8,7 @@ use bench_analysis::{View, conclude};
 use bench_data::spec::file::SPEC_FILE;
 use bench_data::spec::names::first_names;
 use bench_harness::plural::count;
-use bench_runner::options::shell;
+use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::{errln, outln};
 use bench_sweep::campaign::merge;
 use bench_sweep::campaign::merge::Missing;
@@ -20,7 +20,7 @@ use super::flags::display::{Extent, FormatArgs, PlotsArgs};
 use super::flags::limits::LimitArgs;
 use super::gate::{self, FailIfArgs};
 use super::output;
-use super::output::{artifacts, invocation};
+use super::output::artifacts;
 
 /// Merge the shards of a sweep
 #[derive(Clone, Debug, Args)]
@@ -120,7 +120,7 @@ pub fn run(args: &MergeArgs) -> anyhow::Result<ExitCode> {
     if sweep.stopped {
         outln!(
             "then merge again; to execute all missing runs here instead:\n  {}",
-            command(out, "")
+            resume(out).render(Reader::User)
         );
     }
     let lacks_runs = sweep.stopped;
@@ -140,7 +140,7 @@ fn describe(Missing { shard, runs }: &Missing, out: &Path) -> String {
     let (names, lacking) = (first_names(runs, 5), count(runs.len(), "run"));
     match shard {
         Some(shard) => {
-            let command = command(out, &format!(" --shard {shard}"));
+            let command = resume(out).with("--shard", shard).render(Reader::User);
             format!(
                 "shard {shard} lacks {lacking}: {names}; to execute the rest of it:\n  {command}"
             )
@@ -149,11 +149,8 @@ fn describe(Missing { shard, runs }: &Missing, out: &Path) -> String {
     }
 }
 
-/// Returns the command that resumes the sweep in `out`. `shard` is empty or ` --shard I/N`.
-fn command(out: &Path, shard: &str) -> String {
-    let (spec, out) = (shell::path(&out.join(SPEC_FILE)), shell::path(out));
-    format!(
-        "{} sweep --spec {spec} --out {out}{shard}",
-        invocation::program()
-    )
+fn resume(out: &Path) -> CommandLine {
+    CommandLine::new("sweep")
+        .with_path("--spec", out.join(SPEC_FILE))
+        .with_path("--out", out)
 }

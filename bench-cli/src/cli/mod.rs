@@ -114,6 +114,7 @@ pub fn run() -> ExitCode {
     if let Some(status) = run_as_child() {
         return status;
     }
+    invocation::register();
     usage::warn_of_dashes(manual::flags);
     let cli = match Cli::try_parse_from(usage::arguments()) {
         Ok(cli) => cli,
@@ -154,8 +155,8 @@ pub fn run() -> ExitCode {
             usage::exit_status(&error)
         }
         Err(error) => {
-            let error = bench_source::NeedsBuild::explain(error, &invocation::command_line());
-            errln!("error: {}", invocation::within(&format!("{error:#}")));
+            let error = bench_source::NeedsBuild::explain(error, &invocation::typed());
+            errln!("error: {error:#}");
             usage::exit_status(&error)
         }
     }
@@ -224,6 +225,7 @@ pub fn run_as_child() -> Option<ExitCode> {
     }
     // `test` parses its own arguments as Maelstrom does, including `--`, so they must bypass clap.
     if command == "test" {
+        invocation::register();
         usage::warn_of_dashes(manual::flags);
         usage::warn_of_overridden(manual::command);
         let status = guarded(|| test::main(arguments));

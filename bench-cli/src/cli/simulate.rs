@@ -12,6 +12,7 @@ use bench_harness::checker::Validity;
 use bench_harness::plural::count;
 use bench_harness::settings::Settings;
 use bench_harness::{checker, history, results};
+use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::options::durations::{DefaultUnit, parse_duration};
 use bench_runner::options::size_limits::{ensure_size_can_run, ensure_strategy_can_run};
 use bench_runner::options::usage::UsageError;
@@ -109,9 +110,12 @@ pub fn run(args: &SimulateArgs) -> anyhow::Result<ExitCode> {
     no_effect::of_settings(&args.settings, std::slice::from_ref(&case.settings));
     anyhow::ensure!(
         !case.settings.nemesis.faults.has_power_loss(),
-        UsageError::new(
-            "--nemesis power needs a node with files; use bench-cli test --bin glomers-node"
-        )
+        UsageError::new(format!(
+            "--nemesis power needs a node with files; use {}",
+            CommandLine::new("test")
+                .with("--bin", "glomers-node")
+                .render(Reader::User)
+        ))
     );
     if args.no_log
         && !case
@@ -150,7 +154,7 @@ pub fn run(args: &SimulateArgs) -> anyhow::Result<ExitCode> {
             .as_ref()
             .map(|journal| Traffic::of(&finished.history, journal));
         let page = RunPage {
-            title: &case.command(),
+            title: &case.command().render(Reader::Anyone),
             validity: finished.report.validity(),
             history: &finished.history,
             stories: &finished.report.workload.stories,
@@ -278,7 +282,7 @@ mod tests {
     fn the_command_that_a_soak_prints_repeats_and_checks_its_case() {
         for number in 0..200 {
             let mut case = Case::draw(number, &StrategyKind::ALL);
-            let command = case.command();
+            let command = case.command().render(Reader::Anyone);
             let words = command.split_whitespace().skip(1);
             let args = Probe::try_parse_from(words).unwrap().simulate;
             if case.settings.nemesis.faults.is_empty() {

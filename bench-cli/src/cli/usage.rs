@@ -10,14 +10,16 @@ use bench_data::spec::file::SPEC_FILE;
 use bench_runner::challenge::Challenge;
 use bench_runner::errln;
 use bench_runner::error::RunError;
-use bench_runner::options::secrets;
+use bench_runner::options::command_line::Reader;
 use bench_runner::options::shell;
-use bench_runner::options::usage::{PROGRAM, UsageError};
+use bench_runner::options::usage::UsageError;
 use bench_runner::program::{build_instead, is_executable, on_path};
 use bench_source::NeedsBuild;
 use bench_test::flags::refusal;
 pub(super) use bench_test::flags::shared::one_of;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
+
+use super::output::invocation;
 
 pub(super) const WRONG_USAGE: u8 = 2;
 
@@ -58,25 +60,20 @@ fn with_joined_challenges(words: Vec<OsString>) -> Vec<OsString> {
 
 /// Replaces the `error` of `sweep FOLDER` if that folder is no source to build, but a stored sweep.
 pub(super) fn explain_stored_sweep(error: anyhow::Error) -> anyhow::Error {
-    let typed: Vec<OsString> = std::env::args_os().collect();
+    let mut typed: Vec<OsString> = std::env::args_os().collect();
     let Some(index) = bare_source(&typed) else {
         return error;
     };
-    let folder = Path::new(&typed[index]);
+    let folder = Path::new(&typed[index]).to_owned();
     if !folder.join(SPEC_FILE).exists() || !error.is::<NeedsBuild>() {
         return error;
     }
 
-    let mut words: Vec<String> = typed
-        .iter()
-        .map(|word| word.to_string_lossy().into_owned())
-        .collect();
-    words[0] = PROGRAM.to_owned();
-    words.insert(index, "--out".to_owned());
+    typed.insert(index, "--out".into());
     let advice = format!(
         "{} is a sweep, and not a node's source. To extend it:\n  {}",
         folder.display(),
-        shell::join(&secrets::hidden_in(words))
+        invocation::parse(&typed).render(Reader::User)
     );
     UsageError::new(advice).into()
 }
@@ -106,21 +103,22 @@ fn bare_source(words: &[OsString]) -> Option<usize> {
 }
 
 fn may_take_value(command: &str, word: &str) -> bool {
-    let cli = <super::Cli as clap::CommandFactory>::command();
-    let flags = cli
-        .find_subcommand(command)
-        .into_iter()
-        .flat_map(clap::Command::get_arguments);
-    let is_switch = flags
-        .filter(|flag| !flag.get_action().takes_values())
-        .any(|flag| {
-            flag.get_long()
-                .is_some_and(|long| word == format!("--{long}"))
-                || flag
-                    .get_short()
-                    .is_some_and(|short| word == format!("-{short}"))
-        });
-    word.starts_with('-') && !word.contains('=') && !is_switch
+    word.starts_with('-')
+        && !word.contains('=')
+        && !switches(command).iter().any(|switch| switch == word)
+}
+
+/// Lists the flags of `command` that take no value, with their dashes.
+pub(super) fn switches(command: &str) -> Vec<String> {
+    let command = super::manual::command(command);
+    let mut names = Vec::new();
+    for flag in command.iter().flat_map(clap::Command::get_arguments) {
+        if !flag.get_action().takes_values() {
+            names.extend(flag.get_long().map(|long| format!("--{long}")));
+            names.extend(flag.get_short().map(|short| format!("-{short}")));
+        }
+    }
+    names
 }
 
 /// Explains an unknown flag, or an unexpected argument that may be the rest of an unquoted value with a space.

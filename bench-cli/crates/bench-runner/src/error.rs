@@ -109,7 +109,7 @@ fn advice(bin: &Path, error: &io::Error) -> String {
     Unrunnable::explain(bin, Some(error))
         .map(|problem| {
             format!(
-                "\n{} {problem}. To fix it: {}",
+                "\n{} {problem}.\n  To fix it: {}",
                 bin.display(),
                 problem.remedy
             )

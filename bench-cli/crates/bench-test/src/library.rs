@@ -5,7 +5,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use bench_runner::errln;
-use bench_runner::options::usage::PROGRAM;
+use bench_runner::options::command_line::Reader;
 use bench_runner::runner::Repetition;
 use clap::Parser;
 
@@ -96,8 +96,12 @@ pub fn search_node(bin: impl AsRef<Path>, flags: &str) -> Result<(), NodeFailure
                 .report
                 .as_ref()
                 .or(ledger.doubted.report.as_ref());
-            let again =
-                report.map(|report| format!("\nTo repeat such a run: {}", report.command(PROGRAM)));
+            let again = report.map(|report| {
+                format!(
+                    "\nTo repeat such a run: {}",
+                    report.command().render(Reader::Anyone)
+                )
+            });
             let _kept = folder.keep();
             Err(NodeFailure(format!(
                 "The search is undecided: {why}.{}",
@@ -178,8 +182,10 @@ impl NodeFailure {
             .as_ref()
             .map(|reason| format!("Nodes ran in real time, since {reason}\n"));
         let advice = match run.repetition {
-            Some(Repetition::Exact) => format!("To repeat it: {}", run.command(PROGRAM)),
-            _ => run.repeat_advice(PROGRAM),
+            Some(Repetition::Exact) => {
+                format!("To repeat it: {}", run.command().render(Reader::Anyone))
+            }
+            _ => run.repeat_advice(),
         };
         NodeFailure(format!(
             "{}{}\n{advice}\nThe files of the run: {}",

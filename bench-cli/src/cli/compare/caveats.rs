@@ -11,9 +11,9 @@ use bench_data::spec::{Limits, Parameter};
 use bench_report::sentences::standings::Unfinished;
 use bench_report::sentences::{failures, unfinished};
 use bench_runner::errln;
+use bench_runner::options::command_line::Reader;
 use bench_sweep::store::origin::have_same_code_and_launch;
 
-use crate::cli::gate;
 use crate::cli::sweeps::Sweeps;
 
 /// Prints what the sweeps have measured, where that would surprise: one build twice, other dates or engines, and, if
@@ -149,7 +149,7 @@ pub(super) fn unfinished(sweep: &GatedSweep<'_>, label: &str) -> Option<Unfinish
     let unfinished = sweep
         .unfinished()
         .filter(|unfinished| unfinished.command.obstacle.is_none())?;
-    let command = gate::as_typed(&unfinished.command);
+    let command = unfinished.command.line.render(Reader::User);
     Some(Unfinished {
         sweep: label.to_owned(),
         done: unfinished.done,

@@ -6,7 +6,7 @@ use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
 use bench_data::spec::{Node, SweepSpec};
-use bench_runner::options::command_line::{with_flags, with_value, without_options};
+use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::options::shell;
 use bench_runner::options::source_flags::SourceFlags;
 use bench_runner::process::orphans;
@@ -26,10 +26,8 @@ const CACHE: &str = "bench-cli-cache:/root/.cache/bench-cli";
 
 /// Returns a sentence and, on a second line, the command. Returns `None` on Linux, where a container would
 /// not help, in the run of a sweep, and if `bin` is no program.
-///
-/// Print it with `out!`, since `outln!` would wrap the command.
 pub(super) fn advice(bin: &Path, source: Option<&SourceFlags>) -> Option<String> {
-    advice_for(&invocation::command_line(), bin, source)
+    advice_for(invocation::typed(), bin, source)
 }
 
 /// Like [`advice`], for a sweep. The container has no Maelstrom, and must not resume the folder's runs in real time.
@@ -37,13 +35,14 @@ pub(super) fn advice_for_sweep(spec: &SweepSpec) -> Option<String> {
     let Node::Program(program) = &spec.node else {
         return None;
     };
-    let words = without_options(invocation::command_line(), &["--engine", "--maelstrom"]);
-    let words = with_flags(words, ["--engine", "simulated"].map(str::to_owned));
+    let command = invocation::typed()
+        .without(&["--engine", "--maelstrom"])
+        .with("--engine", "simulated");
 
-    advice_for(&words, program, spec.source.as_ref())
+    advice_for(command, program, spec.source.as_ref())
 }
 
-fn advice_for(words: &[String], bin: &Path, source: Option<&SourceFlags>) -> Option<String> {
+fn advice_for(command: CommandLine, bin: &Path, source: Option<&SourceFlags>) -> Option<String> {
     if IS_LINUX || orphans::is_marked() {
         return None;
     }
@@ -72,7 +71,7 @@ fn advice_for(words: &[String], bin: &Path, source: Option<&SourceFlags>) -> Opt
         ),
         None => is_executable(bin).then(|| LinuxNode::new(bin, &host.here))?,
     };
-    host.advice(words, &node)
+    host.advice(command, &node)
 }
 
 struct Host<'a> {
@@ -84,8 +83,8 @@ struct Host<'a> {
 }
 
 impl Host<'_> {
-    /// Returns the advice for the command line `words`, or `None` if that has no `--bin`.
-    fn advice(&self, words: &[String], node: &LinuxNode) -> Option<String> {
+    /// Returns the advice for `command`, or `None` if that has no `--bin`.
+    fn advice(&self, mut command: CommandLine, node: &LinuxNode) -> Option<String> {
         let (mut by_hand, mut commands) = (Vec::new(), Vec::new());
         // The larger image has the compilers for `--source`.
         let (target, image) = if node.needs.compiler.is_some() {
@@ -124,20 +123,14 @@ impl Host<'_> {
             }
             Build::ByHand(step) => by_hand.push(step.clone()),
         }
+        if let Some(bin) = &node.bin {
+            command = command.replacing("--bin", &bin.to_string_lossy())?;
+        }
         commands.push(format!(
             "{} -v {CACHE}{} --security-opt seccomp=unconfined {image} {}",
             self.run(&node.needs),
             if self.is_terminal { " -it" } else { "" },
-            shell::join(
-                &node
-                    .bin
-                    .as_ref()
-                    .map_or(Some(words.to_vec()), |bin| with_value(
-                        words,
-                        "--bin",
-                        &bin.to_string_lossy()
-                    ))?
-            )
+            command.render(Reader::Anyone)
         ));
         let first = if by_hand.is_empty() {
             String::new()
@@ -185,10 +178,9 @@ mod tests {
     }
 
     fn advice(host: &Host<'_>, bin: &str, folder: &str, build: Build) -> String {
-        let words =
-            shlex::split("bench-cli test --challenge 3b --bin node -- --bin 'a b'").unwrap();
+        let words = shlex::split("--challenge 3b --bin node -- --bin 'a b'").unwrap();
         host.advice(
-            &words,
+            CommandLine::new("test").with_flags(words),
             &LinuxNode::from_bin(bin.into(), [folder.into()], build),
         )
         .unwrap()
@@ -245,7 +237,7 @@ mod tests {
         };
         let text = mac()
             .advice(
-                &shlex::split("bench-cli test --source .").unwrap(),
+                CommandLine::new("test").with("--source", "."),
                 &LinuxNode::from_source(needs),
             )
             .unwrap();

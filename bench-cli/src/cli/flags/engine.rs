@@ -8,8 +8,8 @@ use anyhow::ensure;
 use bench_data::spec::{Node, SweepSpec};
 use bench_harness::settings::Faults;
 use bench_report::sentences::heading::engine_name;
+use bench_runner::options::command_line::Reader;
 use bench_runner::options::engine::{ClockKind, EngineKind};
-use bench_runner::options::shell;
 use bench_runner::options::usage::UsageError;
 use bench_runner::output::terminal;
 use bench_runner::runner::probe;
@@ -279,7 +279,9 @@ impl EngineArgs {
             anyhow::bail!(
                 "{} names a Maelstrom that has not been typed on this machine. If that is what you want to run:\n  {}{}",
                 folder.display(),
-                invocation::with_added(&["--maelstrom".to_owned(), shell::path_argument(&path)]),
+                invocation::typed()
+                    .with_path("--maelstrom", &path)
+                    .render(Reader::User),
                 typed_here::advice_on_cache()
             );
         }

@@ -6,6 +6,7 @@ use anyhow::anyhow;
 use bench_data::spec::defaults::{CodeChange, Inheritance, StoredDefaults, TypedCommand};
 use bench_data::spec::description::Description;
 use bench_runner::errln;
+use bench_runner::options::command_line::Reader;
 use bench_runner::options::engine::EngineKind;
 use bench_source::Source;
 use bench_sweep::campaign::sweep::{CSV_FILE, CannotResume, Existing};
@@ -82,7 +83,9 @@ impl Resumed {
             return Ok((command.description.clone(), Inheritance::default()));
         };
         defaults.complete(command, change).map_err(|refusal| {
-            let command = invocation::with_added(&refusal.flags);
+            let command = invocation::typed()
+                .with_flags(refusal.flags.clone())
+                .render(Reader::User);
             let advice = if defaults.untyped_flags.is_empty() {
                 ""
             } else {

@@ -8,6 +8,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use bench_data::spec::SweepSpec;
 use bench_runner::errln;
+use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::options::durations;
 use bench_runner::options::durations::DefaultUnit;
 use bench_runner::options::size_limits::{MAX_JOBS, count};
@@ -143,7 +144,7 @@ fn check_if_named_like_file(out: &Path) -> Result<(), UsageError> {
         _ if out.exists() => {}
         Some("png" | "svg" | "pdf") => {
             return Err(UsageError::new(format!(
-                "--out takes a folder, not a figure; leave it out, and then run: bench-cli plot -o {shown}"
+                "--out takes a folder, not a figure; leave it out, and then run:\n  {}", CommandLine::new("plot").with_path("-o", out).render(Reader::User)
             )));
         }
         Some("csv" | "json" | "html") => WARNED.call_once(|| {

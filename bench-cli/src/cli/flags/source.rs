@@ -9,10 +9,9 @@ use bench_data::spec::file::{DEFAULT_BATCH_TIMEOUTS, SpecFile};
 use bench_data::spec::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT};
 use bench_data::spec::{Parameter, SweepSpec};
 use bench_harness::settings::WorkloadKind;
-use bench_runner::options::command_line::{with_flags, without_options};
+use bench_runner::options::command_line::Reader;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::node::NodeCommand;
-use bench_runner::options::shell;
 use bench_runner::options::usage::UsageError;
 use bench_runner::options::value_list::ValueList;
 use bench_runner::{errln, signals};
@@ -232,11 +231,12 @@ fn offer_variable(TimerVariable { name, placeholder }: &TimerVariable, spec: &Sw
     }
     flags.extend(["--node-env".to_owned(), format!("{name}={placeholder}")]);
 
-    let words = without_options(invocation::command_line(), &["--node-env"]);
-    let words = with_flags(words, flags);
+    let command = invocation::typed()
+        .without(&["--node-env"])
+        .with_flags(flags);
     format!(
         "Your code reads the environment variable {name}. If that is the batch timeout, run:\n  {}",
-        invocation::as_typed(&shell::join(&words), None)
+        command.render(Reader::User)
     )
 }
 
@@ -282,16 +282,15 @@ fn ensure_one_program(
         folder.display()
     );
     for (challenge, program) in programs {
-        let words = without_options(
-            invocation::command_line(),
-            &["--source", flag, "--out", "-o", "--name"],
-        );
-        let own = ["--source", &shell::path_argument(&program), flag, challenge].map(str::to_owned);
-        let command = shell::join(&with_flags(words, own));
+        let command = invocation::typed()
+            .without(&["--source", flag])
+            .without(&invocation::FOLDER_FLAGS)
+            .with_path("--source", &program)
+            .with(flag, challenge);
         message = format!(
             "{message}
   {}",
-            invocation::as_typed(&command, None)
+            command.render(Reader::User)
         );
     }
     bail!(UsageError::new(message))

@@ -8,14 +8,15 @@ use bench_data::spec::RunSpec;
 use bench_report::block::{Ending, Part, Step};
 use bench_report::formats::terminal::block::{self, Style};
 use bench_report::sentences::answer::values;
+use bench_runner::options::command_line::Reader;
 use bench_runner::options::shell;
 use bench_runner::output::terminal;
 use bench_sweep::campaign::answer::{PatchState, patch_file};
 use bench_sweep::store::SweepFolder;
 use console::Color;
 
+use super::prose_width;
 use super::status_area::{self, EarlyResult};
-use super::{invocation, prose_width};
 
 /// Prints the `ending` of the sweep in `folder` on stdout.
 pub(crate) fn print(ending: Ending, conclusions: &Conclusions<'_>, folder: &Path) {
@@ -94,11 +95,11 @@ fn command(step: &Step, conclusions: &Conclusions<'_>, folder: &Path) -> String 
     let (argument, start) = super::as_argument(folder, conclusions.runs().spec.as_ref());
     match step {
         Step::Apply(name) => apply_command(name, conclusions, folder),
-        Step::Literal(_, text) => text.clone(),
-        Step::Replay(test) => invocation::as_typed(test, None),
-        Step::Resume(_) | Step::ResumeConfirm | Step::Repeat(_) => invocation::as_typed(
-            &step.command(conclusions, Path::new(&argument)),
+        _ => step.render(
+            conclusions,
+            Path::new(&argument),
             start.as_deref(),
+            Reader::User,
         ),
     }
 }

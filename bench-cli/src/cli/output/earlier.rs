@@ -7,12 +7,11 @@ use bench_analysis::{Conclusions, SweepRuns};
 use bench_data::spec::Limits;
 use bench_report::block::{Ending, Part, Step};
 use bench_report::sentences::{answer, change};
-use bench_runner::options::shell;
+use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_sweep::campaign::sweep::succession::WantedRuns;
 use bench_sweep::store::read_runs_so_far;
 use bench_sweep::store::versions::{Flaw, History, Member};
 
-use super::invocation;
 use super::progress::Screen;
 
 const LAST_VERSION: &str = "the last version";
@@ -140,10 +139,12 @@ impl Earlier {
                 .unwrap_or(parts.len());
             parts.insert(index, Part::Text(change));
         }
-        let command = format!("bench-cli plot {} --versions", shell::path(directory));
+        let command = CommandLine::new("plot")
+            .with_operand(directory)
+            .with_switch("--versions");
         ending.closing.push(Part::Step(Step::Literal(
             "Compare",
-            invocation::as_typed(&command, None),
+            command.render(Reader::User),
         )));
     }
 

@@ -10,7 +10,7 @@ use bench_report::plot::Selection;
 use bench_report::sentences::next_steps::{self, Described};
 use bench_report::sentences::slope_remark::{SlopeRemark, SweepFolders};
 use bench_runner::errln;
-use bench_runner::output::terminal;
+use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::output::wrap::wrapped;
 
 use super::{as_argument, invocation, prose_width, width};
@@ -32,7 +32,7 @@ impl<'c, 'a> InFolder<'c, 'a> {
     /// Returns the command that `advise` builds for this sweep, as the user can paste it.
     fn command(
         &self,
-        advise: impl FnOnce(&Conclusions<'_>, Described<'_>) -> Option<String>,
+        advise: impl FnOnce(&Conclusions<'_>, Described<'_>) -> Option<CommandLine>,
     ) -> Option<String> {
         let spec = self.conclusions.runs().spec.as_ref()?;
         let (folder, start) = as_argument(&self.folder, Some(spec));
@@ -41,7 +41,7 @@ impl<'c, 'a> InFolder<'c, 'a> {
             folder: Some(&folder),
         };
         let command = advise(self.conclusions, described)?;
-        Some(invocation::as_typed(&command, start.as_deref()))
+        Some(command.in_directory(start.as_deref()).render(Reader::User))
     }
 }
 
@@ -112,8 +112,7 @@ pub(crate) fn slope_remark_as_markdown(
         errln!("{advice}");
     }
     if let Some(command) = &remark.command {
-        // `errln!` would wrap the command.
-        terminal::to_stderr(format_args!("  {command}\n"));
+        errln!("  {command}");
     }
     format!("\n{}\n", markdown::escape(&remark.finding))
 }
@@ -137,11 +136,12 @@ impl SweepFolders for ShownSweeps<'_, '_, '_> {
     }
 
     fn fitting(&self, range: FitRange) -> Option<String> {
-        invocation::plot_with_range(range).or_else(|| match self.0 {
-            [only] => only
+        match (invocation::plot_with_range(range), self.0) {
+            (Some(plot), _) => Some(plot.render(Reader::User)),
+            (None, [only]) => only
                 .command(|conclusions, sweep| next_steps::fitting_range(conclusions, sweep, range)),
-            _ => None,
-        })
+            (None, _) => None,
+        }
     }
 }
 

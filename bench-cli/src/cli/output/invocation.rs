@@ -1,7 +1,7 @@
-//! Builds commands that the user can paste into a shell, for example to resume a sweep.
+//! The user's own command, and what suggested commands take from it.
 //!
-//! Advice that restates a command edits the typed words, so that no flag is lost. No command is rebuilt from its spec.
-//! The steps that reports show too only name a stored sweep and what to add, and get the typed gates in [`as_typed`].
+//! Advice that restates the command edits [`typed`], so that no flag is lost. No command is rebuilt from its spec.
+//! The steps that reports show too only name a stored sweep and what to add, and get the rest in [`complete`].
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -9,108 +9,52 @@ use std::sync::OnceLock;
 
 use bench_data::spec::{FitRange, Parameter, SweepSpec, command};
 use bench_runner::listing::free_folder_beside;
-use bench_runner::options::command_line::{end_of_flags, values_of, with_flags, without_options};
-use bench_runner::options::secrets;
-use bench_runner::options::shell;
+use bench_runner::options::command_line::{self, CommandLine, User};
+use bench_runner::options::engine::EngineKind;
 use bench_runner::options::usage::PROGRAM;
 use bench_sweep::store::read_defaults;
 
+use crate::cli::usage;
+
 /// The flags that name the output folder.
-pub(super) const FOLDER_FLAGS: [&str; 3] = ["--out", "-o", "--name"];
+pub(crate) const FOLDER_FLAGS: [&str; 3] = ["--out", "-o", "--name"];
 
 const GATE_FLAG: &str = "--fail-if";
 
-/// Returns the shell-quoted path by which the user started this program, which need not be on `PATH`.
-///
-/// This is for terminal output only. Stored files say `bench-cli`, since they may be read on other machines.
-pub(crate) fn program() -> String {
-    let first = std::env::args_os().next();
-    let given = first.map_or_else(
-        || PROGRAM.to_owned(),
-        |program| program.to_string_lossy().into_owned(),
-    );
-    shell::quote(&given).into_owned()
+/// Makes suggested commands fit the way in which this process was started.
+pub(crate) fn register() {
+    let program = std::env::args_os().next();
+    command_line::set_user(User {
+        program: program.map_or_else(|| PROGRAM.into(), PathBuf::from),
+        complete,
+    });
 }
 
-/// Replaces the leading `bench-cli` of a command with the path by which the user started the program. If
-/// `start` is given, the returned command first changes to that directory.
-pub(crate) fn as_typed(text: &str, start: Option<&Path>) -> String {
-    let command = with_untyped_code(text, start).unwrap_or_else(|| text.to_owned());
-    from_directory(&with_kept_flags(&command), start)
+/// Returns the command of this process.
+pub(crate) fn typed() -> CommandLine {
+    static TYPED: OnceLock<CommandLine> = OnceLock::new();
+    TYPED.get_or_init(|| parse(&usage::arguments())).clone()
 }
 
-/// Spells out what the `--spec` of a suggested command would run, if that has not been typed on this machine. A user who
-/// has not chosen that flag must see what a shared folder makes it run.
-fn with_untyped_code(command: &str, start: Option<&Path>) -> Option<String> {
-    if !values_of(&command_line(), "--spec").is_empty() {
-        return None;
-    }
-    let words = shlex::split(command)?;
-    let spec = start
-        .unwrap_or(Path::new("."))
-        .join(values_of(&words, "--spec").pop()?);
-    let folder = if spec.is_file() {
-        spec.parent()?
-    } else {
-        &spec
-    };
-
-    let mut flags = read_defaults(folder).ok()??.unseen_flags();
-    flags.retain(|flag| !is_replaced_in(&words, flag));
-    (!flags.is_empty()).then(|| format!("{command} {}", shell::join(&flags.concat())))
-}
-
-/// Returns whether the command line `words` has its own values for the `--param` in `flag`.
-fn is_replaced_in(words: &[String], flag: &[String]) -> bool {
-    let [name, stored] = flag else { return false };
-    let parameter = stored.split('=').next();
-    name == "--param"
-        && values_of(words, name)
-            .iter()
-            .any(|own| own.split('=').next() == parameter)
-}
-
-/// Returns the typed command with `flags` added.
-pub(crate) fn with_added(flags: &[String]) -> String {
-    from_directory(
-        &shell::join(&with_flags(command_line(), flags.to_vec())),
-        None,
-    )
+/// Reads the arguments of a process, which begin with its program.
+pub(crate) fn parse(arguments: &[OsString]) -> CommandLine {
+    let mut words = (arguments.iter().skip(1)).map(|word| word.to_string_lossy().into_owned());
+    let subcommand = words.next().unwrap_or_default();
+    let switches = usage::switches(&subcommand);
+    CommandLine::from_typed(&subcommand, words, |flag| {
+        switches.iter().any(|switch| switch == flag)
+    })
 }
 
 pub(crate) fn has_gate() -> bool {
-    !values_of(&command_line(), GATE_FLAG).is_empty()
+    typed().has(GATE_FLAG)
 }
 
 /// Returns the typed command with `range` as its `--fit-range`, if that command is `plot`.
-pub(crate) fn plot_with_range(range: FitRange) -> Option<String> {
+pub(crate) fn plot_with_range(range: FitRange) -> Option<CommandLine> {
     const FLAG: &str = "--fit-range";
-    let words = command_line();
-    if words.get(1)? != "plot" {
-        return None;
-    }
-
-    let words = with_flags(
-        without_options(words, &[FLAG]),
-        [FLAG.to_owned(), range.to_string()],
-    );
-    Some(from_directory(&shell::join(&words), None))
-}
-
-fn from_directory(text: &str, start: Option<&Path>) -> String {
-    let Some(start) = start else {
-        return with_program(text, &program());
-    };
-    // A relative path would break after the `cd`. A bare name is still found on `PATH`.
-    let program = std::env::args_os()
-        .next()
-        .map_or_else(|| PROGRAM.into(), PathBuf::from);
-    let is_path = program.components().count() > 1;
-    let whole = std::path::absolute(&program)
-        .ok()
-        .filter(|_| is_path)
-        .unwrap_or(program);
-    command::from(start, &with_program(text, &shell::path(&whole)))
+    let typed = typed();
+    (typed.subcommand() == "plot").then(|| typed.without(&[FLAG]).with(FLAG, range))
 }
 
 /// The flags of this command, with their values, that no sweep stores but that its further runs need too.
@@ -121,84 +65,77 @@ pub(crate) fn keep_flags(words: &[String]) {
     KEPT_FLAGS.get_or_init(|| words.as_chunks().0.to_vec());
 }
 
-fn with_kept_flags(command: &str) -> String {
-    let mut command = command.to_owned();
-    if !["sweep", "tune", "confirm"]
-        .iter()
-        .any(|name| command.starts_with(&format!("{PROGRAM} {name} ")))
-    {
+/// Adds to a command that executes runs of a sweep: the code that it would run, the kept flags, and the typed gates.
+fn complete(mut command: CommandLine) -> CommandLine {
+    if !["sweep", "tune", "confirm"].contains(&command.subcommand()) {
         return command;
     }
-    for pair in KEPT_FLAGS.get().into_iter().flatten() {
-        if !command.contains(&format!(" {} ", pair[0])) {
-            command = format!("{command} {}", shell::join(pair));
+    let typed = typed();
+
+    // A user who has not chosen `--spec` must see what a shared folder makes that flag run.
+    if !typed.has("--spec") {
+        let code = untyped_code(&command).unwrap_or_default();
+        command = command.with_flags(code);
+    }
+
+    let engine = command.values_of("--engine").last();
+    let has_other_engine = engine.is_some_and(|name| name != EngineKind::Maelstrom.name());
+    for [flag, value] in KEPT_FLAGS.get().into_iter().flatten() {
+        let has_no_effect = flag == "--maelstrom" && has_other_engine;
+        if !command.has(flag) && !has_no_effect {
+            command = command.with(flag, value);
         }
     }
-    if command.starts_with(&format!("{PROGRAM} sweep "))
-        && !command.contains(&format!(" {GATE_FLAG}"))
-    {
-        for condition in values_of(&command_line(), GATE_FLAG) {
-            command = format!("{command} {GATE_FLAG} {}", shell::quote(&condition));
+
+    if command.subcommand() == "sweep" && !command.has(GATE_FLAG) {
+        for condition in typed.values_of(GATE_FLAG) {
+            command = command.with(GATE_FLAG, condition);
         }
     }
     command
 }
 
-/// Replaces `bench-cli` in a message with the path by which the user started the program.
-pub(crate) fn within(text: &str) -> String {
-    ["", "("].iter().fold(text.to_owned(), |text, before| {
-        text.replace(
-            &format!(" {before}{PROGRAM} "),
-            &format!(" {before}{} ", program()),
-        )
-    })
+/// Returns the flags that spell out what the `--spec` of `command` runs, where that has not been typed on this machine.
+fn untyped_code(command: &CommandLine) -> Option<Vec<String>> {
+    let spec = command
+        .directory()
+        .join(command.values_of("--spec").last()?);
+    let folder = if spec.is_file() {
+        spec.parent()?
+    } else {
+        &spec
+    };
+
+    let mut flags = read_defaults(folder).ok()??.unseen_flags();
+    flags.retain(|flag| !is_replaced_in(command, flag));
+    Some(flags.concat())
 }
 
-fn with_program(text: &str, program: &str) -> String {
-    match text.strip_prefix(PROGRAM) {
-        Some(rest) if rest.starts_with(' ') => format!("{program}{rest}"),
-        _ => text.to_owned(),
-    }
+/// Returns whether `command` has its own values for the `--param` in `flag`.
+fn is_replaced_in(command: &CommandLine, flag: &[String]) -> bool {
+    let [name, stored] = flag else { return false };
+    let parameter = stored.split('=').next();
+    name == "--param" && (command.values_of(name)).any(|own| own.split('=').next() == parameter)
 }
 
 /// The commands to suggest when a sweep ends early.
 pub(crate) struct Commands {
     /// Resumes the sweep.
-    pub resume: String,
+    pub resume: CommandLine,
     /// Starts over in a new folder, and so deletes nothing.
-    pub restart: String,
-    /// The advice that adds the command's values as further series, if they would replace stored ones.
-    pub add_series: Option<String>,
-    words: Vec<String>,
+    pub restart: CommandLine,
+    /// The purpose and the command that add the typed values as further series, if they would replace stored ones.
+    pub add_series: Option<(String, CommandLine)>,
 }
 
 impl Commands {
-    /// Derives both commands from the command line `words`, whose output folder is `directory`.
-    pub fn new(words: impl IntoIterator<Item = OsString>, directory: &Path) -> Commands {
-        Commands::with_inherited(words, directory, Vec::new())
-    }
-
-    /// Like [`Commands::new`], for a command that has `inherited` flags from its folder, which a new folder lacks.
-    pub fn with_inherited(
-        words: impl IntoIterator<Item = OsString>,
-        directory: &Path,
-        inherited: Vec<String>,
-    ) -> Commands {
-        let words = words
-            .into_iter()
-            .map(|word| word.to_string_lossy().into_owned())
-            .collect();
-        let words = secrets::hidden_in(words);
-        let restart = without_options(
-            without_flags(&words, &["--force", "--retry-failed"]),
-            &FOLDER_FLAGS,
-        );
-        let restart = with_flags(restart, inherited);
+    /// Derives the commands from the typed one, whose output folder is `directory`. It has `inherited` flags from that
+    /// folder, which a new folder lacks.
+    pub fn new(directory: &Path, inherited: Vec<String>) -> Commands {
         Commands {
-            resume: resume(&words, directory),
-            restart: shell::join(&with_output_dir(restart, &free_folder_beside(directory))),
+            resume: resume(typed(), directory),
+            restart: restart(typed().with_flags(inherited), directory),
             add_series: None,
-            words,
         }
     }
 
@@ -214,17 +151,17 @@ impl Commands {
             return self;
         };
 
-        let mut words = self.words.clone();
+        let mut command = typed();
         for list in &lists {
-            let flag = command::parameter_flag(&list.parameter, &list.all);
+            let [flag, values] = command::parameter_flag(&list.parameter, &list.all);
             // Of several `--param` with one name, the last counts.
             if !matches!(list.parameter, Parameter::User(_)) {
-                words = without_options(words, &[&flag[0]]);
+                command = command.without(&[&flag]);
             }
-            words = with_flags(words, flag);
+            command = command.with(&flag, values);
         }
 
-        let introduction = match &lists[..] {
+        let purpose = match &lists[..] {
             [list] if list.parameter == Parameter::Strategy => {
                 format!(
                     "{} has only {}. To add {}",
@@ -236,117 +173,76 @@ impl Commands {
             [list] => format!("To add {} as a series", list.added),
             _ => "To add these values as series".to_owned(),
         };
-        self.add_series = Some(format!("{introduction}:\n  {}", resume(&words, folder)));
+        self.add_series = Some((purpose, resume(command, folder)));
         self
     }
 }
 
-/// Returns the command that resumes `words`: drops `--force`, and adds `--out DIRECTORY` unless the command
-/// already names an output folder.
-pub(crate) fn resume(words: &[String], directory: &Path) -> String {
-    shell::join(&with_output_dir(
-        without_flags(words, &["--force"]),
-        directory,
-    ))
-}
-
-/// Returns this process's command line, with `bench-cli` in place of the program's path.
-pub(crate) fn command_line() -> Vec<String> {
-    let words = crate::cli::usage::arguments()
-        .into_iter()
-        .skip(1)
-        .map(|word| word.to_string_lossy().into_owned());
-    secrets::hidden_in(std::iter::once(PROGRAM.to_owned()).chain(words).collect())
-}
-
-/// Removes `flags` from a command line.
-fn without_flags(words: &[String], flags: &[&str]) -> Vec<String> {
-    // The value of --node-args may look like one of the flags.
-    let is_value = |index: usize| index > 0 && words[index - 1] == "--node-args";
-    let end = end_of_flags(words);
-    let indices = (0..words.len()).filter(|&index| {
-        index >= end || is_value(index) || !flags.contains(&words[index].as_str())
-    });
-    indices.map(|index| words[index].clone()).collect()
-}
-
-/// Returns this process's command line, changed to resume the sweep in `directory` and with `flag` added.
-pub(crate) fn resume_with(flag: &str, directory: &Path) -> String {
-    let words = std::env::args_os()
-        .map(|word| word.to_string_lossy().into_owned())
-        .collect();
-    resume(
-        &with_flags(secrets::hidden_in(words), [flag.to_owned()]),
-        directory,
-    )
-}
-
-fn with_output_dir(words: Vec<String>, directory: &Path) -> Vec<String> {
-    let names_output_dir = |word: &String| {
-        FOLDER_FLAGS
-            .iter()
-            .any(|flag| word == flag || word.starts_with(&format!("{flag}=")))
-    };
-    if words[..end_of_flags(&words)].iter().any(names_output_dir) {
-        return words;
+/// Returns the command that resumes `command` in `directory`, and so deletes nothing.
+pub(crate) fn resume(command: CommandLine, directory: &Path) -> CommandLine {
+    let command = command.without(&["--force"]);
+    if FOLDER_FLAGS.iter().any(|flag| command.has(flag)) {
+        return command;
     }
-    with_flags(words, ["--out".to_owned(), shell::path_argument(directory)])
+    command.with_path("--out", directory)
+}
+
+fn restart(command: CommandLine, directory: &Path) -> CommandLine {
+    command
+        .without(&["--force", "--retry-failed"])
+        .without(&FOLDER_FLAGS)
+        .with_path("--out", free_folder_beside(directory))
 }
 
 #[cfg(test)]
 mod tests {
+    use bench_runner::options::command_line::Reader;
+
     use super::*;
 
-    fn words(line: &str) -> Vec<String> {
-        shlex::split(line).unwrap()
-    }
-
-    #[test]
-    fn a_command_begins_as_this_program_was_called() {
-        let typed = |command| with_program(command, "target/release/bench-cli");
-        assert_eq!(
-            typed("bench-cli sweep --bin bench-cli"),
-            "target/release/bench-cli sweep --bin bench-cli"
-        );
-        assert_eq!(typed("bench-client sweep"), "bench-client sweep");
+    fn parsed(line: &str) -> CommandLine {
+        let words = shlex::split(line).unwrap().into_iter();
+        parse(&words.map(OsString::from).collect::<Vec<_>>())
     }
 
     #[test]
     fn the_command_can_be_typed_as_it_is() {
-        let command = |line: &str| resume(&words(line), Path::new("results/sweep 1"));
-        assert_eq!(command("b sweep --out x --force"), "b sweep --out x");
-        assert_eq!(
-            command("b sweep --name=x --rate 5"),
-            "b sweep --name=x --rate 5"
-        );
-        assert_eq!(
-            command("b sweep --force"),
-            "b sweep --out 'results/sweep 1'"
-        );
-        assert_eq!(
-            command("'my b' sweep --node-args --force --out x"),
-            "'my b' sweep --node-args --force --out x"
-        );
-        assert_eq!(
-            command("b sweep --node-args '-x {a}' --out x"),
-            "b sweep --node-args '-x {a}' --out x"
-        );
+        for (line, expected) in [
+            ("b sweep --out x --force", "sweep --out x"),
+            ("b sweep --name=x --rate 5", "sweep --name=x --rate 5"),
+            ("b sweep --force", "sweep --out 'results/sweep 1'"),
+            ("b confirm --force mine -o x", "confirm mine -o x"),
+            (
+                "b sweep --node-args --force --out x",
+                "sweep --node-args --force --out x",
+            ),
+            (
+                "b sweep --node-args '-x {a}' --out x",
+                "sweep --node-args '-x {a}' --out x",
+            ),
+        ] {
+            let command = resume(parsed(line), Path::new("results/sweep 1"));
+            assert_eq!(
+                command.render(Reader::Anyone),
+                format!("bench-cli {expected}")
+            );
+        }
     }
 
     #[test]
     fn to_start_over_takes_a_new_folder() {
-        let restart = |line: &str| {
-            let words = words(line).into_iter().map(OsString::from);
-            Commands::new(words, Path::new("x")).restart
-        };
-        assert_eq!(
-            restart("b sweep --retry-failed --rate 5"),
-            "b sweep --rate 5 --out x-2"
-        );
-        assert_eq!(
-            restart("b sweep -- --force --out y"),
-            "b sweep --out x-2 -- --force --out y"
-        );
-        assert_eq!(restart("b sweep --force --out y"), "b sweep --out x-2");
+        for (line, expected) in [
+            (
+                "b sweep --retry-failed --rate 5",
+                "b sweep --rate 5 --out x-2",
+            ),
+            (
+                "b sweep -- --force --out y",
+                "b sweep --out x-2 -- --force --out y",
+            ),
+            ("b sweep --force --out y", "b sweep --out x-2"),
+        ] {
+            assert_eq!(restart(parsed(line), Path::new("x")), parsed(expected));
+        }
     }
 }

@@ -28,9 +28,8 @@ use bench_report::Sweep;
 use bench_report::block::{Ending, MAX_BLOCKS, Part, Step};
 use bench_report::formats::terminal::{WIDEST, failures};
 use bench_report::plot::Selection;
-use bench_report::sentences::findings::Answer;
 use bench_runner::options::shell;
-use bench_runner::output::{terminal, wrap};
+use bench_runner::output::terminal;
 use bench_runner::{out, outln};
 use bench_sweep::campaign::sweep::{Options, SweepResult, size_note};
 use bench_sweep::store::{read_runs_so_far, read_runs_with_grid, with_changed_files};
@@ -233,23 +232,4 @@ pub(super) fn width() -> usize {
 /// Returns the line width for prose. It is unlimited in a pipe, where scripts expect one sentence per line.
 pub(super) fn prose_width() -> usize {
     terminal::columns().map_or(usize::MAX, |columns| columns.min(WIDEST))
-}
-
-/// Formats advice for the terminal, wrapping the prose but not the suggested commands. If `start` is given,
-/// each command begins by changing to that directory.
-pub(super) fn format_advice(mut answer: Answer, start: Option<&Path>) -> String {
-    for (_, command) in &mut answer.next {
-        *command = invocation::as_typed(command, start);
-    }
-    let lines = |line: &str| match line.strip_prefix("    ") {
-        Some(_) => format!("{line}\n"),
-        None => wrap::wrapped(line, prose_width()),
-    };
-    answer
-        .to_string()
-        .lines()
-        .map(lines)
-        .collect::<String>()
-        .trim_end()
-        .to_owned()
 }

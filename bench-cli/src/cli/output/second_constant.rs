@@ -8,8 +8,7 @@ use bench_analysis::conclusions::TuningHint;
 use bench_data::spec::{Parameter, command};
 use bench_harness::plural::enumeration;
 use bench_report::block::{Part, Step};
-use bench_runner::options::command_line::{with_flags, without_options};
-use bench_runner::options::shell;
+use bench_runner::options::command_line::Reader;
 use bench_source::Source;
 
 use super::invocation;
@@ -77,7 +76,7 @@ pub(crate) fn runs_for_plots(conclusions: &Conclusions<'_>, folder: &Path) -> Op
     let command = command::resume(sweep.spec.as_ref(), folder);
     Some(Part::Step(Step::Literal(
         "Plots",
-        invocation::as_typed(&command, None),
+        command.render(Reader::User),
     )))
 }
 
@@ -106,23 +105,24 @@ fn rank(name: &str, tuning_hint: TuningHint) -> usize {
 
 /// Adds the parameter to the user's command. The result becomes the next version of the sweep, if that can have versions.
 fn command(name: &str, values: &BTreeSet<u64>, conclusions: &Conclusions<'_>) -> String {
-    let mut words = without_options(invocation::command_line(), &["--batch-timeout"]);
+    let mut command = invocation::typed().without(&[
+        "--batch-timeout",
+        "--answer-only",
+        "--force",
+        "--retry-failed",
+    ]);
     let has_own_folder = conclusions
         .runs()
         .patch_base
         .as_ref()
         .is_some_and(|base| base.sweep.file_name().is_some());
-    if !has_own_folder || words.iter().any(|word| word.starts_with("--spec")) {
-        words = without_options(words, &invocation::FOLDER_FLAGS);
+    if !has_own_folder || command.has("--spec") {
+        command = command.without(&invocation::FOLDER_FLAGS);
     }
-    words.retain(|word| !["--answer-only", "--force", "--retry-failed"].contains(&word.as_str()));
 
     let values: Vec<String> = values.iter().map(u64::to_string).collect();
-    let flags = [
-        "--param",
-        &format!("{name}={}", values.join(",")),
-        "--answer-only",
-    ]
-    .map(str::to_owned);
-    invocation::as_typed(&shell::join(&with_flags(words, flags)), None)
+    command
+        .with("--param", format!("{name}={}", values.join(",")))
+        .with_switch("--answer-only")
+        .render(Reader::User)
 }

@@ -12,13 +12,13 @@ use bench_report::formats::terminal::short::{self, Content};
 use bench_report::plot::Selection;
 use bench_report::sentences::next_steps::{self, Described};
 use bench_report::sentences::{findings, heading};
-use bench_runner::options::shell;
+use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::output::wrap::wrapped;
 use bench_runner::{out, outln};
 
 use super::files::Written;
 use super::fit_notes::{self, InFolder};
-use super::{answer, as_argument, format_advice, invocation, prose_width, width};
+use super::{answer, as_argument, prose_width, width};
 use crate::cli::flags::display::Extent;
 use crate::cli::flags::engine::can_confirm_under_maelstrom;
 use crate::cli::flags::limits;
@@ -143,7 +143,7 @@ impl<'c, 'a> Summary<'c, 'a> {
         if matches!(self.layout, Layout::Results | Layout::Full)
             && let Some(command) = confirm_command(self.conclusions, &folder)
         {
-            let command = invocation::as_typed(&command, start);
+            let command = command.in_directory(start).render(Reader::User);
             ending
                 .closing
                 .push(Part::Step(Step::Literal("Confirm", command)));
@@ -164,7 +164,7 @@ impl<'c, 'a> Summary<'c, 'a> {
     fn print_findings(&self, described: Option<Described<'_>>, start: Option<&Path>) {
         for section in findings::all(self.conclusions, described) {
             if !section.findings.is_empty() || !section.next.is_empty() {
-                outln!("\n{}", format_advice(section, start));
+                out!("\n{}", section.to_text(prose_width(), start, Reader::User));
             }
         }
     }
@@ -208,7 +208,7 @@ impl<'c, 'a> Summary<'c, 'a> {
             tunes_source || !next.only_tunes() || !self.has_command_for_slope(selection)
         });
         if let Some(next) = next {
-            let command = invocation::as_typed(&next.command, start);
+            let command = next.command.in_directory(start).render(Reader::User);
             let advice = [
                 Part::Text(format!("{}:", next.purpose)),
                 Part::Step(Step::Literal("Next", command)),
@@ -234,7 +234,7 @@ fn was_made_for_result(conclusions: &Conclusions<'_>) -> bool {
 }
 
 /// Returns the command that checks a pass under Maelstrom, if that is installed and has not made the runs.
-fn confirm_command(conclusions: &Conclusions<'_>, folder: &str) -> Option<String> {
+fn confirm_command(conclusions: &Conclusions<'_>, folder: &str) -> Option<CommandLine> {
     let runs = conclusions.runs();
     let has_pass = conclusions.scenarios().len() == 1
         && conclusions
@@ -248,13 +248,9 @@ fn confirm_command(conclusions: &Conclusions<'_>, folder: &str) -> Option<String
         return None;
     }
 
-    let flags = Limits::flags(conclusions.limits());
-    let limits: String = flags
-        .iter()
-        .map(|(name, value)| format!(" --{name} {value}"))
-        .collect();
-    Some(format!(
-        "bench-cli confirm {} --engine maelstrom --runs 3{limits}",
-        shell::path(Path::new(folder))
-    ))
+    let command = CommandLine::new("confirm")
+        .with_operand(folder)
+        .with("--engine", "maelstrom")
+        .with("--runs", 3);
+    Some(command.with_flags(Limits::words(conclusions.limits())))
 }

@@ -17,6 +17,7 @@ use bench_report::formats::markdown;
 use bench_report::formats::terminal::fits;
 use bench_report::plot::{Choices, Figures, Selection};
 use bench_report::{Sweep, plot};
+use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::options::usage::UsageError;
 use bench_runner::{errln, out, outln};
 use bench_sweep::campaign::sweep::StoredSweep;
@@ -440,9 +441,12 @@ fn compare_all(
             || args.formats.has_markdown()
                 && !args.formats.has_json()
                 && !args.formats.has_benchmark(),
-        UsageError::new(
-            "several sweeps have only --format markdown; for JSON, use bench-cli compare --format json"
-        )
+        UsageError::new(format!(
+            "several sweeps have only --format markdown; for JSON, use {}",
+            CommandLine::new("compare")
+                .with("--format", "json")
+                .render(Reader::User)
+        ))
     );
     args.output.as_deref().map_or(Ok(()), plot::check_output)?;
     let choices = args.choices()?;

@@ -9,7 +9,7 @@ use bench_data::spec::Limits;
 use bench_data::spec::names::first_names;
 use bench_report::plot;
 use bench_runner::errln;
-use bench_runner::options::shell;
+use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::store::folder::{csv_of, has_rows};
 use bench_sweep::store::versions::{Flaw, History, read_named_with_paths};
@@ -159,9 +159,12 @@ fn note_omissions(history: &History, shown: &[PathBuf], sweep: &Path) {
 
     if let Some(successor) = &history.successor {
         errln!(
-            "note: {} is an earlier version; to draw all versions: bench-cli plot {} --versions",
+            "note: {} is an earlier version; to draw all versions:\n  {}",
             sweep.display(),
-            shell::path(successor)
+            CommandLine::new("plot")
+                .with_operand(successor)
+                .with_switch("--versions")
+                .render(Reader::User)
         );
     } else if shown.len() == 1 && mixed.is_empty() {
         errln!(

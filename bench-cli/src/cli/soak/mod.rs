@@ -10,6 +10,7 @@ use bench_data::spec::parameter::strategy;
 use bench_data::stats::median::Spread;
 use bench_harness::plural::count;
 use bench_report::tables::cells;
+use bench_runner::options::command_line::Reader;
 use bench_runner::outln;
 use bench_runner::output::sheet::Sheet;
 use bench_sweep::campaign::bundled_soak;
@@ -20,7 +21,6 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use node::StrategyKind;
 
 use super::output;
-use super::output::invocation;
 
 /// Search for a run that breaks a node
 ///
@@ -138,18 +138,12 @@ fn table(passed: &[(StrategyKind, Passed)]) -> Sheet {
 
 fn report(case: &Case, failure: &CaseFailure) {
     outln!("run {} failed: {failure}", case.seed);
-    outln!(
-        "  to repeat it: {}",
-        invocation::as_typed(&case.command(), None)
-    );
+    outln!("  to repeat it: {}", case.command().render(Reader::User));
     let began = Instant::now();
     let (reduced, failure) = bundled_soak::reduce(case, failure);
     if reduced != *case {
         let took = Duration::from_secs(began.elapsed().as_secs());
         outln!("reduced in {}: {failure}", humantime::format_duration(took));
-        outln!(
-            "  to repeat it: {}",
-            invocation::as_typed(&reduced.command(), None)
-        );
+        outln!("  to repeat it: {}", reduced.command().render(Reader::User));
     }
 }

@@ -10,6 +10,7 @@ use bench_harness::settings::{Latency, Settings};
 use bench_runner::config::TestConfig;
 use bench_runner::error::RunError;
 use bench_runner::judge::Finding;
+use bench_runner::options::command_line::Reader;
 use bench_runner::options::setting_table::SettingDef;
 use bench_runner::options::usage::UsageError;
 use bench_runner::program::Unrunnable;
@@ -24,7 +25,6 @@ use bench_test::suite::{Observer, RunReport};
 use indicatif::{ProgressBar, ProgressStyle};
 
 use crate::cli::flags::cargo_workspace;
-use crate::cli::output::invocation;
 use crate::cli::test::ending::{self, Headline};
 use crate::cli::test::text::{CHECKING_REPETITION, spinner};
 use crate::cli::{STORE, container, gate, signals, usage};
@@ -41,7 +41,7 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
         let advice = usage::advice(&bin.to_string_lossy(), &search.node.args);
         let plain = || {
             format!(
-                "--bin {} {problem}. To fix it: {}",
+                "--bin {} {problem}.\n  To fix it: {}",
                 bin.display(),
                 problem.remedy
             )
@@ -81,7 +81,7 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
             args.without
                 .iter()
                 .for_each(|_| outln!("Its tactics: {}", tactics.join(" ")));
-            ending::print_step("Rerun", &report.command(&invocation::program()));
+            ending::print_step("Rerun", &report.command().render(Reader::User));
         }),
         Progress::RealTime(reason) => bar.suspend(|| {
             outln!("Searching in real time, since {reason}");
@@ -179,9 +179,10 @@ fn print_account(
             "{}",
             sentence(count(tally.runs as usize, "run"), first.with_doubt())
         );
-        tally.report.iter().for_each(|report| {
-            ending::print_step("Rerun", &report.command(&invocation::program()))
-        });
+        tally
+            .report
+            .iter()
+            .for_each(|report| ending::print_step("Rerun", &report.command().render(Reader::User)));
     };
     print(&ledger.warned, &|runs, first| {
         format!("But in {runs}, {first}.")
@@ -274,7 +275,8 @@ fn print_ending(run: &RunReport) {
             ending::print_step(
                 "Replay",
                 &run.case
-                    .replay_command(&invocation::program(), Path::new("plan.txt")),
+                    .replay_command(Path::new("plan.txt"))
+                    .render(Reader::User),
             );
         }
         plan => {

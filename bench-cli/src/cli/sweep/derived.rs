@@ -6,6 +6,7 @@ use anyhow::{Context as _, ensure};
 use bench_data::record::RunRecord;
 use bench_data::spec::{RunSpec, SweepSpec};
 use bench_runner::errln;
+use bench_runner::options::command_line::Reader;
 use bench_runner::options::usage::UsageError;
 use bench_source::Trust;
 use bench_sweep::campaign::sweep::{self, CSV_FILE, Existing, KeptNode};
@@ -47,7 +48,7 @@ pub(crate) fn measure_derived(
         signals::STOPPING,
     )?;
     runs.warn_if_in_process(spec);
-    let commands = Commands::new(std::env::args_os(), directory);
+    let commands = Commands::new(directory, Vec::new());
     let ended = measure(
         spec,
         &options,
@@ -57,7 +58,10 @@ pub(crate) fn measure_derived(
     )?;
     if ended.stopped {
         match out {
-            Some(_) => errln!("interrupted; to resume:\n  {}", commands.resume),
+            Some(_) => errln!(
+                "interrupted; to resume:\n  {}",
+                commands.resume.render(Reader::User)
+            ),
             None => {
                 errln!("interrupted; with --out DIR finished runs are saved, and can be resumed")
             }

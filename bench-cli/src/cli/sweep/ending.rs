@@ -11,6 +11,7 @@ use bench_analysis::{View, conclude};
 use bench_harness::plural::{are, count};
 use bench_runner::errln;
 use bench_runner::error::RunError;
+use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::options::usage::UsageError;
 use bench_sweep::campaign::sweep::{CSV_FILE, End, Ended, SweepResult};
 use bench_sweep::store::{read_runs, read_runs_so_far};
@@ -56,7 +57,7 @@ pub(super) fn exit_status(
             errln!(
                 "{}; to resume:\n  {}",
                 interruption(&ended.sweep, next_steps, directory),
-                commands.resume
+                commands.resume.render(Reader::User)
             );
             Ok(ExitCode::from(INTERRUPTED))
         }
@@ -64,16 +65,20 @@ pub(super) fn exit_status(
             errln!("warning: {why}");
             errln!(
                 "No run behind this script can pass. Repair the script, and repeat the command:\n  {}",
-                commands.resume
+                commands.resume.render(Reader::User)
             );
             finish(args, ended.sweep, directory, None)
         }
         End::StoppedEarly(why) => {
-            let anyway = invocation::resume_with("--skip-preflight", directory);
+            let anyway = invocation::resume(
+                invocation::typed().with_switch("--skip-preflight"),
+                directory,
+            );
             let runs = count(ended.sweep.records.len(), "run");
             errln!("warning: {why}");
             errln!(
-                "stopped after {runs}, with no recommendation; to measure all runs anyway:\n  {anyway}"
+                "stopped after {runs}, with no recommendation; to measure all runs anyway:\n  {}",
+                anyway.render(Reader::User)
             );
             finish(args, ended.sweep, directory, Some(anyway))
         }
@@ -131,7 +136,7 @@ pub(super) fn finish(
     args: &SweepArgs,
     ended: SweepResult,
     directory: &Path,
-    resume: Option<String>,
+    resume: Option<CommandLine>,
 ) -> anyhow::Result<ExitCode> {
     let limits = args.limits.for_spec(&ended.spec)?;
     let has_named_limits = !ended.spec.limits.is_empty();

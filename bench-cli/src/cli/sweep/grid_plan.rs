@@ -8,6 +8,7 @@ use bench_data::record::RunRecord;
 use bench_data::spec::{Grid, MAX_RUNS, RunSpec, SweepSpec, command};
 use bench_harness::plural::count;
 use bench_runner::errln;
+use bench_runner::options::command_line::Reader;
 use bench_sweep::campaign::sweep::{self, Existing, Options};
 use bench_sweep::store::shrink::{
     DroppedTimeouts, is_selection, may_cancel, note_list, store_smaller_plan,
@@ -15,7 +16,6 @@ use bench_sweep::store::shrink::{
 use bench_sweep::store::{SweepFolder, extended, folder};
 
 use super::{SweepArgs, shrink};
-use crate::cli::output::invocation;
 
 /// Drops the `dropped` timeouts, cancels what the command no longer asks for, and returns the new plan. Returns `None`
 /// if no stored plan is resumed.
@@ -134,7 +134,7 @@ fn cancel(
     }
     let commands: String = commands
         .iter()
-        .map(|command| format!("\n  {}", invocation::as_typed(command, None)))
+        .map(|command| format!("\n  {}", command.render(Reader::User)))
         .collect();
 
     store_smaller_plan(directory, &change.plan)?;

@@ -129,7 +129,7 @@ impl OutputFolder {
             inherited.extend(["--maelstrom".to_owned(), shell::path_argument(path)]);
         }
 
-        let commands = Commands::with_inherited(std::env::args_os(), &self.whole, inherited);
+        let commands = Commands::new(&self.whole, inherited);
         match folder::spec_in(&self.whole) {
             Ok(Some(stored)) if self.shard.is_none() => {
                 commands.with_series(spec, &stored, &self.whole)

@@ -21,6 +21,7 @@ use anyhow::{anyhow, bail};
 use bench_data::spec::defaults::TypedCommand;
 use bench_data::spec::{Parameter, SweepSpec};
 use bench_runner::errln;
+use bench_runner::options::command_line::Reader;
 use bench_runner::options::engine::ClockKind;
 use bench_sweep::campaign::sweep::{CannotResume, Existing, Options, StoredSweep};
 use bench_sweep::engine::Backend;
@@ -204,7 +205,7 @@ pub(super) fn measure<T>(
         if screen.has_begun() && !error.is::<CannotResume>() {
             anyhow!(
                 "{error:#}\nthe sweep has ended early; to resume it:\n  {}",
-                commands.resume
+                commands.resume.render(Reader::User)
             )
         } else {
             with_restart(error, commands)
@@ -219,9 +220,10 @@ fn with_restart(error: anyhow::Error, commands: &Commands) -> anyhow::Error {
         return error;
     }
 
-    let restart = &commands.restart;
+    let restart = commands.restart.render(Reader::User);
     match &commands.add_series {
-        Some(add_series) => {
+        Some((purpose, command)) => {
+            let add_series = format!("{purpose}:\n  {}", command.render(Reader::User));
             let problem = match error.downcast_ref::<OtherSettings>() {
                 Some(settings) => format!("{error}: {}", settings.differences()),
                 None => format!("{error:#}"),

@@ -13,7 +13,7 @@ use bench_data::record::csv_file;
 use bench_data::spec::shard::Shard;
 use bench_harness::plural;
 use bench_runner::errln;
-use bench_runner::options::shell;
+use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_sweep::campaign;
 use bench_sweep::campaign::sweep::{CSV_FILE, End, Ended};
 use bench_sweep::supervise::stop::{Stop, StopSignal};
@@ -129,10 +129,12 @@ pub(super) fn run(sweep: &LocalSweep, shard: Shard, args: &SweepArgs) -> anyhow:
         errln!("warning: {warning}");
     }
     screen.note(&format!(
-        "shard {shard}: {} in {}; bench-cli merge {} puts the shards together",
+        "shard {shard}: {} in {}; {} puts the shards together",
         ending::done(&result),
         options.directory.display(),
-        shell::path(&sweep.whole)
+        CommandLine::new("merge")
+            .with_operand(&sweep.whole)
+            .render(Reader::User)
     ));
 
     let end = if result.stopped {

@@ -6,6 +6,7 @@ use anyhow::ensure;
 use bench_data::spec::{SweepSpec, command};
 use bench_harness::plural::count;
 use bench_runner::errln;
+use bench_runner::options::command_line::Reader;
 use bench_runner::options::usage::UsageError;
 use bench_sweep::campaign::sweep::{Existing, Options};
 use bench_sweep::store::folder;
@@ -13,7 +14,7 @@ use bench_sweep::store::shrink::{DroppedTimeouts, is_selection, left_out_timeout
 use bench_sweep::store::versions::History;
 
 use super::{SweepArgs, versions};
-use crate::cli::output::{artifacts, invocation};
+use crate::cli::output::artifacts;
 
 /// Finds the timeouts of `--drop-timeout` in the sweep in `directory`.
 pub(super) fn find_dropped(
@@ -130,7 +131,7 @@ pub(super) fn offer_to_drop(
         let resume = command::resume(Some(spec), directory);
         errln!(
             "\nYour list leaves out {list} ms, but the runs there stay in the table and the fit. To drop them:\n  {}",
-            invocation::as_typed(&format!("{resume} --drop-timeout {list}"), None)
+            resume.with("--drop-timeout", &list).render(Reader::User)
         );
     }
     Ok(())

@@ -9,6 +9,7 @@ use bench_analysis::SweepRuns;
 use bench_data::record::{CAUSES_FILE, LATENCIES_FILE, ROUTES_FILE, TALLIES_FILE};
 use bench_data::spec::file::SPEC_FILE;
 use bench_harness::plural::count;
+use bench_runner::options::command_line::Reader;
 use bench_runner::options::size_limits::{self, MAX_RUNS};
 use bench_runner::options::usage::random_seed;
 use bench_runner::{errln, out, outln};
@@ -55,10 +56,7 @@ type SbatchOptions = Vec<Vec<String>>;
 pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCode> {
     // Make the path absolute, because the jobs may start in another working directory.
     let directory = std::path::absolute(args.directory()?).context("--out")?;
-    let (commands, existing) = (
-        Commands::new(std::env::args_os(), &directory),
-        args.existing(),
-    );
+    let (commands, existing) = (Commands::new(&directory, Vec::new()), args.existing());
     let replaces = existing == Existing::Replace;
     let resumed = args.read_resumed(&[&directory], None)?;
     let command = args.typed_command(&resumed)?;
@@ -101,7 +99,7 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
     screen.note(&why.line(spec.engine));
     let jobs = match active_jobs(&directory)? {
         Some(jobs) if replaces => bail!(
-            "jobs {0} still execute the sweep in {1}; to cancel them: {2}",
+            "jobs {0} still execute the sweep in {1}; to cancel them:\n  {2}",
             jobs.shown(),
             directory.display(),
             jobs.cancelling()
@@ -137,7 +135,7 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
         errln!(
             "detached; jobs {0} keep running. To attach again:\n  {1}\nTo cancel them:\n  {2}",
             jobs.shown(),
-            commands.resume,
+            commands.resume.render(Reader::User),
             jobs.cancelling()
         );
         return Ok(ExitCode::from(INTERRUPTED));
@@ -163,7 +161,7 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
             "missing: {} of {}; to submit again:\n  {}",
             ended.planned - ended.records.len(),
             count(ended.planned, "run"),
-            commands.resume
+            commands.resume.render(Reader::User)
         );
     }
     finish(args, ended, &directory, Some(commands.resume))

@@ -3,6 +3,7 @@
 
 use bench_harness::plural::count;
 use bench_runner::config::TestConfig;
+use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::options::engine::ClockKind;
 use bench_runner::output::{terminal, wrap};
 use bench_runner::runner::ExecutedRun;
@@ -14,7 +15,6 @@ use super::ending::{self, Headline};
 use super::text::{self, CHECKING_REPETITION, spinner};
 use super::{container_advice, with_address_notice};
 use crate::cli::check::{self, CheckArgs};
-use crate::cli::output::invocation;
 
 /// The maximum number of terminal rows that the output of a passing test should take up.
 const MAX_ROWS: usize = 12;
@@ -254,8 +254,10 @@ fn print_interrupted(run: &ExecutedRun) {
         Ok(0) => outln!("The operations until then are valid."),
         Ok(_) => outln!(
             "\nThe operations until then were checked without last reads, so what seems lost may only have been on \
-             its way. For the results: {} check store/latest",
-            invocation::program()
+             its way. For the results:\n  {}",
+            CommandLine::new("check")
+                .with_operand("store/latest")
+                .render(Reader::User)
         ),
         Err(error) => outln!("WARN {error:#}"),
     }

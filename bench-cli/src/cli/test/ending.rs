@@ -5,13 +5,14 @@
 use bench_report::formats::terminal::block::step_line;
 use bench_runner::challenge::ChallengeOutcome;
 use bench_runner::judge::Cause;
+use bench_runner::options::command_line::Reader;
 use bench_runner::output::{terminal, wrap};
 use bench_runner::{out, outln};
 use bench_test::suite::{RunReport, Verdict};
 
 use super::text::page_line;
 use crate::cli::output::answer::highlight;
-use crate::cli::output::{invocation, prose_width};
+use crate::cli::output::prose_width;
 
 pub(in crate::cli) struct Headline {
     pub title: String,
@@ -138,6 +139,6 @@ pub(in crate::cli) fn print_repetition(report: &RunReport) {
     let is_exact = report.repetition == Some(bench_runner::runner::Repetition::Exact);
     print_step(
         if is_exact { "Replay" } else { "Rerun" },
-        &report.command(&invocation::program()),
+        &report.command().render(Reader::User),
     );
 }

@@ -1,6 +1,7 @@
 //! Prints the results of `bench-cli test` as JSON lines or as a JUnit report.
 
 use bench_runner::config::TestConfig;
+use bench_runner::options::command_line::Reader;
 use bench_runner::options::usage::PROGRAM;
 use bench_runner::output::terminal;
 use bench_runner::runner::Repetition;
@@ -113,7 +114,7 @@ fn json(run: &RunReport) -> Json {
         "explanation": run.explanation,
         "warnings": run.warnings,
         "directory": run.directory.as_ref().map(|path| path.display().to_string()),
-        "repeat": run.command(PROGRAM),
+        "repeat": run.command().render(Reader::Anyone),
         "repeats": repeats,
         "clock": run.case.config.clock.name(),
         "fallback": run.fallback,
@@ -145,7 +146,7 @@ fn junit_case(run: &RunReport) -> TestCase {
         status = TestCaseStatus::non_success(NonSuccessKind::Failure);
         status.set_message(plain(&run.sentence()));
         status.set_description(plain(
-            format!("{}\n\n{}", run.explanation, run.repeat_advice(PROGRAM)).trim_start(),
+            format!("{}\n\n{}", run.explanation, run.repeat_advice()).trim_start(),
         ));
     }
     let challenge = run

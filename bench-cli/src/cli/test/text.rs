@@ -14,6 +14,7 @@ use bench_report::plot;
 use bench_runner::challenge::ChallengeOutcome;
 use bench_runner::config::TestConfig;
 use bench_runner::error::RunError;
+use bench_runner::options::command_line::Reader;
 use bench_runner::options::engine::ClockKind;
 use bench_runner::page::Traffic;
 use bench_runner::process::orphans;
@@ -26,7 +27,6 @@ use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use super::ending::{self, Headline};
 use super::{container_advice, with_address_notice};
 use crate::cli::check::{self, CheckArgs};
-use crate::cli::output::invocation;
 use crate::cli::usage;
 
 pub(in crate::cli) const CHECKING_REPETITION: &str = "Checking that the seed repeats this run";
@@ -124,7 +124,7 @@ impl Observer for Printer {
         let is_last = is_last_of_challenge(report, self.runs_left);
         // Omit the advice if a sweep started this test, since the output then only goes to a log file.
         if let Some(advice) = soak_advice(report).filter(|_| is_last && !orphans::is_marked()) {
-            outln!("\n{advice}");
+            out!("\n{advice}\n");
         }
         self.has_failure |= report.verdict != Verdict::Passed;
         let ends_challenge = is_last && report.case.challenge.is_some();
@@ -191,7 +191,7 @@ pub(super) fn soak_advice(report: &RunReport) -> Option<String> {
         || {
             format!(
                 "To search for races: {}",
-                report.case.soak_command(&invocation::program())
+                report.case.soak_command().render(Reader::User)
             )
         },
     )
@@ -337,8 +337,8 @@ pub(super) fn unchecked_demand(report: &RunReport) -> Option<String> {
         let check = match soak_advice(report) {
             Some(_) => "The search for races checks that too.".to_owned(),
             None => format!(
-                "To check that: {}",
-                report.case.soak_command(&invocation::program())
+                "To check that:\n  {}",
+                report.case.soak_command().render(Reader::User)
             ),
         };
         format!("The challenge also demands that no value is lost in a partition. {check}")

@@ -11,6 +11,7 @@ use bench_analysis::gate::{Task, exit_status};
 use bench_analysis::{View, conclude};
 use bench_data::record::Metric;
 use bench_data::spec::SweepSpec;
+use bench_runner::options::command_line::Reader;
 use bench_runner::options::durations::DefaultUnit;
 use bench_runner::options::engine::{ClockKind, EngineKind};
 use bench_runner::options::size_limits::{MAX_RUNS, count};
@@ -176,7 +177,7 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         Existing::Resume
     };
     let (spec, node) = args.spec(&directory, existing)?;
-    let commands = Commands::new(std::env::args_os(), &directory);
+    let commands = Commands::new(&directory, Vec::new());
     artifacts::ensure_no_foreign_files(&directory)?;
     let options = args.runs.options(
         &directory,
@@ -230,7 +231,7 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
     if options.stop.current() != Stop::No {
         errln!(
             "interrupted; finished runs are saved; to resume:\n  {}",
-            commands.resume
+            commands.resume.render(Reader::User)
         );
         return Ok(ExitCode::from(INTERRUPTED));
     }

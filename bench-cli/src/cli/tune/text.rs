@@ -11,10 +11,9 @@ use bench_harness::plural::count;
 use bench_report::block;
 use bench_report::sentences::next_steps::Described;
 use bench_report::sentences::{answer, findings};
+use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::list::Choice;
-use bench_runner::options::shell;
-use bench_runner::options::usage::PROGRAM;
 use bench_runner::output::wrap;
 use bench_runner::{out, outln};
 use bench_sweep::campaign::sweep::{Options, StoredSweep};
@@ -25,7 +24,7 @@ use bench_sweep::campaign::tune::{
 use super::{MINIMIZE, has_unknown_speed};
 use crate::cli::flags::display::Extent;
 use crate::cli::output::progress::rounded;
-use crate::cli::output::{self, invocation};
+use crate::cli::output::{self};
 
 /// These keep the output on a terminal within 30 rows.
 const MAX_WARNING_ROWS: usize = 2;
@@ -216,7 +215,7 @@ pub(super) fn print_answer(
     );
     let answers: String = answers
         .into_iter()
-        .map(|answer| output::format_advice(answer, None) + "\n")
+        .map(|answer| answer.to_text(output::prose_width(), None, Reader::User))
         .collect();
     print_details(
         &(sentences(&Warning::lateness(&series)) + &answers),
@@ -282,10 +281,10 @@ fn print_recommendation(
     }
     outln!(
         "  to repeat it: {}",
-        invocation::as_typed(&sweep.command(None), None)
+        sweep.command(None).render(Reader::User)
     );
-    if let Some(command) = sweep.test_command(&invocation::program(), limits) {
-        outln!("  to test it: {command}");
+    if let Some(command) = sweep.test_command(limits) {
+        outln!("  to test it: {}", command.render(Reader::User));
     }
 }
 
@@ -311,22 +310,18 @@ fn print_edge(
             _ => ["--batch-timeout".to_owned(), beyond],
         };
         let folder = directory.components().as_path().display().to_string();
-        let mut words = vec![
-            "tune".to_owned(),
-            "--spec".to_owned(),
-            folder.clone(),
-            "--out".to_owned(),
-            format!("{folder}-more"),
-        ];
-        words.extend(values);
+        let mut command = CommandLine::new("tune")
+            .with_path("--spec", &folder)
+            .with_path("--out", format!("{folder}-more"))
+            .with_flags(values);
         if let Some((name, _)) = MINIMIZE[1..]
             .iter()
             .find(|(_, metric)| *metric == spec.minimize && *metric != Metric::MsgsPerOp)
         {
-            words.extend(["--minimize".to_owned(), (*name).to_owned()]);
+            command = command.with("--minimize", name);
         }
-        let command = format!("{PROGRAM} {}", shell::join(&words));
-        outln!("  to go on: {}", invocation::as_typed(&command, None));
+
+        outln!("  to go on: {}", command.render(Reader::User));
     }
 }
 
@@ -361,7 +356,7 @@ fn print_near_miss(
     ));
     outln!(
         "  to decide it with {PROOF} runs: {}",
-        invocation::as_typed(&sweep.command(None), None)
+        sweep.command(None).render(Reader::User)
     );
 }
 

@@ -12,6 +12,7 @@ use bench_report::formats::terminal::{block, comparison, full, short};
 use bench_report::formats::{html, markdown};
 use bench_report::sentences::{failures, findings, unfinished};
 use bench_report::{Sweep, SweepReport};
+use bench_runner::options::command_line::Reader;
 use bench_sweep::campaign::confirm;
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::store::{gated_sweep, read_runs};
@@ -85,7 +86,7 @@ impl Folder {
         verbose.extend(
             findings::all(&conclusions, None)
                 .iter()
-                .map(ToString::to_string),
+                .map(|answer| answer.to_text(WIDTH, None, Reader::Anyone)),
         );
         verbose += &block::for_report(&conclusions, WIDTH);
         let StoredSweep { records, spec, .. } = &self.stored;

@@ -7,6 +7,7 @@ use bench_analysis::{Advice, Series};
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{Grid, Limits, SweepSpec};
 use bench_runner::challenge::RunLimits;
+use bench_runner::options::command_line::Reader;
 use bench_runner::options::engine::EngineKind;
 use bench_sweep::campaign::sweep::Options;
 use bench_sweep::campaign::tune::{Budget, TuneSpec};
@@ -84,7 +85,7 @@ fn within_three_percent(grid: &SweepSpec, limits: &Limits) {
     let (messages, over) = messages_of(best.clone(), limits);
     println!(
         "the grid's best: {messages:.3} msgs/op, {over} of {FRESH} runs over a limit: {:?}",
-        best.command(None)
+        best.command(None).render(Reader::Anyone)
     );
     let all = SweepSpec {
         grid: Grid {
@@ -96,7 +97,7 @@ fn within_three_percent(grid: &SweepSpec, limits: &Limits) {
     let all = all.runs().unwrap().len();
     for seed in 0..20 {
         let (setting, runs) = tuned(grid, limits, all / 4, 1000 * seed);
-        let command = setting.command(None);
+        let command = setting.command(None).render(Reader::Anyone);
         let (tuned, over) = messages_of(setting, limits);
         let more = (tuned / messages - 1.0) * 100.0;
         println!(

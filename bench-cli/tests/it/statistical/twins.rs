@@ -100,10 +100,9 @@ fn asked_runs(gate: &Gate) -> Option<usize> {
         return None;
     };
     doubt.commands[0]
-        .text
-        .split(' ')
-        .skip_while(|word| *word != "--runs")
-        .nth(1)?
+        .line
+        .values_of("--runs")
+        .next()?
         .parse()
         .ok()
 }

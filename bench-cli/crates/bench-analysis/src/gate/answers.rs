@@ -115,10 +115,8 @@ impl Sweeps<'_, '_> {
     fn more_runs(&self) -> Vec<Command> {
         let commands = [self.after, self.before].into_iter().filter_map(|sweep| {
             match sweep.runs.missing_data.skip_reason {
-                Some(SkipReason::OnRequest) => Some(sweep.with_flags("")),
-                _ if sweep.runs.missing_data.unfinished_search.is_some() => {
-                    Some(sweep.with_flags(""))
-                }
+                Some(SkipReason::OnRequest) => Some(sweep.resume()),
+                _ if sweep.runs.missing_data.unfinished_search.is_some() => Some(sweep.resume()),
                 _ => sweep.with_runs(PROOF as u32),
             }
         });

@@ -75,7 +75,7 @@ pub fn conditions(
                 "{} has no runs at the requested timeouts or at a recommended one",
                 sweep.name
             ),
-            [sweep.with_flags("")],
+            [sweep.resume()],
         );
     }
     let is_whole = checks.doubt.is_none() && !sweep.records.is_empty();
@@ -117,7 +117,7 @@ fn check_threshold(
         );
     }
     if sweep.has_skipped_timeouts() {
-        let command = sweep.with_flags(&format!(" --runs {}", sweep.repetitions()));
+        let command = sweep.resume().with("--runs", sweep.repetitions());
         checks.doubt(
             format!(
                 "{} skipped some of the requested timeouts, at which {threshold} may be true",
@@ -294,7 +294,7 @@ fn doubt_proof(decision: &Decision<'_>, sweep: &GatedSweep<'_>, checks: &mut Che
                 sweep.name,
                 decision.title()
             ),
-            [sweep.with_flags("")],
+            [sweep.resume()],
         ),
         Some(Proof::Proven) | None => doubt_evidence(decision, sweep, checks),
     }
@@ -321,7 +321,7 @@ fn doubt_evidence(decision: &Decision<'_>, sweep: &GatedSweep<'_>, checks: &mut 
             .planning
             .is_some_and(|planning| planning.may_choose_timeouts);
         command = if is_search {
-            Some(sweep.with_flags(""))
+            Some(sweep.resume())
         } else {
             sweep.with_runs(CLEAN_RUNS as u32).or(command)
         };

@@ -73,7 +73,7 @@ impl<'a> GatedSweep<'a> {
                 "{} is unfinished, and has not measured your unmodified code",
                 self.name
             );
-            checks.doubt(missing, [self.with_flags("")]);
+            checks.doubt(missing, [self.resume()]);
         }
         let noted = checks.uncovered.len();
         self.note_uncovered(checks);
@@ -105,7 +105,10 @@ impl<'a> GatedSweep<'a> {
             self.name,
             first.attempt.record.reason_and_log(&self.folder)
         );
-        checks.doubt(missing, self.repeated_with(" --jobs 1"));
+        checks.doubt(
+            missing,
+            self.repeated().map(|command| command.with("--jobs", 1)),
+        );
     }
 
     fn note_uncovered(&self, checks: &mut Checks) {
@@ -177,7 +180,7 @@ impl<'a> GatedSweep<'a> {
             if baseline.runs.has_lost_reference(earlier.record)
                 && self.runs.failed_with_partitions().next().is_some()
             {
-                checks.doubt(format!("{} fails with partitions, and {} does not tell whether its unmodified code did", self.name, baseline.name), [baseline.with_flags("")]);
+                checks.doubt(format!("{} fails with partitions, and {} does not tell whether its unmodified code did", self.name, baseline.name), [baseline.resume()]);
             }
             return;
         }
@@ -195,7 +198,7 @@ impl<'a> GatedSweep<'a> {
         if baseline.lacks_partitions_of(&failed.record.run) {
             checks.doubt(
                 format!("{failure}, and {} has no such run", baseline.name),
-                [baseline.with_flags("")],
+                [baseline.resume()],
             );
         } else {
             checks

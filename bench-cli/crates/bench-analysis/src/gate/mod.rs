@@ -19,7 +19,7 @@ mod results;
 mod status;
 mod sweep;
 
-use std::path::PathBuf;
+use bench_runner::options::command_line::CommandLine;
 
 pub use self::baseline::Required;
 pub use self::conditions::{Condition, conditions, unmet};
@@ -70,14 +70,19 @@ pub struct Doubt {
     pub commands: Vec<Command>,
 }
 
-/// A command line that begins with `bench-cli`.
+/// A command that adds runs to a sweep.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Command {
-    pub text: String,
-    /// The directory in which to run it, unless that is the current one.
-    pub start: Option<PathBuf>,
+    pub line: CommandLine,
     /// Present if the command would be refused, since the node is no longer that of its sweep: what to do first.
     pub obstacle: Option<String>,
+}
+
+impl Command {
+    fn with(mut self, flag: &str, value: impl ToString) -> Command {
+        self.line = self.line.with(flag, value);
+        self
+    }
 }
 
 /// The outcomes of a gate's checks so far.

@@ -119,7 +119,7 @@ fn check_as_written(
         .into_iter()
         .find(|(_, runs)| runs.is_empty())
     {
-        let resume = (!sweep.build.source_values().is_empty()).then(|| sweep.with_flags(""));
+        let resume = (!sweep.build.source_values().is_empty()).then(|| sweep.resume());
         return checks.doubt(
             format!(
                 "{change}, and {} has not measured its own value",

@@ -38,7 +38,7 @@ impl GatedSweep<'_> {
                     checks.doubt(
                         "Maelstrom's runs were far too slow, because of the node or of the machine"
                             .to_owned(),
-                        [self.with_flags("")],
+                        [self.resume()],
                     );
                 }
                 _ => {}
@@ -113,7 +113,7 @@ impl GatedSweep<'_> {
             return checks.doubt(describe_delay(delay), []);
         }
 
-        let command = self.with_flags(&format!(" --fail-if {UNMET_WITHOUT_PATCH}"));
+        let command = self.resume().with("--fail-if", UNMET_WITHOUT_PATCH);
         checks.doubt(
             format!(
                 "your unmodified code lacks runs that {} requires",
@@ -201,7 +201,7 @@ impl GatedSweep<'_> {
                 "a failure may be a bug of the node ({})",
                 self.describe_run(failure)
             ),
-            [self.with_flags("")],
+            [self.resume()],
         );
     }
 }

@@ -10,10 +10,9 @@ use bench_data::spec::shard::{SHARDS_FOLDER, Shard};
 use bench_data::spec::{Limits, Parameter, RunSpec, SweepSpec, command};
 use bench_harness::plural::{are, count};
 use bench_runner::listing::free_folder_beside;
+use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::options::engine::ClockKind;
-use bench_runner::options::shell;
 use bench_runner::options::start_date::StartDate;
-use bench_runner::options::usage::PROGRAM;
 
 use super::{Checks, Command, MAX_NAMED};
 use crate::SweepRuns;
@@ -145,11 +144,10 @@ impl<'a> GatedSweep<'a> {
     }
 
     /// Replaces the command that finishes the sweep, for a caller that knows a better one.
-    pub fn finished_by(mut self, text: String) -> GatedSweep<'a> {
+    pub fn finished_by(mut self, line: CommandLine) -> GatedSweep<'a> {
         if let Progress::Unfinished(unfinished) = &mut self.progress {
             unfinished.command = Command {
-                text,
-                start: None,
+                line,
                 obstacle: None,
             };
         }
@@ -203,10 +201,12 @@ impl<'a> GatedSweep<'a> {
             .filter(|(before, after)| before != after)?;
         Some(format!(
             "the start_date of {} is {before}, and that of {} is {after}, so equal seeds give other runs if the node reads the clock; \
-             for the same date: {PROGRAM} sweep --spec {}",
+             for the same date:\n  {}",
             self.name,
             later.name,
-            shell::path(&self.folder)
+            CommandLine::new("sweep")
+                .with_path("--spec", &self.folder)
+                .render(Reader::User)
         ))
     }
 
@@ -219,7 +219,7 @@ impl<'a> GatedSweep<'a> {
         Ok(Progress::Unfinished(Unfinished {
             done,
             planned,
-            command: self.with_flags(""),
+            command: self.resume(),
         }))
     }
 
@@ -278,19 +278,12 @@ impl<'a> GatedSweep<'a> {
                 let whole = shards
                     .and_then(Path::parent)
                     .filter(|whole| *whole != Path::new(""));
-                let text = format!(
-                    "{PROGRAM} merge {}",
-                    shell::path(whole.unwrap_or(Path::new(".")))
-                );
+                let line = CommandLine::new("merge").with_operand(whole.unwrap_or(Path::new(".")));
                 let missing =
                     format!("{name} has only shard {shard} of the runs; gate the merged sweep");
                 checks.doubt(
                     missing,
-                    shards.map(|_| Command {
-                        text,
-                        start: None,
-                        obstacle: None,
-                    }),
+                    shards.map(|_| Command { line, obstacle: None }),
                 );
             }
             Progress::Unknown { is_torn: true } => {
@@ -311,7 +304,7 @@ impl<'a> GatedSweep<'a> {
                         .iter()
                         .any(|run| run.storm().is_some() && !run.was_cut_short())
                 {
-                    Some(self.with_flags(""))
+                    Some(self.resume())
                 } else {
                     self.repeated()
                 },
@@ -349,33 +342,23 @@ impl<'a> GatedSweep<'a> {
 
     /// Returns the command that measures all configurations again, in a new folder.
     pub(super) fn repeated(&self) -> Option<Command> {
-        self.repeated_with("")
-    }
+        if self.spec.is_none() {
+            return Some(self.command(&self.plan()?));
+        }
 
-    pub(super) fn repeated_with(&self, flags: &str) -> Option<Command> {
-        let mut command = match self.spec {
-            Some(_) => {
-                let folder = if self.folder.file_name().is_some() {
-                    self.folder.clone()
-                } else {
-                    self.folder.canonicalize().ok()?
-                };
-                let [old, new] =
-                    [&self.folder, &free_folder_beside(&folder)].map(|folder| shell::path(folder));
-                // `--spec` never brings Maelstrom along.
-                let maelstrom = self
-                    .maelstrom
-                    .as_ref()
-                    .map(|path| format!(" --maelstrom {}", shell::path(path)));
-                self.to_command(format!(
-                    "{PROGRAM} sweep --spec {old} --out {new}{}",
-                    maelstrom.unwrap_or_default()
-                ))
-            }
-            None => self.command(&self.plan()?),
+        let folder = if self.folder.file_name().is_some() {
+            self.folder.clone()
+        } else {
+            self.folder.canonicalize().ok()?
         };
-        command.text.push_str(flags);
-        Some(command)
+        let mut line = CommandLine::new("sweep")
+            .with_path("--spec", &self.folder)
+            .with_path("--out", free_folder_beside(&folder));
+        // `--spec` never brings Maelstrom along.
+        if let Some(path) = &self.maelstrom {
+            line = line.with_path("--maelstrom", path);
+        }
+        Some(self.to_command(line))
     }
 
     /// Returns the command that extends the sweep to `runs` repetitions, unless it has as many.
@@ -406,8 +389,7 @@ impl<'a> GatedSweep<'a> {
             .iter()
             .map(u64::to_string)
             .collect();
-        (!timeouts.is_empty())
-            .then(|| self.with_flags(&format!(" --batch-timeout {}", timeouts.join(","))))
+        (!timeouts.is_empty()).then(|| self.resume().with("--batch-timeout", timeouts.join(",")))
     }
 
     /// Returns the number of runs of the configuration that is planned to have most.
@@ -460,11 +442,11 @@ impl<'a> GatedSweep<'a> {
         self.to_command(plan.command(self.spec.map(|spec| (spec, folder.as_str()))))
     }
 
-    pub(super) fn with_flags(&self, flags: &str) -> Command {
-        self.to_command(command::resume(self.spec, &self.folder) + flags)
+    pub(super) fn resume(&self) -> Command {
+        self.to_command(command::resume(self.spec, &self.folder))
     }
 
-    fn to_command(&self, text: String) -> Command {
+    fn to_command(&self, line: CommandLine) -> Command {
         let changed = first_names(&self.runs.changed_files, MAX_NAMED);
         let obstacle = (!changed.is_empty()).then(|| {
             format!(
@@ -473,8 +455,7 @@ impl<'a> GatedSweep<'a> {
             )
         });
         Command {
-            text,
-            start: self.start.clone(),
+            line: line.in_directory(self.start.as_deref()),
             obstacle,
         }
     }

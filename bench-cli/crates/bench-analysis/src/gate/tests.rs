@@ -1,9 +1,11 @@
+use std::path::PathBuf;
 use std::time::Duration;
 
 use bench_data::examples::example;
 use bench_data::record::{RunRecord, Status};
 use bench_data::spec::{Limits, SweepSpec};
 use bench_runner::challenge::RunLimits;
+use bench_runner::options::command_line::Reader;
 use bench_runner::options::engine::{ClockKind, EngineKind};
 use node::StrategyKind;
 use proptest::prelude::*;
@@ -145,9 +147,9 @@ fn assert_says(gate: &Gate, expected: &str) {
         Gate::Pass(covered) => format!("pass: {}", covered.sentences().join("; ")),
         Gate::Fail(reasons) => format!("fail: {}", reasons.join("; ")),
         Gate::Undecided(Doubt { missing, commands }) => {
-            let commands: Vec<&str> = commands
+            let commands: Vec<String> = commands
                 .iter()
-                .map(|command| command.text.as_str())
+                .map(|command| command.line.render(Reader::Anyone))
                 .collect();
             format!("undecided: {missing} $ {}", commands.join(" $ "))
         }
@@ -369,7 +371,15 @@ fn the_commands_for_noisy_runs_decide_in_one_step() {
     let Gate::Undecided(Doubt { commands, .. }) = gate else {
         unreachable!()
     };
-    let runs = |command: &Command| command.text.rsplit(' ').next().unwrap().parse().unwrap();
+    let runs = |command: &Command| {
+        command
+            .line
+            .values_of("--runs")
+            .last()
+            .unwrap()
+            .parse()
+            .unwrap()
+    };
     for (factor, answer) in [(1.0, "pass"), (1.5, "fail"), (2.0, "fail")] {
         assert_says(
             &compared(

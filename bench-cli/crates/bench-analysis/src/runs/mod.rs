@@ -15,7 +15,7 @@ use bench_data::record::{RunRecord, Validity};
 use bench_data::spec::test_command::Repetition;
 use bench_data::spec::{FitRange, Limits, Parameter, RunSpec, SweepSpec};
 use bench_harness::settings::Topology;
-use bench_runner::options::usage::PROGRAM;
+use bench_runner::options::command_line::CommandLine;
 use bench_runner::options::value::Value;
 use bench_runner::options::value_list::ValueList;
 use serde::{Deserialize, Serialize};
@@ -551,7 +551,7 @@ impl SweepRuns {
     }
 
     /// Returns the `test` command that repeats the run of `record`, and fails if that has failed.
-    pub fn test_command(&self, record: &RunRecord) -> Option<String> {
+    pub fn test_command(&self, record: &RunRecord) -> Option<CommandLine> {
         let passes_maelstrom = record
             .metrics()
             .is_some_and(|metrics| metrics.validity == Validity::Valid);
@@ -579,7 +579,6 @@ impl SweepRuns {
             ..spec
         }
         .repeating_test_command(
-            PROGRAM,
             &Limits::default(),
             Repetition {
                 seed: record.run.seed,

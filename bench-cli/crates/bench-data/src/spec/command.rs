@@ -1,23 +1,18 @@
-//! Renders a sweep as a `bench-cli sweep` command line.
+//! The `bench-cli sweep` commands that start, extend or resume a sweep.
 
 use std::path::{Path, PathBuf};
 
 use bench_harness::settings::Settings;
+use bench_runner::options::command_line::CommandLine;
 use bench_runner::options::list::Choice;
 use bench_runner::options::node::Node;
 use bench_runner::options::shell;
-use bench_runner::options::usage::PROGRAM;
 
 use super::defaults::EARLIER_DEFAULT_TIMEOUTS;
 use super::limits::Limits;
 use super::parameter::{NO_BATCH_TIMEOUT, Parameter};
 use super::sweep::{Grid, SweepSpec};
 use crate::spec::compatibility::differences;
-
-/// Prefixes `command` with a `cd` to `start`.
-pub fn from(start: &Path, command: &str) -> String {
-    format!("cd {} && {command}", shell::path(start))
-}
 
 /// Returns the flag that gives `parameter` the values of `list`, and its value.
 pub fn parameter_flag(parameter: &Parameter, list: &str) -> [String; 2] {
@@ -75,24 +70,27 @@ impl SweepSpec {
         defaults.is_ok_and(|defaults| defaults.iter().all(|default| timeouts.contains(default)))
     }
 
-    /// Returns the shell command that runs this sweep.
+    /// Returns the command that runs this sweep.
     ///
     /// If `existing` is a stored sweep and its folder, the command extends that sweep and omits unchanged
     /// values.
-    pub fn command(&self, existing: Option<(&SweepSpec, &str)>) -> String {
+    pub fn command(&self, existing: Option<(&SweepSpec, &str)>) -> CommandLine {
         let stored = existing.map(|(stored, _)| stored);
-        let mut words = match existing {
-            Some((stored, folder)) => resume_words(Some(stored), Path::new(folder)),
-            None => self.words_of_new_sweep(),
+        let start = match existing {
+            Some((stored, folder)) => resume(Some(stored), Path::new(folder)),
+            None => self.start_of_new_sweep(),
         };
 
-        words.extend(self.grid_flags(stored));
-        words.extend(["--runs".to_owned(), self.grid.repetitions.to_string()]);
-        words.extend(self.limit_flags(stored));
-        if stored.is_none() && self.has_batcher {
-            words.push("--batcher".to_owned());
+        let mut command = start
+            .with_flags(self.grid_flags(stored))
+            .with("--runs", self.grid.repetitions);
+        if stored.is_none_or(|stored| stored.limits != self.limits) {
+            command = command.with_flags(Limits::words(&self.limits));
         }
-        shell::join(&words)
+        if stored.is_none() && self.has_batcher {
+            command = command.with_switch("--batcher");
+        }
+        command
     }
 
     /// Returns the lists with which this sweep would add its values to the `stored` one, as further series. Returns
@@ -120,27 +118,15 @@ impl SweepSpec {
         (!lists.is_empty()).then_some(lists)
     }
 
-    fn limit_flags(&self, stored: Option<&SweepSpec>) -> Vec<String> {
-        let mut words = Vec::new();
-        if stored.is_none_or(|stored| stored.limits != self.limits) {
-            for (name, value) in Limits::flags(&self.limits) {
-                words.extend([format!("--{name}"), value]);
-            }
-        }
-        words
-    }
-
     /// Returns the start of a command, which names the engine and the node.
-    fn words_of_new_sweep(&self) -> Vec<String> {
-        let mut words = [PROGRAM, "sweep", "--engine", self.engine.name()]
-            .map(String::from)
-            .to_vec();
-        words.extend(self.program_flags().concat());
+    fn start_of_new_sweep(&self) -> CommandLine {
+        let mut command = CommandLine::new("sweep")
+            .with("--engine", self.engine.name())
+            .with_flags(self.program_flags().concat());
         if let Some(label) = &self.label {
-            words.extend(["--label".to_owned(), label.clone()]);
+            command = command.with("--label", label);
         }
-        words.extend(self.launch_flags());
-        words
+        command.with_flags(self.launch_flags())
     }
 
     /// Returns the flags that name the user's program or source, each with its value.
@@ -206,33 +192,27 @@ impl SweepSpec {
 }
 
 /// Returns the shortest command that resumes the `stored` sweep in `folder`, there and in a clone.
-pub fn resume(stored: Option<&SweepSpec>, folder: &Path) -> String {
-    shell::join(&resume_words(stored, folder))
+pub fn resume(stored: Option<&SweepSpec>, folder: &Path) -> CommandLine {
+    let sweep = CommandLine::new("sweep");
+    let sweep = match stored.and_then(SweepSpec::flag_naming_node) {
+        Some(node) => sweep.with_flags(node),
+        None => sweep.with_path("--spec", folder),
+    };
+    sweep.with_flags(folder_flag(folder))
 }
 
 /// Returns the command that asks the `stored` sweep in `folder` for all runs of `request`.
-pub fn asking_for(request: &Grid, stored: &SweepSpec, folder: &Path) -> String {
-    let mut words = resume_words(Some(stored), folder);
+pub fn asking_for(request: &Grid, stored: &SweepSpec, folder: &Path) -> CommandLine {
+    let mut command = resume(Some(stored), folder);
     for (parameter, values) in request.own_first() {
         if stored.grid.values(parameter).len() > 1 || *parameter == Parameter::BatchTimeout {
-            words.extend(parameter_flag(parameter, &list(values)));
+            command = command.with_flags(parameter_flag(parameter, &list(values)));
         }
     }
     if let Some(sample) = request.sample {
-        words.extend(["--sample".to_owned(), sample.to_string()]);
+        command = command.with("--sample", sample);
     }
-    words.extend(["--runs".to_owned(), request.repetitions.to_string()]);
-    shell::join(&words)
-}
-
-fn resume_words(stored: Option<&SweepSpec>, folder: &Path) -> Vec<String> {
-    let mut words = vec![PROGRAM.to_owned(), "sweep".to_owned()];
-    match stored.and_then(SweepSpec::flag_naming_node) {
-        Some(node) => words.extend(node),
-        None => words.extend(["--spec".to_owned(), shell::path_argument(folder)]),
-    }
-    words.extend(folder_flag(folder));
-    words
+    command.with("--runs", request.repetitions)
 }
 
 /// Returns `--name` or `--out`, with the value that means `folder`.
@@ -255,6 +235,7 @@ fn name_in_results(folder: &Path) -> Option<&str> {
 mod tests {
     use std::time::Duration;
 
+    use bench_runner::options::command_line::Reader;
     use bench_runner::options::engine::EngineKind;
     use node::StrategyKind;
 
@@ -275,7 +256,7 @@ mod tests {
     #[test]
     fn a_sweep_is_one_command() {
         assert_eq!(
-            spec().command(None),
+            spec().command(None).render(Reader::Anyone),
             "bench-cli sweep --engine embedded --strategy tree,hub --batch-timeout 50,400 --runs 2"
         );
     }
@@ -296,10 +277,6 @@ mod tests {
         std::fs::write(place.path().join("my-node"), "").unwrap();
         assert_eq!(start("./my-node").as_deref(), Some(place.path()));
         assert_eq!((start("/bin/sh"), spec().start(&folder)), (None, None));
-        assert_eq!(
-            from(Path::new("/my work"), "bench-cli"),
-            "cd '/my work' && bench-cli"
-        );
     }
 
     #[test]
@@ -309,14 +286,17 @@ mod tests {
         more.grid.give("batch_timeout", "75").unwrap();
         more.grid.repetitions = 5;
         assert_eq!(
-            more.command(Some((&spec(), "my sweep"))),
+            more.command(Some((&spec(), "my sweep")))
+                .render(Reader::Anyone),
             "bench-cli sweep --out 'my sweep' --strategy hub --batch-timeout 75 --runs 5"
         );
 
         let mut more_runs = spec();
         more_runs.grid.repetitions = 5;
         assert_eq!(
-            more_runs.command(Some((&spec(), "./results/grid"))),
+            more_runs
+                .command(Some((&spec(), "./results/grid")))
+                .render(Reader::Anyone),
             "bench-cli sweep --name grid --runs 5"
         );
     }
@@ -329,13 +309,13 @@ mod tests {
         };
         let folder = Path::new("results/mine");
         assert_eq!(
-            resume(Some(&program), folder),
+            resume(Some(&program), folder).render(Reader::Anyone),
             "bench-cli sweep --bin ./node.py --name mine"
         );
 
         program.args = "{batch_timeout_ms}".parse().unwrap();
         assert_eq!(
-            resume(Some(&program), folder),
+            resume(Some(&program), folder).render(Reader::Anyone),
             "bench-cli sweep --spec results/mine --name mine"
         );
     }
@@ -352,7 +332,7 @@ mod tests {
         ] {
             spec.grid.give(name, values).unwrap();
         }
-        let command = spec.command(None);
+        let command = spec.command(None).render(Reader::Anyone);
         assert!(
             command.ends_with(
                 " --node-count 25,5 --rate 12.5 --latency 20ms --nemesis partition --availability total --runs 2"
@@ -371,7 +351,7 @@ mod tests {
             args,
             ..spec()
         };
-        let command = spec.command(None);
+        let command = spec.command(None).render(Reader::Anyone);
         let words = shlex::split(&command).unwrap();
         let after = |flag: &str| &words[words.iter().position(|word| word == flag).unwrap() + 1];
         assert_eq!(

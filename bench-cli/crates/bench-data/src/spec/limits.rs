@@ -298,6 +298,13 @@ impl Limits {
                 .is_some_and(|stage| run.time_limit < stage.settings().time_limit)
     }
 
+    /// Returns [`Limits::flags`] as the words of a command.
+    pub fn words(limits: &[Limits]) -> Vec<String> {
+        (Limits::flags(limits).into_iter())
+            .flat_map(|(name, value)| [format!("--{name}"), value])
+            .collect()
+    }
+
     /// Returns the command-line flags, with their values, that select the limits in `several`. Flags can
     /// express only one set of user-defined limits, so any further sets are dropped.
     pub fn flags(several: &[Limits]) -> Vec<(&'static str, String)> {

@@ -6,17 +6,15 @@ use bench_analysis::Conclusions;
 use bench_analysis::plan::Missing;
 use bench_analysis::runs::Searcher;
 use bench_data::spec::{Limits, command};
+use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::options::shell;
-use bench_runner::options::usage::PROGRAM;
-
-use crate::sentences::next_steps::limit_flags;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
     /// Apply the patch with this name in the sweep's folder.
     Apply(String),
     /// Run this `test` command, which repeats a failed run.
-    Replay(String),
+    Replay(CommandLine),
     /// Resume the sweep with these flags.
     Resume(Vec<String>),
     ResumeConfirm,
@@ -36,7 +34,7 @@ impl Step {
             _ if spec.is_some_and(|spec| Limits::flags(&spec.limits) == flags) => {
                 Step::Resume(Vec::new())
             }
-            _ => Step::Resume(limit_flags(conclusions.limits())),
+            _ => Step::Resume(Limits::words(conclusions.limits())),
         }
     }
 
@@ -60,19 +58,25 @@ impl Step {
         }
     }
 
-    /// Returns the command for the sweep in `folder`.
-    pub fn command(&self, conclusions: &Conclusions<'_>, folder: &Path) -> String {
-        match self {
-            Step::Apply(name) => format!("git apply {}", shell::path(&folder.join(name))),
-            Step::Replay(text) | Step::Literal(_, text) => text.clone(),
+    /// Returns the text for the sweep in `folder`. A command on that sweep runs in the directory `start`.
+    pub fn render(
+        &self,
+        conclusions: &Conclusions<'_>,
+        folder: &Path,
+        start: Option<&Path>,
+        reader: Reader,
+    ) -> String {
+        let command = match self {
+            Step::Apply(name) => return format!("git apply {}", shell::path(&folder.join(name))),
+            Step::Literal(_, text) => return text.clone(),
+            Step::Replay(test) => return test.render(reader),
             Step::Resume(flags) => resume_command(conclusions, folder, flags),
-            Step::ResumeConfirm => format!("{PROGRAM} confirm {}", shell::path(folder)),
-            Step::Repeat(flags) => format!(
-                "{PROGRAM} sweep --spec {} {}",
-                shell::path(folder),
-                shell::join(flags)
-            ),
-        }
+            Step::ResumeConfirm => CommandLine::new("confirm").with_operand(folder),
+            Step::Repeat(flags) => CommandLine::new("sweep")
+                .with_path("--spec", folder)
+                .with_flags(flags.clone()),
+        };
+        command.in_directory(start).render(reader)
     }
 
     /// Returns the command for a reader in the node's folder, or its obstacle.
@@ -83,25 +87,25 @@ impl Step {
             .as_ref()
             .map_or(&runs.folder, |base| &base.sweep);
         self.obstacle(conclusions)
-            .unwrap_or_else(|| self.command(conclusions, folder))
+            .unwrap_or_else(|| self.render(conclusions, folder, None, Reader::Anyone))
     }
 }
 
 /// Returns the command that resumes the sweep in `folder`.
-fn resume_command(conclusions: &Conclusions<'_>, folder: &Path, flags: &[String]) -> String {
+fn resume_command(conclusions: &Conclusions<'_>, folder: &Path, flags: &[String]) -> CommandLine {
     let runs = conclusions.runs();
     let command =
         if runs.tuned.is_some() || runs.missing_data.unfinished_search == Some(Searcher::Tune) {
-            format!("{PROGRAM} tune --spec {0} --out {0}", shell::path(folder))
+            CommandLine::new("tune")
+                .with_path("--spec", folder)
+                .with_path("--out", folder)
         } else {
             command::resume(runs.spec.as_ref(), folder)
         };
 
-    let mut flags = flags.to_vec();
+    let command = command.with_flags(flags.to_vec());
     if runs.planning.is_some_and(|planning| planning.answer_only) {
-        flags.push("--answer-only".to_owned());
+        return command.with_switch("--answer-only");
     }
-    format!("{command} {}", shell::join(&flags))
-        .trim_end()
-        .to_owned()
+    command
 }

@@ -1,12 +1,14 @@
 //! The section of a report for one decision: the verdict on each configuration, and what to measure next.
 
-use std::fmt;
+use std::path::Path;
 
 use bench_analysis::advice::FEWEST_MESSAGES;
 use bench_analysis::conclusions::{Candidate, ChallengeOutcome, Decision, Doubt, Scenario};
 use bench_analysis::passing::ConfigurationVerdict;
 use bench_analysis::{Conclusions, Series};
 use bench_data::spec::Parameter;
+use bench_runner::options::command_line::{CommandLine, Reader};
+use bench_runner::output::wrap::wrapped;
 
 use super::answer;
 use super::next_steps::{self, Described};
@@ -23,7 +25,7 @@ pub struct Answer {
     /// Whether any measured configuration passes.
     pub(crate) is_met: bool,
     /// Suggested follow-up sweeps, each as a pair of its purpose and its command.
-    pub next: Vec<(String, String)>,
+    pub next: Vec<(String, CommandLine)>,
 }
 
 /// Returns the section of each decision. `sweep` is the measured sweep, if its spec is known.
@@ -117,18 +119,26 @@ fn medians(candidate: &Candidate<'_>) -> String {
     answer::medians(&candidate.assessed.configuration(), &candidate.runs)
 }
 
-impl Answer {}
-
-impl fmt::Display for Answer {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "{}:", self.question)?;
+impl Answer {
+    /// Wraps the prose to `width`, but not the commands, which run in the directory `start`.
+    pub fn to_text(&self, width: usize, start: Option<&Path>, reader: Reader) -> String {
+        let mut text = wrapped(&format!("{}:", self.question), width);
         for finding in &self.findings {
-            writeln!(f, "  {finding}")?;
+            text += &wrapped(&format!("  {finding}"), width);
         }
         for (aim, command) in &self.next {
-            writeln!(f, "  {aim}:\n    {command}")?;
+            let command = command.clone().in_directory(start).render(reader);
+            text += &wrapped(&format!("  {aim}:"), width);
+            text += &format!("    {command}\n");
         }
-        Ok(())
+        text
+    }
+}
+
+#[cfg(test)]
+impl std::fmt::Display for Answer {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.to_text(usize::MAX, None, Reader::Anyone))
     }
 }
 
@@ -287,7 +297,7 @@ mod tests {
             answers[0]
                 .next
                 .iter()
-                .all(|(_, command)| command.contains(" --node-count 5 ")),
+                .all(|(_, command)| command.values_of("--node-count").eq(["5"])),
             "{}",
             answers[0]
         );

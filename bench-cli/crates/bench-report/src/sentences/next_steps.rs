@@ -12,8 +12,7 @@ use bench_analysis::{Conclusions, Series};
 use bench_data::record::RunRecord;
 use bench_data::spec::names::distinct;
 use bench_data::spec::{FitRange, Limits, Parameter, RunSpec, SweepSpec, command};
-use bench_runner::options::shell;
-use bench_runner::options::usage::PROGRAM;
+use bench_runner::options::command_line::CommandLine;
 
 use super::fitted_lines::has_skipped_lines;
 
@@ -44,7 +43,7 @@ pub(super) fn all(
     decision: &Decision<'_>,
     conclusions: &Conclusions<'_>,
     sweep: Option<Described<'_>>,
-) -> Vec<(String, String)> {
+) -> Vec<(String, CommandLine)> {
     let mut steps = Vec::new();
     // Only a new sweep can settle a failure that did not repeat, and the gate names that command.
     if conclusions
@@ -112,7 +111,7 @@ pub struct NextStep {
     /// The [title](Decision::title) of that result.
     pub question: String,
     pub purpose: String,
-    pub command: String,
+    pub command: CommandLine,
 }
 
 impl NextStep {
@@ -199,7 +198,7 @@ pub fn longer_timeouts(
     conclusions: &Conclusions<'_>,
     sweep: Described<'_>,
     timeouts_ms: &[u64],
-) -> Option<String> {
+) -> Option<CommandLine> {
     let runs = conclusions.runs();
     // The missing runs may be those at longer timeouts.
     let is_unfinished = runs.missing_data.unfinished_grid.is_some();
@@ -208,11 +207,7 @@ pub fn longer_timeouts(
     }
 
     let list: Vec<String> = timeouts_ms.iter().map(u64::to_string).collect();
-    Some(format!(
-        "{} --batch-timeout {}",
-        resume_command(conclusions, sweep)?,
-        list.join(",")
-    ))
+    Some(resume_command(conclusions, sweep)?.with("--batch-timeout", list.join(",")))
 }
 
 /// Returns the command that fits a sweep on `range`, and makes no run. It stores the range if it can.
@@ -220,7 +215,7 @@ pub fn fitting_range(
     conclusions: &Conclusions<'_>,
     sweep: Described<'_>,
     range: FitRange,
-) -> Option<String> {
+) -> Option<CommandLine> {
     if !can_store_range(conclusions) {
         return None;
     }
@@ -229,9 +224,9 @@ pub fn fitting_range(
     let is_finished = conclusions.missing().is_empty() && !runs.is_only_answer();
     let command = match resume_command(conclusions, sweep) {
         Some(resume) if is_finished => resume,
-        _ => format!("{PROGRAM} plot {}", shell::path(Path::new(sweep.folder?))),
+        _ => CommandLine::new("plot").with_operand(sweep.folder?),
     };
-    Some(format!("{command} --fit-range {range}"))
+    Some(command.with("--fit-range", range))
 }
 
 fn can_store_range(conclusions: &Conclusions<'_>) -> bool {
@@ -240,7 +235,7 @@ fn can_store_range(conclusions: &Conclusions<'_>) -> bool {
 }
 
 /// Returns the command that adds the grid to a sweep which has no line because of `--answer-only`.
-pub fn missing_grid(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> Option<String> {
+pub fn missing_grid(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> Option<CommandLine> {
     let folder = Path::new(sweep.folder?);
     // After an edit, the command would measure the new code, and move this sweep away.
     let is_current = conclusions.runs().changed_files.is_empty();
@@ -249,22 +244,21 @@ pub fn missing_grid(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> Opti
 }
 
 /// Returns the command that stores the range of `conclusions`, if that is not the one that the sweep supplies.
-pub fn storing_range(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> Option<String> {
+pub fn storing_range(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> Option<CommandLine> {
     let range = conclusions.fit_range()?;
     let is_stored = Some(range) == conclusions.runs().fit_range;
     if is_stored || !can_store_range(conclusions) {
         return None;
     }
 
-    let resume = resume_command(conclusions, sweep)?;
-    Some(format!("{resume} --fit-range {range}"))
+    Some(resume_command(conclusions, sweep)?.with("--fit-range", range))
 }
 
 /// Returns the command that drops the timeouts which have lost their values by outlasting the run, unless all have.
 pub fn dropping_overlong_timeouts(
     conclusions: &Conclusions<'_>,
     sweep: Described<'_>,
-) -> Option<String> {
+) -> Option<CommandLine> {
     let rows = conclusions.records();
     let mut overlong: BTreeSet<u64> = (rows.iter())
         .filter(|row| has_overlong_timeout(row))
@@ -279,12 +273,11 @@ pub fn dropping_overlong_timeouts(
     }
 
     let list: Vec<String> = overlong.iter().map(u64::to_string).collect();
-    let resume = resume_command(conclusions, sweep)?;
-    Some(format!("{resume} --drop-timeout {}", list.join(",")))
+    Some(resume_command(conclusions, sweep)?.with("--drop-timeout", list.join(",")))
 }
 
 /// Returns the command that resumes the sweep as it is, if there is one.
-fn resume_command(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> Option<String> {
+fn resume_command(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> Option<CommandLine> {
     let folder = Path::new(sweep.folder?);
     is_plain_sweep(conclusions).then(|| command::resume(Some(sweep.spec), folder))
 }
@@ -319,15 +312,8 @@ fn limits_to_name<'c>(
     }
 }
 
-pub(crate) fn limit_flags(limits: &[Limits]) -> Vec<String> {
-    Limits::flags(limits)
-        .into_iter()
-        .flat_map(|(name, value)| [format!("--{name}"), value])
-        .collect()
-}
-
 /// Returns the sweep that gives fewer hops to a node that follows the suggested topology.
-fn topology_command(decision: &Decision<'_>, sweep: Described<'_>) -> Option<String> {
+fn topology_command(decision: &Decision<'_>, sweep: Described<'_>) -> Option<CommandLine> {
     decision
         .remedy()
         .filter(|remedy| remedy.needs_other_topology)?;
@@ -337,23 +323,15 @@ fn topology_command(decision: &Decision<'_>, sweep: Described<'_>) -> Option<Str
     if decision.is_too_short() || decision.needs_batching() || is_named {
         return None;
     }
-    let mut words = [
-        PROGRAM,
-        "sweep",
-        "--spec",
-        &shell::path_argument(sweep.folder?),
-        "--topology",
-        "tree4,total",
-    ]
-    .map(str::to_owned)
-    .to_vec();
-    words.extend(limit_flags(&[decision.limits().clone()]));
-    Some(shell::join(&words))
+    let command = CommandLine::new("sweep")
+        .with_path("--spec", sweep.folder?)
+        .with("--topology", "tree4,total");
+    Some(command.with_flags(Limits::words(&[decision.limits().clone()])))
 }
 
 /// Returns the `tune` command that searches between the recommendation and the limit that its line meets. Returns
 /// `None` if little is to be gained.
-fn tune_command(decision: &Decision<'_>, sweep: Described<'_>) -> Option<String> {
+fn tune_command(decision: &Decision<'_>, sweep: Described<'_>) -> Option<CommandLine> {
     const MIN_GAIN: f64 = 1.1;
     let best = &decision.outcome().passed()?.best.assessed;
     let beyond_reach = || Some((decision.limits().timeout_bound_ms()? as f64, false));
@@ -368,21 +346,16 @@ fn tune_command(decision: &Decision<'_>, sweep: Described<'_>) -> Option<String>
         .advice()
         .meeting()
         .all(|other| other.series != best.series || other.x <= best.x);
-    let mut words = [
-        PROGRAM,
-        "tune",
-        "--spec",
-        &shell::path_argument(sweep.folder?),
-    ]
-    .map(str::to_owned)
-    .to_vec();
-    words.extend(strategy_flag(decision, sweep.spec));
+
+    let mut command = CommandLine::new("tune")
+        .with_path("--spec", sweep.folder?)
+        .with_flags(strategy_flag(decision, sweep.spec));
     if !is_inside {
         let beyond = (MIN_GAIN * reach_ms).round();
-        words.extend(["--batch-timeout".to_owned(), format!("{},{beyond}", best.x)]);
+        command = command.with("--batch-timeout", format!("{},{beyond}", best.x));
     }
-    words.extend(limit_flags(&[decision.limits().clone()]));
-    (is_last && !decision.is_settled() && reach_ms > MIN_GAIN * best.x).then(|| shell::join(&words))
+    command = command.with_flags(Limits::words(&[decision.limits().clone()]));
+    (is_last && !decision.is_settled() && reach_ms > MIN_GAIN * best.x).then_some(command)
 }
 
 /// Names the strategies among which `decision` has chosen, if `spec` has others too.
@@ -403,7 +376,7 @@ fn command(
     series: &Series<'_>,
     sweep: Option<Described<'_>>,
     limits: &[Limits],
-) -> Option<String> {
+) -> Option<CommandLine> {
     let runs: Vec<&RunSpec> = series.records.iter().map(|record| &record.run).collect();
     let mut like = SweepSpec::like(sweep.map(|sweep| sweep.spec), &runs)?;
     // Ask for more runs than already exist, or the verdict would stay unclear.
@@ -433,7 +406,7 @@ fn deciding_command(
     unclear: &Candidate<'_>,
     sweep: Option<Described<'_>>,
     limits: &[Limits],
-) -> Option<String> {
+) -> Option<CommandLine> {
     let runs: Vec<&RunSpec> = unclear.runs.iter().map(|record| &record.run).collect();
     let mut like = SweepSpec::like(sweep.map(|sweep| sweep.spec), &runs)
         .or_else(|| runs.first()?.as_fixed_sweep())?;
@@ -442,7 +415,7 @@ fn deciding_command(
 }
 
 /// Returns the command of the sweep `like`, which adds to the folder of `sweep` if their settings match.
-fn in_folder(mut like: SweepSpec, sweep: Option<Described<'_>>, limits: &[Limits]) -> String {
+fn in_folder(mut like: SweepSpec, sweep: Option<Described<'_>>, limits: &[Limits]) -> CommandLine {
     like.limits = limits.to_vec();
     match sweep {
         Some(Described {

@@ -9,6 +9,7 @@ use bench_analysis::slope_doubt::SlopeDoubt;
 use bench_data::record::{Metric, Quantile};
 use bench_data::spec::names::distinct;
 use bench_data::spec::{FitRange, Parameter};
+use bench_runner::options::command_line::Reader;
 
 use super::next_steps::{self, Described};
 use super::{MAX_LISTED, equation, short_list};
@@ -47,11 +48,13 @@ impl SweepFolders for Conclusions<'_> {
     }
 
     fn extending(&self, _: usize, timeouts_ms: &[u64]) -> Option<String> {
-        next_steps::longer_timeouts(self, Described::in_report(self)?, timeouts_ms)
+        let command = next_steps::longer_timeouts(self, Described::in_report(self)?, timeouts_ms)?;
+        Some(command.render(Reader::Anyone))
     }
 
     fn fitting(&self, range: FitRange) -> Option<String> {
-        next_steps::fitting_range(self, Described::in_report(self)?, range)
+        let command = next_steps::fitting_range(self, Described::in_report(self)?, range)?;
+        Some(command.render(Reader::Anyone))
     }
 }
 

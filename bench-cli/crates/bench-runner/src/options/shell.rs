@@ -45,6 +45,24 @@ pub fn join<S: AsRef<str>>(words: &[S]) -> String {
         .join(" ")
 }
 
+/// Formats environment variables as the prefix of a shell command. Uses `env` if a name is not a valid shell
+/// identifier.
+pub fn assignments(variables: &[(String, String)]) -> String {
+    let mut text = String::new();
+    if !variables.iter().all(|(name, _)| is_identifier(name)) {
+        text += "env ";
+    }
+    for (name, value) in variables {
+        text += &format!("{}={} ", quote(name), quote(value));
+    }
+    text
+}
+
+fn is_identifier(name: &str) -> bool {
+    !name.starts_with(|first: char| first.is_ascii_digit())
+        && (name.chars()).all(|letter| letter.is_ascii_alphanumeric() || letter == '_')
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

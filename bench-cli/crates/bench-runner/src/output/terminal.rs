@@ -21,7 +21,7 @@ macro_rules! out {
     ($($text:tt)*) => { $crate::output::terminal::to_stdout(::std::format_args!($($text)*)) };
 }
 
-/// Like [`out!`], but ends the line, and wraps to the terminal's width.
+/// Like [`out!`], but ends the line, and wraps to the terminal's width. An indented line is not wrapped.
 #[macro_export]
 macro_rules! outln {
     () => { $crate::output::terminal::to_stdout(::std::format_args!("\n")) };

@@ -8,11 +8,6 @@ use textwrap::{Options, WordSeparator, WordSplitter, WrapAlgorithm};
 /// The extra indentation of continuation lines.
 const INDENT: &str = "    ";
 
-/// The first words of the commands that messages suggest, other than bench-cli itself.
-const OTHER_PROGRAMS: [&str; 8] = [
-    "cd", "(cd", "sudo", "chmod", "curl", "perl", "df", "scancel",
-];
-
 /// The words that stay on the line of the number before them.
 const UNITS: &[&str] = &[
     "ns", "µs", "ms", "s", "min", "h", "seconds", "minutes", "%", "msgs/op", "bytes/op", "op/s",
@@ -57,21 +52,19 @@ pub fn wrapped(text: &str, width: usize) -> String {
         + "\n"
 }
 
-/// Wraps each line of a message to `width` terminal columns, and indents continuation lines. A command is never
-/// broken, so that it can be pasted.
+/// Wraps each line of a message to `width` terminal columns, and indents continuation lines.
+///
+/// An indented line stays as it is. Put each command on such a line, since a broken one cannot be pasted.
 pub fn message(text: &str, width: usize) -> String {
-    let wrap = |line| {
-        let indent = format!("{}{INDENT}", indentation(line));
-        let separator = WordSeparator::Custom(words_and_command);
-        wrap_line(
-            line,
-            options(width)
-                .subsequent_indent(&indent)
-                .word_separator(separator),
-        )
-        .join("\n")
-    };
-    text.split('\n').map(wrap).collect::<Vec<_>>().join("\n")
+    let mut lines = Vec::new();
+    for line in text.split('\n') {
+        if line.starts_with(' ') {
+            lines.push(Cow::Borrowed(line));
+        } else {
+            lines.extend(wrap_line(line, options(width).subsequent_indent(INDENT)));
+        }
+    }
+    lines.join("\n")
 }
 
 /// Returns `textwrap` options that break lines only at spaces, so that paths and flags stay whole. Options
@@ -152,60 +145,20 @@ fn words_with_units(line: &str) -> Box<dyn Iterator<Item = Word<'_>> + '_> {
     Box::new(words.into_iter())
 }
 
-/// Splits a line at spaces, except that a command and the rest of the line count as one word.
-fn words_and_command(line: &str) -> Box<dyn Iterator<Item = Word<'_>> + '_> {
-    let (prose, command) = line.split_at(command_start(line));
-    let command = (!command.is_empty()).then(|| Word::from(command));
-    Box::new(words_with_units(prose).chain(command))
-}
-
-/// Returns the byte offset of the first command in a line, or the line's length if there is none.
-///
-/// "bench-cli" followed by a lowercase word is taken as the start of a command, unless a neighbouring word
-/// shows that it is part of a sentence. When in doubt, assume a command: a false match only leaves a line
-/// unwrapped, whereas a wrapped command cannot be pasted.
-fn command_start(line: &str) -> usize {
-    let (mut start, mut previous) = (0, "");
-    let mut words = line.split(' ').peekable();
-    while let Some(word) = words.next() {
-        let next = words.peek().copied().unwrap_or_default();
-        let is_noun =
-            matches!(previous, "of" | "if" | "that") || matches!(next, "itself" | "is" | "was");
-        let is_subcommand = !next.is_empty() && next.bytes().all(|byte| byte.is_ascii_lowercase());
-        if word.ends_with("bench-cli") && is_subcommand && !is_noun
-            || word == "git" && matches!(next, "apply" | "-C")
-            || OTHER_PROGRAMS.contains(&word)
-        {
-            return start;
-        }
-        start += word.len() + 1;
-        previous = word;
-    }
-    line.len()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn messages_break_between_words_and_commands_do_not() {
+    fn messages_break_between_words_and_indented_lines_do_not() {
         let shown = |text| message(text, 30);
         assert_eq!(shown("short\n\nlines stay"), "short\n\nlines stay");
         assert_eq!(
-            shown("  another build of bench-cli made the runs there"),
-            "  another build of bench-cli\n      made the runs there"
+            shown("this bench-cli cannot read what sudo made there"),
+            "this bench-cli cannot read\n    what sudo made there"
         );
-        assert_eq!(
-            shown("error: to resume: x/bench-cli sweep --out results/mine --seed 5"),
-            "error: to resume:\n    x/bench-cli sweep --out results/mine --seed 5"
-        );
-        assert_eq!(
-            shown("jobs 1 and 2 still run; scancel 1 2"),
-            "jobs 1 and 2 still run;\n    scancel 1 2"
-        );
-        let command = "  bench-cli sweep --out results/mine --seed 5";
-        assert_eq!(shown(command), command);
+        let advice = "error: to resume:\n  A=1 x/renamed sweep --out results/mine --seed 5";
+        assert_eq!(shown(advice), advice);
     }
 
     #[test]
@@ -252,17 +205,6 @@ mod tests {
             assert_eq!(wrapped(&text, 5), indented + "\n");
         }
         assert_eq!(to_width("5 sweeps  in ms", 1), ["5", "sweeps", "in", "ms"]);
-    }
-
-    #[test]
-    fn git_commands_are_not_broken() {
-        for command in ["git apply out/best.patch", "git -C node apply /best.patch"] {
-            assert_eq!(
-                message(&format!("Apply: {command}"), 12),
-                format!("Apply:\n    {command}")
-            );
-        }
-        assert_eq!(message("git ignores it", 12), "git ignores\n    it");
     }
 
     fn of_eight(text: &str) -> Vec<String> {

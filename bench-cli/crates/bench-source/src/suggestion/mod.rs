@@ -15,8 +15,9 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use bench_runner::listing;
-use bench_runner::options::usage::{PROGRAM, UsageError};
-use bench_runner::options::{command_line, shell};
+use bench_runner::options::command_line::{CommandLine, Reader};
+use bench_runner::options::shell;
+use bench_runner::options::usage::UsageError;
 
 pub(crate) use self::typescript::TsConfig;
 use crate::toolchain::{Script, Toolchain as _, UserCommand};
@@ -94,20 +95,19 @@ impl NeedsBuild {
 
     /// Returns a [`UsageError`] that suggests a plain sweep, since the user's command line is not known here.
     pub(crate) fn into_error(self) -> anyhow::Error {
-        let folder = shell::path_argument(shown(&self.folder));
-        let words = [PROGRAM, "sweep", "--source", &folder].map(str::to_owned);
-        anyhow::Error::new(UsageError::new(self.advice(&words))).context(self)
+        let sweep = CommandLine::new("sweep").with_path("--source", shown(&self.folder));
+        anyhow::Error::new(UsageError::new(self.advice(&sweep))).context(self)
     }
 
-    /// If `error` has this context, rewrites its suggestion to complete the user's command line `words`.
-    pub fn explain(error: anyhow::Error, words: &[String]) -> anyhow::Error {
+    /// If `error` has this context, rewrites its suggestion to complete the `typed` command.
+    pub fn explain(error: anyhow::Error, typed: &CommandLine) -> anyhow::Error {
         match error.downcast_ref::<NeedsBuild>() {
-            Some(needs_build) => UsageError::new(needs_build.advice(words)).into(),
+            Some(needs_build) => UsageError::new(needs_build.advice(typed)).into(),
             None => error,
         }
     }
 
-    fn advice(&self, words: &[String]) -> String {
+    fn advice(&self, typed: &CommandLine) -> String {
         let mut text = "this project needs --build, the command that builds it, and --bin, the program that the command writes.".to_owned();
         for suggestion in &self.suggestions {
             let manifest = shown(&suggestion.manifest);
@@ -115,21 +115,27 @@ impl NeedsBuild {
                 Some(missing) => format!("Add {missing} to {}, and then run", manifest.display()),
                 None => format!("For {}, run", manifest.display()),
             };
-            text += &format!("\n{step}:\n  {}", self.command(suggestion, words));
+            text += &format!(
+                "\n{step}:\n  {}",
+                self.command(suggestion, typed).render(Reader::User)
+            );
         }
 
         if self.suggestions.is_empty() {
-            let flags = ["--build", "COMMAND", "--bin", "PROGRAM"].map(str::to_owned);
+            let command = typed
+                .clone()
+                .with("--build", "COMMAND")
+                .with("--bin", "PROGRAM");
             text += &format!(
                 "\nThere is no script, and no program in Go or Rust, in {}. If the node is in another language, complete this command:\n  {}",
                 self.folder.display(),
-                shell::join(&command_line::with_flags(words.to_vec(), flags))
+                command.render(Reader::User)
             );
         }
         text
     }
 
-    fn command(&self, suggestion: &Suggestion, words: &[String]) -> String {
+    fn command(&self, suggestion: &Suggestion, typed: &CommandLine) -> CommandLine {
         let mut build = suggestion.command.clone();
         if suggestion.directory != self.root {
             build = format!(
@@ -137,21 +143,21 @@ impl NeedsBuild {
                 shell::path(&relative(&suggestion.directory, &self.root))
             );
         }
-        let bin = shell::path_argument(relative(&suggestion.program, &self.root));
 
         // With a narrower source, the timers of the repository's other programs are not tried. Outside the current
         // folder, it would also narrow the copy in which the build runs.
-        let mut words = words.to_vec();
+        let mut command = typed.clone();
         let project = parent(&suggestion.manifest);
         if project != self.folder && shown(&self.root).is_relative() {
-            words =
-                command_line::with_value(&words, "--source", &shell::path_argument(shown(project)))
-                    .unwrap_or(words);
+            let source = shell::path_argument(shown(project));
+            command = typed
+                .clone()
+                .replacing("--source", &source)
+                .unwrap_or(command);
         }
-        shell::join(&command_line::with_flags(
-            words,
-            ["--build".to_owned(), build, "--bin".to_owned(), bin],
-        ))
+        command
+            .with("--build", build)
+            .with_path("--bin", relative(&suggestion.program, &self.root))
     }
 }
 

@@ -21,11 +21,11 @@ fn assert_suggests(files: &[(&str, &str)], build: &str, bin: &str) {
     };
     let advice = NeedsBuild::new(&folder, purpose)
         .unwrap()
-        .advice(&["sweep".to_owned()]);
+        .advice(&CommandLine::new("sweep"));
     let commands: Vec<_> = advice.lines().skip(2).filter_map(shlex::split).collect();
     assert_eq!(
         commands,
-        [["sweep", "--build", build, "--bin", bin]],
+        [["bench-cli", "sweep", "--build", build, "--bin", bin]],
         "{advice}"
     );
     assert!(!advice.contains("Add "), "{advice}");

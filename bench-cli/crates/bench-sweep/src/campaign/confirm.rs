@@ -9,6 +9,7 @@ use bench_analysis::{Conclusions, SweepRuns};
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{Limits, Node, RunSpec, SweepSpec};
 use bench_harness::plural::{are, count};
+use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::options::shell;
 use bench_runner::options::usage::UsageError;
 use bench_source::Trust;
@@ -66,22 +67,13 @@ pub fn recommended<'a>(
     }
     ensure!(
         !recommended.is_empty(),
-        "nothing in {csv} reliably meets the limits; to see what to measure next: bench-cli plot {}",
-        plot_arguments(&sweep.csv, limits)
+        "nothing in {csv} reliably meets the limits; to see what to measure next:\n  {}",
+        CommandLine::new("plot")
+            .with_operand(&sweep.csv)
+            .with_flags(Limits::words(limits))
+            .render(Reader::User)
     );
     Ok(recommended)
-}
-
-/// Returns the command-line arguments that make `plot` recommend configurations for `limits`.
-fn plot_arguments(csv: &Path, limits: &[Limits]) -> String {
-    let flags = Limits::flags(limits)
-        .into_iter()
-        .flat_map(|(name, value)| [format!("--{name}"), value]);
-    shell::join(
-        &std::iter::once(shell::path_argument(csv))
-            .chain(flags)
-            .collect::<Vec<_>>(),
-    )
 }
 
 /// Builds a sweep over every combination of the values of `runs`.

@@ -135,7 +135,7 @@ impl Places {
         }
         ensure!(
             is_executable(&path),
-            "{origin} names {shown}, which is not executable; run: chmod +x {shown}"
+            "{origin} names {shown}, which is not executable; run:\n  chmod +x {shown}"
         );
         Ok(script(path, &format!("from {origin}")))
     }
@@ -440,7 +440,7 @@ mod tests {
         );
         assert_eq!(
             error("plain").to_string(),
-            "--maelstrom names plain, which is not executable; run: chmod +x plain"
+            "--maelstrom names plain, which is not executable; run:\n  chmod +x plain"
         );
     }
 }

@@ -107,7 +107,11 @@ impl Programs {
         if let Node::Program(program) = &run.node
             && let Some(problem) = Unrunnable::of_file(program)
         {
-            let error = anyhow!("{} {problem}; {}", program.display(), problem.remedy);
+            let error = anyhow!(
+                "{} {problem}.\n  To fix it: {}",
+                program.display(),
+                problem.remedy
+            );
             return Err(error.context("--bin"));
         }
         self.unchecked_node_command(run)

@@ -3,9 +3,10 @@
 use bench_data::spec::SweepSpec;
 use bench_harness::settings::{WorkloadKind, node_names};
 use bench_runner::error::RunError;
+use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::options::node::NodeCommand;
 use bench_runner::options::shell;
-use bench_runner::options::usage::{PROGRAM, node_flags};
+use bench_runner::options::usage::node_flags;
 use bench_runner::program::{self, Unrunnable};
 use bench_runner::runner::probe;
 use bench_runner::runner::probe::Refusal;
@@ -104,19 +105,18 @@ fn name_of(node: &NodeCommand) -> String {
 /// Returns a command that runs a workload as [`check_workload`] does, and keeps the node's log.
 fn test_command(node: &NodeCommand, workload: WorkloadKind, node_count: usize) -> String {
     let mut env = node.env.clone();
-    let mut words = node_flags(&node.bin, node.source.as_ref(), node.batcher, &mut env);
-    for (name, value) in env {
-        words.extend(["--node-env".to_owned(), format!("{name}={value}")]);
-    }
-    words.extend(
-        (!node.args.is_empty())
-            .then(|| "--".to_owned())
-            .into_iter()
-            .chain(node.args.iter().cloned()),
-    );
+    let node_flags = node_flags(&node.bin, node.source.as_ref(), node.batcher, &mut env);
+    let command = CommandLine::new("test")
+        .with("-w", workload)
+        .with("--node-count", node_count)
+        .with("--concurrency", "4n")
+        .with("--rate", 100)
+        .with("--time-limit", 1)
+        .with_flags(node_flags)
+        .with_node_inputs(&env, &node.args);
     format!(
-        "for the whole log, in store/latest/node-logs, run: {PROGRAM} test -w {workload} --node-count {node_count} --concurrency 4n --rate 100 --time-limit 1 {}",
-        shell::join(&words)
+        "for the whole log, in store/latest/node-logs, run: {}",
+        command.render(Reader::User)
     )
 }
 
@@ -211,10 +211,6 @@ fn manual_command(node: &NodeCommand, names: &[String]) -> String {
         return test_command(node, WorkloadKind::default(), names.len());
     }
 
-    let variables = node
-        .env
-        .iter()
-        .map(|(name, value)| format!("{name}={} ", shell::quote(value)));
     let bin = node.bin.display().to_string();
     let words: Vec<&String> = std::iter::once(&bin).chain(&node.args).collect();
     let (place, enter) = if program::runs_in_temporary_directory(node) {
@@ -228,7 +224,7 @@ fn manual_command(node: &NodeCommand, names: &[String]) -> String {
     format!(
         "run it by hand as a run does, in {place}: ({enter} && printf '%s\\n' {} | {}{})",
         shell::quote(&probe::init_line(names)),
-        variables.collect::<String>(),
+        shell::assignments(&node.env),
         shell::join(&words)
     )
 }

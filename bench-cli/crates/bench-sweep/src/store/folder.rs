@@ -23,6 +23,7 @@ pub use bench_data::spec::shard::SHARDS_FOLDER;
 use bench_data::spec::shard::Shard;
 use bench_data::spec::{FitRange, SweepSpec, command};
 use bench_harness::plural::count;
+use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::shell;
 use bench_runner::options::start_date::StartDate;
@@ -476,9 +477,12 @@ fn without_rows(folder: &Path) -> anyhow::Error {
         .as_ref()
         .filter(|simulated| !simulated.grid().is_empty());
     let simulated = simulated.map(|_| {
+        let plot = CommandLine::new("plot")
+            .with_operand(folder.join(NodeVariant::SIMULATED_FOLDER))
+            .with("-o", "simulated.svg");
         format!(
-            "\nTo plot its simulated runs: bench-cli plot {} -o simulated.svg",
-            shell::path(&folder.join(NodeVariant::SIMULATED_FOLDER))
+            "\nTo plot its simulated runs:\n    {}",
+            plot.render(Reader::User)
         )
     });
     let simulated = simulated.unwrap_or_default();
@@ -488,14 +492,14 @@ fn without_rows(folder: &Path) -> anyhow::Error {
             "{name} is unfinished: it stopped before a full run had ended. It cannot be resumed, because the node has changed ({files}){simulated}"
         );
     }
-    let flag = if runs.planning.is_some_and(|planning| planning.answer_only) {
-        " --answer-only"
-    } else {
-        ""
-    };
-    let resume = command::resume(spec_in(folder).ok().flatten().as_ref(), folder);
+
+    let mut resume = command::resume(spec_in(folder).ok().flatten().as_ref(), folder);
+    if runs.planning.is_some_and(|planning| planning.answer_only) {
+        resume = resume.with_switch("--answer-only");
+    }
     anyhow::anyhow!(
-        "{name} is unfinished: it stopped before a full run had ended; to resume it: {resume}{flag}{simulated}"
+        "{name} is unfinished: it stopped before a full run had ended; to resume it:\n    {}{simulated}",
+        resume.render(Reader::User)
     )
 }
 

@@ -252,6 +252,7 @@ impl SearchArgs {
 #[cfg(test)]
 mod tests {
     use bench_runner::config::TestConfig;
+    use bench_runner::options::command_line::Reader;
     use clap::FromArgMatches as _;
 
     use super::*;
@@ -286,8 +287,9 @@ mod tests {
                     operations: Some(number),
                     ..search.draw(number)
                 };
-                let command =
-                    TestCase::new(search.spec(&trial, Path::new("."))).command("bench-cli");
+                let command = TestCase::new(search.spec(&trial, Path::new(".")))
+                    .command()
+                    .render(Reader::Anyone);
                 let words = shlex::split(&command).expect("a command");
                 let words: Vec<_> = words[2..].iter().map(Into::into).collect();
                 let config = Invocation::parse(&words)

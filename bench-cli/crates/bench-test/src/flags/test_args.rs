@@ -13,13 +13,14 @@ use bench_harness::settings::{Noise, Settings, node_names};
 use bench_runner::challenge::{self, Challenge, RunLimits, Stage, maelstrom_defaults};
 use bench_runner::config::{CrashPoint, TestConfig, Verbosity};
 use bench_runner::error::RunError;
+use bench_runner::options::command_line::CommandLine;
 use bench_runner::options::engine::{ClockKind, EngineKind};
 use bench_runner::options::node::NodeCommand;
 use bench_runner::options::secrets;
 use bench_runner::options::setting_table::SettingDef;
 use bench_runner::options::size_limits;
 use bench_runner::options::start_date::StartDate;
-use bench_runner::options::usage::{PROGRAM, UsageError, random_seed};
+use bench_runner::options::usage::{UsageError, random_seed};
 use bench_runner::signals::{self, SIGNAL_EXIT_BASE};
 use bench_runner::text;
 use bench_source::NeedsBuild;
@@ -241,9 +242,8 @@ fn shown(arguments: &[OsString]) -> Vec<String> {
 }
 
 fn failed_build(error: anyhow::Error, arguments: &[OsString]) -> EarlyExit {
-    let mut words = vec![PROGRAM.to_owned(), "test".to_owned()];
-    words.extend(shown(arguments));
-    let error = NeedsBuild::explain(error, &words);
+    let typed = CommandLine::new("test").with_flags(shown(arguments));
+    let error = NeedsBuild::explain(error, &typed);
 
     let status = match error.downcast_ref() {
         Some(RunError::Interrupted(signal)) => (SIGNAL_EXIT_BASE + signal.as_raw()) as u8,

@@ -11,11 +11,12 @@ use bench_runner::challenge::{
 };
 use bench_runner::config::{DATA_VARIABLE, TestConfig, empty_data_folder};
 use bench_runner::judge::{Cause, Circumstance, Evidence, Finding, Policy, has_healthy_network};
+use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::options::engine::ClockKind;
 use bench_runner::options::node::NodeCommand;
 use bench_runner::options::setting_table::SettingDef;
 use bench_runner::options::shell;
-use bench_runner::options::usage::{BATCH_TIMEOUT_VARIABLE, differing_flags};
+use bench_runner::options::usage::{BATCH_TIMEOUT_VARIABLE, differing_flags, node_flags};
 use bench_runner::runner::ExecutedRun;
 
 use super::plan_file;
@@ -152,29 +153,22 @@ impl TestCase {
         })
     }
 
-    /// Returns the shell command that repeats the runs of this case. `program` is the name used to invoke
-    /// bench-cli.
-    pub(crate) fn command(&self, program: &str) -> String {
-        self.command_with(
-            program,
-            [self.flags(), self.config.node.start_date.differing_flag()].concat(),
-        )
+    /// Returns the command that repeats the runs of this case.
+    pub(crate) fn command(&self) -> CommandLine {
+        self.command_with([self.flags(), self.config.node.start_date.differing_flag()].concat())
     }
 
-    /// Returns the shell command that replays the plan in `file`.
-    pub fn replay_command(&self, program: &str, file: &Path) -> String {
-        self.command_with(
-            program,
-            vec!["--replay".to_owned(), file.display().to_string()],
-        )
+    /// Returns the command that replays the plan in `file`.
+    pub fn replay_command(&self, file: &Path) -> CommandLine {
+        self.command_with(vec!["--replay".to_owned(), file.display().to_string()])
     }
 
-    fn command_with(&self, program: &str, flags: Vec<String>) -> String {
+    fn command_with(&self, flags: Vec<String>) -> CommandLine {
         let mut node = self.config.node.clone();
         // The plan file has its own `--node-env DATA_DIR=`.
         node.env
             .retain(|variable| self.plan.is_none() || *variable != empty_data_folder());
-        command_line(program, "test", flags, node)
+        command_line("test", flags, node)
     }
 
     /// Returns the content of the plan file, if this case has a plan.
@@ -260,14 +254,14 @@ impl TestCase {
 
     pub(crate) fn search_advice(&self) -> String {
         format!(
-            "To search again: {}",
-            self.soak_command(bench_runner::options::usage::PROGRAM)
+            "To search again:\n  {}",
+            self.soak_command().render(Reader::Anyone)
         )
     }
 
     /// Returns a `soak` command that tests the node with the same faults and required guarantees as this
     /// case.
-    pub fn soak_command(&self, program: &str) -> String {
+    pub fn soak_command(&self) -> CommandLine {
         const DEMANDS: [&str; 7] = [
             "workload",
             "node_count",
@@ -321,7 +315,7 @@ impl TestCase {
         // Omit `DATA_DIR` from the command, since `soak` gives each run its own data directory.
         let mut node = node.clone();
         node.env.retain(|(name, _)| name != DATA_VARIABLE);
-        command_line(program, "soak", words, node)
+        command_line("soak", words, node)
     }
 }
 
@@ -337,35 +331,16 @@ fn kind_of(action: &FaultAction) -> Option<FaultKind> {
     }
 }
 
-/// Joins a command, the node and `flags`, and quotes them for a shell.
-fn command_line(program: &str, command: &str, flags: Vec<String>, mut node: NodeCommand) -> String {
-    let mut words = [
-        vec![command.to_owned()],
-        bench_runner::options::usage::node_flags(
-            &node.bin,
-            node.source.as_ref(),
-            node.batcher,
-            &mut node.env,
-        ),
-        flags,
-    ]
-    .concat();
-    words.extend(
-        node.env
-            .iter()
-            .cloned()
-            .flat_map(|(name, value)| ["--node-env".to_owned(), format!("{name}={value}")]),
-    );
-    if !node.args.is_empty() {
-        words.push("--".to_owned());
-        words.extend(node.args.iter().cloned());
-    }
+/// Returns the command that runs `node` with `flags`.
+fn command_line(subcommand: &str, flags: Vec<String>, mut node: NodeCommand) -> CommandLine {
+    let node_flags = node_flags(&node.bin, node.source.as_ref(), node.batcher, &mut node.env);
     // Nodes inherit this environment variable, so the command must set it to reproduce the run.
-    let variable = std::env::var(BATCH_TIMEOUT_VARIABLE)
-        .map(|value| format!("{BATCH_TIMEOUT_VARIABLE}={} ", shell::quote(&value)));
-    format!(
-        "{}{program} {}",
-        variable.unwrap_or_default(),
-        shell::join(&words)
-    )
+    let inherited = std::env::var(BATCH_TIMEOUT_VARIABLE)
+        .map(|value| (BATCH_TIMEOUT_VARIABLE.to_owned(), value));
+
+    CommandLine::new(subcommand)
+        .with_flags(node_flags)
+        .with_flags(flags)
+        .with_node_inputs(&node.env, &node.args)
+        .in_environment(inherited)
 }

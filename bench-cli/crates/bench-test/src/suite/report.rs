@@ -11,7 +11,7 @@ use bench_runner::challenge::ChallengeVerdict;
 use bench_runner::error::RunError;
 use bench_runner::explain;
 use bench_runner::judge::{Cause, Finding, Judgement, judge};
-use bench_runner::options::usage::PROGRAM;
+use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::page::{self, Highlights};
 use bench_runner::routes::{self, ROUTES_FILE, RoutesResult};
 use bench_runner::runner::{ExecutedRun, PLAN_FILE, Repetition, TestResult};
@@ -397,7 +397,7 @@ impl RunReport {
         preface.extend(self.cause().into_iter().chain(self.other_causes()));
         let written = problems::write_page(
             &self.sentence(),
-            &self.command(PROGRAM),
+            &self.command().render(Reader::Anyone),
             &preface.join("\n\n"),
             Highlights {
                 stalls: &run.injections.stalls,
@@ -521,9 +521,9 @@ impl RunReport {
 
     /// Returns the command that repeats this run. If its challenge has several stages, the command lists this
     /// stage's flags explicitly, since `--challenge` would run all stages.
-    pub fn command(&self, program: &str) -> String {
+    pub fn command(&self) -> CommandLine {
         if let Some(plan) = &self.plan_file {
-            return self.case.replay_command(program, plan);
+            return self.case.replay_command(plan);
         }
         let challenge = self
             .case
@@ -533,13 +533,13 @@ impl RunReport {
             challenge,
             ..self.case.clone()
         }
-        .command(program)
+        .command()
     }
 
     /// Returns advice on how to repeat a failed run, including the command. The text promises an exact
     /// repetition only if a second run has confirmed it.
-    pub fn repeat_advice(&self, program: &str) -> String {
-        let command = self.command(program);
+    pub fn repeat_advice(&self) -> String {
+        let command = self.command().render(Reader::Anyone);
         match self.repetition_caveat() {
             Some(caveat) => format!("{caveat}\nTo run this test again: {command}"),
             None if self.repetition == Some(Repetition::Exact) => {

@@ -53,7 +53,10 @@ fn gates(sweep: &StoredSweep, runs: &SweepRuns) -> [Gate; 4] {
 #[track_caller]
 fn assert_all_say(runs: &SweepRuns, answer: &str, words: &str) {
     for gate in gates(&steady("new"), runs) {
-        let said = format!("{gate:?}");
+        let mut said = format!("{gate:?}");
+        if let Gate::Undecided(doubt) = &gate {
+            said.extend((doubt.commands.iter()).map(|command| command.line.render(Reader::Anyone)));
+        }
         assert!(said.starts_with(answer) && said.contains(words), "{said}");
     }
     assert_eq!(has_failed(runs), answer == "Fail");

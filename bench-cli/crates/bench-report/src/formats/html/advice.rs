@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use bench_analysis::Conclusions;
+use bench_runner::options::command_line::Reader;
 use bench_runner::output::html;
 use bench_runner::output::html::prose;
 use maud::{Html, html};
@@ -37,7 +38,7 @@ pub(super) fn render(
             (html::list(findings))
             @for (aim, command) in next {
                 p { (aim) ":" }
-                pre { code { (command) } }
+                pre { code { (command.render(Reader::Anyone)) } }
             }
         }
         @if answers.iter().any(|answer| !answer.next.is_empty()) { (where_to_run(&location)) }

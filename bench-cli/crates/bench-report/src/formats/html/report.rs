@@ -144,6 +144,7 @@ mod tests {
     use bench_data::examples::{example, failed, of_program, with_nodes};
     use bench_data::record::{RunRecord, Status};
     use bench_data::spec::{Limits, SweepSpec};
+    use bench_runner::options::command_line::Reader;
     use bench_runner::options::engine::EngineKind;
     use bench_runner::output::html::prose;
     use node::StrategyKind;
@@ -295,7 +296,10 @@ mod tests {
         let page = page(&report_with_limits(&records, &limits));
         let answer = crate::testing::answers(&Series::group(&records), &limits, None).remove(0);
         assert!(!answer.findings.is_empty() && !answer.next.is_empty());
-        let commands = answer.next.iter().map(|(_, command)| command);
+        let commands = answer
+            .next
+            .iter()
+            .map(|(_, command)| command.render(Reader::Anyone));
         // The page has the verdict of the headline in an element of its own.
         let findings = answer
             .findings

@@ -6,8 +6,7 @@ use bench_analysis::names;
 use bench_data::record::{RunRecord, columns};
 use bench_data::spec::names::distinct;
 use bench_data::spec::{Parameter, SweepSpec};
-use bench_runner::options::shell;
-use bench_runner::options::usage::PROGRAM;
+use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::output::html;
 use maud::{Html, html};
 
@@ -64,10 +63,12 @@ pub(super) fn render(report: &SweepReport<'_>) -> Html {
 /// Renders the command that repeats the sweep.
 fn repeat_command(report: &SweepReport<'_>) -> Html {
     let location = Location::new(Path::new(report.folder), report.sweep.spec);
+    let command = CommandLine::new("sweep").with_path("--spec", &location.folder);
     html! {
         h3 { "To repeat it" }
         @if report.sweep.spec.is_some() {
-            (command_block(&location, &format!("{PROGRAM} sweep --spec {}", shell::path(Path::new(&location.folder)))))
+            pre { code { (command.render(Reader::Anyone)) } }
+            (where_to_run(&location))
         } @else {
             p class="note" {
                 "There is no sweep.toml next to the runs, so the command that made them is not known. "
@@ -91,12 +92,4 @@ fn parameters(records: &[RunRecord]) -> String {
         format!("{}: {shown}", parameter.words())
     });
     shown.collect::<Vec<_>>().join("; ")
-}
-
-/// Renders a command that the reader can paste, with a note on the directory to run it in.
-fn command_block(location: &Location, command: &str) -> Html {
-    html! {
-        pre { code { (command) } }
-        (where_to_run(location))
-    }
 }

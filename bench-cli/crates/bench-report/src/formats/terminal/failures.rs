@@ -6,7 +6,7 @@ use std::path::Path;
 use bench_analysis::Conclusions;
 use bench_data::record::csv_file::CSV_FILE;
 use bench_harness::plural::count;
-use bench_runner::options::shell;
+use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::output::wrap::wrapped;
 
 use crate::sentences::failures::{self, Section};
@@ -56,7 +56,8 @@ fn verbose_form(conclusions: &Conclusions<'_>, directory: &Path) -> String {
         .all(|record| record.is_from_elsewhere())
         && directory.join(CSV_FILE).exists();
     if is_import {
-        format!("`bench-cli plot {} -v`", shell::path(directory))
+        let plot = CommandLine::new("plot").with_operand(directory);
+        format!("`{}`", plot.with_switch("-v").render(Reader::Anyone))
     } else {
         "-v".to_owned()
     }

@@ -8,7 +8,8 @@ use bench_harness::settings::{
     Concurrency, Fault, Faults, Latency, LatencyDistribution, MessageFaults, Nemesis, Noise,
     Settings, Topology,
 };
-use bench_runner::options::usage::{PROGRAM, setting_flags};
+use bench_runner::options::command_line::CommandLine;
+use bench_runner::options::usage::setting_flags;
 use node::StrategyKind;
 
 use crate::engine::in_process::{SimulatedRun, Simulation, Storage};
@@ -123,31 +124,21 @@ impl Case {
         cases
     }
 
-    /// Returns the shell command that reruns and checks this case.
-    pub fn command(&self) -> String {
-        let Case {
-            settings,
-            config,
-            seed,
-            ..
-        } = self;
-        let words = [
-            format!(
-                "{PROGRAM} simulate --check --strategy {}",
-                config.strategy.name()
-            ),
-            format!(
-                "--batch-timeout {}ms --seed {seed}",
-                config.batch_timeout.as_millis()
-            ),
-        ];
-        let storage = (self.storage == Storage::Memory).then(|| "--no-log".to_owned());
-        words
-            .into_iter()
-            .chain(setting_flags(settings))
-            .chain(storage)
-            .collect::<Vec<_>>()
-            .join(" ")
+    /// Returns the command that reruns and checks this case.
+    pub fn command(&self) -> CommandLine {
+        let command = CommandLine::new("simulate")
+            .with_switch("--check")
+            .with("--strategy", self.config.strategy.name())
+            .with(
+                "--batch-timeout",
+                format!("{}ms", self.config.batch_timeout.as_millis()),
+            )
+            .with("--seed", self.seed)
+            .with_flags(setting_flags(&self.settings));
+        if self.storage == Storage::Memory {
+            return command.with_switch("--no-log");
+        }
+        command
     }
 }
 

@@ -59,6 +59,7 @@ mod tests {
 
     use bench_harness::history::{Function, History, Op, OpValue};
     use bench_harness::settings::{Fault, Faults, MessageFaults, Nemesis, Settings};
+    use bench_runner::options::command_line::Reader;
 
     use super::*;
     use crate::engine::in_process::Storage;
@@ -68,7 +69,10 @@ mod tests {
         let mut passed = 0;
         run(0..100, 2, &StrategyKind::ALL, |case, verdict| {
             if let Err(failure) = verdict {
-                panic!("{failure}; to see it again: {}", case.command());
+                panic!(
+                    "{failure}; to see it again: {}",
+                    case.command().render(Reader::Anyone)
+                );
             }
             passed += 1;
             true
@@ -154,7 +158,10 @@ mod tests {
                     budget: None,
                 };
                 if let Err(failure) = case.check() {
-                    panic!("{failure}; to see it again: {}", case.command());
+                    panic!(
+                        "{failure}; to see it again: {}",
+                        case.command().render(Reader::Anyone)
+                    );
                 }
                 let history = case.simulate(false).expect("nodes that start").history;
                 all_killed += counts(&history, Function::Kill, ":all");

@@ -12,6 +12,7 @@ use bench_data::record::details::SideTables;
 use bench_data::record::parameter_columns::ParameterColumns;
 use bench_data::spec::description::Build;
 use bench_data::spec::{Node, SweepSpec};
+use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::process::orphans;
 
 use super::pending_runs::PendingRuns;
@@ -298,9 +299,11 @@ pub(super) fn ensure_usable_folder(options: &Options) -> anyhow::Result<()> {
     }
     if directory.join(SHARDS_FOLDER).exists() {
         bail!(
-            "{0} holds shards of a sweep; bench-cli merge {0} puts them together, then this command executes the \
-             missing runs",
-            bench_runner::options::shell::path(directory)
+            "{} holds shards of a sweep; {} puts them together, then this command executes the missing runs",
+            directory.display(),
+            CommandLine::new("merge")
+                .with_operand(directory)
+                .render(Reader::User)
         );
     }
     Ok(())

@@ -4,6 +4,7 @@ use bench_harness::settings::{
     Availability, Concurrency, Faults, Latency, LatencyDistribution, MessageFaults, Nemesis,
     Topology,
 };
+use bench_runner::options::command_line::Reader;
 
 use super::*;
 
@@ -136,7 +137,9 @@ fn the_flags_of_a_sweep_give_the_node_what_a_sweep_would() {
 #[test]
 fn a_run_must_meet_all_limits_and_its_command_has_them() {
     let line = "-w broadcast --bin x --limit 3d,3e --max-median 300 --test-count 2 --seed 1";
-    let command = parse(line).expect("a plan").suite.cases[0].command("bench-cli");
+    let command = parse(line).expect("a plan").suite.cases[0]
+        .command()
+        .render(Reader::Anyone);
     let flags = "--max-msgs-per-op 20 --max-median 300ms --max-latency 600ms --runs 2 --seed 1";
     assert!(command.ends_with(flags), "{command}");
 }
@@ -250,7 +253,7 @@ fn a_flag_without_effect_gets_a_warning() {
 fn the_soak_command_demands_no_more_than_the_test() {
     let config = parsed("-w broadcast --bin ./a --node-count 1 --rate 7 --node-env A=b -- -v")
         .expect("a run");
-    let command = TestCase::new(config).soak_command("bench-cli");
+    let command = TestCase::new(config).soak_command().render(Reader::Anyone);
     let flags = "soak --bin ./a -w broadcast --node-count 1 --nemesis none --node-env A=b -- -v";
     assert!(command.ends_with(flags), "{command}");
 }
@@ -263,7 +266,9 @@ fn the_command_of_a_run_parses_to_the_same_run() {
         "-w kafka --bin ./a --node-count 2 --max-operations 7 --kill-after-output n1:57 --seed 3",
     ] {
         let config = parsed(line).expect("a run");
-        let command = TestCase::new(config.clone()).command("bench-cli");
+        let command = TestCase::new(config.clone())
+            .command()
+            .render(Reader::Anyone);
         let flags = command.split_once(" test ").expect("a command").1;
         assert_eq!(
             format!("{:?}", parsed(flags).expect("a run")),
