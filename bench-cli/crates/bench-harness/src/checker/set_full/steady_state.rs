@@ -57,6 +57,7 @@ fn last_ordinary_read(history: &History) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::history::{Op, OpValue, Process};
 
     const SECOND: u64 = 1_000_000_000;
 
@@ -81,5 +82,37 @@ mod tests {
         assert_eq!(median_before(10 * SECOND, &cut_off(8)), None);
         assert_eq!(median_before(SECOND, &cut_off(8)), None);
         assert_eq!(median_before(SECOND, &[]), None);
+    }
+
+    /// Returns a history in which each `(client, is_final)` invokes a read, one in each second from 0 on.
+    fn reads(clients: &[(u32, bool)]) -> History {
+        let mut history = History::default();
+        for (index, &(client, is_final)) in (0..).zip(clients) {
+            history.push(Op {
+                time: u64::from(index) * SECOND,
+                process: Process::Client(client),
+                kind: OpType::Invoke,
+                function: Function::Read,
+                value: OpValue::Nil,
+                is_final,
+                failure: None,
+                invocation: index,
+            });
+        }
+        history
+    }
+
+    #[test]
+    fn reads_that_are_marked_as_final_are_not_ordinary() {
+        let history = reads(&[(0, false), (1, false), (2, false), (0, true), (1, true)]);
+        assert_eq!(last_ordinary_read(&history), Some(2 * SECOND));
+        assert_eq!(last_ordinary_read(&reads(&[(0, true), (1, true)])), None);
+    }
+
+    #[test]
+    fn without_marks_the_last_read_of_each_client_is_final() {
+        let history = reads(&[0, 1, 0, 1, 0].map(|client| (client, false)));
+        assert_eq!(last_ordinary_read(&history), Some(2 * SECOND));
+        assert_eq!(last_ordinary_read(&reads(&[(0, false), (1, false)])), None);
     }
 }
