@@ -70,10 +70,10 @@ impl Links {
     }
 
     /// Announces this node's restart to `peer`, and sends the first `known` values of the log once it
-    /// answers.
+    /// answers. A node without a log learns of its restart late, so the link may be in use, and keeps its sequence numbers.
     pub(crate) fn reopen(&mut self, now: Time, peer: PeerId, known: usize) {
         self.change(peer, |link| {
-            link.resync(known as u32);
+            link.push(0..known as u32);
             link.reopen(now);
         });
     }

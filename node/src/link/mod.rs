@@ -118,7 +118,7 @@ impl Link {
     }
 
     /// Queues the node's first `known` values for retransmission, replacing the current queue. Used after
-    /// either end restarts, when the peer may lack any of them. [`Link::poll`] sends them.
+    /// the peer restarts, when it may lack any of them. [`Link::poll`] sends them.
     pub(crate) fn resync(&mut self, known: u32) {
         self.sender.restart((0..known).collect());
     }

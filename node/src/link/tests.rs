@@ -119,6 +119,32 @@ fn a_gap_is_reported_once_it_outlasts_reordering_and_only_it_is_retransmitted() 
 }
 
 #[test]
+fn on_a_slow_network_a_gap_is_not_reported_again_before_the_answer_can_arrive() {
+    const ROUND_TRIP: Duration = Duration::from_secs(2);
+    let mut link = link_with(0);
+    let mut now = at(0);
+    // Many equal samples leave no deviation that would lengthen the wait.
+    for value in 0..50 {
+        link.push([value]);
+        link.flush(now);
+        now = now + ROUND_TRIP;
+        link.on_packet(now, &ack(u64::from(value) + 1, Some(Duration::ZERO)), 0);
+    }
+
+    let after_gap = Header {
+        seq: 1,
+        ..Header::default()
+    };
+    link.on_packet(now, &after_gap, 1);
+    let reported_at = link.deadline();
+    assert!(!polled(&mut link, reported_at)[0].header.received.is_empty());
+
+    let repeated_at = link.deadline();
+    assert!(repeated_at > reported_at + ROUND_TRIP);
+    assert!(!polled(&mut link, repeated_at)[0].header.received.is_empty());
+}
+
+#[test]
 fn many_gaps_are_closed_by_one_report_and_few_messages() {
     let (mut sender, mut receiver) = (link_with(0), link_with(0));
     let mut rng = Rng::new(0);
@@ -207,7 +233,11 @@ fn a_message_that_was_not_retransmitted_measures_the_round_trip() {
         at(6100),
         "but the wait for an answer starts again"
     );
-    let acked = link.on_packet(at(1400), &ack(8, Some(MS * 800)), 0);
+    let answer = Header {
+        retransmissions_received: again.header.retransmission,
+        ..ack(8, Some(MS * 800))
+    };
+    let acked = link.on_packet(at(1400), &answer, 0);
     assert_eq!(
         acked.acked,
         Some(AckedPacket {
@@ -349,7 +379,7 @@ fn a_restarted_node_introduces_itself_and_both_ends_start_over() {
     let in_flight = peer.flush(at(300)).unwrap();
     // The node restarts with two logged values, and then receives a packet meant for its first incarnation.
     let mut second = Link::new(Incarnation(2), ACK_DELAY);
-    second.resync(2);
+    second.push(0..2);
     second.reopen(at(350));
     assert_eq!(
         second.flush(at(350)),
@@ -431,7 +461,7 @@ fn a_hello_is_repeated_until_the_peer_answers() {
     let mut link = Link::new(Incarnation(7), ACK_DELAY);
     link.reopen(at(0));
     let mut now = at(0);
-    for _ in 0..5 {
+    for wait_ms in [1000, 1750, 1750, 1750, 1750] {
         let hello = polled(&mut link, now);
         assert!(
             hello.len() == 1
@@ -439,7 +469,13 @@ fn a_hello_is_repeated_until_the_peer_answers() {
                 && hello[0].header.from == Incarnation(7)
         );
         assert!(!link.is_idle());
+
+        let earliest = now + MS * wait_ms;
         now = link.deadline();
+        assert!(
+            (earliest..earliest + PROBE_JITTER).contains(&now),
+            "{now:?}"
+        );
     }
     let header = Header {
         to: Some(Incarnation(7)),

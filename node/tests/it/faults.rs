@@ -24,7 +24,16 @@ struct Setting {
     /// How many partitions, one after the other, until the faults end.
     partitions: usize,
     one_way: bool,
+    restarts: Restarts,
     seed: u64,
+}
+
+/// How many times a node is restarted while the network has its faults, and what it then remembers.
+#[derive(Clone, Copy, Debug)]
+enum Restarts {
+    None,
+    WithLog(usize),
+    Empty(usize),
 }
 
 fn settings() -> impl Strategy<Value = Setting> {
@@ -48,6 +57,11 @@ fn settings() -> impl Strategy<Value = Setting> {
         prop_oneof![Just(0.0), 0.0..0.5],
         prop_oneof![Just(0.0), 0.0..0.5],
     );
+    let restarts = prop_oneof![
+        Just(Restarts::None),
+        (1usize..5).prop_map(Restarts::WithLog),
+        (1usize..5).prop_map(Restarts::Empty),
+    ];
     (
         strategy,
         window,
@@ -57,6 +71,7 @@ fn settings() -> impl Strategy<Value = Setting> {
         faults,
         0usize..4,
         any::<bool>(),
+        restarts,
         any::<u64>(),
     )
         .prop_map(
@@ -69,6 +84,7 @@ fn settings() -> impl Strategy<Value = Setting> {
                 (loss, duplication),
                 partitions,
                 one_way,
+                restarts,
                 seed,
             )| {
                 Setting {
@@ -81,6 +97,7 @@ fn settings() -> impl Strategy<Value = Setting> {
                     duplication,
                     partitions,
                     one_way,
+                    restarts,
                     seed,
                 }
             },
@@ -117,8 +134,9 @@ fn network(setting: &Setting, dice: &mut Dice) -> Network {
     }
 }
 
-/// Builds a simulation with all client requests scheduled.
-fn build(setting: &Setting) -> Sim {
+/// Builds a simulation with all client requests scheduled, and runs it until the last restart. Also returns the values
+/// that every node must learn: a node without a log may lose those that it has accepted before a restart.
+fn build(setting: &Setting) -> (Sim, Vec<Value>) {
     let mut dice = Dice(setting.seed);
     let network = network(setting, &mut dice);
     let config = Config {
@@ -126,42 +144,76 @@ fn build(setting: &Setting) -> Sim {
         batch_timeout: MS * setting.window_ms,
     };
     let mut sim = Sim::new(config, setting.nodes, network, setting.seed);
+
+    let mut broadcasts = Vec::new();
     for i in 0..setting.values {
         let when = at(200 + dice.below(HEALED as usize) as u64);
         let node = dice.below(setting.nodes);
         // Now and then a value that was sent before, perhaps to another node.
-        let value = if dice.below(10) == 0 {
+        let number = if dice.below(10) == 0 {
             dice.below(i + 1)
         } else {
             i
         };
-        sim.request(when, node, Request::Broadcast((value as i64).into()));
+        let value = Value::Int(number as i64);
+        sim.request(when, node, Request::Broadcast(value));
+        broadcasts.push((when, node, value));
     }
-    sim
+
+    let (count, has_log) = match setting.restarts {
+        Restarts::None => (0, false),
+        Restarts::WithLog(count) => (count, true),
+        // See `the_tree_leaves_a_node_empty`.
+        Restarts::Empty(count) => (count, setting.strategy == StrategyKind::Tree),
+    };
+    for slot in 0..count {
+        let length = (HEALED as usize - 200) / count;
+        let when = at((200 + slot * length + dice.below(length)) as u64);
+        let restarted = dice.below(setting.nodes);
+        sim.restart(when, restarted, config, has_log);
+        if !has_log {
+            // A node that gets such a value again from a client may know it already, and then does not spread it.
+            let at_risk: Vec<Value> = broadcasts
+                .iter()
+                .filter(|&&(accepted_at, node, _)| node == restarted && accepted_at <= when)
+                .map(|&(.., value)| value)
+                .collect();
+            broadcasts.retain(|(.., value)| !at_risk.contains(value));
+        }
+    }
+    (
+        sim,
+        broadcasts.into_iter().map(|(.., value)| value).collect(),
+    )
 }
 
 fn check(setting: &Setting) -> Result<(), String> {
-    let mut sim = build(setting);
+    let (mut sim, required) = build(setting);
     // Maelstrom's final reads come 10 s after healing, so every node must have every value by then. Maelstrom
     // has no random loss. With up to 50 % loss, probes included, the last link may take longer to recover (5
     // of 9,000 such settings did).
     let recovery_s = if setting.loss > 0.0 { 20 } else { 10 };
     sim.run(at(HEALED + recovery_s * 1000));
-    let known: Vec<_> = sim.nodes.iter().map(|node| node.values().len()).collect();
-    if known.iter().any(|known| *known != sim.accepted.len()) {
-        let accepted = sim.accepted.len();
-        return Err(format!(
-            "{recovery_s} s after healing, of {accepted} values the nodes know {known:?}"
-        ));
+    for (i, node) in sim.nodes.iter().enumerate() {
+        if let Some(value) = required.iter().find(|value| !node.values().contains(value)) {
+            return Err(format!(
+                "{recovery_s} s after healing, n{i} lacks {value:?}"
+            ));
+        }
     }
+
     if !sim.run(at(HEALED + 120_000)) {
         return Err("two minutes after healing there is still traffic".to_owned());
     }
-    sim.complaint().map_or(Ok(()), Err)
+    let complaint = match setting.restarts {
+        Restarts::Empty(_) => sim.busy_node(),
+        Restarts::None | Restarts::WithLog(_) => sim.complaint(),
+    };
+    complaint.map_or(Ok(()), Err)
 }
 
 proptest! {
-    #![proptest_config(props::config(400))]
+    #![proptest_config(props::config(1200))]
 
     #[test]
     fn everyone_ends_with_everything_and_falls_silent(setting in settings()) {
@@ -184,6 +236,7 @@ fn settings_that_once_failed() {
         duplication: 0.0,
         partitions: 0,
         one_way: false,
+        restarts: Restarts::None,
         seed: 15728723624984609038,
     };
     assert_eq!(check(&late_answers), Ok(()), "{late_answers:?}");
@@ -198,9 +251,25 @@ fn settings_that_once_failed() {
         duplication: 0.0,
         partitions: 2,
         one_way: false,
+        restarts: Restarts::None,
         seed: 774810325861776582,
     };
     assert_eq!(check(&changed_plan), Ok(()), "{changed_plan:?}");
+    // A node without a log numbered its values anew on a link that it had used since its restart.
+    let used_link = Setting {
+        strategy: StrategyKind::Auto(Target::Latency(MS * 700)),
+        window_ms: 0,
+        nodes: 3,
+        values: 94,
+        latency: Latency::Constant(5),
+        loss: 0.0,
+        duplication: 0.0,
+        partitions: 0,
+        one_way: false,
+        restarts: Restarts::Empty(3),
+        seed: 5401231243111623890,
+    };
+    assert_eq!(check(&used_link), Ok(()), "{used_link:?}");
 }
 
 #[test]
@@ -215,10 +284,11 @@ fn equal_seeds_give_equal_runs() {
         duplication: 0.2,
         partitions: 2,
         one_way: false,
+        restarts: Restarts::None,
         seed: 11,
     };
     let trace = |seed| {
-        let mut sim = build(&Setting {
+        let (mut sim, _) = build(&Setting {
             seed,
             ..setting.clone()
         });
@@ -476,7 +546,7 @@ fn restarted_empty(strategy: StrategyKind, restarted: &[usize]) -> Sim {
     assert!(sim.run(at(20_000)), "{strategy:?} is not at rest");
     assert_eq!(sim.complaint(), None);
     for &i in restarted {
-        sim.restart(at(21_000), i, config);
+        sim.restart(at(21_000), i, config, false);
     }
     sim.request(at(22_000), restarted[0], Request::Broadcast(90.into()));
     assert!(

@@ -187,18 +187,24 @@ impl Sim {
         self.push(at, Event::Client(node, request));
     }
 
-    /// Replaces a node with a new incarnation that has no values. As in Maelstrom, it gets `init` but no
-    /// `topology`. Call this only while no message is in flight.
-    pub fn restart(&mut self, at: Time, i: usize, config: Config) {
+    /// Runs until `at`, and replaces a node with a new incarnation, which has the values of the last one only if it
+    /// `has_log`. As in Maelstrom, it gets `init` but no `topology`.
+    pub fn restart(&mut self, at: Time, i: usize, config: Config, has_log: bool) {
+        self.run(at);
+        let log = has_log.then(|| self.nodes[i].values().clone());
         let nodes = self.nodes.len() as u32;
         let incarnation = Incarnation(at.saturating_since(Time::ZERO).as_millis() as u64);
         self.nodes[i] = Node::new(config, at, i as u64);
         self.nodes[i].recover(Recovery {
             incarnation,
-            start: Start::Unknown,
-            log: None,
+            start: if has_log {
+                Start::Restarted
+            } else {
+                Start::Unknown
+            },
+            log,
         });
-        self.arrived[i].clear();
+        self.arrived[i].truncate(self.nodes[i].values().len());
         self.timers[i] = None;
         self.request(
             at,
@@ -262,6 +268,7 @@ impl Sim {
                 i
             }
         };
+        self.nodes[i].on_logged(self.now);
         while self.nodes[i]
             .next_deadline()
             .is_some_and(|deadline| deadline <= self.now)
@@ -343,7 +350,7 @@ impl Sim {
 
     /// Describes the first problem with the final state: a node that lacks a value or is not idle.
     pub fn complaint(&mut self) -> Option<String> {
-        for (i, node) in self.nodes.iter_mut().enumerate() {
+        for (i, node) in self.nodes.iter().enumerate() {
             if node.values().len() != self.accepted.len() {
                 let missing: Vec<_> = self
                     .accepted
@@ -352,6 +359,13 @@ impl Sim {
                     .collect();
                 return Some(format!("n{i} lacks {missing:?}"));
             }
+        }
+        self.busy_node()
+    }
+
+    /// Describes the first node that is not idle.
+    pub fn busy_node(&mut self) -> Option<String> {
+        for (i, node) in self.nodes.iter_mut().enumerate() {
             if !node.is_idle() || node.next_deadline().is_some() {
                 return Some(format!("n{i} is not at rest: {node:#?}"));
             }

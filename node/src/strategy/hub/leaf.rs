@@ -308,6 +308,25 @@ mod tests {
     }
 
     #[test]
+    fn latencies_that_vary_only_on_the_way_to_the_hub_are_noticed() {
+        let range_after = |trips_ms: [u32; 3]| {
+            let mut leaf = leaf(1000);
+            // The hub flushes at whole seconds, answers each batch on arrival, and its answer takes 100 ms.
+            for (second, trip_ms) in (0..).zip(trips_ms) {
+                let answered = AckedPacket {
+                    sent_at: at(1000 * second),
+                    ack_delay: Duration::ZERO,
+                };
+                let now = at(1000 * second + trip_ms + 100);
+                leaf.on_schedule(now, Some(answered), MS * (1000 - trip_ms));
+            }
+            leaf.jitter.range()
+        };
+        assert_eq!(range_after([100, 100, 100]), None);
+        assert!(range_after([100, 140, 60]).is_some());
+    }
+
+    #[test]
     fn first_batches_of_a_long_period_go_out_together() {
         let mut long = leaf(1000);
         long.on_topology(at(50));
