@@ -66,13 +66,11 @@ pub fn node_flags(
     flags
 }
 
-/// The tests put a number into this variable, so that none of them passes or fails by luck.
-const TEST_SEED_VARIABLE: &str = "BENCH_CLI_TEST_SEED";
-
-/// Derives a seed from the current time, unless a test has fixed it. It has 32 bits, so that it is short enough to type.
+/// Derives a seed from the current time. It has 32 bits, so that it is short enough to type.
 pub fn random_seed() -> u64 {
-    let of_tests = std::env::var(TEST_SEED_VARIABLE).ok();
-    of_tests
-        .and_then(|seed| seed.parse().ok())
-        .unwrap_or_else(|| u64::from(jiff::Timestamp::now().as_nanosecond() as u32))
+    #[cfg(feature = "test-support")]
+    if let Ok(seed) = std::env::var("BENCH_CLI_TEST_SEED") {
+        return seed.parse().expect("BENCH_CLI_TEST_SEED is a number");
+    }
+    u64::from(jiff::Timestamp::now().as_nanosecond() as u32)
 }
