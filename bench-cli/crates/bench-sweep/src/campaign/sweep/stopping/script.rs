@@ -19,7 +19,7 @@ use crate::engine::jvm;
 use crate::engine::programs::Programs;
 use crate::store::{origin, read_runs_so_far};
 
-/// The number of seeds that must agree. The phases of the nodes' timers shift the latencies of a whole run.
+/// The number of seeds whose control runs are averaged. The phases of the nodes' timers shift the latencies of a whole run.
 const CONTROL_SEEDS: u64 = 3;
 /// The most pairs of one parameter that get control runs.
 const MAX_CONTROLLED_PAIRS: usize = 12;
@@ -36,7 +36,7 @@ const NOISE: [(Metric, f64, f64); 3] = [
 ];
 /// Runs are only apart if they also exceed this multiple of the difference that may be noise.
 const GAP_FACTOR: f64 = 3.0;
-/// Control runs must differ by the tolerance for noise to this power: it is applied twice.
+/// The means of control runs must differ by the tolerance for noise to this power: it is applied twice.
 const FAR: f64 = 2.0;
 /// The power for runs behind a repaired script. It lies between the noise and what control runs have shown.
 const REPAIRED: f64 = 1.5;
@@ -224,7 +224,7 @@ impl<'r> Pair<'r> {
         })
     }
 
-    /// Makes control runs, and returns whether they differ far beyond the noise with every seed.
+    /// Makes control runs, and returns whether they differ beyond the noise with every seed, and far beyond it on average.
     fn differs_without_script(&self, spec: &SweepSpec, options: &Options) -> bool {
         if self.metrics().is_empty() || !can_simulate(spec, options, self.lowest[0]) {
             return false;
@@ -232,37 +232,35 @@ impl<'r> Pair<'r> {
 
         let runs = self.runs(EngineKind::Simulated);
         let (mut lowest, mut highest) = (Vec::new(), Vec::new());
-        (0..CONTROL_SEEDS).all(|offset| {
+        for offset in 0..CONTROL_SEEDS {
             let seed = spec.seed.wrapping_add(offset);
             let folder = std::env::temp_dir();
             let Some([low, high]) = control_runs::pair(spec, &runs, seed, options, &folder) else {
                 return false;
             };
+            if !are_apart(&self.metrics(), &[&low], &[&high], 1.0) {
+                return false;
+            }
             lowest.push(low);
             highest.push(high);
-            are_apart(&self.metrics(), &lowest, &highest, FAR)
-        })
+        }
+        are_apart(
+            &self.metrics(),
+            &Vec::from_iter(&lowest),
+            &Vec::from_iter(&highest),
+            FAR,
+        )
     }
 }
 
-/// Returns whether, in one of `metrics`, each run of one group exceeds each of the other by the tolerance for noise,
+/// Returns whether, in one of `metrics`, the mean of one group exceeds that of the other by the tolerance for noise,
 /// raised to `power`.
-fn are_apart(metrics: &[Metric], first: &[RunRecord], second: &[RunRecord], power: f64) -> bool {
+fn are_apart(metrics: &[Metric], first: &[&RunRecord], second: &[&RunRecord], power: f64) -> bool {
     NOISE.into_iter().any(|(metric, factor, gap)| {
-        let ratio = tolerance(factor, &first[0]).max(MIN_TOLERANCE).powf(power);
-        let exceeds = |high: &RunRecord, low: &RunRecord| {
-            let values = metric.of(high).zip(metric.of(low));
-            values.is_some_and(|(high, low)| high > ratio * low + GAP_FACTOR * gap)
-        };
-
+        let ratio = tolerance(factor, first[0]).max(MIN_TOLERANCE).powf(power);
+        let means = mean(metric, first).zip(mean(metric, second));
         metrics.contains(&metric)
-            && [(first, second), (second, first)]
-                .into_iter()
-                .any(|(highs, lows)| {
-                    highs
-                        .iter()
-                        .all(|high| lows.iter().all(|low| exceeds(high, low)))
-                })
+            && means.is_some_and(|(a, b)| a.max(b) > ratio * a.min(b) + GAP_FACTOR * gap)
     })
 }
 
@@ -319,5 +317,5 @@ pub(crate) fn is_passed_on_now(
 
     let runs = pair.runs(EngineKind::Maelstrom);
     control_runs::pair(spec, &runs, spec.seed, options, folder)
-        .is_some_and(|[low, high]| are_apart(&pair.metrics(), &[low], &[high], REPAIRED))
+        .is_some_and(|[low, high]| are_apart(&pair.metrics(), &[&low], &[&high], REPAIRED))
 }
