@@ -54,7 +54,7 @@ impl CargoBuild {
     }
 }
 
-/// Cargo's record of one build of a program, `.fingerprint/PACKAGE-HASH/KIND-NAME.json`. The format is not
+/// Cargo's record of one build of a program, `build/PACKAGE/HASH/fingerprint/KIND-NAME.json`. The format is not
 /// stable, so a missing file or field only means that the default applies.
 struct Fingerprint {
     package: String,
@@ -64,23 +64,39 @@ struct Fingerprint {
 impl Fingerprint {
     fn find(profile: &Path, kind: &str, name: &str, program: &Path) -> Option<Fingerprint> {
         let content = fs::read(program).ok()?;
+        let (record, output) = (format!("{kind}-{name}.json"), name.replace('-', "_"));
+        // Each set of features has a hash of its own. The program is a copy of one of these builds.
+        let read = |package: &str, record: PathBuf, build: PathBuf| {
+            let record = serde_json::from_slice(&fs::read(record).ok()?).ok()?;
+            let package = package.to_owned();
+            (fs::read(build).ok()? == content).then_some(Fingerprint { package, record })
+        };
+
+        let packages = listing::paths(&profile.join("build"));
+        let mut units = packages.iter().flat_map(|package| listing::paths(package));
+        let found = units.find_map(|unit| {
+            let package = unit.parent()?.file_name()?.to_str()?;
+            read(
+                package,
+                unit.join("fingerprint").join(&record),
+                unit.join("out").join(&output),
+            )
+        });
+
+        // A project may pin a Cargo before 1.100, which has `.fingerprint/PACKAGE-HASH`.
         let builds = profile.join(if kind == "bin" { "deps" } else { "examples" });
-        listing::paths(&profile.join(".fingerprint"))
-            .into_iter()
-            .find_map(|folder| {
-                let record = fs::read(folder.join(format!("{kind}-{name}.json"))).ok()?;
-                let (package, hash) = folder.file_name()?.to_str()?.rsplit_once('-')?;
-                // Each set of features has a hash of its own. The program is a copy of one of these builds.
-                let build =
-                    fs::read(builds.join(format!("{}-{hash}", name.replace('-', "_")))).ok()?;
-                let record = serde_json::from_slice(&record)
-                    .ok()
-                    .filter(|_| build == content)?;
-                Some(Fingerprint {
-                    package: package.to_owned(),
-                    record,
+        found.or_else(|| {
+            listing::paths(&profile.join(".fingerprint"))
+                .iter()
+                .find_map(|folder| {
+                    let (package, hash) = folder.file_name()?.to_str()?.rsplit_once('-')?;
+                    read(
+                        package,
+                        folder.join(&record),
+                        builds.join(format!("{output}-{hash}")),
+                    )
                 })
-            })
+        })
     }
 
     fn flags(&self) -> Vec<String> {
@@ -187,11 +203,22 @@ mod tests {
         for (hash, features, rustflags, _) in builds {
             let declared = r#"["a", "b", "default"]"#;
             let record = json!({"features": features, "declared_features": declared, "rustflags": rustflags});
+            let [fingerprint, build] = if hash == "2" {
+                [
+                    format!(".fingerprint/my-app-{hash}"),
+                    format!("deps/my_node-{hash}"),
+                ]
+            } else {
+                [
+                    format!("build/my-app/{hash}/fingerprint"),
+                    format!("build/my-app/{hash}/out/my_node"),
+                ]
+            };
             write(
-                &format!("target/debug/.fingerprint/my-app-{hash}/bin-my-node.json"),
+                &format!("target/debug/{fingerprint}/bin-my-node.json"),
                 &record.to_string(),
             );
-            write(&format!("target/debug/deps/my_node-{hash}"), hash);
+            write(&format!("target/debug/{build}"), hash);
         }
         for (hash, _, _, flags) in builds {
             write("target/debug/my-node", hash);
