@@ -42,7 +42,7 @@ fn recommended_configurations_are_run_again() {
     // Commands on the terminal begin with the path by which bench-cli was called.
     let none = bench(place.path(), "confirm out/sweep.csv --max-latency 1ms");
     let plot = format!(
-        "to measure next: {} plot out/sweep.csv --max-latency 1ms",
+        "to measure next:\n  {} plot out/sweep.csv --max-latency 1ms",
         common::called()
     );
     assert!(String::from_utf8_lossy(&none.stderr).contains(&plot));

@@ -7,6 +7,7 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use bench_analysis::runs::PartitionKind;
 use bench_analysis::{View, conclude};
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::store::read_runs;
@@ -776,8 +777,9 @@ fn verdict(status: Option<i32>, folder: &Path) -> Verdict {
     Verdict { status, has_answer }
 }
 
-/// Returns whether the sweep in `folder` was stopped before it had made all its runs.
+/// Returns whether the sweep in `folder` was stopped early, or is of a release that made no run with a long partition.
 fn lacks_runs(folder: &Path) -> bool {
     let runs = read_runs(&StoredSweep::read(folder).unwrap());
-    !runs.has_finished_search() || runs.missing_data.unfinished_grid.is_some()
+    let is_unfinished = !runs.has_finished_search() || runs.missing_data.unfinished_grid.is_some();
+    is_unfinished || !runs.or_simulated().has_tried(PartitionKind::Long)
 }

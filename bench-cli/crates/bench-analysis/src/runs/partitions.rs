@@ -28,7 +28,7 @@ impl SweepRuns {
     }
 
     /// Returns whether any configuration has been tried with `partition_kind`.
-    pub(crate) fn has_tried(&self, partition_kind: PartitionKind) -> bool {
+    pub fn has_tried(&self, partition_kind: PartitionKind) -> bool {
         self.attempts_with_partitions()
             .any(|attempt| PartitionKind::of(&attempt.record.run) == partition_kind)
     }
