@@ -8,6 +8,7 @@ use bench_data::spec::{Node, SweepSpec};
 use bench_runner::errln;
 use bench_runner::options::engine::EngineKind;
 use bench_source::Source;
+use bench_source::rebuild::has_go_stamp;
 use bench_sweep::campaign::sweep::succession::{
     Archival, Reason, Succession, WantedRuns, has_script_lost_parameter, ignored_parameter,
 };
@@ -111,6 +112,13 @@ pub(super) fn make_way(
     succession.execute(artifacts::is_own)?;
     if let Some(Archival { reason, folder }) = &succession.archival {
         errln!("{}", describe(reason, folder));
+        if let Reason::Node(files) = reason
+            && files.iter().any(|file| has_go_stamp(Path::new(file)))
+        {
+            errln!(
+                "Go writes the commit into a program. To keep a sweep across commits, build with -buildvcs=false, as --build does."
+            );
+        }
         if !matches!(reason, Reason::Flaw(_)) {
             rewrite_reports(folder, &options.directory);
         }

@@ -346,6 +346,27 @@ pub(crate) fn is_in_runtime_cache(path: &Path) -> bool {
         .any(|name| name == "__pycache__" || name == ".cache" || is_of_runtime(name))
 }
 
+/// Creates the command that runs a user's build `script`. Go then leaves out its stamp of the commit, which would make
+/// the program another one after each commit.
+pub fn build_shell(script: &str) -> std::process::Command {
+    let mut shell = std::process::Command::new("sh");
+    shell.args(["-c", script]);
+
+    // In the user's module, Go might first download another toolchain.
+    let asked = std::process::Command::new("go")
+        .args(["env", "GOFLAGS"])
+        .current_dir("/")
+        .output();
+    if let Ok(flags) = asked {
+        let flags = format!(
+            "{} -buildvcs=false",
+            String::from_utf8_lossy(&flags.stdout).trim()
+        );
+        shell.env("GOFLAGS", flags.trim_start());
+    }
+    shell
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -10,6 +10,12 @@ use self::go::GoBuild;
 use crate::linux::Needs;
 use crate::toolchain;
 
+/// Returns whether Go has written the commit into the executable `file`, which therefore changes with each commit.
+pub fn has_go_stamp(file: &Path) -> bool {
+    bench_runner::program::is_native(file)
+        && std::fs::read(file).is_ok_and(|executable| go::has_stamp(&executable))
+}
+
 /// How to build an executable again, for Linux.
 #[derive(Debug, PartialEq)]
 pub struct Rebuild {

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use anyhow::{anyhow, ensure};
 use bench_runner::listing;
@@ -165,11 +164,8 @@ impl Toolchain for UserCommand {
         snapshot.write(&copy, &build.edited, Times::Kept)?;
         if let Some(command) = &self.command {
             let script = format!("{{ {}\n}} >&2", snapshot.relocated(command, &copy));
-            let mut shell = Command::new("sh");
-            shell
-                .args(["-c", &script])
-                .current_dir(&root)
-                .env("PWD", &root);
+            let mut shell = bench_runner::program::build_shell(&script);
+            shell.current_dir(&root).env("PWD", &root);
             let outcome = output(shell.envs(cargo::folders_within(&copy, &root)), Some(&copy));
             outcome.map_err(|error| anyhow!("{error:#}\n{}", self.differences(snapshot)))?;
         }

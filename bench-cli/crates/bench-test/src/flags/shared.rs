@@ -1,7 +1,7 @@
 //! Flags that `test`, `soak`, `doctor`, `sweep` and `tune` flatten into their own, so that each is defined once.
 
 use std::path::PathBuf;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
@@ -178,10 +178,8 @@ impl BuildArgs {
         }
         let started = Instant::now();
         // Redirect stderr to stdout to preserve the order of the lines.
-        let mut shell = Command::new("sh");
-        shell
-            .args(["-c", &format!("{{ {command}\n}} 2>&1")])
-            .stdin(Stdio::null());
+        let mut shell = bench_runner::program::build_shell(&format!("{{ {command}\n}} 2>&1"));
+        shell.stdin(Stdio::null());
         let output = shell.output().context("--build: cannot start sh")?;
         if !output.status.success() {
             bail!(

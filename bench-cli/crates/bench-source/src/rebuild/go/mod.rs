@@ -169,6 +169,10 @@ impl<'a> BuildInfo<'a> {
     }
 }
 
+pub(super) fn has_stamp(executable: &[u8]) -> bool {
+    BuildInfo::read(executable).is_some_and(|info| info.get("vcs").is_some())
+}
+
 /// Returns whether the program calls C outside the standard library, which can do without.
 fn calls_c(executable: &[u8]) -> bool {
     const STANDARD: [&[u8]; 5] = [
