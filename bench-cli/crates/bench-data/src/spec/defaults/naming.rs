@@ -48,13 +48,14 @@ impl StoredDefaults {
             self.launch_flags()
         };
         // Only `--spec` runs the build command of a program, so that has no note.
-        let build = self
-            .description
-            .build
-            .command()
-            .filter(|_| !self.has_source());
-        flags.extend(build.map(|command| StoredFlag::Build(command.to_owned()).words()));
+        flags.extend(self.build_flag());
         flags
+    }
+
+    /// Returns the flag that builds the program of `--bin`.
+    fn build_flag(&self) -> Option<Vec<String>> {
+        let command = self.description.build.command()?;
+        (!self.has_source()).then(|| StoredFlag::Build(command.to_owned()).words())
     }
 
     fn program_flag(&self) -> Option<Vec<String>> {
@@ -65,14 +66,20 @@ impl StoredDefaults {
             .bin
             .as_ref()
             .filter(|_| !self.has_source())?;
-        Some(shell::path_flag("--bin", program))
+        Some(vec!["--bin".to_owned(), shell::path_argument(program)])
     }
 
     pub(super) fn ensure_node_is_named(&self, command: &TypedCommand) -> Result<(), NodeNotNamed> {
-        let mut flags = self
-            .program_flag()
-            .filter(|_| !command.names_node())
-            .unwrap_or_default();
+        let mut flags = Vec::new();
+        if !command.names_node()
+            && let Some(program) = self.program_flag()
+        {
+            flags = program;
+            // A clone has yet to build the program.
+            if !self.untyped_flags.is_empty() && command.description.build.command.is_none() {
+                flags.extend(self.build_flag().into_iter().flatten());
+            }
+        }
         let mut reason = "it has measured your program, and this command names none";
 
         let mut left = self.flags();
