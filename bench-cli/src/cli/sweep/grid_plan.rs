@@ -1,21 +1,95 @@
 //! Enters a command in the plan of a stored sweep, and says which runs that cancels.
 
 use std::collections::HashSet;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use bench_analysis::grid_plan::{GridCommand, GridPlan, PlanChange};
 use bench_data::record::RunRecord;
-use bench_data::spec::{Grid, MAX_RUNS, RunSpec, SweepSpec, command};
+use bench_data::spec::file::SPEC_FILE;
+use bench_data::spec::{Grid, MAX_RUNS, Parameter, RunSpec, SweepSpec, command};
 use bench_harness::plural::count;
 use bench_runner::errln;
 use bench_runner::options::command_line::Reader;
+use bench_runner::options::list::Choice;
 use bench_sweep::campaign::sweep::{self, Existing, Options};
 use bench_sweep::store::shrink::{
     DroppedTimeouts, is_selection, may_cancel, note_list, store_smaller_plan,
 };
-use bench_sweep::store::{SweepFolder, extended, folder};
+use bench_sweep::store::{SweepFolder, extended, folder, read_defaults};
 
 use super::{SweepArgs, shrink};
+
+/// A list of only new timeouts, which adds to those of the stored sweep.
+pub(super) struct Addition {
+    directory: PathBuf,
+    /// The stored timeouts that the list lacks.
+    stored: Vec<Choice>,
+    /// Whether the sweep has the listed timeouts already, since the command is repeated.
+    is_repeated: bool,
+}
+
+impl Addition {
+    /// Reads the sweep in `directory`. Call this before that becomes an earlier version.
+    pub(super) fn find(
+        args: &SweepArgs,
+        spec: &SweepSpec,
+        directory: &Path,
+    ) -> anyhow::Result<Option<Addition>> {
+        let typed = spec.grid.values(&Parameter::BatchTimeout);
+        let has_list =
+            args.description.has_timeouts() && !typed.is_empty() && !args.description.has_spec();
+        if !has_list || args.existing() == Existing::Replace || args.shard.is_some() {
+            return Ok(None);
+        }
+        let (Some(sweep), Some(defaults)) =
+            (folder::spec_in(directory)?, read_defaults(directory)?)
+        else {
+            return Ok(None);
+        };
+        if is_selection(directory, spec)? {
+            return Ok(None);
+        }
+
+        let mut stored = sweep.grid.values(&Parameter::BatchTimeout).to_vec();
+        let is_repeated = typed.iter().any(|timeout| stored.contains(timeout));
+        stored.retain(|timeout| !typed.contains(timeout) && !defaults.is_from_source(timeout));
+        Ok((!stored.is_empty()).then(|| Addition {
+            directory: directory.to_owned(),
+            stored,
+            is_repeated,
+        }))
+    }
+
+    /// Gives a new version the stored timeouts too, and says so. Returns `spec` as it was, if it has gained them.
+    pub(super) fn apply(
+        self,
+        spec: &mut SweepSpec,
+        options: &Options,
+        is_announced: bool,
+    ) -> Option<SweepSpec> {
+        let is_new_version =
+            options.existing == Existing::Replace || !options.directory.join(SPEC_FILE).exists();
+        let typed = spec.grid.values(&Parameter::BatchTimeout);
+        if is_announced && (is_new_version || !self.is_repeated) {
+            let list = |timeouts: &[Choice]| {
+                Vec::from_iter(timeouts.iter().map(|timeout| timeout.text.as_str())).join(",")
+            };
+            errln!(
+                "From {}: the timeouts {}, to which this command adds {}",
+                self.directory.display(),
+                list(&self.stored),
+                list(typed)
+            );
+        }
+        if !is_new_version {
+            return None;
+        }
+
+        let (as_typed, all) = (spec.clone(), [typed, &self.stored].concat());
+        spec.grid.set(Parameter::BatchTimeout, all);
+        Some(as_typed)
+    }
+}
 
 /// Drops the `dropped` timeouts, cancels what the command no longer asks for, and returns the new plan. Returns `None`
 /// if no stored plan is resumed.

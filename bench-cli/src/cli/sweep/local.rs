@@ -17,7 +17,7 @@ use bench_runner::output::terminal;
 use bench_sweep::campaign::answer;
 use bench_sweep::campaign::sweep::succession::ignored_parameter;
 use bench_sweep::campaign::sweep::{self, Ended, Existing, Options, SweepResult};
-use bench_sweep::store::shrink::DroppedTimeouts;
+use bench_sweep::store::shrink::{DroppedTimeouts, note_addition};
 use bench_sweep::store::versions::{History, Lock, Version};
 use bench_sweep::store::{SweepFolder, folder};
 use bench_sweep::supervise::stop::Stop;
@@ -44,6 +44,8 @@ pub(super) struct LocalSweep {
     pub spec: SweepSpec,
     /// See [`SweepRequest::plan_change`].
     pub plan_change: Option<PlanChange>,
+    /// The sweep as it was typed, if this is a new version that also gets the timeouts of the last one.
+    added_timeouts: Option<SweepSpec>,
     pub options: Options,
     pub commands: Commands,
     /// The folder of the whole sweep, of which a shard has a subfolder.
@@ -159,11 +161,17 @@ impl LocalSweep {
         let mut spec = complete_spec(args, &flags, dropped.as_ref(), &output)?;
         let (mut options, engine_reason) = prepare_node(args, flags, &mut spec, &output)?;
 
+        let addition = grid_plan::Addition::find(args, &spec, &output.directory)?;
+
         // Folders change last, so that a command that fails before this point leaves the stored sweep as it is.
         if let Some(history) = &resumed.history
             && versions::make_way(history, args, &mut spec, &mut options, &inheritance)?
         {
             dropped = shrink::find_dropped_in_restored(args, &options.directory)?;
+        }
+        let mut added_timeouts = None;
+        if let Some(addition) = addition {
+            added_timeouts = addition.apply(&mut spec, &options, resumed.is_announced);
         }
         let commands = output.commands(args, &spec, &inheritance);
         options.shard = output.shard;
@@ -177,6 +185,7 @@ impl LocalSweep {
             commands,
             spec,
             plan_change,
+            added_timeouts,
             options,
             whole: output.whole,
             engine_reason,
@@ -296,6 +305,9 @@ impl LocalSweep {
         let mut narration = Narration::new(screen, &request, self, args);
         let result = answer::run(&request, options, &mut narration);
         let has_begun = narration.finish();
+        if has_begun && let Some(typed) = &self.added_timeouts {
+            note_addition(&options.directory, typed)?;
+        }
 
         // If the sweep ends without a full report, still publish the answer as far as it is known.
         let has_report = result

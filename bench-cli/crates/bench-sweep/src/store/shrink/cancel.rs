@@ -62,6 +62,17 @@ pub fn note_list(directory: &Path, wanted: &SweepSpec) -> anyhow::Result<()> {
     attempts_table::set_added_timeouts(directory, added)
 }
 
+/// Stores that the typed timeouts of `wanted` were an addition to those of the version before.
+///
+/// # Errors
+/// If `sweep.toml` cannot be read or written.
+pub fn note_addition(directory: &Path, wanted: &SweepSpec) -> anyhow::Result<()> {
+    if folder::spec_in(directory)?.is_none() {
+        return Ok(());
+    }
+    attempts_table::set_added_timeouts(directory, spelled_alike(wanted))
+}
+
 fn spelled_alike(spec: &SweepSpec) -> Vec<String> {
     timeouts(spec)
         .iter()

@@ -10,7 +10,7 @@ use bench_data::spec::{Parameter, SweepSpec};
 use bench_runner::options::list::Choice;
 
 pub use self::cancel::{
-    is_selection, left_out_timeouts, may_cancel, note_list, store_smaller_plan,
+    is_selection, left_out_timeouts, may_cancel, note_addition, note_list, store_smaller_plan,
 };
 pub use self::drop::{DroppedTimeouts, TimeoutSelection};
 use super::folder::SHARDS_FOLDER;
