@@ -190,7 +190,7 @@ fn simulated_time(node: &NodeCommand, settings: &Settings) -> Vec<Finding> {
     };
     let machine =
         probe::can_simulate().map_err(|reason| format!("it cannot be simulated: {reason}"));
-    match machine.and_then(|()| probe::simulates_workload(node, settings)) {
+    match machine.and_then(|()| probe::simulates_workload(node, settings).map(drop)) {
         Ok(()) => {
             let text = "this node runs in simulated time; test --real-time uses the real one";
             let notice = probe::address_notice().map(|notice| note(notice.to_owned()));

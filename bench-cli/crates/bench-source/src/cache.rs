@@ -33,6 +33,20 @@ pub(crate) fn digest<T: AsRef<[u8]>>(parts: impl IntoIterator<Item = T>) -> Stri
     format!("{hash:016x}")
 }
 
+/// Hashes a file that may be large, much faster than [`digest`].
+pub fn checksum(file: &Path) -> std::io::Result<u32> {
+    use std::io::{BufRead as _, BufReader};
+
+    let mut checksum = crc32fast::Hasher::new();
+    let mut reader = BufReader::with_capacity(1 << 18, fs::File::open(file)?);
+    while let chunk @ [_, ..] = reader.fill_buf()? {
+        checksum.update(chunk);
+        let read = chunk.len();
+        reader.consume(read);
+    }
+    Ok(checksum.finalize())
+}
+
 /// Returns a folder that this process alone builds in, until [`clean_up`]. Without other commands, it is always the
 /// same, since a path in a node's environment can change a simulated run.
 pub(crate) fn claim() -> anyhow::Result<PathBuf> {

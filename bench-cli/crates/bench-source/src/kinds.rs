@@ -24,7 +24,7 @@ const HARMLESS_FOLDERS: &str =
     ".github .gitlab .circleci .devcontainer .idea .vscode .vs .svn .direnv .cache";
 /// What a sweep writes beside its `sweep.csv`, apart from other tables. This matters after `--out .`.
 const SWEEP_NAMES: &str = "origin.toml source.toml extension.toml maelstrom.toml version.toml sweep.json benchmark.json parity.txt \
-                           .measured .measuring .leftovers runs answer";
+                           answer.json .measured .measuring .written .node-files .leftovers runs answer";
 
 const OBJECT_EXTENSIONS: &str = "o obj class pyc beam hi cmi cmo cmx gch pdb exe tsbuildinfo";
 const COMPILER_FOLDERS: &str = "target obj _build .build .gradle .cpcache .dart_tool .stack-work dist-newstyle \

@@ -23,6 +23,7 @@ mod git_log;
 mod kinds;
 pub mod linux;
 mod loaded;
+mod node_files;
 mod other_files;
 mod project;
 mod provenance;
@@ -51,14 +52,15 @@ use bench_runner::options::usage::UsageError;
 use bench_runner::options::value::Value;
 use bench_runner::{errln, signals};
 
-pub use self::cache::clean_up;
+pub use self::cache::{checksum, clean_up};
 pub use self::commit::{Commit, TrackedFiles};
 use self::constant::Constant;
 pub use self::experiment::{
     Conditions, CorrectTrial, Effort, Found, RepeatedCrash, StoppedTrial, Timer, TimerVariable,
 };
 pub use self::git_log::GitLog;
-pub use self::loaded::loaded_files;
+pub use self::loaded::{Loaded, loaded_files};
+pub use self::node_files::{FileChange, NodeFiles, NodeFolder};
 use self::other_files::Survey;
 use self::project::{Choice, Project};
 pub use self::provenance::Provenance;
@@ -133,6 +135,7 @@ pub struct Source {
     correct_trial: OnceLock<CorrectTrial>,
     stopped_trial: OnceLock<StoppedTrial>,
     warning_of_newer_files: Once,
+    warning_of_unread_folders: Once,
     is_quiet: bool,
 }
 
@@ -233,6 +236,7 @@ impl Source {
             correct_trial: OnceLock::new(),
             stopped_trial: OnceLock::new(),
             warning_of_newer_files: Once::new(),
+            warning_of_unread_folders: Once::new(),
             project,
             profile,
             files,
@@ -244,6 +248,16 @@ impl Source {
     /// Returns the value of `--source` that names this program alone, if the given one has several.
     pub fn chosen(&self) -> Option<&Path> {
         self.chosen.as_deref()
+    }
+
+    /// Returns whether an interpreter runs the source as it is.
+    pub fn is_script(&self) -> bool {
+        self.project.toolchain.is_script()
+    }
+
+    /// Iterates over the files in which constants are looked for.
+    pub fn code_files(&self) -> impl Iterator<Item = &Path> {
+        self.project.code.iter().map(PathBuf::as_path)
     }
 
     /// Returns the program's name.
@@ -397,7 +411,7 @@ pub fn relative(path: &Path, base: &Path) -> PathBuf {
 }
 
 /// Returns a canonical path as the user would type it.
-fn shown(path: &Path) -> PathBuf {
+pub fn shown(path: &Path) -> PathBuf {
     let here = std::env::current_dir().and_then(|here| here.canonicalize());
     match here {
         Ok(here) if path.starts_with(&here) => relative(path, &here),

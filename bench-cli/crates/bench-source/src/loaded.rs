@@ -1,4 +1,4 @@
-//! Lists the user's files that the program of `--bin` imports or starts, so that an edit of any of them is noticed.
+//! Reads which of the user's files the program of `--bin` imports or starts, where that cannot be observed.
 //!
 //! Only code counts. A file that a script merely names may be its log or its state, which every run changes.
 
@@ -22,11 +22,23 @@ const SYSTEM_FOLDERS: [&str; 11] = [
     "usr", "bin", "sbin", "lib", "lib64", "etc", "opt", "nix", "snap", "System", "Library",
 ];
 
-/// Returns the code that `program` imports or starts, directly or not, in a stable order. `launch` has its variables and
-/// arguments, as a shell would get them. Nothing is executed.
-pub fn loaded_files(program: &Path, launch: &str) -> Vec<PathBuf> {
+/// The code that a program imports or starts, directly or not.
+#[derive(Debug)]
+pub struct Loaded {
+    /// In a stable order, and without the program itself.
+    pub files: Vec<PathBuf>,
+    /// False if a shell script may start code that it does not name.
+    pub is_complete: bool,
+}
+
+/// Reads `program`, and the `scripts` that it is known to use. `launch` has its variables and arguments, as a shell
+/// would get them. Nothing is executed.
+pub fn loaded_files(program: &Path, launch: &str, scripts: &[PathBuf]) -> Loaded {
     let Ok(program) = program.canonicalize() else {
-        return Vec::new();
+        return Loaded {
+            files: Vec::new(),
+            is_complete: true,
+        };
     };
     let home = parent(&program).to_owned();
     let named = shell::Named::in_commands(&home, launch);
@@ -35,11 +47,13 @@ pub fn loaded_files(program: &Path, launch: &str) -> Vec<PathBuf> {
         followed_imports: BTreeSet::new(),
         search_path: named.folders.into_iter().collect(),
         packages: python::Packages::default(),
+        is_complete: true,
     };
     let mut started = Vec::from_iter(
         named
             .code
             .iter()
+            .chain(scripts)
             .filter_map(|file| search.as_users_file(file)),
     );
     started.push(program.clone());
@@ -49,7 +63,10 @@ pub fn loaded_files(program: &Path, launch: &str) -> Vec<PathBuf> {
         let known_folders = search.search_path.len();
         let found = search.reachable_from(&started);
         if search.search_path.len() == known_folders {
-            return found.into_iter().filter(|file| *file != program).collect();
+            return Loaded {
+                files: found.into_iter().filter(|file| *file != program).collect(),
+                is_complete: search.is_complete,
+            };
         }
     }
 }
@@ -61,6 +78,7 @@ struct Search {
     /// The folders that scripts name, in which an interpreter may look for modules.
     search_path: BTreeSet<PathBuf>,
     packages: python::Packages,
+    is_complete: bool,
 }
 
 impl Search {
@@ -84,6 +102,8 @@ impl Search {
         let head = program::head(file).unwrap_or_default();
         if shell::is_shell_script(file, &head) {
             let named = shell::Named::in_commands(parent(file), &read(file));
+            let is_readable = |started: &PathBuf| self.as_users_file(started).is_some();
+            self.is_complete &= !named.has_unknown_command && named.started.iter().all(is_readable);
             self.search_path.extend(named.folders);
             return named.code;
         }

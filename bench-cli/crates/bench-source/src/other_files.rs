@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
-use std::io::{self, BufRead as _, BufReader};
+use std::io;
 use std::os::fd::{AsFd as _, BorrowedFd};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -11,7 +11,7 @@ use std::time::SystemTime;
 use bench_runner::{errln, listing};
 use serde::{Deserialize, Serialize};
 
-use super::cache::digest;
+use super::cache::{checksum, digest};
 use super::project::Project;
 use super::snapshot::{Entry, MAX_FILE_BYTES};
 use super::tokens::Language;
@@ -40,6 +40,8 @@ pub(crate) struct Survey {
     pub(crate) files: OtherFiles,
     /// When each file that the node reads from the user's folder was modified.
     live: BTreeMap<PathBuf, Option<SystemTime>>,
+    /// The folders that have too many files to be covered.
+    unread: Vec<PathBuf>,
 }
 
 enum Role {
@@ -61,8 +63,13 @@ impl Survey {
             metadata_of(io::stderr().as_fd()),
             described,
         ];
-        let live = live_files(project);
+        let (live, unread) = live_files(project);
         let mut survey = Survey::default();
+        survey.unread = unread;
+        // The files of a script are observed, unless it cannot be traced.
+        if !project.toolchain.is_script() {
+            survey.warn_of_unread_folders();
+        }
         let mut bytes_left = MAX_READ_BYTES;
         let copied = project.snapshot.entries.iter();
         let copied =
@@ -99,6 +106,21 @@ impl Survey {
             digests.insert(name, digest);
         }
         survey
+    }
+
+    pub(crate) fn warn_of_unread_folders(&self) {
+        let folders = match &self.unread[..] {
+            [] => return,
+            [only] => format!("{} has", shown(only).display()),
+            [first, others @ ..] => format!(
+                "{} and {} have",
+                shown(first).display(),
+                bench_harness::plural::count(others.len(), "other folder")
+            ),
+        };
+        errln!(
+            "warning: {folders} too many files to notice an edit; if the node reads them, give another --name after one"
+        );
     }
 }
 
@@ -146,8 +168,8 @@ fn role(project: &Project, file: &Path) -> Role {
     }
 }
 
-/// Lists the files that the node would read from the user's folder. Warns of a folder that has too many.
-fn live_files(project: &Project) -> Vec<PathBuf> {
+/// Lists the files that the node would read from the user's folder. Also returns the folders that have too many.
+fn live_files(project: &Project) -> (Vec<PathBuf>, Vec<PathBuf>) {
     let (folders, mut files): (Vec<_>, Vec<_>) = project
         .snapshot
         .live
@@ -155,20 +177,17 @@ fn live_files(project: &Project) -> Vec<PathBuf> {
         .cloned()
         .partition(|path| path.is_dir());
     files.retain(|file| file.is_file());
-    let mut files_left = MAX_FILES;
+    let (mut files_left, mut unread) = (MAX_FILES, Vec::new());
     for folder in folders {
         match files_below(&folder, files_left) {
             Some(below) => {
                 files_left -= below.len();
                 files.extend(below);
             }
-            None => errln!(
-                "warning: {} has too many files to notice an edit; if the node reads them, give another --name after one",
-                shown(&folder).display()
-            ),
+            None => unread.push(folder),
         }
     }
-    files
+    (files, unread)
 }
 
 /// Lists the files below `root` that may matter, in order. Returns `None` if they are more than `max`.
@@ -209,14 +228,7 @@ fn digest_of_live_file(file: &Path, bytes_left: &mut u64) -> io::Result<String> 
     if length <= MAX_FILE_BYTES {
         return Ok(digest([fs::read(file)?]));
     }
-    let mut checksum = crc32fast::Hasher::new();
-    let mut reader = BufReader::with_capacity(1 << 20, File::open(file)?);
-    while let chunk @ [_, ..] = reader.fill_buf()? {
-        checksum.update(chunk);
-        let read = chunk.len();
-        reader.consume(read);
-    }
-    Ok(format!("{length}-{:08x}", checksum.finalize()))
+    Ok(format!("{length}-{:08x}", checksum(file)?))
 }
 
 pub(crate) fn modified(file: &Path) -> Option<SystemTime> {

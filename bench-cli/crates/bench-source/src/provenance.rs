@@ -111,6 +111,12 @@ impl Provenance {
         self.files.keys()
     }
 
+    /// Iterates over the paths of the code, from the directory of the sweep's command.
+    pub fn code_paths(&self) -> impl Iterator<Item = PathBuf> {
+        let folder = self.folder.clone().unwrap_or_default();
+        self.files.keys().map(move |name| folder.join(name))
+    }
+
     pub fn folder(&self) -> Option<&Path> {
         self.folder.as_deref()
     }
@@ -292,6 +298,14 @@ impl Source {
             others: Some(survey.files.clone()),
             blanked: self.blanked_digests(),
         }
+    }
+
+    /// Says which folders the provenance does not cover, but only once.
+    pub fn warn_of_unread_folders(&self) {
+        self.provenance();
+        let survey = self.survey.get().expect("the provenance has made it");
+        self.warning_of_unread_folders
+            .call_once(|| survey.warn_of_unread_folders());
     }
 
     fn blanks(&self) -> Vec<Edit> {

@@ -21,6 +21,8 @@ const WORKLOADS: [(&str, &str); 6] = [
 pub struct Purpose<'a> {
     pub challenge: Option<&'a str>,
     pub workload: Option<WorkloadKind>,
+    /// The canonical paths of the code that a resumed sweep has measured. It keeps its program, whatever others there are.
+    pub measured: &'a [PathBuf],
 }
 
 impl<'a> Purpose<'a> {
@@ -289,6 +291,7 @@ mod tests {
             let purpose = Purpose {
                 challenge: Some("3e"),
                 workload: Some(WorkloadKind::Broadcast),
+                ..Purpose::default()
             };
             assert_eq!(
                 purpose.narrowed(&paths(root, all), root),
@@ -303,6 +306,7 @@ mod tests {
         let purpose = Purpose {
             challenge: Some("2"),
             workload: Some(WorkloadKind::UniqueIds),
+            ..Purpose::default()
         };
         assert_eq!(
             purpose
@@ -334,6 +338,7 @@ mod tests {
             let purpose = Purpose {
                 challenge: Some(challenge),
                 workload: Some(WorkloadKind::Broadcast),
+                ..Purpose::default()
             };
             assert_eq!(purpose.narrowed(&programs, root), [&root.join(expected)]);
         }

@@ -52,6 +52,18 @@ impl Repository {
 
     /// Selects, among the programs that may serve `purpose`, those whose names fit best. Every command chooses so.
     pub(crate) fn choose(&self, purpose: Purpose<'_>) -> Vec<PathBuf> {
+        let mut measured = self.programs.clone();
+        // A program in Go is a folder.
+        measured.retain(|program| {
+            purpose
+                .measured
+                .iter()
+                .any(|file| file == program || parent(file) == program)
+        });
+        if measured.len() == 1 {
+            return measured;
+        }
+
         let mut fitting = self.programs.clone();
         fitting.retain(|program| self.may_serve(program, purpose));
         self.best_named(&fitting, purpose)

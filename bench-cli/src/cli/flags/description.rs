@@ -237,6 +237,7 @@ impl DescriptionArgs {
             has_timeouts: self.has_timeouts(),
             spec: self.spec.as_deref(),
             history: None,
+            measured: None,
         }
     }
 

@@ -175,15 +175,17 @@ impl EngineArgs {
         if !is_dry_run {
             node.build(std::slice::from_ref(&run))?;
         }
-        let node = node.command(&self.programs()?, &run)?;
+        let command = node.command(&self.programs()?, &run)?;
         let probed = match chosen.source {
             // Skip the probe, because a resumed sweep cannot switch engines. If the node cannot be simulated,
             // each run falls back to real time on its own.
             EngineSource::EarlierRuns => Ok(()),
             _ if is_dry_run => probe::can_simulate(),
             // The small probe is quick, but only the user's cluster can refuse a node.
-            _ => probe::simulates_workload(&node, &run.settings)
-                .or_else(|_| probe::simulates_cluster(&node, &run.settings)),
+            _ => node
+                .probe(&command, &run.settings)
+                .or_else(|_| probe::simulates_cluster(&command, &run.settings))
+                .map(drop),
         };
         let Err(reason) = probed else {
             return Ok(chosen);

@@ -103,6 +103,11 @@ impl Resolver<'_> {
         let given = source::Given {
             is_resumed: resumed.defaults.is_some(),
             history: resumed.history.as_ref(),
+            measured: if command.changes_challenge {
+                None
+            } else {
+                resumed.measured_source()
+            },
             ..flags.about_source(self.build)
         };
 

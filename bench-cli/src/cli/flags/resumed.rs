@@ -11,7 +11,9 @@ use bench_runner::options::engine::EngineKind;
 use bench_source::Source;
 use bench_sweep::campaign::sweep::{CSV_FILE, CannotResume, Existing};
 use bench_sweep::store::versions::{History, Version};
-use bench_sweep::store::{compare_program, compare_source, folder, read_defaults, typed_here};
+use bench_sweep::store::{
+    compare_program, compare_source, folder, measured_code, read_defaults, typed_here,
+};
 
 use crate::cli::output::invocation;
 
@@ -66,6 +68,29 @@ impl Resumed {
 
     pub(super) fn folder(&self) -> Option<&Path> {
         self.defaults.as_ref().map(|_| self.folder.as_path())
+    }
+
+    /// Gives the paths in `description` the stored spelling, if they name the stored node.
+    pub(super) fn respell_paths(&self, description: &mut Description) {
+        let Some(stored) = self.description() else {
+            return;
+        };
+        respell(
+            &mut description.file.node.bin,
+            stored.file.node.bin.as_ref(),
+        );
+        if let (Some(table), Some(stored)) = (&mut description.build.source, &stored.build.source) {
+            respell(&mut table.bin, stored.bin.as_ref());
+        }
+    }
+
+    /// Returns the `--source` of the sweep, and the code that it has measured there.
+    pub(super) fn measured_source(&self) -> Option<(&Path, Vec<PathBuf>)> {
+        let stored = self
+            .description()
+            .filter(|stored| stored.build.source.is_some())?;
+        let path = stored.file.node.bin.as_deref()?;
+        Some((path, measured_code(&self.folder, path)))
     }
 
     pub(super) fn has_other_challenge(&self, named: Option<&str>) -> bool {
@@ -128,6 +153,22 @@ impl Resumed {
                 errln!("{line}");
             }
         }
+    }
+}
+
+fn respell(typed: &mut Option<PathBuf>, stored: Option<&PathBuf>) {
+    // A link to Python in a virtual environment is another node than its target. A program may not be built yet.
+    let identity = |path: &PathBuf| {
+        let environment = path.with_file_name("../pyvenv.cfg").canonicalize().ok();
+        (
+            path.canonicalize()
+                .or_else(|_| std::path::absolute(path))
+                .ok(),
+            environment,
+        )
+    };
+    if typed.as_ref().map(identity) == stored.map(identity) {
+        *typed = stored.cloned();
     }
 }
 

@@ -1,6 +1,6 @@
 //! `--source` in the commands that describe a sweep.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{bail, ensure};
 use bench_analysis::plan::varies_only_timeout;
@@ -53,6 +53,8 @@ pub(crate) struct Given<'a> {
     pub spec: Option<&'a Path>,
     /// Present if an edit of the node starts a new version of the sweep.
     pub history: Option<&'a History>,
+    /// The `--source` of the resumed sweep, and the code that it has measured. The sweep keeps that program.
+    pub measured: Option<(&'a Path, Vec<PathBuf>)>,
 }
 
 /// Reads the node's source, if it has one. This builds nothing.
@@ -87,6 +89,7 @@ pub(crate) fn read(
             .parameters
             .get("workload")
             .map_or(Some(WorkloadKind::default()), |list| list.0.parse().ok()),
+        measured: given.measured.as_ref().map_or(&[], |(_, code)| code),
     };
     // The runs that find the batch timeout catch signals, after which this could not be told.
     signals::is_hup_ignored();
@@ -123,7 +126,11 @@ pub(crate) fn prepare(
     taken_names::check(file, given.parameters, given.vary, source.as_ref())?;
     let mut lacked_timeout = restore_timeouts(file, build, given);
 
-    if let Some(chosen) = source.as_ref().and_then(Source::chosen) {
+    let has_stored_path =
+        given.measured.as_ref().map(|(path, _)| *path) == file.node.bin.as_deref();
+    if let Some(chosen) = source.as_ref().and_then(Source::chosen)
+        && !has_stored_path
+    {
         file.node.bin = Some(chosen.to_owned());
     }
     let path = file.node.bin.clone().unwrap_or_default();

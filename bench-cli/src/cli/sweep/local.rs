@@ -161,6 +161,9 @@ impl LocalSweep {
         let mut spec = complete_spec(args, &flags, dropped.as_ref(), &output)?;
         let (mut options, engine_reason) = prepare_node(args, flags, &mut spec, &output)?;
 
+        if !args.dry_run {
+            options.observe_node(&spec)?;
+        }
         let addition = grid_plan::Addition::find(args, &spec, &output.directory)?;
 
         // Folders change last, so that a command that fails before this point leaves the stored sweep as it is.

@@ -84,6 +84,8 @@ struct Keys {
     _fit_range: IgnoredAny,
     #[serde(rename = "node_digest")]
     _node_digest: IgnoredAny,
+    #[serde(rename = "node_files")]
+    _node_files: IgnoredAny,
     #[serde(rename = "attempts")]
     _attempts: IgnoredAny,
 }

@@ -328,7 +328,7 @@ fn diagnose_shebang(bin: &Path, head: &[u8]) -> Option<Unrunnable> {
 
 /// Returns whether a path is in a folder such as `__pycache__` or `~/.cache`, whose files are meant to be reused, or
 /// belongs to a runtime.
-pub(crate) fn is_in_runtime_cache(path: &Path) -> bool {
+pub fn is_in_runtime_cache(path: &Path) -> bool {
     const PREFIXES: [&str; 6] = [
         "hsperfdata_",
         ".java_pid",

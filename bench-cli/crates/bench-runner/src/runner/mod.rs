@@ -37,6 +37,7 @@ mod nodes;
 pub mod probe;
 mod refusal;
 mod repetition;
+pub mod used_files;
 
 use std::path::PathBuf;
 
@@ -279,6 +280,9 @@ fn run_once(
         on_simulated();
     }
     log.release();
+    if is_simulated && orphans::is_marked() {
+        testbed.used_files(spec).leave_in(&given.directory)?;
+    }
     testbed.keep_files(&store, &mut log)?;
     add_leftovers(&mut run, spec, testbed);
     if !control.is_disposable {

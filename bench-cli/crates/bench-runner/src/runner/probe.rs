@@ -18,6 +18,7 @@ use bench_harness::settings::{
 use super::attempt::{self, Testbed};
 use super::driver;
 pub use super::refusal::Refusal;
+use super::used_files::UsedFiles;
 use crate::config::TestConfig;
 use crate::error::RunError;
 use crate::explain::failures::unanswered;
@@ -99,58 +100,89 @@ pub fn can_simulate() -> Result<(), String> {
     simtime::check().map_err(|error| error.to_string())
 }
 
+/// What a short run in simulated time has shown of a node.
+#[derive(Clone, Debug)]
+pub struct Observation {
+    pub files: UsedFiles,
+    /// False if the node has not started or has crashed, for which simulated time is not the cause.
+    pub has_run: bool,
+}
+
+/// Makes a run in simulated time, up to its recovery. The error says why the node cannot run there.
+fn simulate(node: &NodeCommand, settings: Settings) -> Result<Observation, String> {
+    let drive = |spec: &TestConfig, store: &Store, log: &mut Log, testbed: &Testbed| {
+        let outcome = driver::drive_main_phase(spec, store, log, testbed);
+        (outcome, testbed.used_files(spec))
+    };
+    match start(
+        node,
+        &node_names(settings.node_count),
+        settings,
+        ClockKind::Simulated,
+        drive,
+    ) {
+        Ok((Err(RunError::NotSimulated(reason)), _)) => Err(reason),
+        Ok((outcome, files)) => Ok(Observation {
+            files,
+            has_run: outcome.is_ok(),
+        }),
+        Err(_) => Ok(Observation {
+            files: UsedFiles::default(),
+            has_run: false,
+        }),
+    }
+}
+
 /// Checks that an idle node can run in simulated time. The error says why it cannot.
-///
-/// A node that fails to start or to answer passes this check, since simulated time is not the cause.
-pub(crate) fn simulates(node: &NodeCommand) -> Result<(), String> {
+pub(crate) fn simulates(node: &NodeCommand) -> Result<Observation, String> {
     // Busy-polling is only detected after a second without messages.
     let idle = Settings {
         workload: WorkloadKind::Echo,
+        node_count: 1,
         rate: 0.0,
         time_limit: Duration::from_secs(2),
         ..Settings::default()
     };
-    match start(
-        node,
-        &["n0".to_owned()],
-        idle,
-        ClockKind::Simulated,
-        driver::drive_main_phase,
-    ) {
-        Ok(Err(RunError::NotSimulated(reason))) => Err(reason),
-        _ => Ok(()),
-    }
+    simulate(node, idle)
 }
 
 /// Checks that a node can run the first operations of a workload in simulated time. The error says why it
 /// cannot.
-pub fn simulates_workload(node: &NodeCommand, settings: &Settings) -> Result<(), String> {
-    // Use two nodes, since some system calls only happen when a peer's message arrives.
-    let names = node_names(settings.node_count.clamp(1, 2));
-    let brief = Settings {
+pub fn simulates_workload(node: &NodeCommand, settings: &Settings) -> Result<Observation, String> {
+    let mut observation = simulate(node, small_run(settings))?;
+    // The node may not support this workload, so fall back to checking an idle node.
+    if !observation.has_run {
+        observation.files.extend(simulates(node)?.files);
+    }
+    Ok(observation)
+}
+
+/// Like [`simulates_workload`], for as long as a run of `settings` lasts, up to half a minute.
+pub fn simulates_long_run(node: &NodeCommand, settings: &Settings) -> Result<Observation, String> {
+    let time_limit = settings.time_limit.min(Duration::from_secs(30));
+    simulate(
+        node,
+        Settings {
+            time_limit,
+            ..small_run(settings)
+        },
+    )
+}
+
+fn small_run(settings: &Settings) -> Settings {
+    Settings {
         workload: settings.workload,
-        node_count: names.len(),
+        // Use two nodes, since some system calls only happen when a peer's message arrives.
+        node_count: settings.node_count.clamp(1, 2),
         concurrency: Concurrency::PerNode(4),
         rate: 20.0,
         time_limit: Duration::from_secs(2),
         ..Settings::default()
-    };
-    match start(
-        node,
-        &names,
-        brief,
-        ClockKind::Simulated,
-        driver::drive_main_phase,
-    ) {
-        Ok(Ok(_)) => Ok(()),
-        Ok(Err(RunError::NotSimulated(reason))) => Err(reason),
-        // The node may not support this workload, so fall back to checking an idle node.
-        _ => simulates(node),
     }
 }
 
 /// Like [`simulates_workload`], with all nodes of `settings`. Some programs hang or crash in a smaller cluster.
-pub fn simulates_cluster(node: &NodeCommand, settings: &Settings) -> Result<(), String> {
+pub fn simulates_cluster(node: &NodeCommand, settings: &Settings) -> Result<Observation, String> {
     let brief = Settings {
         workload: settings.workload,
         node_count: settings.node_count,
@@ -160,16 +192,7 @@ pub fn simulates_cluster(node: &NodeCommand, settings: &Settings) -> Result<(), 
         time_limit: Duration::from_secs(2),
         ..Settings::default()
     };
-    match start(
-        node,
-        &node_names(settings.node_count),
-        brief,
-        ClockKind::Simulated,
-        driver::drive_main_phase,
-    ) {
-        Ok(Err(RunError::NotSimulated(reason))) => Err(reason),
-        _ => Ok(()),
-    }
+    simulate(node, brief)
 }
 
 /// Returns a notice if address randomisation cannot be disabled, so that seeds may not reproduce their runs.

@@ -18,6 +18,7 @@ fn assert_suggests(files: &[(&str, &str)], build: &str, bin: &str) {
     let purpose = Purpose {
         challenge: Some("3e"),
         workload: Some(WorkloadKind::Broadcast),
+        ..Purpose::default()
     };
     let advice = NeedsBuild::new(&folder, purpose)
         .unwrap()

@@ -51,6 +51,10 @@ pub(crate) trait Toolchain: Debug + Send + Sync {
         false
     }
 
+    fn is_script(&self) -> bool {
+        false
+    }
+
     /// Returns whether the snapshot has only what the program is built from.
     fn is_exact(&self) -> bool {
         false

@@ -17,7 +17,7 @@ use bench_source::Trust;
 use super::sweep::{KeptNode, StoredSweep};
 use crate::campaign::sweep::{Mismatch, Script};
 use crate::engine::programs::Programs;
-use crate::store::code::{Code, Sameness};
+use crate::store::code::{Code, Sameness, TodaysCode};
 pub use crate::store::folder::CONFIRM_FOLDER;
 use crate::store::folder::{self, relocate_log};
 use crate::store::origin::Origin;
@@ -113,7 +113,7 @@ fn is_other_code(sweep: &Path, fresh: &Path, node: &Node) -> bool {
         && let Ok(node) = KeptNode::from_stored(folder::build_in(fresh), node, Trust::Trusted)
         && let Some(source) = node.source()
     {
-        sameness = measured.compare(&Code::Source(source));
+        sameness = measured.compare_with_today(&TodaysCode::of_source(source));
     }
     sameness == Sameness::Other
 }

@@ -193,8 +193,13 @@ pub fn merge(
         .find(|origin| origin.node.is_some())
         .or(origins.first())
     {
+        let lists = origins.iter().filter_map(|origin| origin.files.clone());
         Origin {
             shard: None,
+            files: lists.reduce(|mut all, more| {
+                all.include(more);
+                all
+            }),
             ..(*origin).clone()
         }
         .write(out)?;

@@ -25,6 +25,7 @@ use super::stored_plan::StoredPlan;
 use super::{Index, SweepFolder, manifest};
 use crate::store::{add_unless_known, read_runs_so_far};
 
+const TABLE: &str = "attempts";
 const HEADING: &str = "# What sweep.csv does not show. Gates need it, and --spec ignores it.\n";
 
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -297,16 +298,30 @@ fn replace(folder: &Path, attempts_table: Option<&AttemptsTable>) -> anyhow::Res
         .map(AttemptsTable::to_toml)
         .transpose()?
         .unwrap_or_default();
-    replace_file(&path, &(without_table(&old) + &table))
+    replace_file(&path, &(without_tables(&old, &[TABLE]) + &table))
 }
 
-/// Removes the table from the text of a `sweep.toml`, wherever the user has moved it.
-fn without_table(spec_file: &str) -> String {
+/// Replaces the table `name` of the `sweep.toml` in `folder` by `table`, which then stands before that of the attempts.
+pub(super) fn replace_table_before(folder: &Path, name: &str, table: &str) -> anyhow::Result<()> {
+    let path = folder.join(SPEC_FILE);
+    let old = text::read(&path).with_context(|| format!("cannot read {}", path.display()))?;
+    let attempts = AttemptsTable::read(folder)?;
+    let attempts = attempts.as_ref().map(AttemptsTable::to_toml).transpose()?;
+    replace_file(
+        &path,
+        &(without_tables(&old, &[name, TABLE]) + table + &attempts.unwrap_or_default()),
+    )
+}
+
+/// Removes the tables with these `names` from the text of a `sweep.toml`, wherever the user has moved them.
+fn without_tables(spec_file: &str, names: &[&str]) -> String {
     let mut kept = String::new();
     let mut is_inside = false;
     for line in spec_file.lines() {
         if let Some(name) = line.strip_prefix('[') {
-            is_inside = name.trim_start_matches('[').starts_with("attempts");
+            is_inside = names
+                .iter()
+                .any(|own| name.trim_start_matches('[').starts_with(own));
         }
         if !is_inside && line != HEADING.trim_end() {
             kept.extend([line, "\n"]);
@@ -370,7 +385,7 @@ mod tests {
             (attempt.purpose, attempt.variant, attempt.retried)
         );
         assert_eq!(
-            without_table(&text),
+            without_tables(&text, &[TABLE]),
             "seed = 1\n\n[build]\ncommand = 'make'\n"
         );
     }

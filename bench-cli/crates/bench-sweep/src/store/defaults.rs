@@ -1,6 +1,6 @@
 //! Reads what the sweep in a folder supplies to the next command.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
 use bench_data::spec::Node;
@@ -9,9 +9,10 @@ use bench_data::spec::file::SPEC_FILE;
 use bench_source::Source;
 
 use super::attempts_table::AttemptsTable;
+use super::origin::stored_provenance;
 use super::versions::History;
 use super::versions::history::has_measured_source;
-use super::{SweepFolder, folder, todays_code, typed_here};
+use super::{SweepFolder, folder, node_files, todays_code, typed_here};
 
 /// Returns `None` if `folder` has no `sweep.toml`.
 ///
@@ -76,7 +77,7 @@ pub fn compare_program(folder: &Path) -> anyhow::Result<CodeChange> {
     let is_edited = match folder::spec_in(folder)? {
         Some(spec) => match &spec.node {
             Node::Program(program) if !spec.has_source() => {
-                !todays_code::replaced_programs(folder, &spec, program).is_empty()
+                !todays_code::changes_in_program(folder, &spec, program).is_empty()
             }
             _ => false,
         },
@@ -86,6 +87,19 @@ pub fn compare_program(folder: &Path) -> anyhow::Result<CodeChange> {
         is_edited,
         ..CodeChange::default()
     })
+}
+
+/// Lists the canonical paths of the code that the sweep in `folder` has measured, whose `--source` is `source`.
+pub fn measured_code(folder: &Path, source: &Path) -> Vec<PathBuf> {
+    let paths: Vec<PathBuf> = match (stored_provenance(folder), node_files::read(folder)) {
+        (Some(provenance), _) => provenance.code_paths().collect(),
+        (None, Some(files)) => files.names().map(|name| source.join(name)).collect(),
+        (None, None) => Vec::new(),
+    };
+    paths
+        .iter()
+        .filter_map(|path| path.canonicalize().ok())
+        .collect()
 }
 
 /// An empty file is valid TOML, and would describe the default sweep in place of the measured one.

@@ -306,7 +306,8 @@ pub(crate) fn foreign_files_of_part(part: &Path) -> Vec<PathBuf> {
 }
 
 pub fn is_named_like_ours(file: &Path) -> bool {
-    const NAMES: [&str; 18] = [
+    const NAMES: [&str; 19] = [
+        super::node_files::OUTSIDE_FILE,
         ALL_RUNS_FILE,
         SESSION_FILE,
         RECEIPTS_FILE,
@@ -639,12 +640,13 @@ pub(crate) fn write_spec(
     let node = node_digest
         .map(|digest| format!("node_digest = {}\n", toml::Value::from(digest)))
         .unwrap_or_default();
+    let node_files = super::node_files::table_to_keep(folder, node_digest)?;
     let attempts_table = attempts_table
         .map(AttemptsTable::to_toml)
         .transpose()?
         .unwrap_or_default();
     let text = format!(
-        "{heading}\n{date}{range}{node}{}{}{attempts_table}",
+        "{heading}\n{date}{range}{node}{}{}{node_files}{attempts_table}",
         SpecFile::from(spec).to_toml()?,
         extras.build.to_toml()?
     );

@@ -8,7 +8,10 @@ use bench_source::TrackedFiles;
 use super::folder::{IGNORE_FILE, replace_file};
 
 /// The contents that earlier releases gave the `.gitignore` of a sweep.
-const EARLIER_IGNORE_FILES: [&str; 3] = [
+const EARLIER_IGNORE_FILES: [&str; 5] = [
+    "/runs/\n/answer/*\n/check-[0-9]*/*\n/confirm/*\n/node-copy/\n/maelstrom.toml\n/.measuring\n/.written\n",
+    "# The working material of a sweep of bench-cli.\n\
+     /runs/\n/answer/*\n/check-[0-9]*/*\n/confirm/*\n/node-copy/\n/maelstrom.toml\n/.measuring\n/.written\n/.gitignore\n",
     "/runs/\n",
     "/runs/\n/answer/\n/check-[0-9]*/\n/confirm/\n/.measuring\n",
     "# The working material and the reports of a sweep of bench-cli.\n\
@@ -19,7 +22,7 @@ const EARLIER_IGNORE_FILES: [&str; 3] = [
 const HEADING: &str = "# The working material of a sweep of bench-cli.";
 
 /// `git add answer` would fail if the folder itself were ignored.
-const PATTERNS: &str = "/runs/\n/answer/*\n/check-[0-9]*/*\n/confirm/*\n/node-copy/\n/maelstrom.toml\n/.measuring\n/.written\n";
+const PATTERNS: &str = "/runs/\n/answer/*\n/check-[0-9]*/*\n/confirm/*\n/node-copy/\n/maelstrom.toml\n/.node-files\n/.measuring\n/.written\n";
 
 /// A comment with which earlier releases ended the file.
 const MEASURED_HERE: &str = "# The sweep has run in this folder.\n";

@@ -121,10 +121,11 @@ fn file_name(file: &Path) -> String {
         .into_owned()
 }
 
-/// Reads the `sweep.toml` in `root`, without its table of attempts.
+/// Reads the `sweep.toml` in `root`, without its tables of attempts and of the node's files.
 pub(super) fn spec_table(root: &Path) -> anyhow::Result<Table> {
     let mut table: Table = read_toml_cached(&root.join(SPEC_FILE))?.unwrap_or_default();
     table.remove("attempts");
+    table.remove(super::node_files::TABLE);
     Ok(table)
 }
 

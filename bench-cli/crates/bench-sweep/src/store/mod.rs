@@ -18,6 +18,7 @@
 //! | `attempts.csv` | `replaced` |
 //! | `extension.toml`, which only earlier releases write | `stored_plan` |
 //! | `origin.toml`, `source.toml` | `origin` |
+//! | `[node_files]` in `sweep.toml`, `.node-files` | `node_files` |
 //! | `.measured` | `receipts` |
 //! | `.measuring`, `.leftovers/` | `session`; `.leftovers/removed/` belongs to `removal` |
 //! | `.gitignore` | `ignore` |
@@ -28,11 +29,11 @@
 //! | `maelstrom.toml`, `runs/`, `shards/`, `node-copy/` | `folder` |
 //!
 //! `reader` turns all of them into [`SweepRuns`](bench_analysis::SweepRuns). `integrity` checks that they belong
-//! together, `code` and `todays_code` tell which code they have measured, `defaults` what the next command may leave out,
+//! together, `code`, `node_files` and `todays_code` tell which code they have measured, `defaults` what the next command may leave out,
 //! `typed_here` which stored values may run, and `resume` which runs are left. `shrink` takes runs out of a sweep. The reports,
 //! the plots, `answer.json` and `best.patch` are derived from these files, by the crate `bench-cli`.
 
-pub use self::defaults::{compare_program, compare_source, read_defaults};
+pub use self::defaults::{compare_program, compare_source, measured_code, read_defaults};
 pub use self::gated::gated_sweep;
 pub use self::manifest::FOLDER as ANSWER_FOLDER;
 pub(crate) use self::reader::{add_unless_known, read_runs_in};
@@ -50,6 +51,7 @@ mod ignore;
 mod index;
 pub(crate) mod integrity;
 pub(crate) mod manifest;
+pub(crate) mod node_files;
 pub mod origin;
 mod own_columns;
 pub(crate) mod reader;

@@ -3,7 +3,6 @@
 
 use std::fs;
 use std::hash::Hasher as _;
-use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
@@ -13,18 +12,19 @@ use bench_data::spec::file::SPEC_FILE;
 use bench_data::spec::names::first_names;
 use bench_data::spec::shard::Shard;
 use bench_data::spec::{Node, SweepSpec};
-use bench_source::{Provenance, Source, loaded_files};
+use bench_source::{FileChange, NodeFiles, NodeFolder, Provenance, Source, loaded_files};
 use serde::{Deserialize, Serialize};
 use siphasher::sip::SipHasher13;
 
 use super::SweepFolder;
-use super::code::{Code, Sameness};
+use super::code::{Code, Program, Sameness};
 use super::folder::{
     CSV_FILE, ORIGIN_FILE, SHARDS_FOLDER, SOURCE_FILE, StoredSweep, build_in, files_in, read_toml,
     replace_file,
 };
 use super::integrity::has_files_of_other_sweep;
 use super::versions::Version;
+use super::{node_files, todays_code};
 
 /// The build and shard that produced a folder's runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,15 +40,22 @@ pub(crate) struct Origin {
     /// A digest of the node's script, if the node's program is an interpreter.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) script: Option<String>,
-    /// A digest of the user's files that the node imports or starts. `None` if it has none, and in files from earlier versions.
+    /// A digest of the user's files that the node is read to import or start, for comparison with an origin without
+    /// `files`. `None` if it has none, and in files from earlier versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) loaded: Option<String>,
+    /// A digest of the project's files that the first probe of a program has shown. Unlike `files`, it never changes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) used: Option<String>,
     /// The shard that the folder holds; `None` for an unsharded or merged sweep.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) shard: Option<Shard>,
     /// Whether the sweep was never divided into shards.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_whole: bool,
+    /// The files of the node. [`node_files`] says where they are stored.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) files: Option<NodeFiles>,
 }
 
 /// Hashes the contents of `programs`. Digests are stored, so the hash must be stable across Rust versions.
@@ -64,23 +71,13 @@ pub(crate) fn digest(programs: &[&Path]) -> anyhow::Result<String> {
 
 /// Like [`digest`], but much faster, and so for files that may be large.
 fn checksum(program: &Path) -> anyhow::Result<String> {
-    let mut file =
-        fs::File::open(program).with_context(|| format!("cannot read {}", program.display()))?;
-    let mut hasher = crc32fast::Hasher::new();
-    let mut buffer = vec![0; 1 << 16];
-    loop {
-        match file
-            .read(&mut buffer)
-            .with_context(|| format!("cannot read {}", program.display()))?
-        {
-            0 => return Ok(format!("{:08x}", hasher.finalize())),
-            length => hasher.update(&buffer[..length]),
-        }
-    }
+    let checksum = bench_source::checksum(program)
+        .with_context(|| format!("cannot read {}", program.display()))?;
+    Ok(format!("{checksum:08x}"))
 }
 
 /// Identifies the contents of `files` in one word.
-pub(crate) fn joint_checksum(files: &[PathBuf]) -> anyhow::Result<String> {
+fn joint_checksum(files: &[PathBuf]) -> anyhow::Result<String> {
     let mut digest = SipHasher13::new();
     for file in files {
         digest.write(checksum(file)?.as_bytes());
@@ -96,14 +93,11 @@ pub(crate) fn launch_text(spec: &SweepSpec) -> String {
         .map(|variable| format!("{variable}'").replacen('=', "='", 1))
         .collect();
     lines.push(spec.args.to_string());
-    lines.join(
-        "
-",
-    )
+    lines.join("\n")
 }
 
-fn digest_of_loaded(program: &Path, spec: &SweepSpec) -> anyhow::Result<Option<String>> {
-    let files = loaded_files(program, &launch_text(spec));
+fn digest_of_loaded(program: &Path, launch: &str) -> anyhow::Result<Option<String>> {
+    let files = loaded_files(program, launch, &[]).files;
     (!files.is_empty())
         .then(|| joint_checksum(&files))
         .transpose()
@@ -111,31 +105,36 @@ fn digest_of_loaded(program: &Path, spec: &SweepSpec) -> anyhow::Result<Option<S
 
 impl Origin {
     /// Creates the origin of an unsharded sweep of the user's node, by hashing the node, its script, and what these load.
-    pub(crate) fn of_node(
-        node: &Path,
-        script: Option<&Path>,
-        spec: &SweepSpec,
-    ) -> anyhow::Result<Origin> {
+    pub(crate) fn of_program(program: &Program) -> anyhow::Result<Origin> {
+        let script = program.script.as_deref();
         Ok(Origin {
             script: script.map(|script| digest(&[script])).transpose()?,
-            loaded: digest_of_loaded(script.unwrap_or(node), spec)?,
-            ..Origin::of_digest(digest(&[node])?)
+            loaded: digest_of_loaded(program.file(), &program.launch)?,
+            ..Origin::of_digest(digest(&[&program.executable])?)
         })
     }
 
     pub(crate) fn of_digest(build: String) -> Origin {
         Origin {
             node: Some(build.clone()),
-            script: None,
-            loaded: None,
             build,
-            shard: None,
             is_whole: true,
+            ..Origin::default()
+        }
+    }
+
+    /// Returns the origin of an unsharded sweep of the same node.
+    pub(crate) fn of_node_alone(self) -> Origin {
+        Origin {
+            script: self.script,
+            loaded: self.loaded,
+            used: self.used,
+            ..Origin::of_digest(self.node.unwrap_or(self.build))
         }
     }
 
     /// Creates the origin of a shard or a merged sweep, by hashing `bench_cli` and `node`. `node` is `None`
-    /// if runs start no process. For a user's node, `users` is the result of [`Origin::of_node`].
+    /// if runs start no process. For a user's node, `users` is the result of [`Origin::of_program`].
     pub(crate) fn of(
         bench_cli: &Path,
         node: Option<&Path>,
@@ -159,13 +158,22 @@ impl Origin {
 
     /// Like [`Origin::read`], but falls back on `sweep.toml`, which users commit without `origin.toml`.
     pub(crate) fn claimed(folder: &Path) -> anyhow::Result<Option<Origin>> {
-        Ok(Origin::read(folder)?.or_else(|| digest_in_spec(folder).map(Origin::from_node_digest)))
+        let in_spec = digest_in_spec(folder);
+        let mut origin =
+            Origin::read(folder)?.or_else(|| in_spec.clone().map(Origin::from_node_digest));
+        if let Some(origin) = &mut origin
+            && in_spec.is_some()
+            && origin.node_digest() == in_spec
+        {
+            origin.files = node_files::read(folder);
+        }
+        Ok(origin)
     }
 
-    /// Identifies the node in one word, as `NODE+SCRIPT/LOADED`. Returns `None` for shards and merged sweeps.
+    /// Identifies the node in one word, as `NODE+SCRIPT/LOADED~USED`. Returns `None` for shards and merged sweeps.
     pub(crate) fn node_digest(&self) -> Option<String> {
         let mut word = self.node.as_ref().unwrap_or(&self.build).clone();
-        for (separator, part) in [('+', &self.script), ('/', &self.loaded)] {
+        for (separator, part) in [('+', &self.script), ('/', &self.loaded), ('~', &self.used)] {
             if let Some(part) = part {
                 word = format!("{word}{separator}{part}");
             }
@@ -178,28 +186,55 @@ impl Origin {
             let part = word.split_off(word.find(separator)?);
             Some(part[1..].to_owned())
         };
-        let (loaded, script) = (split_off('/'), split_off('+'));
+        let (used, loaded, script) = (split_off('~'), split_off('/'), split_off('+'));
         Origin {
+            used,
             script,
             loaded,
             ..Origin::of_digest(word)
         }
     }
 
+    /// Names what differs between `program` and the measured node, for an origin without `files`. Returns `None` if
+    /// that is unknown.
+    pub(crate) fn changes_in_program(&self, program: &Program) -> Option<Vec<String>> {
+        let name = bench_source::shown(program.file()).display().to_string();
+        // The first releases hashed only the interpreter.
+        let is_comparable = self.script.is_some() == program.script.is_some();
+        if is_comparable
+            && let Some(edited) = self.edited_part(program.file(), &name, &program.launch)
+        {
+            return Some(vec![edited]);
+        }
+        let is_same = self.has_same_code(&Origin::of_program(program).ok()?)?;
+        Some(Vec::from_iter(
+            (!is_same).then(|| program.executable.display().to_string()),
+        ))
+    }
+
     /// Names what differs between the measured node and `file`, which is its script or else its program, and is called
     /// `name`. Returns `None` also if the file is not on this machine.
-    pub(crate) fn edited_part(&self, file: &Path, name: &str, spec: &SweepSpec) -> Option<String> {
+    pub(crate) fn edited_part(&self, file: &Path, name: &str, launch: &str) -> Option<String> {
         if *self.script.as_ref().or(self.node.as_ref())? != digest(&[file]).ok()? {
             return Some(name.to_owned());
         }
         let is_edited =
-            self.loaded.is_some() && self.loaded != digest_of_loaded(file, spec).ok()?;
+            self.loaded.is_some() && self.loaded != digest_of_loaded(file, launch).ok()?;
         is_edited.then(|| format!("a file that {name} loads"))
     }
 
     /// Writes `origin.toml` in `folder`, atomically.
     pub(crate) fn write(&self, folder: &Path) -> anyhow::Result<()> {
-        replace_file(&folder.join(ORIGIN_FILE), &toml::to_string(self)?)
+        let files = if self.is_whole {
+            None
+        } else {
+            self.files.as_ref().map(NodeFiles::in_project)
+        };
+        let stored = Origin {
+            files,
+            ..self.clone()
+        };
+        replace_file(&folder.join(ORIGIN_FILE), &toml::to_string(&stored)?)
     }
 
     /// Returns whether the runs in `folder`, whose origin this is, have measured `source`.
@@ -241,6 +276,18 @@ impl Origin {
 
     /// Returns whether both origins have the same build of the user's node, or `None` if that is unknown.
     pub(crate) fn has_same_code(&self, other: &Origin) -> Option<bool> {
+        if let (Some(own), Some(theirs)) = (&self.files, &other.files) {
+            // Each shard lists the files of its own runs and machine.
+            let may_differ = !self.is_whole || !other.is_whole;
+            let has_same_names = may_differ || own.is_part_of(theirs) || theirs.is_part_of(own);
+            let (own, theirs) = if may_differ {
+                (&own.in_project(), theirs)
+            } else {
+                (own, theirs)
+            };
+            return Some(has_same_names && own.agrees_with(theirs));
+        }
+
         // Earlier versions stored fewer digests, so each counts only if both origins have it.
         let is_same =
             |own: &Option<String>, other: &Option<String>| Some(own.as_ref()? == other.as_ref()?);
@@ -304,7 +351,13 @@ pub(crate) fn stored_provenance(folder: &Path) -> Option<Provenance> {
     })
 }
 
-/// Writes the `source.toml` of `folder`. Files that its runs may never have seen are not recorded as measured.
+/// Returns whether `source` has files that the runs in `folder`, of an earlier release, may never have seen.
+pub(crate) fn has_unchecked_files(source: &Source, folder: &Path) -> anyhow::Result<bool> {
+    Ok(Origin::read(folder)?
+        .is_some_and(|origin| !origin.unchecked_files(source, folder).is_empty()))
+}
+
+/// Writes the `source.toml` of `folder`.
 pub(crate) fn store_provenance(
     source: &Source,
     folder: &Path,
@@ -312,11 +365,6 @@ pub(crate) fn store_provenance(
 ) -> anyhow::Result<()> {
     let mut now = source.provenance();
     if has_runs {
-        if Origin::read(folder)?
-            .is_some_and(|origin| !origin.unchecked_files(source, folder).is_empty())
-        {
-            return Ok(());
-        }
         now.keep_ignoring(&stored_provenance(folder).unwrap_or_default());
     }
     super::receipts::add(folder, std::iter::once(now.digest()))?;
@@ -348,31 +396,32 @@ pub(crate) fn changed_files(folder: &Path, spec: &SweepSpec) -> Vec<String> {
         return Vec::new();
     }
     let Some(source) = build_in(folder).source else {
-        return Vec::from_iter(edited_program(folder, spec, program));
+        return todays_code::changes_in_program(folder, spec, program);
     };
     let Some(stored) = stored_provenance(folder) else {
         return Vec::new();
     };
     let places = source_places(folder, program, &stored);
+    let differences_in = |place: &Path| match node_files::read(folder) {
+        Some(files) => changes_for_report(&files, &NodeFolder::new(place, &source.vary)),
+        None => stored.differences_in(place, &source.vary),
+    };
     match places.iter().find(|place| stored.has_code_in(place)) {
-        Some(place) => stored.differences_in(place, &source.vary),
+        Some(place) => differences_in(place),
         // An earlier version is known to be of a node on this machine, whose files have since been renamed.
         None if Version::read(folder).is_some_and(|version| version.number.is_some()) => {
-            stored.differences_in(&places[0], &source.vary)
+            differences_in(&places[0])
         }
         None => Vec::new(),
     }
 }
 
-pub(crate) fn edited_program(folder: &Path, spec: &SweepSpec, program: &Path) -> Option<String> {
-    let stored = Origin::read(folder)
-        .ok()?
-        .filter(|origin| origin.script.is_none())?;
-    stored.edited_part(
-        &spec.start(folder).unwrap_or_default().join(program),
-        &spec.node.shown(),
-        spec,
-    )
+/// Hashes the listed `files` again, and describes those that differ.
+pub(super) fn changes_for_report(files: &NodeFiles, folder: &NodeFolder<'_>) -> Vec<String> {
+    let changes = files.changes(folder, &NodeFiles::default());
+    let mut described: Vec<String> = changes.iter().map(FileChange::for_report).collect();
+    described.dedup();
+    described
 }
 
 /// Returns a time by which the first run in `folder` had begun.
@@ -435,7 +484,7 @@ mod tests {
 
     #[test]
     fn the_word_in_a_spec_has_all_digests() {
-        for word in ["a", "a+b", "a/c", "a+b/c"] {
+        for word in ["a", "a+b", "a/c", "a+b/c", "a~d", "a+b/c~d"] {
             let origin = Origin::from_node_digest(word.to_owned());
             assert_eq!(origin.node.as_deref(), Some("a"));
             assert_eq!(origin.node_digest().unwrap(), word);

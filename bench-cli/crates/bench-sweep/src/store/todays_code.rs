@@ -7,11 +7,14 @@ use std::path::{Path, PathBuf};
 use bench_analysis::SweepRuns;
 use bench_data::spec::description::Build;
 use bench_data::spec::{Node, SweepSpec};
-use bench_source::{Profile, Provenance, Purpose, Recipe, Source, Trust};
+use bench_source::{NodeFolder, Profile, Provenance, Purpose, Recipe, Source, Trust};
 
 use super::folder::build_in;
 use super::integrity::has_files_of_other_sweep;
-use super::origin::{Origin, digest_in_spec, source_places, stored_provenance};
+use super::node_files;
+use super::origin::{
+    Origin, changes_for_report, digest_in_spec, launch_text, source_places, stored_provenance,
+};
 
 /// The node's source, as it is on this machine.
 enum Today {
@@ -36,7 +39,7 @@ pub fn compare_with_todays_code(runs: &mut SweepRuns, folder: &Path) {
 
     let build = build_in(folder);
     let Some(table) = &build.source else {
-        return runs.set_changed_files(&replaced_programs(folder, &spec, program));
+        return runs.set_changed_files(&changes_in_program(folder, &spec, program));
     };
     match find_source(runs, folder, &spec, program, &build) {
         Today::Absent => {}
@@ -98,13 +101,23 @@ fn find_source(
     let purpose = Purpose {
         challenge: spec.limits.last().and_then(|limits| limits.challenge),
         workload: runs.grid().first().map(|row| row.settings().workload),
+        ..Purpose::default()
     };
     let mut source = match Source::open(recipe, purpose, Profile::Release, Trust::default(), true) {
         Ok(source) => source,
         Err(error) if with_constants.is_some() => return Today::Unreadable(error),
         Err(_) => return Today::Absent,
     };
-    if source.select(&[], &table.vary).is_err() || !source.has_digest(&measured) {
+    if source.select(&[], &table.vary).is_err() {
+        return Today::Edited;
+    }
+    let is_same = match node_files::read(folder) {
+        Some(files) => {
+            changes_for_report(&files, &NodeFolder::of_source(&source, &table.vary)).is_empty()
+        }
+        None => source.has_digest(&measured),
+    };
+    if !is_same {
         return Today::Edited;
     }
 
@@ -115,8 +128,8 @@ fn find_source(
     )
 }
 
-/// Names the program of `--bin`, or the script that it interprets, if that is here and has been edited.
-pub(super) fn replaced_programs(folder: &Path, spec: &SweepSpec, program: &Path) -> Vec<String> {
+/// Names the files of the node of `--bin` that have changed, if its program is here.
+pub(super) fn changes_in_program(folder: &Path, spec: &SweepSpec, program: &Path) -> Vec<String> {
     let Ok(Some(origin)) = Origin::claimed(folder) else {
         return Vec::new();
     };
@@ -126,6 +139,12 @@ pub(super) fn replaced_programs(folder: &Path, spec: &SweepSpec, program: &Path)
         _ => vec![program.display().to_string()],
     };
 
-    let first = files.into_iter().find(|file| start.join(file).is_file());
-    Vec::from_iter(first.and_then(|file| origin.edited_part(&start.join(&file), &file, spec)))
+    let Some(file) = files.into_iter().find(|file| start.join(file).is_file()) else {
+        return Vec::new();
+    };
+    let path = start.join(&file);
+    match &origin.files {
+        Some(files) => changes_for_report(files, &NodeFolder::of_program(&path)),
+        None => Vec::from_iter(origin.edited_part(&path, &file, &launch_text(spec))),
+    }
 }

@@ -145,6 +145,7 @@ impl SearchArgs {
                 Purpose {
                     challenge: self.challenge.as_deref(),
                     workload: Some(search.settings.workload),
+                    ..Purpose::default()
                 },
             ),
             &self.trailing_args,

@@ -11,6 +11,7 @@ use super::Testbed;
 use crate::config::{DATA_VARIABLE, TestConfig};
 use crate::options::engine::ClockKind;
 use crate::program::is_in_runtime_cache;
+use crate::runner::used_files::UsedFiles;
 
 /// The most paths to remember for a node, which may make up new names in every run.
 const MAX_REMEMBERED: usize = 10_000;
@@ -20,8 +21,8 @@ const MAX_REMEMBERED: usize = 10_000;
 const FILE_CLOCK_TICK: Duration = Duration::from_millis(20);
 
 impl Testbed {
-    /// Returns the paths that the nodes have used, except in folders that are new in each attempt, and in caches.
-    fn lasting_paths(&self, spec: &TestConfig) -> Vec<(PathBuf, PathUse)> {
+    /// Returns the paths that the nodes have used, except in folders that are new in each attempt.
+    fn paths_outside_run(&self, spec: &TestConfig) -> Vec<(PathBuf, PathUse)> {
         let store = std::path::absolute(spec.directory.join("store")).ok();
         let own = self.directory.is_new().then(|| self.directory.path());
         let is_new = |path: &Path| {
@@ -30,8 +31,43 @@ impl Testbed {
                 .any(|new| path.starts_with(new))
         };
         let mut paths = self.machine.used_paths();
-        paths.retain(|(path, _)| !is_new(path) && !is_in_runtime_cache(path));
+        paths.retain(|(path, _)| !is_new(path));
         paths
+    }
+
+    /// Like [`Testbed::paths_outside_run`], without caches.
+    fn lasting_paths(&self, spec: &TestConfig) -> Vec<(PathBuf, PathUse)> {
+        let mut paths = self.paths_outside_run(spec);
+        paths.retain(|(path, _)| !is_in_runtime_cache(path));
+        paths
+    }
+
+    pub(in crate::runner) fn used_files(&self, spec: &TestConfig) -> UsedFiles {
+        let paths = self.paths_outside_run(spec);
+        // Renaming is not traced, but a file that is saved in that way has had a draft beside it.
+        let drafts = paths
+            .iter()
+            .filter(|(path, used)| used.is_written && !path.exists());
+        let folders_of_drafts: Vec<_> = drafts.map(|(path, _)| path.parent()).collect();
+        let run = std::path::absolute(&spec.directory).unwrap_or_default();
+
+        let mut files = UsedFiles::default();
+        for (path, used) in &paths {
+            if !used.is_read || path.starts_with(&run) || path.to_str().is_none() || !path.is_file()
+            {
+                continue;
+            }
+            let is_renamed = folders_of_drafts.contains(&path.parent())
+                && (used.before.is_none() || is_replaced(path, used));
+            let is_written = used.is_written || is_renamed;
+            if is_written {
+                files.written.insert(path.clone());
+            }
+            if !is_written || used.finder.is_some() {
+                files.found.insert(path.clone());
+            }
+        }
+        files
     }
 
     pub(super) fn remember_written_paths(&self, spec: &TestConfig) {

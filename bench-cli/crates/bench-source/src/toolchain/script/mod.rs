@@ -373,6 +373,10 @@ impl Toolchain for Script {
         true
     }
 
+    fn is_script(&self) -> bool {
+        true
+    }
+
     fn needs(&self) -> Needs {
         Needs {
             program: self.interpreter[0].rsplit('/').next().map(str::to_owned),

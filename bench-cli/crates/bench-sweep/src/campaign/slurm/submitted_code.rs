@@ -19,10 +19,11 @@ pub(super) fn record(folder: &Path, spec: &SweepSpec, options: &Options) -> anyh
     if spec.node == Node::Bundled {
         return Ok(());
     }
+    options.observe_node(spec)?;
     let now = options.todays_code(spec)?;
     for shard in files_in(&folder.join(SHARDS_FOLDER)) {
         ensure!(
-            !has_rows(&shard) || Code::read(&shard).compare(&now) != Sameness::Other,
+            !has_rows(&shard) || Code::read(&shard).compare_with_today(&now) != Sameness::Other,
             "the node has changed since the shard in {} began; runs of two builds are not one sweep\nUndo the change to \
              resume, or give another --out or --name",
             shard.display()
@@ -30,14 +31,14 @@ pub(super) fn record(folder: &Path, spec: &SweepSpec, options: &Options) -> anyh
     }
 
     let place = SlurmPaths(folder).slurm();
-    match now {
-        Code::Source(source) => {
-            Origin::of_digest(source.provenance().digest()).write(&place)?;
-            store_provenance(source, &place, false)
-        }
-        Code::Program(origin) => origin.write(&place),
-        Code::Measured { .. } | Code::Damaged => Ok(()),
+    let origin = options.kept_node.origin(&now.entry)?;
+    Origin {
+        is_whole: false,
+        ..origin
     }
+    .write(&place)?;
+    let source = options.kept_node.source();
+    source.map_or(Ok(()), |source| store_provenance(source, &place, false))
 }
 
 /// Fails if the shard of `options` belongs to a sweep that was submitted with other code.
@@ -47,7 +48,7 @@ pub(crate) fn ensure_unchanged(spec: &SweepSpec, options: &Options) -> anyhow::R
     };
     let place = SlurmPaths(folder).slurm();
     if Origin::read(&place)?.is_some()
-        && Code::read(&place).compare(&options.todays_code(spec)?) == Sameness::Other
+        && Code::read(&place).compare_with_today(&options.todays_code(spec)?) == Sameness::Other
     {
         bail!(
             "{} has changed since the sweep in {} was submitted, so this task measures nothing\nUndo the change and submit \

@@ -6,10 +6,13 @@
 //! ```
 
 mod checks;
+mod file_tracker;
 mod kept_node;
+mod observed_node;
 mod open_folder;
 mod options;
 mod pending_runs;
+mod pinned_node;
 mod recorder;
 mod same_node;
 mod scheduler;

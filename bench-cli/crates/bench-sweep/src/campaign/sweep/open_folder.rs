@@ -20,8 +20,10 @@ use super::same_node::has_measured;
 use super::{CSV_FILE, Existing, Options, RUNS_FOLDER, Runs, SHARDS_FOLDER};
 use crate::store::attempts_table::AttemptsTable;
 use crate::store::folder::Extras;
-use crate::store::origin::{Origin, store_provenance, stored_provenance};
-use crate::store::{folder, hide_from_git, receipts, removal, replaced, series_names, typed_here};
+use crate::store::origin::{Origin, has_unchecked_files, store_provenance, stored_provenance};
+use crate::store::{
+    folder, hide_from_git, node_files, receipts, removal, replaced, series_names, typed_here,
+};
 
 /// The folder of a sweep, locked against other writers and ready to take new rows.
 pub(super) struct OpenFolder {
@@ -127,29 +129,44 @@ impl OpenFolder {
             &self.pending.spec,
             &options.kept_node.build.clone().unwrap_or_default(),
         );
+        let has_runs = has_measured(directory, &self.records);
+        let own_files = Origin::claimed(directory)
+            .ok()
+            .flatten()
+            .and_then(|origin| origin.files);
         self.write_spec(is_whole_grid, options)?;
         if let Some(origin) = &self.pending.origin {
             origin.write(directory)?;
         }
+        // A new subfolder shares the list of its sweep.
+        let stored_files = if has_runs {
+            own_files
+        } else {
+            node_files::of_enclosing_sweep(directory)
+        };
 
         // A receipt records which node produced a row. It takes the node's digest from the two files written above, so
         // it must be added after them. Rows that an earlier release of bench-cli wrote get their receipts here.
         let source_digest = stored_provenance(directory).map(|stored| stored.digest());
-        let has_runs = has_measured(directory, &self.records);
         if has_runs {
             let of_rows = self.records.iter().map(receipts::fingerprint);
             receipts::add(directory, of_rows.chain(source_digest))?;
         }
-        // The old `source.toml` has its receipt by now. If the process crashes before replacing that file, the next
-        // command will therefore not mistake it for the description of other code.
-        if let Some(source) = options.kept_node.source() {
-            store_provenance(source, directory, has_runs)?;
-        }
-
         if self.pending.spec.backend().spawns_process() {
             hide_from_git(directory);
         }
-        Ok(())
+
+        // The old `source.toml` has its receipt by now. If the process crashes before replacing that file, the next
+        // command will therefore not mistake it for the description of other code.
+        if let Some(source) = options.kept_node.source() {
+            // Files that the runs may never have seen are not recorded as measured.
+            if has_runs && stored_files.is_none() && has_unchecked_files(source, directory)? {
+                return Ok(());
+            }
+            store_provenance(source, directory, has_runs)?;
+        }
+
+        options.join_node_files(&self.pending.spec, stored_files)
     }
 
     /// Replaces `sweep.toml`, and carries over what the old file says about the build and about earlier attempts.
@@ -208,19 +225,11 @@ fn create_directory(options: &Options) -> anyhow::Result<()> {
     })
 }
 
-/// Copies the program of `--bin` into the folder, so that all runs use one build even if the user rebuilds it meanwhile.
+/// Pins the user's node, so that all runs use one build even if the user rebuilds it meanwhile.
 fn keep_node(spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
-    if spec.node == Node::Bundled || options.kept_node.source().is_some() {
-        return Ok(());
-    }
-    let node = options
-        .programs
-        .unchecked_node_command(&spec.first_run()?)?;
-    options.kept_node.keep(
-        &node,
-        &crate::store::origin::launch_text(spec),
-        &options.directory,
-    )
+    options.observe_node(spec)?;
+    options.kept_node.keep_copy(&options.directory);
+    Ok(())
 }
 
 /// Opens `latencies.csv`. Only plots need that file, so the sweep goes on without it, unless the disk is full.

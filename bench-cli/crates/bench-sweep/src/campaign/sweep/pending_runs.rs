@@ -9,7 +9,7 @@ use bench_data::record::csv_file::{self, Rows};
 use bench_data::spec::{MAX_RUNS, RunSpec, SweepSpec, compatibility};
 
 use super::open_folder::ensure_usable_folder;
-use super::same_node::{check_node, origin_of_source};
+use super::same_node::{check_node, ensure_same_source};
 use super::siblings::recorded_by_siblings;
 use super::{CSV_FILE, CannotResume, Existing, Options, Runs};
 use crate::store::integrity::Flaw;
@@ -87,10 +87,9 @@ impl PendingRuns {
     ) -> anyhow::Result<PendingRuns> {
         let stored_spec = spec_to_resume(options)?;
         // An edit of the source can change the spec too, so it is reported before any difference of the specs.
-        let source = options.kept_node.source();
-        let source_origin = source
-            .map(|source| origin_of_source(source, options, records))
-            .transpose()?;
+        if let Some(source) = options.kept_node.source() {
+            ensure_same_source(source, options, records)?;
+        }
 
         let ExtendedSpec {
             spec,
@@ -104,7 +103,7 @@ impl PendingRuns {
         let done_by_siblings = resume::ended_runs(&of_siblings, retries_failed);
         wanted_runs.retain(|run| !done_by_siblings.contains_key(&run.identity()));
 
-        let origin = check_node(&spec, source_origin, records, options)?;
+        let origin = check_node(&spec, records, options)?;
 
         let planned = wanted_runs.len();
         let done = resume::remaining(wanted_runs.clone(), records, retries_failed).done;

@@ -21,7 +21,7 @@ use bench_runner::store::verdict::{Outcome as RunOutcome, StoredVerdict};
 
 use super::scheduler::{Completed, Job};
 use super::stopping::{EarlyStop, StoppingRule};
-use super::{Event, Observer, Options, kept_node, space};
+use super::{Event, Observer, Options, observed_node, space};
 use crate::engine::EngineResult;
 use crate::engine::child::{LOG_FILE, latest_store};
 use crate::store::resume::ensure_not_rebuilt;
@@ -151,6 +151,7 @@ impl<O: Observer> Recorder<'_, O> {
             file.append(std::slice::from_ref(&record))?;
         }
         if job.run.node != Node::Bundled {
+            self.options.update_node_files()?;
             receipts::add_rows(&self.options.directory, std::slice::from_ref(&record))?;
         }
         let is_repeated = !self.saved.insert(index);
@@ -215,13 +216,13 @@ impl<O: Observer> Recorder<'_, O> {
         // program that the user supplies is checked for a rebuild.
         let is_users_program =
             job.run.node != Node::Bundled && self.options.kept_node.source().is_none();
-        let program = kept_node::script(&job.node).unwrap_or_else(|| job.node.bin.clone());
+        let program = observed_node::script(&job.node).unwrap_or(&job.node.bin);
         if !earlier.is_result() {
             RetryReason::NoResult
         } else if earlier.is_ok() && earlier.is_late() {
             RetryReason::Late
         } else if is_users_program
-            && ensure_not_rebuilt(&program, std::slice::from_ref(earlier), false).is_err()
+            && ensure_not_rebuilt(program, std::slice::from_ref(earlier), false).is_err()
         {
             RetryReason::Rebuilt
         } else {

@@ -13,7 +13,7 @@ use super::{CSV_FILE, Options, stopping};
 use crate::store::code::{Code, Sameness};
 use crate::store::folder::{self, has_runs};
 use crate::store::integrity::entries_that_complete;
-use crate::store::origin::{Origin, edited_program, stored_provenance};
+use crate::store::origin::Origin;
 use crate::store::versions::history::{is_varied_by_only_one, settings_that_differ};
 use crate::store::versions::relocation::{discard, ensure_movable};
 use crate::store::versions::{Flaw, History, IsReport, Lock, Member, Relocation, Version};
@@ -409,24 +409,13 @@ impl WantedRuns<'_> {
         }
 
         let now = self.options.todays_code(self.spec)?;
-        let sameness = Code::read(directory).compare(&now);
+        let sameness = Code::read(directory).compare_with_today(&now);
         Ok((sameness != Sameness::Unknown).then_some(sameness == Sameness::Same))
     }
 
     fn changed_files(&self, directory: &Path) -> Vec<String> {
-        match (
-            self.options.kept_node.source(),
-            stored_provenance(directory),
-        ) {
-            (Some(source), Some(stored)) => stored.differences(&source.provenance()),
-            (Some(_), None) => Vec::new(),
-            (None, _) => {
-                let edited = match &self.spec.node {
-                    Node::Program(program) => edited_program(directory, self.spec, program),
-                    Node::Bundled => None,
-                };
-                vec![edited.unwrap_or_else(|| self.spec.node.shown())]
-            }
-        }
+        let today = self.options.todays_code(self.spec).ok();
+        let changes = today.and_then(|today| Code::read(directory).changes(&today));
+        changes.unwrap_or_default()
     }
 }

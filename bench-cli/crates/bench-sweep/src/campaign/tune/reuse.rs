@@ -15,9 +15,9 @@ use crate::campaign::answer::batches;
 use crate::campaign::answer::waves::Planning as _;
 use crate::campaign::sweep::wave_folders::Preflight;
 use crate::campaign::sweep::{self, CSV_FILE, Event, Existing, Observer, StoredSweep};
+use crate::store::code::{Code, Sameness};
 use crate::store::folder::relocate_log;
 use crate::store::integrity::Flaw;
-use crate::store::origin::Origin;
 use crate::store::{attempts_table, read_runs, receipts};
 
 impl Search {
@@ -94,12 +94,8 @@ impl Search {
                 .iter()
                 .all(|record| record.measured.bench_version == env!("CARGO_PKG_VERSION")));
         }
-        let origins = Origin::read(folder)?.zip(Origin::read(&self.options.directory)?);
-        let source = self.options.kept_node.source();
-        Ok(origins.is_some_and(|(before, now)| {
-            before.has_same_code(&now) == Some(true)
-                || source.is_some_and(|source| before.is_of(source, folder))
-        }))
+        let today = self.options.todays_code(&self.request().spec)?;
+        Ok(Code::read(folder).compare_with_today(&today) == Sameness::Same)
     }
 
     /// Appends to the search's CSV those `records` that it does not contain yet. Returns all of `records` as

@@ -10,7 +10,7 @@ use bench_data::spec::parameter::RUN_LENGTH;
 use bench_source::Source;
 
 use super::{Flaw, IsReport, Relocation, Version, unmarked};
-use crate::store::code::{Code, Sameness};
+use crate::store::code::{Code, Sameness, TodaysCode};
 use crate::store::folder::{self, has_runs};
 
 /// A sweep's folder, and the versions before it.
@@ -314,7 +314,7 @@ pub(crate) fn has_measured_source(folder: &Path, source: &mut Source) -> Option<
     if source.select(&[], &table.vary).is_err() {
         return Some(false);
     }
-    let sameness = Code::read(folder).compare(&Code::Source(source));
+    let sameness = Code::read(folder).compare_with_today(&TodaysCode::of_source(source));
     (sameness != Sameness::Unknown).then_some(sameness == Sameness::Same)
 }
 
@@ -326,7 +326,7 @@ fn is_of_source(folder: &Path, source: &mut Source) -> bool {
 struct Measurement<'a> {
     folder: &'a Path,
     spec: Option<SweepSpec>,
-    code: Code<'static>,
+    code: Code,
     has_rows: bool,
 }
 

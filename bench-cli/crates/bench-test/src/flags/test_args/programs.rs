@@ -55,6 +55,7 @@ impl Programs {
             .iter()
             .all(|challenge| purpose_of(challenge).workload == Some(workload));
         let purpose = Purpose {
+            measured: &[],
             challenge: if let [only] = challenges {
                 Some(only.name)
             } else {
@@ -135,6 +136,7 @@ fn purpose_of(challenge: &Challenge) -> Purpose<'static> {
     Purpose {
         challenge: Some(challenge.name),
         workload: Some(challenge.stages[0].settings().workload),
+        ..Purpose::default()
     }
 }
 

@@ -181,9 +181,19 @@ impl Kernel {
         process.trap_action = None;
         self.trace_image(pid);
         self.load_breakpoints(pid)?;
+
+        let executable = std::fs::read_link(format!("/proc/{pid}/exe")).ok();
+        if let Some(path) = executable.clone() {
+            // The kernel has opened this file, so no traced call names it.
+            self.options.machine.use_path(
+                path,
+                None,
+                self.options.index,
+                crate::paths::Intent::LOOK,
+            );
+        }
         let startup = self.options.startup_time.as_ref().and_then(|startup_time| {
-            let executable = std::fs::read_link(format!("/proc/{pid}/exe")).ok()?;
-            Some(startup_time(&executable, self.stdio.has_written_stdout).as_nanos() as u64)
+            Some(startup_time(&executable?, self.stdio.has_written_stdout).as_nanos() as u64)
         });
         match startup {
             Some(startup @ 1..) => self.enqueue(pid, State::Starting, self.clock.now() + startup),

@@ -95,7 +95,7 @@ pub(super) trait Events {
     fn node(&mut self, index: usize, job: &Job) -> anyhow::Result<NodeCommand>;
 
     /// Returns whether all nodes of a finished run came from one build. If not, the run is repeated.
-    fn is_of_one_build(&mut self, index: usize, is_ok: bool) -> bool;
+    fn is_of_one_build(&mut self, index: usize, job: &Job, is_ok: bool) -> bool;
 
     /// Frees a run's directory for its next attempt. The files of a failed attempt move aside, and no row names the others.
     fn vacate_directory(&mut self, _index: usize, _job: &Job) -> anyhow::Result<()> {

@@ -147,7 +147,7 @@ impl Events for Swept {
         Ok(job.node.clone())
     }
 
-    fn is_of_one_build(&mut self, _: usize, _: bool) -> bool {
+    fn is_of_one_build(&mut self, _: usize, _: &Job, _: bool) -> bool {
         true
     }
 

@@ -41,7 +41,7 @@ impl<E: Execute> Scheduler<'_, E> {
         // Check before the result is recorded, so that a full disk is not stored as a failure of the node.
         self.ensure_disk_has_space(job, status)?;
 
-        let retry_reason = if !events.is_of_one_build(started.index, status == Status::Ok) {
+        let retry_reason = if !events.is_of_one_build(started.index, job, status == Status::Ok) {
             Some(RetryReason::Rebuilt)
         } else if finished.outcome.is_transient() {
             Some(RetryReason::NoResult)

@@ -147,7 +147,7 @@ impl Events for Log {
         Ok(job.node.clone())
     }
 
-    fn is_of_one_build(&mut self, index: usize, _: bool) -> bool {
+    fn is_of_one_build(&mut self, index: usize, _: &Job, _: bool) -> bool {
         std::mem::take(&mut self.mixed) != Some(index)
     }
 

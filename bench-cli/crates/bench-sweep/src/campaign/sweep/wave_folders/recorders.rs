@@ -100,11 +100,11 @@ impl<O: Observer> Events for Recorders<'_, O> {
         self.recorder_of(index).node(index, job)
     }
 
-    fn is_of_one_build(&mut self, index: usize, is_ok: bool) -> bool {
+    fn is_of_one_build(&mut self, index: usize, job: &Job, is_ok: bool) -> bool {
         self.recorder_of(index)
             .options
             .kept_node
-            .was_one_build(index, is_ok)
+            .end_run(index, &job.directory, is_ok)
     }
 
     fn vacate_directory(&mut self, index: usize, job: &Job) -> anyhow::Result<()> {
