@@ -216,6 +216,7 @@ impl DescriptionArgs {
     ) -> anyhow::Result<TypedCommand> {
         let mut description = self.merged(settings, limits, build)?;
         description.file.engine = self.engine.named().or(description.file.engine);
+        resumed.respell_paths(&mut description);
         Ok(TypedCommand {
             engine: description.file.engine,
             description,

@@ -136,7 +136,7 @@ impl SweepSpec {
         };
         match &self.source {
             Some(source) => source.program_flags().into_iter().map(Vec::from).collect(),
-            None => vec![shell::path_flag("--bin", program)],
+            None => vec![vec!["--bin".to_owned(), shell::path_argument(program)]],
         }
     }
 

@@ -23,14 +23,6 @@ pub fn path_argument(path: impl AsRef<Path>) -> String {
     }
 }
 
-/// Returns the words that give `flag` exactly this `path`. A sweep would take one with `./` for another node.
-pub fn path_flag(flag: &str, path: &Path) -> Vec<String> {
-    match path.display().to_string() {
-        path if path.starts_with('-') => vec![format!("{flag}={path}")],
-        path => vec![flag.to_owned(), path],
-    }
-}
-
 /// Turns a path into an argument, and quotes it for a shell if necessary.
 pub fn path(path: &Path) -> String {
     quote(&path_argument(path)).into_owned()

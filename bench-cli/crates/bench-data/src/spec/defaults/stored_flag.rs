@@ -146,9 +146,9 @@ impl StoredFlag {
     pub(crate) fn words(&self) -> Vec<String> {
         let flag = |name: &str, value: String| vec![format!("--{name}"), value];
         match self {
-            StoredFlag::Source(path) => shell::path_flag("--source", path),
+            StoredFlag::Source(path) => vec!["--source".to_owned(), shell::path_argument(path)],
             StoredFlag::Build(command) => flag("build", command.clone()),
-            StoredFlag::BuiltProgram(path) => shell::path_flag("--bin", path),
+            StoredFlag::BuiltProgram(path) => vec!["--bin".to_owned(), shell::path_argument(path)],
             StoredFlag::Strategies(values) => list_flag(&Parameter::Strategy, values),
             StoredFlag::Arguments(arguments) => flag("node-args", arguments.to_string()),
             StoredFlag::Variable(variable) => flag("node-env", variable.to_string()),
