@@ -19,6 +19,8 @@ mod interruption_table;
 mod large;
 mod laws;
 #[cfg(simulated)]
+mod layouts;
+#[cfg(simulated)]
 mod loaded_code;
 #[cfg(simulated)]
 mod maelstrom_script;
