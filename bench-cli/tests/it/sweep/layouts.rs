@@ -211,6 +211,22 @@ fn no_committed_file_names_a_file_outside_and_a_reader_starts_nothing() {
 }
 
 #[test]
+fn confirming_an_edited_node_does_not_vouch_for_the_old_rows() {
+    let project = Project::new(WITH_FILE_OUTSIDE);
+    let sweep = || {
+        project.bench(&format!(
+            "{SWEEP} --engine simulated --bin ./run --runs 3 --max-latency 5000"
+        ))
+    };
+    assert_eq!(sweep().0, 0);
+
+    project.shell("write ../private-vars FACTOR=4");
+    project.bench("confirm results/mine --engine simulated");
+    assert_eq!(sweep().0, 3);
+    assert!(project.path("results/mine.v1/confirm/sweep.csv").exists());
+}
+
+#[test]
 fn a_folder_without_a_list_resumes_and_gains_one() {
     let project = Project::new(WITH_FILE_OUTSIDE);
     let sweep = || project.bench(&format!("{SWEEP} --engine simulated --bin ./run"));

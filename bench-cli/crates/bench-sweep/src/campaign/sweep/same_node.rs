@@ -14,7 +14,7 @@ use crate::campaign::slurm::submitted_code;
 use crate::store::code::{Code, Entry, Sameness, TodaysCode};
 use crate::store::folder::has_runs_of_answer;
 use crate::store::node_files::enclosing_sweep;
-use crate::store::origin::Origin;
+use crate::store::origin::{Origin, digest_in_spec};
 use crate::store::resume;
 
 /// Fails if the user's node has changed since it made `records`. A node that is built from a source has been checked
@@ -137,13 +137,21 @@ fn origin_for_new_runs(
     let measured =
         folders.find(|folder| Code::read(folder).compare_with_today(today) == Sameness::Same);
 
-    match measured.and_then(|folder| Origin::claimed(&folder).ok()?) {
-        Some(stored) => Ok(Origin {
+    if let Some(stored) = measured.and_then(|folder| Origin::claimed(&folder).ok()?) {
+        return Ok(Origin {
             files: options.kept_node.files(),
             ..stored.of_node_alone()
-        }),
-        None => options.kept_node.origin(&today.entry),
+        });
     }
+
+    // `confirm` may measure a node whose edited file is in no digest. It must not share the list of its sweep.
+    let mut origin = options.kept_node.origin(&today.entry)?;
+    if origin.files.is_some()
+        && enclosing_sweep(directory).and_then(digest_in_spec) == origin.node_digest()
+    {
+        origin.used = Some(origin.used.unwrap_or_default() + "-edited");
+    }
+    Ok(origin)
 }
 
 /// Returns whether the folder has any run, either among the `rows` of its grid or in its subfolder `answer`.
