@@ -242,7 +242,7 @@ fn slow_a_changed_constant_is_gated_at_its_own_value_and_a_changed_data_file_end
     for (out, seconds) in [("base", 0.3), ("slower", 1.5), ("faster", 0.15)] {
         fs::write(
             place.path("tuning.py"),
-            format!("RESEND_AFTER = 2.0\nWINDOW = {seconds}\nFILE = 'config.json'\n"),
+            format!("RESEND_AFTER = 2.0\nWINDOW = {seconds}\nopen(__file__[:-9] + 'config.json').read()\n"),
         )
         .unwrap();
         says(&place, &sweep(out), 0, "your unmodified code");

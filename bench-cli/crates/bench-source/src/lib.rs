@@ -260,6 +260,14 @@ impl Source {
         self.project.code.iter().map(PathBuf::as_path)
     }
 
+    /// Lists the files that the strings in the code name, and that the node may therefore open.
+    pub fn files_named_in_code(&self) -> Vec<PathBuf> {
+        let snapshot = &self.project.snapshot;
+        self.code_files()
+            .flat_map(|file| snapshot.named_by(file))
+            .collect()
+    }
+
     /// Returns the program's name.
     pub fn name(&self) -> &str {
         &self.project.name

@@ -7,7 +7,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, built_node, called, records, seeded, stderr};
+use crate::common::{Place, built_node, called, fake, records, seeded, stderr};
 
 const SWEEP: &str = "sweep --seed 1 --no-plots --node-count 2 --rate 20 --time-limit 3 --runs 1 --batch-timeout 300 \
                      --name mine --fail-if 'stable_max_ms > 800'";
@@ -224,6 +224,31 @@ fn confirming_an_edited_node_does_not_vouch_for_the_old_rows() {
     project.bench("confirm results/mine --engine simulated");
     assert_eq!(sweep().0, 3);
     assert!(project.path("results/mine.v1/confirm/sweep.csv").exists());
+}
+
+#[test]
+fn under_maelstrom_an_import_counts_although_no_probe_has_reached_it() {
+    let project = Project::new(
+        r#"write lazy.py ''; write conf.json 1; script run 'exec "$(dirname "$0")"/*.node'
+           python a.node 'if len(sys.argv) > 5: import lazy' 'FACTOR = json.load(open(HERE + "/conf.json"))' "$START_PY"; mv a.node a.py; ln -s a.py a.node"#,
+    );
+    let sweep = format!(
+        "sweep --maelstrom {:?} --bin ./run --batch-timeout 100 --runs 1 --no-plots --name mine",
+        fake()
+    );
+    assert_eq!(project.bench(&sweep).0, 0);
+    project.shell(HARMLESS_CHANGES);
+    assert!(project.bench(&sweep).1.contains("nothing to measure"));
+
+    for file in ["lazy.py", "conf.json"] {
+        project.shell(&format!("write {file} 2"));
+        assert!(
+            project
+                .bench(&sweep)
+                .1
+                .contains(&format!("the node has changed ({file})"))
+        );
+    }
 }
 
 #[test]

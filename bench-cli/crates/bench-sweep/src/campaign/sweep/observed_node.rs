@@ -140,7 +140,7 @@ impl Options {
         self.kept_node.with_pinned(|pinned, folder| match &stored {
             Some(stored) => pinned.tracker.add_stored(folder, stored),
             None if spec.engine == EngineKind::Simulated => {}
-            None => pinned.add_unseen_files(folder, &settings),
+            None => pinned.add_unseen_files(folder, self.kept_node.source(), &settings),
         });
         self.store_node_files()
     }

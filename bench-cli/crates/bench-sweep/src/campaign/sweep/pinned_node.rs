@@ -18,7 +18,7 @@ use bench_runner::options::shell;
 use bench_runner::program::is_native;
 use bench_runner::runner::probe::{self, Observation};
 use bench_runner::runner::used_files::UsedFiles;
-use bench_source::{FileChange, NodeFiles, NodeFolder, loaded_files};
+use bench_source::{FileChange, NodeFiles, NodeFolder, Source, loaded_files};
 
 use super::file_tracker::FileTracker;
 use crate::store::code::{Probe, Program};
@@ -119,7 +119,12 @@ impl PinnedNode {
     }
 
     /// Adds the files that only a whole run may use, for a sweep whose own runs cannot be observed.
-    pub(super) fn add_unseen_files(&mut self, folder: &NodeFolder<'_>, settings: &Settings) {
+    pub(super) fn add_unseen_files(
+        &mut self,
+        folder: &NodeFolder<'_>,
+        source: Option<&Source>,
+        settings: &Settings,
+    ) {
         let Some(node) = self.traced.take() else {
             return;
         };
@@ -136,16 +141,17 @@ impl PinnedNode {
             self.tracker.add_used(folder, &observation.files);
         }
 
+        let mut named = source.map(Source::files_named_in_code).unwrap_or_default();
         if let Some(program) = &self.program {
             let names = self.tracker.files.inputs().map(|(name, _)| name);
             let scripts =
                 names.filter(|name| name.is_relative() && NodeFolder::is_source_code(name));
             let scripts: Vec<PathBuf> = scripts.map(|name| folder.path_of(name)).collect();
-            let loaded = loaded_files(program.file(), &launch_of(&node), &scripts);
-            for name in loaded.files.iter().filter_map(|file| folder.name_of(file)) {
-                if !self.tracker.files.contains(&name) {
-                    self.tracker.add(folder, &name);
-                }
+            named.extend(loaded_files(program.file(), &launch_of(&node), &scripts).files);
+        }
+        for name in named.iter().filter_map(|file| folder.name_of(file)) {
+            if !self.tracker.files.contains(&name) {
+                self.tracker.add(folder, &name);
             }
         }
     }
