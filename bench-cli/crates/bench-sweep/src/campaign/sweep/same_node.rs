@@ -86,15 +86,21 @@ fn ensure_same_program(
         return Ok(());
     }
 
-    match Code::read(&options.directory).changes(today) {
-        Some(changes) if changes.is_empty() => Ok(()),
-        Some(changes) => bail!(
+    let changes = Code::read(&options.directory).changes(today);
+    if changes.as_ref().is_some_and(Vec::is_empty) {
+        return Ok(());
+    }
+
+    // This error also says when the program was built. In a folder without digests, only that time tells.
+    resume::ensure_not_rebuilt(program.file(), records, retries_failed)?;
+    if let Some(changes) = changes {
+        bail!(
             "the node has changed since its first run ({}); runs of two builds are not one sweep\nUndo the change to \
              resume, or give another --out or --name",
             first_names(&changes, 3)
-        ),
-        None => resume::ensure_not_rebuilt(program.file(), records, retries_failed),
+        );
     }
+    Ok(())
 }
 
 /// Fails if the folder's `records` have measured another source than `source`.
