@@ -21,7 +21,7 @@ const WORKLOADS: [(&str, &str); 6] = [
 pub struct Purpose<'a> {
     pub challenge: Option<&'a str>,
     pub workload: Option<WorkloadKind>,
-    /// The canonical paths of the code that a resumed sweep has measured. It keeps its program, whatever others there are.
+    /// The canonical paths of the code that a resumed sweep measured, so that the same program is chosen again.
     pub measured: &'a [PathBuf],
 }
 

@@ -129,8 +129,8 @@ pub(crate) struct Commands {
 }
 
 impl Commands {
-    /// Derives the commands from the typed one, whose output folder is `directory`. It has `inherited` flags from that
-    /// folder, which a new folder lacks.
+    /// Derives the commands from the typed one, whose output folder is `directory`. `inherited` holds the flags that
+    /// were read from that folder; a command for a new folder must spell them out.
     pub fn new(directory: &Path, inherited: Vec<String>) -> Commands {
         Commands {
             resume: resume(typed(), directory),

@@ -22,7 +22,7 @@ use super::{SweepArgs, shrink};
 /// A list of only new timeouts, which adds to those of the stored sweep.
 pub(super) struct Addition {
     directory: PathBuf,
-    /// The stored timeouts that the list lacks.
+    /// The timeouts of the stored sweep that are not in the typed list.
     stored: Vec<Choice>,
     /// Whether the sweep has the listed timeouts already, since the command is repeated.
     is_repeated: bool,

@@ -34,7 +34,7 @@ pub(super) enum Size {
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Outcome<'a> {
     Confirmed,
-    /// The runs are too close to a limit for their number.
+    /// The results are so close to a limit that more runs are needed to decide.
     TooFewRuns,
     /// The runs would confirm the configuration, but a [rare delay](RareDelays) asks for more.
     TooFewCleanRuns,

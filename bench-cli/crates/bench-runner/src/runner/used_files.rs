@@ -12,9 +12,9 @@ const FILE: &str = "used-files.json";
 /// Regular files outside the run's own folders, by the absolute paths that the nodes gave.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UsedFiles {
-    /// Those that were there before the run, and that a node has opened, executed or called `stat` on.
+    /// Files that existed before the run, and that a node opened, executed or called `stat` on.
     pub found: BTreeSet<PathBuf>,
-    /// Those that a node has written and also looked for. One that it only writes cannot change what it does.
+    /// Files that a node both wrote and looked up. A write-only file cannot affect the node's behaviour.
     pub written: BTreeSet<PathBuf>,
 }
 

@@ -174,7 +174,7 @@ impl PinnedNode {
     /// Returns the program to start in place of `original`. If `run` is given, notes its start for [`PinnedNode::end_run`].
     ///
     /// # Errors
-    /// If a file of the node has changed, and there is no copy.
+    /// If a file of the node has changed, and no saved copy of the original program can run instead.
     pub(super) fn current(
         &mut self,
         folder: &NodeFolder<'_>,

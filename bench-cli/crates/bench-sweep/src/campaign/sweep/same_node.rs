@@ -38,7 +38,7 @@ pub(super) fn check_node(
     let stored = Origin::claimed(directory)?;
     let is_empty = !has_measured(directory, records);
     let is_whole = options.shard.is_none() && stored.as_ref().is_none_or(|stored| stored.is_whole);
-    // An upgrade should not cost the user a sweep. Each row tells the revision of the bundled node.
+    // Skip the bundled node, so that a sweep resumes after an upgrade. Each row records the node's revision.
     let mut of_users_node = None;
     if spec.node != Node::Bundled {
         let today = options.todays_code(spec)?;

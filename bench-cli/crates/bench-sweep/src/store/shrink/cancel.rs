@@ -62,7 +62,7 @@ pub fn note_list(directory: &Path, wanted: &SweepSpec) -> anyhow::Result<()> {
     attempts_table::set_added_timeouts(directory, added)
 }
 
-/// Stores that the typed timeouts of `wanted` were an addition to those of the version before.
+/// Records that the timeouts of `wanted` extend the previous version's grid, and do not replace it.
 ///
 /// # Errors
 /// If `sweep.toml` cannot be read or written.
