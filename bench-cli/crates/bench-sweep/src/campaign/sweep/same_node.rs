@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use anyhow::bail;
+use anyhow::{anyhow, bail};
 use bench_data::record::RunRecord;
 use bench_data::spec::names::first_names;
 use bench_data::spec::{Node, SweepSpec};
@@ -94,11 +94,7 @@ fn ensure_same_program(
     // This error also says when the program was built. In a folder without digests, only that time tells.
     resume::ensure_not_rebuilt(program.file(), records, retries_failed)?;
     if let Some(changes) = changes {
-        bail!(
-            "the node has changed since its first run ({}); runs of two builds are not one sweep\nUndo the change to \
-             resume, or give another --out or --name",
-            first_names(&changes, 3)
-        );
+        return Err(changed_since_first_run("the node", &changes));
     }
     Ok(())
 }
@@ -114,13 +110,17 @@ pub(super) fn ensure_same_source(
         && let Some(changes) = Code::read(&options.directory).changes(&today)
         && !changes.is_empty()
     {
-        bail!(
-            "the node's source has changed since its first run ({}); runs of two builds are not one sweep\nUndo the \
-             change to resume, or give another --out or --name",
-            first_names(&changes, 3)
-        );
+        return Err(changed_since_first_run("the node's source", &changes));
     }
     Ok(())
+}
+
+fn changed_since_first_run(subject: &str, changes: &[String]) -> anyhow::Error {
+    anyhow!(
+        "{subject} has changed since its first run ({}); runs of two builds are not one sweep\nUndo the change to \
+         resume, or give another --out or --name",
+        first_names(changes, 3)
+    )
 }
 
 /// Returns the origin for new runs of the node of `today`. If the sweep, or another of its shards, has measured that
