@@ -195,7 +195,7 @@ fn summary(case: &Case, finished: &SimulatedRun) -> String {
         seed,
         ..
     } = case;
-    let metrics = finished.metrics(settings);
+    let metrics = finished.metrics(settings, Some(config.batch_timeout));
     let mut lines = vec![format!(
         "{}, batch timeout {} ms, {}, seed {seed}: {}",
         config.strategy.name(),

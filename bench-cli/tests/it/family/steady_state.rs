@@ -32,7 +32,14 @@ fn slopes(design: Design, node_count: usize, seconds: u64) -> [f64; 2] {
                 seed,
                 Files::default(),
             );
-            let result = stand_in::measure(&settings, run.history, &run.journal, run.counts, None);
+            let result = stand_in::measure(
+                &settings,
+                timers.own,
+                run.history,
+                &run.journal,
+                run.counts,
+                None,
+            );
 
             let metrics = result.outcome.metrics().unwrap();
             let point =

@@ -100,7 +100,14 @@ impl Engine {
             run.seed.unwrap(),
             files,
         );
-        stand_in::measure(&run.settings, history, &journal, counts, message_count)
+        stand_in::measure(
+            &run.settings,
+            run.batch_timeout,
+            history,
+            &journal,
+            counts,
+            message_count,
+        )
     }
 
     fn serve(&self, request: &RunRequest) -> EngineResult {

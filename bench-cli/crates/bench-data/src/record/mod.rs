@@ -41,7 +41,7 @@ use std::time::Duration;
 pub use all_runs::ALL_RUNS_FILE;
 pub use bench_harness::checker::Validity;
 use bench_harness::checker::operation_latencies;
-use bench_harness::checker::set_full::Quantiles;
+use bench_harness::checker::set_full::{Quantiles, steady_state};
 use bench_harness::history::History;
 use bench_harness::named;
 use bench_harness::plural::{count, were};
@@ -245,8 +245,20 @@ impl RunRecord {
         quantile.of(self.latencies()?).filter(|_| self.is_ok())
     }
 
-    /// Returns the [steady-state median](Metrics::steady_p50), even if the run failed.
+    /// Returns the [steady-state median](Metrics::steady_p50), even if the run failed. A stored one counts only if its
+    /// run had room for a steady state, which earlier releases did not check.
     pub fn steady_median(&self) -> Option<Duration> {
+        let timeouts = self
+            .run
+            .batch_timeout
+            .unwrap_or_default()
+            .saturating_mul(steady_state::MIN_TIMEOUTS);
+        let max_latency = Quantile::Max.of(self.latencies()?)?;
+        if self.run.has_settings()
+            && timeouts.saturating_add(max_latency) > self.settings().time_limit
+        {
+            return None;
+        }
         self.metrics()?.steady_p50
     }
 

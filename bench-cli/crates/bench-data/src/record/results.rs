@@ -64,15 +64,19 @@ pub struct Metrics {
 
 impl Metrics {
     /// Adds the figures that `results.edn` lacks. `set` is the checker's result for `history`, if its workload has values.
-    pub fn add_history(&mut self, history: &History, set: Option<&SetFull>, settings: &Settings) {
+    pub fn add_history(
+        &mut self,
+        history: &History,
+        set: Option<&SetFull>,
+        settings: &Settings,
+        batch_timeout: Option<Duration>,
+    ) {
         self.operation_latencies = StableLatencies::of_operations(history);
 
         // A fault delays values for as long as it lasts, so such a run has no steady state.
         let has_nemesis = (history.events().iter()).any(|event| event.process == Process::Nemesis);
         if !has_nemesis && !settings.has_faults() {
-            self.steady_p50 = set
-                .and_then(|set| set.steady_median)
-                .map(Duration::from_millis);
+            self.steady_p50 = set.and_then(|set| set.steady_state.median(batch_timeout));
         }
     }
 

@@ -13,7 +13,7 @@
 //! it, and the read before that is the last that missed it. The last read of a sequence missed all values
 //! that are not in the list.
 
-mod steady_state;
+pub mod steady_state;
 #[cfg(test)]
 mod tests;
 
@@ -21,7 +21,7 @@ use std::cmp::Reverse;
 
 use rustc_hash::FxHashMap;
 
-use self::steady_state::Sample;
+use self::steady_state::{Sample, SteadyState};
 use super::validity::Validity;
 use crate::function::Function;
 use crate::history::{Element, History, LogId, OpType, OpValue, Process};
@@ -47,8 +47,7 @@ pub struct SetFull {
     pub stable_latencies: Option<Quantiles>,
     /// The stable latency of each stable value, in milliseconds, in ascending order.
     pub sorted_stable_latencies: Vec<u64>,
-    /// The median stable latency of the values that the end of the run has not cut off, in milliseconds.
-    pub steady_median: Option<u64>,
+    pub steady_state: SteadyState,
     /// Quantiles of the time from when a lost value became known until a read last saw it, in milliseconds.
     pub(crate) lost_latencies: Option<Quantiles>,
 }
@@ -310,7 +309,7 @@ fn summarise<'a>(history: &History, states: impl Iterator<Item = &'a ValueState>
             _ => result.never_read.push(state.element),
         }
     }
-    result.steady_median = steady_state::median(history, &samples);
+    result.steady_state = SteadyState::new(history, samples);
     result.worst_stale = worst(stale);
     result.stable = stable_latencies.len();
     result.stable_latencies = Quantiles::of(&mut stable_latencies);

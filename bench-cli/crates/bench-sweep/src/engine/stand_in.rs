@@ -1,6 +1,7 @@
 //! Lets a test answer the runs of its thread's sweeps, so that they start no process.
 
 use std::cell::RefCell;
+use std::time::Duration;
 
 use bench_data::record::{Outcome, Status};
 use bench_harness::history::History;
@@ -44,6 +45,7 @@ pub(crate) fn is_active() -> bool {
 /// Judges and measures a run of `broadcast` from its history and its messages, as the runner and its sweep would.
 pub fn measure(
     settings: &Settings,
+    batch_timeout: Option<Duration>,
     history: History,
     journal: &Journal,
     counts: MessageCounts,
@@ -66,8 +68,12 @@ pub fn measure(
     } = &run;
     let anomalies = &report.workload.stories;
     let findings = Findings::from_history(history, settings, report, anomalies, None);
-    let outcome = Outcome::of(run.metrics(settings), settings.recovery, || Some(0))
-        .judged(findings, settings);
+    let outcome = Outcome::of(
+        run.metrics(settings, batch_timeout),
+        settings.recovery,
+        || Some(0),
+    )
+    .judged(findings, settings);
     let routes = (outcome.status() == Status::Ok).then(|| routes::follow(history, journal));
     let causes = Causes::find(history, journal, routes.iter().flatten().next(), anomalies);
     let mut result = EngineResult::from(outcome)

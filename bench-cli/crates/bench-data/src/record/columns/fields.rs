@@ -313,8 +313,7 @@ pub(super) fn steady_median() -> Column {
         "steady_p50_ms",
         "ms",
         |record| {
-            record
-                .steady_median()
+            (record.metrics().and_then(|metrics| metrics.steady_p50))
                 .map(|median| median.as_millis() as u64)
                 .cell()
         },

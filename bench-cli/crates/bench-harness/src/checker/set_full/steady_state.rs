@@ -2,6 +2,12 @@
 //!
 //! A stable latency ends at the last read that missed the value. The reads stop at the time limit, which cuts off the
 //! latencies of the last values. Those values are left out here, as a benchmark leaves out its ramp-down.
+//!
+//! In a node that batches, latency is a sawtooth: a value that just misses a batch waits for a whole timeout. A part of a
+//! period would add only slow or only fast values, so the steady state is a whole number of timeouts long.
+
+use std::ops::Range;
+use std::time::Duration;
 
 use rustc_hash::FxHashSet;
 
@@ -12,33 +18,62 @@ use crate::history::{History, OpType};
 /// With a smaller share of the values, the median would describe the start of the run.
 const MIN_SHARE: f64 = 0.25;
 
+/// The shortest steady state, in batch timeouts.
+pub const MIN_TIMEOUTS: u32 = 3;
+
 /// A stable value.
+#[derive(Clone, Debug, PartialEq)]
 pub(super) struct Sample {
     /// The time of its acknowledgement, in nanoseconds.
     pub acknowledged: Option<u64>,
     pub latency_ms: u64,
 }
 
-/// Returns the median latency of the values that were acknowledged more than the max latency before the last read.
-pub(super) fn median(history: &History, samples: &[Sample]) -> Option<u64> {
-    median_before(last_ordinary_read(history)?, samples)
+/// The stable values of a run, and the time at which its reads stop.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct SteadyState {
+    samples: Vec<Sample>,
+    last_read: Option<u64>,
 }
 
-fn median_before(last_read: u64, samples: &[Sample]) -> Option<u64> {
-    let max_ms = samples.iter().map(|sample| sample.latency_ms).max()?;
-    let end = last_read.checked_sub(max_ms * 1_000_000)?;
-
-    let mut latencies: Vec<u64> = samples
-        .iter()
-        .filter(|sample| sample.acknowledged.is_some_and(|time| time < end))
-        .map(|sample| sample.latency_ms)
-        .collect();
-    if (latencies.len() as f64) < MIN_SHARE * samples.len() as f64 {
-        return None;
+impl SteadyState {
+    pub(super) fn new(history: &History, samples: Vec<Sample>) -> SteadyState {
+        SteadyState {
+            samples,
+            last_read: last_ordinary_read(history),
+        }
     }
 
-    latencies.sort_unstable();
-    quantile(&latencies, 0.5)
+    /// Returns the median latency of the values that were acknowledged in the steady state, or `None` if that is too short.
+    pub fn median(&self, batch_timeout: Option<Duration>) -> Option<Duration> {
+        let span = self.span(batch_timeout)?;
+        let mut latencies: Vec<u64> = (self.samples.iter())
+            .filter(|sample| sample.acknowledged.is_some_and(|time| span.contains(&time)))
+            .map(|sample| sample.latency_ms)
+            .collect();
+        if (latencies.len() as f64) < MIN_SHARE * self.samples.len() as f64 {
+            return None;
+        }
+
+        latencies.sort_unstable();
+        quantile(&latencies, 0.5).map(Duration::from_millis)
+    }
+
+    /// Returns the times of the steady state, which ends one max latency before the last read. What is left over of a
+    /// timeout is taken from its start, where the nodes' timers have not settled yet.
+    fn span(&self, batch_timeout: Option<Duration>) -> Option<Range<u64>> {
+        let max_ms = self.samples.iter().map(|sample| sample.latency_ms).max()?;
+        let end = self.last_read?.checked_sub(max_ms * 1_000_000)?;
+        let period = batch_timeout.unwrap_or_default().as_nanos() as u64;
+        if period == 0 {
+            return Some(0..end);
+        }
+
+        let acknowledgements = self.samples.iter().filter_map(|sample| sample.acknowledged);
+        let first = acknowledgements.min()?;
+        let periods = end.checked_sub(first)? / period;
+        (periods >= MIN_TIMEOUTS.into()).then_some(end - periods * period..end)
+    }
 }
 
 /// Returns when the last read began that is not a final one.
@@ -68,6 +103,45 @@ mod tests {
             latency_ms: 1000 * latency_s.min(10 - second) - second,
         };
         (0..10).map(sample).collect()
+    }
+
+    fn median_ms(last_read: u64, samples: &[Sample], timeout_s: Option<u64>) -> Option<u128> {
+        let state = SteadyState {
+            samples: samples.to_vec(),
+            last_read: Some(last_read),
+        };
+        Some(
+            state
+                .median(timeout_s.map(Duration::from_secs))?
+                .as_millis(),
+        )
+    }
+
+    fn median_before(last_read: u64, samples: &[Sample]) -> Option<u128> {
+        median_ms(last_read, samples, None)
+    }
+
+    /// Returns a value for every 10 ms of `seconds`, each of which waits for the next multiple of 3 s.
+    fn sawtooth(seconds: u64) -> Vec<Sample> {
+        let sample = |ms: u64| Sample {
+            acknowledged: Some(ms * 1_000_000),
+            latency_ms: 3000 - ms % 3000,
+        };
+        (0..1000 * seconds).step_by(10).map(sample).collect()
+    }
+
+    #[test]
+    fn a_part_of_a_timeout_is_left_out() {
+        // Before 10 s, there are three periods, and the slowest third of another.
+        assert_eq!(median_ms(13 * SECOND, &sawtooth(13), Some(3)), Some(1510));
+        assert_eq!(median_ms(13 * SECOND, &sawtooth(13), None), Some(1670));
+        assert_eq!(median_ms(13 * SECOND, &sawtooth(13), Some(0)), Some(1670));
+    }
+
+    #[test]
+    fn three_timeouts_must_remain() {
+        assert_eq!(median_ms(12 * SECOND, &sawtooth(12), Some(3)), Some(1510));
+        assert_eq!(median_ms(12 * SECOND - 1, &sawtooth(12), Some(3)), None);
     }
 
     #[test]

@@ -197,8 +197,8 @@ proptest! {
     ) {
         let history = history_of(&steps);
         // The steady state has tests of its own.
-        let fast = SetFull { steady_median: None, ..check(&history) };
-        prop_assert_eq!(fast, plain(&history));
+        let [fast, plain] = [check(&history), plain(&history)].map(|set| SetFull { steady_state: Default::default(), ..set });
+        prop_assert_eq!(fast, plain);
     }
 }
 

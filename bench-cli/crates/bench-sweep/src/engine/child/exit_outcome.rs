@@ -10,6 +10,7 @@ use std::process::ExitStatus;
 use std::time::Duration;
 
 use bench_data::record::{Distribution, Metrics, Outcome, Status, Validity, results, results_edn};
+use bench_data::spec::RunSpec;
 use bench_harness::checker::{Outcomes, Stats, set_full};
 use bench_harness::history::History;
 use bench_harness::network::traffic::Traffic;
@@ -226,12 +227,8 @@ fn as_in_whole_run(finding: &Finding, settings: &Settings) -> Finding {
 }
 
 /// Classifies a run whose process exited before its deadline. `log` is the tail of its output.
-pub(super) fn classify(
-    status: ExitStatus,
-    files: &RunFiles,
-    log: &str,
-    settings: &Settings,
-) -> Outcome {
+pub(super) fn classify(status: ExitStatus, files: &RunFiles, log: &str, run: &RunSpec) -> Outcome {
+    let settings = &run.settings;
     let lacks_memory = OUT_OF_MEMORY_MESSAGES.iter().any(|text| log.contains(text));
     let expected = status.code().and_then(Validity::of_exit_status);
     let expected = match (expected, status.code()) {
@@ -272,7 +269,7 @@ pub(super) fn classify(
             )
         }
         // A failure counts whatever the exit status is, since a script that pipes into `tee` always exits with 0.
-        Ok(metrics) => excusing_plots(metrics, |metrics| from_metrics(metrics, files, settings)),
+        Ok(metrics) => excusing_plots(metrics, |metrics| from_metrics(metrics, files, run)),
         // If a checker throws an exception, Maelstrom may write a results file that is not valid EDN.
         Err(error) if expected == Validity::Unknown && files.results_path().exists() => {
             let outcome = Outcome::failed(Status::Unknown, error.to_string());
@@ -368,8 +365,9 @@ fn describe_launch(failure: &LaunchFailure) -> String {
 }
 
 /// Classifies a run by its results, and completes them from its history.
-pub(super) fn from_metrics(mut metrics: Metrics, files: &RunFiles, settings: &Settings) -> Outcome {
-    add_history(&mut metrics, files, settings);
+pub(super) fn from_metrics(mut metrics: Metrics, files: &RunFiles, run: &RunSpec) -> Outcome {
+    let settings = &run.settings;
+    add_history(&mut metrics, files, run);
     let lacks_counts = matches!(metrics.operations, None | Some(0));
     if let Some(history) = files.history().filter(|_| lacks_counts) {
         // The results are short, or Maelstrom's checker aborted before it counted the operations.
@@ -389,13 +387,13 @@ pub(super) fn from_metrics(mut metrics: Metrics, files: &RunFiles, settings: &Se
 }
 
 /// Adds the figures of the run's history, if it has one.
-pub(super) fn add_history(metrics: &mut Metrics, files: &RunFiles, settings: &Settings) {
+pub(super) fn add_history(metrics: &mut Metrics, files: &RunFiles, run: &RunSpec) {
     if let Some(history) = files.history() {
         let set = history
             .workload()
             .is_set()
             .then(|| set_full::check(history));
-        metrics.add_history(history, set.as_ref(), settings);
+        metrics.add_history(history, set.as_ref(), &run.settings, run.batch_timeout);
     }
 }
 
@@ -465,6 +463,8 @@ fn failure_reason(log: &str, store: &Path) -> String {
 
 #[cfg(test)]
 mod tests {
+    use bench_data::examples::example;
+
     use super::*;
 
     #[test]
@@ -543,7 +543,10 @@ mod tests {
             ExitStatus::from_raw(2 << 8),
             &RunFiles::new(store),
             "",
-            &settings,
+            &RunSpec {
+                settings,
+                ..example(100, 1).run
+            },
         );
         assert_eq!(outcome.status(), Status::Unknown);
         assert!(
@@ -560,10 +563,10 @@ mod tests {
     #[test]
     fn an_exit_status_decides_whether_results_are_read() {
         let directory = tempfile::tempdir().unwrap();
-        let settings = Settings::default();
+        let run = example(100, 1).run;
         let ended = |status: i32, log: &str| {
             let files = RunFiles::new(directory.path().join("store/latest"));
-            classify(ExitStatus::from_raw(status), &files, log, &settings)
+            classify(ExitStatus::from_raw(status), &files, log, &run)
         };
         let exit = |code: i32| ended(code << 8, "bad flag\n");
         assert_eq!(exit(0).status(), Status::RunnerFailed);
@@ -639,7 +642,7 @@ mod tests {
                 ExitStatus::from_raw(code << 8),
                 &files,
                 log,
-                &Settings::default(),
+                &example(100, 1).run,
             )
         };
 

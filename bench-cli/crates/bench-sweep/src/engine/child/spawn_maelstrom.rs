@@ -197,7 +197,7 @@ impl Engine {
             return Ok(outcome.into());
         }
 
-        let outcome = exit_outcome::classify(status, &files, &output, &run.settings);
+        let outcome = exit_outcome::classify(status, &files, &output, run);
         // A batch system that cancels a job may signal the nodes before this process, which looks like a crash.
         if outcome.status() == Status::Crashed
             && is_job_being_cancelled(stop, run.settings.node_count, files.was_terminated(&output))

@@ -57,7 +57,7 @@ pub(crate) fn measure(
     };
     if !run.has_settings() {
         // Findings and routes depend on the numbers of nodes and clients.
-        exit_outcome::add_history(&mut metrics, &files, settings);
+        exit_outcome::add_history(&mut metrics, &files, run);
         // Only `broadcast` marks its final reads. Each client's stands for a node.
         let is_broadcast = history.workload() == WorkloadKind::Broadcast;
         let has_loss = || is_broadcast && missing_values(history, usize::MAX, usize::MAX).is_some();
@@ -72,7 +72,7 @@ pub(crate) fn measure(
     }
     let findings = files.findings(settings);
     let outcome =
-        exit_outcome::from_metrics(metrics, &files, settings).judged(findings.clone(), settings);
+        exit_outcome::from_metrics(metrics, &files, run).judged(findings.clone(), settings);
     let MessageFigures {
         routes,
         causes,

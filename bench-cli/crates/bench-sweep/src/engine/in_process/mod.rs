@@ -81,8 +81,12 @@ fn record(spec: &RunSpec, config: node::Config) -> EngineResult {
     } = &finished;
     let findings =
         Findings::from_history(history, settings, report, &report.workload.stories, None);
-    let outcome = Outcome::of(finished.metrics(settings), settings.recovery, || Some(0))
-        .judged(findings, settings);
+    let outcome = Outcome::of(
+        finished.metrics(settings, spec.batch_timeout),
+        settings.recovery,
+        || Some(0),
+    )
+    .judged(findings, settings);
     if outcome.status() == Status::Ok {
         let set = report.workload.set.as_ref();
         let distribution = set.and_then(|set| Distribution::of(&set.sorted_stable_latencies));
@@ -248,7 +252,7 @@ mod tests {
                 Metrics {
                     operation_latencies: None,
                     steady_p50: None,
-                    ..finished.metrics(&settings)
+                    ..finished.metrics(&settings, None)
                 },
                 read
             );

@@ -29,7 +29,7 @@ pub struct SimulatedRun {
 
 impl SimulatedRun {
     /// Computes the metrics from the run's EDN results, exactly as for a run in a child process.
-    pub fn metrics(&self, settings: &Settings) -> Metrics {
+    pub fn metrics(&self, settings: &Settings, batch_timeout: Option<Duration>) -> Metrics {
         let SimulatedRun {
             history,
             counts,
@@ -39,7 +39,12 @@ impl SimulatedRun {
         let results = results::results(history, *counts, report, Plots::Skipped);
         let metrics = record::results::metrics(&results, history.workload());
         let mut metrics = metrics.expect("results have the figures that are read from them");
-        metrics.add_history(history, report.workload.set.as_ref(), settings);
+        metrics.add_history(
+            history,
+            report.workload.set.as_ref(),
+            settings,
+            batch_timeout,
+        );
         metrics
     }
 }

@@ -4,7 +4,8 @@
 use std::path::Path;
 
 use anyhow::{Context as _, anyhow, ensure};
-use bench_data::record::RunRecord;
+
+use bench_data::record::{Metrics, RunRecord};
 use bench_data::spec::{Parameter, RunSpec, SweepSpec};
 use bench_runner::options::engine::EngineKind;
 
@@ -177,12 +178,20 @@ fn execute_in(
     Ok(records)
 }
 
+/// Returns the metrics without the steady state, which is cut to the timeout that the run was given, used or not.
+fn observed(record: &RunRecord) -> Option<Metrics> {
+    Some(Metrics {
+        steady_p50: None,
+        ..record.metrics()?.clone()
+    })
+}
+
 /// Returns whether all runs passed, with the same results.
 fn are_identical(records: &[RunRecord]) -> bool {
     records.iter().all(|record| {
         let first = &records[0];
         record.is_ok()
-            && record.metrics() == first.metrics()
+            && observed(record) == observed(first)
             && record.measured.load == first.measured.load
             && record.measured.details == first.measured.details
     })
