@@ -1,4 +1,5 @@
-//! Finds the names of designs under a heading that usually means something else, such as `seed` or `status`.
+//! Finds the names of designs under a heading that usually means something else, such as `seed` or `status`,
+//! and under `series`, where our own tables have them.
 
 use std::collections::HashSet;
 
@@ -19,7 +20,7 @@ pub(super) fn mark(columns: &mut Vec<Column>, rows: &[Row]) {
 
     let mut verdicts = Vec::new();
     for column in columns.iter_mut() {
-        let has_designs = column.role != Role::Other
+        let has_designs = (column.role != Role::Other || column.heading.name() == "series")
             && rows.iter().all(|row| is_name(column, row))
             && is_crossed(column.index, axis, rows);
         if has_designs {

@@ -14,6 +14,7 @@ mod grid;
 mod heading;
 mod number;
 mod pasted;
+mod side_by_side;
 mod tables;
 #[cfg(test)]
 mod tests;

@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use super::grid::{Cell, Delimiter, Row};
 use super::heading::{self, Heading, Role};
 use super::number::Quantity;
+use super::side_by_side;
 
 /// Rows that nothing interrupts.
 #[derive(Clone, Debug)]
@@ -209,7 +210,11 @@ fn split(rows: &[Row], delimiter: Delimiter) -> Vec<Table> {
             }
         };
     }
-    tables.into_iter().map(Table::upright).collect()
+    tables
+        .into_iter()
+        .map(Table::upright)
+        .map(side_by_side::stacked)
+        .collect()
 }
 
 /// Returns the tables of `text`, and the index of the one that most looks like results.

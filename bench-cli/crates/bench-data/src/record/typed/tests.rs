@@ -362,3 +362,17 @@ fn unknown_verdicts_that_may_be_designs_are_still_not_recommended() {
             .all(RunRecord::has_unknown_verdict)
     );
 }
+
+#[test]
+fn series_side_by_side_give_the_records_of_series_below_each_other() {
+    let beside = "| timeout (ms) | tree: msgs/op | hub: msgs/op | tree: median (ms) | hub: median (ms) |\n|--|--|--|--|--|\n\
+                  | 400 | 2.06 | 1.02 | 1638 | 269 |\n| 800 | 1.22 | 0.60 | 3373 | 485 |\n";
+    let below = "series,timeout (ms),msgs/op,median (ms)\ntree,400,2.06,1638\ntree,800,1.22,3373\nhub,400,1.02,269\nhub,800,0.60,485\n";
+    let [beside, below] =
+        [beside, below].map(|text| parse(text, Path::new("post")).unwrap().records);
+    assert_eq!(beside, below);
+    assert_eq!(
+        Vec::from_iter(below.iter().map(RunRecord::series)),
+        ["tree", "tree", "hub", "hub"]
+    );
+}
