@@ -73,7 +73,7 @@ struct Cli {
 #[derive(Debug, Subcommand)]
 enum Command {
     Sweep(Box<sweep::SweepArgs>),
-    Plot(plot::PlotArgs),
+    Plot(Box<plot::PlotArgs>),
     /// Test a node as Maelstrom does, and explain what went wrong
     #[command(disable_help_flag = true)]
     Test,

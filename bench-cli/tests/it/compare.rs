@@ -26,8 +26,8 @@ fn each_sweep_is_compared_with_the_first() {
     let said = String::from_utf8(output.stdout).unwrap();
     assert!(output.status.success(), "{said}");
     for words in [
-        "a → b (medians; times in ms):\n",
-        "a → c (medians; times in ms):\n",
+        "hub (a) → hub (b) (medians; times in ms):\n",
+        "hub (a) → direct (c) (medians; times in ms):\n",
         "  hub → direct: ",
         "drew all.png",
     ] {
@@ -400,7 +400,7 @@ fn without_arguments_the_two_latest_sweeps_are_compared() {
     let said = stdout(&bench(place.0.path(), "compare"));
     assert!(
         said.starts_with(
-            "comparing the two latest sweeps: results/old → results/new\nold → new (medians"
+            "comparing the two latest sweeps: results/old → results/new\nhub (old) → hub (new) (medians"
         ),
         "{said}"
     );
@@ -442,7 +442,7 @@ fn slow_sweeps_without_pairs_share_every_plot_but_pass_no_gate() {
     ] {
         let svg = read(&format!("b/{name}.svg"));
         assert!(
-            ["hub, 50 ms (a)", "tree, 400 ms (b)", "node count"]
+            ["hub, 50 ms", "tree, 400 ms", "node count"]
                 .iter()
                 .all(|word| svg.contains(word)),
             "{name}"

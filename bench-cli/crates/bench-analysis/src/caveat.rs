@@ -63,17 +63,24 @@ impl Caveat {
         })
     }
 
-    /// Returns the clause with its remedy, which names no flag, since every command shows it. A typed table gets none.
+    /// Returns the clause with its remedy, if more runs would help.
     pub fn with_advice(&self, series: &Series<'_>) -> String {
+        match self {
+            Caveat::Off { .. } => self.to_string(),
+            _ => format!("{self}{}", Caveat::remedy(series)),
+        }
+    }
+
+    /// Returns what to append to a clause about an uncertain slope. It names no flag, since every command shows it. A typed
+    /// table gets none.
+    pub fn remedy(series: &Series<'_>) -> &'static str {
         let mut records = series.records.iter();
-        if matches!(self, Caveat::Off { .. })
-            || !records.clone().all(|record| record.run.has_engine())
-        {
-            self.to_string()
-        } else if records.all(|record| record.measured.bench_version.is_empty()) {
-            format!("{self}; import more runs")
+        if !records.clone().all(|record| record.run.has_engine()) {
+            ""
+        } else if records.all(|record| record.is_from_elsewhere()) {
+            "; import more runs"
         } else {
-            format!("{self}; measure more runs")
+            "; measure more runs"
         }
     }
 }

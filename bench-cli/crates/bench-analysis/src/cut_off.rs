@@ -3,7 +3,7 @@
 //! A stable latency ends at the last read that missed the value, and the reads stop at the time limit. The latencies
 //! of the last values are therefore cut off, the more so the longer they are, and that flattens a fitted line.
 //!
-//! The steady-state median leaves those values out, and is shown for such runs.
+//! The steady-state median leaves those values out. Runs that lack it must be made longer.
 
 use std::time::Duration;
 

@@ -11,7 +11,7 @@
 //! on the front is thus dropped with a probability of at most 1 − [`CONFIDENCE`]. Without repetitions the
 //! noise is unknown, and values are compared as measured.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::RunSpec;
@@ -95,22 +95,6 @@ pub struct Standing<'a> {
 /// Computes the standing of every configuration, in series order. Only configurations with the same engine,
 /// network, workload and faults compete with each other.
 pub fn standings<'a>(series: &[Series<'a>]) -> Vec<Standing<'a>> {
-    rank(series, front)
-}
-
-/// Like [`standings`], but compares the medians as measured. These are the fronts that a reader sees in a
-/// plot; with few repetitions, those of [`standings`] also contain configurations that are visibly behind.
-pub fn standings_of_medians<'a>(series: &[Series<'a>]) -> Vec<Standing<'a>> {
-    rank(series, |_, behind| {
-        behind.iter().map(|is_behind| !is_behind).collect()
-    })
-}
-
-/// Computes the standings. `front` has the contract of the function [`front`].
-fn rank<'a>(
-    series: &[Series<'a>],
-    front: fn([&MetricStats; 2], &[bool]) -> Vec<bool>,
-) -> Vec<Standing<'a>> {
     let mut all = Vec::new();
     // Group the competing configurations, each with its index in `all`.
     let mut comparable: HashMap<_, Vec<(usize, Sample)>> = HashMap::new();
@@ -159,15 +143,6 @@ fn rank<'a>(
 /// Returns what configurations must share in order to compete: engine, network, workload and faults.
 fn conditions(run: &RunSpec) -> (EngineKind, &Settings) {
     (run.engine, &run.settings)
-}
-
-/// Counts the distinct combinations of engine and settings. Each combination has its own Pareto fronts.
-pub fn fronts(series: &[Series<'_>]) -> usize {
-    let runs = series
-        .iter()
-        .flat_map(|one| &one.records)
-        .map(|record| conditions(&record.run));
-    runs.collect::<HashSet<_>>().len()
 }
 
 /// The values of each of [`Metric::LIMITED`] in the runs of one configuration: messages and both latencies.
@@ -412,9 +387,12 @@ mod tests {
 
     #[test]
     fn each_cluster_has_a_front_of_its_own() {
-        let records = [with_nodes(5, 50, 1), with_nodes(25, 50, 1)];
-        assert_eq!(fronts(&Series::group(&records)), 2);
-        assert_eq!(fronts(&Series::group(&records[..1])), 1);
+        let mut records = [with_nodes(5, 50, 1), with_nodes(25, 50, 1)];
+        records[1].metrics_mut().msgs_per_op = Some(99.0);
+        let fronts = standings(&Series::group(&records))
+            .into_iter()
+            .map(|standing| standing.fronts.unwrap().name());
+        assert_eq!(Vec::from_iter(fronts), ["both", "both"]);
     }
 
     proptest! {

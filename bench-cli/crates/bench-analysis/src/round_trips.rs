@@ -46,8 +46,11 @@ impl RoundTrip {
 
     /// Returns whether the long ones among these distinct `timeouts` are enough for a line of their own.
     fn are_enough(self, timeouts: &[f64]) -> bool {
-        let long = timeouts.iter().filter(|ms| **ms >= self.first_ms());
-        long.count() >= MIN_TIMEOUTS && timeouts.iter().any(|ms| *ms >= self.last_ms())
+        self.count_long(timeouts) >= MIN_TIMEOUTS && timeouts.iter().any(|ms| *ms >= self.last_ms())
+    }
+
+    fn count_long(self, timeouts: &[f64]) -> usize {
+        timeouts.iter().filter(|ms| **ms >= self.first_ms()).count()
     }
 }
 
@@ -76,6 +79,8 @@ pub struct ShortGrid {
     pub first_ms: f64,
     /// Four round trips.
     pub last_ms: f64,
+    /// Whether enough timeouts are at `first_ms` or above, so that only one at `last_ms` is missing.
+    pub lacks_only_last: bool,
 }
 
 impl ShortGrid {
@@ -95,6 +100,7 @@ impl ShortGrid {
         Some(ShortGrid {
             first_ms: round_trip.first_ms(),
             last_ms: round_trip.last_ms(),
+            lacks_only_last: round_trip.count_long(&fitted) >= MIN_TIMEOUTS,
         })
     }
 }

@@ -15,6 +15,7 @@
 
 pub mod block;
 pub mod formats;
+mod further;
 pub mod plot;
 #[cfg(test)]
 #[path = "../../../../node/tests/it/props.rs"]

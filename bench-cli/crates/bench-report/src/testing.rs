@@ -1,16 +1,20 @@
 //! Renders rows in one step, for the unit tests. All lines are fitted to all runs.
 
 use std::path::Path;
+use std::time::Duration;
 
 use bench_analysis::{Conclusions, Series, SweepRuns, View, conclude};
+use bench_data::examples::with_nodes;
 use bench_data::record::RunRecord;
 use bench_data::spec::{FitRange, Limits};
 use bench_data::stats::median::Spread;
 use bench_runner::output::sheet::Sheet;
+use node::StrategyKind;
 
 use crate::block::Block;
 use crate::formats::{data, html, markdown, terminal};
-use crate::plot::Recommended;
+use crate::plot::page::Page;
+use crate::plot::{Choices, Recommended, Selection};
 use crate::sentences::findings::{self, Answer};
 use crate::sentences::next_steps::Described;
 use crate::tables::{self};
@@ -91,6 +95,70 @@ pub(crate) fn page_with(report: &SweepReport<'_>, answer: Option<&Answer>) -> St
     of_rows(report.sweep, |conclusions| {
         html::report::render(report, conclusions, answer)
     })
+}
+
+/// Returns three runs at 400, 800 and 1200 ms for each combination. The tree is slower in larger clusters, and its steady
+/// state is then steeper than its median.
+pub(crate) fn grid(
+    strategies: &[StrategyKind],
+    node_counts: &[usize],
+    latencies_ms: &[u64],
+) -> Vec<RunRecord> {
+    let mut records = Vec::new();
+    for &strategy in strategies {
+        for &nodes in node_counts {
+            let hops = if strategy == StrategyKind::Tree {
+                nodes.isqrt() as u64
+            } else {
+                1
+            };
+            for (&latency_ms, timeout_ms) in latencies_ms
+                .iter()
+                .flat_map(|latency| [400, 800, 1200].map(|ms| (latency, ms)))
+            {
+                records.extend((1..=3).map(|repetition| {
+                    let median_ms =
+                        (2 * hops - 1) * timeout_ms / 2 + latency_ms + 7 * u64::from(repetition);
+                    let steady_ms = if hops > 3 {
+                        median_ms * 21 / 20
+                    } else {
+                        median_ms
+                    };
+                    let mut record = with_nodes(nodes, timeout_ms, repetition);
+                    record.run.strategy = Some(strategy);
+                    record.run.settings.latency.mean = Duration::from_millis(latency_ms);
+                    record.run.settings.time_limit = Duration::from_secs(60);
+                    record.metrics_mut().steady_p50 = Some(Duration::from_millis(steady_ms));
+                    let stable = record.stable_mut();
+                    stable.p50 = Some(Duration::from_millis(median_ms));
+                    [stable.p95, stable.p99, stable.max] =
+                        [Some(Duration::from_millis(median_ms * 3 / 2)); 3];
+                    record
+                }));
+            }
+        }
+    }
+    records
+}
+
+/// Calls `render` with the selection of `records` for `page`.
+pub(crate) fn with_selection<T>(
+    records: &[RunRecord],
+    page: Page,
+    render: impl FnOnce(&Selection<'_>) -> T,
+) -> T {
+    let runs = SweepRuns::from_rows(records);
+    let conclusions = conclude(&runs, View::new(&[]));
+    render(
+        &Selection::new(
+            &conclusions,
+            Choices {
+                page,
+                ..Choices::ALL
+            },
+        )
+        .unwrap(),
+    )
 }
 
 impl Recommended {

@@ -1,8 +1,7 @@
 //! A comparison as JSON or Markdown.
 
-use bench_report::formats::data::comparison::bytes_json;
+use bench_report::formats::data::comparison::{bytes_json, slopes_json};
 use bench_report::formats::markdown::{comparison, escape};
-use bench_report::plot::{Choices, Selection};
 use bench_report::sentences::slopes;
 use bench_report::sentences::standings::Overview;
 
@@ -21,10 +20,13 @@ pub(super) fn json(report: &Report<'_, '_>) -> anyhow::Result<String> {
         .tested()
         .map(|later| bytes_json(&later.sizes, report.has_limit_on_bytes))
         .collect();
-    overview.json(&gates, &sizes)
+    let slopes: Vec<_> = (report.tested())
+        .map(|later| slopes_json(&report.selection, later.index))
+        .collect();
+    overview.json(&gates, &sizes, &slopes)
 }
 
-pub(super) fn markdown(report: &Report<'_, '_>) -> anyhow::Result<String> {
+pub(super) fn markdown(report: &Report<'_, '_>) -> String {
     let overview = Overview {
         comparisons: &report.comparisons(),
         standings: &report.listed_standings(),
@@ -42,7 +44,7 @@ pub(super) fn markdown(report: &Report<'_, '_>) -> anyhow::Result<String> {
         text += &format!("**{}**\n\n", escape(&verdict));
     }
     text += &overview.markdown();
-    text += &sizes_and_slopes(report)?;
+    text += &sizes_and_slopes(report);
     text += &comparison::markdown(overview.comparisons, report.args.shown());
     if !last.is_empty() {
         text += &format!("\n{last}");
@@ -50,10 +52,10 @@ pub(super) fn markdown(report: &Report<'_, '_>) -> anyhow::Result<String> {
     for sentence in &report.failed {
         text += &format!("\n{}\n", escape(sentence));
     }
-    Ok(text)
+    text
 }
 
-fn sizes_and_slopes(report: &Report<'_, '_>) -> anyhow::Result<String> {
+fn sizes_and_slopes(report: &Report<'_, '_>) -> String {
     let Report {
         sweeps, combined, ..
     } = report;
@@ -65,10 +67,11 @@ fn sizes_and_slopes(report: &Report<'_, '_>) -> anyhow::Result<String> {
     }
     let mut text = comparison::sections_markdown(&sections);
 
-    let selection = Selection::from_combined(combined, Choices::ALL)?;
-    let remark = fit_notes::slope_remark_as_markdown(&selection, &sweeps.in_folders(combined));
+    text += &comparison::slope_to_quote(&report.selection);
+    let remark =
+        fit_notes::slope_remark_as_markdown(&report.selection, &sweeps.in_folders(combined));
     if !remark.is_empty() {
         text += &format!("{}\n", remark.trim_start());
     }
-    Ok(text)
+    text
 }

@@ -13,6 +13,7 @@ use bench_analysis::conclusions::combined::Combined;
 use bench_analysis::gate::{Gate, regression};
 use bench_data::record::Metric;
 use bench_data::spec::{Limits, Names};
+use bench_report::plot::Selection;
 use bench_report::sentences::standings::{Overview, Unfinished};
 use bench_report::sentences::{bytes, change};
 use bench_report::tables::cells;
@@ -64,7 +65,7 @@ pub(crate) fn report(
     match args.format {
         DifferencesFormat::Text => closing = screen::print(&report),
         DifferencesFormat::Json => out!("{}", documents::json(&report)?),
-        DifferencesFormat::Markdown => out!("{}", documents::markdown(&report)?),
+        DifferencesFormat::Markdown => out!("{}", documents::markdown(&report)),
     }
     if args.format != DifferencesFormat::Text && args.fail_on_regression {
         // The document usually goes into a file, and the job's log should say why it failed.
@@ -82,6 +83,8 @@ pub(super) struct Report<'r, 'a> {
     pub args: &'r CompareArgs,
     pub sweeps: &'r Sweeps,
     pub combined: &'r Combined<'a>,
+    /// All series of `combined`, under the names that `plot` gives them.
+    pub selection: Selection<'a>,
     /// Whether the command draws a figure.
     pub draws: bool,
     pub later: Vec<LaterSweep<'r>>,
@@ -145,6 +148,7 @@ impl<'r, 'a> Report<'r, 'a> {
             args,
             sweeps,
             combined,
+            selection: Selection::whole_of(combined),
             draws,
             later: test_later_sweeps(sweeps, &series, &question, args.format),
             gates,

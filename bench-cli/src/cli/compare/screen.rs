@@ -3,7 +3,6 @@
 use bench_analysis::advice::Assessed;
 use bench_analysis::advice::describe::describe;
 use bench_report::formats::terminal::{self as text, comparison};
-use bench_report::plot::{Choices, Selection};
 use bench_report::sentences::standings::Overview;
 use bench_runner::outln;
 use bench_runner::output::terminal;
@@ -64,6 +63,7 @@ fn differences(report: &Report<'_, '_>) -> String {
         if later.has_comparable_rows && !report.args.are_versions {
             tables.push(text::lines::differences(
                 report.combined,
+                &report.selection,
                 later.index,
                 report.args.all,
                 width(),
@@ -74,14 +74,9 @@ fn differences(report: &Report<'_, '_>) -> String {
 }
 
 fn fits(report: &Report<'_, '_>) -> String {
-    let mut fits = text::lines::fits(report.combined, width());
-    if let Ok(selection) = Selection::from_combined(report.combined, Choices::ALL) {
-        fits += &fit_notes::slope_remark_as_text(
-            &selection,
-            &report.sweeps.in_folders(report.combined),
-        );
-    }
-    fits
+    let sweeps = report.sweeps.in_folders(report.combined);
+    text::fits::render(&report.selection, width())
+        + &fit_notes::slope_remark_as_text(&report.selection, &sweeps)
 }
 
 fn best_configurations(report: &Report<'_, '_>, overview: Overview<'_>, has_table: bool) -> String {

@@ -248,7 +248,7 @@ fn draw_for_report(
     conclusions: &Conclusions<'_>,
     outputs: &Outputs,
 ) -> anyhow::Result<Vec<Picture>> {
-    let for_phone = Figures::new(&Selection::whole(conclusions)).draw_for_phone();
+    let for_phone = Figures::new(&Selection::whole(conclusions)).draw_for_phone(conclusions);
     Ok(for_phone
         .into_iter()
         .chain(draw_versions(sweep, outputs))

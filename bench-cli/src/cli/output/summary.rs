@@ -9,7 +9,7 @@ use bench_data::spec::Limits;
 use bench_report::block::{Ending, MAX_BLOCKS, Part, Step, grid};
 use bench_report::formats::terminal::full;
 use bench_report::formats::terminal::short::{self, Content};
-use bench_report::plot::Selection;
+use bench_report::plot::{Selection, is_about_slopes};
 use bench_report::sentences::next_steps::{self, Described};
 use bench_report::sentences::{findings, heading};
 use bench_runner::options::command_line::{CommandLine, Reader};
@@ -28,6 +28,8 @@ use crate::cli::flags::limits;
 enum Layout {
     /// The fitted lines, for a command that draws one figure.
     Fits,
+    /// The failed rows and the fitted lines, for a sweep with many series.
+    Slopes,
     /// The table, the fitted lines, and a line for each challenge.
     Grid,
     /// The table, the fitted lines with their cause, and a block for each result.
@@ -55,6 +57,7 @@ impl<'c, 'a> Summary<'c, 'a> {
             _ if asks_for_result => Layout::Results,
             Extent::Files => Layout::Fits,
             Extent::Brief if was_made_for_result(conclusions) => Layout::Results,
+            Extent::Brief if is_about_slopes(conclusions) => Layout::Slopes,
             Extent::Brief => Layout::Grid,
         };
         Summary {
@@ -71,6 +74,7 @@ impl<'c, 'a> Summary<'c, 'a> {
         };
         let tables = match self.layout {
             Layout::Fits => short(Content::Fits),
+            Layout::Slopes => short(Content::FailedRowsAndFits),
             Layout::Grid => short(Content::TableAndFits),
             Layout::Results => short(Content::Explained),
             Layout::Full => full::render(self.conclusions, self.folder, prose_width()),
@@ -97,7 +101,7 @@ impl<'c, 'a> Summary<'c, 'a> {
     /// Returns the blocks of this layout, to which a command may add its own remarks.
     pub fn ending(&self) -> Ending {
         match self.layout {
-            Layout::Fits | Layout::Grid => grid::ending(self.conclusions),
+            Layout::Fits | Layout::Slopes | Layout::Grid => grid::ending(self.conclusions),
             Layout::Results | Layout::Full => Ending::new(self.conclusions, MAX_BLOCKS),
         }
     }
@@ -118,7 +122,7 @@ impl<'c, 'a> Summary<'c, 'a> {
         });
 
         match self.layout {
-            Layout::Fits => {}
+            Layout::Fits | Layout::Slopes => {}
             Layout::Grid => {
                 self.print_result_lines();
                 // A series at other settings takes the limits from the rows that had them.

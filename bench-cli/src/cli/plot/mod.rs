@@ -63,7 +63,9 @@ const FORMAT_HELP: &str =
   bench-cli plot results/both --y median --series hub,tree -o median.png
   bench-cli plot results/both --no-limits --format markdown
   bench-cli plot results/mine --versions --format markdown -o versions.png
-  bench-cli plot results/hub --plot frontier -o frontier.svg
+  bench-cli plot results/hub --plot frontier --y median -o frontier.svg
+  bench-cli plot results/many --plot slopes -o slopes.png
+  bench-cli plot results/hub --x-range 0..500 --y-range 0..600 -o zoom.png
   bench-cli plot results/hub --width 84mm --font-size 8 --no-title
   bench-cli plot results/hub --title 'Batching' --width 1200px --no-limits
   bench-cli plot results/hub --rename 'hub=Star topology' --no-others
@@ -414,7 +416,7 @@ fn markdown_of_several(
     selection: &Selection<'_>,
 ) -> String {
     let in_folders = sweeps.in_folders(combined);
-    if args.view.no_limits || selection.is_partial() || args.view.y.is_some() {
+    if args.view.no_limits || selection.is_partial() || !args.view.y.is_empty() {
         markdown_of_grid(selection, &in_folders)
     } else {
         markdown::comparison::designs(combined, selection, &args.view.rename)
@@ -502,7 +504,7 @@ fn compare_all(
             Some(markdown_of_several(args, &sweeps, &combined, &selection))
         }
         _ if wants_figure && !args.versions && selection.has_lines() => {
-            let lines = fits::of_selection(&selection, output::width());
+            let lines = fits::render(&selection, output::width());
             Some(lines + &fit_notes::slope_remark_as_text(&selection, &in_folders))
         }
         _ => None,

@@ -1,5 +1,7 @@
 //! The flags that choose what a figure and its table show. They change no stored result and no gate.
 
+use bench_data::record::Metric;
+use bench_report::plot::clipping::ViewRange;
 use bench_report::plot::page::{Height, Page, Width};
 use bench_report::plot::rename::Rename;
 use bench_report::plot::{Choices, Metrics};
@@ -10,12 +12,13 @@ use clap::Args;
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "What the figure shows")]
 pub(super) struct ViewArgs {
-    /// Show only these metrics: median, p95, p99, max or msgs
+    /// Show only these metrics: median, steady, p95, p99, max or msgs
     ///
-    /// One metric gives one chart, with all series on the same axes. [default: median,max; with msgs in trade-off and
-    /// in tables]
+    /// steady is the steady-state median. One metric gives one chart, or a grid of charts if further parameters vary.
+    /// [default: median,max; with msgs in trade-off and in tables; median in slopes]
     #[arg(long, value_name = "LIST", conflicts_with = "all_quantiles")]
-    pub y: Option<Metrics>,
+    #[arg(value_delimiter = ',', value_parser = Metrics::parse_item)]
+    pub y: Vec<Metric>,
     /// Show only these series, such as hub,tree
     ///
     /// A part of a name, such as "fanout 2", or the name of a sweep chooses all series that have it. Repeatable.
@@ -41,6 +44,22 @@ pub(super) struct ViewArgs {
     /// Put the latencies and the messages on logarithmic axes
     #[arg(long)]
     pub log_y: bool,
+    /// Show only this part of the horizontal axis, such as 0..1000; the fits stay as they are
+    #[arg(
+        long,
+        value_name = "FROM..TO",
+        allow_hyphen_values = true,
+        conflicts_with = "versions"
+    )]
+    x_range: Option<ViewRange>,
+    /// Show only this part of the vertical axis; the metrics must have one unit
+    #[arg(
+        long,
+        value_name = "FROM..TO",
+        allow_hyphen_values = true,
+        conflicts_with = "versions"
+    )]
+    y_range: Option<ViewRange>,
     /// Width of a figure, such as 1200px, or 84mm, 17.8cm or 3.3in on paper (600 dpi)
     #[arg(long, value_name = "WIDTH")]
     width: Option<Width>,
@@ -70,7 +89,7 @@ fn parse_title(text: &str) -> Result<&'static str, &'static str> {
 impl ViewArgs {
     /// Returns whether any of these flags was given, so that the sweep's own files must stay as they are.
     pub fn given(&self) -> bool {
-        self.y.is_some()
+        !self.y.is_empty()
             || !self.series.is_empty()
             || !self.rename.is_empty()
             || self.title.is_some()
@@ -78,6 +97,8 @@ impl ViewArgs {
             || self.no_limits
             || self.log_x
             || self.log_y
+            || self.x_range.is_some()
+            || self.y_range.is_some()
             || self.width.is_some()
             || self.height.is_some()
             || self.no_others
@@ -85,7 +106,7 @@ impl ViewArgs {
     }
 
     pub fn warn_of_flags_that_versions_ignore(&self) {
-        if self.y.is_some() || !self.series.is_empty() || self.log_y {
+        if !self.y.is_empty() || !self.series.is_empty() || self.log_y {
             errln!(
                 "warning: --y, --series and --log-y have no effect on the figure of versions; add --plot trade-off"
             );
@@ -127,7 +148,11 @@ impl ViewArgs {
             .with_limits(!self.no_limits)
             .with_log_x(self.log_x)
             .with_log_y(self.log_y)
-            .with_metrics(self.y.unwrap_or_default())
+            .with_metrics(Metrics::new(&self.y))
+            .with_ranges(
+                self.x_range.unwrap_or_default(),
+                self.y_range.unwrap_or_default(),
+            )
             .with_all_quantiles(self.all_quantiles);
         Ok(if self.no_others {
             page.without_others()

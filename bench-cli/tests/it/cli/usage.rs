@@ -251,6 +251,8 @@ fn help_headings_have_only_their_own_flags() {
             "no-limits",
             "log-x",
             "log-y",
+            "x-range",
+            "y-range",
             "width",
             "height",
             "font-size",

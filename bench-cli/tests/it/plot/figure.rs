@@ -202,7 +202,11 @@ fn several_sweeps_print_their_fits_or_their_whole_grids() {
         &place,
         "hub tree -o two.svg --format markdown --no-limits",
     ));
-    assert_eq!(table.matches("\n| hub |").count(), 3, "{table}");
+    assert!(
+        table.starts_with("| timeout (ms) | hub: msgs/op | tree: msgs/op | hub: median (ms) | "),
+        "{table}"
+    );
+    assert_eq!(table.matches("\n| ").count(), 3, "{table}");
     assert!(
         table.contains("- tree: median = ") && !table.contains("3e"),
         "{table}"
@@ -264,7 +268,7 @@ fn a_limit_above_the_chart_is_named_only_if_there_is_room() {
     ];
     assert!(place.bench(&sweep).output().unwrap().status.success());
 
-    for (height, is_named) in [("120mm", true), ("95mm", false)] {
+    for (height, is_named) in [("120mm", true), ("85mm", false)] {
         let flags = format!("bare --plot trade-off --y median --width 84mm --height {height}");
         let figure = svg(&place, &Vec::from_iter(flags.split(' ')));
         assert_eq!(figure.contains("above the chart"), is_named, "{height}");

@@ -4,6 +4,7 @@ mod advice;
 mod figure;
 mod files;
 mod fit;
+mod further;
 mod report;
 mod shape;
 mod slope;

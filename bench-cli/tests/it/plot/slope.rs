@@ -5,7 +5,7 @@ use std::fs;
 use super::advice::{advised, run};
 use crate::common::{Place, bench, fake, program, records, repository, stderr, stdout, tools};
 
-const SHORT_GRID: &str = "The timeouts are too short for this network";
+const SHORT_GRID: &str = "Too few timeouts are at ";
 const SHORT_RUNS: &str = "The runs are too short at ";
 const SWEEP: &str = "sweep --engine simulated --seed 1";
 const SMALL: &str = "sweep --engine simulated --seed 1 --node-count 3 --rate 20 --runs 2";
@@ -297,7 +297,7 @@ fn a_short_grid_gets_one_remark_on_the_screen_in_the_reports_and_in_the_figure()
         );
         assert!(!text.contains("--fit-range"), "{text}");
     }
-    assert!(read("trade-off.svg").contains("too short"));
+    assert!(read("trade-off.svg").contains("too few long timeouts"));
 
     for flags in ["--fail-if msgs_per_op>100", "--fit-range 100.."] {
         let printed = run(&place, &format!("{sweep} --no-plots {flags}"));

@@ -10,12 +10,7 @@ const SWEEP: &str = "sweep --engine simulated --seed 1 --no-plots";
 const MAX_COMMANDS: usize = 2;
 
 /// Words of which every form of the remark has one.
-const REMARKS: [&str; 4] = [
-    "timeouts are too short",
-    "runs are too short",
-    " bends",
-    " its line.",
-];
+const REMARKS: [&str; 4] = [" ms or above", "runs are too short", " bends", " its line."];
 
 /// The last screen of a sweep and the commands that followed it.
 struct Ending {
@@ -64,7 +59,7 @@ fn follow_remark(place: &Place, flags: &str) -> Ending {
 }
 
 fn advice_in(screen: &str) -> Option<String> {
-    let (_, rest) = ["add longer timeouts:", "To fit that range:"]
+    let (_, rest) = ["Add these:", "To fit that range:"]
         .iter()
         .find_map(|advice| screen.split_once(advice))?;
     Some(advised(rest, "sweep"))
@@ -139,7 +134,10 @@ fn slow_the_advice_on_a_long_grid_ends_without_a_remark() {
     for flags in &cases {
         let ending = follow_remark(&Place::new(), flags);
         advised_sweeps += usize::from(ending.commands > 0);
-        if ending.has_remark() {
+        // A run of 20 s has no room for three timeouts of 6 s, and only a new sweep can make longer runs.
+        let needs_longer_runs =
+            flags.ends_with(",6000") && ending.screen.contains("make longer runs");
+        if ending.has_remark() && !needs_longer_runs {
             println!("{flags}\n{}", ending.screen);
             unsettled.push(flags.as_str());
         }
@@ -152,9 +150,7 @@ fn slow_the_advice_on_a_long_grid_ends_without_a_remark() {
 }
 
 /// The long grids that end with a remark.
-const EXCEPTIONS: [&str; 3] = [
-    // The hub's median really lies 55 ms above its line at 1000 ms.
-    "--strategy hub --node-count 25 --latency 10 --batch-timeout 100,1000,3000,6000",
+const EXCEPTIONS: [&str; 2] = [
     // This median really levels out at the longest timeouts, which no advised range leaves out.
     "--strategy direct --node-count 25 --latency 10 --batch-timeout 50,100,150,300,500,800",
     "--strategy direct --node-count 25 --latency 10 --batch-timeout 25,50,100,250,500,1000",

@@ -93,6 +93,6 @@ fn a_typed_table_and_a_sweep_get_their_lines_their_differences_and_one_figure() 
         assert!(screen.contains(text), "{text}: {screen}");
     }
     let figure = fs::read_to_string(place.path("both.svg")).unwrap();
-    assert!(figure.contains("From a table: published"));
+    assert!(figure.contains("From a table: table"));
     assert!(!figure.contains("log scale"));
 }

@@ -151,6 +151,10 @@ impl<'a> Row<'a> {
         self.verdicts.iter().any(|verdict| verdict.is_recommended)
     }
 
+    pub fn has_failed_run(&self) -> bool {
+        self.point.ok < self.point.runs + self.other_failures
+    }
+
     fn lacks(&self, failure: &Failure<'_>) -> bool {
         let failed = failure.attempt.record;
         failed.run.configuration() == self.runs[0].run.configuration()
@@ -279,6 +283,14 @@ impl<'a> Curve<'a> {
         self.fits[quantile as usize].1.as_ref()
     }
 
+    /// Returns the line of `metric`, if that is a latency which has one.
+    pub fn line(&self, metric: Metric) -> Option<&Fit> {
+        match metric {
+            Metric::SteadyP50 => self.steady_fit(),
+            _ => self.fit(metric.quantile()?).ok(),
+        }
+    }
+
     pub(crate) fn range(&self) -> FitRange {
         self.range
     }
@@ -288,9 +300,14 @@ impl<'a> Curve<'a> {
         self.steady_fit.as_ref()
     }
 
-    /// Like [`Curve::steady_fit`], but only if the runs are too short for the median's own line.
+    /// Like [`Curve::steady_fit`], but only if its slope differs from that of the median, and so is the one to quote.
     pub fn shown_steady_fit(&self) -> Option<&Fit> {
-        self.steady_fit().filter(|_| self.cut_off().is_some())
+        /// A larger difference changes the digits that people quote, however wide the margin is.
+        const MAX_DIFFERENCE: f64 = 0.1;
+        let median = self.fit(Quantile::P50).ok()?.line;
+        let tolerance = MAX_DIFFERENCE.min(median.slope_margin());
+        self.steady_fit()
+            .filter(|steady| (steady.line.slope - median.slope).abs() > tolerance)
     }
 
     /// Iterates over the runs within the fitted range that a busy machine has spoiled, each with its x.

@@ -14,6 +14,8 @@ pub enum Metric {
     MsgsPerOp,
     /// The median latency.
     P50,
+    /// The median latency in the steady state of a run. Only its fitted line matters, so it is not among [`Metric::ALL`].
+    SteadyP50,
     P95,
     P99,
     /// The maximum latency.
@@ -53,8 +55,19 @@ macro_rules! latency {
     };
 }
 
+impl From<Quantile> for Metric {
+    fn from(quantile: Quantile) -> Metric {
+        match quantile {
+            Quantile::P50 => Metric::P50,
+            Quantile::P95 => Metric::P95,
+            Quantile::P99 => Metric::P99,
+            Quantile::Max => Metric::Max,
+        }
+    }
+}
+
 impl Metric {
-    /// Every metric, in the order of table columns.
+    /// The metrics of tables and gates, in the order of their columns.
     pub const ALL: [Metric; 7] = [
         Metric::MsgsPerOp,
         Metric::P50,
@@ -71,6 +84,15 @@ impl Metric {
     /// The metrics that a challenge limits.
     pub const LIMITED: [Metric; 3] = [Metric::MsgsPerOp, Metric::P50, Metric::Max];
 
+    /// The metrics to which lines are fitted.
+    pub const LATENCIES: [Metric; 5] = [
+        Metric::P50,
+        Metric::SteadyP50,
+        Metric::P95,
+        Metric::P99,
+        Metric::Max,
+    ];
+
     const fn definition(self) -> &'static Definition {
         match self {
             Metric::MsgsPerOp => &Definition {
@@ -83,6 +105,15 @@ impl Metric {
                 value: RunRecord::msgs_per_op,
             },
             Metric::P50 => &latency!(P50, "median", "p50"),
+            Metric::SteadyP50 => &Definition {
+                label: "steady-state median",
+                noun: "steady-state median latency",
+                unit: "ms",
+                decimals: 0,
+                resolution: 1.0,
+                columns: ["steady_p50_ms"; 2],
+                value: |record| record.steady_median().map(milliseconds),
+            },
             Metric::P95 => &latency!(P95, "p95", "p95"),
             Metric::P99 => &latency!(P99, "p99", "p99"),
             Metric::Max => &latency!(Max, "max", "max"),
@@ -132,14 +163,28 @@ impl Metric {
         self.definition().resolution
     }
 
-    /// Returns whether Maelstrom's results have the metric. The others need a record of the messages.
+    /// Returns whether Maelstrom's results have the metric. The others need a record of the run.
     pub fn is_maelstroms(self) -> bool {
-        !matches!(self, Metric::BytesPerOp | Metric::BusiestShare)
+        !matches!(
+            self,
+            Metric::SteadyP50 | Metric::BytesPerOp | Metric::BusiestShare
+        )
     }
 
     /// Returns whether the metric is a latency, as opposed to a cost.
     pub fn is_latency(self) -> bool {
         self.unit() == "ms"
+    }
+
+    /// Returns the quantile that a latency is, or `None` for a cost.
+    pub const fn quantile(self) -> Option<Quantile> {
+        match self {
+            Metric::P50 | Metric::SteadyP50 => Some(Quantile::P50),
+            Metric::P95 => Some(Quantile::P95),
+            Metric::P99 => Some(Quantile::P99),
+            Metric::Max => Some(Quantile::Max),
+            Metric::MsgsPerOp | Metric::BytesPerOp | Metric::BusiestShare => None,
+        }
     }
 
     /// Finds the metric with this heading, in any letter case.

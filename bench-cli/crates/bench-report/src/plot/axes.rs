@@ -11,11 +11,12 @@ use plotters::coord::cartesian::Cartesian2d;
 use plotters::coord::combinators::{IntoLogRange as _, LogCoord};
 use plotters::coord::ranged1d::{DefaultFormatting, KeyPointHint, Ranged};
 use plotters::coord::types::RangedCoordf64;
-use plotters::style::TRANSPARENT;
 use plotters::style::text_anchor::{HPos, Pos, VPos};
+use plotters::style::{FontTransform, TRANSPARENT};
 
 use super::backend::{SvgBackend, to_pixels, to_units};
 use super::canvas::{Canvas, DrawError, Font, Position, Root, regular, shortened, text_width};
+use super::clipping::{self, ViewRange};
 use super::page::Page;
 use super::shapes::{self, Point};
 use super::style::{GRID, INK, Look, MUTED};
@@ -31,8 +32,8 @@ pub(crate) const LEFT: i32 = 64;
 pub(crate) const BELOW: i32 = 60;
 /// Pixels that a tick label may extend past the chart's right edge. A figure for a paper is cropped there.
 const MAX_PROTRUSION: i32 = 3;
-/// Pixels that the title of a vertical axis may extend past each of its ends. The figure's title may be just above.
-const MAX_TITLE_PROTRUSION: i32 = 12;
+/// Pixels that the title of a vertical axis may extend past each of its ends. The figure's title or its edge may be just above.
+const MAX_TITLE_PROTRUSION: i32 = 7;
 /// Minimum pixels between labels of the horizontal axis. A label that would be closer is dropped.
 const LABEL_GAP: f64 = 6.0;
 /// Pixels between an axis and its tick labels.
@@ -72,6 +73,8 @@ pub(crate) struct Axis {
     ticks: Vec<Tick>,
     /// The axis title, or an empty string for none.
     title: String,
+    /// What lies outside this range is not drawn. Any other value beyond an end is drawn at that end.
+    shown: ViewRange,
 }
 
 impl Axis {
@@ -188,6 +191,64 @@ impl Axis {
             end,
             ticks,
             title: String::new(),
+            shown: ViewRange::ALL,
+        }
+    }
+
+    /// Creates an axis whose positions 0, 1, 2 and so on are labelled from 1 on, as far as there is room.
+    pub(super) fn numbered(count: usize) -> Axis {
+        Axis {
+            scale: Scale::Linear,
+            ..Axis::words((1..=count).map(|number| number.to_string()))
+        }
+    }
+
+    /// Moves the ends of the axis to those of `range` that the user has given, and clips what lies beyond them.
+    pub(super) fn within(self, range: ViewRange) -> Axis {
+        if !range.is_given() {
+            return self;
+        }
+
+        let lowest = if self.is_logarithmic() {
+            0.0
+        } else {
+            f64::NEG_INFINITY
+        };
+        let mut start = if range.from > lowest {
+            range.from
+        } else {
+            self.start
+        };
+        let mut end = if range.to.is_finite() && range.to > lowest {
+            range.to
+        } else {
+            self.end
+        };
+        // The data may lie wholly on the other side of the one given end.
+        if start >= end && range.from > lowest {
+            end = start + start.abs().max(1.0);
+        } else if start >= end {
+            start = if self.is_logarithmic() {
+                end / 10.0
+            } else {
+                end - end.abs().max(1.0)
+            };
+        }
+
+        let mut ticks = if self.is_logarithmic() {
+            round_values(start, end)
+        } else {
+            even_ticks(start, end)
+        };
+        let covered = ViewRange {
+            from: start,
+            to: end,
+        };
+        ticks.retain(|tick| covered.contains(*tick));
+        Axis {
+            title: self.title,
+            shown: range,
+            ..Axis::new(self.scale, (start, end), ticks)
         }
     }
 
@@ -205,6 +266,7 @@ impl Axis {
             end,
             ticks,
             title: String::new(),
+            shown: ViewRange::ALL,
         }
     }
 
@@ -247,7 +309,7 @@ impl Axis {
             return;
         }
         let start = (self.position(value) - share * self.position(self.end)) / (1.0 - share);
-        self.start = self.start.min(self.value_at(start));
+        self.start = self.start.min(self.value_at(start)).max(self.shown.from);
     }
 
     /// Returns `count + 1` values from `start` to `end` that are evenly spaced on the page.
@@ -262,6 +324,26 @@ impl Axis {
             Scale::Linear | Scale::Categorical => position,
             Scale::Logarithmic => 10_f64.powf(position),
         }
+    }
+
+    /// Returns the value that lies `share` of the axis's length beyond `value`.
+    pub(super) fn shifted(&self, value: f64, share: f64) -> f64 {
+        let length = self.position(self.end) - self.position(self.start);
+        self.value_at(self.finite_position(value) + share * length)
+    }
+
+    /// Like [`Axis::position`], with 0 at the start of a logarithmic axis.
+    fn finite_position(&self, value: f64) -> f64 {
+        let has_position = value > 0.0 || !self.is_logarithmic();
+        self.position(if has_position { value } else { self.start })
+    }
+
+    /// Returns the positions of the range that is shown.
+    fn shown_positions(&self) -> ViewRange {
+        let ViewRange { from, to } = self.shown;
+        // The logarithm of a negative end is NaN, which `max` ignores.
+        let [from, to] = [from, to].map(|end| self.position(end).max(f64::NEG_INFINITY));
+        ViewRange { from, to }
     }
 
     fn contains(&self, value: f64) -> bool {
@@ -403,6 +485,29 @@ impl Axes {
         self.x.contains(x) && self.y.contains(y)
     }
 
+    /// Returns whether a point is drawn, which it is unless the user has clipped it away.
+    pub(super) fn shows(&self, (x, y): Point) -> bool {
+        self.x.shown.contains(x) && self.y.shown.contains(y)
+    }
+
+    /// Returns the pieces of the line through `points` that are drawn.
+    pub(super) fn visible_pieces(&self, points: &[Point]) -> Vec<Vec<Point>> {
+        let Axes { x, y, .. } = self;
+        if !x.shown.is_given() && !y.shown.is_given() {
+            return vec![points.to_vec()];
+        }
+
+        // A segment is straight on the page, which on a logarithmic axis it is not in the data.
+        let on_page: Vec<Point> = (points.iter())
+            .map(|at| (x.finite_position(at.0), y.finite_position(at.1)))
+            .collect();
+        let mut pieces = clipping::visible_pieces(&on_page, [x, y].map(Axis::shown_positions));
+        for at in pieces.iter_mut().flatten() {
+            *at = (x.value_at(at.0), y.value_at(at.1));
+        }
+        pieces
+    }
+
     /// Moves the axes away from the runs, where their markers would lie on one.
     /// `lowest` has the lowest x and the lowest y of the runs.
     pub(super) fn clear_of(mut self, lowest: Point) -> Axes {
@@ -460,17 +565,37 @@ impl Axes {
         }
     }
 
+    /// Writes only the two titles, for axes that span several charts.
+    pub(super) fn draw_titles(&self, canvas: &mut Canvas) {
+        /// From the outer edge of a title to its middle.
+        const HALF_TITLE: f64 = 6.0;
+        let [left, top, width, height] =
+            [self.left, self.top, self.width, self.height].map(f64::from);
+        let below = (left + width / 2.0, top + height + X_LABEL_AREA - HALF_TITLE);
+        let beside = (left - Y_LABEL_AREA + HALF_TITLE, top + height / 2.0);
+        canvas.write_centred(below, &self.x.title, TITLE_FONT, FontTransform::None);
+        canvas.write_centred(
+            beside,
+            &self.y_title(),
+            TITLE_FONT,
+            FontTransform::Rotate270,
+        );
+    }
+
     /// Returns the title of the vertical axis, in the first form that is no longer than the axis.
     fn y_title(&self) -> String {
         let short = self.y.title.replace(MESSAGES, "msgs/op");
         let shorter = short.replace("stable ", "").replace("log scale", "log");
+        let shortest = shorter
+            .replace(" latency", "")
+            .replace("steady-state median", "steady");
         let fits = |title: &String| text_width(title, TITLE_FONT) <= f64::from(self.height);
-        [self.y.title.clone(), short]
+        [self.y.title.clone(), short, shorter]
             .into_iter()
             .find(fits)
             .unwrap_or_else(|| {
                 shortened(
-                    &shorter,
+                    &shortest,
                     TITLE_FONT,
                     f64::from(self.height + 2 * MAX_TITLE_PROTRUSION),
                 )
@@ -561,7 +686,7 @@ pub(super) fn truncate(label: &str, width: f64) -> String {
 }
 
 /// Names a parameter in a figure, where a bare "latency" would be taken for the measured one.
-pub(super) fn parameter_name(parameter: &Parameter) -> String {
+pub(crate) fn parameter_name(parameter: &Parameter) -> String {
     match parameter.name() {
         "latency" => "network latency".to_owned(),
         _ => parameter.words(),
@@ -570,8 +695,12 @@ pub(super) fn parameter_name(parameter: &Parameter) -> String {
 
 /// Returns the title of the horizontal axis of `series`, with its unit.
 pub(super) fn parameter_title(series: &Series<'_>) -> String {
-    let name = parameter_name(&series.axis);
-    match series.axis_unit() {
+    title_with_unit(&series.axis, series.axis_unit())
+}
+
+pub(super) fn title_with_unit(parameter: &Parameter, unit: &str) -> String {
+    let name = parameter_name(parameter);
+    match unit {
         "" => name,
         unit => format!("{name} ({unit})"),
     }

@@ -13,7 +13,7 @@ use plotters::coord::{CoordTranslate, Shift};
 use plotters::drawing::{DrawingArea, DrawingAreaErrorKind};
 use plotters::element::{IntoDynElement as _, Text};
 use plotters::style::text_anchor::{HPos, Pos, VPos};
-use plotters::style::{FontDesc, FontFamily, FontStyle, TextStyle};
+use plotters::style::{FontDesc, FontFamily, FontStyle, FontTransform, TextStyle};
 
 use super::backend::{MAX_COORDINATE, SvgBackend, to_units};
 use super::key::KeyEntry;
@@ -21,7 +21,7 @@ use super::overlaps::{self, Mark, Plotted, Rect};
 use super::page::Page;
 pub(crate) use super::shapes::RADIUS;
 use super::shapes::{self, Element};
-use super::style::{BOLD, Colour, FAMILIES, FAMILY, LINE, Look, REGULAR};
+use super::style::{BOLD, Colour, FAMILIES, FAMILY, INK, LINE, Look, REGULAR};
 
 /// `(x, y)` in pixels from the top left corner.
 pub(crate) type Position = (f64, f64);
@@ -174,6 +174,21 @@ impl Canvas {
         colour: Colour,
     ) {
         self.add([Text::new(text.to_owned(), at, font.style(colour).pos(anchor)).into_dyn()]);
+    }
+
+    /// Writes text that is centred on a position and then rotated.
+    pub(super) fn write_centred(
+        &mut self,
+        at: Position,
+        text: &str,
+        font: Font,
+        rotation: FontTransform,
+    ) {
+        let style = font
+            .style(INK)
+            .pos(Pos::new(HPos::Center, VPos::Center))
+            .transform(rotation);
+        self.add([Text::new(text.to_owned(), at, style).into_dyn()]);
     }
 
     /// Adds a tooltip at a position. PNG and PDF output omits it.

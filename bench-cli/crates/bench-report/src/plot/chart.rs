@@ -2,6 +2,8 @@
 
 use std::collections::HashSet;
 
+use plotters::element::PointCollection as _;
+
 use super::axes::Axes;
 use super::canvas::{Canvas, Note, Position};
 use super::labels::Labels;
@@ -9,8 +11,8 @@ use super::overlaps::Rect;
 use super::shapes::{self, Element, Point};
 use super::style::{Colour, Look};
 
-/// A chart being drawn. Points are data values; those outside the axes are clamped to the edge. Widths and
-/// radii are in pixels. Later calls paint over earlier ones.
+/// A chart being drawn. Points are data values; those outside the axes are clamped to the edge, unless the user
+/// has clipped them away. Widths and radii are in pixels. Later calls paint over earlier ones.
 pub(super) struct Chart<'a> {
     pub(super) canvas: &'a mut Canvas,
     pub(super) axes: Axes,
@@ -30,20 +32,32 @@ impl<'a> Chart<'a> {
 
     /// Draws a series of plotters elements, such as those of [`shapes`].
     pub(super) fn draw(&mut self, series: impl IntoIterator<Item = Element>) {
+        let axes = &self.axes;
+        // Areas need no clipping, since clamping their corners does the same.
+        let shown = series
+            .into_iter()
+            .filter(|element| match element.point_iter()[..] {
+                [at] => axes.shows(at),
+                _ => true,
+            });
         self.canvas
-            .with_root(|root| self.axes.context(root)?.draw_series(series).map(|_| ()));
+            .with_root(|root| axes.context(root)?.draw_series(shown).map(|_| ()));
     }
 
     pub(super) fn line(&mut self, points: &[Point], look: Look, width: f64) {
-        self.draw(shapes::line(points, look, width));
+        for piece in self.axes.visible_pieces(points) {
+            self.draw(shapes::line(&piece, look, width));
+        }
     }
 
     /// Draws a line that shows data, such as a fitted line, and keeps later labels off it.
     pub(super) fn curve(&mut self, points: &[Point], look: Look, width: f64) {
         self.line(points, look, width);
         self.avoid_line(points);
-        let corners = self.positions(points);
-        self.canvas.plotted.curves.push(corners);
+        for piece in self.axes.visible_pieces(points) {
+            let corners = self.positions(&piece);
+            self.canvas.plotted.curves.push(corners);
+        }
     }
 
     /// Fills the area between two curves that run in the same direction.
@@ -66,16 +80,23 @@ impl<'a> Chart<'a> {
     }
 
     pub(super) fn tooltip(&mut self, at: Point, note: &Note) {
-        self.canvas.note(self.position(at), note);
+        if self.axes.shows(at) {
+            self.canvas.note(self.position(at), note);
+        }
     }
 
     /// Keeps later labels at least `radius` pixels from a point.
     pub(super) fn avoid(&mut self, at: Point, radius: f64) {
-        self.labels.avoid(self.position(at), radius);
+        if self.axes.shows(at) {
+            self.labels.avoid(self.position(at), radius);
+        }
     }
 
     /// Keeps later labels off the marker of a run, which has this `radius`.
     pub(super) fn avoid_run(&mut self, at: Point, radius: f64) {
+        if !self.axes.shows(at) {
+            return;
+        }
         self.avoid(at, shapes::MAX_EXTENT * radius);
         let marker = Rect::around(self.position(at), radius);
         self.canvas.plotted.runs.push(marker);
@@ -83,10 +104,12 @@ impl<'a> Chart<'a> {
 
     /// Prevents labels that are placed later from covering the line through `points`.
     pub(super) fn avoid_line(&mut self, points: &[Point]) {
-        self.labels.avoid_line(&self.positions(points));
+        for piece in self.axes.visible_pieces(points) {
+            self.labels.avoid_line(&self.positions(&piece));
+        }
     }
 
-    /// Labels a point, at most `reach` pixels away. Returns `false` if there is no free space.
+    /// Labels a point, at most `reach` pixels away. Returns `false` if there is no free space. A clipped point needs no label.
     pub(super) fn label(
         &mut self,
         at: Point,
@@ -95,6 +118,9 @@ impl<'a> Chart<'a> {
         font_size: i32,
         colour: Colour,
     ) -> bool {
+        if !self.axes.shows(at) {
+            return true;
+        }
         let at = self.position(at);
         self.labels
             .write(self.canvas, (at, reach), text, font_size, colour)

@@ -136,6 +136,7 @@ pub(super) const fn title(metric: Metric) -> &'static str {
     match metric {
         Metric::MsgsPerOp | Metric::BytesPerOp | Metric::BusiestShare => metric.noun(),
         Metric::P50 => "median latency (ms)",
+        Metric::SteadyP50 => "steady-state median (ms)",
         Metric::P95 => "95th percentile (ms)",
         Metric::P99 => "99th percentile (ms)",
         Metric::Max => "max latency (ms)",

@@ -1,9 +1,9 @@
 //! The plots of one sweep or of several: which ones apply, and what each shows.
 
 use anyhow::{Context as _, ensure};
-use bench_analysis::Series;
 use bench_analysis::breakdown::Breakdown;
 use bench_analysis::conclusions::Curve;
+use bench_analysis::{Conclusions, Series};
 use bench_data::record::Quantile;
 use bench_data::spec::Parameter;
 use bench_data::spec::names::plain_name;
@@ -19,10 +19,11 @@ use super::selection::{Selection, figure_series};
 use super::trade_off::{Charts, several};
 use super::{
     BREAKDOWN, BYTES, Content, DISTRIBUTION, EFFECTS, FRONTIER, HEAT_MAP, LATENCY_FIT, MESSAGES,
-    PLOTS, STACKED_TRADE_OFF, TRADE_OFF, axes, heat_map, height, latency, limits, messages,
-    trade_off,
+    PLOTS, SLOPES, STACKED, TRADE_OFF, axes, heat_map, height, is_about_slopes, latency, limits,
+    messages, ranges, slopes, trade_off,
 };
 use crate::Picture;
+use crate::sentences::fitted_lines::has_many_lines;
 
 /// The maximum number of series that get their own plots. If a sweep has more, no such plots are drawn.
 const MAX_SEPARATE_PLOTS: usize = 24;
@@ -69,6 +70,7 @@ impl<'s, 'a> Figures<'s, 'a> {
             };
         }
 
+        self.ensure_ranges_suit(TRADE_OFF)?;
         height::fitted(self.selection.page, |page| {
             let content = Content {
                 series: &series,
@@ -92,6 +94,7 @@ impl<'s, 'a> Figures<'s, 'a> {
             _ if self.applies(LATENCY_FIT) => LATENCY_FIT,
             _ => MESSAGES,
         };
+        self.ensure_ranges_suit(name)?;
         height::fitted(self.selection.page, |page| {
             self.draw_content(name, self.content_of_fits(page))
         })
@@ -105,11 +108,16 @@ impl<'s, 'a> Figures<'s, 'a> {
                 "the plot {name} cannot show the metrics of --y; leave out --y or --plot"
             ))
         );
+        self.ensure_ranges_suit(name)?;
         height::fitted(self.selection.page, |page| match name {
             LATENCY_FIT => self.draw_content(name, self.content_of_fits(page)),
             TRADE_OFF => self.draw_content(name, self.content_of_trade_off(page)),
             _ => self.draw_content(name, self.content(page)),
         })
+    }
+
+    fn ensure_ranges_suit(&self, name: &str) -> Result<(), UsageError> {
+        ranges::ensure_suitable(name, self.selection.page, &self.extended)
     }
 
     fn draw_content(&self, name: &str, whole: Content<'_>) -> anyhow::Result<String> {
@@ -155,6 +163,7 @@ impl<'s, 'a> Figures<'s, 'a> {
             LATENCY_FIT => latency::render(content, self.lines(&self.curves, &Levels::default())),
             TRADE_OFF if on_words.is_none() => self.draw_trade_off(whole, trade_off::WIDE),
             HEAT_MAP => heat_map::render(content, &self.curves),
+            SLOPES => self.draw_slopes(whole, trade_off::WIDE),
             _ => draw(content),
         }
     }
@@ -178,18 +187,27 @@ impl<'s, 'a> Figures<'s, 'a> {
         trade_off::render(content, self.lines(&curves, &levels), screen_width)
     }
 
-    /// Draws the trade-off as a report shows it on a phone, if that plot applies.
-    pub fn draw_for_phone(&self) -> Option<Picture> {
-        let svg = self
-            .draw_trade_off(
-                self.content_of_trade_off(self.selection.page),
-                trade_off::NARROW,
-            )
-            .ok()?;
+    fn draw_slopes(&self, whole: Content<'_>, screen_width: i32) -> anyhow::Result<String> {
+        let (series, curves, _) = self.split_levels();
+        let content = Content {
+            series: &series,
+            ..whole
+        };
+        slopes::render(content, &curves, screen_width)
+    }
+
+    /// Draws the main plot of `sweep` as its report shows it on a phone, if that plot is a wide one.
+    pub fn draw_for_phone(&self, sweep: &Conclusions<'_>) -> Option<Picture> {
+        let page = self.selection.page;
+        let svg = if is_about_slopes(sweep) {
+            self.draw_slopes(self.content(page), trade_off::NARROW)
+        } else {
+            self.draw_trade_off(self.content_of_trade_off(page), trade_off::NARROW)
+        };
         Some(Picture {
-            name: STACKED_TRADE_OFF.to_owned(),
+            name: STACKED.to_owned(),
             caption: String::new(),
-            svg: without_notes(&svg).into_owned(),
+            svg: without_notes(&svg.ok()?).into_owned(),
         })
     }
 
@@ -198,7 +216,9 @@ impl<'s, 'a> Figures<'s, 'a> {
         let mut pictures = Vec::new();
         in_parallel(
             cores().get(),
-            PLOTS.iter().filter(|(name, ..)| self.applies(name)),
+            PLOTS.iter().filter(|(name, ..)| {
+                self.applies(name) && ranges::are_about(name, self.selection.page)
+            }),
             |&(name, caption, _)| (name, caption, self.draw(name)),
             |(name, caption, svg)| {
                 match svg {
@@ -280,6 +300,7 @@ impl<'s, 'a> Figures<'s, 'a> {
             limits: &self.selection.limits,
             recommended: &self.selection.recommended,
             palette: &self.selection.palette,
+            further: &self.selection.further,
             page,
         }
     }
@@ -290,8 +311,9 @@ impl<'s, 'a> Figures<'s, 'a> {
             return self.content(page);
         }
         Content {
-            page,
-            ..Content::of(&self.series)
+            limits: &[],
+            recommended: &[],
+            ..self.content(page)
         }
     }
 
@@ -311,9 +333,9 @@ impl<'s, 'a> Figures<'s, 'a> {
     fn has_chosen_metrics(&self, name: &str) -> bool {
         let metrics = self.selection.metrics();
         match name {
-            LATENCY_FIT => metrics.has_latency(),
+            LATENCY_FIT | SLOPES => metrics.has_latency(),
             MESSAGES => metrics.has_messages(),
-            TRADE_OFF => true,
+            TRADE_OFF | FRONTIER => true,
             _ => metrics.chosen().is_none(),
         }
     }
@@ -339,6 +361,7 @@ impl<'s, 'a> Figures<'s, 'a> {
                 self.selection.on_words.is_none()
                     && trade_off::applies(&Levels::split(&self.series).1)
             }
+            SLOPES => has_many_lines(&self.curves) && Series::share_axis(&self.series),
             BYTES => messages::has_bytes(&self.series),
             FRONTIER => !(lacks_messages || lacks(Quantile::P50) && lacks(Quantile::Max)),
             DISTRIBUTION if is_imported || !is_measured_here => {

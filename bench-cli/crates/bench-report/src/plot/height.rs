@@ -151,7 +151,7 @@ fn too_small(page: Page, wanted: Height, filling: &Filling) -> UsageError {
 }
 
 /// Reads the width and the height in the `viewBox` of a figure.
-fn layout_size(svg: &str) -> Option<(i32, i32)> {
+pub(super) fn layout_size(svg: &str) -> Option<(i32, i32)> {
     let view_box = svg.split("viewBox=\"").nth(1)?.split('"').next()?;
     let mut size = view_box.split(' ').skip(2).map(str::parse);
     Some((size.next()?.ok()?, size.next()?.ok()?))

@@ -109,11 +109,7 @@ mod tests {
                 },
             )
             .unwrap();
-            for text in [
-                "max = (1.0",
-                "(6 runs)",
-                ">not fitted (the fit covers 200–600 ms)<",
-            ] {
+            for text in ["max = (1.0", "(6 runs at 200–600 ms)", ">not fitted<"] {
                 assert!(svg.contains(text), "{page:?}: {text}");
             }
         }
@@ -151,12 +147,12 @@ mod tests {
         };
         let shade = format!(
             "fill=\"{}\" fill-opacity=\"0.14\"",
-            style::of(Quantile::Max).colour
+            style::of(Metric::Max).colour
         );
 
         let noisy = drawn(40);
         assert_eq!(noisy.matches("confidence band").count(), 1);
-        assert!(noisy.contains(">95 % confidence band of the max<"));
+        assert!(noisy.contains(">95 % confidence band<"));
         assert_eq!(noisy.matches(&shade).count(), 2, "the band and its key");
 
         let exact = drawn(1);
@@ -272,7 +268,7 @@ mod tests {
     #[test]
     fn the_maximum_is_drawn_over_all_else() {
         let svg = draw(Content::of(&Series::group(&swept(|timeout| timeout + 200)))).unwrap();
-        let colour = |quantile| style::of(quantile).colour.to_string();
+        let colour = |quantile: Quantile| style::of(quantile.into()).colour.to_string();
         // The last marker of each colour is the one in the caption.
         let last = |quantile| {
             let fill = format!("fill=\"{}\"", colour(quantile));

@@ -224,8 +224,10 @@ fn axes_around(
             .chain(limits.iter().map(|limit| limit.value)),
     );
     (
-        Axis::of_parameter(runs().map(|at| at.0), page).titled(title),
-        messages,
+        Axis::of_parameter(runs().map(|at| at.0), page)
+            .within(page.x_range)
+            .titled(title),
+        messages.within(page.y_range),
     )
 }
 

@@ -1,6 +1,6 @@
 //! Plots of a sweep, drawn by plotters from the recorded runs.
 //!
-//! [`trade_off`], [`latency`], [`breakdown`], [`messages`], [`frontier`], [`distribution`], [`effects`] and [`heat_map`] plot one sweep
+//! [`trade_off`], [`latency`], [`breakdown`], [`messages`], [`frontier`], [`distribution`], [`effects`], [`heat_map`] and [`slopes`] plot one sweep
 //! or several, [`versions`] shows what each edit gave, and [`store`] plots a single run. They are built from these parts:
 //!
 //! | module | part |
@@ -13,6 +13,7 @@
 //! | [`key`] | the symbols in the legend of that chart |
 //! | [`chart`] | one chart: lines, bands, markers, tooltips and labels in data coordinates |
 //! | [`axes`] | plotters coordinates, grid, tick labels and axis titles |
+//! | [`clipping`], [`ranges`] | the ranges that the user has chosen for the axes, and the plots that take them |
 //! | [`shapes`] | lines, areas and markers as plotters elements |
 //! | [`labels`] | label placement without overlaps |
 //! | [`overlaps`] | asserts in tests that no label covers another, a run or a curve |
@@ -41,12 +42,15 @@ mod backend;
 mod breakdown;
 pub(crate) mod canvas;
 mod chart;
+pub mod clipping;
 pub(crate) mod distribution;
 pub(crate) mod effects;
 mod figures;
 mod file;
 mod fitted;
 mod frontier;
+#[cfg(test)]
+mod further_tests;
 mod heat_map;
 pub mod height;
 mod key;
@@ -62,6 +66,7 @@ mod multiples;
 mod overlaps;
 pub mod page;
 mod palette;
+mod ranges;
 mod recommended;
 pub mod rename;
 mod runs;
@@ -69,6 +74,7 @@ pub(crate) mod selection;
 mod shapes;
 mod short_names;
 mod side_by_side;
+mod slopes;
 pub mod store;
 pub(crate) mod style;
 pub(crate) mod trade_off;
@@ -81,11 +87,13 @@ pub use self::figures::Figures;
 pub use self::file::{check_output, font_warning, is_written, write};
 pub use self::metrics::Metrics;
 use self::page::Page;
-use self::palette::{NO_PALETTE, Palette};
+use self::palette::Palette;
 pub(crate) use self::recommended::Recommended;
+use self::selection::has_named_limits;
 pub use self::selection::{Choices, Selection};
 use crate::Picture;
-use crate::sentences::fitted_lines::has_skipped_lines;
+use crate::further::FurtherParameters;
+use crate::sentences::fitted_lines::{has_many_lines, has_skipped_lines};
 
 /// The input of a plot.
 #[derive(Clone, Copy, Debug)]
@@ -100,17 +108,26 @@ pub struct Content<'a> {
     pub(crate) page: Page,
     /// The looks that the series have in their whole sweep.
     palette: &'a Palette,
+    /// What tells the series apart.
+    further: &'a FurtherParameters,
 }
 
 impl<'a> Content<'a> {
     /// Creates content for a screen, without limits or recommendations.
-    pub(crate) const fn of(series: &'a [Series<'a>]) -> Content<'a> {
+    #[cfg(test)]
+    pub(crate) fn of(series: &'a [Series<'a>]) -> Content<'a> {
+        use std::sync::LazyLock;
+
+        static NO_PALETTE: LazyLock<Palette> = LazyLock::new(Palette::default);
+        static NO_PARAMETERS: LazyLock<FurtherParameters> =
+            LazyLock::new(FurtherParameters::default);
         Content {
             series,
             limits: &[],
             recommended: &[],
             page: Page::SCREEN,
             palette: &NO_PALETTE,
+            further: &NO_PARAMETERS,
         }
     }
 
@@ -133,8 +150,11 @@ pub const LATENCY_FIT: &str = "latency-fit";
 /// The file name of the plot with latency and messages side by side.
 pub(crate) const TRADE_OFF: &str = "trade-off";
 
-/// The name of [`TRADE_OFF`] with its charts stacked. Only the report has it, for narrow screens.
-pub(crate) const STACKED_TRADE_OFF: &str = "trade-off-stacked";
+/// The file name of the plot of slopes and intercepts against a further parameter.
+pub(crate) const SLOPES: &str = "slopes";
+
+/// The name of [`TRADE_OFF`] or [`SLOPES`] with its charts stacked. Only the report has it, for narrow screens.
+pub(crate) const STACKED: &str = "stacked";
 
 /// The file name of the plot of messages.
 pub(crate) const MESSAGES: &str = "msgs-per-op";
@@ -194,6 +214,11 @@ pub const PLOTS: &[PlotKind] = &[
         "Latency with fitted lines, beside the messages",
         trade_off::draw,
     ),
+    (
+        SLOPES,
+        "Slopes and intercepts of the fitted lines",
+        slopes::draw,
+    ),
 ];
 
 /// Chooses the plot that says most about a sweep. The names of `pictures` may be prefixed with that of the CSV.
@@ -203,10 +228,17 @@ pub fn main_picture<'p>(
 ) -> Option<&'p Picture> {
     let names: &[&str] = if has_skipped_lines(conclusions) {
         &[FRONTIER]
+    } else if is_about_slopes(conclusions) {
+        &[SLOPES, TRADE_OFF]
     } else {
         &[TRADE_OFF, LATENCY_FIT, MESSAGES]
     };
     names
         .iter()
         .find_map(|name| pictures.iter().find(|picture| picture.name.ends_with(name)))
+}
+
+/// Returns whether a sweep has so many lines that their slopes say more than its rows, and nobody has asked for limits.
+pub fn is_about_slopes(conclusions: &Conclusions<'_>) -> bool {
+    has_many_lines(conclusions.with_lines().curves()) && !has_named_limits(conclusions)
 }

@@ -4,10 +4,11 @@ use std::fmt;
 use std::ops::RangeInclusive;
 use std::str::FromStr;
 
-use bench_analysis::Series;
-use bench_data::record::Quantile;
+use bench_analysis::conclusions::Curve;
+use bench_data::record::Metric;
 
-use super::metrics::Metrics;
+use super::clipping::ViewRange;
+use super::metrics::{Metrics, with_steady_state};
 use super::style::LINE;
 
 /// The font size of most text, in pixels.
@@ -57,6 +58,9 @@ pub struct Page {
     /// Whether the user wants the metrics on logarithmic axes.
     pub(super) has_log_y: bool,
     pub(super) metrics: Metrics,
+    /// The part of the horizontal axis that the user wants to see.
+    pub(super) x_range: ViewRange,
+    pub(super) y_range: ViewRange,
 }
 
 /// A column's width, and the physical size of a pixel in it.
@@ -87,6 +91,8 @@ impl Page {
             layout_width: None,
             has_log_y: false,
             metrics: Metrics::USUAL,
+            x_range: ViewRange::ALL,
+            y_range: ViewRange::ALL,
         }
     }
 
@@ -112,14 +118,22 @@ impl Page {
         Page { metrics, ..self }
     }
 
-    /// Returns the latencies of `series` that a figure with fitted lines shows, in ascending order.
-    pub(super) fn quantiles(self, series: &Series<'_>) -> Vec<Quantile> {
-        if !self.has_all_quantiles {
-            return self.metrics.quantiles(series);
+    /// Clips the charts to these ranges.
+    pub const fn with_ranges(self, x_range: ViewRange, y_range: ViewRange) -> Page {
+        Page {
+            x_range,
+            y_range,
+            ..self
         }
-        let mut quantiles = Quantile::ALL.to_vec();
-        quantiles.retain(|quantile| !series.lacks(*quantile));
-        quantiles
+    }
+
+    /// Returns the latencies of `curve` that a figure with fitted lines shows, in ascending order.
+    pub(super) fn latencies(self, curve: &Curve<'_>) -> Vec<Metric> {
+        if self.has_all_quantiles {
+            with_steady_state(curve, &Metric::ALL)
+        } else {
+            self.metrics.latencies(curve)
+        }
     }
 
     /// Gives every figure this height, unless it is `None`.

@@ -9,8 +9,6 @@ use super::style::{self, Look};
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Palette(Vec<(String, Look)>);
 
-pub(super) static NO_PALETTE: Palette = Palette(Vec::new());
-
 impl Palette {
     pub(super) fn new(all: &[Series<'_>]) -> Palette {
         let names = all.iter().map(|series| series.name.clone());

@@ -236,13 +236,20 @@ impl Guide {
     pub(crate) fn draw_star(self, chart: &mut Chart<'_>) {
         /// Pixels between the top of the chart and the centre of a star.
         const RISE: f64 = 7.0;
-        let (x, top) = chart.position((self.x, chart.axes.y.end));
-        chart.canvas.coloured_star((x, top - RISE), self.colour);
+        let at = (self.x, chart.axes.y.end);
+        if chart.axes.shows(at) {
+            let (x, top) = chart.position(at);
+            chart.canvas.coloured_star((x, top - RISE), self.colour);
+        }
     }
 }
 
 /// Draws labelled stars around data points. `names` are those of all series in the chart.
 pub(super) fn draw_stars(chart: &mut Chart<'_>, stars: &[(&Recommended, Point)], names: &[&str]) {
+    let mut stars = stars.to_vec();
+    stars.retain(|&(_, at)| chart.axes.shows(at));
+    let stars = &stars;
+
     // Reserve the places of all stars first, so that no star is drawn over the label of another.
     reserve(chart, stars);
     for &(star, at) in stars {
@@ -305,7 +312,7 @@ mod tests {
 
     use super::*;
     use crate::plot::{
-        BREAKDOWN, BYTES, Content, EFFECTS, HEAT_MAP, LATENCY_FIT, PLOTS, TRADE_OFF,
+        BREAKDOWN, BYTES, Content, EFFECTS, HEAT_MAP, LATENCY_FIT, PLOTS, SLOPES, TRADE_OFF,
     };
 
     /// Two runs per timeout; longer timeouts cost fewer messages.
@@ -329,7 +336,7 @@ mod tests {
         let draw = |limits: &[Limits]| {
             let pictures = PLOTS
                 .iter()
-                .filter(|(name, ..)| ![BREAKDOWN, BYTES, EFFECTS, HEAT_MAP].contains(name));
+                .filter(|(name, ..)| ![BREAKDOWN, BYTES, EFFECTS, HEAT_MAP, SLOPES].contains(name));
             let recommended = Recommended::all(&series, limits);
             let content = Content {
                 limits,

@@ -9,6 +9,7 @@ use bench_runner::options::usage::UsageError;
 
 use super::heat_map::row_labels;
 use super::short_names;
+use crate::further::run_of;
 
 /// Follows the name of a forecast in a figure, whatever the user calls the series.
 pub(super) const FORECAST_SUFFIX: &str = " (forecast)";
@@ -105,56 +106,66 @@ pub(crate) fn as_designs(
 /// Restates each rename that knows a sweep only by its short label, such as `results/post` or `07:25:39`.
 fn with_whole_labels(renames: &[Rename], sweeps: &[(String, Vec<Series<'_>>)]) -> Vec<Rename> {
     let labels: Vec<&str> = sweeps.iter().map(|(label, _)| label.as_str()).collect();
+    let omits_settings = short_names::are_settings_redundant(&Vec::from_iter(
+        sweeps.iter().flat_map(|(_, series)| series),
+    ));
     let mut renamer = Renamer::new(renames);
     renamer.full_names(sweeps);
 
     let mut restated = renames.to_vec();
-    for (label, short_label) in labels.iter().zip(short_names::of_sweeps(&labels)) {
-        if let Some((index, new)) = renamer.find(&short_label)
-            && !renamer.is_used[index]
-        {
-            restated[index].text = format!("{label}={new}");
+    for ((label, of_sweep), short_label) in sweeps.iter().zip(short_names::of_sweeps(&labels)) {
+        let mut spellings = vec![(short_label.clone(), label.clone())];
+        for series in of_sweep {
+            let bare = bare_name(&[], series, omits_settings);
+            spellings.push((
+                format!("{bare} ({short_label})"),
+                format!("{} ({label})", series.name),
+            ));
+        }
+        for (short, whole) in spellings {
+            if let Some((index, new)) = renamer.find(&short)
+                && !renamer.is_used[index]
+            {
+                restated[index].text = format!("{whole}={new}");
+            }
         }
     }
     restated
 }
 
-/// Names the series of `sweeps` briefly. A sweep of one user's node lends the node its name, as in the table of designs.
-/// A sweep that the user has not named is mentioned only if two series need that.
+/// Returns the brief names, unless two would be equal without any rename. The full names decide which renames have an effect.
 fn design_names(renamer: &mut Renamer<'_>, sweeps: &[(String, Vec<Series<'_>>)]) -> Vec<String> {
-    let renames = renamer.renames;
     let full_names = renamer.full_names(sweeps);
+    if distinct(brief_names(&[], sweeps)).len() < full_names.len() {
+        return full_names;
+    }
+    brief_names(renamer.renames, sweeps)
+}
+
+/// Names the series of `sweeps` as their own sweeps do. Only a node that several sweeps have needs the name of its sweep,
+/// which then replaces that of a user's node.
+fn brief_names(renames: &[Rename], sweeps: &[(String, Vec<Series<'_>>)]) -> Vec<String> {
     let labels: Vec<&str> = sweeps.iter().map(|(label, _)| label.as_str()).collect();
     let all_series: Vec<&Series<'_>> = sweeps.iter().flat_map(|(_, series)| series).collect();
     let omits_settings = short_names::are_settings_redundant(&all_series);
-    let bare_names = all_series
-        .iter()
-        .map(|series| bare_name(renames, series, omits_settings));
-    let needs_sweeps = distinct(bare_names).len() < all_series.len();
 
-    // The full names have decided which renames have an effect. The lookups below must not add to those.
     let mut renamer = Renamer::new(renames);
     let mut names = Vec::new();
     for ((label, of_sweep), short_label) in sweeps.iter().zip(short_names::of_sweeps(&labels)) {
         let renamed = renamer.replace(label);
         let is_sweep_renamed = renamed.is_some();
         let has_name = is_sweep_renamed || short_names::timestamp(label).is_none();
-        let shows_sweep = needs_sweeps || has_name;
         let node = if has_name { only_node(of_sweep) } else { None };
         let sweep = renamed.unwrap_or(short_label);
 
         for series in of_sweep {
             let bare = bare_name(renames, series, omits_settings);
             let is_renamed = renamer.series(&series.name) != series.name;
-            let has_label = (series.records.first())
-                .is_some_and(|record| record.run.label.is_some() && record.run.has_settings());
             let short = match node.as_ref().and_then(|node| bare.strip_prefix(node)) {
-                _ if has_label && !needs_sweeps && !is_sweep_renamed => bare,
+                _ if !is_sweep_renamed && !is_in_several(series, sweeps) => bare,
                 Some(rest) if !is_renamed => format!("{sweep}{rest}"),
-                _ if shows_sweep && bare.split(", ").next() != Some(&sweep) => {
-                    format!("{bare} ({sweep})")
-                }
-                _ => bare,
+                _ if bare.split(", ").next() == Some(&sweep) => bare,
+                _ => format!("{bare} ({sweep})"),
             };
             names.push(
                 renamer
@@ -163,12 +174,22 @@ fn design_names(renamer: &mut Renamer<'_>, sweeps: &[(String, Vec<Series<'_>>)])
             );
         }
     }
+    names
+}
 
-    if distinct(&names).len() == names.len() {
-        names
-    } else {
-        full_names
-    }
+/// Returns whether several of `sweeps` have a node of the same name as `series`. The bundled node is always the same, so
+/// its settings and parameters must be equal too.
+fn is_in_several(series: &Series<'_>, sweeps: &[(String, Vec<Series<'_>>)]) -> bool {
+    let node = |series: &Series<'_>| run_of(series).series();
+    let is_namesake = |other: &Series<'_>| {
+        let is_bundled = run_of(series).label.is_none() && series.strategy().is_some();
+        other.name == series.name || !is_bundled && node(other) == node(series)
+    };
+    sweeps
+        .iter()
+        .filter(|(_, of_sweep)| of_sweep.iter().any(is_namesake))
+        .count()
+        > 1
 }
 
 /// Names a series without its sweep.
@@ -319,8 +340,9 @@ impl<'a> Renamer<'a> {
 
 #[cfg(test)]
 mod tests {
-    use bench_data::examples::{example, with_nodes};
+    use bench_data::examples::{example, of_program, with_nodes};
     use bench_data::record::RunRecord;
+    use bench_data::spec::Names;
     use bench_runner::options::value::Value;
 
     use super::*;
@@ -389,23 +411,20 @@ mod tests {
         let renamed =
             |text| as_designs(&parsed(&[text]), &sweeps).map_err(|error| error.to_string());
 
-        assert_eq!(
-            as_designs(&[], &sweeps).unwrap(),
-            ["mine", "hub (results/post)"]
-        );
+        assert_eq!(as_designs(&[], &sweeps).unwrap(), ["mine", "hub"]);
         for (rename, expected) in [
             ("hub (results/post)=Rust", ["mine", "Rust"]),
             ("hub (results/post/sweep.csv)=Rust", ["mine", "Rust"]),
             ("results/post=Rust", ["mine", "hub (Rust)"]),
-            ("hub=Rust", ["mine", "Rust (results/post)"]),
-            ("mine=Go", ["Go", "hub (results/post)"]),
+            ("hub=Rust", ["mine", "Rust"]),
+            ("mine=Go", ["Go", "hub"]),
         ] {
             assert_eq!(renamed(rename).unwrap(), expected, "{rename}");
         }
         assert!(
             renamed("post=Rust")
                 .unwrap_err()
-                .ends_with("\"mine\", \"hub (results/post)\"")
+                .ends_with("\"mine\", \"hub\"")
         );
         assert!(
             renamed("hub (results/post)=mine")
@@ -447,5 +466,33 @@ mod tests {
         let renames = parsed(&["Set fanout=3=Wide", "Batch at the root=Root"]);
         assert_eq!(name(&renames, "Set fanout=3"), "Wide");
         assert_eq!(name(&renames, "Batch at the root"), "Root");
+    }
+
+    #[test]
+    fn a_node_keeps_its_own_name_unless_another_sweep_has_it_too() {
+        let labelled = |label: &str, nodes| {
+            [with_nodes(nodes, 50, 1).with(|record| {
+                record.run.strategy = None;
+                record.run.label = Some(label.to_owned());
+            })]
+        };
+        let names = |first: &[RunRecord], second: &[RunRecord]| {
+            let names = Names::among_sweeps(first.iter().chain(second).map(|record| &record.run));
+            let sweeps = [("a", first), ("b", second)]
+                .map(|(folder, records)| (folder.to_owned(), Series::group_named(&names, records)));
+            as_designs(&[], &sweeps).unwrap()
+        };
+        let [star, grid] = ["star", "grid"].map(|program| [of_program(program, 50)]);
+
+        assert_eq!(names(&star, &grid), ["star", "grid"]);
+        assert_eq!(names(&star, &star), ["a", "b"]);
+        assert_eq!(
+            names(&labelled("mine", 5), &labelled("mine", 9)),
+            ["a, 5 nodes", "b, 9 nodes"]
+        );
+        assert_eq!(
+            names(&[example(50, 1)], &[example(50, 1)]),
+            ["hub (a)", "hub (b)"]
+        );
     }
 }

@@ -4,17 +4,18 @@
 use bench_analysis::conclusions::combined::Combined;
 use bench_analysis::conclusions::{Curve, default_limits_at};
 use bench_analysis::{Conclusions, Series};
-use bench_data::record::{Metric, Quantile, RunRecord};
+use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::Limits;
 use bench_data::spec::names::first_names;
 use bench_harness::plural::count;
 use bench_runner::options::usage::UsageError;
 
 use super::Recommended;
-use super::metrics::{self, Metrics};
+use super::metrics::Metrics;
 use super::page::Page;
 use super::palette::Palette;
 use super::rename::{self, Rename};
+use crate::further::FurtherParameters;
 
 /// The most names that an error lists.
 const MAX_LISTED: usize = 24;
@@ -48,7 +49,7 @@ pub(crate) struct ShownSeries<'a> {
     pub(crate) curve: Curve<'a>,
     /// The index of its sweep, among those that are shown together.
     pub(crate) sweep: usize,
-    /// Other names by which `--series` may choose it: that before `--rename`, and that of its sweep.
+    /// Other names by which `--series` may choose it: that of the series, of its sweep, or of both, before and after `--rename`.
     aliases: Vec<String>,
     /// Whether its sweep has shown that the node's timer holds no value back.
     pub(crate) has_idle_timer: bool,
@@ -100,6 +101,8 @@ pub struct Selection<'a> {
     pub(super) recommended: Vec<Recommended>,
     pub(super) page: Page,
     pub(super) palette: Palette,
+    /// What tells the series apart, the hidden ones included.
+    pub(crate) further: FurtherParameters,
     /// Whether the series come from several sweeps.
     pub(super) is_combined: bool,
 }
@@ -136,6 +139,7 @@ impl<'a> Selection<'a> {
             .collect();
         let selection = Selection {
             recommended: Recommended::from_conclusions(conclusions, &figure_series(&shown)),
+            further: further_parameters(&shown, choices.renames),
             shown,
             on_words,
             as_written,
@@ -179,6 +183,11 @@ impl<'a> Selection<'a> {
         Selection::new(sweep, Choices::ALL).expect("no choice can be wrong")
     }
 
+    /// Selects all of several sweeps.
+    pub fn whole_of(combined: &Combined<'a>) -> Selection<'a> {
+        Selection::from_combined(combined, Choices::ALL).expect("no choice can be wrong")
+    }
+
     /// Selects from several sweeps, whose series are named as by [`rename::as_designs`].
     ///
     /// # Errors
@@ -202,6 +211,12 @@ impl<'a> Selection<'a> {
                 let mut series = ShownSeries::new(curve, name, sweep);
                 series.sweep = index;
                 series.aliases.push((*label).to_owned());
+                series
+                    .aliases
+                    .push(format!("{} ({label})", curve.series().name));
+                for old in [&curve.series().name, *label] {
+                    series.aliases.push(rename::name(choices.renames, old));
+                }
                 series.aliases.extend(plain_names.next());
                 shown.push(series);
             }
@@ -217,6 +232,7 @@ impl<'a> Selection<'a> {
         recommended.retain(|star| !star.is_unclear);
 
         let selection = Selection {
+            further: further_parameters(&shown, choices.renames),
             shown,
             on_words: combined
                 .on_words()
@@ -247,6 +263,12 @@ impl<'a> Selection<'a> {
         let is_measured = |metric: &Metric| self.records().any(|run| metric.of(run).is_some());
         let chosen = self.metrics().chosen().unwrap_or_default();
         match chosen.into_iter().find(|metric| !is_measured(metric)) {
+            Some(Metric::SteadyP50) if self.records().any(RunRecord::is_ok) => {
+                Err(UsageError::new(
+                    "--y: no run has a steady-state median, which needs a history without faults, and a run that is three \
+                 timeouts longer than its max latency; use --y median",
+                ))
+            }
             Some(metric) if self.records().any(RunRecord::is_ok) => Err(UsageError::new(format!(
                 "--y: no run has a value for {}; leave it out",
                 metric.label()
@@ -346,6 +368,19 @@ impl<'a> Selection<'a> {
         (self.shown.iter()).any(|shown| shown.curve.lines().next().is_some())
     }
 
+    /// Describes `some` of the shown series for a sentence. Returns `None` if they are all.
+    pub(crate) fn describe(&self, some: &[&Series<'_>]) -> Option<String> {
+        let shown: Vec<&Series<'_>> = self.shown.iter().map(|shown| &shown.series).collect();
+        (some.len() < shown.len()).then(|| self.further.describe(some, &shown))
+    }
+
+    /// Returns the words that restrict a sentence to `some` of the shown series, such as ` for tree`. Empty if they are all.
+    pub(crate) fn for_series(&self, some: &[&Series<'_>]) -> String {
+        self.describe(some)
+            .map(|series| format!(" for {series}"))
+            .unwrap_or_default()
+    }
+
     /// Returns the name of the series that has `run`.
     pub(crate) fn name_of(&self, run: &RunRecord) -> Option<&str> {
         Some(&self.series_of(run)?.series.name)
@@ -366,10 +401,9 @@ impl<'a> Selection<'a> {
     pub fn note_on_zeros(&self) -> Option<String> {
         let mut zeros = 0;
         for shown in self.shown.iter().filter(|_| self.page.has_log_y) {
-            let quantiles: Vec<Quantile> = self.page.quantiles(&shown.series);
+            let latencies = self.page.latencies(&shown.curve);
             for run in shown.extended().records {
-                let is_zero = |quantile: &Quantile| metrics::of(*quantile).of(run) == Some(0.0);
-                zeros += usize::from(quantiles.iter().any(is_zero));
+                zeros += usize::from(latencies.iter().any(|latency| latency.of(run) == Some(0.0)));
             }
         }
         (zeros > 0).then(|| {
@@ -389,6 +423,14 @@ pub(super) fn figure_series<'a>(shown: &[ShownSeries<'a>]) -> Vec<Series<'a>> {
         series.name.push_str(rename::FORECAST_SUFFIX);
     }
     all
+}
+
+fn further_parameters(shown: &[ShownSeries<'_>], renames: &[Rename]) -> FurtherParameters {
+    let sweeps = shown.chunk_by(|a, b| a.sweep == b.sweep);
+    let sweeps: Vec<Vec<&Series<'_>>> = sweeps
+        .map(|of_sweep| of_sweep.iter().map(|shown| &shown.series).collect())
+        .collect();
+    FurtherParameters::new(&sweeps, renames)
 }
 
 fn named_on_words<'a>(

@@ -113,8 +113,15 @@ fn corners(marker: Marker) -> Option<&'static [Point]> {
         Marker::Square => Some(&[(-0.9, -0.9), (0.9, -0.9), (0.9, 0.9), (-0.9, 0.9)]),
         Marker::Diamond => Some(&[(0.0, -1.3), (1.3, 0.0), (0.0, 1.3), (-1.3, 0.0)]),
         Marker::Triangle => Some(&[(0.0, -1.3), (1.2, 0.85), (-1.2, 0.85)]),
+        Marker::Plus => Some(&PLUS),
     }
 }
+
+#[rustfmt::skip]
+const PLUS: [Point; 12] = [
+    (-0.3, -1.3), (0.3, -1.3), (0.3, -0.3), (1.3, -0.3), (1.3, 0.3), (0.3, 0.3),
+    (0.3, 1.3), (-0.3, 1.3), (-0.3, 0.3), (-1.3, 0.3), (-1.3, -0.3), (-0.3, -0.3),
+];
 
 fn open_polygon(at: Point, outline: &[Point], style: ShapeStyle, radius: f64) -> Element {
     // The first edge is drawn twice, so that the first corner is joined like the others.
@@ -167,6 +174,12 @@ pub(super) fn arrowhead(at: Point, colour: Colour) -> Element {
     let corners =
         [(-4.5, -5.5), (0.0, -10.0), (4.5, -5.5)].map(|(x, y)| (to_units(x), to_units(y)));
     (EmptyElement::at(at) + PathElement::new(corners, stroke(colour, 1.6))).into_dyn()
+}
+
+/// Builds the stroke across the end of an error bar.
+pub(super) fn cap(at: Point, colour: Colour) -> Element {
+    let ends = [-3, 3].map(|x| (to_units(x), 0));
+    (EmptyElement::at(at) + PathElement::new(ends, stroke(colour, OUTLINE))).into_dyn()
 }
 
 /// Builds the frame around a run that was late.

@@ -2,7 +2,7 @@
 
 use anyhow::ensure;
 use bench_analysis::Series;
-use bench_data::record::{Metric, Quantile, RunRecord};
+use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::names::distinct;
 use bench_data::spec::{Limits, Parameter};
 
@@ -130,10 +130,11 @@ impl<'a> Columns<'a> {
 }
 
 fn look(metric: Metric) -> Look {
-    let quantile = Quantile::ALL
-        .into_iter()
-        .find(|quantile| quantile.label() == metric.label());
-    quantile.map_or(Look::solid(INK), style::of)
+    match metric {
+        Metric::SteadyP50 => style::of_steady_state(style::of(metric).colour),
+        _ if metric.is_latency() => style::of(metric),
+        _ => Look::solid(INK),
+    }
 }
 
 /// Draws `metrics`, which have the same unit, as SVG. `what` begins the title.

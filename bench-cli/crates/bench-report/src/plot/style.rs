@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use bench_analysis::Series;
-use bench_data::record::Quantile;
+use bench_data::record::Metric;
 use node::StrategyKind;
 
 /// The font of all text, regular weight.
@@ -48,6 +48,8 @@ pub(crate) enum Marker {
     Diamond,
     /// A triangle pointing up.
     Triangle,
+    /// A plus sign, which only the steady state has.
+    Plus,
 }
 
 /// The style of a curve. The first few curves of a plot differ in colour, marker and dash pattern, so any one
@@ -85,18 +87,28 @@ const OLIVE: Colour = Colour(0x7f, 0xa0, 0x1e);
 pub(super) const CRIMSON: Colour = Colour(0xb3, 0x12, 0x3f);
 const INDIGO: Colour = Colour(0x45, 0x45, 0xd0);
 
-/// Returns the look of a quantile. The median and the maximum have the two colours that differ most.
-pub(crate) const fn of(quantile: Quantile) -> Look {
-    let (colour, marker) = match quantile {
-        Quantile::P50 => (BLUE, Marker::Circle),
-        Quantile::P95 => (PINK, Marker::Square),
-        Quantile::P99 => (TEAL, Marker::Diamond),
-        Quantile::Max => (VERMILION, Marker::Triangle),
+/// Returns the look of a metric in the figure of one series. The median and the maximum have the two colours that differ most.
+pub(crate) const fn of(metric: Metric) -> Look {
+    let (colour, marker) = match metric {
+        Metric::P50 | Metric::SteadyP50 => (BLUE, Marker::Circle),
+        Metric::P95 => (PINK, Marker::Square),
+        Metric::P99 => (TEAL, Marker::Diamond),
+        Metric::Max => (VERMILION, Marker::Triangle),
+        Metric::MsgsPerOp | Metric::BytesPerOp | Metric::BusiestShare => (GREEN, Marker::Circle),
     };
     Look {
         colour,
         marker,
         dash: None,
+    }
+}
+
+/// Returns the look of the steady state beside a median of this `colour`.
+pub(super) const fn of_steady_state(colour: Colour) -> Look {
+    Look {
+        colour,
+        marker: Marker::Plus,
+        dash: Some((7, 4)),
     }
 }
 
@@ -157,25 +169,26 @@ const PALETTE: [Colour; 11] = [
     BLUE, VERMILION, GREEN, PINK, BROWN, SKY, TEAL, ORANGE, OLIVE, CRIMSON, INDIGO,
 ];
 
+/// The markers and the dashes that tell apart series of one colour.
+pub(super) const PATTERNS: [(Marker, Option<(i32, i32)>); 4] = [
+    (Marker::Circle, None),
+    (Marker::Diamond, Some((8, 3))),
+    (Marker::Square, Some((2, 3))),
+    (Marker::Triangle, Some((12, 4))),
+];
+
 fn of_other(index: usize, colours: &[Colour], first_pattern: usize) -> Look {
-    const MARKERS: [Marker; 4] = [
-        Marker::Circle,
-        Marker::Diamond,
-        Marker::Square,
-        Marker::Triangle,
-    ];
-    const DASHES: [Option<(i32, i32)>; 4] = [None, Some((8, 3)), Some((2, 3)), Some((12, 4))];
     // A colour that comes back gets another marker.
-    let pattern = (first_pattern + index + index / MAX_COLOURS) % MARKERS.len();
+    let (marker, dash) = PATTERNS[(first_pattern + index + index / MAX_COLOURS) % PATTERNS.len()];
     Look {
         colour: colours[index % MAX_COLOURS],
-        marker: MARKERS[pattern],
-        dash: DASHES[pattern],
+        marker,
+        dash,
     }
 }
 
 /// How many series without a strategy have colours of their own.
-const MAX_COLOURS: usize = 8;
+pub(super) const MAX_COLOURS: usize = 8;
 
 /// The light end of the sequential colour scale.
 pub(crate) const LIGHT: Colour = Colour(0x8f, 0xb8, 0xde);

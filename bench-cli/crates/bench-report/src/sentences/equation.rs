@@ -8,29 +8,14 @@ use bench_data::spec::Parameter;
 use bench_data::stats::least_squares::Line;
 use bench_harness::plural::count;
 
-/// The name of the line of [`Curve::steady_fit`].
-pub(crate) const STEADY_MEDIAN: &str = "steady-state median";
-
-/// Lists the label and the line of each of `quantiles` that has one. The steady state follows the median, if it is shown.
+/// Lists the label and the line of each of `latencies` that has one.
 pub(crate) fn labelled_lines<'c>(
     curve: &'c Curve<'_>,
-    quantiles: &[Quantile],
+    latencies: &[Metric],
 ) -> Vec<(&'static str, &'c Fit)> {
-    let mut lines = Vec::new();
-    for (quantile, fit) in curve
-        .lines()
-        .filter(|(quantile, _)| quantiles.contains(quantile))
-    {
-        lines.push((quantile.label(), fit));
-        if quantile == Quantile::P50 {
-            lines.extend(
-                curve
-                    .shown_steady_fit()
-                    .map(|steady| (STEADY_MEDIAN, steady)),
-            );
-        }
-    }
-    lines
+    (latencies.iter())
+        .filter_map(|&latency| Some((latency.label(), curve.line(latency)?)))
+        .collect()
 }
 
 /// Formats the line as `max = (1.00 ± 0.03) · timeout + (104 ± 9) ms`.
@@ -95,15 +80,26 @@ pub(crate) fn intercept(fit: &Fit) -> String {
 }
 
 /// Formats a latency that is the same in all runs, as `max: 99 ms in every run`.
-pub(crate) fn constant(series: &Series<'_>, quantile: Quantile) -> Option<String> {
-    let ms = caveat::constant(series, quantile)?;
-    Some(format!("{}: {ms} ms in every run", quantile.label()))
+pub(crate) fn constant(series: &Series<'_>, latency: Metric) -> Option<String> {
+    let ms = caveat::constant(series, latency.quantile()?)?;
+    Some(format!("{}: {ms} ms in every run", latency.label()))
 }
 
-/// Says why a latency has no line. Returns `None` if it has one.
-pub(crate) fn no_line(curve: &Curve<'_>, quantile: Quantile) -> Option<String> {
-    let reason = curve.why_no_line(quantile)?;
-    constant(curve.series(), quantile).or_else(|| Some(format!("no line: {reason}")))
+/// Says in a clause why a latency has no line. Returns `None` if it has one.
+pub(crate) fn why_no_line(curve: &Curve<'_>, latency: Metric) -> Option<String> {
+    match curve.why_no_line(latency.quantile()?) {
+        Some(reason) => Some(reason.to_string()),
+        None if curve.line(latency).is_none() => {
+            Some("some runs have no steady-state median".to_owned())
+        }
+        None => None,
+    }
+}
+
+/// Like [`why_no_line`], as a line of its own.
+pub(crate) fn no_line(curve: &Curve<'_>, latency: Metric) -> Option<String> {
+    let reason = why_no_line(curve, latency)?;
+    constant(curve.series(), latency).or_else(|| Some(format!("no line: {reason}")))
 }
 
 pub(crate) fn axis(series: &Series<'_>) -> String {
@@ -114,23 +110,28 @@ pub(crate) fn axis(series: &Series<'_>) -> String {
 }
 
 /// Returns the median and the maximum, to which limits apply. A table that lacks one of them shows all that it has.
-pub(crate) fn main_quantiles(series: &Series<'_>) -> Vec<Quantile> {
-    let limited = [Quantile::P50, Quantile::Max];
-    if limited.iter().any(|quantile| series.lacks(*quantile)) {
-        Quantile::ALL
-            .into_iter()
-            .filter(|quantile| !series.lacks(*quantile))
-            .collect()
-    } else {
-        limited.to_vec()
+pub(crate) fn main_latencies(series: &Series<'_>) -> Vec<Metric> {
+    let mut quantiles = vec![Quantile::P50, Quantile::Max];
+    if quantiles.iter().any(|quantile| series.lacks(*quantile)) {
+        quantiles = Quantile::ALL.to_vec();
+        quantiles.retain(|quantile| !series.lacks(*quantile));
     }
+    quantiles.into_iter().map(Metric::from).collect()
 }
 
 /// Says on which range the lines were fitted. Returns `None` if there is no line.
 pub(crate) fn range_of_lines(curve: &Curve<'_>) -> Option<String> {
     let (_, fit) = curve.lines().next()?;
-    let fitted = format!("fitted on {} {}", range(fit), curve.series().axis_unit());
-    Some(fitted.trim_end().to_owned())
+    Some(format!(
+        "fitted on {}",
+        range_with_unit(curve.series(), fit)
+    ))
+}
+
+pub(crate) fn range_with_unit(series: &Series<'_>, fit: &Fit) -> String {
+    format!("{} {}", range(fit), series.axis_unit())
+        .trim_end()
+        .to_owned()
 }
 
 /// Formats the fitted range without a unit. The ends are not rounded, since a parameter may be a fraction.

@@ -1,18 +1,25 @@
-//! The fitted lines of a sweep in words, for the top of `report.html`.
+//! The fitted lines of a sweep in words.
 
-use bench_analysis::Conclusions;
 use bench_analysis::conclusions::Curve;
-use bench_data::record::Quantile;
+use bench_analysis::slope_doubt::SlopeDoubt;
+use bench_analysis::{Conclusions, Series};
+use bench_data::record::{Metric, Quantile};
 
-use super::{equation, fit_remarks};
+use bench_harness::plural::count;
+
+use super::equation;
+use crate::plot::{Metrics, Selection};
 
 /// The most series whose lines are explained.
 const MAX_SERIES: usize = 3;
 
+/// With more fitted series, their slopes say more than their rows.
+const MAX_FEW_LINES: usize = 4;
+
 /// The fitted lines of one series, and what explains them.
 pub(crate) struct Lines<'a> {
     pub(crate) series: &'a str,
-    /// The equations of the median and the maximum, and then how well they are known.
+    /// The equations of the median and the maximum.
     pub(crate) equations: Vec<String>,
     pub(crate) cause: Option<String>,
 }
@@ -21,24 +28,20 @@ impl<'a> Lines<'a> {
     /// `has_others` says that the sweep has lines, so that no warning explains a missing one.
     fn new(curve: &'a Curve<'_>, has_others: bool) -> Lines<'a> {
         let series = curve.series();
-        let lines = |quantile| match curve.fit(quantile) {
-            Ok(_) => (equation::labelled_lines(curve, &[quantile]).into_iter())
-                .map(|(label, fit)| {
-                    format!(
-                        "{}; {}",
-                        equation::equation(series, label, fit),
-                        equation::quality(fit)
-                    )
-                })
-                .collect(),
-            Err(_) if has_others => Vec::from_iter(equation::no_line(curve, quantile)),
-            Err(_) => Vec::from_iter(equation::constant(series, quantile)),
+        let line = |latency: Metric| match curve.line(latency) {
+            Some(fit) => Some(format!(
+                "{}; {}",
+                equation::equation(series, latency.label(), fit),
+                equation::quality(fit)
+            )),
+            None if has_others => equation::no_line(curve, latency),
+            None => equation::constant(series, latency),
         };
-        let quantiles = equation::main_quantiles(series);
-        let mut equations: Vec<String> = if quantiles.is_empty() {
+        let latencies = Metrics::default().latencies(curve);
+        let mut equations: Vec<String> = if latencies.is_empty() {
             equation::of_messages(series).into_iter().collect()
         } else {
-            quantiles.iter().copied().flat_map(lines).collect()
+            latencies.into_iter().filter_map(line).collect()
         };
         equations.dedup();
         // A reader who stops at the first line must see the range too.
@@ -46,7 +49,6 @@ impl<'a> Lines<'a> {
             *first = format!("{first}; {range}");
         }
 
-        equations.extend(fit_remarks::all(curve, &quantiles));
         Lines {
             series: &series.name,
             equations,
@@ -79,4 +81,50 @@ pub(crate) fn lines<'a>(conclusions: &'a Conclusions<'_>) -> Option<Vec<Lines<'a
 /// Returns whether the sweep has no line because of `--answer-only`.
 pub(crate) fn has_skipped_lines(conclusions: &Conclusions<'_>) -> bool {
     conclusions.runs().is_only_answer() && !has_lines(conclusions.with_lines())
+}
+
+pub(crate) fn has_many_lines(curves: &[Curve<'_>]) -> bool {
+    curves
+        .iter()
+        .filter(|curve| curve.lines().next().is_some())
+        .count()
+        > MAX_FEW_LINES
+}
+
+/// Says how to read the equations: which slope to quote, and which runs they leave out.
+pub(crate) fn explanations(selection: &Selection<'_>) -> Vec<String> {
+    let mut sentences = Vec::from_iter(on_steady_state(selection));
+    let spoiled: usize = (selection.shown.iter())
+        .map(|shown| shown.curve.spoiled_runs().count())
+        .sum();
+    if spoiled > 0 {
+        sentences.push(format!(
+            "The lines leave out {} that a busy machine has spoiled.",
+            count(spoiled, "run")
+        ));
+    }
+    sentences
+}
+
+/// Explains the steady state, if its line is shown beside a median. Its slope is the one to quote, unless a remark doubts it.
+pub(crate) fn on_steady_state(selection: &Selection<'_>) -> Option<String> {
+    const MEANING: &str = "leaves out the last values, whose latencies are cut off";
+    let mut with_line = Vec::from_iter(&selection.shown);
+    with_line.retain(|shown| shown.curve.shown_steady_fit().is_some());
+    if with_line.is_empty() || !selection.metrics().allows(Metric::P50) {
+        return None;
+    }
+
+    let quotable: Vec<&Series<'_>> = (with_line.iter())
+        .filter(|shown| SlopeDoubt::find(&shown.curve).is_none())
+        .map(|shown| &shown.series)
+        .collect();
+    let quoted = match quotable.len() {
+        0 => return Some(format!("The steady state {MEANING}.")),
+        count if count == with_line.len() => String::new(),
+        _ => selection.for_series(&quotable),
+    };
+    Some(format!(
+        "The steady state has the slope to quote{quoted}. It {MEANING}."
+    ))
 }

@@ -8,8 +8,7 @@
 //! | [`next_steps`] | the commands that would tell more |
 //! | [`failures`] | every attempt that failed, and why |
 //! | `fitted_lines`, `equation` | the fitted lines, and what explains them |
-//! | `fit_remarks` | whether a line has a trend, and how well its slope is known |
-//! | [`slope_remark`] | whether the median's slope can be quoted, and the command after which it can |
+//! | [`slope_remark`] | the one remark on the equations, and the command that mends them |
 //! | `differences`, [`standings`], [`slopes`], [`bytes`] | how two sweeps differ |
 
 pub mod answer;
@@ -20,7 +19,6 @@ pub(crate) mod differences;
 pub(crate) mod equation;
 pub mod failures;
 pub mod findings;
-pub(crate) mod fit_remarks;
 pub(crate) mod fitted_lines;
 pub mod heading;
 

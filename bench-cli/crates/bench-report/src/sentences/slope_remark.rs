@@ -1,21 +1,23 @@
-//! The one remark on whether the median's slope can be quoted. It is about the first [`SlopeDoubt`] that any line has.
+//! The one remark on the equations of all series. It is about the first [`SlopeDoubt`] that any median has, or else about
+//! the most important [`LineDoubt`].
 
-use bench_analysis::Conclusions;
 use bench_analysis::bend::{Bend, median_within, straight_range};
 use bench_analysis::conclusions::Curve;
 use bench_analysis::cut_off::CutOff;
 use bench_analysis::round_trips::{ShortGrid, timeouts_to_add};
 use bench_analysis::slope_doubt::SlopeDoubt;
-use bench_data::record::{Metric, Quantile};
+use bench_analysis::{Conclusions, Series};
+use bench_data::record::Quantile;
 use bench_data::spec::names::distinct;
 use bench_data::spec::{FitRange, Parameter};
 use bench_runner::options::command_line::Reader;
 
+use self::line_doubt::LineDoubt;
 use super::next_steps::{self, Described};
-use super::{MAX_LISTED, equation, short_list};
-use crate::formats::terminal::fits::named_curves;
+use super::{equation, short_list};
 use crate::plot::Selection;
 
+mod line_doubt;
 #[cfg(test)]
 mod tests;
 
@@ -27,6 +29,8 @@ pub struct SlopeRemark {
     /// What to do about it, if anything helps. Ends with a colon if there is a `command`.
     pub advice: Option<String>,
     pub command: Option<String>,
+    /// Why the finding matters, if only the advice implies that.
+    consequence: Option<&'static str>,
 }
 
 /// What the remark needs to know about the sweeps of a [`Selection`]. Each sweep is named by its index.
@@ -60,27 +64,30 @@ impl SweepFolders for Conclusions<'_> {
 
 /// The line of a shown series' median.
 struct MedianLine<'s> {
-    /// `None` if no other series is shown.
-    name: Option<String>,
+    selection: &'s Selection<'s>,
+    /// The series of `curve`, under its shown name.
+    series: &'s Series<'s>,
     curve: &'s Curve<'s>,
     sweep: usize,
     doubt: Option<SlopeDoubt>,
 }
 
 impl SlopeRemark {
-    /// Returns `None` if the slopes of all shown medians can be quoted.
+    /// Returns `None` if all shown slopes can be quoted.
     pub fn new(selection: &Selection<'_>, sweeps: &dyn SweepFolders) -> Option<SlopeRemark> {
         let lines = median_lines(selection);
-        let doubt = lines.iter().filter_map(|line| line.doubt).min()?;
+        let Some(doubt) = lines.iter().filter_map(|line| line.doubt).min() else {
+            return SlopeRemark::on_any_line(selection);
+        };
         let concerned: Vec<&MedianLine<'_>> = (lines.iter())
             .filter(|line| line.doubt == Some(doubt))
             .collect();
 
-        Some(match doubt {
+        match doubt {
             SlopeDoubt::ShortGrid => SlopeRemark::on_short_grids(&concerned, &lines, sweeps),
-            SlopeDoubt::ShortRuns => SlopeRemark::on_short_runs(&concerned),
-            SlopeDoubt::Bend => SlopeRemark::on_bends(&concerned, &lines, sweeps),
-        })
+            SlopeDoubt::ShortRuns => Some(SlopeRemark::on_short_runs(&concerned)),
+            SlopeDoubt::Bend => Some(SlopeRemark::on_bends(&concerned, &lines, sweeps)),
+        }
     }
 
     /// Returns the remark on a whole sweep, for a reader in the node's folder.
@@ -96,24 +103,66 @@ impl SlopeRemark {
         }
     }
 
+    /// Returns the finding for the readers of a post, who do not see the advice.
+    pub fn for_readers(&self) -> String {
+        match self.consequence {
+            Some(consequence) => format!("{} {consequence}", self.finding),
+            None => self.finding.clone(),
+        }
+    }
+
+    fn from_finding(finding: String) -> SlopeRemark {
+        SlopeRemark {
+            finding,
+            advice: None,
+            command: None,
+            consequence: None,
+        }
+    }
+
+    fn on_any_line(selection: &Selection<'_>) -> Option<SlopeRemark> {
+        let mut doubts = Vec::new();
+        for shown in &selection.shown {
+            let latencies = selection.metrics().latencies(&shown.curve);
+            doubts.extend(LineDoubt::find(&shown.curve, &latencies).map(|doubt| (shown, doubt)));
+        }
+        let kind = doubts.iter().map(|(_, doubt)| doubt.kind).min()?;
+        doubts.retain(|(_, doubt)| doubt.kind == kind);
+
+        let series: Vec<&Series<'_>> = doubts.iter().map(|(shown, _)| &shown.series).collect();
+        let of_curves: Vec<_> = doubts
+            .iter()
+            .map(|(shown, doubt)| (&shown.curve, doubt))
+            .collect();
+        let finding = line_doubt::describe(&of_curves, &selection.for_series(&series));
+        Some(SlopeRemark::from_finding(finding))
+    }
+
     fn on_short_grids(
         short: &[&MedianLine<'_>],
         all: &[MedianLine<'_>],
         sweeps: &dyn SweepFolders,
-    ) -> SlopeRemark {
-        let concerned = if short.len() < all.len() {
-            for_series(short.iter().copied())
+    ) -> Option<SlopeRemark> {
+        // What the slowest network lacks, the others lack too.
+        let grids = short.iter().filter_map(|line| ShortGrid::find(line.curve));
+        let grid = grids.max_by(|a, b| a.first_ms.total_cmp(&b.first_ms))?;
+        let concerned = for_series(short);
+        let finding = if grid.lacks_only_last {
+            format!("No timeout is at {} ms or above{concerned}.", grid.last_ms)
         } else {
-            String::new()
+            format!(
+                "Too few timeouts are at {} ms or above{concerned}.",
+                grid.first_ms
+            )
         };
-        let (advice, command) = advise_longer_timeouts(short, all, sweeps);
-        SlopeRemark {
-            finding: format!(
-                "The timeouts are too short for this network{concerned}, so the median's slope may be far off."
-            ),
+
+        let (advice, command) = advise_longer_timeouts(grid, short, all, sweeps);
+        Some(SlopeRemark {
+            finding,
             advice: Some(advice),
             command,
-        }
+            consequence: Some("The median's slope may therefore be far off."),
+        })
     }
 
     fn on_short_runs(short: &[&MedianLine<'_>]) -> SlopeRemark {
@@ -121,11 +170,10 @@ impl SlopeRemark {
             (short.iter()).filter_map(|line| Some(line.curve.cut_off()?.advised_time_limit));
         let seconds = time_limits.max().unwrap_or_default().as_secs();
         SlopeRemark {
-            finding: describe_short_runs(short),
             advice: Some(format!(
                 "For the slope to quote, make longer runs, as with --time-limit {seconds}."
             )),
-            command: None,
+            ..SlopeRemark::from_finding(describe_short_runs(short))
         }
     }
 
@@ -136,11 +184,7 @@ impl SlopeRemark {
     ) -> SlopeRemark {
         let curves: Vec<&Curve<'_>> = all.iter().map(|line| line.curve).collect();
         let Some(range) = straight_range(&curves) else {
-            return SlopeRemark {
-                finding: describe_bends(bent),
-                advice: None,
-                command: None,
-            };
+            return SlopeRemark::from_finding(describe_bends(bent));
         };
 
         let first = bent[0];
@@ -150,7 +194,7 @@ impl SlopeRemark {
         };
         let finding = format!(
             "The median bends{}. {}, {within_range}.",
-            for_series(bent.iter().copied()),
+            for_series(bent),
             range.in_words(first.curve.series().axis_unit())
         );
 
@@ -160,24 +204,24 @@ impl SlopeRemark {
             None => format!("To fit that range, add --fit-range {range} to bench-cli plot."),
         };
         SlopeRemark {
-            finding,
             advice: Some(advice),
             command,
+            ..SlopeRemark::from_finding(finding)
         }
     }
 }
 
-fn median_lines<'s>(selection: &'s Selection<'_>) -> Vec<MedianLine<'s>> {
-    if !selection.metrics().allows(Metric::P50) {
+fn median_lines<'s>(selection: &'s Selection<'s>) -> Vec<MedianLine<'s>> {
+    if !selection.metrics().has_median() {
         return Vec::new();
     }
 
-    let has_several = selection.shown.len() > 1;
     let mut lines = Vec::new();
-    for (shown, named) in selection.shown.iter().zip(named_curves(selection)) {
+    for shown in &selection.shown {
         if shown.curve.fit(Quantile::P50).is_ok() {
             lines.push(MedianLine {
-                name: has_several.then_some(named.name),
+                selection,
+                series: &shown.series,
                 curve: &shown.curve,
                 sweep: shown.sweep,
                 doubt: SlopeDoubt::find(&shown.curve),
@@ -189,17 +233,16 @@ fn median_lines<'s>(selection: &'s Selection<'_>) -> Vec<MedianLine<'s>> {
 
 /// Returns the advice, and the command for the last sweep that has one.
 fn advise_longer_timeouts(
+    ShortGrid {
+        first_ms, last_ms, ..
+    }: ShortGrid,
     short: &[&MedianLine<'_>],
     all: &[MedianLine<'_>],
     sweeps: &dyn SweepFolders,
 ) -> (String, Option<String>) {
-    let needed = match ShortGrid::find(short[short.len() - 1].curve) {
-        Some(ShortGrid { first_ms, last_ms }) => {
-            format!("three timeouts from {first_ms} to at least {last_ms} ms")
-        }
-        None => "longer timeouts".to_owned(),
-    };
-    let mut advice = format!("The slope to quote needs a fit through {needed}.");
+    let mut advice = format!(
+        "The slope to quote needs a fit through three timeouts from {first_ms} to at least {last_ms} ms."
+    );
 
     for sweep in distinct(short.iter().rev().map(|line| line.sweep)) {
         let curves: Vec<&Curve<'_>> = (all.iter())
@@ -212,10 +255,7 @@ fn advise_longer_timeouts(
             continue;
         }
         if let Some(command) = sweeps.extending(sweep, &timeouts_ms) {
-            return (
-                "For the slope to quote, add longer timeouts:".to_owned(),
-                Some(command),
-            );
+            return ("Add these:".to_owned(), Some(command));
         }
 
         let timeouts = short_list(timeouts_ms.iter().map(u64::to_string).collect());
@@ -225,14 +265,11 @@ fn advise_longer_timeouts(
 }
 
 fn describe_short_runs(short: &[&MedianLine<'_>]) -> String {
-    let mut places = distinct(short.iter().filter_map(|line| describe_rows(line)));
-    for place in &mut places {
-        let concerned =
-            (short.iter().copied()).filter(|line| describe_rows(line).as_ref() == Some(place));
-        if let Some(names) = series_names(concerned) {
-            *place = format!("{place} for {names}");
-        }
-    }
+    let places = distinct(short.iter().filter_map(|line| describe_rows(line)));
+    let place = match &places[..] {
+        [shared] => shared,
+        _ => "for their latencies",
+    };
 
     let mut fits = (short.iter()).filter_map(|line| line.curve.fit(Quantile::P50).ok());
     let fault = if fits.all(|fit| fit.line.slope >= 0.0) {
@@ -241,8 +278,8 @@ fn describe_short_runs(short: &[&MedianLine<'_>]) -> String {
         "flat"
     };
     format!(
-        "The runs are too short {}, so the median's slope is probably too {fault}.",
-        short_list(places)
+        "The runs{} are too short {place}, so the median's slope is probably too {fault}.",
+        for_series(short)
     )
 }
 
@@ -264,48 +301,32 @@ fn describe_rows(line: &MedianLine<'_>) -> Option<String> {
     })
 }
 
-/// Says what shows each bend, as in `At 250 ms, the measured median is 41 ms below its line.`
+/// Says what shows a bend, as in `At 250 ms, the measured median is 41 ms below its line.`
 fn describe_bends(bent: &[&MedianLine<'_>]) -> String {
-    let mut sentences = Vec::new();
-    for &line in bent.iter().take(MAX_LISTED) {
-        let Some(Bend {
-            at,
-            line_ms,
-            runs_ms,
-        }) = Bend::find(line.curve)
-        else {
-            continue;
-        };
-        let series = for_series([line]);
-        let side = if runs_ms < line_ms { "below" } else { "above" };
-        let distance_ms = (runs_ms - line_ms).abs();
-        sentences.push(format!(
-            "At {at}, the measured median{series} is {distance_ms:.0} ms {side} its line."
-        ));
-    }
-    if bent.len() > MAX_LISTED {
-        sentences.push(format!("{} lines bend in all.", bent.len()));
-    }
-    sentences.join(" ")
-}
-
-/// Returns ` for NAMES`, or nothing if only one series is shown.
-fn for_series<'l>(lines: impl IntoIterator<Item = &'l MedianLine<'l>>) -> String {
-    series_names(lines).map_or_else(String::new, |names| format!(" for {names}"))
-}
-
-/// Lists the names. If they have commas, semicolons separate them.
-fn series_names<'l>(lines: impl IntoIterator<Item = &'l MedianLine<'l>>) -> Option<String> {
-    let names = lines.into_iter().map(|line| line.name.clone());
-    let names = names.collect::<Option<Vec<String>>>()?;
-    if !names.iter().any(|name| name.contains(',')) {
-        return Some(short_list(names));
-    }
-
-    Some(match names.split_at_checked(MAX_LISTED) {
-        Some((first, others @ [_, ..])) => {
-            format!("{} and {} more", first.join("; "), others.len())
+    match (bent, Bend::find(bent[0].curve)) {
+        (
+            [_],
+            Some(Bend {
+                at,
+                line_ms,
+                runs_ms,
+            }),
+        ) => {
+            let side = if runs_ms < line_ms { "below" } else { "above" };
+            let distance_ms = (runs_ms - line_ms).abs();
+            format!(
+                "At {at}, the measured median{} is {distance_ms:.0} ms {side} its line.",
+                for_series(bent)
+            )
         }
-        _ => names.join("; "),
-    })
+        _ => format!(
+            "The median bends{}, and no range of the grid is straight.",
+            for_series(bent)
+        ),
+    }
+}
+
+fn for_series(lines: &[&MedianLine<'_>]) -> String {
+    let series: Vec<&Series<'_>> = lines.iter().map(|line| line.series).collect();
+    lines[0].selection.for_series(&series)
 }

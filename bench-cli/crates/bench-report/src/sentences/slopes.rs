@@ -4,13 +4,13 @@ use bench_analysis::caveat::Caveat;
 use bench_analysis::compare::{name, pairs};
 use bench_analysis::conclusions::Curve;
 use bench_analysis::{Conclusions, caveat};
-use bench_data::record::Quantile;
+use bench_data::record::Metric;
 
 use super::equation;
 use crate::tables::cells::axis_title;
 
 /// Returns a heading, and a line such as `hub, median: 0.50 ± 0.02 → 1.01 ± 0.03` for the median and the maximum of
-/// each pair of series. `None` if no series has a fitted line.
+/// each pair of series, and for the steady state if either shows it. `None` if no series has a fitted line.
 pub fn section(
     [(first, before), (other, after)]: [(&str, &Conclusions<'_>); 2],
 ) -> Option<(String, Vec<String>)> {
@@ -33,11 +33,19 @@ pub fn section(
         // Slopes of different ranges can differ although the nodes do not.
         let shows_ranges =
             has_bend || matches!(&ranges, [Some(before), Some(after)] if before != after);
-        for quantile in [Quantile::P50, Quantile::Max] {
+        let mut latencies = vec![Metric::P50, Metric::Max];
+        if both
+            .iter()
+            .flatten()
+            .any(|curve| curve.shown_steady_fit().is_some())
+        {
+            latencies.insert(1, Metric::SteadyP50);
+        }
+        for latency in latencies {
             let slopes = [0, 1].map(|side| {
                 slope(
                     both[side]?,
-                    quantile,
+                    latency,
                     ranges[side].as_deref().filter(|_| shows_ranges),
                 )
             });
@@ -46,7 +54,7 @@ pub fn section(
                 lines.push(format!(
                     "{}, {}: {from} → {to}",
                     name(one, counterpart),
-                    quantile.label()
+                    latency.label()
                 ));
             }
         }
@@ -58,8 +66,9 @@ pub fn section(
     (!lines.is_empty()).then_some((heading, lines))
 }
 
-fn slope(curve: &Curve<'_>, quantile: Quantile, range: Option<&str>) -> Option<String> {
-    let Ok(fit) = curve.fit(quantile) else {
+fn slope(curve: &Curve<'_>, latency: Metric, range: Option<&str>) -> Option<String> {
+    let quantile = latency.quantile()?;
+    let Some(fit) = curve.line(latency) else {
         return caveat::constant(curve.series(), quantile)
             .map(|ms| format!("0 ({ms} ms in every run)"));
     };

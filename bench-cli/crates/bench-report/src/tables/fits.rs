@@ -1,16 +1,22 @@
 //! The table of the fitted lines.
 
 use bench_analysis::{Conclusions, Fit, Series};
-use bench_data::record::Quantile;
+use bench_data::record::Metric;
 use bench_runner::output::sheet::Sheet;
 
 use super::cells::range;
+use crate::further::FurtherParameters;
+use crate::plot::metrics::with_steady_state;
 use crate::sentences::equation;
 
 /// Builds the table of linear fits, one row per series and quantile. A warning explains each missing fit.
 pub(crate) fn fit_table(conclusions: &Conclusions<'_>) -> Sheet {
-    let header = [
-        "series",
+    let further = FurtherParameters::of_sweep(conclusions.series());
+    let range_title = match conclusions.series().first().map_or("", Series::axis_unit) {
+        "" => "fitted on".to_owned(),
+        unit => format!("fitted on ({unit})"),
+    };
+    let mut sheet = Sheet::new(&[
         "",
         "slope",
         "theory",
@@ -19,27 +25,24 @@ pub(crate) fn fit_table(conclusions: &Conclusions<'_>) -> Sheet {
         "R²",
         "robust slope",
         "robust intercept",
-        "fitted on",
+        &range_title,
         "linear",
         "runs",
-    ];
-    let mut sheet = Sheet::new(&header);
-    if let Some(series) = conclusions
-        .series()
-        .first()
-        .filter(|series| !series.axis_unit().is_empty())
-    {
-        sheet.header[9] = format!("fitted on ({})", series.axis_unit());
-    }
+    ]);
+    sheet.header.splice(..0, further.titles());
+
+    let mut has_model = false;
     for curve in conclusions.curves() {
-        for (label, fit) in equation::labelled_lines(curve, &Quantile::ALL) {
-            let names = [curve.series().name.clone(), label.to_owned()];
-            sheet
-                .rows
-                .push(names.into_iter().chain(fit_cells(fit)).collect());
+        for (label, fit) in equation::labelled_lines(curve, &with_steady_state(curve, &Metric::ALL))
+        {
+            let mut row = further.cells(curve.series());
+            row.push(label.to_owned());
+            row.extend(fit_cells(fit));
+            sheet.rows.push(row);
+            has_model |= fit.model.is_some();
         }
     }
-    if sheet.rows.iter().all(|row| row[3].is_empty()) {
+    if !has_model {
         // Two columns are titled "theory": one for the slope, and one for the intercept.
         sheet.remove("theory");
         sheet.remove("theory");

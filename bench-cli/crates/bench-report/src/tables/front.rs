@@ -1,5 +1,7 @@
 //! The table of the configurations on a Pareto front.
 
+use std::collections::HashMap;
+
 use bench_analysis::pareto::Standing;
 use bench_analysis::{Conclusions, pareto};
 use bench_data::record::Quantile;
@@ -8,6 +10,7 @@ use bench_runner::output::sheet::Sheet;
 
 use super::cells::{axis_title, spread};
 use super::{FRONT, Part};
+use crate::further::FurtherParameters;
 
 /// Builds the table of configurations on a Pareto front, fewest messages first. If all are on a front, a
 /// sentence replaces the table. Returns `None` if fewer than two configurations can be compared.
@@ -46,32 +49,30 @@ pub(super) fn front(conclusions: &Conclusions<'_>) -> Option<Part> {
     }
     let messages = |one: &Standing<'_>| one.point.msgs_per_op.map_or(0.0, |spread| spread.median);
     front.sort_by(|a, b| messages(a).total_cmp(&messages(b)));
-    let mut sheet = Sheet::new(&[
-        "series",
-        &axis_title(series),
-        "msgs/op",
-        "median",
-        "max",
-        "front of",
-    ]);
-    sheet.rows.extend(front.iter().map(
-        |Standing {
-             series,
-             point,
-             fronts,
-             ..
-         }| {
-            let latency = |quantile: Quantile| spread(point.latency(quantile), 0);
-            vec![
-                series.clone(),
-                point.x.to_string(),
-                spread(point.msgs_per_op, 2),
-                latency(Quantile::P50),
-                latency(Quantile::Max),
-                fronts.map_or("", pareto::Fronts::name).to_owned(),
-            ]
-        },
-    ));
+    let mut sheet = Sheet::new(&[&axis_title(series), "msgs/op", "median", "max", "front of"]);
+    let further = FurtherParameters::of_sweep(series);
+    sheet.header.splice(..0, further.titles());
+    let keys: HashMap<&str, Vec<String>> = (series.iter())
+        .map(|series| (series.name.as_str(), further.cells(series)))
+        .collect();
+    for Standing {
+        series,
+        point,
+        fronts,
+        ..
+    } in &front
+    {
+        let latency = |quantile: Quantile| spread(point.latency(quantile), 0);
+        let mut row = keys[series.as_str()].clone();
+        row.extend([
+            point.x.to_string(),
+            spread(point.msgs_per_op, 2),
+            latency(Quantile::P50),
+            latency(Quantile::Max),
+            fronts.map_or("", pareto::Fronts::name).to_owned(),
+        ]);
+        sheet.rows.push(row);
+    }
     Some(Part {
         title,
         sheet,

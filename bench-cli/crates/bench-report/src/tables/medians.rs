@@ -13,6 +13,7 @@ use bench_data::stats::median::Spread;
 use bench_runner::output::sheet::Sheet;
 
 use super::cells::axis_title;
+use crate::further::FurtherParameters;
 use crate::plot::{Metrics, Selection};
 
 /// The title of the column that compares measured messages with the message model.
@@ -38,6 +39,7 @@ pub(crate) fn medians(
     let rows = curves.map(|curve| (curve.series(), curve, has_idle_timer));
     build(
         rows.collect(),
+        &FurtherParameters::of_sweep(conclusions.series()),
         conclusions.limits(),
         Metrics::default(),
         format_metric,
@@ -53,6 +55,7 @@ pub(crate) fn of_selection(
     let rows = shown.map(|shown| (&shown.series, &shown.curve, shown.has_idle_timer));
     build(
         rows.collect(),
+        &selection.further,
         &selection.limits,
         selection.metrics(),
         format_metric,
@@ -62,6 +65,7 @@ pub(crate) fn of_selection(
 /// Each of `curves` has its series as it is shown, and whether the node's timer holds no value back.
 fn build(
     curves: Vec<(&Series<'_>, &Curve<'_>, bool)>,
+    further: &FurtherParameters,
     limits: &[Limits],
     chosen: Metrics,
     format_metric: fn(Option<Spread>, usize) -> String,
@@ -74,14 +78,23 @@ fn build(
     let mut metrics = measured_metrics(series);
     metrics.retain(|metric| chosen.allows(*metric));
 
-    let mut sheet = Sheet::new(&["series", &axis_title(series)]);
-    sheet.has_two_keys = true;
+    if chosen
+        .chosen()
+        .is_some_and(|chosen| chosen.contains(&Metric::SteadyP50))
+    {
+        metrics.push(Metric::SteadyP50);
+        metrics.sort();
+    }
+
+    let mut sheet = Sheet::new(&[&axis_title(series)]);
+    sheet.header.splice(..0, further.titles());
+    sheet.has_two_keys = sheet.header.len() == 2;
+    let model_column = sheet.header.len() + usize::from(!metrics.is_empty());
     sheet.header.extend(
         metrics
             .iter()
             .map(|metric| column_title(*metric).to_owned()),
     );
-    let model_column = 3.min(sheet.header.len());
     sheet.header.insert(model_column, ABOVE_MODEL.to_owned());
     sheet.header.push(CORRECT.to_owned());
     sheet.header.extend(limits.iter().map(Limits::title));
@@ -95,7 +108,8 @@ fn build(
             } else {
                 row.point.x.to_string()
             };
-            let mut cells = vec![shown.name.clone(), x];
+            let mut cells = further.cells(shown);
+            cells.push(x);
             for metric in &metrics {
                 cells.push(format_metric(
                     metric.spread(row.runs.iter().copied()),

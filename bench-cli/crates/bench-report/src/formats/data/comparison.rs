@@ -7,7 +7,9 @@ use bench_data::record::{Metric, stored_label};
 use bench_data::spec::Limits;
 use serde_json::{Value, json};
 
+use crate::plot::Selection;
 use crate::sentences::differences::{conclusion_in_words, verdict};
+use crate::sentences::equation;
 use crate::sentences::standings::{Overview, Unfinished};
 use crate::tables::comparison::Comparison;
 
@@ -40,8 +42,13 @@ pub(crate) fn json_value(comparison: &Comparison<'_>) -> serde_json::Value {
 
 impl Overview<'_> {
     /// Formats the comparisons as a JSON array, each with the keys `best`, `changed_verdicts` and `unfinished`.
-    /// The key `gate` of each comparison has its element of `gates`, and `bytes` that of `bytes`, or `null`.
-    pub fn json(&self, gates: &[Value], bytes: &[Value]) -> anyhow::Result<String> {
+    /// The key `gate` of each comparison has its element of `gates`, or `null`, and likewise for `bytes` and `slopes`.
+    pub fn json(
+        &self,
+        gates: &[Value],
+        bytes: &[Value],
+        slopes: &[Value],
+    ) -> anyhow::Result<String> {
         let mut all = Vec::new();
         for (comparison, standings) in self.comparisons.iter().zip(self.standings) {
             let best = standings.iter().map(|Standing { limits, settings, best, .. }| {
@@ -77,12 +84,38 @@ impl Overview<'_> {
                 .collect();
             value["gate"] = gates.get(all.len()).cloned().into();
             value["bytes"] = bytes.get(all.len()).cloned().into();
+            value["slopes"] = slopes.get(all.len()).cloned().into();
             all.push(value);
         }
         let text = serde_json::to_string_pretty(&all)
             .context("the differences cannot be written as JSON")?;
         Ok(bench_runner::output::terminal::with_unicode_escapes(&text) + "\n")
     }
+}
+
+/// Converts the lines that the terminal shows for the first sweep of `selection`, and for that at `index`.
+pub fn slopes_json(selection: &Selection<'_>, index: usize) -> Value {
+    let of_sweep = |sweep: usize| {
+        let mut lines = Vec::new();
+        for shown in selection.shown.iter().filter(|shown| shown.sweep == sweep) {
+            for (figure, fit) in
+                equation::labelled_lines(&shown.curve, &selection.metrics().latencies(&shown.curve))
+            {
+                lines.push(json!({
+                    "series": shown.series.name,
+                    "figure": figure,
+                    "slope": fit.line.slope,
+                    "slope_margin": fit.line.slope_margin(),
+                    "intercept": fit.line.intercept,
+                    "intercept_margin": fit.line.intercept_margin(),
+                    "x_from": fit.range().start(),
+                    "x_to": fit.range().end(),
+                }));
+            }
+        }
+        lines
+    };
+    json!({ "first": of_sweep(0), "other": of_sweep(index) })
 }
 
 /// Converts the changes in bytes, with the keys that the other differences have.

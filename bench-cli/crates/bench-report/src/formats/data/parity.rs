@@ -23,6 +23,7 @@ fn line(one: &MedianRatio<'_>) -> Vec<(&'static str, Cell)> {
     let quantity = match one.figure {
         Metric::MsgsPerOp => "msgs_op",
         Metric::P50 => "p50_ms",
+        Metric::SteadyP50 => "steady_p50_ms",
         Metric::P95 => "p95_ms",
         Metric::P99 => "p99_ms",
         Metric::Max => "max_ms",

@@ -5,7 +5,7 @@ use maud::{Html, html};
 
 use super::figure;
 use crate::plot::{
-    FRONTIER, LATENCY_FIT, MESSAGES, STACKED_TRADE_OFF, TRADE_OFF, main_picture, versions,
+    FRONTIER, LATENCY_FIT, MESSAGES, SLOPES, STACKED, TRADE_OFF, main_picture, versions,
 };
 use crate::sentences::fitted_lines::has_skipped_lines;
 use crate::{Picture, SweepReport};
@@ -28,7 +28,7 @@ pub(super) struct Plots<'a> {
 impl<'a> Plots<'a> {
     pub(super) fn new(report: &SweepReport<'a>, conclusions: &Conclusions<'_>) -> Plots<'a> {
         let mut others: Vec<&Picture> = report.pictures.iter().collect();
-        let stacked = take_named(&mut others, STACKED_TRADE_OFF);
+        let stacked = take_named(&mut others, STACKED);
         let mut versions = report
             .pictures
             .iter()
@@ -48,8 +48,12 @@ impl<'a> Plots<'a> {
         };
         others.retain(|picture| Some(*picture) != main);
 
-        let is_trade_off = main.is_some_and(|picture| picture.name.ends_with(TRADE_OFF));
-        let messages = if is_trade_off || has_skipped_lines {
+        let is_wide = main.is_some_and(|picture| {
+            [TRADE_OFF, SLOPES]
+                .iter()
+                .any(|name| picture.name.ends_with(name))
+        });
+        let messages = if is_wide || has_skipped_lines {
             None
         } else {
             take_named(&mut others, MESSAGES)
@@ -57,7 +61,7 @@ impl<'a> Plots<'a> {
         let frontier = take_named(&mut others, FRONTIER);
         Plots {
             main,
-            stacked: if is_trade_off { stacked } else { None },
+            stacked: if is_wide { stacked } else { None },
             messages,
             versions,
             frontier,

@@ -9,8 +9,8 @@ use super::figure;
 use super::plots::Plots;
 use crate::block::{Ending, MAX_BLOCKS, Part};
 use crate::formats::terminal::fits;
-use crate::plot::Selection;
 use crate::plot::selection::has_named_limits;
+use crate::plot::{Selection, is_about_slopes};
 use crate::sentences::findings::Answer;
 use crate::sentences::fitted_lines::{self, Lines, has_skipped_lines};
 use crate::sentences::slope_remark::SlopeRemark;
@@ -33,7 +33,7 @@ pub(crate) fn section(
         return html! {
             section class="grid" aria-label="Summary" {
                 @if let Some(plot) = plots.main { (figure::responsive(plot, plots.stacked)) }
-                (medians(conclusions))
+                @if !is_about_slopes(conclusions) { (medians(conclusions)) }
                 (equations(conclusions))
                 (results(&ending, conclusions))
             }
@@ -119,6 +119,7 @@ fn equations(conclusions: &Conclusions<'_>) -> Html {
             },
             None => (table_of_fits(conclusions)),
         }
+        @for sentence in fitted_lines::explanations(&Selection::whole(conclusions)) { p { (prose(&sentence)) } }
         (slope_remark(conclusions))
         @if has_skipped_lines(conclusions) {
             p { "For the fitted line, repeat the sweep without " code { "--answer-only" } "." }
@@ -139,11 +140,10 @@ fn slope_remark(conclusions: &Conclusions<'_>) -> Html {
 
 fn table_of_fits(conclusions: &Conclusions<'_>) -> Html {
     let selection = Selection::whole(conclusions);
-    let curves = fits::named_curves(&selection);
     html! {
         @if selection.has_lines() {
-            (html::sheet("Fitted lines", &fits::sheet(&curves, selection.metrics())))
-            p class="note" { (prose(&fits::caption(&curves))) }
+            (html::sheet("Fitted lines", &fits::sheet(&selection)))
+            p class="note" { (prose(&fits::caption(&selection))) }
         }
     }
 }

@@ -9,6 +9,7 @@ use bench_runner::output::sheet::Sheet;
 use super::escape;
 use crate::plot::Selection;
 use crate::plot::rename::{self, Rename};
+use crate::sentences::fitted_lines;
 use crate::sentences::standings::Overview;
 use crate::tables::comparison::{Comparison, NUMBERS, Shown, cells};
 use crate::tables::ranking;
@@ -52,6 +53,14 @@ pub fn sections_markdown(sections: &[(String, Vec<String>)]) -> String {
         format!("### {}\n\n{}", escape(heading), super::list(lines))
     };
     sections.iter().map(section).collect()
+}
+
+/// Formats the paragraph that explains the steady state. Empty if no series has its line.
+pub fn slope_to_quote(selection: &Selection<'_>) -> String {
+    let sentence = fitted_lines::on_steady_state(selection);
+    sentence
+        .map(|sentence| format!("{}\n\n", escape(&sentence)))
+        .unwrap_or_default()
 }
 
 /// Formats each sweep at its own answer, with a table for each scenario and set of limits.

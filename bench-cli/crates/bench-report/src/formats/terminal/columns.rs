@@ -1,40 +1,9 @@
 //! Adjusts the table of medians in the short summary to the terminal's width, so that no row wraps.
 
-use bench_data::spec::Parameter;
 use bench_runner::output::sheet::Sheet;
 
-use crate::plot::{Metrics, Selection};
+use crate::plot::Metrics;
 use crate::tables::medians::{CORRECT, TOP_NODE_SHARE};
-
-/// Moves the user's parameters out of the series names, into columns of their own. `sheet` has a row for
-/// each table row of each curve.
-pub(crate) fn split_parameters(sheet: &mut Sheet, selection: &Selection<'_>) {
-    let series: Vec<_> = selection.shown.iter().map(|shown| &shown.series).collect();
-    let runs = series
-        .iter()
-        .flat_map(|one| &one.records)
-        .map(|record| &record.run);
-    let mut parameters = Parameter::varying(runs);
-    parameters.retain(|one| {
-        matches!(one, Parameter::User(_)) && series.iter().all(|own| own.axis != *one)
-    });
-    let titles = parameters.iter().map(Parameter::words);
-    sheet.header.splice(1..1, titles);
-    let runs = selection
-        .shown
-        .iter()
-        .flat_map(|shown| shown.curve.table_rows())
-        .map(|row| &row.runs[0].run);
-    for (row, run) in sheet.rows.iter_mut().zip(runs) {
-        for parameter in &parameters {
-            row[0] = row[0].replacen(&format!(", {}", parameter.label(run)), "", 1);
-        }
-        row.splice(
-            1..1,
-            parameters.iter().map(|parameter| parameter.shown(run)),
-        );
-    }
-}
 
 /// Removes the columns that no challenge asks for, where a long answer follows the table.
 pub(crate) fn keep_essential(sheet: &mut Sheet, is_forecast: bool) {
@@ -51,7 +20,7 @@ pub(crate) fn keep_essential(sheet: &mut Sheet, is_forecast: bool) {
     }
 }
 
-fn has_one_series(sheet: &Sheet) -> bool {
+pub(super) fn has_one_series(sheet: &Sheet) -> bool {
     sheet.rows.iter().all(|row| row[0] == sheet.rows[0][0])
 }
 

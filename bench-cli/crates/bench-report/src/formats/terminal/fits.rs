@@ -1,104 +1,52 @@
 //! The fitted lines on a terminal: equations for one series, and a table with a row each for several.
 
-use bench_analysis::Fit;
 use bench_analysis::conclusions::Curve;
 use bench_analysis::rounding::Rounded;
 use bench_analysis::runs::NodeVariant;
-use bench_data::record::Quantile;
+use bench_analysis::{Fit, Series};
+use bench_data::record::Metric;
 use bench_data::spec::names::distinct;
 use bench_runner::output::sheet::Sheet;
 use bench_runner::output::wrap::wrapped;
 
 use super::columns;
+use crate::plot::selection::ShownSeries;
 use crate::plot::{Metrics, Selection};
 use crate::sentences::slope_remark::SlopeRemark;
-use crate::sentences::{equation, fit_remarks};
+use crate::sentences::{equation, fitted_lines};
 
 const R_SQUARED: &str = "R²";
 
-/// A series, with the name that tells it from the others on the screen.
-pub(crate) struct NamedCurve<'a> {
-    pub(crate) name: String,
-    pub(crate) curve: &'a Curve<'a>,
-}
-
-/// Names each series of `selection`, without the name of a node that all of them share.
-pub(crate) fn named_curves<'a>(selection: &'a Selection<'_>) -> Vec<NamedCurve<'a>> {
-    let nodes = distinct((selection.shown.iter()).map(|shown| shown.series.records[0].series()));
-    let prefix = match &nodes[..] {
-        [node] => format!("{node}, "),
-        _ => String::new(),
-    };
-
-    let mut named = Vec::new();
-    for shown in &selection.shown {
-        let name = &shown.series.name;
-        let mut short_name = name.strip_prefix(&prefix).unwrap_or(name).to_owned();
-        // A series that is named after its folder must not pass for a measurement of the node itself.
-        if shown.series.records[0].run.has_batcher()
-            && !name.contains(NodeVariant::BATCHER.suffix())
-        {
-            short_name += NodeVariant::BATCHER.suffix();
-        }
-        named.push(NamedCurve {
-            name: short_name,
-            curve: &shown.curve,
-        });
-    }
-    named
-}
-
-/// Formats the fitted lines of all series of `selection`.
-pub fn of_selection(selection: &Selection<'_>, width: usize) -> String {
-    render(&named_curves(selection), selection.metrics(), width)
-}
-
-/// Formats the lines of `curves`, and below them what a reader must know about these. Empty if there is nothing to say.
-pub(super) fn render(curves: &[NamedCurve<'_>], metrics: Metrics, width: usize) -> String {
-    if !metrics.has_latency() {
+/// Formats the lines of `selection`, and below them what a reader must know about these. Empty if there is nothing to say.
+pub fn render(selection: &Selection<'_>, width: usize) -> String {
+    if !selection.metrics().has_latency() {
         return String::new();
     }
 
-    let has_lines = curves
-        .iter()
-        .any(|named| named.curve.lines().next().is_some());
-    let mut text = match curves {
-        _ if !has_lines => String::new(),
-        [only] => equations(only.curve, metrics, width),
-        _ => table(curves, metrics, width),
+    let mut text = match &selection.shown[..] {
+        _ if !selection.has_lines() => String::new(),
+        [only] => equations(&only.curve, selection.metrics(), width),
+        _ => table(selection, width),
     };
 
-    // Slopes of different ranges can differ although the nodes do not.
-    let ranges = distinct(
-        curves
+    let mut sentences = Vec::new();
+    if let [range] = &ranges(selection)[..]
+        && selection
+            .shown
             .iter()
-            .filter_map(|named| equation::range_of_lines(named.curve)),
-    );
-    let mut of_each = Vec::new();
-    for NamedCurve { curve, .. } in curves {
-        let mut of_curve = Vec::new();
-        if ranges.len() > 1 || has_unfitted_rows(curve) {
-            of_curve.extend(
-                equation::range_of_lines(curve).map(|range| format!("The lines are {range}.")),
-            );
-        }
-        of_curve.extend(remarks(curve, metrics, has_lines));
-        of_each.push(of_curve);
+            .any(|shown| has_unfitted_rows(&shown.curve))
+    {
+        sentences.push(format!("The lines are {range}."));
     }
-
-    for remark in distinct(of_each.iter().flatten()) {
-        let concerned = curves
-            .iter()
-            .zip(&of_each)
-            .filter(|(_, remarks)| remarks.contains(remark));
-        let names: Vec<&str> = concerned.map(|(named, _)| named.name.as_str()).collect();
-        if names.len() == curves.len() {
-            text += &wrapped(remark, width);
-        } else {
-            text += &wrapped(&format!("{}: {remark}", names.join("; ")), width);
-        }
-    }
+    sentences.extend(missing_lines(selection));
+    sentences.extend(fitted_lines::explanations(selection));
+    text.extend(sentences.iter().map(|sentence| wrapped(sentence, width)));
     text
+}
+
+/// Lists the distinct ranges on which the series are fitted.
+fn ranges(selection: &Selection<'_>) -> Vec<String> {
+    distinct((selection.shown.iter()).filter_map(|shown| equation::range_of_lines(&shown.curve)))
 }
 
 /// Formats `remark` after a blank line, which sets it apart from the equations. Its command is not wrapped.
@@ -119,8 +67,7 @@ pub fn slope_remark(remark: &SlopeRemark, width: usize) -> String {
 /// Formats the equations of one series, aligned at their equals signs.
 fn equations(curve: &Curve<'_>, metrics: Metrics, width: usize) -> String {
     let series = curve.series();
-    let quantiles = metrics.quantiles(series);
-    let lines = equation::labelled_lines(curve, &quantiles);
+    let lines = equation::labelled_lines(curve, &metrics.latencies(curve));
     let terms: Vec<String> = lines
         .iter()
         .map(|(_, fit)| equation::right_side(series, fit))
@@ -149,40 +96,60 @@ fn equations(curve: &Curve<'_>, metrics: Metrics, width: usize) -> String {
     text
 }
 
-/// Builds a table with the slopes and intercepts of each series.
-pub(crate) fn sheet(curves: &[NamedCurve<'_>], metrics: Metrics) -> Sheet {
-    let mut quantiles = Quantile::ALL.to_vec();
-    quantiles.retain(|quantile| {
-        curves
+/// Builds a table with the slopes and intercepts of each series. A steady state has a row of its own, below the median.
+pub(crate) fn sheet(selection: &Selection<'_>) -> Sheet {
+    let metrics = selection.metrics();
+    let mut latencies = Metric::LATENCIES.to_vec();
+    latencies.retain(|latency| {
+        selection
+            .shown
             .iter()
-            .any(|named| metrics.quantiles(named.curve.series()).contains(quantile))
+            .any(|shown| metrics.latencies(&shown.curve).contains(latency))
     });
+    let has_steady_rows = latencies.starts_with(&[Metric::P50, Metric::SteadyP50]);
+    if has_steady_rows {
+        latencies.remove(1);
+    }
+    // Slopes of different ranges can differ although the nodes do not.
+    let has_ranges = ranges(selection).len() > 1;
 
-    let mut sheet = Sheet::new(&["fit"]);
-    for quantile in &quantiles {
+    let mut sheet = Sheet::new(&[]);
+    sheet.header = selection.further.titles();
+    sheet.header.extend(has_steady_rows.then(String::new));
+    sheet
+        .header
+        .extend(has_ranges.then(|| "fitted on".to_owned()));
+    for latency in &latencies {
         sheet.header.extend([
-            format!("{} slope", quantile.label()),
+            format!("{} slope", latency.label()),
             "intercept".to_owned(),
             R_SQUARED.to_owned(),
         ]);
     }
-    for NamedCurve { name, curve } in curves {
-        let mut row = vec![name.clone()];
-        for &quantile in &quantiles {
-            row.extend(
-                curve
-                    .fit(quantile)
-                    .map_or_else(|_| ["–"; 3].map(str::to_owned), cells),
-            );
-        }
+
+    for shown @ ShownSeries { curve, series, .. } in &selection.shown {
+        let keys = |line: &str| {
+            let mut keys = key_cells(selection, shown);
+            keys.extend(has_steady_rows.then(|| line.to_owned()));
+            let range = curve
+                .lines()
+                .next()
+                .map(|(_, fit)| equation::range_with_unit(series, fit));
+            keys.extend(has_ranges.then(|| range.unwrap_or_else(|| "–".to_owned())));
+            keys
+        };
+
+        let mut row = keys("");
+        row.extend(
+            latencies
+                .iter()
+                .flat_map(|&latency| cells(curve.line(latency))),
+        );
         sheet.rows.push(row);
 
-        // The median comes first, if it is shown.
-        if let Some(steady) = curve.shown_steady_fit()
-            && quantiles.contains(&Quantile::P50)
-        {
-            let mut row = vec![format!("{name}, steady state")];
-            row.extend(cells(steady));
+        if has_steady_rows && metrics.latencies(curve).contains(&Metric::SteadyP50) {
+            let mut row = keys("steady state");
+            row.extend(cells(curve.steady_fit()));
             row.resize(sheet.header.len(), String::new());
             sheet.rows.push(row);
         }
@@ -190,7 +157,20 @@ pub(crate) fn sheet(curves: &[NamedCurve<'_>], metrics: Metrics) -> Sheet {
     sheet
 }
 
-fn cells(fit: &Fit) -> [String; 3] {
+fn key_cells(selection: &Selection<'_>, shown: &ShownSeries<'_>) -> Vec<String> {
+    let mut cells = selection.further.cells(&shown.series);
+    // A series that is named after its folder must not pass for a measurement of the node itself.
+    let suffix = NodeVariant::BATCHER.suffix();
+    if shown.series.is_forecast() && !cells[0].contains(suffix) {
+        cells[0] += suffix;
+    }
+    cells
+}
+
+fn cells(fit: Option<&Fit>) -> [String; 3] {
+    let Some(fit) = fit else {
+        return ["–"; 3].map(str::to_owned);
+    };
     [
         equation::slope(fit),
         equation::intercept(fit),
@@ -198,34 +178,33 @@ fn cells(fit: &Fit) -> [String; 3] {
     ]
 }
 
-fn table(curves: &[NamedCurve<'_>], metrics: Metrics, width: usize) -> String {
-    let mut sheet = sheet(curves, metrics);
-    // The margins and the remarks also say how well a line fits.
-    if !columns::fits(&sheet, width) && has_only_margins(curves) {
-        Quantile::ALL.iter().for_each(|_| sheet.remove(R_SQUARED));
+fn table(selection: &Selection<'_>, width: usize) -> String {
+    let mut sheet = sheet(selection);
+    // The margins and the remark also say how well a line fits.
+    if !columns::fits(&sheet, width) && all_fits(selection).all(Rounded::shows_margins) {
+        Metric::LATENCIES
+            .iter()
+            .for_each(|_| sheet.remove(R_SQUARED));
+    }
+    if !columns::fits(&sheet, width) && columns::has_one_series(&sheet) {
+        sheet.remove(crate::further::SERIES);
     }
     format!(
         "{}\n{}",
         sheet.text(0, width),
-        wrapped(&caption(curves), width)
+        wrapped(&caption(selection), width)
     )
 }
 
-fn has_only_margins(curves: &[NamedCurve<'_>]) -> bool {
-    let mut lines = curves.iter().flat_map(|named| named.curve.lines());
-    lines.all(|(_, fit)| Rounded::shows_margins(fit))
+fn all_fits<'s>(selection: &'s Selection<'_>) -> impl Iterator<Item = &'s Fit> {
+    (selection.shown.iter()).flat_map(|shown| shown.curve.lines().map(|(_, fit)| fit))
 }
 
 /// Says how to read the [`sheet`].
-pub(crate) fn caption(curves: &[NamedCurve<'_>]) -> String {
-    let axes = distinct(
-        curves
-            .iter()
-            .filter(|named| named.curve.lines().next().is_some())
-            .map(|named| equation::axis(named.curve.series())),
-    );
-    let mut lines = curves.iter().flat_map(|named| named.curve.lines());
-    let margins = if lines.any(|(_, fit)| Rounded::shows_margins(fit)) {
+pub(crate) fn caption(selection: &Selection<'_>) -> String {
+    let fitted = (selection.shown.iter()).filter(|shown| shown.curve.lines().next().is_some());
+    let axes = distinct(fitted.map(|shown| equation::axis(&shown.series)));
+    let margins = if all_fits(selection).any(Rounded::shows_margins) {
         ", with 95 % margins"
     } else {
         ""
@@ -236,24 +215,46 @@ pub(crate) fn caption(curves: &[NamedCurve<'_>]) -> String {
     )
 }
 
-/// Says how well the lines of `curve` are known, and why one is missing. Unless the screen `has_lines`, a warning says that.
-fn remarks(curve: &Curve<'_>, metrics: Metrics, has_lines: bool) -> Vec<String> {
+/// Says what stands in place of each missing line, once for all series that share the reason.
+fn missing_lines(selection: &Selection<'_>) -> Vec<String> {
+    let of_series: Vec<Vec<String>> = (selection.shown.iter())
+        .map(|shown| in_place_of_lines(&shown.curve, selection.metrics(), selection.has_lines()))
+        .collect();
+
+    let mut sentences = Vec::new();
+    for text in distinct(of_series.iter().flatten()) {
+        let concerned: Vec<&Series<'_>> = (selection.shown.iter().zip(&of_series))
+            .filter(|(_, texts)| texts.contains(text))
+            .map(|(shown, _)| &shown.series)
+            .collect();
+        sentences.push(match selection.describe(&concerned) {
+            Some(series) => format!("{series}: {text}"),
+            None => text.clone(),
+        });
+    }
+    sentences
+}
+
+/// Says why a line of `curve` is missing. Unless the screen `has_lines`, a warning says that.
+fn in_place_of_lines(curve: &Curve<'_>, metrics: Metrics, has_lines: bool) -> Vec<String> {
     let series = curve.series();
-    let quantiles = metrics.quantiles(series);
-    if quantiles.is_empty() {
+    let latencies = metrics.latencies(curve);
+    if latencies.is_empty() {
         return Vec::from_iter(equation::of_messages(series));
     }
 
-    let mut remarks = Vec::new();
-    for &quantile in &quantiles {
-        match curve.fit(quantile) {
-            Ok(_) => {}
-            Err(_) if has_lines => remarks.extend(equation::no_line(curve, quantile)),
-            Err(_) => remarks.extend(equation::constant(series, quantile)),
-        }
-    }
-    remarks.extend(fit_remarks::all(curve, &quantiles));
-    remarks
+    let missing = latencies
+        .into_iter()
+        .filter(|&latency| curve.line(latency).is_none());
+    missing
+        .filter_map(|latency| {
+            if has_lines {
+                equation::no_line(curve, latency)
+            } else {
+                equation::constant(series, latency)
+            }
+        })
+        .collect()
 }
 
 fn has_unfitted_rows(curve: &Curve<'_>) -> bool {

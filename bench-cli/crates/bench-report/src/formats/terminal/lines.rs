@@ -1,15 +1,15 @@
-//! The fitted lines of several sweeps, and their figures at the timeouts that they share.
+//! The figures of several sweeps at the timeouts that they share.
 //!
 //! Unlike a [comparison](super::comparison), this needs neither repetitions nor equal settings, and tests nothing.
 
+use bench_analysis::Series;
 use bench_analysis::compare::pairs;
 use bench_analysis::conclusions::combined::Combined;
-use bench_analysis::{Conclusions, Series};
 use bench_data::record::Metric;
 use bench_runner::output::sheet::Sheet;
 use bench_runner::output::wrap::wrapped;
 
-use super::fits::{self, NamedCurve};
+use crate::plot::Selection;
 use crate::tables::cells::axis_title;
 
 const METRICS: [Metric; 3] = [Metric::MsgsPerOp, Metric::P50, Metric::Max];
@@ -17,27 +17,25 @@ const METRICS: [Metric; 3] = [Metric::MsgsPerOp, Metric::P50, Metric::Max];
 /// The most pairs of series that get a table, unless all are asked for.
 const MAX_TABLES: usize = 12;
 
-/// The label of a sweep, and its conclusions.
-type Sweep<'a> = (&'a str, Conclusions<'a>);
-
-/// Formats a table with the lines of each series of each sweep.
-pub fn fits(combined: &Combined<'_>, width: usize) -> String {
-    let mut curves = Vec::new();
-    for sweep in combined.conclusions() {
-        for curve in sweep.1.curves() {
-            curves.push(NamedCurve {
-                name: name(sweep, &curve.series().name),
-                curve,
-            });
-        }
-    }
-    fits::render(&curves, crate::plot::Metrics::default(), width)
-}
-
-/// Formats how the sweep at `index` differs from the first. Empty if they share no timeout.
-pub fn differences(combined: &Combined<'_>, index: usize, shows_all: bool, width: usize) -> String {
+/// Formats how the sweep at `index` differs from the first. Empty if they share no timeout. `selection` has all of `combined`.
+pub fn differences(
+    combined: &Combined<'_>,
+    selection: &Selection<'_>,
+    index: usize,
+    shows_all: bool,
+    width: usize,
+) -> String {
     let first = &combined.conclusions()[0];
     let later = &combined.conclusions()[index];
+    // The verdict below the table names the sweeps.
+    let name = |sweep: &str, series: &Series<'_>| {
+        let name = selection.name_of(series.records[0]).unwrap_or(&series.name);
+        if name.split([',', '(', ')']).any(|part| part == sweep) {
+            name.to_owned()
+        } else {
+            format!("{name} ({sweep})")
+        }
+    };
     let mut tables = Vec::new();
     for (before, after) in counterparts(first.1.series(), later.1.series()) {
         let Some(sheet) = table(before, after) else {
@@ -45,8 +43,8 @@ pub fn differences(combined: &Combined<'_>, index: usize, shows_all: bool, width
         };
         let heading = format!(
             "{} → {} (medians; times in ms):",
-            name(first, &before.name),
-            name(later, &after.name)
+            name(first.0, before),
+            name(later.0, after)
         );
         tables.push(format!(
             "{}{}\n",
@@ -117,12 +115,4 @@ fn change(from: f64, to: f64, decimals: usize) -> String {
         String::new()
     };
     format!("{from:.decimals$} → {to:.decimals$} {percent:>6}")
-}
-
-fn name((label, conclusions): &Sweep<'_>, series: &str) -> String {
-    if conclusions.series().len() > 1 {
-        format!("{label}, {series}")
-    } else {
-        (*label).to_owned()
-    }
 }

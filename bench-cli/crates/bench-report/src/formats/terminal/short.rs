@@ -12,7 +12,7 @@ use bench_data::stats::median::Spread;
 use bench_runner::output::wrap::wrapped;
 
 use super::failures::{self, Detail};
-use super::fits::{self, NamedCurve};
+use super::fits;
 use super::{WIDEST, columns};
 use crate::plot::Selection;
 use crate::sentences::fitted_lines;
@@ -29,6 +29,8 @@ const MAX_EXPLAINED_SERIES: usize = 3;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Content {
     Fits,
+    /// The fits, after those rows of the table in which a run has failed.
+    FailedRowsAndFits,
     TableAndFits,
     /// The table, the fits, and what causes the latency.
     Explained,
@@ -81,28 +83,26 @@ fn table_and_fits(
     content: Content,
 ) -> String {
     let total = selection.shown.len();
-    let selection = &within_row_limit(selection);
-    let curves = fits::named_curves(selection);
+    let selection = &within_row_limit(selection, content);
+    let shown = selection.shown.len();
 
     let mut paragraphs = Vec::new();
     if content != Content::Fits {
-        paragraphs.push(table(conclusions, selection, width.min(WIDEST)));
+        paragraphs.push(table(conclusions, selection, width.min(WIDEST), content));
     }
-    paragraphs.push(fits::render(&curves, selection.metrics(), width));
+    paragraphs.push(fits::render(selection, width));
     paragraphs.retain(|paragraph| !paragraph.is_empty());
 
     let mut text = paragraphs.join("\n");
     if conclusions.runs().variant.batcher {
         text.insert_str(0, &wrapped("Forecast, if your node batched:", width));
     }
-    if content == Content::Explained && curves.len() <= MAX_EXPLAINED_SERIES {
-        text.extend(causes(&curves).iter().map(|cause| wrapped(cause, width)));
+    if content == Content::Explained && shown <= MAX_EXPLAINED_SERIES {
+        text.extend(causes(selection).iter().map(|cause| wrapped(cause, width)));
     }
-    if curves.len() < total {
-        let omitted = format!(
-            "These are {} of {total} series. -v and summary.md show all of them.",
-            curves.len()
-        );
+    if shown < total {
+        let omitted =
+            format!("These are {shown} of {total} series. -v and summary.md show all of them.");
         text += &wrapped(&omitted, width);
     }
     text
@@ -137,10 +137,23 @@ fn has_source(conclusions: &Conclusions<'_>) -> bool {
 }
 
 /// Formats the table of medians, and its caption.
-fn table(conclusions: &Conclusions<'_>, selection: &Selection<'_>, width: usize) -> String {
+fn table(
+    conclusions: &Conclusions<'_>,
+    selection: &Selection<'_>,
+    width: usize,
+    content: Content,
+) -> String {
     let mut sheet = medians::of_selection(selection, cells::median);
+    if content == Content::FailedRowsAndFits {
+        let mut rows = (selection.shown.iter()).flat_map(|shown| shown.curve.table_rows());
+        sheet
+            .rows
+            .retain(|_| rows.next().is_some_and(Row::has_failed_run));
+        if sheet.rows.is_empty() {
+            return String::new();
+        }
+    }
     sheet.remove(medians::ABOVE_MODEL);
-    columns::split_parameters(&mut sheet, selection);
     if has_source(conclusions) && selection.metrics().chosen().is_none() {
         columns::keep_essential(&mut sheet, conclusions.runs().variant.batcher);
     }
@@ -163,11 +176,15 @@ fn table(conclusions: &Conclusions<'_>, selection: &Selection<'_>, width: usize)
     {
         caption = format!("{caption} {marks}");
     }
+    if content == Content::FailedRowsAndFits {
+        caption =
+            "These rows have failed runs; times in ms. -v and the report show all rows.".to_owned();
+    }
     format!("{}\n{caption}\n", sheet.text(0, width))
 }
 
 /// Keeps whole series: those with a recommended row, and then others up to [`MAX_ROWS`].
-fn within_row_limit<'a>(selection: &Selection<'a>) -> Selection<'a> {
+fn within_row_limit<'a>(selection: &Selection<'a>, content: Content) -> Selection<'a> {
     let table_rows = |index: usize| selection.shown[index].curve.table_rows();
     let mut by_importance: Vec<usize> = (0..selection.shown.len()).collect();
     by_importance.sort_by_key(|&index| !table_rows(index).any(Row::is_recommended));
@@ -178,7 +195,10 @@ fn within_row_limit<'a>(selection: &Selection<'a>) -> Selection<'a> {
         if rows >= MAX_ROWS {
             break;
         }
-        rows += table_rows(index).count();
+        rows += match content {
+            Content::Fits | Content::FailedRowsAndFits => 1,
+            Content::TableAndFits | Content::Explained => table_rows(index).count(),
+        };
         kept.insert(index);
     }
 
@@ -190,15 +210,14 @@ fn within_row_limit<'a>(selection: &Selection<'a>) -> Selection<'a> {
 }
 
 /// Says what causes the latency of each series.
-fn causes(curves: &[NamedCurve<'_>]) -> Vec<String> {
+fn causes(selection: &Selection<'_>) -> Vec<String> {
     let mut lines = Vec::new();
-    for NamedCurve { name, curve } in curves {
-        let label = if curves.len() == 1 {
-            "why".to_owned()
-        } else {
-            format!("why, {name}")
+    for shown in &selection.shown {
+        let label = match selection.describe(&[&shown.series]) {
+            Some(series) => format!("why, {series}"),
+            None => "why".to_owned(),
         };
-        lines.extend(curve.cause().map(|cause| format!("{label}: {cause}")));
+        lines.extend(shown.curve.cause().map(|cause| format!("{label}: {cause}")));
     }
     lines
 }
@@ -350,9 +369,11 @@ mod tests {
         let text = shown(&records);
         assert!(text.contains("3 nodes: no line: "), "{text}");
         for nodes in 4..=7 {
-            let row = text
-                .lines()
-                .find(|line| line.starts_with(&format!(" {nodes} nodes")));
+            let row = text.lines().find(|line| {
+                line.split_whitespace()
+                    .take(3)
+                    .eq(["hub", &nodes.to_string(), "0.000"])
+            });
             assert!(row.unwrap().contains("0.000 ± 0.014"), "{text}");
         }
     }
@@ -362,8 +383,7 @@ mod tests {
         let timeouts = Vec::from_iter((1..=50).map(|step| 10 * step));
         let text = shown(&grid(&[3, 4, 5, 6], &timeouts));
 
-        let rows =
-            [3, 4, 5, 6].map(|nodes| text.matches(&format!("\n hub, {nodes} nodes")).count());
+        let rows = [3, 4, 5, 6].map(|nodes| text.matches(&format!("\n {nodes}    ")).count());
         assert_eq!(rows, [50, 50, 50, 0], "{text}");
         assert!(text.contains("These are 3 of 4 series."), "{text}");
     }

@@ -3,10 +3,11 @@
 use crate::plot::canvas::{Canvas, Font, bold, regular, shortened, text_width};
 use crate::plot::key::KeySymbol;
 use crate::plot::layout::wrap_lines;
-use crate::plot::style::{Colour, INK, Look, MUTED};
+use crate::plot::style::{Colour, INK, Look, MUTED, darker};
 
 // Lengths are in pixels.
 const LINE_HEIGHT: i32 = 19;
+const COMPACT_LINE_HEIGHT: i32 = 15;
 /// Between two entries of one line.
 const GAP: i32 = 18;
 /// Between an equation and its R².
@@ -20,6 +21,7 @@ const MARK_WIDTH: i32 = 16;
 const NAME_FONT: Font = bold(15);
 const EQUATION_FONT: Font = regular(15);
 const NOTE_FONT: Font = regular(14);
+const VALUE_FONT: Font = regular(13);
 
 /// A row in the table of equations: a series with its lines, or one line of the only series, which then has no name.
 pub(in crate::plot) struct SeriesRow {
@@ -52,6 +54,7 @@ struct PlacedSymbol {
 /// Entries that flow from left to right, and wrap at the width of the figure.
 pub(in crate::plot) struct Caption {
     width: i32,
+    line_height: i32,
     texts: Vec<PlacedText>,
     symbols: Vec<PlacedSymbol>,
     /// Where the next entry would begin.
@@ -63,6 +66,7 @@ impl Caption {
     pub(crate) fn new(width: i32) -> Caption {
         Caption {
             width,
+            line_height: LINE_HEIGHT,
             texts: Vec::new(),
             symbols: Vec::new(),
             left: 0,
@@ -70,18 +74,61 @@ impl Caption {
         }
     }
 
-    /// Adds a line with the name of the only series.
-    pub(crate) fn add_heading(&mut self, name: &str) {
+    /// Sets the lines closer, for a caption that has only [values](Caption::add_value).
+    pub(crate) fn compact(self) -> Caption {
+        Caption {
+            line_height: COMPACT_LINE_HEIGHT,
+            ..self
+        }
+    }
+
+    /// Adds the `name` of the only series, and its `rows`. If the quality of a single equation has no room beside that, it
+    /// follows the name.
+    pub(crate) fn add_only_series(&mut self, name: &str, mut rows: Vec<SeriesRow>) {
         self.write(
             &shortened(name, NAME_FONT, self.width.into()),
             NAME_FONT,
             INK,
         );
+        if let [SeriesRow { equations, .. }] = &mut rows[..]
+            && let [Equation { text, quality }] = &mut equations[..]
+        {
+            let quality_width = pixels(quality, NOTE_FONT);
+            let equation_end = SAMPLE_WIDTH + SYMBOL_GAP + pixels(text, EQUATION_FONT);
+            if equation_end + QUALITY_GAP + quality_width > self.width
+                && self.left + quality_width <= self.width
+            {
+                self.write(&std::mem::take(quality), NOTE_FONT, MUTED);
+            }
+        }
         self.end_line();
+        self.add_table(&rows);
     }
 
     pub(crate) fn add_note(&mut self, symbol: Option<KeySymbol>, text: &str) {
         self.add(symbol, text, NOTE_FONT, MUTED);
+    }
+
+    /// Adds the name of a series, after a sample of its line.
+    pub(crate) fn add_series(&mut self, look: Look, name: &str) {
+        let room = self.width - SAMPLE_WIDTH - SYMBOL_GAP;
+        let name = shortened(name, NAME_FONT, room.into());
+        self.add(Some(KeySymbol::Curve(look)), &name, NAME_FONT, INK);
+    }
+
+    /// Adds a line with a marker and a `value` in its colour. The `label` comes before the value if there is room.
+    pub(crate) fn add_value(&mut self, look: Look, label: &str, value: &str) {
+        let mut text = format!("{label} {value}");
+        if MARK_WIDTH + SYMBOL_GAP + pixels(&text, VALUE_FONT) > self.width {
+            value.clone_into(&mut text);
+        }
+        self.add(
+            Some(KeySymbol::Run(look)),
+            &text,
+            VALUE_FONT,
+            darker(look.colour),
+        );
+        self.end_line();
     }
 
     /// Adds the `rows`, with the equations in columns. These stand below the names if they do not fit beside them.
@@ -102,8 +149,7 @@ impl Caption {
         let columns = 1 + (self.width - first_column - cell_width).max(0) / (cell_width + GAP);
 
         for row in rows {
-            let name = shortened(&row.name, NAME_FONT, f64::from(self.width - indent));
-            self.add(Some(KeySymbol::Curve(row.look)), &name, NAME_FONT, INK);
+            self.add_series(row.look, &row.name);
             if !is_beside_name && !row.name.is_empty() {
                 self.end_line();
             }
@@ -188,7 +234,7 @@ impl Caption {
     }
 
     pub(crate) fn height(&self) -> i32 {
-        self.line_count() as i32 * LINE_HEIGHT
+        self.line_count() as i32 * self.line_height
     }
 
     /// Returns the width that the entries take.
@@ -201,13 +247,16 @@ impl Caption {
     }
 
     pub(crate) fn draw(&self, canvas: &mut Canvas, (left_edge, top): (i32, i32)) {
-        let middle = top + LINE_HEIGHT / 2;
+        let middle = top + self.line_height / 2;
         for &PlacedSymbol { left, line, symbol } in &self.symbols {
-            let at = (left_edge + left, middle + line * LINE_HEIGHT);
+            let at = (left_edge + left, middle + line * self.line_height);
             symbol.draw(canvas, at, symbol_width(symbol));
         }
         for placed in &self.texts {
-            let at = (left_edge + placed.left, middle + placed.line * LINE_HEIGHT);
+            let at = (
+                left_edge + placed.left,
+                middle + placed.line * self.line_height,
+            );
             canvas.write(at, &placed.text, placed.font, placed.colour);
         }
     }

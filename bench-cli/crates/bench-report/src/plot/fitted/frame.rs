@@ -1,9 +1,9 @@
 //! The title and the footer of a figure with fitted lines. It has no subtitle, so that the charts get the room.
 
 use bench_analysis::Series;
+use bench_analysis::conclusions::Curve;
 use bench_analysis::rounding::Rounded;
 use bench_analysis::slope_doubt::SlopeDoubt;
-use bench_data::record::Metric;
 
 use super::{LatencyPanel, Scales};
 use crate::plot::canvas::Canvas;
@@ -32,7 +32,7 @@ impl Frame {
         let thinning = runs::thinning_notice(sizes, scales.max_points).trim_end_matches('.');
 
         let mut parts = vec![layout::settings(series).trim_end_matches('.').to_owned()];
-        match slope_doubt(panels, page) {
+        match slope_doubt(panels.iter().map(|panel| panel.curve), page) {
             // The warning matters more than the method, and so takes its place.
             Some(_) if page.is_cramped => parts.push("do not quote the slope".to_owned()),
             Some(doubt) => parts.extend([method(panels, page), doubt].map(str::to_owned)),
@@ -74,16 +74,17 @@ fn method(panels: &[LatencyPanel<'_>], page: Page) -> &'static str {
 }
 
 /// Says in a few words why the slope of a median that is drawn cannot be quoted, as the screen does.
-fn slope_doubt(panels: &[LatencyPanel<'_>], page: Page) -> Option<&'static str> {
-    if !page.metrics.allows(Metric::P50) {
+pub(in crate::plot) fn slope_doubt<'c>(
+    curves: impl Iterator<Item = &'c Curve<'c>>,
+    page: Page,
+) -> Option<&'static str> {
+    if !page.metrics.has_median() {
         return None;
     }
 
-    let doubts = panels
-        .iter()
-        .filter_map(|panel| SlopeDoubt::find(panel.curve));
+    let doubts = curves.filter_map(SlopeDoubt::find);
     Some(match doubts.min()? {
-        SlopeDoubt::ShortGrid => "the timeouts are too short to quote the median's slope",
+        SlopeDoubt::ShortGrid => "too few long timeouts to quote the median's slope",
         SlopeDoubt::ShortRuns => "the end of the run cuts off long latencies",
         SlopeDoubt::Bend => "the median bends, so its slope cannot be quoted",
     })

@@ -18,11 +18,7 @@ const MIN_BAND_WIDTH: f64 = 3.0;
 const LINE_WIDTH: f64 = 2.0;
 
 /// Draws the line over the range on which it was fitted.
-pub(super) fn draw(chart: &mut Chart<'_>, fit: &Fit, look: Look) {
-    if has_band(fit, &chart.axes) {
-        draw_band(chart, fit, look);
-    }
-
+pub(in crate::plot) fn draw(chart: &mut Chart<'_>, fit: &Fit, look: Look) {
     let points = corners(fit, &chart.axes);
     chart.curve(&points, look, LINE_WIDTH);
 }
@@ -46,7 +42,7 @@ fn band_width(fit: &Fit, axes: &Axes) -> f64 {
 }
 
 /// Returns the points to join for the part of the line that is within `axes`.
-pub(in crate::plot) fn corners(fit: &Fit, axes: &Axes) -> Vec<Point> {
+fn corners(fit: &Fit, axes: &Axes) -> Vec<Point> {
     let range = visible(*fit.range().start()..*fit.range().end(), &fit.line, axes);
     if range.is_empty() {
         return Vec::new();
@@ -61,7 +57,7 @@ pub(in crate::plot) fn corners(fit: &Fit, axes: &Axes) -> Vec<Point> {
     xs.into_iter().map(|x| (x, fit.line.at(x))).collect()
 }
 
-fn draw_band(chart: &mut Chart<'_>, fit: &Fit, look: Look) {
+pub(super) fn draw_band(chart: &mut Chart<'_>, fit: &Fit, look: Look) {
     let xs = steps(*fit.range().start()..*fit.range().end(), &chart.axes.x);
     let (upper, lower) = band_edges(&fit.line, &xs);
     chart.band([&upper, &lower], look.colour, BAND_OPACITY);

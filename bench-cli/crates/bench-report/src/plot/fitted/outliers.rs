@@ -1,6 +1,6 @@
 //! Outliers in a chart. The axis is scaled to the other runs, so an outlier above it is drawn at its upper edge.
 
-use bench_data::record::Quantile;
+use bench_data::record::Metric;
 
 use super::LatencyPanel;
 use crate::plot::chart::Chart;
@@ -13,24 +13,24 @@ use crate::plot::style::{self, Look};
 const MAX_LABELS: usize = 3;
 
 impl LatencyPanel<'_> {
-    pub(super) fn outliers(&self, quantile: Quantile) -> &[Point] {
-        self.curve.fit(quantile).map_or(&[], |fit| fit.outliers())
+    pub(super) fn outliers(&self, latency: Metric) -> &[Point] {
+        self.curve.line(latency).map_or(&[], |fit| fit.outliers())
     }
 
     pub(super) fn has_outliers(&self) -> bool {
-        self.quantiles
+        self.latencies
             .iter()
-            .any(|&quantile| !self.outliers(quantile).is_empty())
+            .any(|&latency| !self.outliers(latency).is_empty())
     }
 
     /// Writes the latency beside the slowest outliers, and puts an arrowhead on all that are above the axis.
-    pub(crate) fn label_outliers(&self, chart: &mut Chart<'_>, quantile: Quantile, look: Look) {
+    pub(crate) fn label_outliers(&self, chart: &mut Chart<'_>, latency: Metric, look: Look) {
         let colour = style::darker(look.colour);
-        for (index, &point) in self.outliers(quantile).iter().enumerate() {
+        for (index, &point) in self.outliers(latency).iter().enumerate() {
             if point.1 > chart.axes.y.end {
                 chart.draw([shapes::arrowhead(point, colour)]);
             }
-            if index < MAX_LABELS {
+            if index < MAX_LABELS && !self.is_beside_median(latency) {
                 write_label(chart, point, look);
             }
         }
@@ -39,9 +39,10 @@ impl LatencyPanel<'_> {
     /// Says which lines include outliers, and which slope the other runs have.
     pub(crate) fn outlier_remarks(&self) -> Vec<String> {
         let mut remarks = Vec::new();
-        for (quantile, fit) in self.curve.lines() {
-            if let Some(slope) = fit.slope_without_outliers()
-                && self.quantiles.contains(&quantile)
+        for &latency in &self.latencies {
+            if let Some(fit) = self.curve.line(latency)
+                && let Some(slope) = fit.slope_without_outliers()
+                && !self.is_beside_median(latency)
             {
                 let noun = if fit.outliers().len() == 1 {
                     "outlier"
@@ -50,7 +51,7 @@ impl LatencyPanel<'_> {
                 };
                 remarks.push(format!(
                     "the line of the {} includes the {noun}; the robust slope of the other runs is {slope:.2}",
-                    quantile.label()
+                    latency.label()
                 ));
             }
         }

@@ -3,16 +3,16 @@
 use bench_analysis::conclusions::{Curve, Row};
 use bench_analysis::rounding::Rounded;
 use bench_analysis::{Fit, Series};
-use bench_data::record::{Quantile, RunRecord};
+use bench_data::record::{Metric, RunRecord};
 use bench_harness::plural::count;
-use bench_runner::options::durations::milliseconds;
 
-use super::caption::{Equation, SeriesRow};
+use super::caption::Equation;
 use super::{Scales, line};
 use crate::plot::Content;
 use crate::plot::axes::Axes;
 use crate::plot::canvas::Note;
 use crate::plot::chart::Chart;
+use crate::plot::clipping::ViewRange;
 use crate::plot::key::{KeyEntry, KeySymbol};
 use crate::plot::limits::LimitLine;
 use crate::plot::recommended::{Guide, LABEL_SIZE, Recommended};
@@ -30,13 +30,6 @@ const CROSS_CLEARANCE: f64 = 7.0;
 /// The dashes and gaps of the line that joins unfitted runs, in pixels.
 const DOTS: (i32, i32) = (2, 4);
 const SIDE_LINE_WIDTH: f64 = 1.5;
-
-fn steady_look(median: Look) -> Look {
-    Look {
-        dash: Some((7, 4)),
-        ..median
-    }
-}
 
 /// How the runs of a series are drawn.
 #[derive(Clone, Copy)]
@@ -90,7 +83,7 @@ pub(in crate::plot) struct LatencyPanel<'a> {
     pub(crate) series: &'a Series<'a>,
     pub(crate) curve: &'a Curve<'a>,
     /// In ascending order.
-    pub(crate) quantiles: Vec<Quantile>,
+    pub(crate) latencies: Vec<Metric>,
     pub(crate) recommended: Vec<Recommended>,
 }
 
@@ -99,13 +92,13 @@ impl<'a> LatencyPanel<'a> {
     pub(super) fn all(content: Content<'a>, curves: &'a [Curve<'a>]) -> Vec<LatencyPanel<'a>> {
         let mut panels = Vec::new();
         for (series, curve) in content.series.iter().zip(curves) {
-            let quantiles = content.page.quantiles(series);
+            let latencies = content.page.latencies(curve);
             let mut recommended = content.recommended.to_vec();
             recommended.retain(|star| star.series == series.name && !star.is_unclear);
             panels.push(LatencyPanel {
                 series,
                 curve,
-                quantiles,
+                latencies,
                 recommended,
             });
         }
@@ -122,7 +115,7 @@ impl<'a> LatencyPanel<'a> {
     }
 
     pub(crate) fn has_runs(&self) -> bool {
-        self.latencies().next().is_some()
+        self.latencies_within(ViewRange::ALL).next().is_some()
     }
 
     /// Iterates over the x of every mark, including those of failed runs.
@@ -130,43 +123,59 @@ impl<'a> LatencyPanel<'a> {
         self.records().filter_map(|record| self.series.x(record))
     }
 
-    /// Iterates over the latencies that the y axis must cover. Outliers are left out, since they would squeeze the
-    /// other points into a narrow strip.
-    pub(crate) fn latencies(&self) -> impl Iterator<Item = f64> {
-        self.quantiles.iter().flat_map(|&quantile| {
-            let mut runs = self.runs(latency(quantile));
-            runs.retain(|run| !self.outliers(quantile).contains(&run.at));
+    /// Iterates over the latencies within `x_range` that the y axis must cover. Outliers are left out, since they would
+    /// squeeze the other points into a narrow strip.
+    pub(super) fn latencies_within(&self, x_range: ViewRange) -> impl Iterator<Item = f64> {
+        self.latencies.iter().flat_map(move |&latency| {
+            let mut runs = self.runs(latency);
+            runs.retain(|run| {
+                x_range.contains(run.at.0) && !self.outliers(latency).contains(&run.at)
+            });
             runs.into_iter().map(|run| run.at.1)
         })
     }
 
-    /// Returns the values that [`LatencyPanel::draw_runs`] draws for `metric`.
-    pub(crate) fn values(&self, metric: impl Fn(&RunRecord) -> Option<f64>) -> Vec<f64> {
-        self.runs(metric).iter().map(|run| run.at.1).collect()
+    /// Returns whether `latency` is the steady state, and shares a chart with the median.
+    pub(crate) fn is_beside_median(&self, latency: Metric) -> bool {
+        latency == Metric::SteadyP50 && self.latencies.contains(&Metric::P50)
     }
 
-    /// Returns a point for each correct run that has `metric`.
-    pub(crate) fn runs(&self, metric: impl Fn(&RunRecord) -> Option<f64>) -> Vec<RunPoint<'a>> {
-        self.points(self.records(), metric)
+    /// Returns the look of `metric`, given the `usual` one in its chart.
+    pub(crate) fn look(&self, metric: Metric, usual: Look) -> Look {
+        if self.is_beside_median(metric) {
+            style::of_steady_state(usual.colour)
+        } else {
+            usual
+        }
+    }
+
+    /// Returns a point for each correct run that has `metric`. Beside the median, the steady state has only those of its line.
+    pub(crate) fn runs(&self, metric: Metric) -> Vec<RunPoint<'a>> {
+        if !self.is_beside_median(metric) {
+            return self.points(self.records(), metric);
+        }
+        let mut runs = self.points(self.series.records.iter().copied(), metric);
+        let median = self.curve.line(Metric::P50);
+        runs.retain(|run| median.is_none_or(|fit| fit.has_run(run.at.0, run.record)));
+        runs
     }
 
     fn points(
         &self,
         records: impl Iterator<Item = &'a RunRecord>,
-        metric: impl Fn(&RunRecord) -> Option<f64>,
+        metric: Metric,
     ) -> Vec<RunPoint<'a>> {
         records
-            .filter(|record| record.is_ok())
             .filter_map(|record| {
                 Some(RunPoint {
-                    at: (self.series.x(record)?, metric(record)?),
+                    at: (self.series.x(record)?, metric.of(record)?),
                     record,
                 })
             })
             .collect()
     }
 
-    /// Names the series, and counts its runs. If a range leaves runs out of the lines, only the others count.
+    /// Names the series, and counts its runs. If the lines leave out runs, counts only the others, and names their range.
     pub(crate) fn title(&self) -> String {
         let mut records: Vec<&RunRecord> = self.records().collect();
         if let Some(fit) = self.shown_fits().find(|fit| fit.left_out() > 0) {
@@ -180,11 +189,15 @@ impl<'a> LatencyPanel<'a> {
 
         let total = records.len();
         let correct = records.iter().filter(|record| record.is_ok()).count();
-        let runs = if correct == total {
+        let mut runs = if correct == total {
             count(total, "run")
         } else {
             format!("{correct} of {} correct", count(total, "run"))
         };
+
+        if let Some(range) = self.partial_range() {
+            runs += &format!(" at {range}");
+        }
 
         let name = &self.series.name;
         if name.ends_with(')') {
@@ -203,39 +216,52 @@ impl<'a> LatencyPanel<'a> {
         for guide in self.guides() {
             guide.draw_line(chart);
         }
-        for &quantile in &self.quantiles {
-            if let Ok(fit) = self.curve.fit(quantile) {
-                line::draw(chart, fit, style::of(quantile));
+        let look = |latency| self.look(latency, style::of(latency));
+        for &latency in &self.latencies {
+            if let Some(fit) = self.banded_line(latency, &chart.axes) {
+                line::draw_band(chart, fit, look(latency));
             }
-            self.draw_side_lines(chart, quantile, style::of(quantile));
+            if let Some(fit) = self.curve.line(latency) {
+                line::draw(chart, fit, look(latency));
+            }
+            self.join_unfitted_runs(chart, latency, look(latency));
         }
 
-        let markers = |quantile| Markers::new(style::of(quantile), scales.max_points);
-        for &quantile in &self.quantiles {
-            self.draw_rims(chart, latency(quantile), markers(quantile));
+        let markers = |latency| Markers::new(look(latency), scales.max_points);
+        for &latency in &self.latencies {
+            self.draw_rims(chart, latency, markers(latency));
         }
-        for &quantile in &self.quantiles {
-            self.draw_latencies(chart, quantile, markers(quantile));
+        for &latency in &self.latencies {
+            self.draw_runs(chart, latency, markers(latency));
         }
         self.draw_failures(chart);
         for guide in self.guides() {
             guide.draw_star(chart);
         }
 
-        for &quantile in &self.quantiles {
-            self.label_outliers(chart, quantile, style::of(quantile));
+        for &latency in &self.latencies {
+            self.label_outliers(chart, latency, style::of(latency));
         }
         LimitLine::label_all(&scales.lines, chart);
     }
 
-    /// Draws what accompanies the line of `quantile`: dots through the runs outside its range, and the steady state.
-    pub(crate) fn draw_side_lines(&self, chart: &mut Chart<'_>, quantile: Quantile, look: Look) {
-        let Ok(fit) = self.curve.fit(quantile) else {
+    /// Returns the line of `latency`, if it has a band in the chart of one series. That of the median would hide a second one.
+    fn banded_line(&self, latency: Metric, axes: &Axes) -> Option<&'a Fit> {
+        let fit = self.curve.line(latency)?;
+        (line::has_band(fit, axes) && !self.is_beside_median(latency)).then_some(fit)
+    }
+
+    /// Draws a dotted line through the runs outside the range of the fit.
+    pub(crate) fn join_unfitted_runs(&self, chart: &mut Chart<'_>, latency: Metric, look: Look) {
+        let Some(fit) = self.curve.line(latency) else {
             return;
         };
+        if self.is_beside_median(latency) {
+            return;
+        }
 
-        let mut runs = self.points(self.series.records.iter().copied(), latency(quantile));
-        runs.retain(|run| !run.record.is_spoiled() && chart.axes.contains(run.at.0, run.at.1));
+        let mut runs = self.points(self.series.records.iter().copied(), latency);
+        runs.retain(|run| !run.record.is_spoiled() && !self.outliers(latency).contains(&run.at));
         let medians = runs::medians(&runs);
         let below = &medians[..medians.partition_point(|(x, _)| x <= fit.range().start())];
         let above = &medians[medians.partition_point(|(x, _)| x < fit.range().end())..];
@@ -249,23 +275,6 @@ impl<'a> LatencyPanel<'a> {
                 SIDE_LINE_WIDTH,
             );
         }
-
-        if let Some(steady) = self.curve.shown_steady_fit()
-            && quantile == Quantile::P50
-        {
-            let corners = line::corners(steady, &chart.axes);
-            chart.curve(&corners, steady_look(look), SIDE_LINE_WIDTH);
-        }
-    }
-
-    /// Returns the legend's row for the steady-state median, if that is drawn beside a median with this `look`.
-    pub(crate) fn steady_row(&self, name: String, look: Look) -> Option<SeriesRow> {
-        let steady = self.curve.shown_steady_fit()?;
-        self.quantiles.contains(&Quantile::P50).then(|| SeriesRow {
-            look: steady_look(look),
-            name,
-            equations: vec![self.equation_of(equation::STEADY_MEDIAN, steady)],
-        })
     }
 
     /// Returns the recommended values, for a chart that has only this series.
@@ -275,12 +284,7 @@ impl<'a> LatencyPanel<'a> {
 
     /// Draws the white rims that set the runs off from the lines. All rims of a chart must come before its first marker,
     /// or they cut the markers of nearby runs into fragments.
-    pub(crate) fn draw_rims(
-        &self,
-        chart: &mut Chart<'_>,
-        metric: impl Fn(&RunRecord) -> Option<f64>,
-        markers: Markers<'_>,
-    ) {
+    pub(crate) fn draw_rims(&self, chart: &mut Chart<'_>, metric: Metric, markers: Markers<'_>) {
         let points: Vec<Point> = self.runs(metric).iter().map(|run| run.at).collect();
         let mut points = chart.thin(&points, markers.max_points);
         points.retain(|at| markers.open_at(at.0).is_none());
@@ -291,34 +295,11 @@ impl<'a> LatencyPanel<'a> {
         );
     }
 
-    /// Like [`LatencyPanel::draw_runs`], with hollow markers for the runs that were not used in the fit.
-    pub(crate) fn draw_latencies(
-        &self,
-        chart: &mut Chart<'_>,
-        quantile: Quantile,
-        markers: Markers<'_>,
-    ) {
-        let runs = self.runs(latency(quantile));
-        self.draw_markers(chart, &runs, &self.hollow_points(quantile), markers);
-    }
-
-    /// Draws a point for each run, and a frame around each late one. Call [`LatencyPanel::draw_rims`] first.
-    pub(crate) fn draw_runs(
-        &self,
-        chart: &mut Chart<'_>,
-        metric: impl Fn(&RunRecord) -> Option<f64>,
-        markers: Markers<'_>,
-    ) {
-        self.draw_markers(chart, &self.runs(metric), &[], markers);
-    }
-
-    fn draw_markers(
-        &self,
-        chart: &mut Chart<'_>,
-        runs: &[RunPoint<'_>],
-        hollow: &[Point],
-        markers: Markers<'_>,
-    ) {
+    /// Draws a point for each run, which is hollow if the line leaves it out, and a frame around each late one. Call
+    /// [`LatencyPanel::draw_rims`] first.
+    pub(crate) fn draw_runs(&self, chart: &mut Chart<'_>, metric: Metric, markers: Markers<'_>) {
+        let runs = &self.runs(metric);
+        let hollow = self.hollow_points(metric);
         let max_points = markers.max_points;
         let points = runs::add_tooltips(chart, runs, max_points, |record| self.tooltip(record));
         for &at in &points {
@@ -361,10 +342,10 @@ impl<'a> LatencyPanel<'a> {
     }
 
     /// Labels each recommended parameter value below its star. The value that the user's source code has is labelled
-    /// at its point on the highest quantile shown, unless it is a recommended value.
+    /// at its point on the highest latency shown, unless it is a recommended value.
     pub(crate) fn label_values(&self, chart: &mut Chart<'_>) {
-        if let Some(&highest) = self.quantiles.last() {
-            self.label_values_on(chart, &self.runs(latency(highest)));
+        if let Some(&highest) = self.latencies.last() {
+            self.label_values_on(chart, &self.runs(highest));
         }
     }
 
@@ -407,22 +388,19 @@ impl<'a> LatencyPanel<'a> {
     }
 
     pub(crate) fn failed_rows(&self) -> impl Iterator<Item = &'a Row<'a>> {
-        self.curve
-            .rows()
-            .iter()
-            .filter(|row| row.point.ok < row.point.runs + row.other_failures)
+        self.curve.rows().iter().filter(|row| row.has_failed_run())
     }
 
     /// Returns the points of the runs that were not used in the fit. Runs at a recommended value are omitted, so that
     /// these most important markers stay filled.
-    fn hollow_points(&self, quantile: Quantile) -> Vec<Point> {
-        let Ok(fit) = self.curve.fit(quantile) else {
+    fn hollow_points(&self, latency: Metric) -> Vec<Point> {
+        let Some(fit) = self.curve.line(latency) else {
             return Vec::new();
         };
 
-        let mut unfitted = self.points(self.series.records.iter().copied(), latency(quantile));
+        let mut unfitted = self.points(self.series.records.iter().copied(), latency);
         unfitted.retain(|run| !fit.has_run(run.at.0, run.record));
-        unfitted.extend(self.points(self.curve.further().iter().copied(), latency(quantile)));
+        unfitted.extend(self.points(self.curve.further().iter().copied(), latency));
         unfitted.retain(|run| {
             run.record.is_spoiled() || self.recommended.iter().all(|star| star.x != run.at.0)
         });
@@ -430,21 +408,15 @@ impl<'a> LatencyPanel<'a> {
     }
 
     /// Returns the equation of a line with its R², or says why the latency has no line.
-    pub(crate) fn equation(&self, quantile: Quantile) -> Equation {
-        match self.curve.fit(quantile) {
-            Ok(fit) => self.equation_of(quantile.label(), fit),
-            Err(_) => {
-                let reason = self
-                    .curve
-                    .why_no_line(quantile)
-                    .map(|reason| reason.to_string());
-                Equation {
-                    text: equation::constant(self.series, quantile)
-                        .or(reason)
-                        .unwrap_or_default(),
-                    quality: String::new(),
-                }
-            }
+    pub(crate) fn equation(&self, latency: Metric) -> Equation {
+        match self.curve.line(latency) {
+            Some(fit) => self.equation_of(latency.label(), fit),
+            None => Equation {
+                text: equation::constant(self.series, latency)
+                    .or_else(|| equation::why_no_line(self.curve, latency))
+                    .unwrap_or_default(),
+                quality: String::new(),
+            },
         }
     }
 
@@ -469,7 +441,7 @@ impl<'a> LatencyPanel<'a> {
         if let Some(star) = Recommended::entry(&self.recommended, [self.series]) {
             entries.push((KeySymbol::Star(INK), star.name));
         }
-        entries.extend(self.symbols_of_bands(axes));
+        entries.extend(self.symbol_of_bands(axes));
         entries.extend(self.symbols_of_runs());
         if self.failed_rows().next().is_some() {
             entries.push((KeySymbol::Failed, self.meaning_of_cross().to_owned()));
@@ -477,45 +449,35 @@ impl<'a> LatencyPanel<'a> {
         entries
     }
 
-    /// Explains each band that is drawn, from the highest to the lowest. Among several lines, the text says which.
-    fn symbols_of_bands(&self, axes: &Axes) -> Vec<(KeySymbol, String)> {
-        let mut entries = Vec::new();
-        for &quantile in self.quantiles.iter().rev() {
-            if !self
-                .curve
-                .fit(quantile)
-                .is_ok_and(|fit| line::has_band(fit, axes))
-            {
-                continue;
-            }
-
-            let mut meaning = "95 % confidence band".to_owned();
-            if self.quantiles.len() > 1 {
-                meaning += &format!(" of the {}", quantile.label());
-            }
-            entries.push((KeySymbol::Band(style::of(quantile).colour), meaning));
-        }
-        entries
+    /// Explains the bands, if any is drawn.
+    fn symbol_of_bands(&self, axes: &Axes) -> Option<(KeySymbol, String)> {
+        let mut banded = self.latencies.clone();
+        banded.retain(|&latency| self.banded_line(latency, axes).is_some());
+        let colour = match banded[..] {
+            [] => return None,
+            [only] => style::of(only).colour,
+            _ => MUTED,
+        };
+        Some((KeySymbol::Band(colour), "95 % confidence band".to_owned()))
     }
 
     /// Iterates over the lines that the panel draws.
     pub(crate) fn shown_fits(&self) -> impl Iterator<Item = &Fit> {
-        (self.quantiles.iter()).filter_map(|&quantile| self.curve.fit(quantile).ok())
+        (self.latencies.iter()).filter_map(|&latency| self.curve.line(latency))
+    }
+
+    /// Formats the range of the lines, if they leave out runs.
+    pub(crate) fn partial_range(&self) -> Option<String> {
+        let fit = self.shown_fits().find(|fit| fit.left_out() > 0)?;
+        Some(equation::range_with_unit(self.series, fit))
     }
 
     /// Explains the hollow and the framed markers, if there are any.
     pub(crate) fn symbols_of_runs(&self) -> Vec<(KeySymbol, String)> {
         let mut entries = Vec::new();
-        let has_hollow_markers =
-            (self.quantiles.iter()).any(|&quantile| !self.hollow_points(quantile).is_empty());
-        if let Some(fit) = self.shown_fits().find(|fit| fit.left_out() > 0) {
-            let range = format!("{} {}", equation::range(fit), self.series.axis_unit());
-            let meaning = format!("not fitted (the fit covers {})", range.trim_end());
-            entries.push((KeySymbol::Hollow, meaning));
-        } else if has_hollow_markers {
+        if (self.latencies.iter()).any(|&latency| !self.hollow_points(latency).is_empty()) {
             entries.push((KeySymbol::Hollow, "not fitted".to_owned()));
         }
-
         if self
             .records()
             .any(|record| record.is_ok() && record.is_late())
@@ -538,8 +500,4 @@ impl<'a> LatencyPanel<'a> {
         remarks.extend(scales.remarks());
         remarks
     }
-}
-
-fn latency(quantile: Quantile) -> impl Fn(&RunRecord) -> Option<f64> {
-    move |record| record.latency(quantile).map(milliseconds)
 }

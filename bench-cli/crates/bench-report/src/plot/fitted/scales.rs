@@ -6,8 +6,10 @@ use bench_data::stats::median::Spread;
 
 use super::LatencyPanel;
 use crate::plot::axes::{self, Axis};
+use crate::plot::clipping::ViewRange;
 use crate::plot::levels::Levels;
 use crate::plot::limits::{self, LimitLine};
+use crate::plot::page::Page;
 use crate::plot::shapes::Point;
 use crate::plot::{Content, runs, style};
 
@@ -22,8 +24,7 @@ const OUTLIER_HEADROOM: f64 = 1.15;
 const MAX_FACTOR_ABOVE_RUNS: f64 = 2.0;
 const MAX_FACTOR_BELOW_RUNS: f64 = 10.0;
 
-const LIMITED: [(Metric, Quantile); 2] =
-    [(Metric::P50, Quantile::P50), (Metric::Max, Quantile::Max)];
+const LIMITED: [Metric; 2] = [Metric::P50, Metric::Max];
 
 pub(in crate::plot) struct Scales {
     pub(crate) x: Axis,
@@ -36,12 +37,10 @@ pub(in crate::plot) struct Scales {
     pub(crate) lines: Vec<LimitLine>,
     /// Those that are too high to draw.
     above: Vec<LimitLine>,
-    names_lines_above: bool,
     /// The most points to draw for one metric of one panel.
     pub(crate) max_points: usize,
-    /// Whether the user wants every metric on a logarithmic axis.
-    pub(crate) has_log_y: bool,
-    /// Whether a latency of 0 lies at the lower edge of such an axis.
+    pub(crate) page: Page,
+    /// Whether a latency of 0 lies at the lower edge of a logarithmic axis.
     has_zero_on_edge: bool,
 }
 
@@ -52,32 +51,36 @@ impl Scales {
         content: Content<'_>,
         levels: &Levels<'_>,
     ) -> Scales {
-        let highest = panels
-            .iter()
-            .flat_map(LatencyPanel::latencies)
-            .fold(0.0, f64::max);
-        let ceiling = MAX_LIMIT_FACTOR * highest;
+        let page = content.page;
+        let mut values: Vec<f64> = (panels.iter())
+            .flat_map(|panel| panel.latencies_within(page.x_range))
+            .collect();
+        let highest = values.iter().copied().fold(0.0, f64::max);
+        let ceiling = if page.y_range.to.is_finite() {
+            page.y_range.to
+        } else {
+            MAX_LIMIT_FACTOR * highest
+        };
         let stars: Vec<_> = panels
             .iter()
             .flat_map(|panel| panel.recommended.clone())
             .collect();
         let mut limited = LIMITED.to_vec();
-        limited.retain(|(metric, _)| content.page.metrics.allows(*metric));
-        let metrics: Vec<Metric> = limited.iter().map(|(metric, _)| *metric).collect();
-        let limits = limits::choose(content.limits, &stars, &metrics, ceiling);
+        limited.retain(|metric| page.metrics.allows(*metric));
+        let limits = limits::choose(content.limits, &stars, &limited, ceiling);
 
         let mut lines = Vec::new();
-        for (metric, quantile) in limited {
-            let colour = style::of(quantile).colour;
+        for metric in limited {
+            let colour = style::of(metric).colour;
             lines.extend(LimitLine::all(limits.as_slice(), metric, colour));
-            lines.extend(levels.lines(metric, &format!("{} ", quantile.label()), colour));
+            lines.extend(levels.lines(metric, &format!("{} ", metric.label()), colour));
         }
         let (lines, above): (Vec<_>, Vec<_>) = lines
             .into_iter()
             .map(LimitLine::quiet)
             .partition(|line| line.value <= ceiling);
 
-        let of_fits = latencies_of_lines(panels);
+        let of_fits = latencies_of_lines(panels, &values, page.x_range);
         let of_limits = lines.iter().map(|line| line.value);
         let mut top = of_limits
             .chain(of_fits.iter().copied())
@@ -86,8 +89,7 @@ impl Scales {
             top *= OUTLIER_HEADROOM;
         }
 
-        let has_log_y = content.page.has_log_y;
-        let mut values: Vec<f64> = panels.iter().flat_map(LatencyPanel::latencies).collect();
+        let has_log_y = page.has_log_y;
         let has_zero_on_edge = has_log_y && values.contains(&0.0);
         let lowest_latency = axes::lowest(values.iter().copied());
         let y = if has_log_y {
@@ -102,14 +104,15 @@ impl Scales {
         let xs: Vec<f64> = panels.iter().flat_map(LatencyPanel::xs).collect();
         Scales {
             lowest: (axes::lowest(xs.iter().copied()), lowest_latency),
-            x: Axis::for_lines(xs, content.page).titled(axes::parameter_title(&content.series[0])),
-            y,
-            has_log_y,
+            x: Axis::for_lines(xs, page)
+                .within(page.x_range)
+                .titled(axes::parameter_title(&content.series[0])),
+            y: y.within(page.y_range),
+            page,
             has_zero_on_edge,
             limits,
             lines,
             above,
-            names_lines_above: !content.page.is_cramped,
             max_points: runs::points_per_group(panels.len() * Quantile::ALL.len()),
         }
     }
@@ -123,7 +126,7 @@ impl Scales {
     pub(crate) fn remarks(&self) -> Vec<String> {
         let labels: Vec<&str> = self.above.iter().map(|line| line.label.as_str()).collect();
         let mut remarks = Vec::new();
-        if self.names_lines_above && !labels.is_empty() {
+        if !self.page.is_cramped && !labels.is_empty() {
             remarks.push(format!("above the chart: {}", labels.join("; ")));
         }
         if self.has_zero_on_edge {
@@ -134,8 +137,12 @@ impl Scales {
 }
 
 /// Lists the latencies that the fitted lines have at the measured values, where they are positive and near the runs.
-fn latencies_of_lines(panels: &[LatencyPanel<'_>]) -> Vec<f64> {
-    let Some(runs) = Spread::of(panels.iter().flat_map(LatencyPanel::latencies)) else {
+fn latencies_of_lines(
+    panels: &[LatencyPanel<'_>],
+    of_runs: &[f64],
+    x_range: ViewRange,
+) -> Vec<f64> {
+    let Some(runs) = Spread::of(of_runs.iter().copied()) else {
         return Vec::new();
     };
     let near_runs = runs.min / MAX_FACTOR_BELOW_RUNS..=runs.max * MAX_FACTOR_ABOVE_RUNS;
@@ -144,9 +151,10 @@ fn latencies_of_lines(panels: &[LatencyPanel<'_>]) -> Vec<f64> {
     for panel in panels {
         // A line that an outlier has pulled away would stretch the axis as that outlier would.
         for fit in panel.shown_fits().filter(|fit| fit.outliers().is_empty()) {
-            let xs = panel.curve.rows().iter().map(|row| row.point.x);
+            let measured = panel.curve.rows().iter().map(|row| row.point.x);
+            let xs = measured.chain([x_range.from, x_range.to]);
             latencies.extend(
-                xs.filter(|x| fit.range().contains(x))
+                xs.filter(|x| fit.range().contains(x) && x_range.contains(*x))
                     .map(|x| fit.line.at(x)),
             );
         }

@@ -2,12 +2,11 @@
 //! medians in order of the sweep's x parameter, and a few medians are labelled.
 
 use bench_analysis::Series;
-use bench_analysis::pareto::{FrontLatency, Fronts, Standing};
 use bench_data::record::{Metric, RunRecord};
 use bench_data::stats::median::Spread;
 use bench_runner::spacing::evenly_spaced;
 
-use super::{FrontierPanel, PanelLatency as _};
+use super::{FrontierPanel, place};
 use crate::plot::canvas::RADIUS;
 use crate::plot::recommended::Recommended;
 use crate::plot::runs::{RunPoint, note};
@@ -26,70 +25,46 @@ pub(super) struct FrontierCurve<'a> {
     pub(super) look: Look,
     /// The ok runs that sent messages, sorted by the sweep's x parameter.
     pub(super) runs: Vec<&'a RunRecord>,
-    /// Each configuration's x value and the Pareto fronts that it is on. Empty if fronts are not drawn.
-    pub(super) fronts: Vec<(f64, Fronts)>,
 }
 
 impl<'a> FrontierCurve<'a> {
+    /// Takes the runs that have a place in the charts of all `latencies`.
     pub(super) fn new(
         series: &'a Series<'_>,
         look: Look,
-        standings: &[Standing<'_>],
+        latencies: &[Metric],
     ) -> FrontierCurve<'a> {
         let is_drawn = |record: &&RunRecord| {
-            let has_latencies = FrontLatency::ALL
-                .iter()
-                .all(|latency| latency.metric().of(record).is_some());
+            let has_latencies = latencies.iter().all(|latency| latency.of(record).is_some());
             // A logarithmic axis cannot show 0 messages.
             let has_messages = Metric::MsgsPerOp
                 .of(record)
                 .is_some_and(|messages| messages > 0.0);
             has_latencies && has_messages && series.x(record).is_some()
         };
-        let runs = series.records.iter().copied().filter(is_drawn).collect();
-        let own = standings
-            .iter()
-            .filter(|standing| standing.series == series.name);
-        let fronts = own
-            .filter_map(|standing| Some((standing.point.x, standing.fronts?)))
-            .collect();
         FrontierCurve {
             series,
             look,
-            runs,
-            fronts,
+            runs: series.records.iter().copied().filter(is_drawn).collect(),
         }
     }
 
-    /// Returns whether any run has a latency below 1 ms.
-    pub(super) fn has_zero(&self) -> bool {
-        let is_zero = |latency: FrontLatency| {
-            self.runs
-                .iter()
-                .any(|run| latency.metric().of(run) < Some(1.0))
-        };
-        FrontLatency::ALL.into_iter().any(is_zero)
+    /// Returns whether any run has a `latency` below 1 ms.
+    pub(super) fn has_zero(&self, latency: Metric) -> bool {
+        self.runs.iter().any(|run| latency.of(run) < Some(1.0))
     }
 
-    /// Returns the [`Self::medians`] of the configurations on the Pareto front of messages and the latency `which`.
-    fn front(&self, which: FrontLatency) -> impl Iterator<Item = (&'a RunRecord, Point)> {
-        let is_on = move |run: &RunRecord| {
-            let x = self.series.x(run);
-            self.fronts
-                .iter()
-                .any(|(at, fronts)| Some(*at) == x && fronts.of(which))
-        };
-        self.medians(which)
-            .into_iter()
-            .filter(move |(run, _)| is_on(run))
+    /// Returns whether all runs in the configuration of `run` were correct.
+    fn is_correct(&self, run: &RunRecord) -> bool {
+        (self.series.x(run)).is_some_and(|x| self.series.at(x).all(RunRecord::is_ok))
     }
 
     /// Returns each configuration's first run and its median `(latency, messages)`, in order of the sweep's x
     /// parameter.
-    fn medians(&self, which: FrontLatency) -> Vec<(&'a RunRecord, Point)> {
+    fn medians(&self, which: Metric) -> Vec<(&'a RunRecord, Point)> {
         let median = |values: Vec<f64>| Spread::of(values).map(|one| one.median);
         let configuration = |runs: &[&'a RunRecord]| {
-            let (latencies, messages) = runs.iter().map(|run| which.at(run)).unzip();
+            let (latencies, messages) = runs.iter().map(|run| place(which, run)).unzip();
             Some((runs[0], (median(latencies)?, median(messages)?)))
         };
         self.runs
@@ -98,7 +73,7 @@ impl<'a> FrontierCurve<'a> {
             .collect()
     }
 
-    fn median_points(&self, which: FrontLatency) -> Vec<Point> {
+    pub(super) fn median_points(&self, which: Metric) -> Vec<Point> {
         self.medians(which).into_iter().map(|(_, at)| at).collect()
     }
 }
@@ -120,7 +95,7 @@ pub(super) fn draw_pale(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'
 
 /// Returns each recommended configuration of `curves`, with its median.
 pub(super) fn stars<'r>(
-    which: FrontLatency,
+    which: Metric,
     curves: &[FrontierCurve<'_>],
     all: &'r [Recommended],
 ) -> Vec<(&'r Recommended, Point)> {
@@ -164,6 +139,7 @@ pub(super) fn draw(
     panel: &mut FrontierPanel<'_>,
     curves: &[FrontierCurve<'_>],
     recommended: &[Recommended],
+    front: &[Point],
 ) {
     let (chart, which, max_points) = (&mut panel.chart, panel.which, panel.max_points);
     for curve in curves {
@@ -175,7 +151,7 @@ pub(super) fn draw(
             .runs
             .iter()
             .map(|&record| RunPoint {
-                at: which.at(record),
+                at: place(which, record),
                 record,
             })
             .collect();
@@ -194,14 +170,10 @@ pub(super) fn draw(
             Recommended::at(recommended, curve.series, curve.series.x(run)).is_some()
         };
         // A star takes the place of the ring, which would cross it.
-        let front: Vec<_> = curve
-            .front(which)
-            .filter(|(run, _)| !has_star(run))
-            .collect();
-        let front = chart.thin(
-            &front.into_iter().map(|(_, at)| at).collect::<Vec<_>>(),
-            max_points,
-        );
+        let mut ringed = curve.medians(which);
+        ringed.retain(|(run, at)| front.contains(at) && curve.is_correct(run) && !has_star(run));
+        let ringed: Vec<Point> = ringed.into_iter().map(|(_, at)| at).collect();
+        let front = chart.thin(&ringed, max_points);
         chart.draw(front.iter().copied().map(shapes::ring));
         front.into_iter().for_each(|at| chart.avoid(at, 8.0));
     }
@@ -221,7 +193,7 @@ mod tests {
         let records = [run(1.0, 300), run(2.0, 310), run(9.0, 900)];
         let series = Series::group(&records);
         let look = style::of_series(&series)[0];
-        let medians = FrontierCurve::new(&series[0], look, &[]).medians(FrontLatency::Max);
+        let medians = FrontierCurve::new(&series[0], look, &[]).medians(Metric::Max);
         assert_eq!(
             medians.into_iter().map(|(_, at)| at).collect::<Vec<_>>(),
             [(310.0, 2.0)]

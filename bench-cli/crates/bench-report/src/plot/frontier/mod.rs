@@ -6,13 +6,11 @@ mod curves;
 use std::ops::Range;
 
 use anyhow::ensure;
-use bench_analysis::pareto::{FrontLatency, Fronts};
+use bench_analysis::Series;
 use bench_analysis::published::{Published, best_known};
-use bench_analysis::{Series, pareto};
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::limits::Limits;
 use bench_data::spec::names::distinct;
-use bench_harness::plural::{are, count};
 
 use self::curves::FrontierCurve;
 use super::Content;
@@ -24,6 +22,7 @@ use super::layout::{self, CHART_TITLE, Layout, MARGIN};
 use super::legend::{Entry, Legend, Symbol};
 use super::limits::LimitLine;
 use super::multiples::multiples;
+use super::page::Page;
 use super::recommended::{self, Recommended};
 use super::runs::{self, nothing_to_draw};
 use super::shapes::{self, Point};
@@ -45,7 +44,7 @@ pub(crate) fn draw(content: Content<'_>) -> anyhow::Result<String> {
     let Content { series, page, .. } = content;
     let scene = Scene::new(content)?;
     let latency = Series::latency_name(series);
-    // Count the groups of points. In each of the two charts, every curve has two groups (runs and medians),
+    // Count the groups of points. In each of up to two charts, every curve has two groups (runs and medians),
     // and every row of panels has one (the grey medians in the background).
     let max_points = runs::points_per_group(4 * scene.curves.len() + 2 * scene.rows.len());
     let subtitle = scene.subtitle(series);
@@ -66,13 +65,15 @@ pub(crate) fn draw(content: Content<'_>) -> anyhow::Result<String> {
         layout::height(page, width - axes::LEFT, CHART_HEIGHT),
     );
     // The charts are stacked, so that they fit the column of a post or a paper.
-    let rows = FrontLatency::ALL.len() as i32;
+    let rows = scene.latencies.len() as i32;
     let legends: Vec<Legend> = scene
         .rows
         .iter()
         .map(|row| Legend::row(scene.legend(row.clone()), width))
         .collect();
-    let panel_height = CHART_TITLE + chart.1 + axes::BELOW;
+    // The axis of a single chart says as much as its title would.
+    let title_height = if rows > 1 { CHART_TITLE } else { 0 };
+    let panel_height = title_height + chart.1 + axes::BELOW;
     let height = legends
         .iter()
         .map(|legend| legend.height() + rows * panel_height)
@@ -89,14 +90,14 @@ pub(crate) fn draw(content: Content<'_>) -> anyhow::Result<String> {
             for (series, legend) in scene.rows.iter().zip(&legends) {
                 legend.draw(canvas, (MARGIN, top));
                 top += legend.height();
-                for (row, which) in (0..).zip(FrontLatency::ALL) {
+                for (row, &which) in (0..).zip(&scene.latencies) {
                     let left = MARGIN + axes::LEFT;
-                    let top = top + CHART_TITLE + row * panel_height;
-                    layout::chart_title(
-                        canvas,
-                        (left, top),
-                        &format!("{} {latency}", which.title()),
-                    );
+                    let top = top + title_height + row * panel_height;
+                    if rows > 1 {
+                        let title = format!("{} {latency}", which.label());
+                        let title = title[..1].to_uppercase() + &title[1..];
+                        layout::chart_title(canvas, (left, top), &title);
+                    }
                     let chart = Chart::new(canvas, scene.axes(which, (left, top), chart));
                     scene.draw_panel(
                         &mut FrontierPanel {
@@ -113,43 +114,32 @@ pub(crate) fn draw(content: Content<'_>) -> anyhow::Result<String> {
     ))
 }
 
-trait PanelLatency {
-    fn at(self, run: &RunRecord) -> (f64, f64);
-    fn published(self, one: &Published) -> f64;
-    fn limit(self, limits: &Limits) -> Option<f64>;
-    fn title(self) -> &'static str;
+/// Returns a run's `(latency, messages)`. A latency of 0 becomes 1 ms, because the axis is logarithmic.
+fn place(latency: Metric, run: &RunRecord) -> Point {
+    let value = |metric: Metric| metric.of(run).unwrap_or_default();
+    (value(latency).max(1.0), value(Metric::MsgsPerOp))
 }
 
-impl PanelLatency for FrontLatency {
-    /// Returns a run's `(latency, messages)`. A latency of 0 becomes 1 ms, because the axis is logarithmic.
-    fn at(self, run: &RunRecord) -> (f64, f64) {
-        let value = |metric: Metric| metric.of(run).unwrap_or_default();
-        (value(self.metric()).max(1.0), value(Metric::MsgsPerOp))
-    }
-
-    fn published(self, one: &Published) -> f64 {
-        match self {
-            FrontLatency::Median => one.median_ms,
-            FrontLatency::Max => one.max_ms,
-        }
-    }
-
-    fn limit(self, limits: &Limits) -> Option<f64> {
-        limits.bound(self.metric())
-    }
-
-    fn title(self) -> &'static str {
-        match self {
-            FrontLatency::Median => "Median",
-            FrontLatency::Max => "Max",
-        }
+/// Returns the median or the max of a published result.
+fn published_latency(latency: Metric, result: &Published) -> f64 {
+    if latency == Metric::Max {
+        result.max_ms
+    } else {
+        result.median_ms
     }
 }
 
-/// The chart of the median or of the maximum latency.
+/// Returns those of `points` that no other beats in latency and in messages.
+fn unbeaten(mut points: Vec<Point>) -> Vec<Point> {
+    points.sort_by(|a, b| a.0.total_cmp(&b.0).then(a.1.total_cmp(&b.1)));
+    points.dedup_by(|point, faster| point.1 >= faster.1);
+    points
+}
+
+/// The chart of one latency.
 struct FrontierPanel<'a> {
     chart: Chart<'a>,
-    which: FrontLatency,
+    which: Metric,
     /// The maximum number of points to draw per group. Larger groups are thinned out.
     max_points: usize,
 }
@@ -163,34 +153,33 @@ struct Scene<'a> {
     recommended: &'a [Recommended],
     /// The best published result of each node; empty unless the sweep matches a challenge.
     published: Vec<Published>,
-    /// The legend text for the rings of the Pareto front.
-    front: &'static str,
+    /// One for each chart.
+    latencies: Vec<Metric>,
+    page: Page,
 }
 
 impl<'a> Scene<'a> {
-    fn new(
-        Content {
+    fn new(content: Content<'a>) -> anyhow::Result<Scene<'a>> {
+        let Content {
             series,
             limits,
             recommended,
             page,
             palette,
-        }: Content<'a>,
-    ) -> anyhow::Result<Scene<'a>> {
-        let mut standings = pareto::standings_of_medians(series);
-        let is_dominated = |fronts: Fronts| !fronts.median || !fronts.max;
-        // If every configuration is on the front, rings add no information.
-        let is_informative = standings
-            .iter()
-            .filter_map(|standing| standing.fronts)
-            .any(is_dominated);
-        standings.retain(|_| is_informative);
+            ..
+        } = content;
+        let latencies = match page.metrics.chosen_latencies() {
+            None => vec![Metric::P50, Metric::Max],
+            Some(chosen) if chosen.is_empty() => vec![Metric::P50],
+            Some(chosen) => chosen,
+        };
+
         let mut curves: Vec<FrontierCurve<'a>> = Vec::new();
         let mut rows = Vec::new();
         for row in multiples(series) {
             let looks = row.iter().zip(palette.looks(row));
             let start = curves.len();
-            curves.extend(looks.map(|(series, look)| FrontierCurve::new(series, look, &standings)));
+            curves.extend(looks.map(|(series, look)| FrontierCurve::new(series, look, &latencies)));
             rows.push(start..curves.len());
         }
         ensure!(
@@ -198,19 +187,42 @@ impl<'a> Scene<'a> {
             nothing_to_draw(series)
         );
         let has_others = page.has_others && !Series::challenges(series).is_empty();
-        let published = if has_others { best_known() } else { Vec::new() };
-        let front = match pareto::fronts(series) {
-            0 | 1 => "Pareto front of the medians",
-            _ => "Pareto front of the medians, for each network, workload and set of faults",
-        };
         Ok(Scene {
             curves,
             rows,
             limits,
             recommended,
-            published,
-            front,
+            published: if has_others { best_known() } else { Vec::new() },
+            latencies,
+            page,
         })
+    }
+
+    /// Returns the published results that have the latency `which`.
+    fn published(&self, which: Metric) -> &[Published] {
+        if [Metric::P50, Metric::Max].contains(&which) {
+            &self.published
+        } else {
+            &[]
+        }
+    }
+
+    /// Returns the medians that no other point of their chart beats. If that is true of all, rings would add nothing, and
+    /// the result is empty.
+    fn front(&self, which: Metric) -> Vec<Point> {
+        let medians: Vec<Point> = self
+            .curves
+            .iter()
+            .flat_map(|curve| curve.median_points(which))
+            .collect();
+        let crosses = (self.published(which).iter())
+            .map(|result| (published_latency(which, result), result.msgs_per_op));
+        let mut front = unbeaten(medians.iter().copied().chain(crosses).collect());
+        front.retain(|point| medians.contains(point));
+        if medians.iter().all(|median| front.contains(median)) {
+            front.clear();
+        }
+        front
     }
 
     /// Returns the lines that explain how to read the plot.
@@ -225,31 +237,22 @@ impl<'a> Scene<'a> {
         let mut lines = vec![format!(
             "Lower left is better. Small points are runs; large points are medians{order}."
         )];
-        let limits_both = |limits| {
-            FrontLatency::ALL
+        let limits_all = |limits: &Limits| {
+            self.latencies
                 .iter()
-                .all(|latency| latency.limit(limits).is_some())
+                .all(|&latency| limits.bound(latency).is_some())
         };
-        if self.limits.iter().any(limits_both) {
+        if self.latencies.len() > 1 && self.limits.iter().any(limits_all) {
             lines.push(
                 "To pass, a configuration must lie in the shaded area of both charts.".to_owned(),
             );
         }
-        let undecided = pareto::standings(series)
-            .iter()
-            .filter(|one| one.is_kept_by_noise)
-            .count();
-        if undecided > 0 {
-            lines.push(format!(
-                "{} without a ring {} not significantly behind the front; more runs may decide.",
-                count(undecided, "configuration"),
-                are(undecided)
-            ));
-        }
         if self.rows.len() > 1 {
             lines.push("Grey points are the medians of the series in other rows.".to_owned());
         }
-        if self.curves.iter().any(FrontierCurve::has_zero) {
+        if (self.latencies.iter())
+            .any(|&latency| self.curves.iter().any(|curve| curve.has_zero(latency)))
+        {
             lines.push("Latencies of 0 are at 1 ms, since a logarithmic axis has no 0.".to_owned());
         }
         lines
@@ -260,9 +263,14 @@ impl<'a> Scene<'a> {
         let curves = self.curves[row]
             .iter()
             .map(|curve| Entry::new(Symbol::Series(curve.look), &curve.series.name));
-        let front = self.curves.iter().any(|curve| !curve.fronts.is_empty());
-        let front = front.then(|| Entry::new(Symbol::Front, self.front));
-        let others = (!self.published.is_empty())
+        let has_rings = self
+            .latencies
+            .iter()
+            .any(|&which| !self.front(which).is_empty());
+        let front =
+            has_rings.then(|| Entry::new(Symbol::Front, "Pareto front: no other point beats it"));
+        let others = (self.latencies.iter())
+            .any(|&which| !self.published(which).is_empty())
             .then(|| Entry::new(Symbol::Others, "other people's solutions"));
         let recommended = Recommended::entry(
             self.recommended,
@@ -276,20 +284,19 @@ impl<'a> Scene<'a> {
     }
 
     /// Returns axes that cover every run, published result and latency limit.
-    fn axes(
-        &self,
-        which: FrontLatency,
-        (left, top): (i32, i32),
-        (width, height): (i32, i32),
-    ) -> Axes {
+    fn axes(&self, which: Metric, (left, top): (i32, i32), (width, height): (i32, i32)) -> Axes {
         let runs = || self.curves.iter().flat_map(|curve| &curve.runs);
         let latencies = runs()
-            .map(|run| which.at(run).0)
-            .chain(self.published.iter().map(|one| which.published(one)))
-            .chain(self.limits.iter().filter_map(|limits| which.limit(limits)));
+            .map(|run| place(which, run).0)
+            .chain(
+                self.published(which)
+                    .iter()
+                    .map(|one| published_latency(which, one)),
+            )
+            .chain(self.limits.iter().filter_map(|limits| limits.bound(which)));
         // Message counts do not depend on `which`, so both panels get the same y axis.
-        let messages = runs().map(|run| which.at(run).1);
-        let messages = messages.chain(self.published.iter().map(|one| one.msgs_per_op));
+        let messages = runs().map(|run| place(which, run).1);
+        let messages = messages.chain(self.published(which).iter().map(|one| one.msgs_per_op));
         let messages = messages.chain(
             self.limits
                 .iter()
@@ -302,14 +309,18 @@ impl<'a> Scene<'a> {
             width,
             height,
             x: Axis::logarithmic(latencies)
-                .titled(format!("{} latency (ms)", which.title().to_lowercase())),
-            y: Axis::logarithmic(messages).titled(axes::MESSAGES),
+                .within(self.page.x_range)
+                .titled(format!("{} (ms)", which.noun())),
+            y: Axis::logarithmic(messages)
+                .within(self.page.y_range)
+                .titled(axes::MESSAGES),
         }
     }
 
     fn draw_panel(&self, panel: &mut FrontierPanel<'_>, row: Range<usize>) {
         let own = &self.curves[row.clone()];
-        let stars = curves::stars(panel.which, own, self.recommended);
+        let which = panel.which;
+        let stars = curves::stars(which, own, self.recommended);
         recommended::reserve(&mut panel.chart, &stars);
         // Draw all lines and points first, so that the labels can be placed around them.
         self.limits
@@ -317,8 +328,8 @@ impl<'a> Scene<'a> {
             .for_each(|limits| draw_limits(panel, limits));
         curves::draw_pale(panel, &self.curves[..row.start]);
         curves::draw_pale(panel, &self.curves[row.end..]);
-        draw_published(panel, &self.published);
-        curves::draw(panel, own, self.recommended);
+        draw_published(panel, self.published(which));
+        curves::draw(panel, own, self.recommended, &self.front(which));
 
         for limits in self.limits {
             label_limits(panel, limits);
@@ -327,7 +338,7 @@ impl<'a> Scene<'a> {
         recommended::draw_stars(&mut panel.chart, &stars, &names);
         curves::label(panel, own, self.recommended);
         if panel.chart.axes.width >= MIN_WIDTH_FOR_NAMES {
-            label_published(panel, &self.published);
+            label_published(panel, self.published(which));
         }
     }
 }
@@ -335,7 +346,7 @@ impl<'a> Scene<'a> {
 /// Returns the top right corner of the region that meets the limits, unless they constrain neither axis.
 fn corner_of_limits(panel: &FrontierPanel<'_>, limits: &Limits) -> Option<Point> {
     let axes = &panel.chart.axes;
-    let latency = panel.which.limit(limits);
+    let latency = limits.bound(panel.which);
     if latency.is_none() && limits.msgs_per_op().is_none() {
         return None;
     }
@@ -372,7 +383,7 @@ fn label_limits(panel: &mut FrontierPanel<'_>, limits: &Limits) {
         return;
     }
 
-    for metric in [panel.which.metric(), Metric::MsgsPerOp] {
+    for metric in [panel.which, Metric::MsgsPerOp] {
         for line in LimitLine::all(std::slice::from_ref(limits), metric, MUTED) {
             let entry = KeyEntry::new(KeySymbol::Level(Look::solid(MUTED)), line.label);
             chart.canvas.move_to_legend(entry);
@@ -383,7 +394,7 @@ fn label_limits(panel: &mut FrontierPanel<'_>, limits: &Limits) {
 /// Draws a cross with a tooltip for each published result, and prevents labels from covering it.
 fn draw_published(panel: &mut FrontierPanel<'_>, published: &[Published]) {
     for one in published {
-        let at = (panel.which.published(one), one.msgs_per_op);
+        let at = (published_latency(panel.which, one), one.msgs_per_op);
         panel.chart.draw([shapes::cross(at)]);
         panel.chart.avoid(at, 6.0);
         let Published {
@@ -413,12 +424,11 @@ fn draw_published(panel: &mut FrontierPanel<'_>, published: &[Published]) {
 /// Labels the best published results: those with the fewest messages that no other beats in both respects.
 fn label_published(panel: &mut FrontierPanel<'_>, published: &[Published]) {
     let which = panel.which;
-    let at = |one: &Published| (which.published(one), one.msgs_per_op);
-    let beats =
-        |one: (f64, f64), other: (f64, f64)| one != other && one.0 <= other.0 && one.1 <= other.1;
+    let at = |one: &Published| (published_latency(which, one), one.msgs_per_op);
+    let front = unbeaten(published.iter().map(at).collect());
     let mut best: Vec<&Published> = published
         .iter()
-        .filter(|one| !published.iter().any(|other| beats(at(other), at(one))))
+        .filter(|result| front.contains(&at(result)))
         .collect();
     best.sort_by(|one, other| one.msgs_per_op.total_cmp(&other.msgs_per_op));
     best.truncate(MAX_NAMES);
@@ -441,8 +451,8 @@ mod tests {
     use bench_runner::challenge::RunLimits;
 
     use super::*;
+    use crate::plot::Metrics;
     use crate::plot::canvas::{Canvas, regular, text_width};
-    use crate::plot::page::Page;
 
     /// Draws the plot with the default limits, those of the challenges.
     fn draw(series: &[Series<'_>], page: Page) -> anyhow::Result<String> {
@@ -477,7 +487,7 @@ mod tests {
         let mut canvas = Canvas::default();
         let mut panel = FrontierPanel {
             chart: Chart::new(&mut canvas, axes),
-            which: FrontLatency::Median,
+            which: Metric::P50,
             max_points: 10,
         };
         draw_published(&mut panel, &published);
@@ -569,16 +579,47 @@ mod tests {
             record.stable_mut().p50 = record.stable_mut().max.map(|max| max / 2);
         }
         let series = Series::group(&records);
-        let scene = Scene::new(Content::of(&series)).unwrap();
-        let rings: Vec<_> = scene.curves[0]
-            .fronts
-            .iter()
-            .map(|(x, fronts)| (*x, fronts.name()))
-            .collect();
-        assert_eq!(rings, [(50.0, "both"), (100.0, "neither")]);
-        assert!(
-            scene.subtitle(&series)[1]
-                .starts_with("1 configuration without a ring is not significantly")
+        let page = Page::SCREEN.without_others();
+        let scene = Scene::new(Content {
+            page,
+            ..Content::of(&series)
+        })
+        .unwrap();
+        assert_eq!(scene.front(Metric::Max), [(700.0, 3.0)]);
+    }
+
+    #[test]
+    fn a_point_that_other_settings_or_a_published_node_beat_has_no_ring() {
+        let run = |nodes, timeout, messages| {
+            with_nodes(nodes, timeout, 1)
+                .with(|record| record.metrics_mut().msgs_per_op = Some(messages))
+        };
+        let rings = |records: &[RunRecord]| {
+            let series = Series::group(records);
+            let front = Scene::new(Content::of(&series)).unwrap().front(Metric::Max);
+            Vec::from_iter(front.into_iter().map(|(_, messages)| messages))
+        };
+        assert_eq!(
+            rings(&[run(5, 100, 2.0), run(5, 200, 1.0), run(9, 150, 30.0)]),
+            [2.0, 1.0]
         );
+        assert_eq!(rings(&[run(25, 4000, 90.0), run(25, 5000, 0.01)]), [0.01]);
+    }
+
+    #[test]
+    fn a_chosen_latency_gets_the_only_chart() {
+        let records: Vec<RunRecord> = (1..8).map(|step| example(step * 50, 1)).collect();
+        let series = Series::group(&records);
+        for (chosen, title) in [
+            (Metric::MsgsPerOp, "median"),
+            (Metric::P50, "median"),
+            (Metric::P95, "p95"),
+        ] {
+            let svg = draw(&series, Page::SCREEN.with_metrics(Metrics::new(&[chosen]))).unwrap();
+            assert_eq!(svg.matches(" latency (ms), log scale<").count(), 1);
+            assert!(
+                svg.contains(&format!(">{title} latency (ms)")) && !svg.contains("both charts")
+            );
+        }
     }
 }

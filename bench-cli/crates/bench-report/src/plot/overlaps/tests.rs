@@ -5,7 +5,7 @@ use std::time::Duration;
 use bench_analysis::conclusions::combined::{Combined, Part};
 use bench_analysis::{SweepRuns, View};
 use bench_data::examples::with_bytes;
-use bench_data::record::{RunRecord, StableLatencies};
+use bench_data::record::{Metric, RunRecord, StableLatencies};
 use bench_data::spec::{Limits, Node};
 use bench_runner::challenge::RunLimits;
 use proptest::collection::vec;
@@ -16,7 +16,7 @@ use crate::plot::canvas::{Canvas, regular};
 use crate::plot::chart::Chart;
 use crate::plot::page::{Height, Page};
 use crate::plot::style::{INK, Look};
-use crate::plot::{Choices, Figures, Selection};
+use crate::plot::{Choices, Figures, Metrics, Selection};
 
 fn write_at(places: &[(i32, i32)]) -> String {
     Canvas::draw(Page::SCREEN, (200, 60), |canvas| {
@@ -256,7 +256,7 @@ fn the_title_of_a_short_axis_stays_below_that_of_the_figure() {
         slope: 1,
         messages: 1.0,
     };
-    let page = Page::SCREEN.with_metrics("max".parse().unwrap());
+    let page = Page::SCREEN.with_metrics(Metrics::new(&[Metric::Max]));
     draw(&[design], &[], page.with_log_y(true).with_chart_height(80));
 }
 
@@ -277,12 +277,12 @@ proptest! {
     fn no_label_covers_another_or_a_line_or_a_run_for_any_metrics_axes_and_height(
         designs in vec(designs(), 1..=4),
         limits in limits(),
-        metrics in proptest::sample::subsequence(vec!["median", "p95", "p99", "max", "msgs"], 1..=3),
+        metrics in proptest::sample::subsequence(vec![Metric::P50, Metric::P95, Metric::P99, Metric::Max, Metric::MsgsPerOp], 1..=3),
         (has_log_x, has_log_y, is_on_paper) in any::<(bool, bool, bool)>(),
         extra_height in proptest::option::of(0..200),
     ) {
         let page = if is_on_paper { Page::paper(84.0, None, true).unwrap() } else { Page::SCREEN };
-        let page = page.with_metrics(metrics.join(",").parse().unwrap()).with_log_x(has_log_x).with_log_y(has_log_y);
+        let page = page.with_metrics(Metrics::new(&metrics)).with_log_x(has_log_x).with_log_y(has_log_y);
         let height = extra_height.map(|extra| match is_on_paper {
             true => Height::Millimetres(f64::from(260 + extra)),
             false => Height::Pixels(800 + extra),

@@ -91,7 +91,7 @@ fn latency_quantiles(operations: &Timeline, title: &str) -> String {
                     name: format!("{} {share}", function.name()),
                     look: Look {
                         marker: marker(function),
-                        ..style::of(name)
+                        ..style::of(name.into())
                     },
                     points: windows
                         .iter()

@@ -1,7 +1,7 @@
 //! A few series that share their charts, each with its own colour and marker.
 
 use bench_analysis::Series;
-use bench_data::record::Quantile;
+use bench_data::record::Metric;
 use bench_data::spec::names::first_names;
 
 use super::coincidence;
@@ -15,14 +15,13 @@ use crate::plot::multiples::rows_of_designs;
 use crate::plot::palette::Palette;
 use crate::plot::recommended::Guide;
 use crate::plot::runs;
-use crate::plot::shapes::Point;
 use crate::plot::style::Look;
 
 const MARKER_RADIUS: f64 = 3.3;
 const MAX_NAMED_FAILURES: usize = 6;
 
 pub(super) struct Group<'p, 'a> {
-    members: Vec<(&'p LatencyPanel<'a>, Look)>,
+    pub(super) members: Vec<(&'p LatencyPanel<'a>, Look)>,
 }
 
 impl<'p, 'a> Group<'p, 'a> {
@@ -52,42 +51,36 @@ impl<'p, 'a> Group<'p, 'a> {
         for guide in self.guides() {
             guide.draw_line(chart);
         }
-        for &(panel, look) in &self.members {
-            let corners = line_of(panel, scale, &chart.axes);
-            chart.curve(&corners, look, 2.0);
-            if let Some(quantile) = scale.quantile {
-                panel.draw_side_lines(chart, quantile, look);
-            }
-        }
-
         let open = self.open_markers(scale, &chart.axes);
         let mut layers = Vec::new();
         for (&(panel, look), open) in self.members.iter().zip(&open) {
-            let markers = Markers {
-                look,
-                radius: MARKER_RADIUS,
-                open,
-                max_points,
-            };
-            panel.draw_rims(chart, |record| scale.metric.of(record), markers);
-            layers.push((panel, markers));
-        }
-        for (panel, markers) in layers {
-            match scale.quantile {
-                Some(quantile) => panel.draw_latencies(chart, quantile, markers),
-                None => panel.draw_runs(chart, |record| scale.metric.of(record), markers),
+            for metric in scale.metrics_of(panel) {
+                let markers = Markers {
+                    look: panel.look(metric, look),
+                    radius: MARKER_RADIUS,
+                    open: if metric == scale.metric { open } else { &[] },
+                    max_points,
+                };
+                layers.push((panel, metric, markers));
             }
         }
 
+        for &(panel, metric, markers) in &layers {
+            draw_line(chart, panel, metric, markers.look);
+        }
+        for &(panel, metric, markers) in &layers {
+            panel.draw_rims(chart, metric, markers);
+        }
+        for &(panel, metric, markers) in &layers {
+            panel.draw_runs(chart, metric, markers);
+        }
         for (panel, _) in &self.members {
             panel.draw_failures(chart);
         }
 
         // Labels come last, since they must avoid all marks.
-        if let Some(quantile) = scale.quantile {
-            for &(panel, look) in &self.members {
-                panel.label_outliers(chart, quantile, look);
-            }
+        for &(panel, metric, markers) in &layers {
+            panel.label_outliers(chart, metric, markers.look);
         }
         LimitLine::label_all(&scale.lines, chart);
     }
@@ -105,7 +98,7 @@ impl<'p, 'a> Group<'p, 'a> {
     pub(crate) fn open_markers(&self, scale: &MetricScale, axes: &Axes) -> Vec<Vec<OpenMarker>> {
         let mut medians = Vec::new();
         for (panel, _) in &self.members {
-            medians.push(runs::medians(&panel.runs(|record| scale.metric.of(record))));
+            medians.push(runs::medians(&panel.runs(scale.metric)));
         }
         coincidence::open_markers(&medians, axes)
     }
@@ -130,25 +123,35 @@ impl<'p, 'a> Group<'p, 'a> {
         }
     }
 
-    /// Returns the name of each member, with those of its equations that are about one of `quantiles`.
-    pub(crate) fn rows(&self, quantiles: &[Quantile]) -> Vec<SeriesRow> {
+    /// Returns the name of each member, with the equations that it has in `charts`. Its steady state follows in a row without a name.
+    pub(crate) fn rows(&self, charts: &[MetricScale]) -> Vec<SeriesRow> {
         let mut rows = Vec::new();
         for &(panel, look) in &self.members {
-            let shown = panel
-                .quantiles
+            let mut shown: Vec<Metric> = charts
                 .iter()
-                .filter(|quantile| quantiles.contains(quantile));
-            let mut equations: Vec<_> = shown.map(|&quantile| panel.equation(quantile)).collect();
-            // The fits of all quantiles usually fail for the same reason.
+                .flat_map(|scale| scale.metrics_of(panel))
+                .collect();
+            shown.retain(|metric| panel.latencies.contains(metric));
+            let steady = shown
+                .extract_if(.., |latency| panel.is_beside_median(*latency))
+                .next();
+
+            let mut equations: Vec<_> = shown
+                .iter()
+                .map(|&latency| panel.equation(latency))
+                .collect();
+            // The fits of all latencies usually fail for the same reason.
             equations.dedup();
             rows.push(SeriesRow {
                 look,
                 name: panel.series.name.clone(),
                 equations,
             });
-            if quantiles.contains(&Quantile::P50) {
-                rows.extend(panel.steady_row(panel.series.name.clone(), look));
-            }
+            rows.extend(steady.map(|steady| SeriesRow {
+                look: panel.look(steady, look),
+                name: String::new(),
+                equations: vec![panel.equation(steady)],
+            }));
         }
         rows
     }
@@ -161,15 +164,13 @@ impl<'p, 'a> Group<'p, 'a> {
     }
 }
 
-/// Returns the corners of the fitted line, or else of a line through the medians.
-fn line_of(panel: &LatencyPanel<'_>, scale: &MetricScale, axes: &Axes) -> Vec<Point> {
-    match scale
-        .quantile
-        .and_then(|quantile| panel.curve.fit(quantile).ok())
-    {
-        Some(fit) => line::corners(fit, axes),
-        None => runs::medians(&panel.runs(|record| scale.metric.of(record))),
+/// Draws the fitted line, or else a line through the medians.
+fn draw_line(chart: &mut Chart<'_>, panel: &LatencyPanel<'_>, metric: Metric, look: Look) {
+    match panel.curve.line(metric) {
+        Some(fit) => line::draw(chart, fit, look),
+        None => chart.curve(&runs::medians(&panel.runs(metric)), look, 2.0),
     }
+    panel.join_unfitted_runs(chart, metric, look);
 }
 
 /// Names the series of each star, cross and outlier. The charts are too small for such labels.

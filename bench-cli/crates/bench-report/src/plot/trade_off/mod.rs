@@ -1,8 +1,12 @@
 //! What a longer timeout costs and saves: latency with its fitted lines, beside the messages per operation.
 
 mod coincidence;
+mod facet_figure;
+mod facet_layout;
+mod facets;
 mod grid;
 mod group;
+mod notes;
 mod scale;
 pub(super) mod several;
 mod single;
@@ -11,7 +15,7 @@ mod tests;
 
 use anyhow::ensure;
 use bench_analysis::Series;
-use bench_data::record::{Quantile, RunRecord};
+use bench_data::record::{Metric, Quantile, RunRecord};
 
 use super::fitted::Lines;
 use super::levels::Levels;
@@ -23,7 +27,7 @@ pub(super) const WIDE: i32 = 784;
 /// The width for a phone.
 pub(super) const NARROW: i32 = 360;
 /// In a narrower column, the charts are stacked.
-const MIN_SIDE_BY_SIDE: i32 = 600;
+pub(super) const MIN_SIDE_BY_SIDE: i32 = 600;
 
 /// The height in pixels of a chart that has a figure to itself.
 const LONE_CHART_HEIGHT: i32 = 420;
@@ -95,15 +99,15 @@ pub(super) fn render_charts(
     }
 }
 
-/// Returns the title of a figure that shows the latency `quantiles` and, if `has_messages`, the messages per
-/// operation.
-pub(super) fn title(series: &[Series<'_>], quantiles: &[Quantile], has_messages: bool) -> String {
-    let subject = match (quantiles, has_messages) {
-        ([], _) => "Messages",
-        (_, true) => "Latency and messages",
-        ([Quantile::P50], false) => "Median latency",
-        ([Quantile::Max], false) => "Max latency",
-        (_, false) => "Latency",
+/// Returns the title of a figure that shows these `metrics`.
+fn title(series: &[Series<'_>], metrics: &[Metric]) -> String {
+    let subject = match metrics {
+        [Metric::MsgsPerOp] => "Messages",
+        [.., Metric::MsgsPerOp] => "Latency and messages",
+        [Metric::P50] | [Metric::P50, Metric::SteadyP50] => "Median latency",
+        [Metric::SteadyP50] => "Steady-state median latency",
+        [Metric::Max] => "Max latency",
+        _ => "Latency",
     };
     format!(
         "{subject} against {}",

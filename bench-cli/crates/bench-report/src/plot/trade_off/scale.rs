@@ -1,12 +1,11 @@
 //! The vertical axis of a chart with one metric, and its horizontal lines.
 
-use bench_data::record::{Metric, Quantile, RunRecord};
+use bench_data::record::Metric;
 
 use crate::plot::axes::{self, Axis};
 use crate::plot::fitted::{LatencyPanel, Scales};
 use crate::plot::levels::Levels;
 use crate::plot::limits::LimitLine;
-use crate::plot::metrics;
 use crate::plot::shapes::Point;
 use crate::plot::style::{INK, MUTED};
 
@@ -17,8 +16,6 @@ const MAX_LINEAR_RATIO: f64 = 15.0;
 
 pub(super) struct MetricScale {
     pub(crate) metric: Metric,
-    /// `None` for messages, to which no line is fitted.
-    pub(crate) quantile: Option<Quantile>,
     pub(crate) axis: Axis,
     /// The lowest x of the runs, and their lowest value on `axis`.
     pub(crate) lowest: Point,
@@ -27,19 +24,17 @@ pub(super) struct MetricScale {
 
 impl MetricScale {
     /// Creates the scale of a latency. All latencies share one axis, so that their slopes can be compared.
-    pub(crate) fn from_quantile(
-        quantile: Quantile,
+    pub(crate) fn from_latency(
+        metric: Metric,
         scales: &Scales,
         levels: &Levels<'_>,
     ) -> MetricScale {
-        let metric = metrics::of(quantile);
         let mut lines = LimitLine::all(scales.limits.as_slice(), metric, MUTED);
         lines.extend(levels.lines(metric, "", INK));
         lines.retain(|line| !scales.is_above(line.value));
 
         MetricScale {
             metric,
-            quantile: Some(quantile),
             axis: scales.y.clone(),
             lowest: scales.lowest,
             lines: lines.into_iter().map(LimitLine::quiet).collect(),
@@ -54,7 +49,13 @@ impl MetricScale {
         let metric = Metric::MsgsPerOp;
         let by_series: Vec<Vec<f64>> = panels
             .iter()
-            .map(|panel| panel.values(RunRecord::msgs_per_op))
+            .map(|panel| {
+                let points = panel.runs(metric).into_iter().map(|run| run.at);
+                points
+                    .filter(|(x, _)| scales.page.x_range.contains(*x))
+                    .map(|(_, y)| y)
+                    .collect()
+            })
             .collect();
         let mut values = by_series.concat();
         let lowest = (scales.lowest.0, axes::lowest(values.iter().copied()));
@@ -68,7 +69,7 @@ impl MetricScale {
         let flattens_a_series = by_series
             .iter()
             .any(|series| !series.is_empty() && top > MAX_LINEAR_RATIO * highest(series));
-        let axis = if scales.has_log_y || flattens_a_series && !values.contains(&0.0) {
+        let axis = if scales.page.has_log_y || flattens_a_series && !values.contains(&0.0) {
             Axis::logarithmic_from_zero(values)
         } else {
             Axis::linear(top)
@@ -76,10 +77,35 @@ impl MetricScale {
 
         MetricScale {
             metric,
-            quantile: None,
-            axis,
+            axis: axis.within(scales.page.y_range),
             lowest,
             lines: lines.into_iter().map(LimitLine::quiet).collect(),
+        }
+    }
+
+    /// Returns the metrics of `panel` that this chart shows. The steady state shares the chart of the median.
+    pub(super) fn metrics_of(&self, panel: &LatencyPanel<'_>) -> Vec<Metric> {
+        if self.metric == Metric::P50 && panel.latencies.contains(&Metric::SteadyP50) {
+            vec![Metric::P50, Metric::SteadyP50]
+        } else {
+            vec![self.metric]
+        }
+    }
+
+    /// Returns the axis with the longest name of its metric that fits into `height` pixels.
+    pub(super) fn titled_axis(&self, latency_name: &str, height: i32) -> Axis {
+        if !self.metric.is_latency() {
+            return self.axis.clone().titled(axes::MESSAGES);
+        }
+        let label = self.metric.label();
+        let long = self
+            .axis
+            .clone()
+            .titled(format!("{label} {latency_name} (ms)"));
+        if long.has_room_for_title(height) {
+            long
+        } else {
+            self.axis.clone().titled(format!("{label} (ms)"))
         }
     }
 }

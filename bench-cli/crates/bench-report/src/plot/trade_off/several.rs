@@ -2,29 +2,26 @@
 
 use anyhow::ensure;
 use bench_analysis::Series;
-use bench_data::record::{Quantile, RunRecord};
-use bench_data::spec::names::first_names;
+use bench_data::record::Metric;
 
+use super::facets::Facets;
 use super::grid::Grid;
 use super::group::Group;
+use super::notes::SharedNotes;
 use super::scale::MetricScale;
-use super::{Charts, title};
+use super::{Charts, facet_figure, facet_layout, title};
 use crate::plot::Content;
-use crate::plot::axes::{self, Axes, Axis};
+use crate::plot::axes::Axes;
 use crate::plot::canvas::{Canvas, bold};
 use crate::plot::chart::Chart;
 use crate::plot::fitted::{self, Caption, Frame, Inset, LatencyPanel, Lines, Scales};
-use crate::plot::key::KeySymbol;
 use crate::plot::layout::{self, MARGIN};
-use crate::plot::levels::{self, Levels};
+use crate::plot::levels::Levels;
 use crate::plot::runs::nothing_to_draw;
 use crate::plot::style::{INK, PALE};
 
 /// With more series, the figure would be no overview, and slow to render.
 const MAX_SERIES: usize = 36;
-
-/// The most series that a note of the legend names.
-const MAX_NAMED_SERIES: usize = 3;
 
 /// Pixels for the rule and the heading above each of several groups.
 const GROUP_HEADING: i32 = 44;
@@ -48,6 +45,31 @@ pub(in crate::plot) fn render(
     let metrics = measured_metrics(&panels, &scales, lines.levels, has_messages);
     ensure!(!metrics.is_empty(), nothing_to_draw(series));
 
+    let notes = SharedNotes {
+        panels: &panels,
+        scales: &scales,
+        levels: lines.levels,
+        omitted: omitted.as_deref(),
+    };
+    let shown: Vec<Metric> = metrics.iter().map(|scale| scale.metric).collect();
+    let frame = Frame::new(page, title(series, &shown), series, &panels, &scales);
+    if let [only] = &metrics[..]
+        && let Some(facets) = Facets::new(
+            &panels,
+            content.further,
+            lines.palette,
+            facet_layout::max_columns(page),
+        )
+    {
+        return Ok(facet_figure::draw(
+            &facets,
+            only,
+            notes,
+            &frame,
+            screen_width,
+        ));
+    }
+
     let width = layout::adaptive_width(page, screen_width);
     let groups = Group::all(&panels, lines.palette);
     let has_stars = groups.iter().any(|group| !group.guides().is_empty());
@@ -63,13 +85,10 @@ pub(in crate::plot) fn render(
         .map(|group| row.legend(group, width))
         .collect();
     if let Some(Legend { caption, .. }) = legends.last_mut() {
-        if groups.iter().any(|group| row.has_open_markers(group)) {
-            caption.add_note(Some(KeySymbol::Coinciding), "markers overlap");
-        }
-        add_shared_notes(caption, &panels, &scales, lines.levels);
-        if let Some(notice) = &omitted {
-            caption.add_note(None, notice);
-        }
+        notes.add_to(
+            caption,
+            groups.iter().any(|group| row.has_open_markers(group)),
+        );
     }
     let heading_height = if groups.len() > 1 { GROUP_HEADING } else { 0 };
     let height = legends
@@ -77,9 +96,6 @@ pub(in crate::plot) fn render(
         .map(|legend| heading_height + row.grid.height() + legend.caption.height())
         .sum();
 
-    let quantiles: Vec<Quantile> = metrics.iter().filter_map(|scale| scale.quantile).collect();
-    let title = title(series, &quantiles, quantiles.len() < metrics.len());
-    let frame = Frame::new(page, title, series, &panels, &scales);
     Ok(frame.draw((width, height), |canvas, mut top| {
         for (group, legend) in groups.iter().zip(&legends) {
             if heading_height > 0 {
@@ -118,51 +134,33 @@ impl ChartRow<'_> {
         let mut axes = self
             .grid
             .axes(index as i32, top, &self.scales.x, &scale.axis);
-        axes.y = self.titled_axis(scale, axes.height);
+        axes.y = scale.titled_axis(self.latency_name, axes.height);
         axes.clear_of(scale.lowest)
-    }
-
-    /// Gives the vertical axis the longest name of its metric that fits into `height` pixels.
-    fn titled_axis(&self, scale: &MetricScale, height: i32) -> Axis {
-        let Some(quantile) = scale.quantile else {
-            return scale.axis.clone().titled(axes::MESSAGES);
-        };
-        let long =
-            scale
-                .axis
-                .clone()
-                .titled(format!("{} {} (ms)", quantile.label(), self.latency_name));
-        if long.has_room_for_title(height) {
-            long
-        } else {
-            scale
-                .axis
-                .clone()
-                .titled(format!("{} (ms)", quantile.label()))
-        }
     }
 
     /// Puts the equations into their charts if all of them have room there, and else into the caption.
     fn legend(&self, group: &Group<'_, '_>, width: i32) -> Legend {
-        let quantiles = self.metrics.iter().filter_map(|scale| scale.quantile);
-        let insets: Option<Vec<Inset>> = quantiles
-            .enumerate()
-            .map(|(index, quantile)| self.inset(group, index, quantile))
+        let latencies = self
+            .metrics
+            .iter()
+            .filter(|scale| scale.metric.is_latency());
+        let insets: Option<Vec<Inset>> = (0..latencies.count())
+            .map(|index| self.inset(group, index))
             .collect();
         let insets = insets.unwrap_or_default();
 
         let mut caption = Caption::new(width);
         if insets.is_empty() {
-            caption.add_table(&group.rows(&Quantile::ALL));
+            caption.add_table(&group.rows(self.metrics));
         }
         group.add_notes(&mut caption);
         Legend { insets, caption }
     }
 
-    fn inset(&self, group: &Group<'_, '_>, index: usize, quantile: Quantile) -> Option<Inset> {
+    fn inset(&self, group: &Group<'_, '_>, index: usize) -> Option<Inset> {
         let axes = self.axes(index, 0);
         let mut equations = Inset::caption_for(&axes);
-        let rows = group.rows(&[quantile]);
+        let rows = group.rows(&self.metrics[index..=index]);
         equations.add_table(&rows);
         // Wrapped equations are easier to read in a table below the charts.
         if equations.line_count() > rows.len() {
@@ -225,69 +223,22 @@ fn measured_metrics(
     has_messages: bool,
 ) -> Vec<MetricScale> {
     let mut metrics = Vec::new();
-    for quantile in Quantile::ALL {
-        if panels
-            .iter()
-            .any(|panel| panel.has_runs() && panel.quantiles.contains(&quantile))
-        {
-            metrics.push(MetricScale::from_quantile(quantile, scales, levels));
+    for latency in Metric::LATENCIES {
+        let has_chart = |panel: &LatencyPanel<'_>| {
+            panel.has_runs()
+                && panel.latencies.contains(&latency)
+                && !panel.is_beside_median(latency)
+        };
+        if panels.iter().any(has_chart) {
+            metrics.push(MetricScale::from_latency(latency, scales, levels));
         }
     }
     if has_messages
         && panels
             .iter()
-            .any(|panel| !panel.runs(RunRecord::msgs_per_op).is_empty())
+            .any(|panel| !panel.runs(Metric::MsgsPerOp).is_empty())
     {
         metrics.push(MetricScale::from_messages(panels, scales, levels));
     }
     metrics
-}
-
-/// Adds the notes that several series may need, each of them once.
-fn add_shared_notes(
-    caption: &mut Caption,
-    panels: &[LatencyPanel<'_>],
-    scales: &Scales,
-    levels: &Levels<'_>,
-) {
-    for level in levels.entries() {
-        let symbol = KeySymbol::Level(levels::look(INK));
-        caption.add_note(Some(symbol), &format!("{}: {}", level.name, level.remark));
-    }
-    for name in levels.undrawn() {
-        caption.add_note(None, &format!("{name}: no correct run"));
-    }
-
-    let symbols: Vec<_> = panels.iter().map(LatencyPanel::symbols_of_runs).collect();
-    let mut all = Vec::new();
-    for entry in symbols.iter().flatten() {
-        if !all.contains(&entry) {
-            all.push(entry);
-        }
-    }
-    for entry @ (symbol, meaning) in &all {
-        // One symbol with several meanings must say which series each is about, and so must a range that only some have.
-        let is_range_of_some =
-            *symbol == KeySymbol::Hollow && !symbols.iter().all(|own| own.contains(entry));
-        if all.iter().filter(|(other, _)| other == symbol).count() == 1 && !is_range_of_some {
-            caption.add_note(Some(*symbol), meaning);
-            continue;
-        }
-        let concerned = (panels.iter().zip(&symbols)).filter(|(_, own)| own.contains(entry));
-        let names: Vec<String> = concerned
-            .map(|(panel, _)| panel.series.name.clone())
-            .collect();
-        caption.add_note(
-            Some(*symbol),
-            &format!("{}: {meaning}", first_names(&names, MAX_NAMED_SERIES)),
-        );
-    }
-
-    let mut remarks = Vec::from_iter(scales.remarks());
-    remarks.extend(layout::lateness_notice(&Vec::from_iter(
-        panels.iter().flat_map(LatencyPanel::records),
-    )));
-    for remark in remarks {
-        caption.add_note(None, &remark);
-    }
 }

@@ -1,12 +1,12 @@
 //! One series: all its latencies in one chart, alone or beside a chart of its messages.
 
 use anyhow::ensure;
-use bench_analysis::{Series, caveat};
-use bench_data::record::Quantile;
-use bench_data::record::RunRecord;
+use bench_analysis::Series;
+use bench_data::record::Metric;
 
 use super::scale::MetricScale;
 use super::{Charts, LONE_CHART_HEIGHT, MIN_SIDE_BY_SIDE, title};
+use crate::plot::Content;
 use crate::plot::axes::{self, Axes, Axis};
 use crate::plot::chart::Chart;
 use crate::plot::fitted::{
@@ -16,8 +16,8 @@ use crate::plot::layout::{self, MARGIN};
 use crate::plot::limits::LimitLine;
 use crate::plot::page::Page;
 use crate::plot::runs::{self, nothing_to_draw};
-use crate::plot::style::{self, GREEN, Look};
-use crate::plot::{Content, metrics};
+use crate::plot::style;
+use crate::sentences::equation;
 
 // Lengths are in pixels.
 /// Above the charts, for stars.
@@ -75,13 +75,9 @@ pub(super) fn render(
     };
     let lowest = of_messages.as_ref().unwrap_or(&of_latency);
     let charts_height = above + lowest.top + lowest.height + axes::BELOW;
-    let frame = Frame::new(
-        page,
-        title(series, &panel.quantiles, has_messages),
-        series,
-        &panels,
-        &scales,
-    );
+    let mut shown = panel.latencies.clone();
+    shown.extend(messages.as_ref().map(|scale| scale.metric));
+    let frame = Frame::new(page, title(series, &shown), series, &panels, &scales);
 
     Ok(
         frame.draw((width, charts_height + caption.height()), |canvas, top| {
@@ -111,8 +107,10 @@ fn lowered(axes: Axes, pixels: i32) -> Axes {
 /// Names the metric if the chart has only one.
 fn latency_title(panel: &LatencyPanel<'_>) -> String {
     let latency = Series::latency_name(std::slice::from_ref(panel.series));
-    match panel.quantiles[..] {
-        [only] => format!("{} {latency} (ms)", metrics::of(only).label()),
+    match panel.latencies[..] {
+        [only] | [only @ Metric::P50, Metric::SteadyP50] => {
+            format!("{} {latency} (ms)", only.label())
+        }
         _ => format!("{latency} (ms)"),
     }
 }
@@ -120,31 +118,29 @@ fn latency_title(panel: &LatencyPanel<'_>) -> String {
 /// Adds the name of the series, and its lines from the highest to the lowest, as in the chart.
 fn add_equations(caption: &mut Caption, panel: &LatencyPanel<'_>) {
     let mut rows: Vec<SeriesRow> = Vec::new();
-    for &quantile in panel.quantiles.iter().rev() {
-        let mut equation = panel.equation(quantile);
-        if panel.curve.fit(quantile).is_err() && caveat::constant(panel.series, quantile).is_none()
+    for &latency in panel.latencies.iter().rev() {
+        let mut equation = panel.equation(latency);
+        if panel.curve.line(latency).is_none()
+            && equation::constant(panel.series, latency).is_none()
         {
-            // Without a line, the row must still explain its marker. All quantiles usually lack one for the same reason.
+            // Without a line, the row must still explain its marker. All latencies usually lack one for the same reason.
             let is_explained = rows
                 .iter()
                 .any(|row| row.equations[0].text.ends_with(&equation.text));
             equation.text = if is_explained {
-                quantile.label().to_owned()
+                latency.label().to_owned()
             } else {
-                format!("{}: {}", quantile.label(), equation.text)
+                format!("{}: {}", latency.label(), equation.text)
             };
         }
         rows.push(SeriesRow {
-            look: style::of(quantile),
+            look: panel.look(latency, style::of(latency)),
             name: String::new(),
             equations: vec![equation],
         });
     }
 
-    rows.extend(panel.steady_row(String::new(), style::of(Quantile::P50)));
-
-    caption.add_heading(&panel.title());
-    caption.add_table(&rows);
+    caption.add_only_series(&panel.title(), rows);
 }
 
 fn add_notes(caption: &mut Caption, panel: &LatencyPanel<'_>, scales: &Scales, axes: &Axes) {
@@ -218,14 +214,14 @@ fn draw_messages(
         guide.draw_line(chart);
     }
 
-    let look = Look::solid(GREEN);
-    let runs = panel.runs(RunRecord::msgs_per_op);
+    let look = style::of(Metric::MsgsPerOp);
+    let runs = panel.runs(Metric::MsgsPerOp);
     let medians = runs::medians(&runs);
     chart.curve(&medians, look, 2.0);
 
     let markers = Markers::new(look, max_points);
-    panel.draw_rims(chart, RunRecord::msgs_per_op, markers);
-    panel.draw_runs(chart, RunRecord::msgs_per_op, markers);
+    panel.draw_rims(chart, Metric::MsgsPerOp, markers);
+    panel.draw_runs(chart, Metric::MsgsPerOp, markers);
     panel.draw_failures(chart);
     for guide in panel.guides() {
         guide.draw_star(chart);

@@ -183,7 +183,7 @@ fn unasked_limits_are_those_of_3e_unless_only_3d_is_passed() {
 
         for svg in [
             figures.draw(TRADE_OFF).unwrap(),
-            figures.draw_for_phone().unwrap().svg,
+            figures.draw_for_phone(&conclusions).unwrap().svg,
         ] {
             assert!(svg.contains(&format!(">{shown}: median")), "{shown}");
             assert!(svg.contains(&format!("for {shown}<")), "{shown}");

@@ -2,11 +2,11 @@ use std::time::Duration;
 
 use bench_analysis::{SweepRuns, View, conclude};
 use bench_data::examples::with_latencies;
-use bench_data::record::RunRecord;
+use bench_data::record::{Metric, RunRecord};
 use node::StrategyKind::{self, Direct, Hub, Tree};
 
 use super::*;
-use crate::plot::Choices;
+use crate::plot::{Choices, Metrics};
 
 const STRAIGHT: [(u64, u64); 3] = [(500, 2000), (1000, 4000), (2000, 8000)];
 const BENDS_EARLY: [(u64, u64); 5] = [
@@ -111,7 +111,7 @@ fn short_runs_need_no_remark_if_every_fitted_run_has_a_steady_state() {
 #[test]
 fn the_remark_is_left_out_with_the_median() {
     let mut choices = Choices::ALL;
-    choices.page = choices.page.with_metrics("max".parse().unwrap());
+    choices.page = choices.page.with_metrics(Metrics::new(&[Metric::Max]));
     assert_eq!(remark_with(&runs(Tree, &STRAIGHT, 20), None, choices), None);
 }
 
@@ -138,7 +138,7 @@ fn several_series_get_runs_that_suit_the_slowest() {
     ];
     let text = remark(&records.concat()).unwrap().text();
     assert!(
-        text.contains("from 1000 ms on for tree and at a timeout of 2000 ms for direct, so"),
+        text.starts_with("The runs for tree and direct are too short for their latencies, so"),
         "{text}"
     );
     assert!(text.ends_with("--time-limit 100."), "{text}");
@@ -168,7 +168,7 @@ fn a_bend_gets_its_range_and_only_a_single_series_its_slope() {
     assert_eq!(
         said(&[tree, hub].concat(), Some("..")),
         (
-            "The median bends for tree and hub. From 500 ms on, it is straight.".into(),
+            "The median bends. From 500 ms on, it is straight.".into(),
             "fit 500..".into()
         )
     );
@@ -211,8 +211,7 @@ fn no_range_takes_the_line_of_another_series() {
 
 #[test]
 fn a_short_grid_comes_before_short_runs_even_if_its_line_is_straight() {
-    let finding =
-        "The timeouts are too short for this network, so the median's slope may be far off.";
+    let finding = "Too few timeouts are at 400 ms or above.";
     assert_eq!(
         said(
             &runs(Tree, &[(100, 400), (1000, 4000), (2000, 8000)], 20),
@@ -229,24 +228,21 @@ fn a_short_grid_names_its_series_only_if_another_is_long_enough() {
         &[runs(Tree, &short, 200), runs(Hub, &short, 200)].concat(),
         None,
     );
-    assert!(finding.contains("this network, so"), "{finding}");
+    assert!(finding.ends_with("400 ms or above."), "{finding}");
     assert_eq!(command, "add [400, 600, 800]");
 
     let (finding, command) = said(
         &[runs(Tree, &short, 200), runs(Hub, &STRAIGHT, 200)].concat(),
         None,
     );
-    assert!(finding.contains("this network for tree, so"), "{finding}");
+    assert!(finding.ends_with("400 ms or above for tree."), "{finding}");
     assert_eq!(command, "add [400, 600, 800]");
 }
 
 #[test]
 fn a_range_of_the_user_gets_no_command_for_more_timeouts() {
     let (finding, command) = said(&runs(Tree, &BENDS_EARLY, 200), Some("..500"));
-    assert!(
-        finding.starts_with("The timeouts are too short"),
-        "{finding}"
-    );
+    assert!(finding.starts_with("Too few timeouts"), "{finding}");
     assert_eq!(command, "");
 }
 
@@ -256,5 +252,27 @@ fn no_advised_range_begins_within_two_round_trips() {
     assert_eq!(
         said(&runs(Tree, &straight_from_100, 200), Some("..")).1,
         "fit 500.."
+    );
+}
+
+#[test]
+fn a_grid_that_only_ends_too_early_is_told_so() {
+    let records = runs(Tree, &[(400, 1600), (500, 2000), (600, 2400)], 200);
+    assert_eq!(
+        said(&records, None),
+        (
+            "No timeout is at 800 ms or above.".into(),
+            "add [800]".into()
+        )
+    );
+}
+
+#[test]
+fn the_uncertain_slopes_of_single_runs_get_one_remark() {
+    let records = [(500, 2400), (1000, 5400), (2000, 9900)]
+        .map(|(timeout, max)| with_latencies(timeout, max, 200));
+    assert_eq!(
+        remark(&records).unwrap().text(),
+        "The slopes of the median and the max are uncertain; measure more runs."
     );
 }
