@@ -47,7 +47,7 @@ tutorial: ## Sweep the tutorial's timeouts, and compare our figures with its pub
 	@# The published table was fitted over all timeouts. Only the two fits and the figure's path are shown here.
 	@said=$$($(QUICK) plot results/tutorial/between-servers/table.csv $(TUTORIAL) --fit-range .. --plot trade-off -o $(TUTORIAL)/tutorial.png \
 		--rename "table, unknown settings (between-servers)=the tutorial's figures (Maelstrom)" 2>&1) || { echo "$$said" >&2; exit 1; }; \
-		echo; echo "$$said" | sed -n '/^ fit /,/^Latency in ms/p; /^warning/p; /^drew /p'
+		echo; echo "$$said" | sed -n '/^ series /,/^Latency in ms/p; /^warning/p; /^drew /p'
 
 .PHONY: plot
 plot: ## Redraw plots and report: make plot OUT=results/NAME
