@@ -198,17 +198,7 @@ pub(super) fn check(
         write_page(Validity::Invalid, &[], crash)?;
         return Ok(Validity::Invalid.exit_status());
     }
-    let advised = |anomaly| match journal.filter(|journal| journal.is_complete()) {
-        Some(journal) => early_end::explain(history, journal, anomaly),
-        None => anomaly,
-    };
-    let anomalies: Vec<_> = report
-        .workload
-        .stories
-        .iter()
-        .cloned()
-        .map(advised)
-        .collect();
+    let anomalies = early_end::anomalies(history, &report, journal);
     let is_as_run = args.availability.is_none() && args.consistency_models.is_none();
     let findings = Findings::read(&run.folder)
         .filter(|_| is_as_run)
@@ -257,7 +247,7 @@ pub(super) fn check(
     let others = others.filter(|finding| !(judges_limits && finding.cause == Cause::Limits));
     let others: Vec<String> = others.filter_map(paragraph).collect();
     others.iter().for_each(|problem| errln!("\n{problem}"));
-    let counterexamples = judgement.counterexamples(history, &counterexamples);
+    let counterexamples = judgement.counterexamples(history, &counterexamples, journal);
     if explained.is_empty() && judgement.findings().has(&Cause::MissingValues) {
         errln!("\n{}", explain::text(history, &counterexamples, journal));
     }

@@ -48,7 +48,7 @@ use bench_harness::plural::{count, were};
 use bench_harness::settings::{Settings, WorkloadKind};
 use bench_runner::causes::{Causes, Defect};
 use bench_runner::judge::{
-    Cause, Class, Evidence, Finding, Findings, Policy, has_healthy_network, judge,
+    Cause, Circumstance, Class, Evidence, Finding, Findings, Policy, has_healthy_network, judge,
 };
 use bench_runner::options::engine::{ClockKind, EngineKind};
 use bench_runner::routes::RoutesResult;
@@ -564,8 +564,10 @@ impl Outcome {
         if self.status == Status::Ok {
             let mut failures = judgement.failures().iter();
             self.status = match failures.find(|failure| failure.class == Class::Safety) {
-                Some(failure) if failure.cause == Cause::MissingValues => Status::LostValues,
-                Some(_) => Status::Invalid,
+                Some(failure) if failure.cause != Cause::MissingValues => Status::Invalid,
+                Some(_) => Status::LostValues,
+                // A value that is only late has no latency either.
+                None if lead.doubt == Some(Circumstance::ShortRecovery) => Status::LostValues,
                 // Answers are missing, but none was wrong.
                 None => Status::Unknown,
             };

@@ -19,20 +19,20 @@ const SHOWN_NODES: usize = 2;
 /// A value is considered only if it was acknowledged or appears in some final read. `clients` and `nodes` are
 /// the numbers of clients and nodes; process `p` talks to node `p % clients % nodes`.
 pub fn missing_values(history: &History, clients: usize, nodes: usize) -> Option<String> {
-    let mut seen: BTreeMap<usize, FxHashSet<Element>> = BTreeMap::new();
+    let mut seen: BTreeMap<usize, (Process, FxHashSet<Element>)> = BTreeMap::new();
     for event in final_reads(history, clients) {
         let Process::Client(process) = event.process else {
             continue;
         };
-        let values = seen
+        let (_, values) = seen
             .entry(process as usize % clients.max(1) % nodes.max(1))
-            .or_default();
+            .or_insert_with(|| (event.process, FxHashSet::default()));
         if let OpValue::Read(read) = event.value {
             values.extend(history.values(read));
         }
     }
     let known: FxHashSet<Element> = super::acknowledged(history)
-        .chain(seen.values().flatten().copied())
+        .chain(seen.values().flat_map(|(_, own)| own).copied())
         .collect();
     let broadcasts: Vec<(u64, Element)> = history
         .events()
@@ -49,9 +49,9 @@ pub fn missing_values(history: &History, clients: usize, nodes: usize) -> Option
             .filter(|&position| !own.contains(&broadcasts[position].1))
             .collect()
     };
-    let mut gaps: Vec<(usize, Vec<usize>)> = seen
-        .iter()
-        .map(|(node, own)| (*node, lacked(own)))
+    let mut gaps: Vec<(_, Vec<usize>)> = seen
+        .values()
+        .map(|(client, own)| (history.node_of(*client), lacked(own)))
         .collect();
     gaps.retain(|(_, lacked)| !lacked.is_empty());
     gaps.sort_by_key(|(_, lacked)| Reverse(lacked.len()));
@@ -72,7 +72,7 @@ pub fn missing_values(history: &History, clients: usize, nodes: usize) -> Option
         let all = count(broadcasts.len(), "value");
         let noun = if lacked.len() == 1 { "value" } else { "values" };
         format!(
-            "n{node} lacks {} of {all}, broadcast {when} ({noun} {values})",
+            "{node} lacks {} of {all}, broadcast {when} ({noun} {values})",
             lacked.len()
         )
     });
@@ -147,7 +147,10 @@ mod tests {
                 ", :final? true",
             );
         }
-        history::file::read_edn(&text).unwrap()
+        let mut history = history::file::read_edn(&text).unwrap();
+        // Without `--node-count`, Maelstrom's names begin at n1.
+        history.set_nodes(&["n1", "n2", "n3", "n4"].map(str::to_owned), 4);
+        history
     }
 
     #[test]
@@ -159,11 +162,11 @@ mod tests {
         assert_eq!(said(&[]), None);
         assert_eq!(
             said(&[&all, &all[..7]]).unwrap(),
-            "n1 lacks 3 of 10 values, broadcast from 7.0 s on (values 7, 8, 9)"
+            "n2 lacks 3 of 10 values, broadcast from 7.0 s on (values 7, 8, 9)"
         );
         assert_eq!(
             said(&[&all, &[0, 1, 4, 5, 6, 7, 8, 9]]).unwrap(),
-            "n1 lacks 2 of 10 values, broadcast from 2.0 to 3.0 s (values 2, 3)"
+            "n2 lacks 2 of 10 values, broadcast from 2.0 to 3.0 s (values 2, 3)"
         );
         let without = |missing: usize| {
             all.iter()
@@ -174,13 +177,13 @@ mod tests {
         for (missing, when) in [(2, "2.0 s (value 2)"), (9, "9.0 s (value 9)")] {
             assert_eq!(
                 said(&[&all, &without(missing)]).unwrap(),
-                format!("n1 lacks 1 of 10 values, broadcast at {when}")
+                format!("n2 lacks 1 of 10 values, broadcast at {when}")
             );
         }
         assert_eq!(
             said(&[&all[..9], &[], &all[..1], &all[..9]]).unwrap(),
-            "n1 lacks 10 of 10 values, broadcast from 0.0 s on (values 0, 1, 2, 3, 4, …); \
-             n2 lacks 9 of 10 values, broadcast from 1.0 s on (values 1, 2, 3, 4, 5, …); 2 other nodes lack values, too"
+            "n2 lacks 10 of 10 values, broadcast from 0.0 s on (values 0, 1, 2, 3, 4, …); \
+             n3 lacks 9 of 10 values, broadcast from 1.0 s on (values 1, 2, 3, 4, 5, …); 2 other nodes lack values, too"
         );
     }
 
@@ -195,7 +198,7 @@ mod tests {
         assert!(
             missing_values(&history(3, &finals), 2, 2)
                 .unwrap()
-                .starts_with("n1 lacks 1 of 3 values")
+                .starts_with("n2 lacks 1 of 3 values")
         );
     }
 }

@@ -32,13 +32,17 @@ pub(super) fn first_lost(history: &History, set: &SetFull) -> Option<Counterexam
 }
 
 /// Explains the first acknowledged value that a node's last read lacks, although Maelstrom's checker may accept that.
-pub fn missing_at_the_end(history: &History) -> Option<Counterexample> {
+/// Passes over a value unless it `counts`.
+pub fn missing_at_the_end(
+    history: &History,
+    counts: impl Fn(Element) -> bool,
+) -> Option<Counterexample> {
     let reads: Vec<FxHashSet<Element>> = last_reads(history)
         .into_iter()
         .map(|read| read.values.into_iter().collect())
         .collect();
     let missing: Vec<Element> = super::acknowledged(history)
-        .filter(|value| reads.iter().any(|read| !read.contains(value)))
+        .filter(|value| reads.iter().any(|read| !read.contains(value)) && counts(*value))
         .collect();
     explain(history, &missing, false)
 }

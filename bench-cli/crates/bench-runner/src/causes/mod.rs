@@ -7,7 +7,7 @@
 pub(crate) mod backlog;
 mod exchange;
 mod fatal;
-mod gap;
+pub(crate) mod gap;
 mod table;
 #[cfg(test)]
 mod tests;

@@ -1,46 +1,84 @@
-//! Recognises runs that ended while a value was still propagating, so that it only appears to be lost.
-
-use std::collections::BTreeMap;
+//! Recognises runs that ended while a value was still spreading, so that it only appears to be lost.
+//!
+//! A value is still spreading if a message is bringing it to a node that lacks it. It is also still spreading if it is not
+//! yet twice as old as the slowest value was when it reached a node, unless later values of its origin have overtaken it.
 
 use bench_harness::address::{Address, NodeId};
 use bench_harness::checker::counterexample::{Counterexample, list};
-use bench_harness::history::{History, OpType};
+use bench_harness::checker::{self, Report};
+use bench_harness::history::{Element, History, OpType, OpValue};
+use bench_harness::json;
+use bench_harness::nemesis::timeline;
 use bench_harness::network::Loss;
 use bench_harness::settings::Settings;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::fields::{HasValue, ValueFields};
-use crate::store::journal::Journal;
-use crate::store::journal::{Message, plain};
+use crate::causes::gap;
+use crate::store::journal::{Journal, plain};
 
-/// The kind of counterexample for a run that ended while a value was still propagating.
+/// The kind of counterexample for a run that ended while a value was still spreading.
 pub(crate) const TOO_SHORT: &str = "run-too-short";
 
 /// The same after the whole recovery of a challenge, which is the node's fault.
 const TOO_SLOW: &str = "spreads-too-slowly";
 
-/// Relabels a counterexample if its value was still propagating when the run ended: as [`TOO_SHORT`], unless the run had
-/// the whole recovery. Returns any other counterexample unchanged.
-pub fn explain(
+/// Returns the checker's counterexamples, in which a value that was still spreading is not called lost.
+pub fn anomalies(
     history: &History,
-    journal: &Journal,
+    report: &Report,
+    journal: Option<&Journal>,
+) -> Vec<Counterexample> {
+    let stories = report.workload.stories.iter().cloned();
+    stories
+        .map(|story| late_or_lost(history, journal, story))
+        .collect()
+}
+
+/// Explains a value that a final read lacks, in the same words, where the checker has not noticed it.
+pub(crate) fn missing_at_the_end(
+    history: &History,
+    journal: Option<&Journal>,
+) -> Option<Counterexample> {
+    checker::missing_at_the_end(history, |_| true)
+        .map(|first| late_or_lost(history, journal, first))
+}
+
+/// Keeps a counterexample unless its value was still spreading. Then turns to a value that was lost, if there is one.
+fn late_or_lost(
+    history: &History,
+    journal: Option<&Journal>,
     counterexample: Counterexample,
 ) -> Counterexample {
-    if !is_propagating(history, journal, &counterexample) {
+    // More time would not have helped a node that answered no final read.
+    let is_final = |&read: &u32| history.event(read).is_final;
+    if counterexample.lacking.is_empty() || !counterexample.lacking.iter().all(is_final) {
         return counterexample;
     }
-    let name = |event: u32| history.node_at(event);
-    let lacking = list(counterexample.lacking.iter().map(|&read| name(read)));
-    let (node, value) = (
-        name(counterexample.moments[0].operation),
-        &counterexample.subjects[0],
-    );
+    let add = counterexample.moments[0].operation;
+    let OpValue::Element(value) = history.event(add).value else {
+        return counterexample;
+    };
+    let travels = Travels::of(history, journal.filter(|journal| journal.is_complete()));
+    if !travels.is_spreading(value) {
+        return counterexample;
+    }
+    if let Some(lost) = checker::missing_at_the_end(history, |other| !travels.is_spreading(other)) {
+        return lost;
+    }
+
+    let lacking = counterexample.lacking.iter();
     let words = Counterexample::new(
         if has_whole_recovery(history) {
             TOO_SLOW
         } else {
             TOO_SHORT
         },
-        &[("node", &node), ("value", value), ("lacking", &lacking)],
+        &[
+            ("node", &history.node_at(add)),
+            ("value", &counterexample.subjects[0]),
+            ("lacking", &list(lacking.map(|&read| history.node_at(read)))),
+        ],
         Vec::new(),
     );
     Counterexample {
@@ -63,59 +101,130 @@ fn has_whole_recovery(history: &History) -> bool {
     last_before.is_some_and(|last| events[first_final].time.saturating_sub(last.time) >= recovery)
 }
 
-/// Returns whether a set's value was still propagating at the final reads of the nodes that lack it.
-fn is_propagating(history: &History, journal: &Journal, counterexample: &Counterexample) -> bool {
-    let last_reads: BTreeMap<NodeId, u64> = counterexample.lacking_nodes(history).collect();
-    if counterexample
-        .lacking
-        .iter()
-        .any(|&read| !history.event(read).is_final)
-    {
-        // One of these nodes answered no final read, so more time would not have helped.
-        return false;
+/// When a value reached a node. Reads give a range, and a message gives the moment.
+#[derive(Clone, Copy)]
+struct Arrival {
+    earliest: u64,
+    latest: u64,
+}
+
+/// How the values of a run have spread.
+struct Travels {
+    added: FxHashMap<Element, u64>,
+    arrivals: FxHashMap<(Element, NodeId), Arrival>,
+    final_reads: FxHashMap<NodeId, (u64, FxHashSet<Element>)>,
+    overtaken: FxHashSet<Element>,
+    /// The longest that a value took to reach a node while no fault held it up.
+    longest: u64,
+}
+
+impl Travels {
+    fn of(history: &History, journal: Option<&Journal>) -> Travels {
+        let mut travels = Travels {
+            added: FxHashMap::default(),
+            arrivals: FxHashMap::default(),
+            final_reads: FxHashMap::default(),
+            overtaken: gap::overtaken(history).map(|(_, value)| value).collect(),
+            longest: 0,
+        };
+        travels.add_operations(history);
+        if let Some(journal) = journal {
+            travels.add_messages(history, journal);
+        }
+
+        let faults = timeline::periods(history);
+        let unhindered = travels.arrivals.iter().filter_map(|((value, _), at)| {
+            let added = *travels.added.get(value)?;
+            let mut faults = faults.iter();
+            (!faults.any(|fault| fault.began < at.earliest && added < fault.ended))
+                .then(|| at.earliest.saturating_sub(added))
+        });
+        travels.longest = unhindered.max().unwrap_or(0);
+        travels
     }
-    let (Some(&end), Some(added)) = (last_reads.values().min(), counterexample.moments.first())
-    else {
-        return false;
-    };
-    let added = history.began(added.operation);
-    // The time at which the value first reached each node.
-    let mut arrivals: BTreeMap<NodeId, u64> = BTreeMap::new();
-    let fields = ValueFields::of(history, journal);
-    let has_value = |message: &&Message| {
-        counterexample
-            .subjects
-            .iter()
-            .all(|value| fields.has(message, &plain(value)) == HasValue::Yes)
-    };
-    for message in journal.messages().iter().filter(has_value) {
-        let in_flight = message
-            .lost
-            .filter(|(_, why)| *why == Loss::Ended)
-            .map(|(at, _)| at);
-        if let (Address::Node(dest), Some(at)) = (message.dest, message.delivered.or(in_flight)) {
-            let first = arrivals.entry(dest).or_insert(at);
-            *first = at.min(*first);
+
+    fn add_operations(&mut self, history: &History) {
+        let mut last_reads: FxHashMap<NodeId, u64> = FxHashMap::default();
+        for op in history.events() {
+            let began = || history.began(op.invocation);
+            let node = || history.node_named(&history.node_of(op.process));
+            match (op.kind, &op.value) {
+                (OpType::Invoke, &OpValue::Element(value)) => {
+                    self.added.insert(value, op.time);
+                }
+                (OpType::Ok, &OpValue::Element(value)) => {
+                    if let Some(node) = node() {
+                        self.add_arrival(value, node, 0, op.time);
+                    }
+                }
+                (OpType::Ok, &OpValue::Read(read)) => {
+                    let Some(node) = node() else { continue };
+                    let earliest = last_reads.insert(node, began()).unwrap_or(0);
+                    for &value in history.values(read) {
+                        self.add_arrival(value, node, earliest, op.time);
+                    }
+                    if op.is_final {
+                        let values = history.values(read).iter().copied().collect();
+                        self.final_reads.insert(node, (began(), values));
+                    }
+                }
+                _ => {}
+            }
         }
     }
-    if last_reads
-        .iter()
-        .any(|(node, read)| arrivals.get(node).is_some_and(|at| at < read))
-    {
-        // A node received the value before its final read and then lost it, so more time would not have
-        // helped.
-        return false;
+
+    fn add_messages(&mut self, history: &History, journal: &Journal) {
+        let text_of = |&value| (plain(&json::from_edn(&history.edn(value))), value);
+        let values: FxHashMap<String, Element> = self.added.keys().map(text_of).collect();
+        let fields = ValueFields::of(history, journal);
+        for message in journal.messages() {
+            let in_flight = message.lost.filter(|(_, why)| *why == Loss::Ended);
+            let arrival = message.delivered.or(in_flight.map(|(at, _)| at));
+            let (Address::Node(node), Some(at)) = (message.dest, arrival) else {
+                continue;
+            };
+            for text in fields.values(message, HasValue::Yes) {
+                if let Some(&value) = values.get(&text) {
+                    self.add_arrival(value, node, at, at);
+                }
+            }
+        }
     }
-    let is_late = last_reads.keys().any(|node| arrivals.contains_key(node));
-    // The value counts as still propagating if it reached a new node recently: in the last third of the time
-    // between its addition and the first of these final reads.
-    let progress = arrivals
-        .values()
-        .filter(|at| **at < end)
-        .max()
-        .copied()
-        .unwrap_or(added);
-    is_late || 3 * end.saturating_sub(progress) < end.saturating_sub(added)
+
+    /// Keeps the first sign that `node` has `value`.
+    fn add_arrival(&mut self, value: Element, node: NodeId, earliest: u64, latest: u64) {
+        let arrival = Arrival { earliest, latest };
+        let known = self.arrivals.entry((value, node)).or_insert(arrival);
+        if latest < known.latest {
+            *known = arrival;
+        }
+    }
+
+    fn is_spreading(&self, value: Element) -> bool {
+        let arrival = |node: &NodeId| self.arrivals.get(&(value, *node));
+        let lacking: Vec<(&NodeId, u64)> = (self.final_reads.iter())
+            .filter(|(_, (_, values))| !values.contains(&value))
+            .map(|(node, (began, _))| (node, *began))
+            .collect();
+        let end = lacking.iter().map(|(_, read)| *read).min();
+        let (Some(end), Some(&added)) = (end, self.added.get(&value)) else {
+            return false;
+        };
+        let has_dropped_it =
+            |(node, read): &(&NodeId, u64)| arrival(node).is_some_and(|at| at.latest < *read);
+        if lacking.iter().any(has_dropped_it) {
+            return false;
+        }
+        if lacking.iter().any(|(node, _)| arrival(node).is_some()) {
+            return true;
+        }
+
+        // Its own progress counts even if a fault has held it up.
+        let own = self.final_reads.keys().filter_map(arrival);
+        let own = own.map(|at| at.earliest.saturating_sub(added));
+        let longest = own.fold(self.longest, u64::max);
+        !self.overtaken.contains(&value) && end.saturating_sub(added) < 2 * longest
+    }
 }
 
 #[cfg(test)]
@@ -184,10 +293,8 @@ mod tests {
                 );
             }
         }
-        let mut counterexamples = verdict::check(&history, &Settings::default())
-            .workload
-            .stories;
-        explain(&history, &journal, counterexamples.remove(0))
+        let report = verdict::check(&history, &Settings::default());
+        anomalies(&history, &report, Some(&journal))[0]
             .name()
             .to_owned()
     }
@@ -226,5 +333,50 @@ mod tests {
             anomaly_at(11_000, &[(1, 10_000, Some(10_100))], true),
             "Slow repair"
         );
+    }
+
+    /// Names the anomaly of a history in which n0 gets 6 at 0.1 s, 7 at 1 s and 8 at 1.1 s, and n1 reads `values` at 2 s.
+    /// Value 6 has reached n1 after `delay_ms`.
+    fn anomaly_beside(delay_ms: u64, values: &str) -> String {
+        let events = [
+            (100, 0, "invoke", "broadcast", "6"),
+            (100, 0, "ok", "broadcast", "6"),
+            (100 + delay_ms, 1, "invoke", "read", "nil"),
+            (100 + delay_ms, 1, "ok", "read", "[]"),
+            (1000, 0, "invoke", "broadcast", "7"),
+            (1000, 0, "ok", "broadcast", "7"),
+            (1100, 0, "invoke", "broadcast", "8"),
+            (1100, 0, "ok", "broadcast", "8"),
+            (2000, 1, "invoke", "read", "nil, :final? true"),
+            (2000, 1, "ok", "read", &format!("{values}, :final? true")),
+            (2001, 0, "invoke", "read", "nil, :final? true"),
+            (2001, 0, "ok", "read", "[6 7 8], :final? true"),
+        ];
+        let line = |(index, (ms, process, kind, function, value)): (
+            usize,
+            (u64, u32, &str, &str, &str),
+        )| {
+            let time = ms * 1_000_000;
+            format!(
+                "{{:index {index}, :time {time}, :type :{kind}, :process {process}, :f :{function}, :value {value}}}\n"
+            )
+        };
+        let text: String = events.into_iter().enumerate().map(line).collect();
+        let mut history = history::file::read_edn(&text).expect("a history");
+        history.set_nodes(&["n0", "n1"].map(str::to_owned), 2);
+        let missing = missing_at_the_end(&history, None).expect("a missing value");
+        format!("{} {}", missing.name(), missing.subjects[0])
+    }
+
+    #[test]
+    fn a_value_is_late_if_another_one_took_about_as_long() {
+        assert_eq!(anomaly_beside(800, "[6]"), "Run too short 7");
+        assert_eq!(anomaly_beside(100, "[6]"), "Lost value 7");
+    }
+
+    #[test]
+    fn an_overtaken_value_is_lost() {
+        assert_eq!(anomaly_beside(800, "[6 8]"), "Lost value 7");
+        assert_eq!(anomaly_beside(800, "[6 7]"), "Run too short 8");
     }
 }

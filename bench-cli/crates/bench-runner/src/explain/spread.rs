@@ -413,8 +413,8 @@ pub(crate) fn in_words(
              when {src} omits a value that {node} needs."
         ),
         _ if is_answered_after(journal, message, *since) => format!(
-            "{src} never sent the value {value} to {node}. {src} got it before {node} had answered its message of {sent}. Look at \
-             what {src} forgets when that answer arrives."
+            "{src} never sent the value {value} to {node}. {src} got it before {node} had answered its message of {sent}. Check \
+             whether {src} forgets the value when that answer arrives."
         ),
         _ => format!(
             "{src} never sent the value {value} to {node}, and sent {node} nothing after receiving it. {src} must \

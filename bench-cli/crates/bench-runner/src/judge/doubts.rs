@@ -21,6 +21,8 @@ pub enum Circumstance {
     /// The latency is higher than the node must tolerate, and messages were still in flight at the end.
     SlowNetwork,
     MessageLoss,
+    /// The final reads came earlier than under Maelstrom, while a value was still spreading.
+    ShortRecovery,
     /// Requests that timed out could not be repeated after the run.
     NoLivenessCheck,
     /// Clients repeated requests after the run, which they never do under Maelstrom.
@@ -42,7 +44,7 @@ pub enum Weight {
 
 impl Circumstance {
     #[cfg(test)]
-    pub(crate) const ALL: [Circumstance; 9] = {
+    pub(crate) const ALL: [Circumstance; 10] = {
         use Circumstance::*;
         [
             SmallRun,
@@ -51,6 +53,7 @@ impl Circumstance {
             Pause,
             SlowNetwork,
             MessageLoss,
+            ShortRecovery,
             NoLivenessCheck,
             RepeatedRequests,
             Polling,
@@ -68,6 +71,7 @@ impl Circumstance {
             Circumstance::UnknownNodes | Circumstance::MessageLoss => {
                 matches!(cause, MissingValues)
             }
+            Circumstance::ShortRecovery => matches!(cause, Omission(_) | MissingValues),
             Circumstance::BusyMachine => is_timeout,
             Circumstance::Pause | Circumstance::SlowNetwork => is_absence,
             Circumstance::NoLivenessCheck => is_silence,
@@ -87,7 +91,9 @@ impl Circumstance {
         use Circumstance::*;
         match self {
             SmallRun | UnknownNodes => Weight::Expected,
-            BusyMachine | Pause | SlowNetwork | MessageLoss | NoLivenessCheck => Weight::Run,
+            BusyMachine | Pause | SlowNetwork | MessageLoss | ShortRecovery | NoLivenessCheck => {
+                Weight::Run
+            }
             RepeatedRequests | Polling => Weight::Search,
         }
     }
@@ -101,6 +107,7 @@ impl Circumstance {
             Circumstance::Pause => "a node was not read after a pause",
             Circumstance::SlowNetwork => "messages were still in flight on a slow network",
             Circumstance::MessageLoss => "random losses can delay a value for any time",
+            Circumstance::ShortRecovery => "it was still spreading after the short recovery",
             Circumstance::NoLivenessCheck => "the requests could not be repeated after the run",
             Circumstance::RepeatedRequests => "Maelstrom repeats no request",
             Circumstance::Polling => {

@@ -1,15 +1,13 @@
 //! The findings that follow from a history.
 
 use bench_harness::checker::counterexample::{Claim, Counterexample};
-use bench_harness::checker::{
-    Outcomes, Report, Validity, WorkloadResult, missing_at_the_end, missing_values,
-};
+use bench_harness::checker::{Outcomes, Report, Validity, WorkloadResult, missing_values};
 use bench_harness::history::{Function, History, MalformedReply, OpType};
 use bench_harness::plural::count;
 use bench_harness::settings::{Settings, WorkloadKind};
 
-use super::{Cause, Finding, Findings, Judgement, unanswered};
-use crate::explain;
+use super::{Cause, Circumstance, Finding, Findings, Judgement, unanswered};
+use crate::explain::{self, early_end};
 use crate::store::journal::Journal;
 
 impl Judgement {
@@ -18,6 +16,7 @@ impl Judgement {
         &self,
         history: &History,
         anomalies: &[Counterexample],
+        journal: Option<&Journal>,
     ) -> Vec<Counterexample> {
         if !anomalies.is_empty() {
             return anomalies.to_vec();
@@ -26,7 +25,7 @@ impl Judgement {
         let proof = if self.findings().has(&Cause::Overlooked) {
             history.workload().overlooked(history)
         } else if self.findings().has(&Cause::MissingValues) {
-            missing_at_the_end(history)
+            early_end::missing_at_the_end(history, journal)
         } else {
             let finding = self
                 .main_finding()
@@ -69,7 +68,7 @@ impl Findings {
         let mut findings = Findings::default();
         let workload = &report.workload;
         match workload.validity {
-            Validity::Valid => findings.extend(missing(history, settings, report)),
+            Validity::Valid => findings.extend(missing(history, settings, report, journal)),
             _ if !anomalies.is_empty() => findings.extend(anomalies.iter().map(|anomaly| {
                 Finding::from_counterexample(cause(anomaly), history, anomaly, journal)
             })),
@@ -117,6 +116,8 @@ impl Finding {
             .unwrap_or(("", &counterexample.headline));
         Finding {
             title: title.to_owned(),
+            doubt: (counterexample.kind == early_end::TOO_SHORT)
+                .then_some(Circumstance::ShortRecovery),
             evidence: explain::text(history, std::slice::from_ref(counterexample), journal),
             ..Finding::new(cause, sentence.strip_suffix('.').unwrap_or(sentence))
         }
@@ -163,7 +164,12 @@ fn cause(anomaly: &Counterexample) -> Cause {
 }
 
 /// Finds values that a final read lacks. Maelstrom's checker calls them stable unless the very last read does.
-fn missing(history: &History, settings: &Settings, report: &Report) -> Option<Finding> {
+fn missing(
+    history: &History,
+    settings: &Settings,
+    report: &Report,
+    journal: Option<&Journal>,
+) -> Option<Finding> {
     // Such a value has a stable latency of the whole recovery, which spares most runs the search.
     report
         .workload
@@ -172,13 +178,17 @@ fn missing(history: &History, settings: &Settings, report: &Report) -> Option<Fi
         .stable_latencies
         .filter(|ms| u128::from(ms.max) >= settings.recovery.as_millis())?;
     let missing = missing_values(history, settings.client_count(), settings.node_count)?;
-    let finding = Finding::new(
-        Cause::MissingValues,
-        format!("values were still missing from a final read: {missing}"),
-    );
-    Some(finding.with_evidence(format!(
-        "WARN Values were lost, which Maelstrom's checker lets pass: {missing}."
-    )))
+    let proof = early_end::missing_at_the_end(history, journal);
+    if let Some(late) = proof.filter(|proof| proof.claim() == Claim::Propagating) {
+        return Some(Finding::from_counterexample(
+            Cause::MissingValues,
+            history,
+            &late,
+            journal,
+        ));
+    }
+    let sentence = format!("values were still missing from a final read: {missing}");
+    Some(Finding::new(Cause::MissingValues, sentence))
 }
 
 fn never_succeeded(history: &History, report: &Report) -> Vec<Finding> {

@@ -51,20 +51,18 @@ impl Examined {
         findings.add_replies(history, &stats.breaches, &silences, &nodes);
 
         let advised = |anomaly: Counterexample| match (refused, anomaly.claim()) {
-            ([], _) => findings.advised(early_end::explain(history, &stats.journal, anomaly)),
-            (_, Claim::Omission) => Counterexample {
+            ([], _) => findings.advised(anomaly),
+            (_, Claim::Omission | Claim::Propagating) => Counterexample {
                 advice: "This may follow from the messages that were not read.".to_owned(),
                 ..anomaly
             },
             _ => anomaly,
         };
-        let mut counterexamples: Vec<_> = report
-            .workload
-            .stories
-            .iter()
-            .cloned()
-            .map(advised)
-            .collect();
+        let mut counterexamples: Vec<_> =
+            early_end::anomalies(history, &report, Some(&stats.journal))
+                .into_iter()
+                .map(advised)
+                .collect();
         let of_history = Findings::from_history(
             history,
             &spec.settings,

@@ -9,7 +9,7 @@ pub mod journal;
 pub mod log;
 pub mod maelstrom_log;
 pub mod net_journal;
-pub(crate) mod node_logs;
+pub mod node_logs;
 pub mod recorded;
 pub(crate) mod settings;
 pub mod termination;

@@ -3,6 +3,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use bench_harness::history::History;
+use bench_harness::settings::{Settings, node_names};
+
 use crate::listing;
 
 /// The folder in a run's directory with each node's stderr, as `NAME.log`.
@@ -17,6 +20,15 @@ pub(crate) fn names(directory: &Path) -> Vec<String> {
         .collect();
     names.sort_by(|a, b| (a.len(), a).cmp(&(b.len(), b)));
     names
+}
+
+/// Gives `history` the names of the logs in the run's `directory`, since Maelstrom begins at n1 without `--node-count`.
+pub fn name_nodes(history: &mut History, directory: &Path, settings: &Settings) {
+    let mut names = names(directory);
+    if names.len() != settings.node_count {
+        names = node_names(settings.node_count);
+    }
+    history.set_nodes(&names, settings.client_count());
 }
 
 /// Returns the path of the log of the node `name`.

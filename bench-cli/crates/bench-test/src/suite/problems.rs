@@ -78,7 +78,7 @@ pub(crate) fn warnings(run: &ExecutedRun, result: &TestResult) -> Vec<String> {
         .findings
         .iter()
         .filter_map(|finding| match finding.cause {
-            Cause::MissingValues | Cause::RepeatedInit => Some(finding.evidence.clone()),
+            Cause::RepeatedInit => Some(finding.evidence.clone()),
             Cause::BusyMachine if !has_excess_traffic() => Some(finding.evidence.clone()),
             Cause::FewOperations if finding.class == Class::Warning => {
                 Some(format!("WARN The run is incomplete: {}.", finding.sentence))
@@ -219,7 +219,11 @@ pub(crate) fn write_page(
         title,
         validity: result.validity,
         history: &result.history,
-        stories: &judgement.counterexamples(&result.history, &result.stories),
+        stories: &judgement.counterexamples(
+            &result.history,
+            &result.stories,
+            Some(&result.journal),
+        ),
         sent: Some(&Traffic::of(&result.history, &result.journal)),
         problems: &problems,
     };

@@ -224,12 +224,11 @@ impl RunReport {
             problems::paragraphs(&run.spec, result, &run.measurements)
         };
         if result.stories.is_empty() && self.judgement.findings().has(&Cause::MissingValues) {
-            let proof = self.judgement.counterexamples(&result.history, &[]);
-            paragraphs.push(explain::text(
-                &result.history,
-                &proof,
-                Some(&result.journal),
-            ));
+            let journal = Some(&result.journal);
+            let proof = self
+                .judgement
+                .counterexamples(&result.history, &[], journal);
+            paragraphs.push(explain::text(&result.history, &proof, journal));
         }
         self.explanation = paragraphs.join("\n\n");
     }

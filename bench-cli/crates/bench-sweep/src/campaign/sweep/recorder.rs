@@ -10,13 +10,13 @@ use bench_data::record::csv_file::CsvFile;
 use bench_data::record::details::SideTables;
 use bench_data::record::{Measured, Outcome, RunRecord, Status, with_node_revision};
 use bench_data::spec::Node;
-use bench_harness::settings::node_names;
 use bench_harness::{history, verdict};
-use bench_runner::explain::EXPLANATION_FILE;
+use bench_runner::explain::{EXPLANATION_FILE, early_end};
 use bench_runner::options::engine::ClockKind;
 use bench_runner::options::node::NodeCommand;
 use bench_runner::output::private::for_sharing;
 use bench_runner::page::{self, RunPage};
+use bench_runner::store::node_logs;
 use bench_runner::store::verdict::{Outcome as RunOutcome, StoredVerdict};
 
 use super::scheduler::{Completed, Job};
@@ -312,15 +312,14 @@ fn explain(directory: &Path, name: &str, record: &RunRecord) -> anyhow::Result<(
     let settings = record.settings();
     let text = fs::read_to_string(store.join("history.edn")).context("cannot read its history")?;
     let mut history = history::file::read_edn_of(&text, settings.workload)?;
-    history.set_nodes(&node_names(settings.node_count), settings.client_count());
+    node_logs::name_nodes(&mut history, &store, settings);
     let report = verdict::check(&history, settings);
     let title = format!("{name}: {}", record.measured.reason);
-    let (validity, counterexamples) = (report.validity(), &report.workload.stories);
     let shown = RunPage {
         title: &title,
-        validity,
+        validity: report.validity(),
         history: &history,
-        stories: counterexamples,
+        stories: &early_end::anomalies(&history, &report, None),
         sent: None,
         problems: "",
     };

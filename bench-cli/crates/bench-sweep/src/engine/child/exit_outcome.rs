@@ -399,7 +399,10 @@ pub(super) fn add_history(metrics: &mut Metrics, files: &RunFiles, run: &RunSpec
 
 /// Adds to a failed outcome which values are missing, why the checker cannot decide, or else how the nodes answered what never succeeded.
 fn with_details(outcome: Outcome, files: &RunFiles, settings: &Settings) -> Outcome {
-    let Some(history) = files.history().filter(|_| outcome.status() != Status::Ok) else {
+    if outcome.status() == Status::Ok {
+        return outcome;
+    }
+    let Some(Recording { history, .. }) = files.recording(settings) else {
         return outcome;
     };
     let missing = checker::missing_values(history, settings.client_count(), settings.node_count);

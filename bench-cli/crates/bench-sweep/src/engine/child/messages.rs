@@ -5,14 +5,15 @@ use std::time::Duration;
 
 use bench_harness::history::History;
 use bench_harness::network::traffic::Traffic;
-use bench_harness::settings::{Fault, Settings, node_names};
+use bench_harness::settings::{Fault, Settings};
 use bench_harness::verdict;
 use bench_runner::causes::Causes;
+use bench_runner::explain::early_end;
 use bench_runner::judge::Findings;
 use bench_runner::routes::{self, RoutesResult};
 use bench_runner::runner::Lateness;
 use bench_runner::store::journal::Journal;
-use bench_runner::store::net_journal;
+use bench_runner::store::{net_journal, node_logs};
 
 #[derive(Default)]
 pub(super) struct MessageFigures {
@@ -24,14 +25,14 @@ pub(super) struct MessageFigures {
 
 /// The history and the messages of a run of Maelstrom.
 pub(super) struct Recording {
-    history: History,
+    pub(super) history: History,
     journal: Result<Journal, net_journal::Error>,
 }
 
 impl Recording {
     /// Reads the journal in `store`.
     pub(super) fn read(store: &Path, mut history: History, settings: &Settings) -> Recording {
-        history.set_nodes(&node_names(settings.node_count), settings.client_count());
+        node_logs::name_nodes(&mut history, store, settings);
         Recording {
             journal: net_journal::read(store, &mut history),
             history,
@@ -41,13 +42,8 @@ impl Recording {
     pub(super) fn findings(&self, store: &Path, settings: &Settings) -> Findings {
         let (history, journal) = (&self.history, self.journal.as_ref().ok());
         let report = verdict::check(history, settings);
-        let mut findings = Findings::from_history(
-            history,
-            settings,
-            &report,
-            &report.workload.stories,
-            journal,
-        );
+        let anomalies = early_end::anomalies(history, &report, journal);
+        let mut findings = Findings::from_history(history, settings, &report, &anomalies, journal);
         findings.add_stored(store, history, journal);
         findings
     }
@@ -71,7 +67,8 @@ impl Recording {
         let anomalies = if is_ok {
             Vec::new()
         } else {
-            verdict::check(&self.history, settings).workload.stories
+            let report = verdict::check(&self.history, settings);
+            early_end::anomalies(&self.history, &report, journal.ok())
         };
         let causes = journal.map(|journal| {
             Causes::find(

@@ -9,6 +9,7 @@ use std::thread;
 use bench_data::record::{Details, Distribution, Outcome, Status};
 use bench_data::spec::RunSpec;
 use bench_harness::checker;
+use bench_runner::explain::early_end;
 use bench_runner::judge::Findings;
 use tokio::sync::oneshot;
 
@@ -79,8 +80,8 @@ fn record(spec: &RunSpec, config: node::Config) -> EngineResult {
     let SimulatedRun {
         history, report, ..
     } = &finished;
-    let findings =
-        Findings::from_history(history, settings, report, &report.workload.stories, None);
+    let anomalies = early_end::anomalies(history, report, None);
+    let findings = Findings::from_history(history, settings, report, &anomalies, None);
     let outcome = Outcome::of(
         finished.metrics(settings, spec.batch_timeout),
         settings.recovery,
