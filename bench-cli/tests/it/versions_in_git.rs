@@ -3,8 +3,9 @@
 use std::fs;
 
 use crate::common::scripts::write_shell_node;
+use crate::common::tool::{Tool, has};
 use crate::common::{Place, built_node, records};
-use crate::source_helpers::says;
+use crate::source_helpers::{python_node, says};
 use crate::versions::{SWEEP, git, write_node};
 
 const REUSED: &str = "This code was measured before";
@@ -227,4 +228,82 @@ fn slow_the_gate_decides_on_the_change_that_adds_batching() {
         0,
         "no more messages",
     );
+}
+
+#[test]
+fn slow_the_gate_accepts_a_timeout_that_only_spends_the_allowed_latency() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = &python_node();
+    for window in ["0.02", "0.2", "0.6", "1.8"] {
+        fs::write(
+            place.path("tuning.py"),
+            format!("RESEND_AFTER = 2.0\nWINDOW = {window}\n"),
+        )
+        .unwrap();
+        let sweep = "sweep --source . --vary WINDOW --engine simulated --seed 1 --node-count 3 --rate 30 --time-limit 4 --recovery 4 \
+                     --label mine --batch-timeout 300,400 --no-plots --max-latency 1500 --max-msgs-per-op 1.7";
+        says(place, &format!("{sweep} --out results/{window}"), 0, "");
+    }
+
+    for (before, after, status) in [
+        ("0.2", "0.6", 0),
+        // The old value was too slow, so the new one may need more messages.
+        ("1.8", "0.6", 0),
+        ("0.6", "1.8", 3),
+        ("0.6", "0.2", 3),
+        ("0.6", "0.02", 3),
+    ] {
+        says(
+            place,
+            &format!("compare results/{before} results/{after} --fail-on-regression"),
+            status,
+            "",
+        );
+    }
+}
+
+#[test]
+fn slow_an_edit_in_a_submodule_counts_as_modified() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = &python_node();
+    fs::create_dir(place.path("shared")).unwrap();
+    fs::rename(place.path("tuning.py"), place.path("shared/tuning.py")).unwrap();
+    let node = fs::read_to_string(place.path("node.py")).unwrap();
+    fs::write(
+        place.path("node.py"),
+        node.replace("from tuning", "from shared.tuning"),
+    )
+    .unwrap();
+    for command in [
+        "-C shared init",
+        "-C shared add .",
+        "-C shared commit -m One",
+        "init",
+        "add .",
+        "commit -m Two",
+    ] {
+        git(place, command);
+    }
+
+    for (name, edit, is_modified) in [
+        ("clean", None, false),
+        ("edited", Some("RESEND_AFTER = 3.0\nWINDOW = 0.2\n"), true),
+    ] {
+        if let Some(edit) = edit {
+            fs::write(place.path("shared/tuning.py"), edit).unwrap();
+        }
+        let sweep = "sweep --source node.py --vary WINDOW --engine simulated --node-count 3 --rate 10 --time-limit 2 --runs 1 \
+                     --batch-timeout 200 --no-plots";
+        says(place, &format!("{sweep} --name {name}"), 0, "");
+        let version =
+            fs::read_to_string(place.path(&format!("results/{name}/version.toml"))).unwrap();
+        assert!(
+            version.contains(&format!("modified = {is_modified}")),
+            "{version}"
+        );
+    }
 }

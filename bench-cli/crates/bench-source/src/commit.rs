@@ -28,23 +28,36 @@ impl Source {
         let (commit, subject) = head.trim_end_matches('\n').split_once(' ')?;
         let top =
             PathBuf::from(git(folder, &["rev-parse", "--show-toplevel"])?.trim_end_matches('\n'));
-        let status = compare_files(folder, "status", &["--porcelain", "-z", "--no-renames"])?;
         let provenance = self.provenance();
         let files: BTreeSet<PathBuf> = provenance
             .names()
             .filter_map(|name| folder.join(name).canonicalize().ok())
             .collect();
-        // An entry has two letters and a space before its path, which may be that of an untracked folder.
-        let mut changed = status
-            .split('\0')
-            .filter_map(|entry| Some(top.join(entry.get(3..)?)));
-        let modified = changed.any(|path| files.iter().any(|file| file.starts_with(&path)));
+        // Git is kept from looking into submodules, so each is asked by itself.
+        let above_files = files.iter().flat_map(|file| file.ancestors());
+        let submodules =
+            above_files.filter(|above| above.starts_with(&top) && above.join(".git").exists());
+        let mut changed = Vec::new();
+        for repository in BTreeSet::from_iter(submodules.chain([top.as_path()])) {
+            changed.extend(changed_paths(repository)?);
+        }
+        let modified = changed
+            .iter()
+            .any(|path| files.iter().any(|file| file.starts_with(path)));
         Some(Commit {
             commit: commit.to_owned(),
             subject: subject.to_owned(),
             modified,
         })
     }
+}
+
+/// Lists the files of the repository at `top` that differ from its commit, and its untracked folders.
+fn changed_paths(top: &Path) -> Option<Vec<PathBuf>> {
+    let status = compare_files(top, "status", &["--porcelain", "-z", "--no-renames"])?;
+    // An entry has two letters and a space before its path.
+    let paths = status.split('\0').filter_map(|entry| entry.get(3..));
+    Some(paths.map(|path| top.join(path)).collect())
 }
 
 /// The names of the files below a folder that git tracks.

@@ -10,6 +10,9 @@ const SAFE_SETTINGS: [(&str, &str); 3] = [
     ("log.showSignature", "false"),
 ];
 
+/// Lists the names of the settings of all scopes.
+const LIST_KEYS: [&str; 4] = ["config", "--list", "--name-only", "-z"];
+
 /// Returns a command that reads the history in `folder`. To look at its files too, use [`compare_files`].
 pub(crate) fn command(folder: &Path) -> Command {
     with_settings(folder, Vec::new())
@@ -47,35 +50,30 @@ pub(crate) fn git(folder: &Path, arguments: &[&str]) -> Option<String> {
     output(command(folder).args(arguments))
 }
 
-/// Like [`git`], for the `subcommand` `status` or `diff`, which would pass changed files through the repository's filters.
+/// Like [`git`], for the `subcommand` `status` or `diff`, which would pass changed files through filters.
 pub(crate) fn compare_files(folder: &Path, subcommand: &str, arguments: &[&str]) -> Option<String> {
-    let listed = git(
-        folder,
-        &["config", "--list", "--show-scope", "--name-only", "-z"],
-    )?;
-    let words: Vec<&str> = listed.split('\0').collect();
-
-    let mut switched_off = Vec::new();
-    for [scope, key] in words.as_chunks().0 {
-        if ["local", "worktree"].contains(scope)
-            && let Some((filter, _)) = key.rsplit_once('.').filter(|_| key.starts_with("filter."))
-        {
-            let settings = [
-                ("clean", ""),
-                ("smudge", ""),
-                ("process", ""),
-                ("required", "false"),
-            ];
-            switched_off.extend(settings.map(|(name, value)| (format!("{filter}.{name}"), value)));
-        }
-    }
-
+    let mut git = with_settings(folder, without_filters(&git(folder, &LIST_KEYS)?));
     // A submodule has a configuration of its own.
     output(
-        with_settings(folder, switched_off)
-            .args([subcommand, "--ignore-submodules=dirty"])
+        git.args([subcommand, "--ignore-submodules=dirty"])
             .args(arguments),
     )
+}
+
+/// Returns the settings that switch off each filter among `keys`. The user's own are not safe either, since that of Git LFS
+/// runs what the repository names.
+fn without_filters(keys: &str) -> Vec<(String, &'static str)> {
+    const OFF: [(&str, &str); 4] = [
+        ("clean", ""),
+        ("smudge", ""),
+        ("process", ""),
+        ("required", "false"),
+    ];
+    let of_filters = keys.split('\0').filter(|key| key.starts_with("filter."));
+    let filters = of_filters.filter_map(|key| Some(key.rsplit_once('.')?.0));
+    filters
+        .flat_map(|filter| OFF.map(|(name, value)| (format!("{filter}.{name}"), value)))
+        .collect()
 }
 
 fn output(git: &mut Command) -> Option<String> {
@@ -130,5 +128,17 @@ mod tests {
 
         plain("status").unwrap();
         assert!(folder.join("marker").exists());
+    }
+
+    #[test]
+    fn a_filter_of_any_scope_is_switched_off() {
+        let place = tempfile::tempdir().unwrap();
+        let global = place.path().join("config");
+        fs::write(&global, "[filter \"lfs\"]\nclean = touch marker").unwrap();
+        let mut list = command(place.path());
+        let Some(keys) = output(list.env("GIT_CONFIG_GLOBAL", global).args(LIST_KEYS)) else {
+            return;
+        };
+        assert!(without_filters(&keys).contains(&("filter.lfs.clean".to_owned(), "")));
     }
 }
