@@ -2,8 +2,6 @@
 
 use std::fs;
 
-use bench_data::record::Status;
-
 use crate::common::{Place, copy_folder, fixtures, recorded, records, stderr, stdout};
 
 const FIGURES: &str = ":servers {:msg-count 9000, :msgs-per-op 1.5},\n\
@@ -88,34 +86,43 @@ fn only_an_import_that_the_user_has_named_is_replaced() {
 }
 
 #[test]
-fn a_verdict_in_another_block_does_not_count() {
+fn a_verdict_in_another_block_is_no_pass_but_may_be_a_failure() {
     let block = |text: &str| format!("```\n{text}\n```\n\n");
     let figures = block(FIGURES);
     let failure = block("Analysis invalid!");
     let pass = block("Everything looks good!");
 
-    for (note, status, warning) in [
-        (format!("{figures}{failure}"), Status::Ok, "since the"),
-        (format!("{figures}{pass}{failure}"), Status::Ok, "since the"),
+    for (note, is_kept, warning) in [
+        (format!("{figures}{pass}"), true, "since the one at line"),
         (
-            format!("{figures}{pass}"),
-            Status::Ok,
-            "since the one at line",
+            format!("{figures}{failure}"),
+            false,
+            "since the failure at line",
+        ),
+        (
+            format!("{figures}{pass}{failure}"),
+            false,
+            "since the failure at line",
         ),
         (
             format!("{failure}{figures}"),
-            Status::Ok,
+            false,
             "since the failure at line",
         ),
     ] {
         let place = Place::new();
         fs::write(place.path("note.md"), &note).unwrap();
-        let text = said(&place, "import note.md --batch-timeout 800 --out out", 0);
+        let text = said(
+            &place,
+            "import note.md --batch-timeout 800 --out out",
+            i32::from(!is_kept),
+        );
 
-        let row = &place.records()[0];
-        assert_eq!(row.measured.status, status, "{note}");
-        assert_eq!(row.has_unknown_verdict(), status == Status::Ok, "{note}");
         assert!(text.contains(warning), "{text}");
+        assert!(
+            !is_kept || place.records()[0].has_unknown_verdict(),
+            "{note}"
+        );
     }
 }
 

@@ -61,6 +61,10 @@ pub fn first_entry(text: &str) -> Option<&str> {
 /// # Errors
 /// If they are not valid text. The message names the line and the fix.
 pub fn decode(bytes: &[u8]) -> io::Result<String> {
+    decode_or_advise(bytes, "save it again as UTF-8")
+}
+
+fn decode_or_advise(bytes: &[u8], advice: &str) -> io::Result<String> {
     let (text, _, has_errors) = UTF_8.decode(bytes);
     let text = with_line_feeds(text);
 
@@ -78,7 +82,7 @@ pub fn decode(bytes: &[u8]) -> io::Result<String> {
     };
 
     let line = text[..position].matches('\n').count() + 1;
-    let problem = format!("it is not text (line {line} is not UTF-8); save it again as UTF-8");
+    let problem = format!("it is not text (line {line} is not UTF-8); {advice}");
     Err(io::Error::new(io::ErrorKind::InvalidData, problem))
 }
 
@@ -87,12 +91,16 @@ pub fn decode_lossy(bytes: &[u8]) -> String {
     with_line_feeds(UTF_8.decode(bytes).0)
 }
 
-/// Like [`decode`], but a full disk may have cut the last row within a character.
+/// Like [`decode`], for a table, whose last row a full disk may have cut within a character.
 pub fn decode_appended(bytes: &[u8]) -> io::Result<String> {
-    match str::from_utf8(bytes) {
-        Err(error) if error.error_len().is_none() => decode(&bytes[..error.valid_up_to()]),
-        _ => decode(bytes),
-    }
+    let whole = match str::from_utf8(bytes) {
+        Err(error) if error.error_len().is_none() => &bytes[..error.valid_up_to()],
+        _ => bytes,
+    };
+    decode_or_advise(
+        whole,
+        "save it again as UTF-8, which in Excel is the format \"CSV UTF-8\"",
+    )
 }
 
 /// Replaces the bare carriage returns with which old spreadsheets on macOS end their lines.

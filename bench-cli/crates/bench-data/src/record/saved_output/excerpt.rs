@@ -52,8 +52,11 @@ fn group<'a>(fragments: &'a [Fragment<'a>]) -> Vec<Group<'a>> {
             && start >= end
         {
             end = start + length_of_result(&fragments[start..]);
-            let before = usize::from(start > 0 && lacks_figures(start - 1));
-            let after = usize::from(lacks_figures(end));
+            let before = (0..start)
+                .rev()
+                .take_while(|&index| lacks_figures(index))
+                .count();
+            let after = (end..).take_while(|&index| lacks_figures(index)).count();
             groups.push(Group {
                 line,
                 own: &fragments[start..end],
@@ -103,15 +106,16 @@ impl Group<'_> {
             validity: verdict.unwrap_or(Validity::Unknown),
             ..metrics
         };
-        Ok(match verdict {
-            Some(_) => Excerpt {
-                content: Content::Results(metrics),
-                warning: None,
+        let nearby = self.nearby_verdict().filter(|_| verdict.is_none());
+        // A pass needs certainty, but a failure does not.
+        let may_have_failed = nearby.is_some_and(|(verdict, _)| verdict != Validity::Valid);
+        Ok(Excerpt {
+            content: if verdict.is_some() || may_have_failed {
+                Content::Results(metrics)
+            } else {
+                Content::WithoutVerdict(metrics)
             },
-            None => Excerpt {
-                content: Content::WithoutVerdict(metrics),
-                warning: self.doubt(),
-            },
+            warning: nearby.map(|nearby| self.describe_doubt(nearby)),
         })
     }
 
@@ -144,21 +148,28 @@ impl Group<'_> {
         }
     }
 
-    fn doubt(&self) -> Option<String> {
-        let (verdict, verdict_line) = self
+    /// Returns a verdict that may belong to these figures, with its line. A failure comes first.
+    fn nearby_verdict(&self) -> Option<(Validity, usize)> {
+        let verdicts = self
             .surroundings
             .iter()
-            .rev()
-            .find_map(|fragment| fragment.verdict)?;
-        let nearby = match verdict {
-            Validity::Valid => "one",
-            Validity::Invalid | Validity::Unknown => "failure",
+            .filter_map(|fragment| fragment.verdict);
+        verdicts.max_by_key(|(verdict, _)| *verdict != Validity::Valid)
+    }
+
+    fn describe_doubt(&self, (verdict, verdict_line): (Validity, usize)) -> String {
+        let doubt = match verdict {
+            Validity::Valid => format!(
+                "have no verdict, since the one at line {verdict_line} may be of another run"
+            ),
+            Validity::Invalid | Validity::Unknown => {
+                format!("are not fitted, since the failure at line {verdict_line} may be theirs")
+            }
         };
-        Some(format!(
-            "the figures at line {} have no verdict, since the {nearby} at line {verdict_line} may be of another run; \
-             paste a run's figures and its verdict as one block",
+        format!(
+            "the figures at line {} {doubt}; paste a run's figures and its verdict as one block",
             self.line
-        ))
+        )
     }
 
     fn ensure_unambiguous(&self, metrics: &Metrics, result_count: usize) -> anyhow::Result<()> {

@@ -134,7 +134,10 @@ fn figures_never_get_the_verdict_of_another_output() {
         (format!("{good}{figures}"), None),
         (format!("{figures}```\n```\n{good}"), None),
         (format!("{figures}With retries:\n{good}"), None),
-        (format!("{figures}Without retries:\n{failure}"), None),
+        (
+            format!("{figures}Without retries:\n{failure}"),
+            Some(Validity::Unknown),
+        ),
         (
             format!("{SERVERS}After the repair:\n{LATENCIES}{good}"),
             None,

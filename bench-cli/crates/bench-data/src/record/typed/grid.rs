@@ -116,29 +116,17 @@ impl Delimiter {
                     .collect()
             }
             Delimiter::Csv(byte) => {
-                let mut reader = csv::ReaderBuilder::new();
-                reader.delimiter(byte).has_headers(false).flexible(true);
-                let records = reader
-                    .from_reader(text.as_bytes())
-                    .into_records()
-                    .map_while(Result::ok);
-                let numbered = |fields: csv::StringRecord| {
-                    // The position includes the blank lines before the record.
-                    let (line, start) = fields
-                        .position()
-                        .map_or((1, 0), |at| (at.line(), at.byte()));
-                    let rest = text.as_bytes().get(start as usize..).unwrap_or_default();
-                    let blank = rest.iter().take_while(|&&byte| byte == b'\n').count();
+                let numbered = |(line, fields): (usize, csv::StringRecord)| {
                     // In a table that is aligned with spaces, a comma is a part of a number.
                     let first = fields.get(0).unwrap_or_default().trim();
                     let is_aligned =
                         first.contains("  ") && first.ends_with(|c: char| c.is_ascii_digit());
                     Row::new(
-                        line as usize + blank,
+                        line,
                         fields.iter().take(if is_aligned { 1 } else { usize::MAX }),
                     )
                 };
-                records.map(numbered).collect()
+                records(text, byte).map(numbered).collect()
             }
         };
         rows.retain(|row| row.texts().any(|cell| cell.contains(char::is_alphanumeric)));
@@ -151,6 +139,39 @@ impl Delimiter {
         }
         rows
     }
+
+    /// Returns the line of a quote that makes rows of figures a part of its cell. A remark may well have several lines.
+    pub(super) fn unclosed_quote(self, text: &str) -> Option<usize> {
+        let Delimiter::Csv(byte) = self else {
+            return None;
+        };
+        let is_row = |line: &str| {
+            let row = Row::new(0, line.split(char::from(byte)));
+            let is_numbered = row.cells.len() > 1 && Quantity::parse(row.cell(0)).is_some();
+            is_numbered || row.numbers() > 1
+        };
+        let has_rows = |cell: &str| cell.lines().skip(1).any(is_row);
+        records(text, byte).find_map(|(line, fields)| fields.iter().any(has_rows).then_some(line))
+    }
+}
+
+/// Iterates over the records of CSV, each with its first line.
+fn records(text: &str, delimiter: u8) -> impl Iterator<Item = (usize, csv::StringRecord)> {
+    let mut reader = csv::ReaderBuilder::new();
+    reader
+        .delimiter(delimiter)
+        .has_headers(false)
+        .flexible(true);
+    let records = reader.from_reader(text.as_bytes()).into_records();
+    records.map_while(Result::ok).map(|fields| {
+        // The position includes the blank lines before the record.
+        let (line, start) = fields
+            .position()
+            .map_or((1, 0), |at| (at.line(), at.byte()));
+        let rest = text.as_bytes().get(start as usize..).unwrap_or_default();
+        let blank = rest.iter().take_while(|&&byte| byte == b'\n').count();
+        (line as usize + blank, fields)
+    })
 }
 
 /// Removes Markdown's emphasis, quotes and surplus white space.

@@ -92,7 +92,7 @@ pub fn parse(text: &str, name: &Path) -> anyhow::Result<TypedTable> {
     let text = console::strip_ansi_codes(text);
     let (text, withdrawn) = withdrawn::remove(&text.chars().map(halfwidth).collect::<String>());
     let (text, long_lines) = without_long_lines(&pasted::remove(&text));
-    let Some((tables, main)) = tables::find(&text) else {
+    let Some((tables, main)) = tables::find(&text)? else {
         let left_out = long_lines.first().map(|line| format!("\nleft out: {line}"));
         bail!(
             "no header line found above a row of numbers; begin with a line such as: timeout (ms),msgs/op,median,max{}",
@@ -161,9 +161,13 @@ pub fn has_saved_output(path: &Path) -> bool {
 
 /// Returns whether the file at `path` has a table with several known headings, even one that [`read`] refuses.
 pub fn has_known_headings(path: &Path) -> bool {
-    saved_text(path)
-        .and_then(|text| tables::find(&without_long_lines(&pasted::remove(&text)).0))
-        .is_some_and(|(tables, main)| tables[main].header.known_headings() > 1)
+    let found =
+        saved_text(path).map(|text| tables::find(&without_long_lines(&pasted::remove(&text)).0));
+    match found {
+        Some(Ok(Some((tables, main)))) => tables[main].header.known_headings() > 1,
+        Some(Err(_)) => true,
+        Some(Ok(None)) | None => false,
+    }
 }
 
 /// Empties the lines that are too long for a row, and names them. All lines keep their numbers.

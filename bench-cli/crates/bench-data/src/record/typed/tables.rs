@@ -218,7 +218,10 @@ fn split(rows: &[Row], delimiter: Delimiter) -> Vec<Table> {
 }
 
 /// Returns the tables of `text`, and the index of the one that most looks like results.
-pub(super) fn find(text: &str) -> Option<(Vec<Table>, usize)> {
+///
+/// # Errors
+/// If a quote hides rows.
+pub(super) fn find(text: &str) -> anyhow::Result<Option<(Vec<Table>, usize)>> {
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
     let best = |delimiter: Delimiter| {
         let tables = split(&delimiter.rows(&text), delimiter);
@@ -239,12 +242,21 @@ pub(super) fn find(text: &str) -> Option<(Vec<Table>, usize)> {
             ))
         };
         let rank = tables.iter().enumerate().filter_map(rank).max()?;
-        Some((rank, tables))
+        Some((rank, tables, delimiter))
     };
     let found = Delimiter::ALL
         .into_iter()
         .rev()
         .filter_map(best)
-        .max_by_key(|(rank, _)| *rank);
-    found.map(|((.., Reverse(index)), tables)| (tables, index))
+        .max_by_key(|(rank, ..)| *rank);
+
+    let mut possible = Delimiter::ALL
+        .into_iter()
+        .filter(|one| found.as_ref().is_none_or(|(.., chosen)| one == chosen));
+    if let Some(line) = possible.find_map(|delimiter| delimiter.unclosed_quote(&text)) {
+        anyhow::bail!(
+            "a quote in line {line} is not closed, so the rows below it are one cell; close or remove it"
+        );
+    }
+    Ok(found.map(|((.., Reverse(index)), tables, _)| (tables, index)))
 }

@@ -376,3 +376,26 @@ fn series_side_by_side_give_the_records_of_series_below_each_other() {
         ["tree", "tree", "hub", "hub"]
     );
 }
+
+#[test]
+fn a_quote_that_swallows_rows_is_refused_with_its_line() {
+    let table = |first: &str, second: &str| {
+        let text = format!(
+            "timeout,median,max,note\n200,90,300,ok\n400,200,500,{first}\n600,300,9000,{second}\n800,400,900,ok\n"
+        );
+        parse(&text, Path::new("table.csv")).map(|table| table.records.len())
+    };
+    for (first, second) in [("\"slow", "ok"), ("\"", "\""), ("\"a", "\"b\"")] {
+        let error = table(first, second).unwrap_err().to_string();
+        assert!(
+            error.starts_with("a quote in line 3 is not closed"),
+            "{error}"
+        );
+    }
+    for (first, second) in [
+        ("\"two lines,\nas Excel saves them\"", "ok"),
+        ("a 5\" disk", "\"a, b\""),
+    ] {
+        assert_eq!(table(first, second).unwrap(), 4, "{first}");
+    }
+}
