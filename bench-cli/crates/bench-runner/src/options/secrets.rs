@@ -11,7 +11,15 @@ use anyhow::Context as _;
 /// Stands for the value of a secret. A command that has it takes the value from its own environment.
 pub const HIDDEN: &str = "***";
 
-const ENDINGS: [&str; 4] = ["TOKEN", "SECRET", "PASSWORD", "API_KEY"];
+const ENDINGS: [&str; 7] = [
+    "TOKEN",
+    "SECRET",
+    "PASSWORD",
+    "API_KEY",
+    "APIKEY",
+    "ACCESS_KEY",
+    "PRIVATE_KEY",
+];
 /// Shorter values occur in messages by chance.
 const MIN_LENGTH_TO_HIDE_IN_TEXT: usize = 6;
 
@@ -21,7 +29,8 @@ fn values() -> MutexGuard<'static, BTreeMap<String, String>> {
     VALUES.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Returns whether `value` must be hidden. A placeholder alone, as in `FIRST_TOKEN={k}`, tells nothing.
+/// Returns whether `value` must be hidden. A placeholder alone, as in `FIRST_TOKEN={k}`, tells nothing, and
+/// a number of under four digits is a setting.
 fn is_secret(name: &str, value: &str) -> bool {
     let is_placeholder = (value
         .strip_prefix('{')
@@ -30,8 +39,9 @@ fn is_secret(name: &str, value: &str) -> bool {
         name.chars()
             .all(|letter| letter.is_alphanumeric() || letter == '_')
     });
+    let is_small_number = value.len() < 4 && value.bytes().all(|byte| byte.is_ascii_digit());
     let name = name.to_ascii_uppercase();
-    ENDINGS.iter().any(|ending| name.ends_with(ending)) && !value.is_empty() && !is_placeholder
+    ENDINGS.iter().any(|ending| name.ends_with(ending)) && !is_small_number && !is_placeholder
 }
 
 /// Returns what to store and to print as the value of the variable `name`.
@@ -173,5 +183,28 @@ mod tests {
             hidden_in(line.split(' ').map(str::to_owned).collect()).join(" "),
             "sweep --node-env A_TOKEN=*** --node-env=B_TOKEN=*** --node-env K=1 --build C_TOKEN=v"
         );
+    }
+
+    #[test]
+    fn keys_are_secrets_and_small_numbers_are_not() {
+        for name in [
+            "AWS_SECRET_ACCESS_KEY",
+            "ssh_private_key",
+            "OPENAI_APIKEY",
+            "PIN_TOKEN",
+        ] {
+            assert_eq!(
+                [shown(name, "4711"), shown(name, "a1")],
+                [HIDDEN; 2],
+                "{name}"
+            );
+        }
+        for (name, value) in [
+            ("HOLD_TOKEN", "4"),
+            ("HOLD_TOKEN", "999"),
+            ("SORT_KEY", "arrival"),
+        ] {
+            assert_eq!(shown(name, value), value);
+        }
     }
 }
