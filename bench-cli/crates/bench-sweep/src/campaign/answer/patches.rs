@@ -74,9 +74,11 @@ fn unified_diff(files: &[ChangedFile<'_>], base: &Path) -> std::io::Result<Vec<u
     let mut patch = Vec::new();
     for ChangedFile { path, old, new } in files {
         patch.extend(header(&relative(path, base), &path_in_repository(base)).bytes());
-        similar::TextDiff::from_lines(*old, &new[..])
-            .unified_diff()
-            .to_writer(&mut patch)?;
+        let diff = similar::TextDiff::from_lines(*old, &new[..]);
+        // Only a single hunk is written as it is. A whole diff would replace what is not UTF-8.
+        for hunk in diff.unified_diff().iter_hunks() {
+            hunk.to_writer(&mut patch)?;
+        }
     }
     Ok(patch)
 }
@@ -130,5 +132,16 @@ mod tests {
             "diff --git a/b/main.py b/b/main.py"
         );
         assert_eq!(first_line("main.py", "app").unwrap(), "--- a/main.py");
+    }
+
+    #[test]
+    fn a_patch_keeps_the_bytes_of_latin_1() {
+        let file = ChangedFile {
+            path: Path::new("/none/node.py"),
+            old: b"# caf\xe9\nMS = 1\n",
+            new: b"# caf\xe9\nMS = 2\n".to_vec(),
+        };
+        let patch = unified_diff(&[file], Path::new("/none")).unwrap();
+        assert!(patch.ends_with(b"@@ -1,2 +1,2 @@\n # caf\xe9\n-MS = 1\n+MS = 2\n"));
     }
 }
