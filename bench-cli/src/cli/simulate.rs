@@ -18,6 +18,7 @@ use bench_runner::options::size_limits::{ensure_size_can_run, ensure_strategy_ca
 use bench_runner::options::usage::UsageError;
 use bench_runner::output::wrap;
 use bench_runner::page::{FILE, Highlights, RunPage, Traffic};
+use bench_runner::store::space;
 use bench_runner::{out, outln};
 use bench_sweep::campaign::bundled_soak::{Case, CaseFailure};
 use bench_sweep::campaign::sweep::CSV_FILE;
@@ -107,6 +108,9 @@ pub fn run(args: &SimulateArgs) -> anyhow::Result<ExitCode> {
     }
     args.out.as_deref().map_or(Ok(()), ensure_no_member)?;
     let case = args.case()?;
+    if let Some(out) = &args.out {
+        space::ensure_room(space::estimated_size(&case.settings, None), out)?;
+    }
     no_effect::of_settings(&args.settings, std::slice::from_ref(&case.settings));
     anyhow::ensure!(
         !case.settings.nemesis.faults.has_power_loss(),

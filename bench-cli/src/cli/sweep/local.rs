@@ -159,6 +159,10 @@ impl LocalSweep {
         let flags = resolve_flags(args, &resumed)?;
         let inheritance = flags.inheritance.clone();
         let mut spec = complete_spec(args, &flags, dropped.as_ref(), &output)?;
+        if resumed.description().is_none() {
+            // The first runs of a search are short, and would fit.
+            sweep::ensure_room(&spec, &output.directory)?;
+        }
         let (mut options, engine_reason) = prepare_node(args, flags, &mut spec, &output)?;
 
         if !args.dry_run {

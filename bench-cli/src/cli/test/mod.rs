@@ -49,6 +49,7 @@ pub fn main(arguments: impl Iterator<Item = OsString>) -> ExitCode {
 fn prepare(arguments: &[OsString]) -> Result<(Invocation, Roster), EarlyExit> {
     let prepared = Invocation::prepare(arguments)?;
     cargo_workspace::ensure_no_member(Path::new(STORE)).map_err(anyhow::Error::from)?;
+    prepared.0.suite.ensure_room()?;
     Ok(prepared)
 }
 

@@ -104,3 +104,38 @@ fn each_command_refuses_a_run_that_is_too_large_as_a_whole() {
         }
     }
 }
+
+#[test]
+fn a_run_that_cannot_fit_on_the_disk_is_refused_and_leaves_nothing() {
+    // Its history would take 16 TB.
+    const SIZE: &str = "--node-count 3 --rate 100 --time-limit 30000";
+    let place = Place::new();
+    for command in [
+        "sweep --engine simulated --bin /bin/cat --keep failed",
+        "sweep --engine simulated --bin /bin/cat --challenge 3e --out out",
+        "simulate --out out",
+        "test -w broadcast --bin /bin/cat",
+    ] {
+        let output = bench(&place.path(""), &format!("{command} {SIZE}"));
+        let said = stderr(&output) + &stdout(&output);
+        assert!(
+            matches!(output.status.code(), Some(2 | 254)) && said.contains("TB on the disk"),
+            "{command}: {said}"
+        );
+        assert_eq!(
+            std::fs::read_dir(place.path("")).unwrap().count(),
+            0,
+            "{command}"
+        );
+    }
+
+    let without_history = bench(
+        &place.path(""),
+        &format!("sweep --engine simulated --dry-run {SIZE}"),
+    );
+    assert!(
+        without_history.status.success(),
+        "{}",
+        stderr(&without_history)
+    );
+}

@@ -61,7 +61,7 @@ fn the_nodes_of_a_sweep_with_kills_have_a_folder_for_their_data() {
 fn a_simulated_run_that_is_killed_is_undecided() {
     let place = Place::new();
     // An hour of simulated time takes far longer than the run's timeout.
-    let flags = "--engine simulated --node-count 1 --time-limit 3600 --batch-timeout 100 --runs 1 --run-timeout 0.3";
+    let flags = "--engine simulated --node-count 1 -w echo --time-limit 3600 --batch-timeout 100 --runs 1 --run-timeout 0.3";
     let node = built_node();
     for gate in ["", "--fail-if unmet --max-latency 1s"] {
         let sweep = format!("sweep {flags} {gate} --out out --bin {}", node.display());

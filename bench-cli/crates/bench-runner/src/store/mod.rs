@@ -12,6 +12,7 @@ pub mod net_journal;
 pub mod node_logs;
 pub mod recorded;
 pub(crate) mod settings;
+pub mod space;
 pub mod termination;
 pub mod verdict;
 
@@ -123,7 +124,11 @@ impl Store {
             });
         result
             .and_then(|()| fs::rename(&partial, self.file(name)))
-            .map_err(|error| with_path("write", &self.file(name), &error))
+            .map_err(|error| {
+                // It may be what has filled the disk.
+                let _ = fs::remove_file(&partial);
+                with_path("write", &self.file(name), &error)
+            })
     }
 }
 

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use bench_harness::plural::count;
 use bench_runner::parallel;
+use bench_runner::store::space::free_bytes;
 use bench_runner::system::IS_LINUX;
 
 use super::{Finding, Severity};
@@ -42,17 +43,6 @@ pub fn disk(directory: &Path, runs: usize) -> Finding {
     } else {
         Finding::fine("disk", text)
     }
-}
-
-/// Returns the free space in the file system of `directory`, which need not exist yet.
-pub(crate) fn free_bytes(directory: &Path) -> std::io::Result<u64> {
-    let directory = std::path::absolute(directory).unwrap_or_else(|_| directory.to_owned());
-    let existing = directory
-        .ancestors()
-        .find(|folder| folder.exists())
-        .unwrap_or(Path::new("/"));
-    let stat = rustix::fs::statvfs(existing)?;
-    Ok(stat.f_bavail.saturating_mul(stat.f_frsize))
 }
 
 /// Returns whether the file system of `directory` lacks space for even the shortest run.

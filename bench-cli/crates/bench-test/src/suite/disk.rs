@@ -3,13 +3,13 @@
 use std::path::Path;
 
 use bench_harness::plural::count;
-use bench_harness::settings::Settings;
+use bench_runner::options::usage::UsageError;
+use bench_runner::store::space::{ensure_room, estimated_size, free_bytes};
 use bench_runner::{errln, listing};
 use clap::ValueEnum;
 use indicatif::DecimalBytes;
-use rustix::fs::statvfs;
 
-use super::{TestSuite, Verdict};
+use super::{TestCase, TestSuite, Verdict};
 
 /// The runs whose folders stay in the store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -27,6 +27,17 @@ impl Keep {
             // Keep an interrupted run's files, because the caller still has to check its history.
             Keep::None => verdict == Verdict::Interrupted,
         }
+    }
+}
+
+impl TestSuite {
+    /// Fails if a single run cannot fit on the disk. A plan lists its own operations, which are few.
+    pub fn ensure_room(&self) -> Result<(), UsageError> {
+        let mut cases = self.cases.iter().filter(|case| case.plan.is_none());
+        cases.try_for_each(|TestCase { config, .. }| {
+            let size = estimated_size(&config.settings, config.max_operations);
+            ensure_room(size, &config.directory.join("store"))
+        })
     }
 }
 
@@ -51,9 +62,7 @@ impl DiskWatch {
             return;
         }
         let (case, later) = (&suite.cases[index], &suite.cases[index + 1..]);
-        let Ok(disk) = statvfs(case.config.directory.join("store"))
-            .or_else(|_| statvfs(&case.config.directory))
-        else {
+        let Ok(free) = free_bytes(&case.config.directory.join("store")) else {
             return;
         };
         let size = last.map_or_else(
@@ -69,11 +78,7 @@ impl DiskWatch {
         let runs: Vec<_> = std::iter::once((case.count - done, size))
             .chain(later)
             .collect();
-        if let Some(warning) = shortage(
-            &runs,
-            suite.keep,
-            disk.f_bavail.saturating_mul(disk.f_frsize),
-        ) {
+        if let Some(warning) = shortage(&runs, suite.keep, free) {
             errln!("warning: {warning}");
             self.has_warned = true;
         }
@@ -112,29 +117,8 @@ fn shortage(runs: &[(u64, u64)], keep: Keep, free: u64) -> Option<String> {
     })
 }
 
-/// Estimates the size of a run's folder in bytes. The constants were measured on the echo, broadcast and
-/// kafka workloads.
-fn estimated_size(settings: &Settings, max_operations: Option<u64>) -> u64 {
-    const BYTES_PER_RUN: f64 = 150e3;
-    const BYTES_PER_OPERATION: f64 = 600.0;
-
-    let operations = settings.rate * settings.time_limit.as_secs_f64();
-    let operations = max_operations.map_or(operations, |max| operations.min(max as f64));
-    // In a set workload, half of the operations are reads. On average, a read lists half of all values, and
-    // it is written to two history files.
-    let values = if settings.workload.is_set() {
-        operations / 2.0
-    } else {
-        0.0
-    };
-    let reads = values * values * (values.max(1.0).log10() + 1.0);
-    (BYTES_PER_RUN + BYTES_PER_OPERATION * operations + reads) as u64
-}
-
 #[cfg(test)]
 mod tests {
-    use bench_runner::challenge::maelstrom_defaults;
-
     use super::*;
 
     #[test]
@@ -153,23 +137,5 @@ mod tests {
                 .expect("a warning")
                 .contains("--time-limit")
         );
-    }
-
-    #[test]
-    fn estimates_are_near_measured_sizes() {
-        for (workload, measured) in [("echo", 600e3), ("broadcast", 1410e3), ("kafka", 970e3)] {
-            let (workload, time_limit) =
-                (workload.parse().unwrap(), std::time::Duration::from_secs(5));
-            let settings = Settings {
-                workload,
-                rate: 200.0,
-                time_limit,
-                ..maelstrom_defaults()
-            };
-            assert!(
-                (0.7..1.4).contains(&(estimated_size(&settings, None) as f64 / measured)),
-                "{workload}"
-            );
-        }
     }
 }

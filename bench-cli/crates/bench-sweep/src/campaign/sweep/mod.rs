@@ -39,7 +39,7 @@ pub use self::options::{Existing, Keep, MeasuredJobs, Options};
 pub use self::pending_runs::pending_runs;
 use self::scheduler::Job;
 pub use self::scheduler::{Jobs, Pace};
-pub use self::space::{disk_warning, size_note};
+pub use self::space::{disk_warning, ensure_room, size_note};
 pub use self::stopping::{EarlyStop, IgnoredParameter, Watch};
 pub(crate) use self::stopping::{Mismatch, Script};
 use self::wave_folders::{FolderRuns, Preflight, Role, WaveFolders};

@@ -1,13 +1,15 @@
 //! Estimates the disk space of a sweep's runs.
 
+use std::path::Path;
+
 use bench_data::record::RunRecord;
-use bench_data::spec::RunSpec;
+use bench_data::spec::{RunSpec, SweepSpec};
 use bench_harness::plural::count;
 use bench_runner::listing::size_of;
+use bench_runner::store::space;
 
 use super::{Keep, Options};
 use crate::engine::Backend;
-use crate::preflight::machine;
 use crate::store::versions::History;
 
 /// Names the size of a sweep's folder and the flag that keeps less, if the files of its runs are large.
@@ -51,17 +53,17 @@ fn expected_bytes(run: &RunSpec) -> u64 {
     if !matches!(run.backend(), Backend::Runner(_)) {
         return 0;
     }
-    let operations = run.settings.rate * run.settings.time_limit.as_secs_f64();
-    // Estimate how many values all reads return together. Half of the operations are reads, and the average
-    // read returns `operations / 4` values.
-    let reads = if run.settings.workload.has_stable_latencies() {
-        operations * operations / 8.0
-    } else {
-        0.0
-    };
-    let history = 500.0 * operations + (operations.max(10.0).log10() + 1.0) * reads;
-    // history.txt is about as large as history.edn, and run.html a third of that.
-    (60e3 + 2.3 * history) as u64
+    space::estimated_size(&run.settings, None)
+}
+
+/// Fails if a single run of `spec` cannot fit on the disk. Only runs in this process write no history.
+pub fn ensure_room(spec: &SweepSpec, directory: &Path) -> anyhow::Result<()> {
+    let runs = spec.outline()?;
+    let with_files = runs
+        .iter()
+        .filter(|run| run.backend() != Backend::InProcess);
+    let sizes = with_files.map(|run| space::estimated_size(&run.settings, None));
+    Ok(space::ensure_room(sizes.max().unwrap_or(0), directory)?)
 }
 
 /// Returns a warning if the files of `runs` would not fit on the disk.
@@ -75,7 +77,7 @@ pub fn disk_warning(runs: &[RunSpec], options: &Options) -> Option<String> {
 
 /// Returns a warning if the disk has no room for `needed` bytes, the total size of `runs` runs.
 pub(super) fn warning(needed: u64, runs: usize, options: &Options) -> Option<String> {
-    let free = machine::free_bytes(&options.directory).ok()?;
+    let free = space::free_bytes(&options.directory).ok()?;
     (options.keep == Keep::All && needed > free).then(|| {
         format!(
             "warning: {} would write about {} MB, but only {} MB are free for {}; add --keep failed to delete \

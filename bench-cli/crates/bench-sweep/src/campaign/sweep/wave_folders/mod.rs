@@ -152,6 +152,11 @@ impl WaveFolders {
         for run in pending.iter().flat_map(|folder| &folder.runs) {
             run.ensure_size_can_run()?;
         }
+        for PendingFolder { folder_runs, .. } in
+            pending.iter().filter(|folder| !folder.runs.is_empty())
+        {
+            super::ensure_room(&folder_runs.spec, &folder_runs.options.directory)?;
+        }
 
         for PendingFolder { folder_runs, runs } in pending {
             folder_runs.build(runs)?;
