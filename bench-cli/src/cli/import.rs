@@ -27,6 +27,7 @@ use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 
 use super::flags::cargo_workspace;
+use super::flags::challenges;
 use super::flags::display::{Extent, FormatArgs};
 use super::flags::limits::LimitArgs;
 use super::flags::runs::named_folder;
@@ -54,10 +55,10 @@ pub(super) struct ImportArgs {
     /// The batch timeout of each run, in the order of the runs; without a unit, in ms; or `none` [default: from the logged
     /// arguments of the node]
     #[arg(long, value_name = "LIST")]
-    batch_timeout: Option<String>,
+    batch_timeout: Vec<String>,
     /// Take only the runs with the settings of a challenge, such as 3e, and hold them to its limits
-    #[arg(long, value_name = "NAME", value_parser = Challenge::from_name)]
-    challenge: Option<&'static Challenge>,
+    #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = challenges::named)]
+    challenge: Vec<&'static Challenge>,
     /// Make all runs one series with this name, whatever their programs and arguments
     #[arg(long, value_name = "TEXT", allow_hyphen_values = true, value_parser = NonEmptyStringValueParser::new())]
     label: Option<String>,
@@ -89,18 +90,17 @@ impl ImportArgs {
 }
 
 pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
+    let challenge = challenges::only(&args.challenge)?;
     let out = args.folder()?;
-    let given = args
-        .batch_timeout
-        .as_deref()
-        .map(parse_timeouts)
+    let given = (!args.batch_timeout.is_empty())
+        .then(|| parse_timeouts(&args.batch_timeout.join(",")))
         .transpose()?;
     let stored = of_one_workload(import::find(&args.runs)?)?;
     ensure_outside_store(&out, &stored)?;
     let _lock = Lock::take(&out)?;
     let replaces_import = ensure_free_or_import(&out, args.names_folder())?;
     let mut found = Found::read(stored, given)?;
-    if let Some(challenge) = args.challenge {
+    if let Some(challenge) = challenge {
         found.keep_challenge(challenge)?;
     }
     found.keep_verdicts()?;
@@ -108,7 +108,7 @@ pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
     let Found {
         runs, mut records, ..
     } = found;
-    if args.batch_timeout.is_some() {
+    if !args.batch_timeout.is_empty() {
         ensure_named_order(&runs, &timeouts)?;
     }
     import::set_timeouts(&mut records, &timeouts, args.label.as_deref());
@@ -146,7 +146,7 @@ pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
         outln!("The earlier import is now {}.\n", version.display());
     }
     import::write(&out, &mut records)?;
-    let own = args.challenge.and_then(|it| {
+    let own = args.challenge.first().and_then(|it| {
         Limits::challenges()
             .iter()
             .find(|&limits| limits.challenge == Some(it.name))
@@ -259,10 +259,10 @@ impl Found {
             .zip(&self.records)
             .filter(|(_, record)| !has_verdict(record))
         {
+            let reason = || format!("{}: {}", run.path.display(), record.measured.reason);
             errln!(
-                "left out, without a verdict: {}: {}",
-                run.path.display(),
-                record.measured.reason
+                "left out, without a verdict: {}",
+                run.warning().unwrap_or_else(reason)
             );
         }
         self.retain(has_verdict);
@@ -309,6 +309,7 @@ impl Found {
             listing(runs, records),
             command(&args.runs, &args.folder()?),
             args.challenge
+                .first()
                 .map(|challenge| format!(" --challenge {}", challenge.name))
                 .unwrap_or_default(),
             (1..=runs.len())
@@ -333,7 +334,7 @@ fn is_of(challenge: &Challenge, record: &RunRecord) -> bool {
 
 /// Offers `--challenge` if only some of the runs have the settings of 3d and 3e.
 fn offer_challenge(args: &ImportArgs, records: &[RunRecord]) -> Option<String> {
-    let challenge = Challenge::find("3e").filter(|_| args.challenge.is_none())?;
+    let challenge = Challenge::find("3e").filter(|_| args.challenge.is_empty())?;
     let own = records
         .iter()
         .filter(|record| is_of(challenge, record))

@@ -29,33 +29,7 @@ pub(super) fn arguments() -> Vec<OsString> {
     if let Some(index) = bare_source(&words) {
         words.insert(index, "--source".into());
     }
-    with_joined_challenges(words)
-}
-
-/// Joins repeated `--challenge` flags into one list, so that each challenge is checked.
-fn with_joined_challenges(words: Vec<OsString>) -> Vec<OsString> {
-    let mut joined: Vec<OsString> = Vec::new();
-    let mut list: Option<usize> = None;
-    let mut rest = words.into_iter();
-    while let Some(word) = rest.next() {
-        let name = match word.to_str() {
-            Some("--challenge") => rest.next(),
-            text => text
-                .and_then(|text| text.strip_prefix("--challenge="))
-                .map(OsString::from),
-        };
-        match (name, list) {
-            (Some(name), Some(index)) if joined[index] == name => {}
-            (Some(name), Some(index)) => joined[index].extend([",".into(), name]),
-            (Some(name), None) => {
-                joined.extend(["--challenge".into(), name]);
-                list = Some(joined.len() - 1);
-            }
-            (None, _) if word == "--" => joined.extend([word].into_iter().chain(&mut rest)),
-            (None, _) => joined.push(word),
-        }
-    }
-    joined
+    words
 }
 
 /// Replaces the `error` of `sweep FOLDER` if that folder is no source to build, but a stored sweep.
@@ -284,28 +258,6 @@ mod tests {
     use anyhow::Context as _;
 
     use super::*;
-
-    #[test]
-    fn repeated_challenges_add_up() {
-        for (typed, meant) in [
-            (
-                "sweep --challenge 3d -q --challenge=3e",
-                "sweep --challenge 3d,3e -q",
-            ),
-            (
-                "test --challenge 1 -- --challenge 2",
-                "test --challenge 1 -- --challenge 2",
-            ),
-            (
-                "check --challenge 3e --challenge 3e",
-                "check --challenge 3e",
-            ),
-            ("test --challenge", "test --challenge"),
-        ] {
-            let joined = with_joined_challenges(typed.split(' ').map(OsString::from).collect());
-            assert_eq!(joined, Vec::from_iter(meant.split(' ')));
-        }
-    }
 
     #[test]
     fn flags_with_a_wrong_dash_are_recognised() {

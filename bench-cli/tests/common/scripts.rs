@@ -29,6 +29,12 @@ pub fn write_node_with_timeout(path: &Path, lines: &str) {
     write_shell_node(path, lines, &super::built_node(), arguments);
 }
 
+/// Writes a script that runs `batching.py` with a timeout of `ms`, whatever the sweep asks for.
+pub fn write_deaf_node(path: &Path, ms: u64) {
+    let node = super::example_node("batching.py");
+    write_shell_node(path, &format!("export BATCH_TIMEOUT_MS={ms}"), &node, "");
+}
+
 /// Copies `node.py`, which misbehaves as the name of its file says.
 pub fn copy_misbehaving_node(path: &Path) {
     copy_program(&fixture_node("node.py"), path);

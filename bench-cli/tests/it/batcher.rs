@@ -140,7 +140,7 @@ fn slow_a_node_that_needs_fewer_messages_gets_a_forecast_that_passes_no_gate() {
     );
     says(
         &place,
-        &format!("{sweep} --force --batch-timeout none"),
+        &(sweep.replace("200,300", "none") + " --force"),
         3,
         "sweep --spec out --batcher",
     );

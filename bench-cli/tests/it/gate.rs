@@ -229,7 +229,7 @@ fn slow_the_workflow_of_the_manual_passes_a_harmless_commit_and_stops_bad_ones()
         (
             "WAIT_MS=$((0xc9))",
             [4, 4],
-            "**undecided: change is unfinished: ",
+            "**undecided: the batch timeout has no effect in change, ",
         ),
     ] {
         edit_node(lines);

@@ -461,11 +461,9 @@ fn slow_a_node_that_ignores_the_timeout_gets_no_recommendation() {
     }
     let place = common::Place::new();
     let tune = "tune --engine simulated --seed 1 --node-count 2 --time-limit 3 --recovery 2 --jobs 1 --out out \
-                --batch-timeout 50,100,800 --node-env BATCH_TIMEOUT_MS=200 --bin";
-    let output = bench(
-        place.0.path(),
-        &format!("{tune} {}", common::example_node("batching.py").display()),
-    );
+                --batch-timeout 50,100,800 --bin ./deaf";
+    common::scripts::write_deaf_node(&place.path("deaf"), 200);
+    let output = bench(place.0.path(), tune);
     let said = common::stderr(&output);
     assert_eq!(output.status.code(), Some(1), "{said}");
     assert!(

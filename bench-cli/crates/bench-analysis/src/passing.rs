@@ -37,8 +37,8 @@ pub enum ConfigurationVerdict {
     WithinSoFar,
     /// No run counts: there is none, or the runner failed, or a busy machine can explain each miss.
     NoEvidence,
-    /// The user's script for Maelstrom has not passed a parameter on, so the figures are those of other values.
-    LostParameter,
+    /// A swept parameter has no effect, or has not reached the node, so the figures are those of other values.
+    NoEffect,
     /// The runs are within the limits only by luck, since a shorter timeout has had a [`Delay`](super::proof::Delay).
     BeyondDelay,
     /// The runs are within the limits, but serve clients clearly less than the code as it is written.
@@ -180,7 +180,7 @@ impl ConfigurationVerdict {
     pub(crate) fn lacks_evidence(self) -> bool {
         matches!(
             self,
-            ConfigurationVerdict::NoEvidence | ConfigurationVerdict::LostParameter
+            ConfigurationVerdict::NoEvidence | ConfigurationVerdict::NoEffect
         )
     }
 
@@ -203,7 +203,7 @@ impl ConfigurationVerdict {
             ConfigurationVerdict::Passed => Verdict::Pass,
             ConfigurationVerdict::WithinSoFar
             | ConfigurationVerdict::NoEvidence
-            | ConfigurationVerdict::LostParameter
+            | ConfigurationVerdict::NoEffect
             | ConfigurationVerdict::BeyondDelay
             | ConfigurationVerdict::ServesLess
             | ConfigurationVerdict::Mixed

@@ -30,6 +30,7 @@ use clap::Args;
 
 use self::figures::Stored;
 pub(super) use self::figures::figures;
+use super::flags::challenges;
 
 /// Check a recorded history, and explain what went wrong
 ///
@@ -46,8 +47,8 @@ pub(super) struct CheckCommand {
     #[command(flatten)]
     args: CheckArgs,
     /// Hold a stored run to the settings and limits of a challenge, such as 3e
-    #[arg(long, value_name = "NAME", value_parser = Challenge::from_name)]
-    challenge: Option<&'static Challenge>,
+    #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = challenges::named)]
+    challenge: Vec<&'static Challenge>,
 }
 
 /// The history, and how to check it.
@@ -66,7 +67,7 @@ pub struct CheckArgs {
     /// Consistency models to check, such as serializable; separate several by commas [default: those of
     /// the run, else strict-serializable]
     #[arg(long, value_name = "MODELS")]
-    pub consistency_models: Option<ConsistencyModels>,
+    pub consistency_models: Vec<ConsistencyModels>,
     /// Write a web page that explains the anomalies
     #[arg(long, value_name = "FILE")]
     pub page: Option<PathBuf>,
@@ -79,7 +80,7 @@ pub struct CheckArgs {
 pub fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
     CheckCommand {
         args: args.clone(),
-        challenge: None,
+        challenge: Vec::new(),
     }
     .run()
 }
@@ -98,19 +99,20 @@ impl CheckCommand {
             let text = terminal::with_unicode_escapes(&results.pretty()) + "\n";
             terminal::write_to_stdout(text.as_bytes()).context("cannot print the results")
         };
+        let challenge = challenges::only(&self.challenge)?;
         let stored = Stored::read(&self.args.history);
         let status = match stored.as_ref().and_then(Stored::validity_without_history) {
-            Some(validity) if self.challenge.is_some() => {
+            Some(validity) if challenge.is_some() => {
                 errln!(
                     "Note: the run has no history.edn, so the verdict is that of its results.edn."
                 );
                 validity.exit_status()
             }
-            _ => check(&self.args, self.challenge.is_some(), print)?,
+            _ => check(&self.args, challenge.is_some(), print)?,
         };
         Ok(ExitCode::from(figures::report(
             stored.as_ref(),
-            self.challenge,
+            challenge,
             status,
         )))
     }
@@ -144,7 +146,8 @@ pub(super) fn check(
         node_count: run.history.nodes().len().max(1),
         concurrency: run.flag("concurrency").unwrap_or(defaults.concurrency),
         availability: args.availability.or_else(|| run.flag("availability")),
-        consistency_models: (args.consistency_models.clone())
+        consistency_models: (args.consistency_models.iter().cloned())
+            .reduce(ConsistencyModels::and)
             .or_else(|| run.flag("consistency-models"))
             .unwrap_or_default(),
         ..defaults
@@ -199,7 +202,7 @@ pub(super) fn check(
         return Ok(Validity::Invalid.exit_status());
     }
     let anomalies = early_end::anomalies(history, &report, journal);
-    let is_as_run = args.availability.is_none() && args.consistency_models.is_none();
+    let is_as_run = args.availability.is_none() && args.consistency_models.is_empty();
     let findings = Findings::read(&run.folder)
         .filter(|_| is_as_run)
         .unwrap_or_else(|| {

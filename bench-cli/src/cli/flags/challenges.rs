@@ -9,9 +9,10 @@ use bench_runner::options::usage::UsageError;
 use bench_runner::options::value_list::ValueList;
 
 /// Returns the sweep description with the settings and limits of a challenge, or of several with equal settings.
-pub(crate) fn description(names: &str) -> Result<SpecFile, UsageError> {
-    let challenges = Challenge::from_names(names)?;
-    let first = challenges[0];
+pub(crate) fn description(challenges: &[&Challenge]) -> Result<SpecFile, UsageError> {
+    let Some(first) = challenges.first() else {
+        return Ok(SpecFile::default());
+    };
     if let Some(other) = challenges
         .iter()
         .find(|other| settings(other) != settings(first))
@@ -43,14 +44,20 @@ fn settings(challenge: &Challenge) -> BTreeMap<String, ValueList> {
         .collect()
 }
 
-/// Returns the challenges in `names`, in the order of the series.
-pub(crate) fn sorted(names: &str) -> Vec<String> {
-    let mut names: Vec<String> = names
-        .split(',')
-        .map(|name| name.trim().to_lowercase())
-        .collect();
-    names.sort();
-    names
+/// Parses one name of a list.
+pub(crate) fn named(name: &str) -> Result<&'static Challenge, UsageError> {
+    Challenge::from_name(name.trim())
+}
+
+/// Returns the challenge of a command that takes at most one, however often that is named.
+pub(crate) fn only(named: &[&'static Challenge]) -> Result<Option<&'static Challenge>, UsageError> {
+    match named.iter().find(|other| **other != named[0]) {
+        None => Ok(named.first().copied()),
+        Some(other) => Err(UsageError::new(format!(
+            "this command takes one --challenge; run it once for {} and once for {}",
+            named[0].name, other.name
+        ))),
+    }
 }
 
 #[cfg(test)]
@@ -66,6 +73,7 @@ mod tests {
             parameters: [("rate".to_owned(), ValueList("7".to_owned()))].into(),
             ..SpecFile::default()
         };
+        let description = |name: &str| description(&[named(name)?]);
         let resolved = |name: &str| {
             let challenge = description(name).expect("a challenge");
             file.clone()

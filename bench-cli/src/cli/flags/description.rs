@@ -1,5 +1,6 @@
 //! The flags that describe a sweep. They override the `sweep.toml` given with `--spec`.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::str::FromStr as _;
 
@@ -9,10 +10,12 @@ use bench_data::spec::description::{Build, Description, SourceTable};
 use bench_data::spec::file::{
     DEFAULT_BATCH_TIMEOUTS, DEFAULT_REPETITIONS, NodeTable, SPEC_FILE, SpecFile,
 };
+use bench_data::spec::names::distinct;
 use bench_data::spec::parameter::{BATCH_TIMEOUT, STRATEGY, strategy};
 use bench_data::spec::template::{ArgsTemplate, EnvTemplate};
 use bench_data::spec::{Parameter, SweepSpec};
 use bench_harness::settings::Settings;
+use bench_runner::challenge::Challenge;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::size_limits::{MAX_RUNS, count};
 use bench_runner::options::usage::UsageError;
@@ -23,8 +26,8 @@ use bench_sweep::store::folder;
 use bench_test::flags::settings_args::SettingsArgs;
 use bench_test::flags::shared::environment_variable;
 use bench_test::flags::shared::{BatcherArgs, BuildArgs, LaunchArgs, SourceArgs};
+use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
-use clap::{ArgAction, Args};
 use node::StrategyKind;
 
 use super::display::AxisArgs;
@@ -45,12 +48,12 @@ pub struct DescriptionArgs {
     ///
     /// A challenge sets the number of nodes, the workload and the faults. These settings override --spec, and other
     /// flags override them. `sweep` also accepts 3d,3e, and then reports a result for each challenge.
-    #[arg(long, value_name = "NAME", value_parser = |name: &str| challenges::description(name).map(|file| (challenges::sorted(name), file)))]
-    challenge: Option<(Vec<String>, SpecFile)>,
+    #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = challenges::named)]
+    challenge: Vec<&'static Challenge>,
     /// Batch timeouts, such as 50,100..=400:50 or 0.5s
     #[arg(long, value_name = "LIST", value_parser = timeouts)]
     #[arg(long_help = timeouts_help(DEFAULT_BATCH_TIMEOUTS))]
-    batch_timeout: Option<ValueList>,
+    batch_timeout: Vec<ValueList>,
     /// Another parameter, such as fanout=1..=5
     ///
     /// Its values are numbers, words, durations or ranges, as in period=50ms,1s. Repeatable.
@@ -79,7 +82,7 @@ pub struct DescriptionArgs {
 #[derive(Clone, Debug, Args)]
 pub struct NodeArgs {
     /// The bundled node's strategy: hub, direct or tree
-    #[arg(long, value_name = "LIST", conflicts_with_all = ["bin", "source"], value_delimiter = ',', action = ArgAction::Set)]
+    #[arg(long, value_name = "LIST", conflicts_with_all = ["bin", "source"], value_delimiter = ',')]
     #[arg(value_parser = strategy, long_help = strategies_help("hub"))]
     strategy: Vec<StrategyKind>,
     #[command(flatten)]
@@ -289,7 +292,7 @@ impl DescriptionArgs {
         if self.node.program.clears_variables() {
             described.file.node.env.clear();
         }
-        let challenge = self.challenge.clone().unwrap_or_default().1.into();
+        let challenge = challenges::description(&self.challenge)?.into();
         let flags = self.flags(settings, limits, build)?;
         let merged = described
             .clone()
@@ -343,7 +346,7 @@ impl DescriptionArgs {
         let has_timeouts =
             of_batcher.is_some() || !spec.grid.values(&Parameter::BatchTimeout).is_empty();
         let has_listed_timeouts =
-            self.batch_timeout.is_some() || is_resumed && has_timeouts && !has_defaults;
+            self.has_timeouts() || is_resumed && has_timeouts && !has_defaults;
         let has_chosen_topology =
             settings.given.contains_key("topology") || is_resumed && !has_default_topology(spec);
 
@@ -360,11 +363,17 @@ impl DescriptionArgs {
 
     /// Returns the value of `--challenge`, or the last of several.
     pub(crate) fn challenge(&self) -> Option<&str> {
-        self.challenges().last().map(String::as_str)
+        self.challenge.iter().map(|challenge| challenge.name).max()
     }
 
-    fn challenges(&self) -> &[String] {
-        self.challenge.as_ref().map_or(&[], |(names, _)| names)
+    /// Returns the challenges in the order of the series.
+    fn challenges(&self) -> Vec<String> {
+        let names: BTreeSet<&str> = self
+            .challenge
+            .iter()
+            .map(|challenge| challenge.name)
+            .collect();
+        names.into_iter().map(str::to_owned).collect()
     }
 
     pub(crate) fn label(&self) -> Option<&str> {
@@ -372,7 +381,7 @@ impl DescriptionArgs {
     }
 
     pub(crate) fn has_timeouts(&self) -> bool {
-        self.batch_timeout.is_some()
+        !self.batch_timeout.is_empty()
     }
 
     pub(crate) fn has_strategy(&self) -> bool {
@@ -407,7 +416,6 @@ impl DescriptionArgs {
             .map(|run| run.settings)
             .collect();
         no_effect::of_settings(settings, &runs);
-        no_effect::of_environment(spec);
         if self.seed.is_some() && !spec.engine.takes_seed() && spec.grid.sample.is_none() {
             no_effect::warn("--seed", "on Maelstrom's runs, which never repeat exactly");
         }
@@ -439,13 +447,20 @@ impl DescriptionArgs {
         } = node;
 
         let mut parameters = settings.given.clone();
-        parameters.extend(param_flags.iter().cloned());
-        if let Some(timeouts) = batch_timeout {
-            parameters.insert(BATCH_TIMEOUT.to_owned(), timeouts.clone());
-        }
-        if !strategy.is_empty() {
-            let names: Vec<&str> = strategy.iter().map(|strategy| strategy.name()).collect();
-            parameters.insert(STRATEGY.to_owned(), ValueList(names.join(",")));
+        let timeouts = batch_timeout
+            .iter()
+            .map(|list| (BATCH_TIMEOUT.to_owned(), list.clone()));
+        let strategies = strategy
+            .iter()
+            .map(|one| (STRATEGY.to_owned(), ValueList(one.name().to_owned())));
+        for (name, list) in param_flags
+            .iter()
+            .cloned()
+            .chain(timeouts)
+            .chain(strategies)
+        {
+            let all = ValueList::joined(parameters.get(&name).into_iter().chain([&list]));
+            parameters.insert(name, all.unwrap_or(list));
         }
 
         let file = SpecFile {
@@ -458,7 +473,7 @@ impl DescriptionArgs {
             limits: limits.given(),
             ..SpecFile::default()
         };
-        let order = param_flags.iter().map(|(name, _)| name.clone()).collect();
+        let order = distinct(param_flags.iter().map(|(name, _)| name.clone()));
         let source = if program.source.source.is_some() {
             Some(SourceTable {
                 bin: program.bin.clone(),

@@ -3,7 +3,7 @@
 use bench_data::spec::{FitRange, Parameter, RunSpec};
 use bench_harness::results::Plots;
 use bench_runner::options::usage::UsageError;
-use clap::{ArgAction, Args, ValueEnum};
+use clap::{Args, ValueEnum};
 
 /// How a sweep's results are written.
 #[derive(Clone, Debug, Default, Args)]
@@ -13,7 +13,13 @@ pub struct FormatArgs {
     /// csv and markdown are always written, to sweep.csv and summary.md. From then on, an added file is kept up
     /// to date. github-action-benchmark reads benchmark.json as customSmallerIsBetter. With markdown, `plot` prints
     /// one narrow table and the equations instead of its summary.
-    #[arg(long, value_name = "LIST", value_enum, value_delimiter = ',', action = ArgAction::Set, hide_short_help = true)]
+    #[arg(
+        long,
+        value_name = "LIST",
+        value_enum,
+        value_delimiter = ',',
+        hide_short_help = true
+    )]
     format: Vec<ResultFormat>,
     /// Fit lines only to these batch timeouts, such as 400..800
     ///

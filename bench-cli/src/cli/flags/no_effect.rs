@@ -5,12 +5,10 @@
 use std::path::Path;
 
 use bench_data::spec::file::{NodeTable, SpecFile};
-use bench_data::spec::parameter::BATCH_TIMEOUT;
-use bench_data::spec::{Node, Parameter, SweepSpec};
+use bench_data::spec::{Node, SweepSpec};
 use bench_harness::settings::Settings;
 use bench_runner::errln;
 use bench_runner::options::setting_table::SettingDef;
-use bench_runner::options::usage::BATCH_TIMEOUT_VARIABLE;
 use bench_runner::options::{list, shell};
 use bench_test::flags::settings_args::SettingsArgs;
 
@@ -31,19 +29,6 @@ pub(crate) fn of_settings(given: &SettingsArgs, runs: &[Settings]) {
                 &format!("without {}", setting.scope.remedy()),
             );
         }
-    }
-}
-
-/// Warns if `--node-env` replaces the variable through which the node gets the swept batch timeout.
-pub(crate) fn of_environment(spec: &SweepSpec) {
-    let fixed = spec.env.iter().find(|variable| {
-        variable.name() == BATCH_TIMEOUT_VARIABLE && !variable.uses(BATCH_TIMEOUT)
-    });
-    if let Some(fixed) = fixed.filter(|_| !spec.grid.values(&Parameter::BatchTimeout).is_empty()) {
-        errln!(
-            "warning: --node-env {fixed} overrides --batch-timeout, so runs may be labelled with timeouts that \
-             the node did not get; leave it out, or add --batch-timeout none"
-        );
     }
 }
 

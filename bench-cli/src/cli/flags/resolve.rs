@@ -9,6 +9,7 @@ use bench_data::spec::parameter::BATCH_TIMEOUT;
 use bench_data::spec::{Parameter, SweepSpec};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::shell;
+use bench_runner::options::usage::ensure_one_timeout;
 use bench_runner::options::value_list::ValueList;
 use bench_source::Source;
 use bench_sweep::campaign::sweep::KeptNode;
@@ -215,6 +216,7 @@ impl Resolver<'_> {
                 .engine
                 .choose_for_folder(command.engine, stored, on_engine)?;
         if let Some(spec) = spec_on_engine(file, engine) {
+            ensure_timeouts_reach_node(&spec)?;
             self.flags.warn_of_ignored_flags(&spec, self.settings);
         }
 
@@ -243,4 +245,14 @@ fn spec_on_engine(file: &SpecFile, engine: EngineKind) -> Option<SweepSpec> {
         ..file.clone()
     };
     file.resolve(engine, 0).ok()
+}
+
+/// Fails if `--node-env` replaces the variable that alone would bring the node its batch timeouts.
+fn ensure_timeouts_reach_node(spec: &SweepSpec) -> anyhow::Result<()> {
+    if !spec.mentions(BATCH_TIMEOUT) {
+        for run in spec.outline().into_iter().flatten() {
+            ensure_one_timeout(&run.environment())?;
+        }
+    }
+    Ok(())
 }

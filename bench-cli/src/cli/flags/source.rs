@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{bail, ensure};
 use bench_analysis::plan::varies_only_timeout;
-use bench_data::spec::description::{Build, Description};
+use bench_data::spec::description::{Build, Description, OtherTimer};
 use bench_data::spec::file::{DEFAULT_BATCH_TIMEOUTS, SpecFile};
 use bench_data::spec::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT};
 use bench_data::spec::{Parameter, SweepSpec};
@@ -44,7 +44,7 @@ pub(crate) struct Given<'a> {
     /// The lists of `--param`.
     pub parameters: &'a [(String, ValueList)],
     /// The sweep measures the program of the last one.
-    pub challenges: &'a [String],
+    pub challenges: Vec<String>,
     pub has_command: bool,
     pub is_resumed: bool,
     /// Whether `--batch-timeout` is on the command line.
@@ -101,7 +101,7 @@ pub(crate) fn read(
         mode.is_quiet,
     )?;
     if recipe.bin.is_none() {
-        ensure_one_program(&path, "--challenge", given.challenges, purpose)?;
+        ensure_one_program(&path, "--challenge", &given.challenges, purpose)?;
         if given.challenges.is_empty() && !given.is_resumed {
             let limited = file
                 .limits
@@ -142,6 +142,7 @@ pub(crate) fn prepare(
 
     let mut is_resumed = given.is_resumed;
     let mut anchors = table.vary.clone();
+    let mut other_timers = table.other_timers.clone();
     if let Some(history) = given.history {
         // New code may have gained or lost a timer, so nothing that was found out about other code holds.
         let findings = history.findings_on(&mut source);
@@ -149,6 +150,7 @@ pub(crate) fn prepare(
         let findings = findings.unwrap_or_default();
         lacked_timeout = findings.batcher_timeouts.is_some();
         anchors = findings.vary;
+        other_timers = findings.other_timers;
         // A constant of `--param` stays as long as the code has it, even if its name differs from the parameter's.
         for anchor in &table.vary {
             let is_known = anchors
@@ -216,6 +218,13 @@ pub(crate) fn prepare(
         .get_or_insert_with(|| source.name().to_owned());
     if let Some(table) = &mut build.source {
         table.vary = source.anchors(&run.values());
+        if !found.other_timers.is_empty() || !given.vary.is_empty() {
+            let found = found.other_timers.into_iter();
+            other_timers = found
+                .map(|(place, code)| OtherTimer { place, code })
+                .collect();
+        }
+        table.other_timers = other_timers;
         if found.timer == Timer::None && !adds_timeout {
             let listed = file.parameters.insert(
                 BATCH_TIMEOUT.to_owned(),

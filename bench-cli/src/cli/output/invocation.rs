@@ -154,7 +154,7 @@ impl Commands {
         let mut command = typed();
         for list in &lists {
             let [flag, values] = command::parameter_flag(&list.parameter, &list.all);
-            // Of several `--param` with one name, the last counts.
+            command = command.without_parameter(list.parameter.name());
             if !matches!(list.parameter, Parameter::User(_)) {
                 command = command.without(&[&flag]);
             }

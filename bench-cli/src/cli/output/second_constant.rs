@@ -15,6 +15,9 @@ use super::invocation;
 
 const MAX_CANDIDATES: usize = 5;
 
+const FAN_OUT_WORDS: &str = "fan branch child degree arity neighb peer tree group";
+const BATCH_SIZE_WORDS: &str = "batch flush threshold pending size max limit";
+
 /// Returns nothing unless the runs have shown a [`TuningHint`].
 pub(crate) fn advice(conclusions: &Conclusions<'_>, source: &Source) -> Vec<Part> {
     let answers = conclusions.answers();
@@ -26,15 +29,16 @@ pub(crate) fn advice(conclusions: &Conclusions<'_>, source: &Source) -> Vec<Part
         return Vec::new();
     };
 
+    let (what, example, words) = match tuning_hint {
+        TuningHint::OtherTimer => return both_timers(conclusions, source),
+        TuningHint::ManyHops(_) => ("fan-out", ("fanout", 2), FAN_OUT_WORDS),
+        TuningHint::EarlyBatches => ("batch size", ("batch_size", 10), BATCH_SIZE_WORDS),
+    };
     let mut candidates = source.named_counts();
     candidates.retain(|(name, _)| matches!(Parameter::named(name), Ok(Parameter::User(_))));
-    candidates.sort_by_key(|(name, _)| rank(name, tuning_hint));
+    candidates.sort_by_key(|(name, _)| rank(name, words));
     candidates.truncate(MAX_CANDIDATES);
 
-    let (what, example) = match tuning_hint {
-        TuningHint::ManyHops(_) => ("fan-out", ("fanout", 2)),
-        TuningHint::EarlyBatches => ("batch size", ("batch_size", 10)),
-    };
     let (name, own) = candidates.first().copied().unwrap_or(example);
     let text = if candidates.is_empty() {
         format!(
@@ -54,11 +58,28 @@ pub(crate) fn advice(conclusions: &Conclusions<'_>, source: &Source) -> Vec<Part
     let nodes = answer.scenario.settings.node_count as u64;
     let values = BTreeSet::from(match tuning_hint {
         TuningHint::ManyHops(_) => [own, nodes.isqrt(), nodes - 1],
-        TuningHint::EarlyBatches => [own, own.saturating_mul(4), own.saturating_mul(40)],
+        _ => [own, own.saturating_mul(4), own.saturating_mul(40)],
     });
+    let values: Vec<String> = values.iter().map(u64::to_string).collect();
+    let flags = ["--param".to_owned(), format!("{name}={}", values.join(","))];
+    // The result becomes the next version of the sweep, if that can have versions.
+    let base = conclusions.runs().patch_base.as_ref();
+    let keeps_folder = base.is_some_and(|base| base.sweep.file_name().is_some());
+    vec![Part::Text(text), try_with(flags, keeps_folder)]
+}
+
+/// Offers to give the batch timeout's values to the other timer that matters most, too.
+fn both_timers(conclusions: &Conclusions<'_>, source: &Source) -> Vec<Part> {
+    let other = conclusions.runs().other_timers.iter().take(1);
+    let places = source.varied().into_iter().map(|vary| vary.to_string());
+    let places = places.chain(other.map(|timer| timer.place.clone()));
+    let flags = places.flat_map(|place| ["--vary".to_owned(), place]);
     vec![
-        Part::Text(text),
-        Part::Step(Step::Literal("Try", command(name, &values, conclusions))),
+        Part::Text(
+            "To search for one value for both timers, which may or may not be better:".to_owned(),
+        ),
+        // Its batch timeout means something else, so it is no version of this sweep.
+        try_with(flags, false),
     ]
 }
 
@@ -80,49 +101,25 @@ pub(crate) fn runs_for_plots(conclusions: &Conclusions<'_>, folder: &Path) -> Op
     )))
 }
 
-/// Orders the candidates by their names. That is a guess, so it excludes none of them.
-fn rank(name: &str, tuning_hint: TuningHint) -> usize {
-    let words: &[&str] = match tuning_hint {
-        TuningHint::ManyHops(_) => &[
-            "fan", "branch", "child", "degree", "arity", "neighb", "peer", "tree", "group",
-        ],
-        TuningHint::EarlyBatches => &[
-            "batch",
-            "flush",
-            "threshold",
-            "pending",
-            "size",
-            "max",
-            "limit",
-        ],
-    };
+/// Orders the candidates by the `words` in their names. That is a guess, so it excludes none of them.
+fn rank(name: &str, words: &str) -> usize {
     let name = name.to_lowercase();
-    words
-        .iter()
-        .position(|word| name.contains(word))
-        .unwrap_or(words.len())
+    let position = words.split(' ').position(|word| name.contains(word));
+    position.unwrap_or(usize::MAX)
 }
 
-/// Adds the parameter to the user's command. The result becomes the next version of the sweep, if that can have versions.
-fn command(name: &str, values: &BTreeSet<u64>, conclusions: &Conclusions<'_>) -> String {
+/// Adds `flags` to the user's command.
+fn try_with(flags: impl IntoIterator<Item = String>, keeps_folder: bool) -> Part {
     let mut command = invocation::typed().without(&[
         "--batch-timeout",
         "--answer-only",
         "--force",
         "--retry-failed",
     ]);
-    let has_own_folder = conclusions
-        .runs()
-        .patch_base
-        .as_ref()
-        .is_some_and(|base| base.sweep.file_name().is_some());
-    if !has_own_folder || command.has("--spec") {
+    if !keeps_folder || command.has("--spec") {
         command = command.without(&invocation::FOLDER_FLAGS);
     }
 
-    let values: Vec<String> = values.iter().map(u64::to_string).collect();
-    command
-        .with("--param", format!("{name}={}", values.join(",")))
-        .with_switch("--answer-only")
-        .render(Reader::User)
+    let command = command.with_flags(flags).with_switch("--answer-only");
+    Part::Step(Step::Literal("Try", command.render(Reader::User)))
 }

@@ -16,7 +16,7 @@ use bench_runner::output::sheet::Sheet;
 use bench_sweep::campaign::bundled_soak;
 use bench_sweep::campaign::bundled_soak::{Case, CaseFailure, Passed};
 use bench_test::flags::search_args::SearchArgs;
-use clap::{ArgAction, Args};
+use clap::Args;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use node::StrategyKind;
 
@@ -42,7 +42,7 @@ Exit status: 0 if all runs passed; 1 if one failed, or none can be judged; 2 if 
 4 if it is undecided; 130 if interrupted.")]
 pub struct SoakArgs {
     /// Strategies of the bundled node to choose from [default: all]
-    #[arg(long, value_name = "LIST", value_delimiter = ',', action = ArgAction::Set, value_parser = strategy)]
+    #[arg(long, value_name = "LIST", value_delimiter = ',', value_parser = strategy)]
     #[arg(conflicts_with = "program", display_order = 100)]
     strategy: Vec<StrategyKind>,
     #[command(flatten)]

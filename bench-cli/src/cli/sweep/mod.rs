@@ -114,7 +114,7 @@ pub struct SweepArgs {
     ///
     /// Their runs leave the table and the fitted lines. The sweep as it was before stays in NAME.v1, NAME.v2 and so on.
     #[arg(long, value_name = "LIST", hide_short_help = true, conflicts_with_all = ["force", "shard", "shards", "answer_only"])]
-    drop_timeout: Option<TimeoutSelection>,
+    drop_timeout: Vec<TimeoutSelection>,
     /// Replace an earlier sweep in the same folder
     ///
     /// Without this flag, the earlier sweep is resumed.

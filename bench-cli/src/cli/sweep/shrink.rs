@@ -10,7 +10,9 @@ use bench_runner::options::command_line::Reader;
 use bench_runner::options::usage::UsageError;
 use bench_sweep::campaign::sweep::{Existing, Options};
 use bench_sweep::store::folder;
-use bench_sweep::store::shrink::{DroppedTimeouts, is_selection, left_out_timeouts};
+use bench_sweep::store::shrink::{
+    DroppedTimeouts, TimeoutSelection, is_selection, left_out_timeouts,
+};
 use bench_sweep::store::versions::History;
 
 use super::{SweepArgs, versions};
@@ -21,7 +23,12 @@ pub(super) fn find_dropped(
     args: &SweepArgs,
     directory: &Path,
 ) -> anyhow::Result<Option<DroppedTimeouts>> {
-    let Some(selection) = &args.drop_timeout else {
+    let Some(selection) = &args
+        .drop_timeout
+        .iter()
+        .cloned()
+        .reduce(TimeoutSelection::and)
+    else {
         return Ok(None);
     };
 
@@ -114,7 +121,7 @@ pub(super) fn offer_to_drop(
 ) -> anyhow::Result<()> {
     let directory = &options.directory;
     let is_wanted = args.description.has_timeouts()
-        && args.drop_timeout.is_none()
+        && args.drop_timeout.is_empty()
         && !args.runs.verbosity.quiet
         && options.existing != Existing::Replace
         && options.shard.is_none();

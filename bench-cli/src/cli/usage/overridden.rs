@@ -47,7 +47,7 @@ pub(super) fn warnings(command: &Command, words: &[String]) -> Vec<String> {
     let parameters = given
         .iter()
         .filter(|flag| flag.long == "param")
-        .filter_map(|flag| flag.key.as_deref());
+        .filter_map(|flag| flag.value.split('=').next());
     let names: Vec<&str> = parameters.chain(["batch_timeout"]).collect();
     for Flag { long, value, .. } in given.iter().filter(|flag| LITERAL.contains(&flag.long)) {
         let mut all = names
@@ -82,11 +82,12 @@ impl<'a> Flag<'a> {
     fn new(arg: &'a Arg, value: &'a str) -> Flag<'a> {
         let long = arg.get_long().unwrap_or_default();
         let name = value.split('=').next().unwrap_or_default().trim();
+        let takes_list =
+            (arg.get_value_names().into_iter().flatten()).any(|name| name.ends_with("LIST"));
         let key = match long {
-            // `--param rate=5` sets the same as `--rate 5`.
-            "param" => Some(name.to_owned()),
+            // `--param batch_timeout=5` sets the same as `--batch-timeout 5`.
+            "param" if !takes_list => Some(name.to_owned()),
             "node-env" => Some(format!("${name}")),
-            "challenge" => None,
             _ => matches!(arg.get_action(), ArgAction::Set).then(|| long.replace('-', "_")),
         };
         Flag { long, value, key }
@@ -162,7 +163,7 @@ mod tests {
                 "--workload echo has no effect, since it is followed by --workload kafka",
             ),
             ("sweep --runs 2 -q --test-count 3", "--runs 2 has no effect"),
-            ("tune --param k=1 --param k=2", "--param k=1 has no effect"),
+            ("test --param k=1 --param k=2", "--param k=1 has no effect"),
             (
                 "sweep --node-env A=1 --node-env A=2",
                 "--node-env A=1 has no effect",
@@ -182,6 +183,8 @@ mod tests {
         }
         for line in [
             "sweep --rate 5 --rate=5 --fail-if a --fail-if b --param a=1 --param b=2 --node-env a=2",
+            "tune --param k=1 --param k=2 --rate 5 --rate 6 --batch-timeout 1 --batch-timeout 2",
+            "test --nemesis kill --nemesis pause --challenge 3a --challenge 3b",
             "sweep --node-args --rate --rate 5 -- --rate 6",
         ] {
             assert_eq!(warned(line), "");

@@ -427,7 +427,7 @@ fn wrong_flags_exit_with_status_2_in_every_command() {
 }
 
 #[test]
-fn the_last_of_repeated_flags_counts() {
+fn repeated_lists_add_up_and_the_last_single_value_counts() {
     let place = tempfile::tempdir().unwrap();
     let plan = |args: &str| {
         let common = ["sweep", "--engine", "simulated", "--dry-run", "--seed", "1"];
@@ -446,10 +446,25 @@ fn the_last_of_repeated_flags_counts() {
     let plain =
         plan("--batch-timeout 50,100 --node-count 5 --time-limit 2s --runs 2 --strategy tree");
     assert_eq!(plain.lines().count(), 4, "{plain}");
-    let twice = "--strategy hub --batch-timeout 800 --node-count 9 --seed 7 --runs 5";
-    let rest =
-        "--batch-timeout 50,100 --node-count 5 --time-limit 2s --runs 2 --strategy tree --seed 1";
-    assert_eq!(plan(&format!("{twice} {rest}")), plain);
+    let twice = "--batch-timeout 50 --batch-timeout 100 --node-count 5 --node-count 5 --time-limit 2s --strategy tree";
+    assert_eq!(
+        plan(&format!("--seed 7 --runs 5 {twice} --runs 2 --seed 1")),
+        plain
+    );
+    for (flag, first, second) in [
+        ("--strategy ", "hub", "tree"),
+        ("--latency ", "10", "50"),
+        ("--param rate=", "10", "50"),
+        ("--nemesis ", "partition", "pause"),
+        ("--challenge ", "3d", "3e"),
+    ] {
+        let as_list = plan(&format!("{flag}{first},{second}"));
+        assert_eq!(
+            plan(&format!("{flag}{first} {flag}{second}")),
+            as_list,
+            "{flag}"
+        );
+    }
     // --param and --node-env accumulate when they are repeated.
     let both = [
         "--engine",

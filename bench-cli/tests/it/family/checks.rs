@@ -134,10 +134,19 @@ impl Examination {
         for factor in [0.7, 1.1] {
             let condition = format!("msgs_per_op > {}", factor * most);
             let status = plain.exit_status(&condition);
-            self.expect(
-                gated.exit_status(&condition) == status,
-                "sweep --fail-if disagrees on msgs_per_op",
-            );
+            // A grid cannot tell a timer that holds nothing back from one that is not set, but a planned sweep can.
+            let knows_better =
+                plain.runs.ignored_parameter().is_some() && gated.runs.batches == Some(false);
+            let status = match gated.exit_status(&condition) {
+                0 if status == 4 && knows_better => 0,
+                of_gated => {
+                    self.expect(
+                        of_gated == status,
+                        "sweep --fail-if disagrees on msgs_per_op",
+                    );
+                    status
+                }
+            };
             self.expect(
                 [status, 4].contains(&default.exit_status(&condition)),
                 "plot --fail-if contradicts on msgs_per_op",

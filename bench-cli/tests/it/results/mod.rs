@@ -2,6 +2,8 @@
 
 mod agreement;
 mod evidence;
+#[cfg(simulated)]
+mod no_effect;
 mod outdated;
 #[cfg(simulated)]
 mod rare_faults;

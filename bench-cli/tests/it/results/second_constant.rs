@@ -4,7 +4,7 @@ use std::fs;
 
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, fixture_node};
-use crate::source_helpers::says;
+use crate::source_helpers::{python_node, says};
 
 const SWEEP: &str = "sweep --source . --challenge 3e --engine simulated --node-count 3 --rate 30 --time-limit 6 --recovery 4 --seed 1 --no-plots --answer-only";
 
@@ -89,6 +89,34 @@ fn slow_each_topology_gets_a_result_without_its_grid() {
             ),
             (2, 2),
             "{answers}"
+        );
+    }
+}
+
+#[test]
+fn slow_a_second_timer_is_named_with_the_command_that_varies_both() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = &python_node();
+    let plain = format!("{SWEEP} --name mine");
+    let said = says(place, &plain, 0, ": passed");
+    assert!(!said.contains("also depend on"), "{said}");
+
+    // Each batch is now repeated before its answer can arrive.
+    fs::write(
+        place.path("tuning.py"),
+        "RESEND_AFTER = 0.15\nWINDOW = 0.2\n",
+    )
+    .unwrap();
+    // The second command resumes, and makes no trial.
+    for _ in 0..2 {
+        let said = says(place, &plain, 0, "also depend on");
+        assert!(
+            said.contains("--vary tuning.py:1")
+                && said.contains("--vary tuning.py:2")
+                && !said.contains("--param"),
+            "{said}"
         );
     }
 }

@@ -54,7 +54,7 @@ cases! {
         flags: "--skip-preflight --batch-timeout 600 --runs 1",
         gate: 4,
     },
-    slow_a_lost_parameter_passes_nothing: LostParameter => Case {
+    slow_a_lost_parameter_passes_nothing: NoEffect => Case {
         behaviour: "ms=50 max=150",
         flags: "--batch-timeout 100,600 --runs 1 --jobs 1",
         gate: 4,

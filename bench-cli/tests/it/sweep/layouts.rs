@@ -273,7 +273,9 @@ fn a_file_that_only_a_later_run_uses_joins_the_list() {
     let sweep = |flags: &str| project.bench(&format!("{SWEEP} --engine simulated {flags}"));
     assert_eq!(sweep("--bin ./run").0, 0);
     // The other spelling names the same node.
-    let (status, messages) = sweep("--bin run --batch-timeout 400");
+    let other_timeout = SWEEP.replace("--batch-timeout 300", "--batch-timeout 400");
+    let (status, messages) =
+        project.bench(&format!("{other_timeout} --engine simulated --bin run"));
     assert_eq!(
         (status, records(&project.path("results/mine")).len()),
         (0, 2)

@@ -1,17 +1,23 @@
 //! Sweeps of a node that takes its parameter as a flag, or ignores it.
 
+use std::path::Path;
 use std::process::Output;
 
+use crate::common::scripts::write_deaf_node;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, bench, example_node, program, stderr, stdout};
 
 /// Runs a short sweep of `batching.py`.
 fn sweep(place: &Place, flags: &str) -> Output {
+    sweep_of(&example_node("batching.py"), place, flags)
+}
+
+fn sweep_of(node: &Path, place: &Place, flags: &str) -> Output {
     let short = "sweep --engine simulated --seed 1 --node-count 2 --time-limit 3 --recovery 2 --rate 100 --jobs 1 \
                  --runs 1 --out out --bin";
     bench(
         place.0.path(),
-        &format!("{short} {} {flags}", example_node("batching.py").display()),
+        &format!("{short} {} {flags}", node.display()),
     )
 }
 
@@ -21,15 +27,10 @@ fn slow_a_node_that_ignores_the_timeout_stops_the_sweep() {
         return;
     }
     let place = Place::new();
-    let output = sweep(
-        &place,
-        "--batch-timeout 50,100,800 --node-env BATCH_TIMEOUT_MS=200",
-    );
+    write_deaf_node(&place.path("deaf"), 200);
+    let output = sweep_of(&place.path("deaf"), &place, "--batch-timeout 50,100,800");
     let said = stderr(&output);
-    assert!(
-        output.status.code() == Some(4) && said.contains("overrides --batch-timeout"),
-        "{said}"
-    );
+    assert_eq!(output.status.code(), Some(4), "{said}");
     assert!(
         said.contains("ignores the batch timeout") && said.contains("--skip-preflight"),
         "{said}"
@@ -46,10 +47,11 @@ fn slow_noisy_medians_near_0_do_not_hide_that_the_timeout_is_ignored() {
     for seed in 1..=3 {
         let sweep = format!(
             "sweep --engine simulated --seed {seed} --node-count 3 --rate 20 --time-limit 4 --batch-timeout 400,600,800 \
-             --node-env BATCH_TIMEOUT_MS=100 --out out --bin {}",
-            example_node("batching.py").display()
+             --out out --bin ./deaf"
         );
-        let output = bench(Place::new().0.path(), &sweep);
+        let place = Place::new();
+        write_deaf_node(&place.path("deaf"), 100);
+        let output = bench(place.0.path(), &sweep);
         assert_eq!(output.status.code(), Some(4), "{seed}: {}", stderr(&output));
     }
 }

@@ -370,7 +370,7 @@ fn a_dry_run_prints_working_commands_and_writes_nothing() {
     let longer = place
         .sweep(
             &[
-                &args[..],
+                &args[2..],
                 &["--time-limit", "9s,149s", "--batch-timeout", "50"],
             ]
             .concat(),

@@ -8,6 +8,8 @@ mod containment;
 #[cfg(simulated)]
 mod explanations;
 mod fallback;
+#[cfg(simulated)]
+mod late_values;
 mod misbehaviour;
 mod ordinary_user;
 #[cfg(not(linux))]

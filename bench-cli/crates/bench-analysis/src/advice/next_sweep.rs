@@ -27,7 +27,7 @@ fn is_wide(low: u64, high: u64) -> bool {
     high.saturating_sub(low) as f64 > MIN_RELATIVE_GAP * high as f64
 }
 
-/// Suggests the timeouts to measure next: those with an unclear verdict, those in wide gaps at the end of
+/// Suggests the timeouts to measure next: those with an unclear verdict, those in wide gaps that may hold an end of
 /// the passing range, and some outside the measured range. The best timeouts are at the end of that range, because
 /// longer timeouts mean fewer messages but higher latencies.
 pub(super) fn next_sweep(assessed: &[Assessed], limits: &Limits) -> Option<NextSweep> {
@@ -39,8 +39,9 @@ pub(super) fn next_sweep(assessed: &[Assessed], limits: &Limits) -> Option<NextS
     for pair in assessed.windows(2) {
         let (low, high) = (pair[0].timeout_ms(), pair[1].timeout_ms());
         let high = crossing(&pair[0], &pair[1], limits).unwrap_or(high);
-        let boundary = (pair[0].verdict == Verdict::Pass) != (pair[1].verdict == Verdict::Pass);
-        if boundary && is_wide(low, high) {
+        let has_one_pass = (pair[0].verdict == Verdict::Pass) != (pair[1].verdict == Verdict::Pass);
+        let is_boundary = has_one_pass || may_pass_between(&pair[0], &pair[1], limits);
+        if is_boundary && is_wide(low, high) {
             timeouts.extend(between(low, high));
         }
     }
@@ -68,10 +69,10 @@ fn cheapest_pass(assessed: &[Assessed]) -> Option<&Assessed> {
     cheapest.map(|(_, assessed)| assessed)
 }
 
-/// Interpolates the timeout at which a latency first reaches its limit, between a timeout that passes and a
-/// longer one that fails. Measuring beyond it would only find more failures.
+/// Interpolates the timeout at which a latency first reaches its limit, between a timeout that is fast
+/// enough and a longer one that fails. Measuring beyond it would only find more failures.
 fn crossing(passing: &Assessed, failing: &Assessed, limits: &Limits) -> Option<u64> {
-    if (passing.verdict, failing.verdict) != (Verdict::Pass, Verdict::Fail) {
+    if failing.verdict != Verdict::Fail {
         return None;
     }
     let (low, high) = (passing.timeout_ms() as f64, failing.timeout_ms() as f64);
@@ -87,15 +88,18 @@ fn crossing(passing: &Assessed, failing: &Assessed, limits: &Limits) -> Option<u
     crossings.min()
 }
 
-/// Suggests longer timeouts if the longest measured one passes. Suggests none without a latency limit, since
-/// longer is then always better.
+/// Suggests longer timeouts if the longest measured one passes, or only sends too much. Suggests none without a latency
+/// limit, since longer is then always better.
 fn longer(assessed: &[Assessed], limits: &Limits) -> Vec<u64> {
-    let longest = assessed
-        .last()
-        .filter(|last| last.verdict == Verdict::Pass)
-        .map(|last| last.timeout_ms());
-    match longest.zip(limits.timeout_bound_ms()) {
-        Some((longest @ 1.., bound)) if 2 * longest < bound => {
+    let longest = assessed.last().filter(|last| {
+        last.verdict == Verdict::Pass || last.x > 0.0 && is_only_costly(last, limits)
+    });
+    let has_passed = longest.is_some_and(|last| last.verdict == Verdict::Pass);
+    match longest
+        .map(Assessed::timeout_ms)
+        .zip(limits.timeout_bound_ms())
+    {
+        Some((longest @ 1.., bound)) if has_passed && 2 * longest < bound => {
             vec![longest + longest / 4, longest + longest / 2, 2 * longest]
         }
         Some((longest, bound)) if is_wide(longest, bound) => between(longest, bound),
@@ -105,18 +109,41 @@ fn longer(assessed: &[Assessed], limits: &Limits) -> Vec<u64> {
 
 /// Suggests shorter timeouts if even the shortest measured one misses a latency limit.
 fn shorter(assessed: &[Assessed], limits: &Limits) -> Vec<u64> {
-    let is_slow = |shortest: &&Assessed| {
-        let mut latencies = latency_bounds(limits);
-        latencies.any(|(metric, limit)| {
-            shortest
-                .predicted(metric)
-                .is_some_and(|predicted| predicted.mean >= limit)
-        })
-    };
-    match assessed.first().filter(is_slow) {
+    match assessed
+        .first()
+        .filter(|shortest| is_slow(shortest, limits))
+    {
         Some(shortest) => shorter_than(shortest.timeout_ms(), limits),
         None => Vec::new(),
     }
+}
+
+/// Returns whether `shorter` only sends too much, while `longer` misses for another reason.
+fn may_pass_between(shorter: &Assessed, longer: &Assessed, limits: &Limits) -> bool {
+    let has_missed = longer.verdict == Verdict::Fail || is_slow(longer, limits);
+    is_only_costly(shorter, limits) && has_missed && !is_costly(longer, limits)
+}
+
+fn is_slow(assessed: &Assessed, limits: &Limits) -> bool {
+    latency_bounds(limits).any(|(metric, limit)| exceeds(assessed, metric, limit))
+}
+
+fn is_costly(assessed: &Assessed, limits: &Limits) -> bool {
+    let mut costs = limits
+        .bounds
+        .iter()
+        .filter(|(metric, _)| !metric.is_latency());
+    costs.any(|&(metric, limit)| exceeds(assessed, metric, limit))
+}
+
+fn is_only_costly(assessed: &Assessed, limits: &Limits) -> bool {
+    is_costly(assessed, limits) && !is_slow(assessed, limits)
+}
+
+fn exceeds(assessed: &Assessed, metric: Metric, limit: f64) -> bool {
+    assessed
+        .predicted(metric)
+        .is_some_and(|predicted| predicted.mean >= limit)
 }
 
 /// Suggests timeouts below `slow_ms`, at which a latency has missed `limits`.

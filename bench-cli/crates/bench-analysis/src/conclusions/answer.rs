@@ -221,7 +221,7 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
                     partition_kind: None,
                     ..
                 }
-                | ChallengeOutcome::Undecided(Doubt::LostParameter),
+                | ChallengeOutcome::Undecided(Doubt::NoEffect),
                 _,
             ) => true,
             (_, Some((variant, best))) => {

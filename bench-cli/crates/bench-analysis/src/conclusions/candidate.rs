@@ -7,10 +7,11 @@ use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{Limits, RunSpec};
 
 use super::Grade;
+use super::decision::Evidence;
 use crate::advice::{Assessed, assess};
 use crate::passing::{ConfigurationVerdict, Judge, NextRun};
 use crate::proof::{Blame, CleanRuns, Delay, Proof, Prover, RareDelays};
-use crate::runs::{Confirmation, Failure};
+use crate::runs::Confirmation;
 use crate::service::ServiceChange;
 use crate::{Series, SweepRuns};
 
@@ -43,11 +44,13 @@ impl<'a> Candidate<'a> {
     pub(super) fn all(
         series: &Series<'a>,
         limits: &Limits,
-        sweep: &'a SweepRuns,
-        failures: &[Failure<'a>],
+        evidence: &Evidence<'_, 'a>,
         prover: &Prover<'a>,
         (delays, rare_delays): (&[Delay<'a>], &RareDelays<'a>),
     ) -> Vec<Candidate<'a>> {
+        let Evidence {
+            sweep, failures, ..
+        } = *evidence;
         let further: HashSet<*const RunRecord> = sweep
             .further()
             .into_iter()
@@ -111,8 +114,8 @@ impl<'a> Candidate<'a> {
                 CleanRuns::Refuted => judgement = judgement.max(ConfigurationVerdict::Mixed),
             }
             // Such figures are those of other values, so only a failure counts.
-            if sweep.has_script_lost_parameter() && judgement != ConfigurationVerdict::Failed {
-                judgement = ConfigurationVerdict::LostParameter;
+            if evidence.ignores_parameter && judgement != ConfigurationVerdict::Failed {
+                judgement = ConfigurationVerdict::NoEffect;
                 confirmation = None;
             }
 

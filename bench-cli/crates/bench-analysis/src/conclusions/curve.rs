@@ -169,6 +169,7 @@ impl<'a> Curve<'a> {
         series: Series<'a>,
         sweep: &'a SweepRuns,
         chosen: Option<FitRange>,
+        ignored: Option<&Parameter>,
     ) -> Curve<'a> {
         let mut further = sweep.further();
         further.retain(|record| extends(&series, record));
@@ -181,7 +182,7 @@ impl<'a> Curve<'a> {
 
         let range = chosen.unwrap_or_else(|| default_range(&series));
         // Such runs differ only by noise, and a line would pass it off as an effect.
-        let is_ignored = sweep.ignored_parameter().as_ref() == Some(&series.axis);
+        let is_ignored = ignored == Some(&series.axis);
         let fit = |quantile| {
             if is_ignored {
                 Err(FitError::OneX)
@@ -192,7 +193,11 @@ impl<'a> Curve<'a> {
         let fits = Quantile::ALL.map(|quantile| (quantile, fit(quantile)));
         let missing_lines = fits.each_ref().map(|(quantile, fit)| {
             let error = fit.as_ref().err()?;
-            Some(NoLine::new(*error, (&series, *quantile), range, sweep))
+            Some(if is_ignored {
+                NoLine::Ignored
+            } else {
+                NoLine::new(*error, (&series, *quantile), range, sweep)
+            })
         });
         let (_, median) = &fits[Quantile::P50 as usize];
         let steady_fit =

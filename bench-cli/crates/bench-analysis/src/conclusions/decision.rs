@@ -8,18 +8,19 @@ use bench_data::stats::median::Spread;
 use bench_harness::settings::Settings;
 use bench_runner::runner::message_storm;
 
+use super::below_delay::BelowDelay;
 use super::curve::Curve;
 use super::{
     Candidate, ChallengeOutcome, Doubt, MIN_GAIN, Objection, Recommendation, Rejection, Remedy,
-    remedy,
+    Shortfall, remedy,
 };
 use crate::advice::{Assessed, Verdict, is_evidence, shorter_than};
+use crate::compare::answers::has_searched;
 use crate::crossing::Crossing;
 use crate::passing::ConfigurationVerdict;
 use crate::plan::SkipReason;
 use crate::proof::{CLEAN_RUNS, Delay, Prover, RareDelays};
 use crate::runs::Failure;
-use crate::warning::ignores_timeout;
 use crate::{Advice, Conditions, Series, SweepRuns};
 
 /// The fewest operations among seven runs of the challenges that three authors published from Macs. The other engines
@@ -31,8 +32,6 @@ pub const OPERATIONS_ON_A_MAC: u64 = 1654;
 pub(crate) enum Choice<'d, 'a> {
     /// It passes with the fewest messages.
     Best(&'d Candidate<'a>),
-    /// Configurations pass, but the batch timeout has no effect, so they differ only by chance.
-    Indifferent,
     /// None passes. This one is the most promising of those that are undecided.
     Undecided(&'d Candidate<'a>),
     /// All fail.
@@ -63,6 +62,8 @@ pub(super) struct Evidence<'e, 'a> {
     pub(crate) curves: &'e [Curve<'a>],
     pub(crate) sweep: &'a SweepRuns,
     pub(crate) failures: &'e [Failure<'a>],
+    /// Whether the sweep has an [ignored parameter](SweepRuns::ignored_parameter).
+    pub(crate) ignores_parameter: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -74,11 +75,11 @@ pub struct Decision<'a> {
     candidates: Vec<Candidate<'a>>,
     best: Option<usize>,
     contender: Option<usize>,
-    is_indifferent: bool,
     crossing: Option<(String, Crossing)>,
     recommendation: Option<Recommendation<'a>>,
     rejections: Vec<Rejection<'a>>,
     delays: Vec<Delay<'a>>,
+    hopeless_delay: Option<Delay<'a>>,
     remedy: Option<Remedy<'a>>,
     is_as_it_is: bool,
     outcome: ChallengeOutcome<'a>,
@@ -105,14 +106,7 @@ impl<'a> Decision<'a> {
         let by_series: Vec<Vec<Candidate<'a>>> = series
             .iter()
             .map(|series| {
-                Candidate::all(
-                    series,
-                    &limits,
-                    sweep,
-                    failures,
-                    &prover,
-                    (&delays, &rare_delays),
-                )
+                Candidate::all(series, &limits, evidence, &prover, (&delays, &rare_delays))
             })
             .collect();
         let candidates = by_series.concat();
@@ -128,8 +122,6 @@ impl<'a> Decision<'a> {
             other_settings,
             best: index_of(&advice, best),
             contender: index_of(&advice, advice.contender(series, Metric::MsgsPerOp)),
-            is_indifferent: best
-                .is_some_and(|best| ignores_timeout(&listed(series, &by_series), &best.series)),
             crossing: None,
             remedy: remedy(series, &by_series, &limits)
                 .filter(|remedy| remedy.rules_out_all_timeouts() || !lacks_listed_timeouts(sweep)),
@@ -137,6 +129,8 @@ impl<'a> Decision<'a> {
             outcome: ChallengeOutcome::Undecided(Doubt::Unfinished),
             recommendation: None,
             rejections: Vec::new(),
+            hopeless_delay: hopeless_delay(&by_series, &delays, &limits)
+                .filter(|_| !lacks_listed_timeouts(sweep)),
             delays,
             candidates,
             advice,
@@ -145,14 +139,17 @@ impl<'a> Decision<'a> {
         let recommended = decision
             .recommendation()
             .map(|recommendation| &recommendation.best);
-        if !decision.has_lost_parameter() {
+        if !decision.ignores_parameter() {
             decision.rejections = Rejection::all(sweep, &limits, &decision.candidates, recommended);
         }
         let has_bug = decision
             .candidates
             .iter()
             .all(|candidate| candidate.proof.shows_bug());
-        if decision.is_settled() || has_bug || decision.has_lost_parameter() {
+        // A search has already looked between the timeouts that send too much and those that are too slow.
+        let has_searched_gap =
+            decision.has_open_gap() && (has_searched(sweep) || sweep.batches == Some(false));
+        if decision.is_settled() || has_bug || has_searched_gap || decision.ignores_parameter() {
             decision.advice.next.clear();
         }
         decision.drop_futile_repetitions();
@@ -207,29 +204,36 @@ impl<'a> Decision<'a> {
     /// Keeps the advice from asking for runs that cannot pass. If the shortest timeout of a series was too slow in some
     /// runs, asks for shorter ones instead.
     fn drop_futile_repetitions(&mut self) {
-        let delayed: HashSet<_> = (self.delays.iter())
-            .map(|delay| delay.record.run.configuration())
-            .collect();
         let mut sweeps = std::mem::take(&mut self.advice.next);
         for next in &mut sweeps {
-            let series: Vec<&Candidate<'a>> = self
+            let mut all = self
                 .candidates
-                .iter()
-                .filter(|candidate| candidate.assessed.series == next.series)
-                .collect();
-            for candidate in &series {
+                .chunk_by(|a, b| a.assessed.series == b.assessed.series);
+            let series = all
+                .find(|series| series[0].assessed.series == next.series)
+                .unwrap_or_default();
+            for candidate in series {
                 let ms = candidate.assessed.timeout_ms();
                 if candidate.judgement.is_ruled_out() {
                     next.timeouts_ms.retain(|other| *other != ms);
                 }
-                if delayed.contains(&candidate.run().configuration()) {
+                if self.delay_below(candidate).is_some() {
                     next.timeouts_ms.retain(|other| *other < ms);
                 }
             }
-            // The cheapest of them decides the result.
-            if let Some(lacking) = series.iter().rfind(|candidate| candidate.lacks_clean_runs) {
-                next.timeouts_ms = vec![lacking.assessed.timeout_ms()];
+            let below_delay = BelowDelay::new(series, &self.delays, self.limits());
+            if let Some(BelowDelay::Untried(ms)) = below_delay {
+                next.timeouts_ms = vec![ms];
+            }
+            let lacking = series.iter().filter(|candidate| candidate.lacks_clean_runs);
+            let lacking: Vec<u64> = lacking
+                .map(|candidate| candidate.assessed.timeout_ms())
+                .collect();
+            if below_delay.is_some() && self.delay_by_chance().is_some() || !lacking.is_empty() {
                 next.repetitions = CLEAN_RUNS;
+            }
+            if !lacking.is_empty() {
+                next.timeouts_ms = lacking;
             }
             if let Some(shortest) = series.first()
                 && next.timeouts_ms.is_empty()
@@ -248,12 +252,31 @@ impl<'a> Decision<'a> {
         !missed.is_empty() && missed.iter().all(|metric| metric.is_latency())
     }
 
-    /// Returns the delay by chance at the shortest timeout, if it explains why there is no recommendation, or no better one.
+    /// Returns the delay by chance at the shortest timeout. Any recommendation in its series lies below it.
     pub fn delay_by_chance(&self) -> Option<Delay<'a>> {
-        let delay = self.delays.iter().find(|delay| delay.is_by_chance)?;
-        let matters =
-            self.recommendation.is_none() || self.has_verdict(ConfigurationVerdict::BeyondDelay);
-        matters.then_some(*delay)
+        let matters = |delay: &&Delay<'a>| {
+            self.recommendation()
+                .is_none_or(|best| best.run().differs_only_in_timeout(&delay.record.run))
+                || self.has_verdict(ConfigurationVerdict::BeyondDelay)
+        };
+        self.delays
+            .iter()
+            .filter(|delay| delay.is_by_chance)
+            .find(matters)
+            .copied()
+    }
+
+    /// Returns a delay of single values, if such delays have struck at several timeouts, and no other could pass.
+    pub fn hopeless_delay(&self) -> Option<Delay<'a>> {
+        self.hopeless_delay
+    }
+
+    /// Returns whether all timeouts that are fast enough cost too much, and longer ones have yet to be measured.
+    pub fn has_open_gap(&self) -> bool {
+        let is_costly = self
+            .remedy()
+            .is_some_and(|remedy| remedy.shortfall == Shortfall::Cost);
+        is_costly && !self.advice.next.is_empty()
     }
 
     /// Returns the delay at a shorter timeout that keeps `candidate` from passing, if there is one.
@@ -262,8 +285,8 @@ impl<'a> Decision<'a> {
         delays.find(|delay| delay.rules_out(candidate.run()))
     }
 
-    pub(super) fn has_lost_parameter(&self) -> bool {
-        self.has_verdict(ConfigurationVerdict::LostParameter)
+    pub(crate) fn ignores_parameter(&self) -> bool {
+        self.has_verdict(ConfigurationVerdict::NoEffect)
     }
 
     fn has_verdict(&self, verdict: ConfigurationVerdict) -> bool {
@@ -284,7 +307,7 @@ impl<'a> Decision<'a> {
         if let Some(recommendation) = self.recommendation() {
             return Some(&recommendation.best);
         }
-        if self.has_lost_parameter() {
+        if self.ignores_parameter() {
             return None;
         }
 
@@ -452,6 +475,7 @@ impl<'a> Decision<'a> {
         self.recommendation()
             .is_some_and(|best| best.confirmation.is_some())
             || self.remedy().is_some_and(Remedy::rules_out_all_timeouts)
+            || self.hopeless_delay.is_some()
     }
 
     /// Names the limits and the scenario, as in `3d with 5 nodes`.
@@ -481,7 +505,6 @@ impl<'a> Decision<'a> {
     /// Returns what the verdicts alone suggest. [`Decision::recommendation`] also prefers what is confirmed or written.
     pub(crate) fn choice(&self) -> Choice<'_, 'a> {
         match self.best {
-            Some(_) if self.is_indifferent => Choice::Indifferent,
             Some(best) => Choice::Best(&self.candidates[best]),
             None => {
                 let undecided = self
@@ -497,7 +520,7 @@ impl<'a> Decision<'a> {
 
     /// Returns an undecided configuration that needs fewer messages than the best.
     pub fn contender(&self) -> Option<&Candidate<'a>> {
-        if self.is_indifferent || self.is_settled() {
+        if self.is_settled() {
             return None;
         }
         let contender = &self.candidates[self.contender?];
@@ -636,23 +659,6 @@ fn index_of(advice: &Advice, wanted: Option<&Assessed>) -> Option<usize> {
         .position(|assessed| std::ptr::eq(assessed, wanted))
 }
 
-/// Returns `series` with only their runs in the grid.
-fn listed<'a>(series: &[Series<'a>], candidates: &[Vec<Candidate<'a>>]) -> Vec<Series<'a>> {
-    let mut listed = Vec::new();
-    for (series, candidates) in series.iter().zip(candidates) {
-        let records = candidates
-            .iter()
-            .flat_map(|candidate| candidate.listed.iter().copied())
-            .collect();
-        listed.push(Series {
-            records,
-            ..series.clone()
-        });
-    }
-    listed.retain(|series| !series.records.is_empty());
-    listed
-}
-
 /// Returns whether the sweep was stopped before each of its timeouts had a run. One of those may pass.
 pub(super) fn lacks_listed_timeouts(sweep: &SweepRuns) -> bool {
     if matches!(
@@ -671,6 +677,25 @@ pub(super) fn lacks_listed_timeouts(sweep: &SweepRuns) -> bool {
         .map(|record| record.run.batch_timeout)
         .collect();
     sweep.tuned.is_none() && planned.any(|run| !measured.contains(&run.batch_timeout))
+}
+
+/// Returns the first hopeless delay, if each series either has one or fails at every timeout.
+fn hopeless_delay<'a>(
+    by_series: &[Vec<Candidate<'a>>],
+    delays: &[Delay<'a>],
+    limits: &Limits,
+) -> Option<Delay<'a>> {
+    let mut first = None;
+    for series in by_series {
+        match BelowDelay::new(series, delays, limits) {
+            Some(BelowDelay::Hopeless(delay)) => first = first.or(Some(delay)),
+            None if series
+                .iter()
+                .all(|one| one.assessed.verdict == Verdict::Fail) => {}
+            _ => return None,
+        }
+    }
+    first
 }
 
 /// Returns the mildest remedy, if every series needs one.

@@ -14,6 +14,7 @@
 //! Curves stand beside scenarios, since an axis such as `--x node_count` crosses them.
 
 mod answer;
+mod below_delay;
 mod candidate;
 pub mod combined;
 mod curve;
@@ -191,11 +192,19 @@ impl<'a> Conclusions<'a> {
     ) -> Conclusions<'a> {
         let failures = runs.failures();
         let fit_range = view.fit_range.or_else(|| runs.fit_range_for(&series));
+        let ignored = runs.ignored_parameter();
         let mut curves: Vec<Curve<'a>> = series
             .iter()
-            .map(|series| Curve::new(series.clone(), runs, fit_range))
+            .map(|series| Curve::new(series.clone(), runs, fit_range, ignored.as_ref()))
             .collect();
-        let scenarios = Scenario::all(&curves, further, runs, &failures, view.limits);
+        let scenarios = Scenario::all(
+            &curves,
+            further,
+            runs,
+            &failures,
+            ignored.is_some(),
+            view.limits,
+        );
         let verdicts = scenario::verdicts(&scenarios);
         for curve in &mut curves {
             curve.judge_rows(&verdicts, &failures, view.limits.len());

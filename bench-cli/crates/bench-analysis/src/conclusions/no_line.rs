@@ -33,9 +33,6 @@ impl NoLine {
         range: FitRange,
         sweep: &SweepRuns,
     ) -> NoLine {
-        if sweep.ignored_parameter().as_ref() == Some(&series.axis) {
-            return NoLine::Ignored;
-        }
         if error == FitError::OneY {
             return NoLine::Runs(error);
         }

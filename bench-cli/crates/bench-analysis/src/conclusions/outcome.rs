@@ -59,10 +59,8 @@ pub enum Doubt<'a> {
     Delay(Delay<'a>),
     /// `tune` has confirmed no configuration of this scenario.
     Unconfirmed,
-    /// The runs meet the limits, but the batch timeout changes nothing.
+    /// The node ignores a swept parameter, or does not get it.
     NoEffect,
-    /// The user's script for Maelstrom has not passed a parameter on to the node.
-    LostParameter,
     /// This run was stopped for its messages, before they had exceeded any limit.
     Storm(&'a RunRecord),
     /// All runs had a batcher, so the node itself was not measured.
@@ -245,10 +243,10 @@ impl<'a> Doubt<'a> {
             && sweep.forecasts.is_empty();
 
         match decision.choice() {
-            _ if decision.has_lost_parameter() => Some(Doubt::LostParameter),
+            _ if decision.ignores_parameter() => Some(Doubt::NoEffect),
             Choice::Best(_) => Some(Doubt::Unconfirmed),
-            Choice::Indifferent => Some(Doubt::NoEffect),
             _ if is_searching && has_other_values => Some(Doubt::of_unfinished(sweep, limits)),
+            _ if decision.hopeless_delay().is_some() => None,
             Choice::Undecided(candidate) => Some(Doubt::about(candidate, decision, sweep)),
             Choice::None if has_other_values && lacks_rows && lacks_listed_timeouts(sweep) => {
                 Some(Doubt::Unfinished)

@@ -3,7 +3,7 @@
 use bench_data::record::{Metric, RunRecord};
 
 use super::{Candidate, ChallengeOutcome, ChallengeResult, Doubt, Miss, Obstacle};
-use crate::proof::Symptom;
+use crate::proof::{Delay, Symptom};
 
 /// A verdict without its evidence, best first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -86,7 +86,7 @@ impl Reason {
             Doubt::Unproven(_, Obstacle::Missing(_)) => Reason::MissingMetric,
             Doubt::Unproven(_, Obstacle::ServesLess) => Reason::ServesLess,
             Doubt::Unconfirmed | Doubt::Delay(_) => Reason::Unconfirmed,
-            Doubt::NoEffect | Doubt::LostParameter => Reason::NoEffect,
+            Doubt::NoEffect => Reason::NoEffect,
             Doubt::Storm(_) => Reason::Floods,
             Doubt::OnlyForecast | Doubt::NoForecast(_) => Reason::OnlyForecast,
         }
@@ -109,11 +109,18 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
         match &self.outcome {
             ChallengeOutcome::Passed(_) => Vec::new(),
             ChallengeOutcome::Missed(Miss::Storm(_)) => vec![Metric::MsgsPerOp],
+            _ if self.hopeless_delay().is_some() => vec![Metric::Max],
             _ => self
                 .subject()
                 .map(|subject| subject.missed(&self.limits))
                 .unwrap_or_default(),
         }
+    }
+
+    /// Returns the delay that explains a miss at every timeout, if one does.
+    pub fn hopeless_delay(&self) -> Option<Delay<'a>> {
+        let is_missed = matches!(self.outcome, ChallengeOutcome::Missed(Miss::Limits));
+        self.decision?.hopeless_delay().filter(|_| is_missed)
     }
 
     /// Returns the configuration that the node has without a patch, if that is known and has a whole run.
@@ -158,6 +165,9 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
         match (&self.outcome, self.current()) {
             (ChallengeOutcome::Undecided(Doubt::FarTooSlow(_)), _) => Grade::Undecided,
             (ChallengeOutcome::Missed(Miss::Storm(_)), _) => Grade::Missed,
+            (_, Some(current)) if self.hopeless_delay().is_some() => {
+                current.grade().max(Grade::Missed)
+            }
             (_, Some(current)) => current.grade(),
             (ChallengeOutcome::Incorrect { .. }, None) => Grade::Failed,
             (_, None) if floods => Grade::Missed,

@@ -44,7 +44,7 @@ impl<'a> Recommendation<'a> {
             (None, _) if is_tuned => return None,
             (Some(confirmed), _) => unless_as_good(confirmed, as_written),
             (None, Choice::Best(cheapest)) => unless_as_good(cheapest, as_written),
-            (None, Choice::Indifferent | Choice::Undecided(_) | Choice::None) => return None,
+            (None, Choice::Undecided(_) | Choice::None) => return None,
         };
         let has_source_values = sweep.has_source_values(best.run());
         let mut partitioned: Vec<&RunRecord> = PartitionKind::ALL

@@ -28,6 +28,7 @@ impl<'a> Scenario<'a> {
         further: &[&'a RunRecord],
         sweep: &'a SweepRuns,
         failures: &[Failure<'a>],
+        ignores_parameter: bool,
         limits: &[Limits],
     ) -> Vec<Scenario<'a>> {
         let groups = group_by_settings(curves, further);
@@ -52,6 +53,7 @@ impl<'a> Scenario<'a> {
                 curves,
                 sweep,
                 failures,
+                ignores_parameter,
             };
             let decisions = limits
                 .iter()

@@ -39,7 +39,7 @@ fn choices(conclusions: &Conclusions<'_>) -> Vec<String> {
         Choice::Undecided(candidate) => {
             format!("{}: {:?}", decision.title(), decision.obstacle(candidate))
         }
-        Choice::Indifferent | Choice::None => format!("{}: none", decision.title()),
+        Choice::None => format!("{}: none", decision.title()),
     };
     conclusions.decisions().map(choice).collect()
 }

@@ -18,6 +18,8 @@ pub enum TuningHint {
     ManyHops(u32),
     /// Batches leave before their timer.
     EarlyBatches,
+    /// The source has [other timers](crate::SweepRuns::other_timers).
+    OtherTimer,
 }
 
 impl ChallengeResult<'_, '_> {
@@ -28,8 +30,13 @@ impl ChallengeResult<'_, '_> {
             self.outcome,
             ChallengeOutcome::Passed(_) | ChallengeOutcome::Missed(Miss::Limits)
         );
-        if !is_correct || sweep.source_values.len() != 1 {
+        // Another timeout may yet pass, or no constant can help.
+        let is_premature = self.decision?.has_open_gap() || self.hopeless_delay().is_some();
+        if !is_correct || is_premature || sweep.source_values.len() != 1 {
             return None;
+        }
+        if !sweep.other_timers.is_empty() {
+            return Some(TuningHint::OtherTimer);
         }
 
         let runs = &self.subject()?.runs;

@@ -14,7 +14,8 @@ use crate::compare::answers::have_comparable_rows;
 use crate::compare::{
     CompareOptions, Conclusion, Difference, Tested, compare_bytes, pairs, standings, tests,
 };
-use crate::{Series, SweepRuns};
+use crate::conclusions::{ChallengeResult, Grade};
+use crate::{Series, SweepRuns, View, conclude};
 
 /// A change of up to this many rounding steps is no doubling, however small the baseline is.
 const ROUNDING_STEPS: f64 = 2.0;
@@ -128,6 +129,9 @@ fn check_as_written(
             resume,
         );
     }
+    if is_within_budget([before, after], [&old, &new], question.1) {
+        return;
+    }
     // Runs are paired by their values.
     for RunRecord { run, .. } in &mut new {
         for (name, value) in before.build.source_values() {
@@ -153,6 +157,32 @@ fn check_as_written(
         ),
         _ => {}
     }
+}
+
+/// Returns whether the later values only spend latency that the `limits` allow, as a recommended patch does. They must pass,
+/// and either save messages or replace values that have not passed.
+fn is_within_budget(
+    sweeps: [&GatedSweep<'_>; 2],
+    as_written: [&[RunRecord]; 2],
+    limits: &[Limits],
+) -> bool {
+    let [old, new] = sweeps.map(|sweep| {
+        let conclusions = conclude(sweep.runs, View::new(limits));
+        conclusions
+            .answers()
+            .iter()
+            .map(ChallengeResult::current_grade)
+            .max()
+    });
+    let [before, after] =
+        as_written.map(|runs| Some(Metric::MsgsPerOp.spread(runs.iter())?.median));
+    let saves_messages = after
+        .zip(before)
+        .is_some_and(|(after, before)| after < before);
+    let limits_latency = limits
+        .iter()
+        .any(|limits| limits.timeout_bound_ms().is_some());
+    limits_latency && new == Some(Grade::Passed) && (saves_messages || old >= Some(Grade::Missed))
 }
 
 /// Names the gated metrics, with the verb.

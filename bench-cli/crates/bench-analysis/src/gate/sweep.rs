@@ -252,6 +252,10 @@ impl<'a> GatedSweep<'a> {
                 ),
                 [],
             ),
+            _ if let Some(parameter) = self.runs.ignored_parameter() => checks.doubt(
+                format!("the {} has no effect in {name}, so its rows are not those of their values", parameter.words()),
+                [],
+            ),
             _ if self.runs.missing_data.unfinished_search == Some(Searcher::Tune) => {
                 checks.doubt(
                     format!("the search of {name} is unfinished; resume it with tune"),

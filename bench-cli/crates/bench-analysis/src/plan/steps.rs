@@ -498,9 +498,8 @@ fn is_worth_a_search(decision: &Decision<'_>, is_open: bool) -> bool {
     let can_pass = decision
         .remedy()
         .is_none_or(|remedy| !remedy.rules_out_all_timeouts());
-    let has_effect = !matches!(decision.choice(), conclusions::Choice::Indifferent);
     can_pass
-        && has_effect
+        && !decision.ignores_parameter()
         && decision.as_it_is().is_none()
         && (is_open || is_source_timeout_between_listed(decision))
 }

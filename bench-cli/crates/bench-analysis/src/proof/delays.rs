@@ -9,11 +9,12 @@ use bench_data::spec::{Limits, RunSpec};
 use bench_runner::judge::has_healthy_network;
 
 use super::Overload;
+use super::controls::MIN_FURTHER_TICKS;
 use crate::SweepRuns;
 use crate::passing::CLEAR_MISS;
-use crate::runs::NodeVariant;
+use crate::runs::{Attempt, NodeVariant};
 
-/// A run of full length on a healthy network that has missed the limit on the max latency by far.
+/// A run on a healthy network that has missed the limit on the max latency by far.
 #[derive(Clone, Copy, Debug)]
 pub struct Delay<'a> {
     pub record: &'a RunRecord,
@@ -33,9 +34,23 @@ impl<'a> Delay<'a> {
         first
     }
 
-    /// Returns whether `run` differs from the delayed run only by a longer timeout.
+    /// Returns whether `run` differs from the delayed run at most by a longer timeout.
     pub(crate) fn rules_out(&self, run: &RunSpec) -> bool {
-        has_longer_timeout(run, &self.record.run)
+        let delayed = &self.record.run;
+        run.batch_timeout >= delayed.batch_timeout && run.differs_only_in_timeout(delayed)
+    }
+
+    /// Returns the longest timeout that could not explain a delay of this length, not even by gossip to random peers.
+    pub(crate) fn unexplaining_timeout_ms(&self) -> u64 {
+        max_ms(self.record) as u64 / MIN_FURTHER_TICKS as u64
+    }
+
+    /// Returns whether only single values were late, and not all that have a long way.
+    pub(crate) fn is_of_single_values(&self) -> bool {
+        const MIN_FACTOR: f64 = 4.0;
+        let hop_ms = self.record.settings().latency.mean.as_millis() as f64;
+        let usual_ms = Metric::P50.of(self.record).map(|median| median.max(hop_ms));
+        self.is_by_chance || usual_ms.is_some_and(|usual| max_ms(self.record) > MIN_FACTOR * usual)
     }
 }
 
@@ -97,15 +112,13 @@ impl SweepRuns {
         };
 
         let mut attempts = self.attempts();
-        attempts.retain(|attempt| {
-            attempt.variant == variant && attempt.length.is_none() && is_usable(attempt.record)
-        });
-        let runs = attempts.iter().map(|attempt| attempt.record);
+        attempts.retain(|attempt| attempt.variant == variant && is_usable(attempt.record));
 
         let mut misses = Vec::new();
-        for series in by_series(runs) {
-            for here in series.chunk_by(|a, b| a.run.batch_timeout == b.run.batch_timeout) {
-                misses.extend(self.far_miss(variant, here, &series, limit_ms));
+        for series in by_series(attempts) {
+            for here in by_timeout(&series) {
+                let miss = self.far_miss(variant, &full_runs(here), &full_runs(&series), limit_ms);
+                misses.extend(miss.or_else(|| self.far_miss_in_short_run(here, &series, limit_ms)));
             }
         }
         misses.sort_by_key(|miss| miss.delay.record.batch_timeout_ms());
@@ -139,6 +152,47 @@ impl SweepRuns {
             overload: overloads.find(|overload| is_in_every_run || *overload != Overload::Mild),
         })
     }
+
+    /// Finds a short run `here` whose delay neither its timeout nor an overload explains.
+    fn far_miss_in_short_run<'a>(
+        &self,
+        here: &[Attempt<'a>],
+        series: &[Attempt<'_>],
+        limit_ms: f64,
+    ) -> Option<FarMiss<'a>> {
+        /// The phases of the timers can double the max of a short run.
+        const PHASE_FACTOR: f64 = 2.0;
+
+        let worst = here
+            .iter()
+            .max_by(|a, b| max_ms(a.record).total_cmp(&max_ms(b.record)))?;
+        let timeout_ms = |record: &RunRecord| record.batch_timeout_ms().unwrap_or(0) as f64;
+        let worst_ms = max_ms(worst.record);
+        let is_far_faster = |others: &[Attempt<'_>]| {
+            let other_ms = timeout_ms(others[0].record);
+            let growth = timeout_ms(worst.record) / other_ms;
+            let records = others.iter().map(|other| other.record);
+            Metric::Max.spread(records).is_some_and(|max| {
+                if growth <= 1.0 {
+                    max.min < limit_ms
+                } else {
+                    // Latency grows at most in proportion to the timeout.
+                    PHASE_FACTOR * growth * max.median.max(other_ms) < worst_ms
+                }
+            })
+        };
+        let is_delay = worst_ms >= CLEAR_MISS * limit_ms
+            && by_timeout(series).any(is_far_faster)
+            && self.overloads(worst.variant, &worst.record.run).is_empty();
+        is_delay.then_some(FarMiss {
+            delay: Delay {
+                record: worst.record,
+                is_by_chance: true,
+            },
+            runs: 0,
+            overload: None,
+        })
+    }
 }
 
 fn is_usable(record: &RunRecord) -> bool {
@@ -149,19 +203,33 @@ fn is_usable(record: &RunRecord) -> bool {
         && Metric::Max.of(record).is_some()
 }
 
-/// Returns the runs of each series, by ascending timeout.
-fn by_series<'a>(runs: impl Iterator<Item = &'a RunRecord>) -> Vec<Vec<&'a RunRecord>> {
-    let mut all: Vec<Vec<&RunRecord>> = Vec::new();
-    for record in runs {
+fn full_runs<'a>(attempts: &[Attempt<'a>]) -> Vec<&'a RunRecord> {
+    let full = attempts.iter().filter(|attempt| attempt.length.is_none());
+    full.map(|attempt| attempt.record).collect()
+}
+
+fn by_timeout<'s, 'a>(series: &'s [Attempt<'a>]) -> impl Iterator<Item = &'s [Attempt<'a>]> {
+    series.chunk_by(|a, b| a.record.run.batch_timeout == b.record.run.batch_timeout)
+}
+
+/// Returns the attempts of each series, by ascending timeout.
+fn by_series(attempts: Vec<Attempt<'_>>) -> Vec<Vec<Attempt<'_>>> {
+    let mut all: Vec<Vec<Attempt<'_>>> = Vec::new();
+    for attempt in attempts {
         let mut known = all.iter_mut();
-        match known.rfind(|series| series[0].run.differs_only_in_timeout(&record.run)) {
-            Some(series) => series.push(record),
-            None => all.push(vec![record]),
+        match known.rfind(|series| {
+            series[0]
+                .record
+                .run
+                .differs_only_in_timeout(&attempt.record.run)
+        }) {
+            Some(series) => series.push(attempt),
+            None => all.push(vec![attempt]),
         }
     }
 
     for series in &mut all {
-        series.sort_by_key(|record| record.run.batch_timeout);
+        series.sort_by_key(|attempt| attempt.record.run.batch_timeout);
     }
     all
 }
@@ -181,6 +249,7 @@ mod tests {
     use bench_data::examples::{example, with_latencies};
 
     use super::*;
+    use crate::conclusions::Grade;
     use crate::{View, conclude};
 
     /// Lists the timeouts with an incurable delay among `rows` of timeout, median and max, within the limits of 3e.
@@ -284,5 +353,29 @@ mod tests {
             delayed_ms(&[(10, 2500, 5000), (10, 300, 4000), longer]),
             [10]
         );
+    }
+
+    #[test]
+    fn delays_are_a_miss_only_if_no_shorter_timeout_can_help() {
+        let grade = |delayed_ms: &[u64]| {
+            let rows = delayed_ms.iter().flat_map(|&ms| {
+                [(1, 3500), (2, 900)].map(|(repetition, max)| {
+                    example(ms, repetition).with(|record| {
+                        record.metrics_mut().msgs_per_op = Some(5.0);
+                        record.stable_mut().p50 = Some(Duration::from_millis(300));
+                        record.stable_mut().max = Some(Duration::from_millis(max));
+                    })
+                })
+            });
+            let sweep = SweepRuns::from_rows(&Vec::from_iter(rows));
+            let limits = [Limits::of_3e()];
+            conclude(&sweep, View::new(&limits)).answers()[0]
+                .outcome
+                .grade()
+        };
+        assert_eq!(grade(&[50, 400]), Grade::Missed);
+        assert_eq!(grade(&[50]), Grade::Undecided);
+        // Gossip to random peers can take that many ticks.
+        assert_eq!(grade(&[400, 800]), Grade::Undecided);
     }
 }

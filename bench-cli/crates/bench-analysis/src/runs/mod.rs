@@ -12,8 +12,9 @@ use std::path::{Path, PathBuf};
 
 use bench_data::record::attempts::{Replaced, RetryReason};
 use bench_data::record::{RunRecord, Validity};
+use bench_data::spec::description::OtherTimer;
 use bench_data::spec::test_command::Repetition;
-use bench_data::spec::{FitRange, Limits, Parameter, RunSpec, SweepSpec};
+use bench_data::spec::{FitRange, Limits, Node, Parameter, RunSpec, SweepSpec};
 use bench_harness::settings::Topology;
 use bench_runner::options::command_line::CommandLine;
 use bench_runner::options::value::Value;
@@ -28,6 +29,7 @@ use crate::Series;
 use crate::conclusions::routes;
 use crate::plan::{PlanningOptions, Revision, SkipReason};
 use crate::series::routes_show_idle_timer;
+use crate::warning::ignores_timeout;
 
 /// The fresh runs of one check.
 #[derive(Clone, Debug)]
@@ -201,6 +203,8 @@ pub struct SweepRuns {
     pub batches: Option<bool>,
     /// Where the source has that timer, as `--vary` names it.
     pub timer: Option<String>,
+    /// The other durations of that source that change messages or latency.
+    pub other_timers: Vec<OtherTimer>,
     /// The answer of the version before, from which the search starts.
     pub earlier_answer_ms: Option<u64>,
     /// The timeouts that have rows only because the source had them before a patch.
@@ -221,8 +225,24 @@ impl SweepRuns {
         self.missing_data.unfinished_search.is_none()
     }
 
-    /// Returns the swept parameter that the node is known to ignore, if there is one.
+    /// Returns the swept parameter that has no effect: the one that has stopped the sweep, or else the batch timeout if a
+    /// whole grid shows that.
     pub fn ignored_parameter(&self) -> Option<Parameter> {
+        // A search or a forecast has its own answer for a timer that holds no value back.
+        let is_only_grid = self.missing_data.unfinished_grid.is_none()
+            && self.confirmations.is_empty()
+            && self.forecasts.is_empty();
+        let is_of_program = |row: &RunRecord| matches!(row.run.node, Node::Program(_));
+        self.stopping_parameter().or_else(|| {
+            let is_flat = is_only_grid
+                && self.grid.iter().all(is_of_program)
+                && ignores_timeout(&Series::group(&self.grid));
+            is_flat.then_some(Parameter::BatchTimeout)
+        })
+    }
+
+    /// Returns the [ignored parameter](SweepRuns::ignored_parameter) if that has stopped the sweep.
+    pub fn stopping_parameter(&self) -> Option<Parameter> {
         self.ignored.as_ref()?.parameter_in(self.spec.as_ref()?)
     }
 

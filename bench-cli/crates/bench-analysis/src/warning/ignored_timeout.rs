@@ -17,16 +17,11 @@ impl Warning {
                 .first()
                 .map(|record| (record.run.node.clone(), record.series()))
         };
-        let has_slope = |series: &Series<'_>| {
-            Quantile::ALL
-                .into_iter()
-                .any(|quantile| Fit::of(series, quantile).is_ok_and(|fit| !fit.may_be_flat()))
-        };
         let is_read = |flat: &Series<'_>| {
             let mut others = all
                 .iter()
                 .filter(|other| other.name != flat.name && node(other) == node(flat));
-            others.any(|other| !is_flat(other) && (has_slope(other) || messages_vary(other)))
+            others.any(shows_effect)
         };
         all.iter()
             .filter_map(|series| Warning::flat(series).filter(|_| !is_read(series)))
@@ -94,13 +89,15 @@ fn timeout_carrier(series: &Series<'_>) -> Option<String> {
     })
 }
 
-/// Returns whether neither the latency nor the message count of the series `name` depends on the batch
-/// timeout. No timeout should be recommended for such a series, since the differences between timeouts are
-/// only noise.
-pub(crate) fn ignores_timeout(series: &[Series<'_>], name: &str) -> bool {
-    series
-        .iter()
-        .any(|series| series.name == name && is_flat(series) && !messages_vary(series))
+/// Returns whether neither the latency nor the message count depends on the batch timeout: one series proves that, and
+/// none speaks against it.
+pub(crate) fn ignores_timeout(all: &[Series<'_>]) -> bool {
+    !all.iter().any(messages_vary) && all.iter().any(is_flat) && !all.iter().any(shows_effect)
+}
+
+fn shows_effect(series: &Series<'_>) -> bool {
+    let has_slope = |quantile| Fit::of(series, quantile).is_ok_and(|fit| !fit.may_be_flat());
+    !is_flat(series) && (Quantile::ALL.into_iter().any(has_slope) || messages_vary(series))
 }
 
 /// Returns whether the batch timeout affects the message count in a workload where it need not affect

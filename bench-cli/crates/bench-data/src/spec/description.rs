@@ -54,6 +54,17 @@ pub struct SourceTable {
     pub is_retry_timer: bool,
     /// Present if the source has no batch timeout: the timeouts of the batcher, in a forecast.
     pub batcher_timeouts: Option<ValueList>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub other_timers: Vec<OtherTimer>,
+}
+
+/// A duration beside the batch timeout that has changed messages or latency in a trial.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct OtherTimer {
+    /// Its place, as `--vary` takes it.
+    pub place: String,
+    pub code: String,
 }
 
 impl Build {
@@ -71,11 +82,17 @@ impl Build {
                     vary,
                     is_retry_timer,
                     batcher_timeouts,
+                    other_timers,
                 }),
             ) => Some(SourceTable {
                 bin: bin.or(old.bin),
                 is_retry_timer,
                 batcher_timeouts: batcher_timeouts.or(old.batcher_timeouts),
+                other_timers: if vary.is_empty() {
+                    old.other_timers
+                } else {
+                    other_timers
+                },
                 vary: if vary.is_empty() { old.vary } else { vary },
             }),
             (old, new) => new.or(old),

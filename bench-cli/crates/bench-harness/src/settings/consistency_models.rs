@@ -55,6 +55,14 @@ impl fmt::Display for ConsistencyModels {
     }
 }
 
+impl ConsistencyModels {
+    /// Returns the models of both.
+    #[must_use]
+    pub fn and(self, other: ConsistencyModels) -> ConsistencyModels {
+        ConsistencyModels(self.0.into_iter().chain(other.0).collect())
+    }
+}
+
 impl FromStr for ConsistencyModels {
     type Err = InvalidSetting;
 

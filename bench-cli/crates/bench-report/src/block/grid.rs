@@ -59,7 +59,6 @@ fn is_failure(answer: &ChallengeResult<'_, '_>) -> bool {
                 | Doubt::Delay(_)
                 | Doubt::Unconfirmed
                 | Doubt::NoEffect
-                | Doubt::LostParameter
         ),
     }
 }

@@ -12,11 +12,15 @@ use bench_runner::error::RunError;
 use bench_runner::runner::budget::Ending;
 use bench_runner::runner::early_count::FLOOD_MSGS_PER_OP;
 
-use super::figures::table;
-use super::{Part, cause, forecast, rejections, sentence, the_node};
+use super::figures::{table, table_of_runs};
+use super::{Part, Step, cause, forecast, rejections, sentence, the_node};
 use crate::sentences::answer::values;
 
 pub(super) fn describe(answer: &ChallengeResult<'_, '_>) -> (String, Vec<Part>) {
+    if let Some(delay) = answer.hopeless_delay() {
+        return describe_delays(delay.record, answer);
+    }
+
     let witness = answer
         .decision
         .and_then(Decision::remedy)
@@ -36,6 +40,31 @@ pub(super) fn describe(answer: &ChallengeResult<'_, '_>) -> (String, Vec<Part>) 
     let mut parts = Vec::from_iter(table(columns, answer));
     parts.extend(remedies(answer));
     (reason, parts)
+}
+
+/// Shows the `delayed` run, which has the shortest of the timeouts at which a value was late.
+fn describe_delays(delayed: &RunRecord, answer: &ChallengeResult<'_, '_>) -> (String, Vec<Part>) {
+    let heading = format!("a run at {}", values(&delayed.run));
+    let mut parts = Vec::from_iter(table_of_runs(vec![(heading, &[delayed])], answer));
+    parts.push(Part::Cause(
+        "Values were this late at several timeouts, on a healthy network, and no timeout that is left could pass. Look \
+         for what holds a value back, such as a batch that waits for a retry."
+            .to_owned(),
+    ));
+    parts.extend(replay(delayed, answer));
+    (
+        ", because single values are late whatever the timeout".to_owned(),
+        parts,
+    )
+}
+
+/// Returns the command that repeats a `delayed` run, and shows the route of its slowest value.
+pub(super) fn replay(delayed: &RunRecord, answer: &ChallengeResult<'_, '_>) -> Option<Part> {
+    let command = answer.conclusions.runs().test_command(delayed)?;
+    let limit_ms = answer.limits.bound(Metric::Max)?;
+    Some(Part::Step(Step::Replay(
+        command.with("--max-latency", format!("{limit_ms}ms")),
+    )))
 }
 
 /// Says which limits are missed, after a subject such as "your node".

@@ -38,6 +38,7 @@ use bench_analysis::runs::PartitionKind;
 use bench_data::record::RunRecord;
 use bench_data::spec::Node;
 use bench_data::spec::names::first_names;
+use bench_harness::plural::enumeration;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::output::sheet::Sheet;
 
@@ -169,7 +170,7 @@ impl Block {
         parts.extend(
             answer
                 .tuning_hint()
-                .map(|tuning_hint| Part::Cause(describe_tuning_hint(tuning_hint))),
+                .map(|tuning_hint| Part::Cause(describe_tuning_hint(tuning_hint, answer))),
         );
         parts.extend(note_on_maelstrom(answer).map(Part::Text));
         parts.extend(
@@ -242,8 +243,18 @@ fn engine(answer: &ChallengeResult<'_, '_>) -> &'static str {
     }
 }
 
-fn describe_tuning_hint(tuning_hint: TuningHint) -> String {
+fn describe_tuning_hint(tuning_hint: TuningHint, answer: &ChallengeResult<'_, '_>) -> String {
     match tuning_hint {
+        TuningHint::OtherTimer => {
+            let timers = answer.conclusions.runs().other_timers.iter();
+            let timers: Vec<String> = timers
+                .map(|timer| format!("`{}` ({})", timer.code, timer.place))
+                .collect();
+            format!(
+                "The sweep has varied one timer, but messages or latency also depend on {}.",
+                enumeration(&timers)
+            )
+        }
         TuningHint::ManyHops(hops) => format!(
             "A typical value makes {hops} hops. With fewer hops, a longer timeout would fit within the limits."
         ),
@@ -330,8 +341,10 @@ fn caveats(answers: &[ChallengeResult<'_, '_>], conclusions: &Conclusions<'_>) -
         let words = parameter.words();
         parts.push(Part::Text(if conclusions.runs().has_script_lost_parameter() {
             format!("The script for Maelstrom has not passed on the {words}, so no row can pass. Repair the script, and repeat the sweep's command.")
-        } else {
+        } else if conclusions.runs().stopping_parameter().is_some() {
             format!("The node ignores the {words}, so the figures at its values differ only by chance. Repeat the sweep's command to see the remedies.")
+        } else {
+            format!("The node ignores the {words}, or does not get it, so no row can pass. To judge a node without one, give --batch-timeout none.")
         }));
         return parts;
     }

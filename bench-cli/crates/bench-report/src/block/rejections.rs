@@ -90,7 +90,9 @@ pub(super) fn unsafe_zone(
 
 /// Says that a value was late by chance, so that longer timeouts meet the limits only by luck.
 pub(super) fn delay_by_chance(answer: &ChallengeResult<'_, '_>) -> Option<String> {
-    if matches!(answer.outcome, ChallengeOutcome::Incorrect { .. }) {
+    if matches!(answer.outcome, ChallengeOutcome::Incorrect { .. })
+        || answer.hopeless_delay().is_some()
+    {
         return None;
     }
 

@@ -2,6 +2,7 @@
 
 use bench_analysis::conclusions::{Candidate, ChallengeResult, Decision, Doubt, Obstacle, Trouble};
 use bench_analysis::proof::CLEAN_RUNS;
+use bench_data::spec::Parameter;
 use bench_harness::plural::count;
 
 use super::figures::{name, table, table_of_runs};
@@ -83,6 +84,7 @@ pub(super) fn describe<'a>(
                     .and_then(rejections::near_misses)
                     .map(Part::Text),
             );
+            parts.extend(missed::replay(delay.record, answer));
             format!(
                 "a delay at {} rules out longer timeouts",
                 values(&delay.record.run)
@@ -98,14 +100,12 @@ pub(super) fn describe<'a>(
             "further runs did not confirm any configuration".to_owned()
         }
         Doubt::NoEffect => {
-            parts.push(Part::Text(
-                "The runs meet the limits, but no batch timeout is recommended.".to_owned(),
-            ));
-            "the batch timeout has no effect".to_owned()
-        }
-        Doubt::LostParameter => {
             parts.clear();
-            "the script for Maelstrom has lost a parameter".to_owned()
+            let parameter = answer.conclusions.runs().ignored_parameter();
+            format!(
+                "the {} has no effect",
+                parameter.unwrap_or(Parameter::BatchTimeout).words()
+            )
         }
         Doubt::OnlyForecast | Doubt::NoForecast(_) => {
             parts.extend(forecast::describe(answer));

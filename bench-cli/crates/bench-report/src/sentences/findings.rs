@@ -35,10 +35,7 @@ pub fn all(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) -> Vec<A
         sections.push(Answer {
             question: question(scenario, decision),
             findings: findings(scenario, decision, conclusions),
-            is_met: matches!(
-                decision.outcome(),
-                ChallengeOutcome::Passed(_) | ChallengeOutcome::Undecided(Doubt::NoEffect)
-            ),
+            is_met: decision.outcome().passed().is_some(),
             next: next_steps::all(scenario, decision, conclusions, sweep),
         });
     }
@@ -157,7 +154,7 @@ fn in_words(candidate: &Candidate<'_>, decision: &Decision<'_>) -> &'static str 
         ConfigurationVerdict::Passed => PASSED,
         ConfigurationVerdict::WithinSoFar
         | ConfigurationVerdict::NoEvidence
-        | ConfigurationVerdict::LostParameter
+        | ConfigurationVerdict::NoEffect
         | ConfigurationVerdict::Mixed
         | ConfigurationVerdict::Flaky => UNDECIDED,
         ConfigurationVerdict::BeyondDelay | ConfigurationVerdict::ServesLess => REJECTED,

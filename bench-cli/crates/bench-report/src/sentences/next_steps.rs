@@ -152,12 +152,9 @@ pub fn most_useful(
     if conclusions.runs().ignored_parameter().is_some() {
         return None;
     }
-    let is_any_met = conclusions.decisions().any(|(_, decision)| {
-        matches!(
-            decision.outcome(),
-            ChallengeOutcome::Passed(_) | ChallengeOutcome::Undecided(Doubt::NoEffect)
-        )
-    });
+    let is_any_met = conclusions
+        .decisions()
+        .any(|(_, decision)| decision.outcome().passed().is_some());
     // The last result is the main one, by default that of 3e.
     let by_limits = (0..conclusions.limits().len()).rev();
     for (scenario, decision) in by_limits.flat_map(|index| conclusions.decisions_on(index)) {
@@ -320,7 +317,7 @@ fn topology_command(decision: &Decision<'_>, sweep: Described<'_>) -> Option<Com
     let is_named = decision
         .start_of_tree()
         .is_some_and(|start| !start.is_simulated());
-    if decision.is_too_short() || decision.needs_batching() || is_named {
+    if decision.is_too_short() || decision.needs_batching() || decision.has_open_gap() || is_named {
         return None;
     }
     let command = CommandLine::new("sweep")
@@ -425,3 +422,6 @@ fn in_folder(mut like: SweepSpec, sweep: Option<Described<'_>>, limits: &[Limits
         _ => like.command(None),
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -43,18 +43,29 @@ pub enum ChallengeOutcome {
 }
 
 impl ChallengeVerdict {
+    /// Judges a run. Where the user's `own` limits are looser, they count, and the run proves nothing about the challenge.
     pub fn new(
         (challenge, stage): (&'static Challenge, &Stage),
+        own: RunLimits,
         config: &TestConfig,
         result: &TestResult,
         measured: &Measurements,
     ) -> ChallengeVerdict {
         let outcome = match challenge.limits {
-            Some(limits) => efficiency(limits, measured),
+            Some(limits) => efficiency(loosened(limits, own), measured),
             None if challenge.name == "5c" => log_cost(result, measured),
             None => ChallengeOutcome::Passed,
         };
-        let deviations = stage.deviations(&config.settings, config.max_operations);
+        let mut deviations = stage.deviations(&config.settings, config.max_operations);
+        for (flag, value) in challenge
+            .limits
+            .into_iter()
+            .flat_map(|limits| RunLimits::from(limits).below(own).flags())
+        {
+            deviations = format!("{deviations} --{flag} {value}")
+                .trim_start()
+                .to_owned();
+        }
         let outcome = match outcome {
             failed if !failed.is_passed() => failed,
             _ if !deviations.is_empty() => ChallengeOutcome::Deviates(deviations),
@@ -73,6 +84,14 @@ impl ChallengeVerdict {
     /// Returns the finding of a run that misses a limit.
     pub fn finding(&self) -> Option<Finding> {
         (!self.is_passed()).then(|| Finding::new(Cause::Limits, self.outcome.shown_metrics()))
+    }
+}
+
+fn loosened(limits: EfficiencyLimits, own: RunLimits) -> EfficiencyLimits {
+    EfficiencyLimits {
+        msgs_per_op: limits.msgs_per_op.max(own.msgs_per_op.unwrap_or_default()),
+        median_latency: limits.median_latency.max(own.median.unwrap_or_default()),
+        max_latency: limits.max_latency.max(own.max.unwrap_or_default()),
     }
 }
 
@@ -159,6 +178,27 @@ impl RunLimits {
                 .reduce(f64::min),
             median: self.median.into_iter().chain(other.median).min(),
             max: self.max.into_iter().chain(other.max).min(),
+        }
+    }
+
+    /// Takes each limit from `other` that `self` does not have.
+    #[must_use]
+    pub fn or(self, other: RunLimits) -> RunLimits {
+        RunLimits {
+            msgs_per_op: self.msgs_per_op.or(other.msgs_per_op),
+            median: self.median.or(other.median),
+            max: self.max.or(other.max),
+        }
+    }
+
+    /// Keeps the limits that `other` loosens.
+    fn below(self, other: RunLimits) -> RunLimits {
+        RunLimits {
+            msgs_per_op: self
+                .msgs_per_op
+                .filter(|_| self.msgs_per_op < other.msgs_per_op),
+            median: self.median.filter(|_| self.median < other.median),
+            max: self.max.filter(|_| self.max < other.max),
         }
     }
 

@@ -136,6 +136,14 @@ impl CommandLine {
         self
     }
 
+    /// Removes each `--param` that has this `name`.
+    pub fn without_parameter(mut self, name: &str) -> CommandLine {
+        let start = format!("--param={name}=");
+        self.arguments
+            .retain(|Argument(words)| !words.join("=").starts_with(&start));
+        self
+    }
+
     /// Replaces the value of the last `flag`, which is the one that counts. Returns `None` if there is none.
     pub fn replacing(mut self, flag: &str, value: &str) -> Option<CommandLine> {
         let mut arguments = self.arguments.iter_mut();

@@ -249,6 +249,11 @@ impl SettingDef {
         (self.label)(&self.text_of(settings))
     }
 
+    /// Returns whether one value is itself a list, as the faults of `--nemesis` are.
+    pub fn is_set(&self) -> bool {
+        matches!(self.kind, ValueKind::Set)
+    }
+
     /// Parses a list such as `5,25`. Numbers and durations may also be ranges, such as `5..=25:5`.
     ///
     /// # Errors

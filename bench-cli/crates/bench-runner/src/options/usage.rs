@@ -44,6 +44,20 @@ pub fn differing_flags(settings: &Settings, others: &Settings) -> Vec<String> {
 /// The environment variable that passes the batch timeout to a node, in milliseconds.
 pub const BATCH_TIMEOUT_VARIABLE: &str = "BATCH_TIMEOUT_MS";
 
+/// Fails if a node's `environment`, which begins with its batch timeout, replaces that with another.
+pub fn ensure_one_timeout(environment: &[(String, String)]) -> Result<(), UsageError> {
+    let mut timeouts = environment
+        .iter()
+        .filter(|(name, _)| name == BATCH_TIMEOUT_VARIABLE);
+    match (timeouts.next(), timeouts.next_back()) {
+        (Some((_, meant)), Some((_, fixed))) if meant != fixed => Err(UsageError::new(format!(
+            "--node-env {BATCH_TIMEOUT_VARIABLE}={fixed} would keep the batch timeout of {meant} ms from the node; \
+             leave that variable out, and give its value with --batch-timeout"
+        ))),
+        _ => Ok(()),
+    }
+}
+
 /// Returns the flags that name a node, and removes from `env` the variable that they set. `--batcher` comes last,
 /// since it alone has no value.
 pub fn node_flags(

@@ -8,6 +8,14 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ValueList(pub String);
 
+impl ValueList {
+    /// Adds up the lists of a repeated flag. Returns `None` if there are none.
+    pub fn joined<'a>(lists: impl IntoIterator<Item = &'a ValueList>) -> Option<ValueList> {
+        let texts: Vec<&str> = lists.into_iter().map(|list| list.0.as_str()).collect();
+        (!texts.is_empty()).then(|| ValueList(texts.join(",")))
+    }
+}
+
 /// Converts one value to a TOML number if possible, and to a string otherwise.
 fn to_toml(text: &str) -> toml::Value {
     let number = |number: f64| number.is_finite().then_some(toml::Value::Float(number));

@@ -67,6 +67,8 @@ pub struct Found {
     pub notes: Vec<String>,
     /// Whether values wait for the timer. That is assumed of a constant that `--vary` or a stored sweep names.
     pub delays_values: bool,
+    /// The place and the code of each other duration that matters.
+    pub other_timers: Vec<(String, String)>,
 }
 
 impl Default for Found {
@@ -81,6 +83,7 @@ impl Found {
             timer: Timer::Batch,
             notes,
             delays_values: true,
+            other_timers: Vec::new(),
         }
     }
 
@@ -89,6 +92,7 @@ impl Found {
             timer: Timer::None,
             notes: vec![evidence],
             delays_values: false,
+            other_timers: Vec::new(),
         }
     }
 
@@ -267,33 +271,25 @@ impl Source {
         let is_beyond_noise = |other: &&Effect<'_>| {
             fastest_clock() == ClockKind::Simulated || other.saving() >= 2.0 * MIN_EFFECT
         };
-        let notes = others
-            .iter()
-            .filter(is_beyond_noise)
-            .map(|other| {
-                format!(
-                    "another duration also matters: --vary {}",
-                    self.described(other)
-                )
-            })
-            .collect();
+        let (mut notes, mut other_timers) = (Vec::new(), Vec::new());
+        for other in others.iter().filter(is_beyond_noise) {
+            let place = self.vary(&Varied::new(BATCH_TIMEOUT, other.constant, None));
+            let code = self.code(other.constant, None);
+            notes.push(format!(
+                "another duration also matters: --vary {place}  {code} ({})",
+                other.describe()
+            ));
+            other_timers.push((place.to_string(), code));
+        }
         Ok((
             Found {
                 timer: Timer::Batch,
                 notes,
                 delays_values: best.adds_latency(),
+                other_timers,
             },
             Some(self.as_timeout(best, experiment.wait_ms)?),
         ))
-    }
-
-    fn described(&self, effect: &Effect<'_>) -> String {
-        let place = self.vary(&Varied::new(BATCH_TIMEOUT, effect.constant, None));
-        format!(
-            "{place}  {} ({})",
-            self.code(effect.constant, None),
-            effect.describe()
-        )
     }
 
     fn as_timeout(&self, effect: &Effect<'_>, wait_ms: Option<u64>) -> anyhow::Result<Varied> {

@@ -135,7 +135,9 @@ impl Reader<'_> {
         if variant == NodeVariant::ORIGINAL {
             reader.runs.source_values = build.source_values();
         }
-        reader.runs.batcher_timeouts = build.source.and_then(|source| source.batcher_timeouts);
+        let source = build.source.unwrap_or_default();
+        reader.runs.batcher_timeouts = source.batcher_timeouts;
+        reader.runs.other_timers = source.other_timers;
         reader.add_replaced(Path::new(""), grid, Purpose::Grid);
         reader.add_probes();
         reader.add_search();

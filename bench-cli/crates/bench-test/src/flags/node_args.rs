@@ -11,7 +11,7 @@ use bench_runner::options::node::NodeCommand;
 use bench_runner::options::secrets;
 use bench_runner::options::setting_table::SettingDef;
 use bench_runner::options::template::{self, BATCH_TIMEOUT};
-use bench_runner::options::usage::{BATCH_TIMEOUT_VARIABLE, UsageError};
+use bench_runner::options::usage::{BATCH_TIMEOUT_VARIABLE, UsageError, ensure_one_timeout};
 use bench_source::{Conditions, Effort, Found, Profile, Purpose, Recipe, Source, Timer, Trust};
 use clap::{ArgGroup, Args};
 
@@ -82,6 +82,7 @@ impl NodeArgs {
                 "nothing uses the parameter {name}: write {{{name}}} in --node-args or --node-env where the node should find it"
             );
         }
+        let has_placeholder = words.iter().any(|word| template::uses(word, BATCH_TIMEOUT));
         for word in &mut words {
             **word = template::fill(word, &bindings)?;
         }
@@ -97,6 +98,9 @@ impl NodeArgs {
                 ),
             ),
             None => {}
+        }
+        if timeout.is_some() && !batcher && !has_placeholder && self.source.source.is_none() {
+            ensure_one_timeout(&node.env)?;
         }
         Ok(node)
     }
@@ -162,6 +166,9 @@ impl NodeArgs {
             };
             found = source.find_timeout(&conditions, Effort::Experiment, &|_| ())?;
             ensure!(found.timer != Timer::None, found.refusal());
+            if !source.varies(BATCH_TIMEOUT) {
+                ensure_one_timeout(&node.env)?;
+            }
         }
         source.announce(&found);
         source.build(std::slice::from_ref(&values))?;

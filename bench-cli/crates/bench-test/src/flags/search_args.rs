@@ -39,7 +39,7 @@ pub struct SearchArgs {
     pub bin: Option<PathBuf>,
     /// Challenge of Gossip Glomers that the node solves, such as 5b
     #[arg(long, value_name = "NAME", requires = "program")]
-    pub(crate) challenge: Option<String>,
+    pub(crate) challenge: Vec<String>,
     /// How long to search [default for your node: 5m]
     #[arg(long = "for", value_name = "TIME", value_parser = |text: &str| positive(text, DefaultUnit::Seconds))]
     pub time: Option<Duration>,
@@ -137,13 +137,14 @@ impl SearchArgs {
         let mut search = args
             .search(bin)
             .map_err(|error| UsageError::caused_by(&error))?;
+        let challenge = self.challenge()?;
         self.node_flags.build_source(
             &mut search.node,
             &self.build,
             (
                 &search.settings,
                 Purpose {
-                    challenge: self.challenge.as_deref(),
+                    challenge: challenge.map(|challenge| challenge.name),
                     workload: Some(search.settings.workload),
                     ..Purpose::default()
                 },
@@ -151,12 +152,6 @@ impl SearchArgs {
             &self.trailing_args,
             self.verbosity.quiet,
         )?;
-        let challenge = self
-            .challenge
-            .as_deref()
-            .map(Challenge::from_names)
-            .transpose()?
-            .map(|all| all[0]);
         Ok(Explorer {
             challenge,
             has_clock_faults,
@@ -211,7 +206,7 @@ impl SearchArgs {
             node,
             settings,
             fixed,
-            has_all_nodes: self.challenge.is_some(),
+            has_all_nodes: !self.challenge.is_empty(),
             seed: self.seed,
             runs: self.runs,
             time: self.time.or(self.runs.is_none().then_some(DEFAULT_TIME)),
@@ -226,15 +221,22 @@ impl SearchArgs {
         warnings
     }
 
+    fn challenge(&self) -> Result<Option<&'static Challenge>, UsageError> {
+        if self.challenge.is_empty() {
+            return Ok(None);
+        }
+        let names = self.challenge.join(",");
+        match Challenge::from_names(&names)?[..] {
+            [challenge] => Ok(Some(challenge)),
+            _ => Err(UsageError::new(format!(
+                "soak searches one challenge at a time; run it once for each of {names}"
+            ))),
+        }
+    }
+
     /// Returns the challenge's settings, or else those that the challenges for the workload have in common.
     fn base_settings(&self) -> anyhow::Result<Settings> {
-        if let Some(name) = &self.challenge {
-            let [challenge] = Challenge::from_names(name)?[..] else {
-                let problem = format!(
-                    "soak searches one challenge at a time; run it once for each of {name}"
-                );
-                return Err(UsageError::new(problem).into());
-            };
+        if let Some(challenge) = self.challenge()? {
             let mut settings = challenge.last_stage().settings();
             if challenge.demands_partitions() {
                 settings.nemesis.faults = Faults::partition();

@@ -8,7 +8,7 @@ use bench_runner::options::durations::{DefaultUnit, parse_duration};
 use bench_runner::options::setting_table::SettingDef;
 use bench_runner::options::usage::UsageError;
 use bench_runner::options::value_list::ValueList;
-use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
+use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 
 /// The settings given on the command line. Each may be a list; numbers and durations may be ranges.
 #[derive(Clone, Debug, Default)]
@@ -52,10 +52,12 @@ const COMMON: [&str; 6] = [
     "workload",
 ];
 
-/// Adds a note about lists to the help heading of a settings flag. Other flags are returned unchanged.
+/// Makes a settings flag take lists, which add up. Other flags are returned unchanged.
 pub fn with_lists(arg: Arg) -> Arg {
     match arg.get_help_heading() {
-        Some(HEADING) => arg.help_heading(format!("{HEADING} (also lists, such as 5,25)")),
+        Some(HEADING) => arg
+            .action(ArgAction::Append)
+            .help_heading(format!("{HEADING} (also lists, such as 5,25)")),
         _ => arg,
     }
 }
@@ -81,8 +83,9 @@ impl FromArgMatches for SettingsArgs {
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
         for setting in SettingDef::ALL {
-            if let Some(values) = matches.get_one::<ValueList>(setting.name) {
-                self.given.insert(setting.name.to_owned(), values.clone());
+            let lists = matches.get_many(setting.name).into_iter().flatten();
+            if let Some(values) = ValueList::joined(lists) {
+                self.given.insert(setting.name.to_owned(), values);
             }
         }
         Ok(())
@@ -105,6 +108,7 @@ impl Args for SettingsArgs {
             let arg = described(arg, setting, &Settings::default());
             match setting.name {
                 "workload" => arg.short('w'),
+                _ if setting.is_set() => arg.action(ArgAction::Append),
                 _ => arg,
             }
         };

@@ -113,7 +113,7 @@ impl Invocation {
         let replay = replay
             .map(|path| PlanFile::read(path.as_ref()))
             .transpose()?;
-        let stored = replay.as_ref().map_or(Ok(Vec::new()), PlanFile::flags)?;
+        let mut stored = replay.as_ref().map_or(Ok(Vec::new()), PlanFile::flags)?;
         let builds =
             |words: &[OsString]| ["--source", "--build"].map(|flag| split_flag(words, flag).0);
         if let ([Some(_), _], _) | ([_, Some(_)], [Some(_), _]) =
@@ -124,7 +124,13 @@ impl Invocation {
             )
             .into());
         }
-        let (name, arguments) = split_flag(&[&stored, arguments].concat(), "--challenge");
+        // A typed list replaces that of the plan, as any other typed flag does.
+        for flag in ["--challenge", "--nemesis", "--consistency-models"] {
+            if split_flag(arguments, flag).0.is_some() {
+                stored = split_list(&stored, flag).1;
+            }
+        }
+        let (name, arguments) = split_list(&[&stored, arguments].concat(), "--challenge");
         let challenges = match name.as_deref() {
             None => Vec::new(),
             Some(name) if name.eq_ignore_ascii_case("list") => {
@@ -171,7 +177,7 @@ impl Invocation {
             let mut case = TestCase {
                 name,
                 challenge,
-                limits: args.limits(&config.settings)?,
+                limits: args.limits(challenge.map(|(challenge, _)| challenge), &config.settings)?,
                 count: args.runs,
                 strict: args.strict,
                 plan,
@@ -291,6 +297,17 @@ fn split_flag(arguments: &[OsString], flag: &str) -> (Option<String>, Vec<OsStri
     (Some(name), rest)
 }
 
+/// Like [`split_flag`], for all occurrences of a flag whose lists add up.
+fn split_list(arguments: &[OsString], flag: &str) -> (Option<String>, Vec<OsString>) {
+    let (Some(last), rest) = split_flag(arguments, flag) else {
+        return (None, arguments.to_vec());
+    };
+    match split_list(&rest, flag) {
+        (Some(earlier), rest) => (Some(format!("{earlier},{last}")), rest),
+        (None, rest) => (Some(last), rest),
+    }
+}
+
 /// Test a node as `maelstrom test` does, and explain what went wrong
 ///
 /// Nodes may use Maelstrom's services lin-kv, seq-kv, lww-kv and lin-tso.
@@ -315,10 +332,10 @@ pub struct TestArgs {
     ///
     /// The challenges are those of Gossip Glomers, with their official flags. Flags next to it override them. With
     /// --source and several challenges, each challenge is tested with its own program.
-    // This field exists only to appear in the help. `split_flag` removes the flag before clap parses the
+    // This field exists only to appear in the help. `split_list` removes the flag before clap parses the
     // rest.
     #[arg(long, value_name = "NAME")]
-    _challenge: Option<String>,
+    _challenge: Vec<String>,
     /// Your node, a program
     #[arg(long, value_name = "FILE", required_unless_present = "source")]
     bin: Option<PathBuf>,
@@ -398,7 +415,7 @@ pub struct TestArgs {
     build: BuildArgs,
     /// Limits of a challenge without its settings: 3d or 3e
     ///
-    /// A run must also meet the limits of --challenge and of the --max- flags.
+    /// A run must also meet the limits of --challenge. A --max- flag replaces the limit on its own metric.
     #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = limits_of)]
     #[arg(help_heading = "Limits", hide_short_help = true)]
     limit: Vec<RunLimits>,
@@ -527,12 +544,18 @@ impl TestArgs {
         }
     }
 
-    fn limits(&self, Settings { workload, .. }: &Settings) -> anyhow::Result<RunLimits> {
-        let limits = self
-            .limit
-            .iter()
-            .copied()
-            .fold(self.own_limits.limits(), RunLimits::and);
+    /// Returns the limits that replace or add to those of `challenge`.
+    fn limits(
+        &self,
+        challenge: Option<&Challenge>,
+        Settings { workload, .. }: &Settings,
+    ) -> anyhow::Result<RunLimits> {
+        let of_challenge = challenge
+            .and_then(|challenge| challenge.limits)
+            .map(RunLimits::from);
+        let named = self.limit.iter().copied().reduce(RunLimits::and);
+        let named = named.map(|named| named.and(of_challenge.unwrap_or_default()));
+        let limits = self.own_limits.limits().or(named.unwrap_or_default());
         ensure!(
             workload.has_stable_latencies() || limits.median.or(limits.max).is_none(),
             "{workload} has no median or max latency to limit; use only --max-msgs-per-op"

@@ -27,7 +27,7 @@ pub struct TestCase {
     /// The flags that describe the case in JSON and JUnit reports.
     pub name: String,
     pub challenge: Option<(&'static Challenge, &'static Stage)>,
-    /// Limits that each run must meet, in addition to the challenge's.
+    /// Limits that each run must meet, in place of the challenge's on the same metrics.
     pub(crate) limits: RunLimits,
     pub config: TestConfig,
     /// The number of runs.
@@ -123,6 +123,7 @@ impl TestCase {
             .filter(|result| result.validity == Validity::Valid)?;
         Some(ChallengeVerdict::new(
             self.challenge?,
+            self.limits,
             &run.spec,
             result,
             &run.measurements,

@@ -216,7 +216,7 @@ impl RunReport {
         let limits = self
             .case
             .limits
-            .and(of_challenge.map(Into::into).unwrap_or_default());
+            .or(of_challenge.map(Into::into).unwrap_or_default());
         self.miss = performance::miss(limits, &run.measurements, result.validity);
         let mut paragraphs = if routes::exist_in(&result.history) {
             problems::paragraphs_with(self.traffic_warning(run), result)

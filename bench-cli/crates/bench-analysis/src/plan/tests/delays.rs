@@ -10,7 +10,7 @@ use crate::conclusions::Grade;
 use crate::plan::check::MAX_CHECKS;
 use crate::plan::examples::models::{go_node, measure, normal, with_lost_values};
 use crate::plan::examples::rows::Sweep;
-use crate::proof::Blame;
+use crate::proof::{Blame, CLEAN_RUNS};
 use crate::runs::Purpose;
 use crate::{View, conclude};
 
@@ -304,4 +304,35 @@ fn a_rare_pause_that_only_a_short_timeout_meets_is_no_overload() {
         .searched(&holds_rarely);
     let conclusions = conclude(&sweep.attempts, View::new(&sweep.request.limits));
     assert_eq!(conclusions.answers()[0].outcome.grade(), Grade::Failed);
+}
+
+#[test]
+fn a_delay_in_a_short_run_asks_for_clean_runs_below_it() {
+    let runs_at_answer = |node: &dyn Fn(RunSpec) -> RunRecord| {
+        let sweep = Sweep::with_timer(100, 1).answer_only().searched(node);
+        let conclusions = conclude(&sweep.attempts, View::new(&sweep.request.limits));
+        let answer = &conclusions.answers()[0];
+        let is_named = answer.decision.unwrap().delay_by_chance().is_some();
+        (answer.outcome.passed().unwrap().best.runs.len(), is_named)
+    };
+    let is_long_probe = |run: &RunSpec| {
+        run.settings.time_limit.as_secs() < 20 && run.batch_timeout_ms() > Some(500)
+    };
+
+    let held_once = |run: RunSpec| {
+        let is_held = is_long_probe(&run);
+        let record = measure(run, |ms| (300.0 / ms, ms / 2.0), 0.003);
+        if is_held {
+            with_max(record, 3500.0)
+        } else {
+            record
+        }
+    };
+    let (runs, is_named) = runs_at_answer(&held_once);
+    assert!(runs >= CLEAN_RUNS && is_named, "{runs}");
+
+    // Its short runs miss the limit by far too, but only because their timeouts are long.
+    let steep = |run: RunSpec| measure(run, |ms| (300.0 / ms, 12.0 * ms), 0.003);
+    let (runs, is_named) = runs_at_answer(&steep);
+    assert!(runs < CLEAN_RUNS && !is_named, "{runs}");
 }

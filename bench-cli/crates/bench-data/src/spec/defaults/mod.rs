@@ -115,6 +115,7 @@ impl StoredDefaults {
         if let (Some(table), Some(stored)) = (&mut build.source, &stored.build.source) {
             if table.vary.is_empty() {
                 table.vary.clone_from(&stored.vary);
+                table.other_timers.clone_from(&stored.other_timers);
             }
             if table.batcher_timeouts.is_none() {
                 table.batcher_timeouts.clone_from(&stored.batcher_timeouts);

@@ -148,7 +148,7 @@ fn update_ignored(attempts: &mut SweepRuns, ended: &Ended) {
         End::StoppedEarly(EarlyStop::Ignored(ignored)) => {
             attempts.ignored = Some(ignored.finding(&ended.sweep.spec));
         }
-        End::Finished if attempts.ignored_parameter().is_none() => attempts.ignored = None,
+        End::Finished if attempts.stopping_parameter().is_none() => attempts.ignored = None,
         _ => {}
     }
 }

@@ -68,6 +68,14 @@ impl From<Vec<Choice>> for TimeoutSelection {
 }
 
 impl TimeoutSelection {
+    /// Selects the timeouts of both.
+    #[must_use]
+    pub fn and(mut self, other: TimeoutSelection) -> TimeoutSelection {
+        self.values.extend(other.values);
+        self.ranges.extend(other.ranges);
+        self
+    }
+
     fn contains(&self, timeout: &Choice) -> bool {
         let ms = timeout.value.size().unwrap_or_default();
         self.values.contains(timeout) || self.ranges.iter().any(|range| range.contains(ms))

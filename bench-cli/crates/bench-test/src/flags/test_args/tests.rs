@@ -28,14 +28,12 @@ fn parsed(line: &str) -> Result<TestConfig, String> {
 }
 
 #[test]
-fn the_last_challenge_before_the_arguments_of_the_node_counts() {
-    let case = parse("--challenge 1 --bin x --challenge=2 -- --challenge 4")
-        .expect("a plan")
-        .suite
-        .cases
-        .remove(0);
-    assert_eq!(case.challenge.expect("a challenge").0.name, "2");
-    assert_eq!(case.config.node.args, ["--challenge", "4"]);
+fn the_challenges_before_the_arguments_of_the_node_add_up() {
+    let invocation = parse("--challenge 1 --bin x --challenge=2 -- --challenge 4").expect("a plan");
+    let cases = invocation.suite.cases;
+    let names: Vec<_> = cases.iter().filter_map(TestCase::challenge_name).collect();
+    assert_eq!(names, ["1", "2"]);
+    assert_eq!(cases[1].config.node.args, ["--challenge", "4"]);
     assert_eq!(
         parse("--challenges 1 --bin x").unwrap_err().status,
         BAD_ARGUMENTS_STATUS
