@@ -88,8 +88,8 @@ fn crossing(passing: &Assessed, failing: &Assessed, limits: &Limits) -> Option<u
     crossings.min()
 }
 
-/// Suggests longer timeouts if the longest measured one passes, or only sends too much. Suggests none without a latency
-/// limit, since longer is then always better.
+/// Suggests longer timeouts if the longest measured one passes, or at worst sends too much. Suggests none without a
+/// latency limit, since longer is then always better.
 fn longer(assessed: &[Assessed], limits: &Limits) -> Vec<u64> {
     let longest = assessed.last().filter(|last| {
         last.verdict == Verdict::Pass || last.x > 0.0 && is_only_costly(last, limits)
@@ -118,10 +118,9 @@ fn shorter(assessed: &[Assessed], limits: &Limits) -> Vec<u64> {
     }
 }
 
-/// Returns whether `shorter` only sends too much, while `longer` misses for another reason.
+/// Returns whether `shorter` only sends too much, and `longer` does not.
 fn may_pass_between(shorter: &Assessed, longer: &Assessed, limits: &Limits) -> bool {
-    let has_missed = longer.verdict == Verdict::Fail || is_slow(longer, limits);
-    is_only_costly(shorter, limits) && has_missed && !is_costly(longer, limits)
+    is_only_costly(shorter, limits) && !is_costly(longer, limits)
 }
 
 fn is_slow(assessed: &Assessed, limits: &Limits) -> bool {
@@ -136,8 +135,13 @@ fn is_costly(assessed: &Assessed, limits: &Limits) -> bool {
     costs.any(|&(metric, limit)| exceeds(assessed, metric, limit))
 }
 
+/// Returns whether `assessed` is fast enough, but its next run may cost too much.
 fn is_only_costly(assessed: &Assessed, limits: &Limits) -> bool {
-    is_costly(assessed, limits) && !is_slow(assessed, limits)
+    let may_exceed = |&(metric, limit): &(Metric, f64)| {
+        let cost = assessed.predicted(metric).filter(|_| !metric.is_latency());
+        cost.is_some_and(|next| next.mean + next.margin.unwrap_or_default() >= limit)
+    };
+    limits.bounds.iter().any(may_exceed) && !is_slow(assessed, limits)
 }
 
 fn exceeds(assessed: &Assessed, metric: Metric, limit: f64) -> bool {

@@ -5,7 +5,8 @@ use bench_data::spec::Limits;
 use bench_runner::spacing::round_down;
 
 use super::Candidate;
-use crate::proof::Delay;
+use crate::passing::ConfigurationVerdict;
+use crate::proof::{CLEAN_RUNS, Delay};
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum BelowDelay<'a> {
@@ -56,10 +57,17 @@ impl<'a> BelowDelay<'a> {
         let shortest_ms = series[0].assessed.timeout_ms().min(delayed_ms);
         Some(if is_repeated && (is_unexplained || has_no_room) {
             BelowDelay::Hopeless(first)
+        } else if has_no_room && let Some(lucky) = series.iter().find(|one| may_be_lucky(one)) {
+            BelowDelay::Untried(lucky.assessed.timeout_ms())
         } else if costly_ms.is_none() && untried_ms < shortest_ms {
             BelowDelay::Untried(untried_ms)
         } else {
             BelowDelay::Measured
         })
     }
+}
+
+/// Returns whether `candidate` lies beyond a delay, and has too few runs to show that it is spared.
+fn may_be_lucky(candidate: &Candidate<'_>) -> bool {
+    candidate.judgement == ConfigurationVerdict::BeyondDelay && candidate.runs.len() < CLEAN_RUNS
 }

@@ -109,6 +109,8 @@ fn limits(msgs_per_op: f64) -> Limits {
 }
 
 proptest! {
+    #![proptest_config(crate::props::config(256))]
+
     #[test]
     fn the_printed_commands_end_in_a_verdict(
         model in select(&MODELS[..]),
@@ -131,5 +133,35 @@ proptest! {
         if delays == 1.0 || least_load > 1.05 {
             prop_assert_ne!(grade, Grade::Passed);
         }
+    }
+}
+
+#[test]
+fn a_timeout_at_the_limit_on_messages_leads_to_longer_ones() {
+    for (model, seed, timeouts_ms, msgs_per_op) in [
+        (MODELS[2], 400, &[100][..], 11.228),
+        (MODELS[2], 0, &[100, 2400], 11.116),
+        (MODELS[1], 4, &[50], 12.282),
+    ] {
+        let node = Node {
+            model,
+            delays: 0.0,
+            seed,
+        };
+        let (grade, _) = node.follow(timeouts_ms, &limits(msgs_per_op));
+        assert_eq!(grade, Grade::Passed, "{timeouts_ms:?}");
+    }
+}
+
+#[test]
+fn a_single_delay_at_or_beyond_a_costly_timeout_is_no_dead_end() {
+    for (seed, timeouts_ms, msgs_per_op) in [(195, [10, 100], 16.3), (563, [50, 400], 7.12)] {
+        let node = Node {
+            model: go_node,
+            delays: 0.5,
+            seed,
+        };
+        let (grade, _) = node.follow(&timeouts_ms, &limits(msgs_per_op));
+        assert_eq!(grade, Grade::Missed, "{timeouts_ms:?}");
     }
 }
