@@ -45,14 +45,6 @@ pub fn disk(directory: &Path, runs: usize) -> Finding {
     }
 }
 
-/// Returns whether the file system of `directory` lacks space for even the shortest run.
-pub(crate) fn is_full(directory: &Path) -> bool {
-    /// The minimum free space for a run. Even a one-second run writes more than this.
-    const MIN_FREE_BYTES: u64 = 64 << 10;
-    rustix::fs::statvfs(directory)
-        .is_ok_and(|stat| stat.f_bavail.saturating_mul(stat.f_frsize) < MIN_FREE_BYTES)
-}
-
 /// Checks that the machine has a core for each parallel run.
 pub fn cores(jobs: NonZeroUsize) -> Finding {
     let cores = parallel::cores().get();

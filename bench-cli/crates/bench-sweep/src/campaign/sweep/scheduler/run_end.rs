@@ -5,12 +5,12 @@ use bench_data::record::attempts::RetryReason;
 use bench_data::record::lateness::is_late;
 use bench_data::record::{Outcome, Status};
 use bench_runner::runner::budget;
+use bench_runner::store::space;
 use tokio::task::{Id, JoinError};
 
 use super::pacing::Disturbance;
 use super::{Completed, Event, Events, Job, LOG_TARGET, MAX_ATTEMPTS, Scheduler, Started};
 use crate::engine::{Backend, EngineResult, Execute, Interrupted};
-use crate::preflight::machine;
 
 /// The id of a run's task with the run's result, or the error of a task that has panicked.
 type EndedTask = Result<(Id, Result<EngineResult, Interrupted>), JoinError>;
@@ -68,9 +68,12 @@ impl<E: Execute> Scheduler<'_, E> {
         }
     }
 
+    /// A run that has failed, or was refused, for lack of space says nothing about the node.
     fn ensure_disk_has_space(&self, job: &Job, status: Status) -> anyhow::Result<()> {
         let writes_files = Backend::new(self.engine.kind(), &job.run.node).spawns_process();
-        if status != Status::Ok && writes_files && machine::is_full(&job.directory) {
+        let size = space::estimated_size(&job.run.settings, None);
+        let is_full = || space::ensure_room(size, &job.directory).is_err();
+        if status != Status::Ok && writes_files && is_full() {
             bail!("{} has no space left; free some", job.directory.display());
         }
         Ok(())
