@@ -41,6 +41,23 @@ fn follow_advice(place: &Place, output: &Output) {
 }
 
 #[test]
+fn a_sweep_with_other_settings_is_repeated_with_those_of_the_baseline() {
+    let place = Place::new();
+    let run = |line: &str| crate::common::bench(place.0.path(), line);
+    let sweep =
+        "sweep --engine simulated --seed 1 --time-limit 5s --batch-timeout 200,400 --no-plots";
+    assert_ends(&run(&format!("{sweep} --node-count 5 --out old")), 0, "");
+    let other = "--node-count 4 --latency 50 --nemesis partition";
+    assert_ends(&run(&format!("{sweep} {other} --out new")), 0, "");
+
+    let undecided = run("compare old new --fail-on-regression");
+    assert_ends(&undecided, 4, "undecided: new has --node-count 4");
+    follow_advice(&place, &undecided);
+    let repeated = run("compare old new-2 --fail-on-regression");
+    assert_ends(&repeated, 0, "passed: ");
+}
+
+#[test]
 fn the_command_of_an_undecided_gate_decides_it() {
     let place = Place::new();
     let run = |line: &str| {

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::names::first_names;
-use bench_data::spec::{Names, Parameter};
+use bench_data::spec::{Names, Parameter, RunSpec};
 use bench_harness::plural::count;
 use bench_runner::options::setting_table::SettingDef;
 
@@ -55,18 +55,33 @@ impl<'a> Sweeps<'a> {
     }
 
     /// Names the settings in which two runs differ that would be compared. Their figures say nothing about the node.
-    pub(crate) fn difference_in_settings(&self) -> Option<String> {
-        configurations(&self.series[0], &self.series[1]).iter().find_map(|configuration| {
-            let [before, after] = configuration.runs.each_ref().map(|runs| runs.first().filter(|first| first.run.has_settings()));
-            let (before, after) = (before?.settings(), after?.settings());
+    /// The command repeats one sweep with the other's settings: the later one, if its engine has them.
+    pub(crate) fn difference_in_settings(&self) -> Option<(String, Option<super::Command>)> {
+        let configurations = configurations(&self.series[0], &self.series[1]);
+        let ([old, new], differing) = configurations.iter().find_map(differing_settings)?;
 
-            let differing = SettingDef::ALL.iter().filter(|setting| (setting.get)(before) != (setting.get)(after));
-            let flags = |settings| differing.clone().map(|setting| format!("--{} {}", setting.flag(), (setting.get)(settings))).collect::<Vec<_>>().join(" ");
-            let (old, new) = (flags(before), flags(after));
-            (!old.is_empty()).then(|| {
-                format!("{} has {new}, but {} has {old}; repeat one of them with the other's settings", self.after.name, self.before.name)
-            })
-        })
+        let words = |run: &RunSpec| -> Vec<String> {
+            let flags = differing.iter().map(|setting| {
+                let value = (setting.get)(&run.settings);
+                [format!("--{}", setting.flag()), value.to_string()]
+            });
+            flags.flatten().collect()
+        };
+        let repeated = |sweep: &GatedSweep<'_>, own: &RunSpec, other| {
+            let mut engines = differing.iter().map(|setting| setting.engines);
+            let has_settings = engines.all(|engines| engines.contains(&own.engine));
+            sweep.repeated_with(words(other)).filter(|_| has_settings)
+        };
+
+        let (before, after) = (self.before, self.after);
+        let [has_old, has_new] = [old, new].map(|run| words(run).join(" "));
+        Some((
+            format!(
+                "{} has {has_new}, but {} has {has_old}",
+                after.name, before.name
+            ),
+            repeated(after, new, old).or_else(|| repeated(before, old, new)),
+        ))
     }
 
     /// Checks that both sweeps are finished, and that each required configuration has all `metrics` and fails no more
@@ -257,6 +272,23 @@ impl<'a> Sweeps<'a> {
             );
         }
     }
+}
+
+/// Returns a run of each side of `configuration`, and the settings in which they differ, if there are any.
+fn differing_settings<'a>(
+    configuration: &Configuration<'a>,
+) -> Option<([&'a RunSpec; 2], Vec<&'static SettingDef>)> {
+    let first_run = |side: usize| {
+        let run = &configuration.runs[side].first().copied()?.run;
+        run.has_settings().then_some(run)
+    };
+    let (old, new) = (first_run(0)?, first_run(1)?);
+
+    let differing: Vec<&SettingDef> = SettingDef::ALL
+        .iter()
+        .filter(|setting| (setting.get)(&old.settings) != (setting.get)(&new.settings))
+        .collect();
+    (!differing.is_empty()).then_some(([old, new], differing))
 }
 
 fn named<'a, 'r: 'a>(configurations: impl IntoIterator<Item = &'a Configuration<'r>>) -> String {

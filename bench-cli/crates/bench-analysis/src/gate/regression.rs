@@ -33,9 +33,9 @@ pub fn regression(
     };
     let later: Vec<_> = sweeps.iter().map(|sweep| sweep.series[1].clone()).collect();
     let gate = |(sweeps, tests): (&Sweeps<'_>, Vec<Tested>)| {
-        if let Some(difference) = sweeps.difference_in_settings() {
+        if let Some((difference, command)) = sweeps.difference_in_settings() {
             let mut checks = Checks::default();
-            checks.doubt(difference, []);
+            checks.doubt(difference, command);
             return checks.close(Vec::new());
         }
 

@@ -365,6 +365,15 @@ impl<'a> GatedSweep<'a> {
         Some(self.to_command(line))
     }
 
+    /// Like [`Self::repeated`], with `flags` that replace settings of `sweep.toml`.
+    pub(super) fn repeated_with(&self, flags: Vec<String>) -> Option<Command> {
+        let command = self.spec.and_then(|_| self.repeated())?;
+        Some(Command {
+            line: command.line.with_flags(flags),
+            ..command
+        })
+    }
+
     /// Returns the command that extends the sweep to `runs` repetitions, unless it has as many.
     pub(super) fn with_runs(&self, runs: u32) -> Option<Command> {
         let mut plan = self.plan().filter(|plan| plan.grid.repetitions < runs)?;
