@@ -45,6 +45,21 @@ pub fn git(place: &Place, arguments: &str) {
 }
 
 #[test]
+fn other_variables_start_a_version_and_the_first_ones_bring_it_back() {
+    let place = swept("--name mine --node-env A=1");
+    let other = format!("{SWEEP} --name mine --node-env A=2");
+    says(&place, &other, 0, "earlier sweep is now results/mine.v1");
+
+    let first = format!("{SWEEP} --name mine --node-env A=1");
+    says(&place, &first, 0, "measured before; reusing its results");
+    for (folder, variables) in [("mine", "A=1"), ("mine.v1", "A=1"), ("mine.v2", "A=2")] {
+        let csv = fs::read_to_string(place.path(&format!("results/{folder}/sweep.csv"))).unwrap();
+        assert_eq!(csv.matches(",A=").count(), 2, "{csv}");
+        assert_eq!(csv.matches(variables).count(), 2, "{csv}");
+    }
+}
+
+#[test]
 fn a_version_stores_its_series_its_code_and_its_commit() {
     let place = Place::new();
     write_node(&place, "");

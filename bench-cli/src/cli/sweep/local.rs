@@ -172,7 +172,7 @@ impl LocalSweep {
 
         // Folders change last, so that a command that fails before this point leaves the stored sweep as it is.
         if let Some(history) = &resumed.history
-            && versions::make_way(history, args, &mut spec, &mut options, &inheritance)?
+            && versions::make_way(history, args, &mut spec, &mut options)?
         {
             dropped = shrink::find_dropped_in_restored(args, &options.directory)?;
         }

@@ -2,7 +2,6 @@
 
 use std::path::Path;
 
-use bench_data::spec::defaults::Inheritance;
 use bench_data::spec::names::first_names;
 use bench_data::spec::{Node, SweepSpec};
 use bench_runner::errln;
@@ -59,11 +58,10 @@ pub(super) fn make_way(
     args: &SweepArgs,
     spec: &mut SweepSpec,
     options: &mut Options,
-    inheritance: &Inheritance,
 ) -> anyhow::Result<bool> {
     let description = &args.description;
     let wanted = wanted_runs(args, spec, options);
-    let mut succession = Succession::with_inheritance(history, wanted, inheritance)?;
+    let mut succession = Succession::new(history, wanted)?;
     let is_lost = has_script_lost_parameter(&history.latest);
     // Every change of a source is noticed without a run.
     if succession.is_empty()

@@ -55,13 +55,6 @@ impl Inheritance {
             .any(|(dropped, _)| dropped.words[0] == flag)
     }
 
-    /// Returns whether the node is no longer started as it was for the stored runs, because a value was dropped.
-    pub fn has_dropped_launch_flags(&self) -> bool {
-        self.dropped
-            .iter()
-            .any(|(flag, reason)| flag.kind != Kind::Measurement && reason.permits_new_version())
-    }
-
     /// Returns the taken flags, as the words of a command line.
     pub fn taken_words(&self) -> Vec<String> {
         self.taken

@@ -132,14 +132,6 @@ pub(super) enum Reason {
     OtherAxis,
 }
 
-impl Reason {
-    /// Returns whether the same code may then be started in another way. Typed variables that replace the stored ones
-    /// may be a mistake, which the sweep refuses.
-    pub(crate) fn permits_new_version(&self) -> bool {
-        !matches!(self, Reason::NotRebuilt | Reason::OtherVariables)
-    }
-}
-
 impl fmt::Display for Reason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

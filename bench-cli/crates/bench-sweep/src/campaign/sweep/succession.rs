@@ -5,8 +5,6 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use bench_data::spec::defaults::Inheritance;
-use bench_data::spec::parameter::BATCH_TIMEOUT;
 use bench_data::spec::{Node, Parameter, SweepSpec};
 
 use super::{CSV_FILE, Options, stopping};
@@ -73,15 +71,6 @@ pub struct Archival {
 impl<'h> Succession<'h> {
     /// Plans no move if the settings differ for no known reason. The sweep then refuses to resume.
     pub fn new(history: &'h History, wanted: WantedRuns<'_>) -> anyhow::Result<Succession<'h>> {
-        Succession::with_inheritance(history, wanted, &Inheritance::default())
-    }
-
-    /// Like [`Succession::new`], for a command that may have dropped stored flags.
-    pub fn with_inheritance(
-        history: &'h History,
-        wanted: WantedRuns<'_>,
-        inheritance: &Inheritance,
-    ) -> anyhow::Result<Succession<'h>> {
         let latest = &history.latest;
         let mut succession = Succession {
             history,
@@ -108,7 +97,7 @@ impl<'h> Succession<'h> {
         if let Some(flaw) = flaw {
             succession.archive(Reason::Flaw(flaw));
         } else if let Some(stored) = &stored {
-            match wanted.reason_for_new_version(latest, stored, inheritance)? {
+            match wanted.reason_for_new_version(latest, stored)? {
                 None => return Ok(succession),
                 Some(reason) if has_runs(latest) => succession.archive(reason),
                 Some(_) => succession.removes_empty_sweep = true,
@@ -262,11 +251,12 @@ pub fn has_script_lost_parameter(directory: &Path) -> bool {
 
 /// Returns whether `name`, one of the [`settings_that_differ`], says how the node is started.
 fn is_about_launch(name: &str) -> bool {
-    match name {
-        "node_args" | "node_env" | "--batcher" => true,
-        "engine" | "node_bin" | "--source" => false,
-        _ => matches!(Parameter::named(name), Ok(Parameter::User(_))),
-    }
+    matches!(name, "node_args" | "node_env" | "--batcher")
+}
+
+fn is_parameter_of_user(name: &str) -> bool {
+    !matches!(name, "engine" | "node_bin" | "--source")
+        && matches!(Parameter::named(name), Ok(Parameter::User(_)))
 }
 
 impl WantedRuns<'_> {
@@ -291,7 +281,6 @@ impl WantedRuns<'_> {
         &self,
         directory: &Path,
         stored: &SweepSpec,
-        inheritance: &Inheritance,
     ) -> anyhow::Result<Option<Reason>> {
         if self.replaces_lossy_script(directory, stored) {
             return Ok(Some(Reason::Launch));
@@ -330,12 +319,10 @@ impl WantedRuns<'_> {
             differing.retain(|name| name == "engine" || name == "node_bin");
         }
 
-        // New code may be started in any way. So may the same code, once a stored flag is gone, or to get its first timeout.
-        let gets_first_timeout = stored.grid.values(&Parameter::BatchTimeout).is_empty()
-            && self.spec.mentions(BATCH_TIMEOUT);
+        // Other parameters come with other code or another launch. By themselves, they would replace measured values.
         let changes_launch = differing.iter().any(|name| is_about_launch(name));
-        if !is_same_code || inheritance.has_dropped_launch_flags() || gets_first_timeout {
-            differing.retain(|name| !is_about_launch(name));
+        if changes_launch || !is_same_code {
+            differing.retain(|name| !is_about_launch(name) && !is_parameter_of_user(name));
         }
 
         Ok(if differing.iter().any(|name| name != "engine") {
