@@ -122,7 +122,7 @@ fn check_has_routes_and_a_page_with_the_messages() {
     let page = fs::read_to_string(place.path("why.html")).unwrap();
     assert!(
         page.contains("gossip_ok")
-            && page.contains("\"follow\":\"0\"")
+            && page.contains(r#""follow":["0"]"#)
             && !page.contains("node-logs/")
     );
 }

@@ -63,7 +63,7 @@ fn values_are_followed_at_any_depth_and_among_counters() {
             "{text}"
         );
         let page = fs::read_to_string(place.path("store/latest/run.html")).unwrap();
-        assert!(page.contains(&format!("\"follow\":\"{value}\"")));
+        assert!(page.contains(&format!(r#""follow":["{value}"]"#)));
     }
 }
 

@@ -16,6 +16,7 @@ mod ordinary_user;
 mod portable;
 mod protocol;
 mod run_page;
+mod run_page_opening;
 mod simulated_time;
 mod start_date;
 #[cfg(simulated)]

@@ -20,7 +20,7 @@ use crate::common::{Place, bench, example_node, fixtures, program, stderr, stdou
 
 /// Opens a page 1,000 pixels wide and runs `deeds`, the body of an async JavaScript function. Returns the
 /// object `seen` that it fills, or `None` without Chromium.
-fn used(page: &Path, deeds: &str) -> Option<Json> {
+pub(super) fn used(page: &Path, deeds: &str) -> Option<Json> {
     let chromium = chromium()?;
     let text = fs::read_to_string(page).unwrap();
     let script = format!(
@@ -405,8 +405,8 @@ fn a_run_can_be_explored_by_clicks_search_and_playback() {
         row.click();
         seen.row = state.now === position(Number(row.dataset.at)) && y(state.now) > 0 && y(state.now) < $("view").clientHeight;
 
-        const begin = state.now;
         press(" ");
+        const begin = state.now;
         seen.played = await until(() => state.now > begin) && state.playing;
         press(" ");
         const end = state.now;

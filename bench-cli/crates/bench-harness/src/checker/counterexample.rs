@@ -54,6 +54,8 @@ pub struct Counterexample {
     pub advice: String,
     /// The operations that prove the anomaly.
     pub moments: Vec<WitnessOp>,
+    /// The history index of the one among them that has gone wrong. Unless a checker knows better, it is the last to end.
+    pub failing: Option<u32>,
     /// The diagram that illustrates the anomaly.
     pub picture: Diagram,
     /// The keys and values involved, used to find the related messages between nodes.
@@ -120,6 +122,7 @@ impl Counterexample {
             kind: name.to_owned(),
             headline: headline.to_owned(),
             advice: advice.to_owned(),
+            failing: witnesses.iter().map(|witness| witness.operation).max(),
             moments: witnesses,
             ..Counterexample::default()
         }
@@ -280,15 +283,14 @@ impl Counterexample {
     pub fn failed_operations(history: &History, headline: String) -> Option<Counterexample> {
         let moments =
             different_failures(history, |event| matches!(event.process, Process::Client(_)));
-        let subject = match history
-            .event(history.event(moments.first()?.operation).invocation)
-            .value
-        {
+        let first = moments.first()?.operation;
+        let subject = match history.event(history.event(first).invocation).value {
             OpValue::Element(element) => Some(json::from_edn(&history.edn(element))),
             _ => None,
         };
         Some(Counterexample {
             headline,
+            failing: Some(first),
             subjects: Vec::from_iter(subject),
             ..Counterexample::new(FAILED_OPERATIONS, &[], moments)
         })

@@ -113,6 +113,7 @@ fn explain(history: &History, missing: &[Element], is_lost: bool) -> Option<Coun
     let witnesses = std::iter::once(add).chain(lacked).chain(had).collect();
     Some(Counterexample {
         others: missing.len() - 1,
+        failing: Some(lacking[0].index),
         picture: picture(history, missing, &reads),
         subjects: vec![json::from_edn(&history.edn(value))],
         lacking: lacking.iter().map(|read| read.index).collect(),

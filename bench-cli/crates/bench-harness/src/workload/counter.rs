@@ -323,6 +323,7 @@ fn counterexample(
     let others = wrong.len().saturating_sub(SHOWN);
     Some(Counterexample {
         others,
+        failing: wrong.first().copied(),
         picture,
         ..Counterexample::new(name, &details, additions.chain(witnesses).collect())
     })

@@ -2,6 +2,7 @@
 //!
 //! - [`text`] shows a checker's counterexample as a timeline. `messages`, `spread`, `performer` and
 //!   `stale_read` add what the journal reveals, and `page` and `picture` render HTML.
+//! - `focus` names what the run's page shows first.
 //! - `fields` finds out which fields of the messages carry values, and `search` finds a value in them.
 //! - [`diagnosis`] and [`failures`] describe failed operations and the nodes' own errors.
 //! - `silence` finds nodes that stopped answering, and where their threads wait.
@@ -11,6 +12,7 @@ pub(crate) mod diagnosis;
 pub mod early_end;
 pub mod failures;
 pub(crate) mod fields;
+mod focus;
 pub(crate) mod goroutines;
 mod messages;
 mod page;
@@ -31,6 +33,7 @@ use bench_harness::nemesis::timeline::FaultChange;
 use bench_harness::network::Loss;
 use bench_harness::settings::{Fault, WorkloadKind};
 
+pub(crate) use self::focus::Focus;
 pub(crate) use self::messages::advice;
 pub(crate) use self::page::section;
 use crate::output::{terminal, wrap};
@@ -48,11 +51,11 @@ pub fn width() -> usize {
 /// The maximum number of lines that an explanation takes up on the terminal.
 const MAX_LINES: usize = 15;
 
-/// The message of a diagram that a row of a proof stands for.
+/// What a row of a proof stands for in a diagram of messages.
 #[derive(Clone, Debug)]
 pub(crate) enum Subject {
-    /// The request of the operation with this index in the history.
-    Request(u32),
+    /// The operation with this index in the history.
+    Operation(u32),
     Message(Message),
 }
 
@@ -89,7 +92,7 @@ impl TimelineRow {
             what: witness.request.clone(),
             answer: witness.answer.clone(),
             remark: witness.remark.clone(),
-            subject: Some(Subject::Request(witness.operation)),
+            subject: Some(Subject::Operation(witness.operation)),
         }
     }
 
@@ -139,24 +142,6 @@ impl TimelineRow {
     fn time(&self) -> String {
         seconds(self.began)
     }
-}
-
-/// Returns the time, in nanoseconds, of the event that best explains a counterexample. This is the first
-/// message that has a remark, or else the first operation that has one, or else the earliest row.
-pub(crate) fn decisive(
-    history: &History,
-    counterexample: &Counterexample,
-    journal: Option<&Journal>,
-) -> (u64, Option<Subject>) {
-    let rows = proofs(history, counterexample, journal);
-    let (operations, messages) = rows.split_at(counterexample.moments.len());
-    let decisive = messages
-        .iter()
-        .chain(operations)
-        .find(|row| !row.remark.is_empty());
-    decisive
-        .or_else(|| rows.iter().min_by_key(|row| row.began))
-        .map_or((0, None), |row| (row.began, row.subject.clone()))
 }
 
 /// Returns rows for a counterexample's operations, and for the messages that show where a value was lost.

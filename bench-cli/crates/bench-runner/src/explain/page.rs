@@ -41,13 +41,13 @@ pub(crate) fn section(
 }
 
 /// Renders the operations of a counterexample as a table. Each row has its time, in microseconds, in the
-/// attribute `data-at`. `data-message` has the index of the message which `view.js` selects on a click.
+/// attribute `data-at`. `data-message` has the index of the message which `view.js` selects.
 fn table(rows: &[TimelineRow], locate: Locate<'_>) -> Html {
     let header = ["time", "took", "who", "what", "answer", ""]
         .map(|name| (name, !["time", "took"].contains(&name)));
     let rows = html! {
         @for row in rows {
-            tr data-at=(row.began / 1000) data-message=[row.subject.as_ref().and_then(locate)] {
+            tr tabindex="0" data-at=(row.began / 1000) data-message=[row.subject.as_ref().and_then(locate)] {
                 td { (row.time()) }
                 td {
                     @if let Some(ended) = row.ended {

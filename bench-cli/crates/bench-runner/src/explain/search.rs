@@ -63,6 +63,13 @@ impl<'a> Search<'a> {
         self.matching(values, has_all).next().is_some()
     }
 
+    /// Returns whether `message` has `word`, even as a part of a text such as the key `"next 9"`.
+    pub(super) fn has_word(&self, message: &Message, word: &str) -> bool {
+        let text = payload(&message.body, &self.counters).to_string();
+        text.split(|it: char| !it.is_alphanumeric())
+            .any(|other| other == word)
+    }
+
     /// Returns the last successful request that stored `values` in a service, and the later `write` to the
     /// same key that replaced them.
     pub(super) fn overwritten(&self, values: &[Json]) -> Option<[&'a Message; 2]> {

@@ -198,6 +198,7 @@ pub(crate) fn counterexample(history: &History, silences: &[Silence]) -> Option<
             .collect();
         WitnessOp::new(history, index, format!("{}{value}", event.function), "ok")
     };
+    let failing = shown[0].blocked(history).first().copied();
     let witnesses = shown.into_iter().take(SHOWN).flat_map(|one| {
         let remark = if one.requests.is_empty() {
             "its last reply"
@@ -210,15 +211,15 @@ pub(crate) fn counterexample(history: &History, silences: &[Silence]) -> Option<
             .chain(one.blocked(history).into_iter().map(witness))
     });
     let (requests, since) = (list(requests.iter()), super::seconds(since));
-    Some(Counterexample::new(
-        name,
-        &[
-            ("nodes", &nodes),
-            ("requests", &requests),
-            ("since", &since),
-        ],
-        witnesses.collect(),
-    ))
+    let details: [(&str, &dyn std::fmt::Display); 3] = [
+        ("nodes", &nodes),
+        ("requests", &requests),
+        ("since", &since),
+    ];
+    Some(Counterexample {
+        failing,
+        ..Counterexample::new(name, &details, witnesses.collect())
+    })
 }
 
 /// Replaces the advice to look for a lock, if the thread dumps of the `nodes` support other advice.

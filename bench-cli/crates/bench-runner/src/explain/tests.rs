@@ -293,7 +293,10 @@ fn a_wrong_sum_begins_with_the_addition_that_explains_it() {
             told.contains(&format!("add 5             ok  ← {remark}\n")),
             "{told}"
         );
-        assert_eq!(decisive(&history, &counterexamples[0], None).0, 10_000_000);
+        assert_eq!(
+            Focus::new(&history, &counterexamples[0], None).at,
+            90_000_000
+        );
     }
 }
 

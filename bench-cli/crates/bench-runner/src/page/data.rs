@@ -3,7 +3,7 @@
 //! Times are in microseconds. A message body often shares a long prefix with an earlier body from the same
 //! sender. To save space, the shared prefix is omitted.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write as _;
 use std::ops::Range;
 
@@ -27,7 +27,7 @@ use serde_json::{Value as Json, json};
 use simtime::StallEvent;
 
 use super::{Highlights, Traffic};
-use crate::explain::{self, Subject};
+use crate::explain::{Focus, Subject};
 use crate::store::journal::{Journal, LogLine, Message, plain};
 
 /// The maximum number of messages on a page. A browser opens a page of this size in a second.
@@ -56,8 +56,12 @@ struct Data {
     marks: Vec<(usize, u64, String)>,
     /// The periods in which the nemesis injected a fault or a thread was stalled; see [`area`].
     areas: Vec<Json>,
-    /// The initial text of the search box. Messages that contain these values are highlighted.
-    follow: String,
+    /// The initial terms of the search box. Messages that contain them are highlighted.
+    follow: Vec<String>,
+    /// The indices of the messages that the first counterexample names. They are highlighted too.
+    named: Vec<usize>,
+    /// The index of the reply to each request of a counterexample, by the index of that request.
+    replies: BTreeMap<usize, usize>,
     /// The time that the diagram shows when the page is opened.
     at: u64,
     /// The index of the message that is selected when the page is opened.
@@ -117,6 +121,8 @@ pub(super) struct Scene<'a> {
     pub(super) messages: Vec<ShownMessage<'a>>,
     /// The values whose messages are highlighted.
     pub(super) follow: Vec<String>,
+    /// The indices of the messages that the first counterexample names.
+    pub(super) named: BTreeSet<usize>,
     /// The fields of the nodes' messages that carry no values.
     pub(super) counters: BTreeSet<String>,
     has_hidden_values: bool,
@@ -146,49 +152,116 @@ impl<'a> Scene<'a> {
         );
         messages.sort_by_key(|message| message.sent);
 
-        let (follow, at, subject) = match (counterexamples.first(), error_at) {
-            (Some(counterexample), _) => {
-                let (at, subject) = explain::decisive(history, counterexample, journal);
-                (
-                    counterexample.subjects.iter().map(plain).collect(),
-                    at,
-                    subject,
-                )
-            }
-            (None, Some(at)) => (Vec::new(), at, None),
+        let focus = match (counterexamples.first(), error_at) {
+            (Some(counterexample), _) => Focus::new(history, counterexample, journal),
+            (None, Some(at)) => Focus {
+                at,
+                ..Focus::default()
+            },
             (None, None) => {
                 let (value, at) = slowest_value(history, slowest).unzip();
-                (value.into_iter().collect(), at.unwrap_or_default(), None)
+                Focus {
+                    at: at.unwrap_or_default(),
+                    followed: Vec::from_iter(value),
+                    ..Focus::default()
+                }
             }
         };
         let mut scene = Scene {
             lanes,
             messages,
-            follow,
+            follow: focus.followed,
+            named: BTreeSet::new(),
             counters: sent.map(|sent| sent.counters.clone()).unwrap_or_default(),
             has_hidden_values: sent.is_some_and(|sent| sent.has_hidden_values),
-            at,
+            at: focus.at,
             decisive: None,
             stalls,
         };
-        scene.decisive = subject.and_then(|subject| scene.locate(history, &subject));
+        scene.decisive = focus
+            .selected
+            .and_then(|subject| scene.locate(history, &subject));
+        for subject in &focus.named {
+            let index = scene.locate(history, subject);
+            let reply = index.and_then(|index| scene.reply_to(index));
+            scene.named.extend(index.into_iter().chain(reply));
+        }
         scene
     }
 
-    /// Returns the index of a message. Its time and its link are not enough, since a node may send several at once.
+    /// Returns the index of a message, or of an operation's request. Time and link are not enough to find a message, since a
+    /// node may send several at once.
     pub(super) fn locate(&self, history: &History, subject: &Subject) -> Option<usize> {
-        let mut messages = self.messages.iter();
         match subject {
-            Subject::Request(operation) => {
+            Subject::Operation(operation) => {
                 let client = self.lanes.process_lane(history.event(*operation).process)?;
-                let began = history.began(*operation);
-                messages.position(|message| message.from == client && message.sent >= began)
+                self.first_since(history.began(*operation), |message| message.from == client)
             }
             Subject::Message(wanted) => {
                 let wanted = shown(wanted, Address::Node(wanted.src), &self.lanes)?;
-                messages.position(|message| *message == wanted)
+                self.first_since(wanted.sent, |message| *message == wanted)
             }
         }
+    }
+
+    fn first_since(
+        &self,
+        time: u64,
+        is_wanted: impl Fn(&ShownMessage<'_>) -> bool,
+    ) -> Option<usize> {
+        let start = self.messages.partition_point(|message| message.sent < time);
+        Some(start + self.messages[start..].iter().position(is_wanted)?)
+    }
+
+    /// Returns the index of the reply to the request of a client, or to a request that a service has got.
+    fn reply_to(&self, index: usize) -> Option<usize> {
+        let request = &self.messages[index];
+        let is_of_client = self.lanes.all[request.from].kind == "client";
+        if !is_of_client && self.lanes.all[request.to].kind != "service" {
+            return None;
+        }
+        // A client waits for one reply at a time, and a service replies at once.
+        let may_follow = |other: usize, message: &ShownMessage<'_>| {
+            if is_of_client {
+                other <= index || message.from != request.from
+            } else {
+                Some(message.sent) <= request.end
+            }
+        };
+        let field = |message: &ShownMessage<'_>, name: &str| {
+            serde_json::from_str::<Json>(&message.body).unwrap_or_default()[name].take()
+        };
+        let id = field(request, "msg_id");
+
+        // At the same instant, a node's reply may be listed before the request.
+        let start = self
+            .messages
+            .partition_point(|message| message.sent < request.sent);
+        let later = self.messages.iter().enumerate().skip(start);
+        later
+            .take_while(|(other, message)| may_follow(*other, message))
+            .find(|(other, message)| {
+                (message.from, message.to) == (request.to, request.from)
+                    && field(message, "in_reply_to") == id
+                    && (*other > index || !id.is_null())
+            })
+            .map(|(other, _)| other)
+    }
+
+    /// Returns the indices of the request and the reply of each answered operation of `counterexamples`.
+    fn replies(
+        &self,
+        history: &History,
+        counterexamples: &[Counterexample],
+    ) -> Vec<(usize, usize)> {
+        let witnesses = counterexamples
+            .iter()
+            .flat_map(|counterexample| &counterexample.moments);
+        let requests = witnesses
+            .filter_map(|witness| self.locate(history, &Subject::Operation(witness.operation)));
+        requests
+            .filter_map(|request| Some((request, self.reply_to(request)?)))
+            .collect()
     }
 
     pub(super) fn lane_name(&self, lane: usize) -> &str {
@@ -239,6 +312,7 @@ pub(super) fn scripts(
     let operations = operations(history, lanes, end);
     let is_whole = |message: &ShownMessage<'_>| message.body.len() <= MAX_BODY_BYTES;
     let left_out = messages.len() - window.len();
+    let on_page = |index: usize| window.contains(&index).then(|| index - window.start);
     let data = Data {
         lanes: lanes.all.clone(),
         end: end / 1000,
@@ -251,12 +325,13 @@ pub(super) fn scripts(
             .map(|period| area(history, period, end))
             .chain(scene.stalls.iter().map(stall_area))
             .collect(),
-        follow: scene.follow.join(" "),
+        follow: scene.follow.clone(),
+        named: scene.named.iter().copied().filter_map(on_page).collect(),
+        replies: (scene.replies(history, counterexamples).into_iter())
+            .filter_map(|(request, reply)| on_page(request).zip(on_page(reply)))
+            .collect(),
         at: at / 1000,
-        decisive: scene
-            .decisive
-            .filter(|index| window.contains(index))
-            .map(|index| index - window.start),
+        decisive: scene.decisive.and_then(on_page),
         logs: journal
             .map(|journal| logs(journal, *at))
             .unwrap_or_default(),

@@ -41,7 +41,7 @@ pub struct RunPage<'a> {
     /// The counterexamples that the checker found.
     pub stories: &'a [Counterexample],
     /// The run's messages, or `None` if only its history is known. With `Some`, the page also links to
-    /// `history.txt` and `node-logs/` in its own folder.
+    /// other files in its own folder.
     pub sent: Option<&'a Traffic<'a>>,
     /// Problems of the nodes that the checker does not report, as preformatted text.
     pub problems: &'a str,
@@ -75,6 +75,16 @@ pub(crate) fn show_verdict(folder: &Path, verdict: &StoredVerdict) -> io::Result
     fs::write(file, page)
 }
 
+/// Renders the page that stands in for one of Maelstrom's, and leads to `run.html`.
+pub fn redirect() -> String {
+    let page = html! {
+        (DOCTYPE)
+        meta http-equiv="refresh" content={ "0; url=" (FILE) };
+        a href=(FILE) { (FILE) " shows this run" }
+    };
+    page.into_string()
+}
+
 fn heading_element(sentence: &str) -> Html {
     html! { h1 { (sentence) } }
 }
@@ -94,16 +104,11 @@ impl RunPage<'_> {
     }
 
     fn all_files(&self, heading: &str, highlights: Highlights<'_>) -> [(&'static str, String); 4] {
-        let redirect = html! {
-            (DOCTYPE)
-            meta http-equiv="refresh" content={ "0; url=" (FILE) };
-            a href=(FILE) { (FILE) " shows this run" }
-        };
-        let (redirect, scene) = (redirect.into_string(), self.scene(highlights));
+        let scene = self.scene(highlights);
         [
             (FILE, self.render(&scene, heading, true)),
-            (explain::EXPLANATION_FILE, redirect.clone()),
-            ("timeline.html", redirect),
+            (explain::EXPLANATION_FILE, redirect()),
+            ("timeline.html", redirect()),
             ("messages.svg", svg::diagram(&scene).into_string()),
         ]
     }
@@ -166,7 +171,9 @@ impl RunPage<'_> {
                 footer class="note" {
                     "Other files of this run: "
                     (html::file_link("history.txt", "all operations")) ", "
-                    (html::file_link("node-logs/", "the nodes' logs")) "."
+                    // A sweep may remove the logs of a correct run.
+                    @if self.validity != Validity::Valid { (html::file_link("node-logs/", "the nodes' logs")) ", " }
+                    (html::file_link("", "its folder")) "."
                 }
             }
         };

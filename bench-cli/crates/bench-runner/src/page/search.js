@@ -68,17 +68,24 @@ function hasTogether(json, key, value) {
   );
 }
 
-// Returns the indices of the messages that match a search, and its terms. Looks for a value, then for a key
+// Returns the indices of the messages that contain all `terms` as substrings.
+const containing = (terms) => [...texts.keys()].filter((i) => terms.every((term) => texts[i].includes(term)));
+
+// Returns the indices of the messages that carry `terms`: values, or a key and its value.
+function carrying(terms) {
+  const isAbout = (i) =>
+    terms.length === 2 ? hasTogether(parsed(i), ...terms) : terms.every((term) => mentions(i, term));
+  return terms.length === 0 ? [] : containing(terms).filter(isAbout);
+}
+
+// Returns the indices of the messages that match a typed search, and its terms. Looks for a value, then for a key
 // with a value, and falls back to substrings.
 // oxlint-disable-next-line no-unused-vars -- view.js calls it.
 function about(text) {
   const words = text.split(/[\s,:]+/).filter(Boolean);
-  const texted = (values) => [...texts.keys()].filter((i) => values.every((value) => texts[i].includes(value)));
-  for (const values of [[text], words]) {
-    const isAbout = (i) =>
-      values.length === 2 ? hasTogether(parsed(i), ...values) : values.every((value) => mentions(i, value));
-    const found = texted(values).filter(isAbout);
-    if (found.length > 0) return [found, values];
+  for (const terms of [[text], words]) {
+    const found = carrying(terms);
+    if (found.length > 0) return [found, terms];
   }
-  return [texted(words), words];
+  return [containing(words), words];
 }

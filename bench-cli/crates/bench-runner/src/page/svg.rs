@@ -18,15 +18,18 @@ const ROW: usize = 26;
 const CHAR: usize = 7;
 
 /// Selects the messages to draw from those around the diagram's starting time. If there are too many, prefers
-/// those that contain the highlighted values.
+/// those that are highlighted.
 fn rows<'a>(scene: &'a Scene<'a>) -> Vec<&'a ShownMessage<'a>> {
-    let near = &scene.messages[scene.window(2 * MAX_SEARCHED)];
-    let is_relevant = |message: &&ShownMessage<'_>| {
-        near.len() <= MAX_ROWS
-            || message.sent == scene.at
-            || mentions_all(&message.body, &scene.follow, &scene.counters)
+    let window = scene.window(2 * MAX_SEARCHED);
+    let near = &scene.messages[window.clone()];
+    let is_followed = |message: &ShownMessage<'_>| {
+        !scene.follow.is_empty() && mentions_all(&message.body, &scene.follow, &scene.counters)
     };
-    let mut rows: Vec<_> = near.iter().filter(is_relevant).collect();
+    let is_relevant = |(index, message): &(usize, &ShownMessage<'_>)| {
+        near.len() <= MAX_ROWS || scene.named.contains(index) || is_followed(message)
+    };
+    let relevant = window.zip(near).filter(is_relevant);
+    let mut rows: Vec<_> = relevant.map(|(_, message)| message).collect();
     if rows.len() < 2 {
         rows = near.iter().collect();
     }

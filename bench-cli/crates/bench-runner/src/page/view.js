@@ -1,44 +1,60 @@
 // Playback and input handling for the message diagram. Runs after search.js and shares its globals.
 
+// The text of the search box when the page opens.
+const preset = data.follow.join(" ");
 // The terms of the current search.
 let followed = [];
-function follow(text) {
-  text = text.trim();
+// The indices of the messages that are not faded, or null if none is.
+let highlighted = null;
+// Whether Play begins with the first of them, since the reader has chosen no time since.
+let playsFromStart = false;
+
+// Highlights the messages with the value in `text`. Those of the preset include what the finding names.
+function follow(text, isPreset = text !== "" && text === preset) {
   $("follow").value = text;
-  state.about = null;
-  state.reached = [];
+  let found = [];
   followed = [];
-  let words = "";
-  if (text !== "") {
-    let found;
-    [found, followed] = about(text);
-    state.about = new Uint8Array(count);
-    let lost = 0;
-    for (const i of found) {
-      state.about[i] = 1;
-      const {
-        from: { [i]: from },
-        to: { [i]: to },
-      } = messages;
-      state.reached[from] = Math.min(state.reached[from] ?? Infinity, sent[i]);
-      if (messages.lost[i] === 0) state.reached[to] = Math.min(state.reached[to] ?? Infinity, ended[i]);
-      else if (messages.lost[i] < 4) lost++;
-    }
-    lanes.forEach((lane, i) => {
-      if (lane.kind !== "node") delete state.reached[i];
-    });
-    const without = nodes.filter((i) => state.reached[i] === undefined).map((i) => lanes[i].name);
-    words = `${found.length} message${found.length === 1 ? "" : "s"}` + (lost > 0 ? `, ${lost} lost` : "");
-    if (text === data.follow && data.marks.length === 0) words += "; this value was the slowest to reach all nodes";
-    if (found.length > 0 && without.length > 0 && data.is_complete) {
-      const who = without.length > 4 ? `${without.length} of ${nodes.length} nodes` : without.join(", ");
-      words += `; ${who} never received ${text}`;
-    }
-  }
-  $("found").textContent = words;
+  if (isPreset) [found, followed] = [carrying(data.follow), data.follow];
+  else if (text !== "") [found, followed] = about(text);
+  const named = isPreset ? data.named : [];
+
+  highlighted = text === "" && named.length === 0 ? null : [...new Set([...found, ...named])].sort((a, b) => a - b);
+  state.about = highlighted && new Uint8Array(count);
+  for (const i of highlighted ?? []) state.about[i] = 1;
+  state.reached = firstContacts(found);
+  playsFromStart = true;
+
+  if (text !== "") $("found").textContent = searchInWords(text, found);
+  else $("found").textContent = highlighted ? `${messageCount(highlighted)} of this finding; Esc shows all` : "";
   countBins();
   shownAnswers = [];
   refresh();
+}
+
+// Returns when each node first sent or received one of the `found` messages, by lane.
+function firstContacts(found) {
+  const times = [];
+  const note = (lane, time) => {
+    if (lanes[lane].kind === "node") times[lane] = Math.min(times[lane] ?? Infinity, time);
+  };
+  for (const i of found) {
+    note(messages.from[i], sent[i]);
+    if (messages.lost[i] === 0) note(messages.to[i], ended[i]);
+  }
+  return times;
+}
+
+const messageCount = (all) => `${all.length} message${all.length === 1 ? "" : "s"}`;
+function searchInWords(text, found) {
+  const lost = found.filter((i) => messages.lost[i] > 0 && messages.lost[i] < 4).length;
+  let words = messageCount(highlighted) + (lost > 0 ? `, ${lost} lost` : "");
+  if (text === preset && data.marks.length === 0) words += "; this value was the slowest to reach all nodes";
+  const without = nodes.filter((i) => state.reached[i] === undefined).map((i) => lanes[i].name);
+  if (found.length > 0 && without.length > 0 && data.is_complete) {
+    const who = without.length > 4 ? `${without.length} of ${nodes.length} nodes` : without.join(", ");
+    words += `; ${who} never received ${text}`;
+  }
+  return words;
 }
 
 // A message's label is its type and an abbreviation of its payload.
@@ -121,11 +137,17 @@ const LOSS_REASONS = [
   "lost, because its receiver was killed",
   "still in flight when the run ended",
 ];
+const hint = $("message").firstElementChild;
+// Selects message `i`, or none for -1. The request of a proof is shown with its reply.
 function choose(i) {
   state.chosen = i;
-  const box = $("message");
-  box.replaceChildren();
-  if (i < 0) return refresh();
+  const shown = i in data.replies ? [i, data.replies[i]] : [i];
+  $("message").replaceChildren(...(i < 0 ? [hint] : shown.flatMap(inDetail)));
+  refresh();
+}
+
+// Returns the elements that show message `i` in the side panel.
+function inDetail(i) {
   const [from, to] = [messages.from[i], messages.to[i]].map((place) => lanes[place].name);
   const head = document.createElement("p");
   const name = document.createElement("strong");
@@ -153,8 +175,7 @@ function choose(i) {
     }
   }
   if (texts[i].length > MAX_CHARS) text.append("…");
-  box.append(head, text);
-  refresh();
+  return [head, text];
 }
 
 let isDue = false;
@@ -198,6 +219,7 @@ function zoom(factor) {
 // same instant take turns in the order of their indices.
 function step(direction) {
   pause();
+  playsFromStart = false;
   const isBeyond = ([time, i], [otherTime, other]) => (time - otherTime || i - other) * direction > 0;
   const isAtChosen = [sent[state.chosen], ended[state.chosen]].includes(state.now);
   const here = [state.now, isAtChosen ? state.chosen : direction * Infinity];
@@ -218,13 +240,19 @@ function pause() {
   $("play").textContent = "▶ Play";
   refresh();
 }
+// Moves on to the next highlighted message, if none is in flight within `margin` of the current time.
+function skipIdleTime(margin) {
+  const next = highlighted.find((i) => ended[i] + margin >= state.now);
+  if (next !== undefined) state.now = Math.max(state.now, sent[next] - margin);
+}
 function play() {
   if (state.playing) return pause();
   state.playing = true;
-  state.chosen = -1;
+  choose(-1);
   $("play").textContent = "❚❚ Stop";
-  if (state.now >= data.end) state.now = 0;
   if (y(state.now) < HEAD || y(state.now) > $("scroll").clientHeight) state.now = timeAt(HEAD);
+  else if (state.now >= data.end || (playsFromStart && highlighted)) moveTo(sent[highlighted?.[0]] ?? 0);
+  playsFromStart = false;
   let last = performance.now();
   const frame = () => {
     if (!state.playing) return;
@@ -233,6 +261,7 @@ function play() {
     // Playback covers one viewport in eight seconds.
     state.now += ((Math.min(100, time - last) / 8000) * height) / state.scale;
     last = time;
+    if (highlighted) skipIdleTime((0.05 * height) / state.scale);
     if (state.now >= data.end) {
       state.now = data.end;
       pause();
@@ -261,6 +290,7 @@ function nearest(px, py) {
 
 $("view").addEventListener("click", (event) => {
   pause();
+  playsFromStart = false;
   state.now = Math.max(0, Math.min(data.end, timeAt(event.offsetY)));
   choose(nearest(event.offsetX, event.offsetY));
 });
@@ -296,14 +326,14 @@ let searched;
 function search(text) {
   if (text === searched) return;
   searched = text;
-  follow(text);
+  choose(-1);
+  follow(text.trim());
   history.replaceState(null, "", text.trim() === "" ? " " : `#${encodeURIComponent(text.trim())}`);
 }
 // Follows a value, and moves to its first message.
 function searchFromStart(text) {
   search(text);
-  const first = state.about?.indexOf(1) ?? -1;
-  if (first >= 0) moveTo(sent[first]);
+  if (highlighted?.length > 0) moveTo(sent[highlighted[0]]);
 }
 // Returns the value that the address names after its "#".
 function valueInAddress() {
@@ -334,6 +364,10 @@ document.addEventListener("keydown", (event) => {
       $("scroll").focus();
     },
   };
+  if ([" ", "Enter"].includes(event.key) && event.target.matches?.("tr[data-at]")) {
+    event.preventDefault();
+    return event.target.click();
+  }
   const isButton = event.key === " " && event.target.matches?.("button, summary");
   if (!(event.key in keys) || (isTyping && event.key !== "Escape") || isButton) return;
   event.preventDefault();
@@ -349,6 +383,7 @@ document.addEventListener("click", (event) => {
   const row = event.target.closest?.("tr[data-at]");
   if (!row) return;
   pause();
+  playsFromStart = true;
   const i = messageOfRow(row);
   state.now = i < 0 ? position(Number(row.dataset.at)) : sent[i];
   show(state.now, 0.3);
@@ -381,16 +416,13 @@ if (data.left_out > 0) {
 // Sets the initial search, zoom and scroll position from the URL's fragment, or else from `data`.
 function begin() {
   readColours();
-  const hash = valueInAddress();
+  const hash = valueInAddress().trim();
   // A small run, such as a shrunk counterexample, is readable without fading any messages.
   const isSmall = !hash && count <= 60;
-  follow(isSmall ? "" : hash || data.follow);
-  const first = hash && state.about.indexOf(1) >= 0 ? sent[state.about.indexOf(1)] : data.at;
-  // The message that the explanation is about, or else the request of its decisive operation.
-  if (data.decisive !== null && !hash) {
-    if (state.about) state.about[data.decisive] = 1;
-    choose(data.decisive);
-  }
+  if (isSmall || hash) follow(hash);
+  else follow(preset, true);
+  const first = hash && highlighted.length > 0 ? sent[highlighted[0]] : data.at;
+  if (data.decisive !== null && !hash) choose(data.decisive);
   const height = $("scroll").clientHeight - HEAD;
   if (isOrdered) {
     state.scale = Math.max(18, Math.min(40, (height * 0.9 * ROW) / data.end)) / ROW;

@@ -236,12 +236,15 @@ impl Explainer<'_> {
                     [writer, reader],
                     "returns the refused message",
                 ),
-                (AnomalyKind::Early, &[value], &[writer, reader]) => self.pair(
-                    "early-message",
-                    value,
-                    [reader, writer],
-                    "sent after the poll",
-                ),
+                (AnomalyKind::Early, &[value], &[writer, reader]) => Counterexample {
+                    failing: Some(reader),
+                    ..self.pair(
+                        "early-message",
+                        value,
+                        [reader, writer],
+                        "sent after the poll",
+                    )
+                },
                 (AnomalyKind::Jump { delta, skipped }, &[first, second], operations) => {
                     self.jump([first, second], *delta, skipped, operations)?
                 }
@@ -428,12 +431,11 @@ impl Explainer<'_> {
             ("second", &second),
             ("value", &value),
         ];
-        Some(self.counterexample(
-            name,
-            &details,
-            witnesses,
-            &[&[value, first, second], skipped].concat(),
-        ))
+        let values = [&[value, first, second], skipped].concat();
+        Some(Counterexample {
+            failing: Some(last),
+            ..self.counterexample(name, &details, witnesses, &values)
+        })
     }
 
     /// Explains an acknowledged message at the end of a log that no poll returned.

@@ -155,8 +155,10 @@ fn counterexample(history: &History, anomaly: &adya::Anomaly, name: &str) -> Cou
             .cloned()
     };
     let key = detail("key").or_else(|| detail("mop").map(|mop| mop[1].clone()));
+    let last = operations.iter().max().copied();
     Counterexample {
         kind: anomaly.kind.clone(),
+        failing: missed.map(|step| step.from).or(last),
         picture: if steps.is_empty() {
             Diagram::Timeline
         } else {
