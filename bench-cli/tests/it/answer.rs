@@ -226,7 +226,7 @@ fn slow_too_many_hops_lead_to_another_topology_that_passes() {
 }
 
 /// Starts `sweep`, and interrupts it once it has printed `sign`. Returns its exit status and what it printed after that.
-fn interrupt_at(place: &Place, sweep: &str, sign: &str) -> (Option<i32>, String) {
+pub(crate) fn interrupt_at(place: &Place, sweep: &str, sign: &str) -> (Option<i32>, String) {
     let mut command = place.bench(&sweep.split(' ').collect::<Vec<_>>());
     command
         .env("XDG_CACHE_HOME", env!("CARGO_TARGET_TMPDIR"))
@@ -237,7 +237,7 @@ fn interrupt_at(place: &Place, sweep: &str, sign: &str) -> (Option<i32>, String)
         .lines()
         .map(Result::unwrap);
     assert!(
-        lines.any(|line| line.starts_with(sign)),
+        lines.any(|line| line.contains(sign)),
         "the sweep never printed {sign}"
     );
     kill("INT", &child.id().to_string());

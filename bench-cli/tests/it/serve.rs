@@ -7,6 +7,9 @@ use std::path::Path;
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
+#[cfg(simulated)]
+mod searches;
+
 use crate::common::browser::{chromium, opened};
 use crate::common::{Place, bench_cli, stderr};
 
@@ -294,6 +297,7 @@ fn a_running_sweep_shows_its_progress_until_it_is_killed() {
     // The report is written a moment after the row.
     let report = server.wait_for("/live/report.html", "running: 1 of 2 runs");
     assert!(report.contains("http-equiv=\"refresh\""), "{report}");
+    assert_position_and_focus_outlive_a_reload(&place, &report);
     rustix::process::kill_process(
         rustix::process::Pid::from_child(&sweep),
         rustix::process::Signal::KILL,
@@ -336,6 +340,12 @@ fn slow_the_index_and_a_report_open_in_a_browser_without_console_errors() {
     let Some(chromium) = chromium() else { return };
     let place = served();
     let server = Server::start(&place.path("all"));
+    assert_eq!(status(&server.request("GET", "/", "LOCALHOST:80")), 200);
+    assert!(
+        server
+            .request("GET", "/", "example.org")
+            .contains("open http://127.0.0.1:")
+    );
     for (path, part) in [
         ("/", "<h1>Sweeps in "),
         ("/virtual/report.html", "data-ready"),
@@ -390,31 +400,40 @@ fn slow_a_search_is_one_card_and_a_later_test_is_listed() {
             && !index.contains("running"),
         "{index}"
     );
-    assert_sideways_position_outlives_a_reload(&chromium, &place, &server);
+    assert!(!index.contains("http-equiv=\"refresh\""), "nothing runs");
     // The address is the one that a server gives which starts now.
     assert!(index.contains("href=\"./mine/report.html\""), "{index}");
     assert!(open("mine/report.html").contains("all sweeps and tests"));
+    assert!(
+        !server
+            .get("/store/latest/timeline.html")
+            .contains("sandbox")
+    );
 }
 
-/// Swipes the index's table of tests, leaves the page, and runs its script again. A real reload would keep Chromium from
+/// Swipes a table of the page in `answer`, leaves the page, and runs its script again. A real reload would keep Chromium from
 /// printing the page.
-#[cfg(simulated)]
-fn assert_sideways_position_outlives_a_reload(chromium: &Path, place: &Place, server: &Server) {
+fn assert_position_and_focus_outlive_a_reload(place: &Place, answer: &str) {
+    let Some(chromium) = chromium() else { return };
     let swipe = r#"<style>.wide { width: 200px }</style><script>
         const table = document.querySelector(".wide");
         table.scrollLeft = 40;
+        document.querySelector("footer a").focus();
         dispatchEvent(new Event("pagehide"));
         table.scrollLeft = 0;
+        document.activeElement.blur();
         const again = document.createElement("script");
-        again.textContent = document.scripts[0].textContent;
+        again.textContent = document.currentScript.previousElementSibling.previousElementSibling.textContent;
         document.body.append(again);
-        document.body.dataset.position = table.scrollLeft;
+        document.body.dataset.kept = `${table.scrollLeft} ${document.activeElement.textContent}`;
         </script></body>"#;
-    let answer = server.get("/");
-    let (_, index) = answer.split_once("\r\n\r\n").unwrap();
-    let page = place.path("index.html");
-    fs::write(&page, index.replacen("</body>", swipe, 1)).unwrap();
+    let (_, text) = answer.split_once("\r\n\r\n").unwrap();
+    let page = place.path("page.html");
+    fs::write(&page, text.replacen("</body>", swipe, 1)).unwrap();
 
-    let (document, _) = opened(chromium, &format!("file://{}", page.display()));
-    assert!(document.contains(r#"data-position="40""#), "{document}");
+    let (document, _) = opened(&chromium, &format!("file://{}", page.display()));
+    assert!(
+        document.contains(r#"data-kept="40 sweep.csv""#),
+        "{document}"
+    );
 }

@@ -26,6 +26,7 @@ pub mod tables;
 mod testing;
 
 use bench_analysis::View;
+use bench_analysis::runs::Tally;
 use bench_data::record::RunRecord;
 use bench_data::spec::{FitRange, Limits, Parameter, SweepSpec};
 
@@ -61,20 +62,15 @@ pub struct SweepReport<'a> {
     pub folder: &'a str,
     /// The file name of the sweep's CSV, which is next to the page.
     pub csv: &'a str,
+    /// The file name of the table of fitted lines, if there is one.
+    pub fits: Option<&'a str>,
     pub sweep: Sweep<'a>,
     /// The plots, in the order in which they are shown.
     pub pictures: &'a [Picture],
+    /// What has changed since the last version of the node.
+    pub change: Option<&'a str>,
     /// The progress of a running sweep, or `None` if it has ended.
-    pub progress: Option<RunsDone>,
-}
-
-/// The progress of a running sweep.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct RunsDone {
-    /// The number of finished runs.
-    pub done: usize,
-    /// The total number of runs, finished or not.
-    pub planned: usize,
+    pub progress: Option<Tally>,
 }
 
 /// A rendered plot.

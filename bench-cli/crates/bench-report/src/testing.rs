@@ -75,25 +75,15 @@ pub(crate) fn answers(
 
 /// Renders `summary.md`.
 pub(crate) fn summary(sweep: Sweep<'_>) -> String {
-    summary_with(sweep, None)
-}
-
-/// Renders `summary.md`, with `first` before the other recommendations.
-pub(crate) fn summary_with(sweep: Sweep<'_>, first: Option<&Answer>) -> String {
     of_rows(sweep, |conclusions| {
-        markdown::summary::render(conclusions, first)
+        markdown::summary::render(conclusions, None)
     })
 }
 
 /// Renders `report.html`.
 pub(crate) fn page(report: &SweepReport<'_>) -> String {
-    page_with(report, None)
-}
-
-/// Renders `report.html`, with `answer` before the other recommendations.
-pub(crate) fn page_with(report: &SweepReport<'_>, answer: Option<&Answer>) -> String {
     of_rows(report.sweep, |conclusions| {
-        html::report::render(report, conclusions, answer)
+        html::report::render(report, conclusions)
     })
 }
 

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use bench_analysis::compare::answers::{Basis, DesignAtBest, NoAnswer, Unpaired, changes};
 use bench_analysis::{Conclusions, SweepRuns};
-use bench_data::spec::Limits;
+use bench_data::spec::{Limits, SweepSpec};
 use bench_report::block::{Ending, Part, Step};
 use bench_report::sentences::{answer, change};
 use bench_runner::options::command_line::{CommandLine, Reader};
@@ -37,12 +37,32 @@ impl Earlier {
     /// Leaves out what cannot be read, since the new sweep does not need it. If that sweep `replaces` the last
     /// version, no other is called so.
     pub fn read(history: &History, wanted: WantedRuns<'_>, replaces: bool) -> Earlier {
+        Earlier::new(
+            history,
+            wanted.spec,
+            |member| wanted.repeats(member),
+            replaces,
+        )
+    }
+
+    /// Reads the versions before the stored sweep of `spec`.
+    pub fn of_stored(history: &History, spec: &SweepSpec) -> Earlier {
+        let repeats = |member: &Member| member.is_like(spec) && history.has_same_code(member);
+        Earlier::new(history, spec, repeats, false)
+    }
+
+    fn new(
+        history: &History,
+        spec: &SweepSpec,
+        repeats: impl Fn(&Member) -> bool,
+        replaces: bool,
+    ) -> Earlier {
         /// Each takes time to read, and few want to compare with a much older one.
         const MAX_VERSIONS: usize = 8;
         let mut versions = Vec::new();
         let mut has_later_version = replaces;
         for member in history.earlier.iter().rev().take(MAX_VERSIONS) {
-            let is_repeated = wanted.repeats(member);
+            let is_repeated = repeats(member);
             let is_last = !has_later_version;
             has_later_version |= !is_repeated;
 
@@ -63,7 +83,7 @@ impl Earlier {
                     folder_name(member)
                 },
                 runs,
-                is_alike: member.is_like(wanted.spec),
+                is_alike: member.is_like(spec),
                 is_repeated,
                 lends_answer: member.is_moved_aside || history.series.is_none(),
             });
@@ -128,17 +148,7 @@ impl Earlier {
             return;
         }
 
-        if let Some(change) = self.change(now) {
-            let parts = ending
-                .blocks
-                .last_mut()
-                .map_or(&mut ending.closing, |block| &mut block.parts);
-            let index = parts
-                .iter()
-                .position(|part| matches!(part, Part::Step(_)))
-                .unwrap_or(parts.len());
-            parts.insert(index, Part::Text(change));
-        }
+        *ending = std::mem::take(ending).with_change(self.change(now).as_deref());
         let command = CommandLine::new("plot")
             .with_operand(directory)
             .with_switch("--versions");

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
+use bench_analysis::runs::RunsLeft;
 use bench_analysis::{Conclusions, SweepRuns, conclude};
 use bench_data::record::{ALL_RUNS_FILE, LATENCIES_FILE, ROUTES_FILE, RunRecord};
 use bench_data::spec::Node;
@@ -24,6 +25,7 @@ use super::artifacts::{
     SUMMARY_CSV,
 };
 use super::committed::{Committed, Stamps};
+use super::earlier::Earlier;
 use super::{absolute, answer_files, artifacts, width};
 use crate::cli::flags::display::FormatArgs;
 use crate::cli::flags::limits::LimitArgs;
@@ -79,7 +81,7 @@ impl Outputs {
     }
 
     /// Names the file that has all the runs which a report of `conclusions` shows.
-    fn table_of_runs(&self, conclusions: &Conclusions<'_>) -> String {
+    pub(super) fn table_of_runs(&self, conclusions: &Conclusions<'_>) -> String {
         let runs = conclusions.runs();
         let has_more = runs.simulated.is_some()
             || runs
@@ -147,16 +149,25 @@ pub fn write_all(
     let title = &outputs.title;
     let csv = &outputs.table_of_runs(conclusions);
     let folder = outputs.absolute_folder();
+    let history = history(sweep, outputs);
     let mut shown = pictures.clone();
     if plots != Plots::Skipped {
-        shown.extend(draw_for_report(sweep, conclusions, outputs)?);
+        shown.extend(Figures::new(&Selection::whole(conclusions)).draw_for_phone(conclusions));
+        shown.extend(
+            history
+                .as_ref()
+                .and_then(|history| draw_versions(history, sweep)),
+        );
     }
+    let change = history.and_then(|history| change_since_last_version(&history, conclusions));
     let report = SweepReport {
         title,
         folder: &folder,
         csv,
+        fits: None,
         sweep,
         pictures: &shown,
+        change: change.as_deref(),
         progress: None,
     };
     let written = write_texts(
@@ -242,28 +253,27 @@ fn draw(
     Ok(outputs.prefixed([figures.draw_all(on_left_out), figures.draw_separately()?].concat()))
 }
 
-/// Draws the pictures that only the report has.
-fn draw_for_report(
-    sweep: Sweep<'_>,
-    conclusions: &Conclusions<'_>,
-    outputs: &Outputs,
-) -> anyhow::Result<Vec<Picture>> {
-    let for_phone = Figures::new(&Selection::whole(conclusions)).draw_for_phone(conclusions);
-    Ok(for_phone
-        .into_iter()
-        .chain(draw_versions(sweep, outputs))
-        .collect())
+/// Finds the earlier versions of a sweep of the user's node.
+fn history(sweep: Sweep<'_>, outputs: &Outputs) -> Option<History> {
+    let has_versions = sweep.spec?.node != Node::Bundled && outputs.prefix.is_empty();
+    has_versions.then(|| History::read(&outputs.folder, true, None))
+}
+
+/// Returns what the terminal says of an edit, once the sweep has finished.
+fn change_since_last_version(history: &History, conclusions: &Conclusions<'_>) -> Option<String> {
+    let spec = conclusions.runs().spec.as_ref()?;
+    if history.earlier.is_empty() || conclusions.runs().tally().left != RunsLeft::Exactly(0) {
+        return None;
+    }
+    Earlier::of_stored(history, spec).change(conclusions)
 }
 
 /// Draws the versions up to this one, if there are several. Only the report has the figure, since a file of that name
 /// may be the user's.
-fn draw_versions(sweep: Sweep<'_>, outputs: &Outputs) -> Option<Picture> {
+fn draw_versions(history: &History, sweep: Sweep<'_>) -> Option<Picture> {
     /// Each takes time to read, at the end of every sweep.
     const MAX_VERSIONS: usize = 20;
-    if sweep.spec?.node == Node::Bundled || !outputs.prefix.is_empty() {
-        return None;
-    }
-    let folders = History::read(&outputs.folder, true, None).distinct();
+    let folders = history.distinct();
     let recent = &folders[folders.len().saturating_sub(MAX_VERSIONS)..];
     (recent.len() > 1).then(|| plot::versions::picture(&read_named(recent), sweep.limits))
 }
@@ -349,6 +359,11 @@ fn write_texts(
     let fits = data::fitted_lines(conclusions)?;
     let tables = [configurations.as_str(), fits.as_deref().unwrap_or_default()];
     let stamps = Stamps::new(report, conclusions, outputs, &tables, pictures);
+    let fits_name = outputs.name(FITS_CSV);
+    let report = &SweepReport {
+        fits: fits.is_some().then_some(&fits_name),
+        ..*report
+    };
     write_reports(report, conclusions, outputs, &stamps, committed)?;
     warn_of_custom_plots(outputs, &configurations);
 
@@ -386,12 +401,12 @@ fn write_reports(
     let summary = if let Some(kept) = committed.current_summary(outputs, stamps) {
         kept
     } else {
-        let summary = markdown::summary::render(conclusions, None);
+        let summary = markdown::summary::render(conclusions, report.change);
         replace_file(&outputs.file(SUMMARY), &summary)?;
         summary
     };
 
-    let page = html::report::render(report, conclusions, None);
+    let page = html::report::render(report, conclusions);
     if committed.has_current_report(outputs, stamps, &page) {
         return Ok(());
     }

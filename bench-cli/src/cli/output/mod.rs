@@ -164,17 +164,18 @@ impl Reports<'_> {
     }
 }
 
-/// Prints and stores the result of a sweep that gets no report, because it has no rows or must end at once.
-pub(crate) fn publish_answer(directory: &Path, limits: &LimitArgs) -> anyhow::Result<()> {
+/// Prints and stores the result of a sweep that gets no plots, because it has no rows or must end at once.
+pub(crate) fn publish_answer(directory: &Path, limit_args: &LimitArgs) -> anyhow::Result<()> {
     let runs = with_changed_files(read_runs_so_far(directory)?, directory);
     let Some(spec) = &runs.spec else {
         return Ok(());
     };
-    let limits = limits.for_spec(spec)?;
+    let limits = limit_args.for_spec(spec)?;
     let conclusions = conclude(&runs, View::new(&limits))
         .with_foreign_limits(answer_files::are_foreign(&limits, &runs));
 
     answer_files::update(&conclusions, &Outputs::in_folder(directory))?;
+    live::write(directory, &runs, limit_args, false)?;
     print_failures(&conclusions, directory, Extent::Brief);
     let ending = without_resume(Ending::new(&conclusions, MAX_BLOCKS));
     answer::print(ending, &conclusions, directory);

@@ -5,7 +5,7 @@ use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use bench_analysis::plan::Wave;
+use bench_analysis::plan::{NextSteps, Wave};
 use bench_analysis::runs::Length;
 use bench_data::record::{Metric, RunRecord};
 use bench_harness::plural::{are, count};
@@ -46,6 +46,8 @@ pub struct Screen {
     needs_measurement: bool,
     /// Present if the waves belong to one plan, whose bar outlasts them.
     whole: Option<Estimate>,
+    /// The runs of that plan that had ended before this wave.
+    done_before: usize,
     /// What the runs of this wave are for.
     stage: String,
     wave_size: usize,
@@ -74,6 +76,7 @@ impl Screen {
             overlapped: BTreeMap::new(),
             needs_measurement: false,
             whole: None,
+            done_before: 0,
             stage: String::new(),
             wave_size: 0,
             end: Arc::default(),
@@ -104,11 +107,13 @@ impl Screen {
         }
     }
 
-    /// Makes the next wave a part of one plan, which has a single bar. `runs_after` of the `full` length are to follow.
-    pub(crate) fn expect(&mut self, wave: Option<&Wave>, runs_after: usize, full: Length) {
+    /// Makes the next wave a part of one plan, which has a single bar. The runs after it have the `full` length.
+    pub(crate) fn expect(&mut self, next_steps: &NextSteps, full: Length) {
+        let wave = next_steps.wave.as_ref();
+        self.done_before = next_steps.runs_done;
         self.whole
             .get_or_insert_with(|| Estimate::new(full))
-            .expect(wave, runs_after);
+            .expect(wave, next_steps.runs_after);
         let note = wave.map(|wave| wave.note.as_str()).unwrap_or_default();
         if self.has_bars() {
             self.stage = note.to_owned();
@@ -193,6 +198,9 @@ impl Screen {
                 self.sweep.enable_steady_tick(Duration::from_millis(500));
             }
         }
+        if self.whole.is_some() {
+            self.sweep.set_position(self.done_before as u64);
+        }
         // On one line with the bar, the stage would not fit 80 columns.
         let stage = if self.stage.is_empty() {
             String::new()
@@ -225,6 +233,7 @@ impl Screen {
         let Plan {
             runs, done, jobs, ..
         } = *plan;
+        let done = done.max(self.done_before);
         let directory = plan.directory.display();
         if runs == 0 && self.refits {
             let stored = count(done, "stored run");
@@ -244,6 +253,13 @@ impl Screen {
             return;
         }
         let after = self.runs_after();
+        if after > 0 && done > 0 {
+            self.progress(&format!(
+                "{done} of about {} runs {} done already",
+                done + runs + after,
+                are(done)
+            ));
+        }
         if after > 0
             && self
                 .whole
@@ -293,7 +309,8 @@ impl Screen {
     pub(crate) fn started(&mut self, index: usize, name: &str) {
         if self.finished.remove(&index) {
             self.sweep.inc_length(1);
-            self.update_report(LiveReport::update_now);
+            // A run that is repeated loses the files to which the report links.
+            self.update_report(Duration::MAX);
         }
         self.note_overlap();
         self.measuring.insert(index);
@@ -392,12 +409,12 @@ impl Screen {
             None if !(record.is_ok() && is_on_bar) => self.note(&line),
             _ => {}
         }
-        self.update_report(LiveReport::update);
+        self.update_report(duration);
     }
 
     /// A failed update is not fatal: the final report is written when the sweep ends.
-    fn update_report(&mut self, update: fn(&mut LiveReport) -> anyhow::Result<()>) {
-        if let Some(Err(error)) = self.live.as_mut().map(update) {
+    fn update_report(&mut self, took: Duration) {
+        if let Some(Err(error)) = self.live.as_mut().map(|live| live.update(took)) {
             log::warn!("the report is not up to date: {error:#}");
         }
     }

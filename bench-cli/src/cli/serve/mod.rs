@@ -18,7 +18,7 @@ use std::time::Duration;
 use anyhow::{Context as _, ensure};
 use bench_report::formats::html::index;
 use bench_runner::options::usage::UsageError;
-use bench_runner::outln;
+use bench_runner::{outln, page};
 use clap::Args;
 use http_body_util::Full;
 use hyper::body::{Bytes, Incoming};
@@ -190,10 +190,11 @@ impl Site {
             .get(header::HOST)
             .and_then(|host| host.to_str().ok());
         if address.ip().is_loopback() && !host.is_some_and(is_local) {
-            return text(
-                StatusCode::FORBIDDEN,
-                "this server answers to localhost only",
+            let remedy = format!(
+                "this server answers to localhost only; open http://{address}/, or start it with --bind and an address that has \
+                 this name"
             );
+            return text(StatusCode::FORBIDDEN, &remedy);
         }
         let path = request.uri().path().to_owned();
         // File I/O blocks, so keep it off the async runtime's thread.
@@ -243,6 +244,10 @@ impl Site {
                 Err(_) => text(StatusCode::NOT_FOUND, "this folder cannot be read"),
             },
             Some((_, file)) => match files::contents(&file) {
+                // The sandbox would block this redirect.
+                Ok(bytes) if bytes == page::redirect().as_bytes() => {
+                    respond(StatusCode::OK, (PAGE, false), bytes)
+                }
                 Ok(bytes) => respond(StatusCode::OK, files::content_type(&file), bytes),
                 Err(_) => text(StatusCode::NOT_FOUND, "this file cannot be read"),
             },
@@ -257,7 +262,7 @@ fn is_local(host: &str) -> bool {
         Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) => name,
         _ => host,
     };
-    name == "localhost"
+    name.eq_ignore_ascii_case("localhost")
         || name
             .trim_matches(['[', ']'])
             .parse::<std::net::IpAddr>()

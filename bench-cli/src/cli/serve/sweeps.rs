@@ -3,14 +3,13 @@
 use std::fs;
 use std::path::Path;
 
-use bench_data::record::{LATENCIES_FILE, RunRecord, csv_file};
+use bench_data::record::{LATENCIES_FILE, csv_file};
 use bench_data::spec::file::SPEC_FILE;
 use bench_report::formats::html::index::Listed;
-use bench_sweep::campaign::sweep::{CSV_FILE, RUNS_FOLDER, StoredSweep};
-use bench_sweep::store::folder::spec_in;
-use bench_sweep::store::{ANSWER_FOLDER, LEFTOVERS_FOLDER, SweepFolder, read_runs_with_grid};
+use bench_sweep::campaign::sweep::{CSV_FILE, RUNS_FOLDER};
+use bench_sweep::store::{ANSWER_FOLDER, LEFTOVERS_FOLDER, read_runs_in_brief};
 
-use crate::cli::output::artifacts::{REPORT, SUMMARY};
+use crate::cli::output::artifacts::{FITS_CSV, REPORT, SUMMARY};
 
 /// How many directory levels are searched. Sweeps may be nested, as in `results/cluster/tune-1/search`.
 const MAX_DEPTH: usize = 5;
@@ -22,61 +21,23 @@ pub(super) fn below(root: &Path) -> Vec<Listed> {
     entries
 }
 
-/// Counts the `rows` of the sweep in `folder`, and the runs that it still lacks.
-fn count_planned(folder: &Path, rows: &[RunRecord]) -> Option<usize> {
-    let spec = spec_in(folder).ok()??;
-    match SweepFolder::open(folder).partial_plan(&spec) {
-        Ok(Some(plan)) => Some(rows.len() + plan.pending(rows).ok()?.len()),
-        _ => Some(spec.run_count()),
-    }
-}
-
-/// Adds the runs that a sweep has made beyond its `rows`, and returns their number, which it does not know in advance.
-fn add_runs_of_answer(
-    folder: &Path,
-    rows: &mut Vec<RunRecord>,
-    planned: &mut Option<usize>,
-) -> usize {
-    let runs = read_runs_with_grid(folder, spec_in(folder).ok().flatten().as_ref(), rows);
-    let further = runs
-        .attempts()
-        .into_iter()
-        .filter(|attempt| !attempt.is_row() && attempt.retried.is_none());
-    let further: Vec<RunRecord> = further.map(|attempt| attempt.record.clone()).collect();
-
-    let skips_grid = runs.missing_data.skip_reason.is_some()
-        || runs.planning.is_some_and(|planning| planning.answer_only);
-    *planned = planned
-        .filter(|_| !skips_grid)
-        .map(|grid| grid + further.len());
-    let count = further.len();
-    rows.extend(further);
-    count
-}
-
 fn search(root: &Path, relative: &Path, depth: usize, entries: &mut Vec<Listed>) {
     let folder = root.join(relative);
     let csv = folder.join(CSV_FILE);
     if csv.is_file() {
         let is_running = csv_file::is_being_written(&csv);
-        // The CSV stays empty until the first run has finished.
-        let has_none = is_running && fs::metadata(&csv).is_ok_and(|file| file.len() == 0);
-        let mut records = if has_none {
-            Ok(Vec::new())
-        } else {
-            StoredSweep::rows(&csv).map(|sweep| sweep.records)
-        };
-        let mut planned = count_planned(&folder, records.as_deref().unwrap_or_default());
-        let further = (records.as_mut()).map_or(0, |records| {
-            add_runs_of_answer(&folder, records, &mut planned)
-        });
         // The files that the index page links to.
-        let files = [REPORT, SUMMARY, CSV_FILE, LATENCIES_FILE, SPEC_FILE];
+        let files = [
+            REPORT,
+            SUMMARY,
+            CSV_FILE,
+            FITS_CSV,
+            LATENCIES_FILE,
+            SPEC_FILE,
+        ];
         entries.push(Listed {
             folder: relative.display().to_string(),
-            records: records.map_err(|error| format!("{error:#}")),
-            further,
-            planned,
+            runs: read_runs_in_brief(&folder).map_err(|error| format!("{error:#}")),
             is_running,
             files: files
                 .into_iter()
@@ -127,12 +88,15 @@ mod tests {
                 .collect()
         };
         assert_eq!(found(), [("a".into(), false), ("b/c".into(), true)]);
-        let begun = below(place.path()).remove(1).records.unwrap();
-        assert!(begun.is_empty(), "a sweep whose first run has not ended");
+        let begun = below(place.path()).remove(1).runs.unwrap();
+        assert!(
+            begun.ended().is_empty(),
+            "a sweep whose first run has not ended"
+        );
         drop(open);
         assert_eq!(found()[1], ("b/c".into(), false));
         assert!(
-            below(place.path())[0].records.is_err(),
+            below(place.path())[0].runs.is_err(),
             "an empty file is not a sweep"
         );
     }

@@ -14,7 +14,7 @@ use bench_runner::error::RunError;
 use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::options::usage::UsageError;
 use bench_sweep::campaign::sweep::{CSV_FILE, End, Ended, SweepResult};
-use bench_sweep::store::{read_runs, read_runs_so_far};
+use bench_sweep::store::{read_runs, read_runs_in_brief, read_runs_so_far};
 
 use super::local::LocalSweep;
 use super::{SweepArgs, shrink};
@@ -104,7 +104,15 @@ fn has_result(directory: &Path, args: &SweepArgs) -> bool {
 fn interruption(sweep: &SweepResult, next_steps: &NextSteps, directory: &Path) -> String {
     let left = next_steps.runs_left();
     if next_steps.has_runs_beyond_grid && left > 0 {
-        format!("interrupted, with about {} left", count(left, "run"))
+        let done = read_runs_in_brief(directory)
+            .unwrap_or_default()
+            .ended()
+            .len();
+        format!(
+            "interrupted after {}, with about {} left",
+            count(done, "run"),
+            count(left, "run")
+        )
     } else if next_steps.has_runs_beyond_grid || sweep.records.len() >= sweep.planned {
         "interrupted; finished runs are saved".to_owned()
     } else {

@@ -246,9 +246,7 @@ impl LocalSweep {
         match self.options.shard {
             // Rewriting a live report after each run would load a shared file system.
             Some(_) => screen,
-            None => {
-                screen.with_report(LiveReport::new(&self.options.directory, &args.limits, runs))
-            }
+            None => screen.with_report(LiveReport::new(&self.options.directory, &args.limits)),
         }
     }
 

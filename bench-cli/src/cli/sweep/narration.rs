@@ -491,8 +491,7 @@ impl Narrator for Narration<'_> {
         self.message_watch = self.watch_first_run(next_steps);
         if next_steps.has_runs_beyond_grid && (next_steps.wave.is_some() || attempts.is_none()) {
             let full = Length::of(&self.request.spec.first_run()?.settings);
-            self.screen
-                .expect(next_steps.wave.as_ref(), next_steps.runs_after, full);
+            self.screen.expect(next_steps, full);
         }
 
         // A pipe has a line for each run, and a grid of several series would fill the screen.

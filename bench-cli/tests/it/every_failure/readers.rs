@@ -102,9 +102,11 @@ impl Folder {
             csv: "sweep.csv",
             sweep,
             pictures: &[],
+            fits: None,
+            change: None,
             progress: None,
         };
-        let page = html::report::render(&report, &conclusions, None).replace('\u{a0}', " ");
+        let page = html::report::render(&report, &conclusions).replace('\u{a0}', " ");
         [
             Reading {
                 reader: "-v",

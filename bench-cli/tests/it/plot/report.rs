@@ -250,7 +250,7 @@ fn slow_a_report_suits_a_narrow_window_a_dark_screen_and_paper() {
     let pages = String::from_utf8_lossy(&paper)
         .matches("/Type /Page\n")
         .count();
-    assert_eq!(pages, 7, "folded sections are printed, too");
+    assert_eq!(pages, 8, "folded sections are printed, too");
 }
 
 #[test]

@@ -108,7 +108,7 @@ fn a_full_disk_is_reported_and_leaves_no_partial_row() {
     let place = Place::new();
     fs::create_dir(place.path("out")).unwrap();
     // The tmpfs fills up while rows are written. Its files are copied out before the mount namespace ends.
-    let script = "mount -t tmpfs -o size=40k none out && \"$0\" \"$@\"; status=$?; cp out/sweep.csv kept.csv; cp out/sweep.toml kept.toml; cp out/latencies.csv .; exit $status";
+    let script = "mount -t tmpfs -o size=48k none out && \"$0\" \"$@\"; status=$?; cp out/sweep.csv kept.csv; cp out/sweep.toml kept.toml; cp out/latencies.csv .; exit $status";
     let sweep = [
         "sweep",
         "--engine",

@@ -559,7 +559,7 @@ fn slow_a_sweep_of_a_source_without_source_toml_resumes_unless_the_source_has_ch
         "best.patch is still that of the sweep's own limits",
     );
     says(&place, resume, 0, "4 of 6 runs are done already");
-    says(&place, resume, 0, "all 6 runs are done already");
+    says(&place, resume, 0, "all 9 runs are done already");
     assert!(
         place
             .records()

@@ -133,6 +133,8 @@ pub struct NextSteps {
     pub(crate) missing: Vec<Missing>,
     /// The number of runs of full length that are expected after `wave`.
     pub runs_after: usize,
+    /// How many runs the sweep has ended on its engine.
+    pub runs_done: usize,
     /// The changes to the stored confirmations that the attempts call for, in order.
     pub revisions: Vec<Revision>,
     /// Whether the sweep may have other runs than its listed ones.

@@ -71,6 +71,7 @@ impl Planner<'_> {
         NextSteps {
             wave,
             missing,
+            runs_done: self.sweep.ended_on_own_engine(),
             runs_after: steps.iter().map(|(_, runs)| runs).sum(),
             has_runs_beyond_grid: self.request.has_runs_beyond_grid(),
             is_answered: self.is_answered,

@@ -6,6 +6,7 @@ mod failure;
 mod folders;
 mod partition_kind;
 mod partitions;
+mod tally;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -25,6 +26,7 @@ pub use self::attempt::{Attempt, Length, NodeVariant, Purpose, StoredAttempt};
 pub use self::failure::{Chooser, Failure};
 pub use self::folders::patch_file;
 pub use self::partition_kind::PartitionKind;
+pub use self::tally::{RunsLeft, Tally};
 use crate::Series;
 use crate::conclusions::routes;
 use crate::plan::{PlanningOptions, Revision, SkipReason};

@@ -136,6 +136,21 @@ impl Ending {
         }
     }
 
+    /// Says in the last block what an edit of the node has changed.
+    #[must_use]
+    pub fn with_change(mut self, change: Option<&str>) -> Ending {
+        if let Some(change) = change {
+            let last = self.blocks.last_mut();
+            let parts = last.map_or(&mut self.closing, |block| &mut block.parts);
+            let first_step = parts.iter().position(|part| matches!(part, Part::Step(_)));
+            parts.insert(
+                first_step.unwrap_or(parts.len()),
+                Part::Text(change.to_owned()),
+            );
+        }
+        self
+    }
+
     fn add(&mut self, answer: &ChallengeResult<'_, '_>) {
         let mut block = Block::new(answer);
         block.parts.retain(|part| {

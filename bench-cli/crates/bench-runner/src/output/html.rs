@@ -14,7 +14,7 @@ const STYLE: &str = include_str!("style.css");
 
 /// Allows inline styles and scripts, and forbids loading anything else.
 const CONTENT_SECURITY_POLICY: &str =
-    "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'";
+    "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src data:";
 
 /// The maximum number of rows in a table. Nobody reads more, and they slow the browser down.
 pub const MAX_ROWS: usize = 1000;
@@ -33,6 +33,8 @@ pub fn document(title: &str, refresh: Option<u32>, body: Html, scripts: Html) ->
                     meta http-equiv="refresh" content=(seconds);
                 }
                 meta name="viewport" content="width=device-width, initial-scale=1";
+                // Without an icon, Firefox asks for one, which the policy blocks.
+                link rel="icon" href="data:,";
                 title { (printable(html! { (title) })) }
                 style { (Html::from_already_escaped_const(STYLE)) }
             }

@@ -490,7 +490,7 @@ fn without_rows(folder: &Path) -> anyhow::Error {
     if !runs.changed_files.is_empty() {
         let files = first_names(&runs.changed_files, 3);
         return anyhow::anyhow!(
-            "{name} is unfinished: it stopped before a full run had ended. It cannot be resumed, because the node has changed ({files}){simulated}"
+            "{name} is unfinished: it stopped before its grid had a run. It cannot be resumed, because the node has changed ({files}){simulated}"
         );
     }
 
@@ -499,7 +499,7 @@ fn without_rows(folder: &Path) -> anyhow::Error {
         resume = resume.with_switch("--answer-only");
     }
     anyhow::anyhow!(
-        "{name} is unfinished: it stopped before a full run had ended; to resume it:\n    {}{simulated}",
+        "{name} is unfinished: it stopped before its grid had a run; to resume it:\n    {}{simulated}",
         resume.render(Reader::User)
     )
 }

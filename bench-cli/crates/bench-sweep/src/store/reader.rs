@@ -27,8 +27,8 @@ use bench_analysis::plan::tune::assess_check;
 use bench_analysis::runs::{
     Check, Confirmation, Length, NodeVariant, PatchBase, Purpose, RunCount, Searcher, StoredAttempt,
 };
-use bench_data::record::RunRecord;
 use bench_data::record::attempts::{self, Replaced, is_same_attempt};
+use bench_data::record::{RunRecord, csv_file};
 use bench_data::spec::description::Description;
 use bench_data::spec::file::{DEFAULT_BATCH_TIMEOUTS, SPEC_FILE};
 use bench_data::spec::{RunSpec, SweepSpec};
@@ -86,6 +86,22 @@ pub fn read_runs_with_grid(
 /// Like [`read_runs`], for a sweep that may have no rows yet.
 pub fn read_runs_so_far(directory: &Path) -> anyhow::Result<SweepRuns> {
     read_runs_in(&SweepFolder::open(directory))
+}
+
+/// Like [`read_runs_so_far`], without the latency distributions of the grid, for a page that is renewed often.
+pub fn read_runs_in_brief(directory: &Path) -> anyhow::Result<SweepRuns> {
+    let csv = directory.join(CSV_FILE);
+    // The CSV stays empty until the first run of the grid has ended.
+    let has_begun = directory.join(SPEC_FILE).exists() || csv_file::is_being_written(&csv);
+    if has_begun && !csv.metadata().is_ok_and(|file| file.len() > 0) {
+        return Ok(read_runs_with_grid(
+            directory,
+            folder::spec_in(directory)?.as_ref(),
+            &[],
+        ));
+    }
+    let StoredSweep { records, spec, .. } = StoredSweep::rows(&csv)?;
+    Ok(read_runs_with_grid(directory, spec.as_ref(), &records))
 }
 
 pub(crate) fn read_runs_in(folder: &SweepFolder) -> anyhow::Result<SweepRuns> {

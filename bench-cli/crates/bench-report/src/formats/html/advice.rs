@@ -13,12 +13,8 @@ use crate::SweepReport;
 use crate::sentences::findings::{self, Answer};
 use crate::sentences::next_steps::Described;
 
-/// Renders `first`, followed by the sweep's findings. Returns `None` if there is no advice.
-pub(super) fn render(
-    report: &SweepReport<'_>,
-    conclusions: &Conclusions<'_>,
-    first: Option<&Answer>,
-) -> Option<Html> {
+/// Renders the sweep's findings. Returns `None` if there is no advice.
+pub(super) fn render(report: &SweepReport<'_>, conclusions: &Conclusions<'_>) -> Option<Html> {
     let location = Location::new(Path::new(report.folder), report.sweep.spec);
     let sweep = report.sweep.spec.map(|spec| Described {
         spec,
@@ -26,7 +22,6 @@ pub(super) fn render(
     });
 
     let mut answers = findings::all(conclusions, sweep);
-    answers.splice(0..0, first.cloned());
     answers.retain(|answer| !answer.findings.is_empty() || !answer.next.is_empty());
     if answers.is_empty() {
         return None;

@@ -1,14 +1,14 @@
 //! The index pages of `bench-cli serve`: the list of sweeps and tests, and directory listings.
 
-use bench_data::record::RunRecord;
+use bench_analysis::SweepRuns;
+use bench_analysis::runs::{RunsLeft, Tally};
 use bench_harness::plural::count;
 use bench_runner::output::html;
 use bench_runner::store::verdict::{Outcome, StoredVerdict};
 use jiff::civil::DateTime;
 use maud::{Html, html};
 
-use super::header::{heading, progress};
-use crate::RunsDone;
+use super::header::{heading, progress, runs_done};
 
 /// A sweep in the list.
 #[derive(Clone, Debug)]
@@ -16,11 +16,7 @@ pub struct Listed {
     /// The sweep's folder, relative to the index page.
     pub folder: String,
     /// The finished runs, or the error from reading them.
-    pub records: Result<Vec<RunRecord>, String>,
-    /// How many of them are not rows of the grid, but have searched for the answer or proved it.
-    pub further: usize,
-    /// The total number of runs in the sweep's spec, if it has one.
-    pub planned: Option<usize>,
+    pub runs: Result<SweepRuns, String>,
     /// Whether the sweep is still running.
     pub is_running: bool,
     /// The names of the files in `folder` to link to.
@@ -48,17 +44,18 @@ pub struct Tests {
 }
 
 /// Renders the list of sweeps below `root`, running ones first and then the newest, and a table of `tests`. The page
-/// reloads itself every 5 seconds.
+/// reloads itself while a sweep runs, or until there is one.
 pub fn page(root: &str, mut sweeps: Vec<Listed>, tests: &Tests) -> String {
+    const REFRESH_SECONDS: u32 = 5;
     let newest = |listed: &Listed| {
-        listed
-            .records
-            .iter()
-            .flatten()
-            .filter_map(|record| record.measured.started_at)
+        let attempts = listed.runs.iter().flat_map(SweepRuns::ended);
+        attempts
+            .filter_map(|attempt| attempt.record.measured.started_at)
             .max()
     };
-    sweeps.sort_by_key(|listed| std::cmp::Reverse((listed.is_running, newest(listed))));
+    let is_empty = sweeps.is_empty() && tests.all == 0;
+    let may_change = is_empty || sweeps.iter().any(|listed| listed.is_running);
+    sweeps.sort_by_cached_key(|listed| std::cmp::Reverse((listed.is_running, newest(listed))));
     let title = match (sweeps.is_empty(), tests.all) {
         (_, 0) if root == "." => "Sweeps".to_owned(),
         (_, 0) => format!("Sweeps in {root}"),
@@ -68,14 +65,19 @@ pub fn page(root: &str, mut sweeps: Vec<Listed>, tests: &Tests) -> String {
     let body = html! {
         header { h1 { (title) } }
         main {
-            @if sweeps.is_empty() && tests.all == 0 {
+            @if is_empty {
                 p { "There is no sweep here yet, and no test. Run bench-cli test or bench-cli sweep, and it will appear here." }
             }
             div class="sweeps" { @for listed in &sweeps { (entry(listed)) } }
             @if tests.all > 0 { (test_table(tests)) }
         }
     };
-    html::document(&title, Some(5), body, Html::default())
+    html::document(
+        &title,
+        may_change.then_some(REFRESH_SECONDS),
+        body,
+        Html::default(),
+    )
 }
 
 /// Renders a directory listing with the title `shown` and a link to each of `names`. `path` is the URL path
@@ -155,9 +157,7 @@ pub fn start_time(name: &str) -> Option<DateTime> {
 fn entry(listed: &Listed) -> Html {
     let Listed {
         folder,
-        records,
-        further,
-        planned,
+        runs,
         is_running,
         files,
     } = listed;
@@ -182,12 +182,14 @@ fn entry(listed: &Listed) -> Html {
                     None => { (title) }
                 }
             }
-            @match records {
+            @match runs {
                 Err(problem) => { p class="bad" { (problem) } }
-                Ok(records) => {
-                    @if !records.is_empty() { p { (heading(records)) } }
-                    (state(records, *planned, *is_running))
-                    @if *further > 0 { p class="note" { "That includes " (count(*further, "run")) " beyond the grid." } }
+                Ok(runs) => {
+                    @let ended = runs.ended();
+                    @let further = ended.iter().filter(|attempt| !attempt.is_row()).count();
+                    @if !ended.is_empty() { p { (heading(runs)) } }
+                    (state(runs.tally(), *is_running))
+                    @if further > 0 { p class="note" { "That includes " (count(further, "run")) " beyond the grid." } }
                 }
             }
             p class="note" { (html::join(links, " · ")) }
@@ -196,22 +198,24 @@ fn entry(listed: &Listed) -> Html {
 }
 
 /// Renders the progress of a sweep, and how many of its runs are ok.
-fn state(records: &[RunRecord], planned: Option<usize>, is_running: bool) -> Html {
-    let done = records.len();
-    let planned = planned.unwrap_or(done);
-    let ok = records.iter().filter(|record| record.is_ok()).count();
+fn state(tally: Tally, is_running: bool) -> Html {
+    let Tally {
+        done,
+        correct,
+        left,
+    } = tally;
     let outcomes = html! {
-        (ok) " correct"
-        @if ok < done { ", " span class="bad" { (done - ok) " failed" } }
+        (correct) " correct"
+        @if correct < done { ", " span class="bad" { (done - correct) " failed" } }
     };
     html! {
         @if is_running {
-            (progress(RunsDone { done, planned }))
+            (progress(tally))
             p { (outcomes) }
         } @else {
             p {
-                (count(done, "run")) ": " (outcomes)
-                @if done < planned { ", " (planned - done) " not run yet" }
+                (runs_done(tally)) ": " (outcomes)
+                @if let RunsLeft::Exactly(left @ 1..) = left { ", " (left) " not run yet" }
             }
         }
     }
@@ -219,6 +223,7 @@ fn state(records: &[RunRecord], planned: Option<usize>, is_running: bool) -> Htm
 
 #[cfg(test)]
 mod tests {
+    use bench_analysis::runs::RunCount;
     use bench_data::examples::{example, failed};
     use bench_data::record::Status;
 
@@ -227,22 +232,28 @@ mod tests {
     #[test]
     fn a_list_shows_running_sweeps_first_with_their_progress() {
         let done = vec![example(50, 1), failed(100, 1, Status::Crashed)];
-        let listed = |folder: &str, records, planned, is_running| Listed {
-            folder: folder.to_owned(),
-            records: Ok(records),
-            further: 0,
-            planned,
-            is_running,
-            files: vec!["report.html".to_owned(), "sweep.csv".to_owned()],
+        let listed = |folder: &str, records: Vec<_>, planned, is_running| {
+            let mut runs = SweepRuns::from_rows(&records);
+            let done = records.len();
+            runs.missing_data.unfinished_grid = Some(RunCount { done, planned });
+            Listed {
+                folder: folder.to_owned(),
+                runs: Ok(runs),
+                is_running,
+                files: vec!["report.html".to_owned(), "sweep.csv".to_owned()],
+            }
         };
         let sweeps = vec![
-            listed("a <b>", done, Some(6), false),
-            listed("live/x", vec![example(50, 1)], Some(18), true),
+            listed("a <b>", done, 6, false),
             Listed {
-                records: Err("no <columns>".to_owned()),
-                ..listed("", Vec::new(), None, false)
+                runs: Err("no <columns>".to_owned()),
+                ..listed("", Vec::new(), 0, false)
             },
+            listed("live/x", vec![example(50, 1)], 18, true),
         ];
+        let idle = page("results", sweeps[..2].to_vec(), &Tests::default());
+        assert!(!idle.contains("http-equiv=\"refresh\""));
+
         let page = page("results", sweeps, &Tests::default());
         let at = |text: &str| page.find(text).unwrap_or_else(|| panic!("{text}\n{page}"));
         assert!(

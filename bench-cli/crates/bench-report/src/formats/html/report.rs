@@ -7,18 +7,13 @@ use maud::{Html, html};
 use super::plots::{self, Plots};
 use super::{advice, failed, header, measurements, runs, settings, top};
 use crate::SweepReport;
-use crate::sentences::findings::Answer;
 
 const SCRIPT: &str = include_str!("script.js");
 /// How often the page of a running sweep reloads itself.
 const REFRESH_SECONDS: u32 = 3;
 
-/// Renders `report.html`. `answer` is the result of `tune`, which precedes the other advice.
-pub fn render(
-    report: &SweepReport<'_>,
-    conclusions: &Conclusions<'_>,
-    answer: Option<&Answer>,
-) -> String {
+/// Renders `report.html`.
+pub fn render(report: &SweepReport<'_>, conclusions: &Conclusions<'_>) -> String {
     let plots = Plots::new(report, conclusions);
     let featured = non_empty_sections([
         ("messages", "Messages", plots.messages.map(plots::single)),
@@ -29,7 +24,7 @@ pub fn render(
         (
             "advice",
             "Further advice",
-            advice::render(report, conclusions, answer),
+            advice::render(report, conclusions),
         ),
         (
             "frontier",
@@ -42,8 +37,16 @@ pub fn render(
             Some(measurements::render(conclusions)),
         ),
         ("pictures", "More plots", plots::grid(&plots.others)),
-        ("runs", "All runs", Some(all_runs(report, conclusions))),
-        ("run", "Settings", Some(settings::render(report))),
+        (
+            "runs",
+            "All runs",
+            Some(runs::table(conclusions.runs(), report.csv)),
+        ),
+        (
+            "run",
+            "Settings",
+            Some(settings::render(report, conclusions.runs())),
+        ),
     ]);
     // Each reload would close what the reader has opened, so a running sweep folds nothing.
     let is_running = report.progress.is_some();
@@ -51,7 +54,7 @@ pub fn render(
     let body = html! {
         (header::render(report, conclusions))
         main {
-            (top::section(conclusions, answer, &plots))
+            (top::section(conclusions, report.change, &plots))
             nav aria-label="Sections" {
                 @for section in featured.iter().chain(&folded) { (section.link()) " " }
             }
@@ -64,11 +67,13 @@ pub fn render(
         div id="hover" role="status" hidden {}
         footer class="note" {
             "Written by bench-cli " (env!("CARGO_PKG_VERSION")) ". The runs are in "
-            (html::file_link(report.csv, report.csv)) "."
+            (html::file_link(report.csv, report.csv))
+            @if let Some(fits) = report.fits { ", and the fitted lines in " (html::file_link(fits, fits)) }
+            "."
         }
     };
 
-    let title = format!("{} – {}", header::title(report.sweep.records), report.title);
+    let title = format!("{} – {}", header::title(conclusions.runs()), report.title);
     let script = html! { script { (Html::from_already_escaped_const(SCRIPT)) } };
     html::document(&title, is_running.then_some(REFRESH_SECONDS), body, script)
 }
@@ -123,24 +128,12 @@ fn non_empty_sections(
         .collect()
 }
 
-/// Renders the runs of the grid, followed by those of its search and of its forecast.
-fn all_runs(report: &SweepReport<'_>, conclusions: &Conclusions<'_>) -> Html {
-    let forecast = conclusions.with_batcher();
-    let further: Vec<_> = conclusions.runs().further().into_iter().cloned().collect();
-    let rows = [
-        report.sweep.records,
-        &further,
-        forecast.map_or(&[], Conclusions::records),
-    ]
-    .concat();
-    runs::table(&rows, report.csv)
-}
-
 #[cfg(test)]
 mod tests {
     use std::time::Duration;
 
     use bench_analysis::Series;
+    use bench_analysis::runs::{RunsLeft, Tally};
     use bench_data::examples::{example, failed, of_program, with_nodes};
     use bench_data::record::{RunRecord, Status};
     use bench_data::spec::{Limits, SweepSpec};
@@ -152,7 +145,7 @@ mod tests {
     use super::plots::MAX_PLOT_BYTES;
     use super::*;
     use crate::testing::page;
-    use crate::{Picture, RunsDone, Sweep};
+    use crate::{Picture, Sweep};
 
     fn report<'a>(records: &'a [RunRecord]) -> SweepReport<'a> {
         report_with_limits(records, &[])
@@ -170,6 +163,8 @@ mod tests {
                 limits,
             },
             pictures: &[],
+            fits: None,
+            change: None,
             progress: None,
         }
     }
@@ -427,9 +422,10 @@ mod tests {
 
     #[test]
     fn the_page_of_a_running_sweep_reloads() {
-        let progress = Some(RunsDone {
+        let progress = Some(Tally {
             done: 1,
-            planned: 18,
+            correct: 1,
+            left: RunsLeft::Exactly(17),
         });
         let page = page(&SweepReport {
             progress,

@@ -1,5 +1,7 @@
 //! The table of all runs in `report.html`, with the columns of `sweep.csv`.
 
+use bench_analysis::SweepRuns;
+use bench_analysis::runs::{Attempt, Purpose};
 use bench_data::record::columns::Cell;
 use bench_data::record::parameter_columns::ParameterColumns;
 use bench_data::record::{RunRecord, columns};
@@ -39,13 +41,20 @@ const OMITTED_COLUMNS: [&str; 8] = [
 
 /// Renders the table. Each row has the same `data-run` as the run's points in the plots, so that `script.js`
 /// can highlight both. `csv` is the name of the file that has all columns.
-pub(super) fn table(records: &[RunRecord], csv: &str) -> Html {
+pub(super) fn table(sweep: &SweepRuns, csv: &str) -> Html {
+    let mut attempts = sweep.ended();
+    let has_purposes = !attempts.iter().all(|attempt| attempt.is_row());
+    if has_purposes {
+        attempts.sort_by_key(|attempt| attempt.record.measured.started_at);
+    }
+    let records: Vec<&RunRecord> = attempts.iter().map(|attempt| attempt.record).collect();
+
     let parameters = ParameterColumns::of(records.iter().map(|record| &record.run));
     let names: Vec<String> = columns::names(&parameters).collect();
     let cells = |record| columns::cells(record, &parameters).collect::<Vec<Cell>>();
-    let first = records.first().map(cells).unwrap_or_default();
+    let first = records.first().copied().map(cells).unwrap_or_default();
     let mut differs = vec![false; names.len()];
-    for record in records {
+    for record in &records {
         let cells = columns::cells(record, &parameters).zip(&first);
         differs
             .iter_mut()
@@ -76,13 +85,20 @@ pub(super) fn table(records: &[RunRecord], csv: &str) -> Html {
         .map(|(title, &index)| (title.as_str(), is_text(index)))
         .collect();
     header.push(("files", true));
+    let purpose_header = has_purposes.then_some(("purpose", true));
+    let whole_header: Vec<_> = purpose_header
+        .into_iter()
+        .chain(header.iter().copied())
+        .collect();
 
-    let run_names = Names::among(records.iter().map(|record| &record.run));
+    let plotted = attempts.iter().filter(|attempt| may_be_plotted(**attempt));
+    let run_names = Names::among(plotted.map(|attempt| &attempt.record.run));
     let rows = html! {
         @for row in evenly_spaced(records.len(), html::MAX_ROWS) {
-            @let record = &records[row];
+            @let (attempt, record) = (attempts[row], records[row]);
             @let cells = cells(record);
-            tr data-run=(run_names.run(&record.run)) {
+            tr data-run=[may_be_plotted(attempt).then(|| run_names.run(&record.run))] {
+                @if has_purposes { td class="text" { (attempt.purpose.name()) (attempt.variant.suffix()) } }
                 @for (&index, &(title, is_text)) in shown.iter().zip(&header) {
                     @let class = if title == "status" && !record.is_ok() { "text bad" } else { "text" };
                     td class=[is_text.then_some(class)] { (cells[index].text()) }
@@ -95,9 +111,17 @@ pub(super) fn table(records: &[RunRecord], csv: &str) -> Html {
     let caption =
         format!("Columns that are equal in all runs are omitted; {csv} has all columns{note}");
     html! {
-        p { (count(records.len(), "run")) ", in the order in which they ended." }
-        (html::table(&caption, Some("sortable"), &header, rows))
+        p { (count(records.len(), "run")) ", in the order in which they " (if has_purposes { "began" } else { "ended" }) "." }
+        (html::table(&caption, Some("sortable"), &whole_header, rows))
     }
+}
+
+/// A run of another length, or with faults, may have the name of a plotted one.
+fn may_be_plotted(attempt: Attempt<'_>) -> bool {
+    !matches!(
+        attempt.purpose,
+        Purpose::Probe | Purpose::Control | Purpose::Partitions
+    ) && !attempt.variant.tree4
 }
 
 /// Renders links to a run's log and, if the run produced metrics, to its messages and its history.

@@ -2,36 +2,37 @@
 
 use std::path::Path;
 
-use bench_analysis::names;
+use bench_analysis::{SweepRuns, names};
 use bench_data::record::{RunRecord, columns};
 use bench_data::spec::names::distinct;
 use bench_data::spec::{Parameter, SweepSpec};
+use bench_harness::plural::count;
 use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::output::html;
 use maud::{Html, html};
 
+use super::header::typical_runs;
 use super::location::{Location, where_to_run};
+use crate::SweepReport;
 use crate::sentences::heading::engine_and_version;
-use crate::{Sweep, SweepReport};
 
-pub(super) fn render(report: &SweepReport<'_>) -> Html {
-    let Sweep { records, spec, .. } = report.sweep;
+pub(super) fn render(report: &SweepReport<'_>, sweep: &SweepRuns) -> Html {
+    let spec = report.sweep.spec;
+    let ended = sweep.ended().into_iter();
+    let all: Vec<&RunRecord> = ended.map(|attempt| attempt.record).collect();
+    let records = &*typical_runs(sweep);
     let values =
         |text: &dyn Fn(&RunRecord) -> String| distinct(records.iter().map(text)).join(" / ");
-    let began = || {
-        records
-            .iter()
-            .filter_map(|record| record.measured.started_at)
-    };
+    let began = || all.iter().filter_map(|record| record.measured.started_at);
     let time = |at: Option<_>| at.map(columns::to_the_second).unwrap_or_default();
-    let took: Option<f64> = records
+    let took: Option<f64> = all
         .iter()
         .map(|record| record.duration().map(columns::seconds))
         .sum();
     let mut pairs = vec![
         ("Node", values(&|record| record.run.node.shown())),
         ("Series", values(&RunRecord::series)),
-        ("Parameters", parameters(records)),
+        ("Parameters", parameters(&all)),
         ("Engine", values(&engine_and_version)),
         (
             "bench-cli",
@@ -41,7 +42,8 @@ pub(super) fn render(report: &SweepReport<'_>) -> Html {
         ("Last run began", time(began().max())),
         (
             "Total run time",
-            took.map(|took| format!("{took:.0} s")).unwrap_or_default(),
+            took.map(|took| format!("{took:.0} s in {}", count(all.len(), "run")))
+                .unwrap_or_default(),
         ),
     ];
     pairs.retain(|(_, value)| !value.is_empty());
@@ -79,12 +81,12 @@ fn repeat_command(report: &SweepReport<'_>) -> Html {
 }
 
 /// Lists the node's own parameters and the batch timeout, each with the values that were measured.
-fn parameters(records: &[RunRecord]) -> String {
+fn parameters(records: &[&RunRecord]) -> String {
     let all = Parameter::all(records.iter().map(|record| &record.run));
     let own = all
         .iter()
         .filter(|parameter| matches!(parameter, Parameter::User(_) | Parameter::BatchTimeout));
-    let mut by_timeout: Vec<&RunRecord> = records.iter().collect();
+    let mut by_timeout = records.to_vec();
     by_timeout.sort_by_key(|record| record.run.batch_timeout);
     let shown = own.map(|parameter| {
         let shown =

@@ -11,25 +11,18 @@ use crate::block::{Ending, MAX_BLOCKS, Part};
 use crate::formats::terminal::fits;
 use crate::plot::selection::has_named_limits;
 use crate::plot::{Selection, is_about_slopes};
-use crate::sentences::findings::Answer;
 use crate::sentences::fitted_lines::{self, Lines, has_skipped_lines};
 use crate::sentences::slope_remark::SlopeRemark;
 use crate::tables::{self, cells};
 
-/// Renders the section. `checked` is the answer of `tune`, which replaces the recommendation of its search.
+/// Renders the section. `change` says what an edit of the node has changed.
 pub(crate) fn section(
     conclusions: &Conclusions<'_>,
-    checked: Option<&Answer>,
+    change: Option<&str>,
     plots: &Plots<'_>,
 ) -> Html {
-    let ending = match checked {
-        Some(answer) => Ending {
-            blocks: Vec::new(),
-            closing: vec![Part::Text(answer.findings[0].clone())],
-        },
-        None => Ending::new(conclusions, MAX_BLOCKS),
-    };
-    if checked.is_none() && is_plain_grid(conclusions) {
+    let ending = Ending::new(conclusions, MAX_BLOCKS).with_change(change);
+    if is_plain_grid(conclusions) {
         return html! {
             section class="grid" aria-label="Summary" {
                 @if let Some(plot) = plots.main { (figure::responsive(plot, plots.stacked)) }

@@ -5,8 +5,8 @@ use bench_analysis::Conclusions;
 use super::{escape, table};
 use crate::block::{Ending, Part};
 
-pub(super) fn render(conclusions: &Conclusions<'_>) -> String {
-    let ending = Ending::new(conclusions, usize::MAX);
+pub(super) fn render(conclusions: &Conclusions<'_>, change: Option<&str>) -> String {
+    let ending = Ending::new(conclusions, usize::MAX).with_change(change);
     let mut text = String::new();
     for block in &ending.blocks {
         text += &format!("## {}\n\n", escape(&block.headline()));

@@ -16,11 +16,11 @@ use crate::sentences::slope_remark::SlopeRemark;
 use crate::tables::{self, Part};
 
 /// Renders `summary.md`: the result, the tables, the failed runs and the settings.
-/// `first` precedes the other recommendations.
-pub fn render(conclusions: &Conclusions<'_>, first: Option<&Answer>) -> String {
+/// `change` says what an edit of the node has changed.
+pub fn render(conclusions: &Conclusions<'_>, change: Option<&str>) -> String {
     let records = conclusions.records();
     let mut text = String::from("# Summary of the sweep\n\n");
-    text.push_str(&super::block::render(conclusions));
+    text.push_str(&super::block::render(conclusions, change));
     let mut slope_remark = SlopeRemark::in_report(conclusions);
     for Part {
         title,
@@ -40,11 +40,7 @@ pub fn render(conclusions: &Conclusions<'_>, first: Option<&Answer>) -> String {
             let _ = writeln!(text, "{}", super::slope_remark(&remark));
         }
     }
-    let mut answers: Vec<Answer> = first
-        .cloned()
-        .into_iter()
-        .chain(findings::all(conclusions, None))
-        .collect();
+    let mut answers = findings::all(conclusions, None);
     answers.retain(|answer| !answer.findings.is_empty());
     if !answers.is_empty() {
         text.push_str("## All configurations\n\n");

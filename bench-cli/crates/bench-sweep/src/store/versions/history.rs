@@ -283,6 +283,11 @@ impl History {
         Some(&self.moved_aside().next()?.folder)
     }
 
+    /// Returns whether `member` has measured the code of the latest sweep.
+    pub fn has_same_code(&self, member: &Member) -> bool {
+        Code::read(&member.folder).compare(&Code::read(&self.latest)) == Sameness::Same
+    }
+
     /// Lists the folders of all versions that have runs of known code, in the order of their first sweeps. Of those that
     /// put the same question to the same code, it has only the last.
     pub fn distinct(&self) -> Vec<PathBuf> {
