@@ -90,6 +90,15 @@ TARGET ?=
 dist: ## Pack an archive and a wheel, with checksums, into target/dist (needs bench-cli/dist/requirements.txt)
 	bench-cli/dist/pack.sh $(TARGET)
 
+LICENCES := bench-cli/LICENSE-THIRD-PARTY
+
+# Without the network, the result depends only on Cargo.lock.
+.PHONY: licences
+licences: ## List the licences of the libraries and the font again, after a change of Cargo.lock (needs cargo-about)
+	$(CARGO) fetch --locked
+	$(CARGO) about generate --frozen --fail -m bench-cli/Cargo.toml -c bench-cli/dist/about.toml -o $(LICENCES) bench-cli/dist/about.hbs
+	cat bench-cli/crates/bench-report/assets/fonts/LICENSE-Roboto >>$(LICENCES)
+
 CONTAINER_ENGINE ?= $(if $(shell command -v docker),docker,podman)
 # More Debian packages for the image, such as PACKAGES=default-jre-headless.
 PACKAGES ?=

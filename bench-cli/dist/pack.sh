@@ -57,7 +57,7 @@ bench_cli() {
 mkdir -p "$dist" "$work/$name/completions"
 build bench-cli bench-cli
 build node glomers-node
-cp README.md LICENSE-* "$work/$name"
+cp README.md bench-cli/LICENSE-* "$work/$name"
 bench_cli man --out "$work/$name/man"
 for shell in bash zsh fish; do bench_cli completions $shell >"$work/$name/completions/bench-cli.$shell"; done
 # The variable keeps the tar of macOS from adding ._ files.

@@ -13,6 +13,7 @@ python3 -m venv venv
 venv/bin/pip install --quiet --no-index --find-links "$dist" maelstrom-bench-cli
 export PATH=$work/venv/bin:/usr/bin:/bin
 bench-cli --version
+grep -q Roboto venv/lib/*/site-packages/maelstrom_bench_cli-*/licenses/LICENSE-THIRD-PARTY
 bench-cli test --challenge 1 --time-limit 2 --bin ./echo.py -q
 # The wheel has no glomers-node, so this sweep must find the node inside bench-cli.
 bench-cli sweep --engine embedded --node-count 2 --time-limit 2 --recovery 2 --batch-timeout 50 --runs 1 --out out -q
