@@ -20,7 +20,7 @@ use crate::common::{
 };
 
 /// The prefixes of commands that are not run, with the reason.
-const NOT_RUN: [(&str, &str); 5] = [
+const NOT_RUN: [(&str, &str); 4] = [
     (
         "cargo build",
         "it builds; the node's own tests start that program",
@@ -31,10 +31,6 @@ const NOT_RUN: [(&str, &str); 5] = [
         "it builds; a test below runs it with the built program",
     ),
     ("make test", "this test is part of it"),
-    (
-        "cargo install",
-        "it builds and installs; the test has the built program on its PATH",
-    ),
 ];
 
 /// The limits of the challenges for three nodes, with which a node that does not batch still has too many messages.
@@ -229,9 +225,32 @@ fn save_output_of_a_run(timeout_ms: u64, folder: &std::path::Path) {
     fs::write(folder.join(format!("{timeout_ms}.log")), output.stdout).unwrap();
 }
 
-/// The README's first sweep was made under Maelstrom, so no seed repeats it. Its stored runs must give what is shown.
+/// Asserts that `printed` has the lines that the README shows below the `command` of a `console` block.
+fn assert_readme_shows(command: &str, printed: &str) {
+    let readme = read("README.md");
+    let shown: Vec<String> = readme
+        .lines()
+        .skip_while(|line| !line.starts_with(&format!("$ {command}")))
+        .skip(1)
+        .take_while(|line| *line != "```")
+        .filter(|line| *line != "…")
+        .map(str::to_owned)
+        .collect();
+    assert!(shown.len() >= 5, "{shown:?}");
+    assert_eq!(first_difference(&shown, printed), None, "{printed}");
+}
+
 #[test]
-fn the_first_sweep_of_the_readme_is_the_stored_one() {
+fn the_output_of_make_sweep_in_the_readme_is_that_of_the_first_seed() {
+    let sweep = "sweep --engine simulated --strategy tree,hub --seed 1 --no-plots";
+    let place = Place::new();
+    let output = crate::common::bench(place.0.path(), sweep);
+    assert_readme_shows("make sweep", &stdout(&output));
+}
+
+/// No seed repeats a sweep under Maelstrom, so its stored runs must give what is shown.
+#[test]
+fn the_sweep_under_maelstrom_in_the_readme_is_the_stored_one() {
     let place = Place::new();
     let stored = repository().join("results/hub-maelstrom");
     fs::create_dir(place.path("out")).unwrap();
@@ -239,21 +258,7 @@ fn the_first_sweep_of_the_readme_is_the_stored_one() {
         fs::copy(stored.join(file), place.path("out").join(file)).unwrap();
     }
     let output = place.bench(&["plot", "out"]).output().unwrap();
-
-    let readme = read("README.md");
-    let shown: Vec<String> = readme
-        .lines()
-        .skip_while(|line| *line != "The bundled node under Maelstrom")
-        .take_while(|line| *line != "…")
-        .map(str::to_owned)
-        .collect();
-    assert!(shown.len() >= 10, "{shown:?}");
-    assert_eq!(
-        first_difference(&shown, &stdout(&output)),
-        None,
-        "{}",
-        stdout(&output)
-    );
+    assert_readme_shows("bench-cli sweep --maelstrom", &stdout(&output));
 }
 
 #[test]

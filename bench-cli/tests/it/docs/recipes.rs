@@ -1,4 +1,4 @@
-//! The manual's examples in Python give the medians and slopes of bench-cli, whatever tells the series apart.
+//! The manual's examples in Python give the slopes of bench-cli, whatever tells the series apart.
 
 use std::fs;
 use std::process::Command;
@@ -9,37 +9,20 @@ use crate::common::{Place, bench, built_node, repository, stderr};
 
 const SWEEP: &str = "sweep --engine simulated --seed 1 --node-count 3 --rate 20 --time-limit 2 --recovery 2 --runs 2 --out out";
 
-/// Collects what an example prints, and compares numbers with a column of one of the sweep's tables.
+/// Collects what an example prints, and compares numbers with a column of `fits.csv`.
 const PRELUDE: &str = "
 import numpy, pandas
 printed = []
 def print(*values, **_): printed.append(values)
-def check(found, table, column, quantile=None):
-    rows = pandas.read_csv(table)
-    expected = rows[rows['quantile'] == quantile][column] if quantile else rows[column]
+def check(found, column):
+    expected = pandas.read_csv('fits.csv').query('quantile == \"max\"')[column]
     assert len(found) == len(expected) and numpy.allclose(sorted(found), sorted(expected)), (found, expected)
 ";
 
-/// For each example: its page, a text that only it has, and the check of its results.
-const RECIPES: [(&str, &str, &str); 3] = [
-    (
-        "files.md",
-        "summary.csv",
-        "check(list(medians), 'summary.csv', 'stable_max_ms')",
-    ),
-    (
-        "files.md",
-        "all-runs.csv",
-        "check([slope for _, slope, _ in printed], 'fits.csv', 'slope', 'p50')
-check([median for *_, medians in printed for median in medians], 'summary.csv', 'stable_p50_ms')",
-    ),
-    (
-        "reports.md",
-        "statsmodels",
-        "check([line[x] for _, line, _ in printed], 'fits.csv', 'slope', 'max')
-check([margins[x] for *_, margins in printed], 'fits.csv', 'slope_margin', 'max')",
-    ),
-];
+const CHECK: &str = "
+check([line[x] for _, line, _ in printed], 'slope')
+check([margins[x] for *_, margins in printed], 'slope_margin')
+";
 
 /// Joins the two tables as the manual says, and fits each line to its own runs.
 const JOIN: &str = "
@@ -51,8 +34,9 @@ for _, rows in joined[joined[x].between(joined.x_from, joined.x_to)].groupby('se
     assert numpy.isclose(numpy.polyfit(rows[x], rows.stable_max_ms, 1)[0], rows.slope.iloc[0])
 ";
 
-fn example(page: &str, text: &str) -> String {
-    let manual = fs::read_to_string(repository().join("bench-cli/docs").join(page)).unwrap();
+/// Returns the example that has `text`.
+fn example(text: &str) -> String {
+    let manual = fs::read_to_string(repository().join("bench-cli/docs/files.md")).unwrap();
     manual
         .split("```")
         .filter_map(|block| block.strip_prefix("python\n"))
@@ -61,28 +45,41 @@ fn example(page: &str, text: &str) -> String {
         .to_owned()
 }
 
-/// Runs a sweep with `flags`, whose `fits.csv` must end with the columns `keys`, and then the examples.
+/// Runs a sweep with `flags`, whose `fits.csv` must end with the columns `keys`, and then the example for all series.
 fn assert_recipes_agree(place: &Place, flags: &str, keys: &str) {
     let sweep = bench(place.0.path(), &format!("{SWEEP} {flags}"));
     assert!(sweep.status.success(), "{}", stderr(&sweep));
 
     let fits = fs::read_to_string(place.path("out/fits.csv")).unwrap();
     assert!(fits.contains(&format!(",runs_left_out,{keys}\n")), "{fits}");
-    run_examples(place, "", JOIN);
+    let mut example = example("statsmodels");
+    if flags.contains("--x factor") {
+        example = example.replace("batch_timeout_ms", "param_factor");
+    }
+    run_python(place, &format!("{example}{CHECK}{JOIN}"));
 }
 
-/// Runs the examples and their checks in the folder `out`, between two pieces of Python.
-fn run_examples(place: &Place, beginning: &str, ending: &str) {
-    let mut script = format!("{PRELUDE}{beginning}\n");
-    for (page, text, check) in RECIPES {
-        script += &format!("printed.clear()\n{}{check}\n", example(page, text));
-    }
+/// Runs `script` in the folder `out`.
+fn run_python(place: &Place, script: &str) {
     let python = Command::new("python3")
-        .args(["-c", &(script + ending)])
+        .args(["-c", &format!("{PRELUDE}{script}")])
         .current_dir(place.path("out"))
         .output()
         .unwrap();
     assert!(python.status.success(), "{}", stderr(&python));
+}
+
+#[test]
+fn slow_three_lines_repeat_the_fit_of_a_single_series() {
+    if !has(Tool::Statsmodels) {
+        return;
+    }
+    let place = Place::new();
+    let sweep = format!("{SWEEP} --batch-timeout 100,400,600,800");
+    assert!(bench(place.0.path(), &sweep).status.success());
+
+    let check = "check(printed[0][0][:1], 'slope')\ncheck(printed[0][0][1:], 'intercept_ms')";
+    run_python(&place, &(example("polyfit") + check));
 }
 
 #[test]
@@ -141,6 +138,6 @@ fn slow_the_recipes_leave_out_spoiled_runs() {
     fs::copy(runs, place.path("out/sweep.csv")).unwrap();
 
     assert!(bench(place.0.path(), "plot out").status.success());
-    let all_runs = "pandas.read_csv('sweep.csv').assign(purpose='grid', forecast='', retry_reason='').to_csv('all-runs.csv')";
-    run_examples(&place, all_runs, "assert fits.spoiled_runs.notna().all()");
+    let check = format!("{CHECK}assert fits.spoiled_runs.notna().all()");
+    run_python(&place, &(example("statsmodels") + &check));
 }

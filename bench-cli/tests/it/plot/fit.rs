@@ -115,11 +115,10 @@ fn the_manuals_statsmodels_example_reproduces_the_fit() {
             .success()
     );
 
-    let manual =
-        fs::read_to_string(common::repository().join("bench-cli/docs/reports.md")).unwrap();
+    let manual = fs::read_to_string(common::repository().join("bench-cli/docs/files.md")).unwrap();
     let example = manual
         .split("```python\n")
-        .nth(1)
+        .find(|block| block.starts_with("import pandas, statsmodels"))
         .unwrap()
         .split("```")
         .next()

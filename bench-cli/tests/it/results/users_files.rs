@@ -7,7 +7,7 @@ use bench_data::record::Status;
 
 use super::truth::{CORRECT, FLAGS, status};
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, bench, repository, stderr, stdout, write_csv};
+use crate::common::{Place, bench, stderr, stdout, write_csv};
 
 const GRID: &str = "sweep --engine simulated --node-count 3 --time-limit 2 --batch-timeout 50,100,300 --seed 1 --no-plots --out out";
 
@@ -172,16 +172,16 @@ fn the_manuals_grouping_reproduces_the_fit_after_a_run_was_replaced() {
     )
     .unwrap();
 
-    let manual = fs::read_to_string(repository().join("bench-cli/docs/files.md")).unwrap();
-    let mut examples = manual
-        .split("```")
-        .filter_map(|block| block.strip_prefix("python\n"));
-    let example = examples.find(|code| code.contains("all-runs.csv")).unwrap();
-    let check = "
+    let script = "
+import numpy, pandas
+runs = pandas.read_csv('all-runs.csv', keep_default_na=False, na_values=[''])
+grid = runs[(runs.status == 'ok') & runs.retry_reason.isna() & (runs.purpose == 'grid') & runs.forecast.isna()]
+medians = grid.groupby('batch_timeout_ms').stable_p50_ms.median()
+slope, _ = numpy.polyfit(grid.batch_timeout_ms, grid.stable_p50_ms, 1)
 assert abs(slope - pandas.read_csv('fits.csv').query('quantile == \"p50\"').slope.iloc[0]) < 1e-6
 assert list(medians) == list(pandas.read_csv('summary.csv').stable_p50_ms)";
     let output = Command::new("python3")
-        .args(["-c", &format!("{example}{check}")])
+        .args(["-c", script])
         .current_dir(place.path("out"))
         .output()
         .unwrap();

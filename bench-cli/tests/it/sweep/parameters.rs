@@ -220,7 +220,7 @@ fn a_node_that_reads_its_batch_timeout_as_seconds_gets_a_hint() {
 /// Runs the Python example of `docs/files.md`, and checks the column types, for a node without a strategy or
 /// a batch timeout.
 #[test]
-fn pandas_reads_every_type_and_groups_the_rows_of_a_foreign_node() {
+fn pandas_reads_every_type_in_the_rows_of_a_foreign_node() {
     if !has(Tool::Pandas) {
         return;
     }
@@ -279,11 +279,6 @@ assert types.is_integer_dtype(settings.param_fanout), settings.dtypes
         .output();
     let read = read.unwrap();
     assert!(read.status.success(), "{}", stderr(&read));
-    let grouped = stdout(&read);
-    assert!(
-        grouped.lines().any(|line| line.starts_with("my node")),
-        "{grouped}"
-    );
 }
 
 #[test]

@@ -200,7 +200,7 @@ impl BuildArgs {
 pub struct SourceArgs {
     /// Your node's source: a folder or its main file
     ///
-    /// Go and Rust are built, and Python and JavaScript are run as they are. For other languages, add --build and --bin.
+    /// Go and Rust are built, and scripts are run as they are. For other compiled languages, add --build and --bin.
     /// Your files are never changed.
     #[arg(long, value_name = "PATH")]
     pub source: Option<PathBuf>,
