@@ -118,9 +118,12 @@ fn shorter(assessed: &[Assessed], limits: &Limits) -> Vec<u64> {
     }
 }
 
-/// Returns whether `shorter` only sends too much, and `longer` does not.
+/// Returns whether `shorter` only sends too much, while `longer` may miss for another reason.
 fn may_pass_between(shorter: &Assessed, longer: &Assessed, limits: &Limits) -> bool {
-    is_only_costly(shorter, limits) && !is_costly(longer, limits)
+    let may_be_slow =
+        latency_bounds(limits).any(|(metric, limit)| may_exceed(longer, metric, limit));
+    let may_miss = longer.verdict == Verdict::Fail || may_be_slow;
+    is_only_costly(shorter, limits) && may_miss && !is_costly(longer, limits)
 }
 
 fn is_slow(assessed: &Assessed, limits: &Limits) -> bool {
@@ -137,11 +140,15 @@ fn is_costly(assessed: &Assessed, limits: &Limits) -> bool {
 
 /// Returns whether `assessed` is fast enough, but its next run may cost too much.
 fn is_only_costly(assessed: &Assessed, limits: &Limits) -> bool {
-    let may_exceed = |&(metric, limit): &(Metric, f64)| {
-        let cost = assessed.predicted(metric).filter(|_| !metric.is_latency());
-        cost.is_some_and(|next| next.mean + next.margin.unwrap_or_default() >= limit)
-    };
-    limits.bounds.iter().any(may_exceed) && !is_slow(assessed, limits)
+    let mut bounds = limits.bounds.iter();
+    bounds.any(|&(metric, limit)| !metric.is_latency() && may_exceed(assessed, metric, limit))
+        && !is_slow(assessed, limits)
+}
+
+fn may_exceed(assessed: &Assessed, metric: Metric, limit: f64) -> bool {
+    assessed
+        .predicted(metric)
+        .is_some_and(|next| next.mean + next.margin.unwrap_or_default() >= limit)
 }
 
 fn exceeds(assessed: &Assessed, metric: Metric, limit: f64) -> bool {
