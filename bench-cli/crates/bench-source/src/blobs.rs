@@ -12,8 +12,7 @@ pub(crate) struct Blobs {
 
 impl Blobs {
     pub(crate) fn open(repository: &Path) -> Option<Blobs> {
-        let mut git = crate::git::command(repository)
-            .args(["cat-file", "--batch"])
+        let mut git = crate::git::command(repository, crate::git::Query::CatFile)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::null())

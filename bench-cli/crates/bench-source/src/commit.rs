@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use super::Source;
-use crate::git::{compare_files, git};
+use crate::git::{Query, changed_files, git, names_in};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -21,13 +21,11 @@ impl Source {
     /// Returns `None` outside a repository, before its first commit, or without git.
     pub fn commit(&self) -> Option<Commit> {
         let folder = &self.project.folder;
-        let head = git(
-            folder,
-            &["log", "-1", "--no-show-signature", "--format=%H %s"],
-        )?;
+        let head = git(folder, Query::Log, &["-1", "--format=%H %s"])?;
         let (commit, subject) = head.trim_end_matches('\n').split_once(' ')?;
-        let top =
-            PathBuf::from(git(folder, &["rev-parse", "--show-toplevel"])?.trim_end_matches('\n'));
+        let top = PathBuf::from(
+            git(folder, Query::RevParse, &["--show-toplevel"])?.trim_end_matches('\n'),
+        );
         let provenance = self.provenance();
         let files: BTreeSet<PathBuf> = provenance
             .names()
@@ -54,9 +52,14 @@ impl Source {
 
 /// Lists the files of the repository at `top` that differ from its commit, and its untracked folders.
 fn changed_paths(top: &Path) -> Option<Vec<PathBuf>> {
-    let status = compare_files(top, "status", &["--porcelain", "-z", "--no-renames"])?;
-    // An entry has two letters and a space before its path.
-    let paths = status.split('\0').filter_map(|entry| entry.get(3..));
+    let untracked = [
+        "--others",
+        "--exclude-standard",
+        "--directory",
+        "--no-empty-directory",
+    ];
+    let untracked = names_in(&git(top, Query::LsFiles, &untracked)?);
+    let paths = changed_files(top)?.into_iter().chain(untracked);
     Some(paths.map(|path| top.join(path)).collect())
 }
 
@@ -78,27 +81,11 @@ impl TrackedFiles {
             .ancestors()
             .find(|above| above.join(".git").exists())?;
 
-        let tracked = names_in(&git(folder, &["ls-files", "-z"])?);
-        let changed = names_in(&compare_files(
-            folder,
-            "diff",
-            &[
-                "--name-only",
-                "--relative",
-                "--no-renames",
-                "-z",
-                "HEAD",
-                "--",
-                ".",
-            ],
-        )?);
+        let tracked = names_in(&git(folder, Query::LsFiles, &[])?);
+        let changed = changed_files(folder)?;
         Some(TrackedFiles {
             unchanged: &tracked - &changed,
             changed,
         })
     }
-}
-
-fn names_in(output: &str) -> BTreeSet<String> {
-    output.split_terminator('\0').map(str::to_owned).collect()
 }

@@ -1,5 +1,9 @@
 //! Starts git so that a repository's own configuration cannot run a program. An archive may bring any `.git`.
+//!
+//! Hooks run when git writes, so only the subcommands of [`Query`] are called, which never do. `status` and `diff` are not
+//! among them, since they refresh the index.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
@@ -10,18 +14,43 @@ const SAFE_SETTINGS: [(&str, &str); 3] = [
     ("log.showSignature", "false"),
 ];
 
-/// Lists the names of the settings of all scopes.
-const LIST_KEYS: [&str; 4] = ["config", "--list", "--name-only", "-z"];
-
-/// Returns a command that reads the history in `folder`. To look at its files too, use [`compare_files`].
-pub(crate) fn command(folder: &Path) -> Command {
-    with_settings(folder, Vec::new())
+/// The subcommands that write nothing.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Query {
+    CatFile,
+    /// Compares the index with a commit.
+    DiffIndex,
+    /// Lists the names of the settings of all scopes.
+    ListSettings,
+    Log,
+    LsFiles,
+    LsTree,
+    RevParse,
 }
 
-fn with_settings(folder: &Path, more: Vec<(String, &str)>) -> Command {
+impl Query {
+    fn words(self) -> &'static [&'static str] {
+        match self {
+            Query::CatFile => &["cat-file", "--batch"],
+            // A submodule has a configuration of its own.
+            Query::DiffIndex => &["diff-index", "--cached", "--ignore-submodules=dirty"],
+            Query::ListSettings => &["config", "--list", "--name-only", "-z"],
+            Query::Log => &["--literal-pathspecs", "log", "--no-show-signature"],
+            Query::LsFiles => &["ls-files", "-z"],
+            Query::LsTree => &["ls-tree"],
+            Query::RevParse => &["rev-parse"],
+        }
+    }
+}
+
+/// Returns a command that reads the history in `folder`. To look at its files too, use [`changed_files`].
+pub(crate) fn command(folder: &Path, query: Query) -> Command {
+    with_settings(folder, query, Vec::new())
+}
+
+fn with_settings(folder: &Path, query: Query, more: Vec<(String, &str)>) -> Command {
     let mut git = Command::new("git");
     git.current_dir(folder).stdin(Stdio::null());
-    // `status` would otherwise write the index.
     git.env("GIT_OPTIONAL_LOCKS", "0");
     // A partial clone would otherwise download old files, through a command of its choice.
     git.env("GIT_NO_LAZY_FETCH", "1")
@@ -42,22 +71,36 @@ fn with_settings(folder: &Path, more: Vec<(String, &str)>) -> Command {
     for (key, value) in SAFE_SETTINGS {
         git.args(["-c", &format!("{key}={value}")]);
     }
+    git.args(query.words());
     git
 }
 
-/// Returns what git prints for `arguments`, or `None` if it fails.
-pub(crate) fn git(folder: &Path, arguments: &[&str]) -> Option<String> {
-    output(command(folder).args(arguments))
+/// Returns what git prints, or `None` if it fails.
+pub(crate) fn git(folder: &Path, query: Query, arguments: &[&str]) -> Option<String> {
+    output(command(folder, query).args(arguments))
 }
 
-/// Like [`git`], for the `subcommand` `status` or `diff`, which would pass changed files through filters.
-pub(crate) fn compare_files(folder: &Path, subcommand: &str, arguments: &[&str]) -> Option<String> {
-    let mut git = with_settings(folder, without_filters(&git(folder, &LIST_KEYS)?));
-    // A submodule has a configuration of its own.
-    output(
-        git.args([subcommand, "--ignore-submodules=dirty"])
-            .args(arguments),
-    )
+/// Lists the tracked files below `folder` that differ from the last commit, relative to `folder`.
+pub(crate) fn changed_files(folder: &Path) -> Option<BTreeSet<String>> {
+    let only_names = [
+        "--name-only",
+        "--relative",
+        "--no-renames",
+        "-z",
+        "HEAD",
+        "--",
+    ];
+    let staged = git(folder, Query::DiffIndex, &only_names)?;
+
+    // git would pass a file through its filters to compare it.
+    let settings = without_filters(&git(folder, Query::ListSettings, &[])?);
+    let edited = output(with_settings(folder, Query::LsFiles, settings).arg("--modified"))?;
+    Some(names_in(&(staged + &edited)))
+}
+
+/// Splits the output of a command with `-z`.
+pub(crate) fn names_in(output: &str) -> BTreeSet<String> {
+    output.split_terminator('\0').map(str::to_owned).collect()
 }
 
 /// Returns the settings that switch off each filter among `keys`. The user's own are not safe either, since that of Git LFS
@@ -95,7 +138,9 @@ mod tests {
     fn a_repository_cannot_run_a_program() {
         let place = tempfile::tempdir().unwrap();
         let folder = place.path();
-        fs::write(folder.join("file"), "one").unwrap();
+        for name in ["file", "touched", "staged", "removed"] {
+            fs::write(folder.join(name), "one").unwrap();
+        }
         fs::write(folder.join(".gitattributes"), "file filter=a=b").unwrap();
 
         let plain = |arguments: &str| {
@@ -110,20 +155,23 @@ mod tests {
         }
         plain("add|.").unwrap();
         plain("-c|user.name=a|-c|user.email=a@example.org|commit|-m|first").unwrap();
+        fs::write(folder.join("staged"), "two").unwrap();
+        plain("add|staged").unwrap();
+        plain("config|hook.note.event|post-index-change").unwrap();
+        plain("config|hook.note.command|touch marker; true").unwrap();
         plain("config|core.fsmonitor|touch marker; false").unwrap();
         plain("config|filter.a=b.clean|touch marker; cat").unwrap();
         fs::write(folder.join("file"), "two").unwrap();
 
-        assert!(
-            TrackedFiles::in_folder(folder)
-                .unwrap()
-                .changed
-                .contains("file")
-        );
-        assert_eq!(
-            compare_files(folder, "status", &["--porcelain"]).unwrap(),
-            " M file\n"
-        );
+        fs::remove_file(folder.join("removed")).unwrap();
+        // git would refresh the index for a file that has only a new time.
+        let touched = fs::File::open(folder.join("touched")).unwrap();
+        touched.set_modified(std::time::UNIX_EPOCH).unwrap();
+        let index = fs::read(folder.join(".git/index")).unwrap();
+
+        let changed = TrackedFiles::in_folder(folder).unwrap().changed;
+        assert_eq!(Vec::from_iter(changed), ["file", "removed", "staged"]);
+        assert_eq!(fs::read(folder.join(".git/index")).unwrap(), index);
         assert!(!folder.join("marker").exists());
 
         plain("status").unwrap();
@@ -135,8 +183,8 @@ mod tests {
         let place = tempfile::tempdir().unwrap();
         let global = place.path().join("config");
         fs::write(&global, "[filter \"lfs\"]\nclean = touch marker").unwrap();
-        let mut list = command(place.path());
-        let Some(keys) = output(list.env("GIT_CONFIG_GLOBAL", global).args(LIST_KEYS)) else {
+        let mut list = command(place.path(), Query::ListSettings);
+        let Some(keys) = output(list.env("GIT_CONFIG_GLOBAL", global)) else {
             return;
         };
         assert!(without_filters(&keys).contains(&("filter.lfs.clean".to_owned(), "")));

@@ -9,7 +9,7 @@ use super::provenance::without_values;
 use super::snapshot::MAX_FILE_BYTES;
 use super::tokens::Language;
 use super::{Anchor, File, Provenance};
-use crate::git::git;
+use crate::git::{Query, git};
 
 const MAX_COMMITS: &str = "--max-count=500";
 /// With more files, all commits are searched, so that git's command line stays short.
@@ -51,8 +51,9 @@ struct CommittedFile {
 impl GitLog {
     /// Reads the log for these `versions` of the source in `folder`. Returns `None` outside a repository.
     pub fn read(folder: &Path, versions: &[&Provenance]) -> Option<GitLog> {
-        let top =
-            PathBuf::from(git(folder, &["rev-parse", "--show-toplevel"])?.trim_end_matches('\n'));
+        let top = PathBuf::from(
+            git(folder, Query::RevParse, &["--show-toplevel"])?.trim_end_matches('\n'),
+        );
         let folder = folder.canonicalize().ok()?;
         let names: HashSet<&String> = versions
             .iter()
@@ -65,7 +66,8 @@ impl GitLog {
             .collect();
 
         let mut commits = Vec::new();
-        let mut tracked = git(&top, &["ls-tree", "-rz", "--name-only", "HEAD"]).unwrap_or_default();
+        let mut tracked =
+            git(&top, Query::LsTree, &["-rz", "--name-only", "HEAD"]).unwrap_or_default();
         for revisions in REVISIONS {
             for line in log(&top, &["--format=%H %s"], revisions, &paths).split('\0') {
                 if let Some((hash, subject)) = line.split_once(' ')
@@ -198,10 +200,7 @@ fn log(
     paths: &BTreeMap<String, String>,
 ) -> String {
     let command = [
-        "--literal-pathspecs",
-        "log",
         "-z",
-        "--no-show-signature",
         "--no-follow",
         "--no-renames",
         "--full-history",
@@ -213,7 +212,7 @@ fn log(
     if paths.len() <= MAX_PATHS {
         arguments.extend(paths.values().map(String::as_str));
     }
-    git(top, &arguments).unwrap_or_default()
+    git(top, Query::Log, &arguments).unwrap_or_default()
 }
 
 /// Returns the path of `file` relative to `top`, or `None` for links and large files, which are hashed differently.
