@@ -18,7 +18,7 @@ use super::tree::{self, MAX_FILES, parent};
 
 /// A larger file in a folder is taken only if something names it.
 pub(crate) const MAX_FILE_BYTES: u64 = 16 << 20;
-const MAX_BYTES: usize = 1 << 30;
+const MAX_BYTES: u64 = 1 << 30;
 
 #[derive(Debug)]
 pub(crate) enum Entry {
@@ -46,7 +46,9 @@ pub(crate) struct Snapshot {
     pub(crate) unnamed: BTreeSet<PathBuf>,
     /// The files and folders that the node would read from the user's folder, although an edit may matter.
     pub(crate) live: BTreeSet<PathBuf>,
-    size: usize,
+    size: u64,
+    /// The files that are listed, but whose entries have no bytes yet.
+    unread: Vec<PathBuf>,
 }
 
 impl Snapshot {
@@ -67,6 +69,25 @@ impl Snapshot {
 
     /// Adds a file, a folder with its content, or a link with its target. Leaves out what cannot be read.
     pub(crate) fn add(&mut self, path: &Path) -> anyhow::Result<()> {
+        self.list(path).map(|()| self.read_listed())
+    }
+
+    /// Adds a folder, even if it looks generated.
+    pub(crate) fn add_content(&mut self, folder: &Path) -> anyhow::Result<()> {
+        self.list_content(folder).map(|()| self.read_listed())
+    }
+
+    fn read_listed(&mut self) {
+        for path in std::mem::take(&mut self.unread) {
+            match (fs::read(&path), self.entries.get_mut(&path)) {
+                (Ok(content), Some(Entry::File { bytes, .. })) => *bytes = content,
+                _ => drop(self.entries.remove(&path)),
+            }
+        }
+    }
+
+    /// Like [`Snapshot::add`], but reads no file, so that a project which is too large is refused at once.
+    fn list(&mut self, path: &Path) -> anyhow::Result<()> {
         let Some((folder, name)) = parent(path).canonicalize().ok().zip(path.file_name()) else {
             return Ok(());
         };
@@ -86,7 +107,7 @@ impl Snapshot {
         if metadata.is_symlink() && name != "node_modules" {
             return self
                 .add_link(&path)
-                .map_or(Ok(()), |target| self.add(&target));
+                .map_or(Ok(()), |target| self.list(&target));
         }
         if self.entries.contains_key(&path) {
             return Ok(());
@@ -94,13 +115,14 @@ impl Snapshot {
         if path.is_dir() {
             return self.add_folder(path);
         }
-        if let Some(Ok(bytes)) = metadata.is_file().then(|| fs::read(&path)) {
-            self.size += bytes.len();
+        if metadata.is_file() {
+            self.size += metadata.len();
             self.left_out.remove(&path);
+            self.unread.push(path.clone());
             self.entries.insert(
-                path,
+                path.clone(),
                 Entry::File {
-                    bytes,
+                    bytes: Vec::new(),
                     modified: metadata.modified()?,
                     permissions: metadata.permissions(),
                 },
@@ -109,8 +131,8 @@ impl Snapshot {
         ensure!(
             self.size <= MAX_BYTES && self.entries.len() <= MAX_FILES,
             UsageError::new(format!(
-                "the node's files, with {}, are too many to copy; run this in the node's own folder, or give only --bin",
-                shown(&folder).display()
+                "the node's files, with {}, are too many to copy: over {MAX_FILES} files or 1 GiB; run this in the node's own folder, or give only --bin",
+                shown(&path).display()
             ))
         );
         Ok(())
@@ -151,11 +173,10 @@ impl Snapshot {
             self.left_out.insert(folder);
             return Ok(());
         }
-        self.add_content(&folder)
+        self.list_content(&folder)
     }
 
-    /// Adds a folder, even if it looks generated.
-    pub(crate) fn add_content(&mut self, folder: &Path) -> anyhow::Result<()> {
+    fn list_content(&mut self, folder: &Path) -> anyhow::Result<()> {
         self.entries.insert(folder.to_owned(), Entry::Folder);
         for path in listing::paths(folder) {
             if tree::is_link_of_tool(&path, &self.roots) {
@@ -174,14 +195,14 @@ impl Snapshot {
                     .chain([target]);
                 behind
                     .filter(|file| is_code(file))
-                    .try_for_each(|file| self.add(&file))?;
+                    .try_for_each(|file| self.list(&file))?;
             } else if path
                 .metadata()
                 .is_ok_and(|file| file.len() > MAX_FILE_BYTES)
             {
                 self.left_out.insert(path);
             } else {
-                self.add(&path)?;
+                self.list(&path)?;
             }
         }
         Ok(())
@@ -203,7 +224,7 @@ impl Snapshot {
             if name.starts_with('@') || name == ".bin" {
                 self.add_packages(path)?;
             } else if is_of_workspace {
-                self.add(&path)?;
+                self.list(&path)?;
             } else if !name.starts_with('.') {
                 self.entries.insert(path, Entry::Borrowed);
             }
@@ -267,4 +288,22 @@ impl Snapshot {
 
 fn is_code(file: &Path) -> bool {
     Language::from_path(file).is_some() || is_build_file(file)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_project_that_is_too_large_is_refused_before_a_file_is_read() {
+        let folder = tempfile::tempdir().unwrap();
+        for number in 0..=MAX_BYTES / MAX_FILE_BYTES {
+            let file = fs::File::create(folder.path().join(number.to_string())).unwrap();
+            file.set_len(MAX_FILE_BYTES).unwrap();
+        }
+
+        let mut snapshot = Snapshot::default();
+        assert!(snapshot.add(folder.path()).unwrap_err().is::<UsageError>());
+        assert!(snapshot.files().all(|(_, bytes)| bytes.is_empty()));
+    }
 }
