@@ -11,6 +11,9 @@ use anyhow::Context as _;
 /// Stands for the value of a secret. A command that has it takes the value from its own environment.
 pub const HIDDEN: &str = "***";
 
+/// Which names are those of secrets, in the words of `--help` and the manual.
+pub const RULE: &str = "has the word SECRET or PASSWORD, or ends in TOKEN, SECRET, PASSWORD, API_KEY, APIKEY, ACCESS_KEY or PRIVATE_KEY";
+const WORDS: [&str; 2] = ["SECRET", "PASSWORD"];
 const ENDINGS: [&str; 7] = [
     "TOKEN",
     "SECRET",
@@ -40,8 +43,24 @@ fn is_secret(name: &str, value: &str) -> bool {
             .all(|letter| letter.is_alphanumeric() || letter == '_')
     });
     let is_small_number = value.len() < 4 && value.bytes().all(|byte| byte.is_ascii_digit());
+    is_name_of_secret(name) && !is_small_number && !is_placeholder
+}
+
+fn is_name_of_secret(name: &str) -> bool {
+    // A word also ends where a capital follows a small letter, as in `secretKey`.
+    let mut words = name.as_bytes().chunk_by(|before, next| {
+        before.is_ascii_alphabetic()
+            && next.is_ascii_alphabetic()
+            && !(before.is_ascii_lowercase() && next.is_ascii_uppercase())
+    });
+    let has_word = words.any(|word| {
+        WORDS
+            .iter()
+            .any(|secret| word.eq_ignore_ascii_case(secret.as_bytes()))
+    });
+
     let name = name.to_ascii_uppercase();
-    ENDINGS.iter().any(|ending| name.ends_with(ending)) && !is_small_number && !is_placeholder
+    has_word || ENDINGS.iter().any(|ending| name.ends_with(ending))
 }
 
 /// Returns what to store and to print as the value of the variable `name`.
@@ -140,6 +159,37 @@ pub(crate) fn hidden_in_text(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_word_anywhere_in_a_name_makes_a_secret() {
+        for name in [
+            "SECRET_KEY",
+            "db.password.old",
+            "MY_SECRET_2",
+            "PASSWORD1",
+            "secretKey",
+        ] {
+            assert_eq!(shown(name, "hunter2"), HIDDEN, "{name}");
+        }
+        for name in ["SECRETARY_NAME", "PASSWORDLESS_MODE", "TOKEN_RING_SIZE"] {
+            assert_eq!(shown(name, "hunter2"), "hunter2", "{name}");
+        }
+    }
+
+    #[test]
+    fn the_help_and_the_manual_have_the_whole_rule() {
+        let capitals = |word: &&str| word.starts_with(|letter: char| letter.is_ascii_uppercase());
+        let named: Vec<&str> = RULE.split([' ', ',']).filter(capitals).collect();
+        assert_eq!(named, [&WORDS[..], &ENDINGS].concat());
+
+        let manual = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/operations.md");
+        assert!(
+            std::fs::read_to_string(manual)
+                .unwrap()
+                .replace('`', "")
+                .contains(RULE)
+        );
+    }
 
     #[test]
     fn only_the_ending_of_a_name_makes_a_secret() {

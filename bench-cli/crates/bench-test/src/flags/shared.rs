@@ -26,10 +26,12 @@ pub struct LaunchArgs {
     #[arg(long, value_name = "ARGS", allow_hyphen_values = true, value_parser = words)]
     pub node_args: Option<String>,
     /// Environment variable of your node
-    ///
-    /// The value may have placeholders, as in --node-args: 'TIMEOUT={batch_timeout_ms}'. Repeatable. The value is neither
-    /// stored nor printed if the name ends in TOKEN, SECRET, PASSWORD or API_KEY.
     #[arg(long, value_name = "NAME=VALUE", value_parser = environment_variable, hide_short_help = true)]
+    #[arg(long_help = format!(
+        "Environment variable of your node\n\nThe value may have placeholders, as in --node-args: \
+         'TIMEOUT={{batch_timeout_ms}}'. Repeatable. The value is neither stored nor printed if the name {}.",
+        bench_runner::options::secrets::RULE
+    ))]
     pub node_env: Vec<(String, String)>,
 }
 
