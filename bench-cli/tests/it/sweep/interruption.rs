@@ -18,6 +18,42 @@ fn hanging(place: &Place, args: &[&str]) -> (Child, String) {
 }
 
 #[test]
+fn a_late_run_keeps_its_files_until_its_repetition_has_finished() {
+    let place = Place::new();
+    let resume = || {
+        let flags = ["--batch-timeout", "50,100,200", "--runs", "1"];
+        let output = place.sweep(&flags).output().unwrap();
+        assert!(output.status.success(), "{}", stderr(&output));
+    };
+    let row = || {
+        let mut rows = place.records().into_iter();
+        rows.find(|row| row.batch_timeout_ms() == Some(100))
+            .unwrap()
+    };
+    let log = || place.path("out").join(row().measured.log);
+    resume();
+    let mut rows = place.records();
+    for row in rows
+        .iter_mut()
+        .filter(|row| row.batch_timeout_ms() == Some(100))
+    {
+        (row.measured.late, row.measured.timer_p99) = (Some(true), Some(Duration::from_millis(60)));
+    }
+    common::write_csv(&place.path("out/sweep.csv"), &rows);
+
+    let (mut sweep, _) = hanging(&place, &[]);
+    kill("INT", &sweep.id().to_string());
+    sweep.wait().unwrap();
+    let kept = log();
+    assert!(row().is_ok() && kept.is_file());
+    assert!(kept.with_file_name("store/latest/results.edn").is_file());
+
+    resume();
+    assert!(!row().is_late() && log().is_file());
+    assert!(!kept.with_file_name("").exists());
+}
+
+#[test]
 fn an_interrupted_sweep_keeps_its_rows_and_leaves_no_process() {
     for signal in ["INT", "TERM", "HUP"] {
         let place = Place::new();

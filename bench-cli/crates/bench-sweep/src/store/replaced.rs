@@ -9,6 +9,8 @@ use bench_data::record::{ALL_RUNS_FILE, all_runs};
 
 use super::folder::replace_file;
 
+const REPLACED_SUFFIX: &str = "-replaced";
+
 /// Adds those of `replaced` to the file in `folder` that it does not have yet.
 pub(crate) fn store(folder: &Path, replaced: Vec<Replaced>) -> anyhow::Result<()> {
     if replaced.is_empty() {
@@ -46,18 +48,32 @@ pub(crate) fn is_ours(file: &Path) -> bool {
     bench_data::record::csv_file::may_be_one(file)
 }
 
-/// Renames the directory of a failed attempt to `NAME-failed`, or `NAME-failed-2` and so on. Returns the new path.
-pub(crate) fn set_aside(directory: &Path) -> anyhow::Result<PathBuf> {
-    let mut aside = with_suffix(directory, "-failed");
+/// Renames the directory of an attempt to `NAME-failed`, or `NAME-failed-2` and so on. Returns the new path. For an
+/// attempt that is ok, the word is `replaced`.
+pub(crate) fn set_aside(directory: &Path, is_ok: bool) -> anyhow::Result<PathBuf> {
+    let suffix = if is_ok { REPLACED_SUFFIX } else { "-failed" };
+    let mut aside = with_suffix(directory, suffix);
     for number in 2.. {
         if !aside.exists() {
             break;
         }
-        aside = with_suffix(directory, &format!("-failed-{number}"));
+        aside = with_suffix(directory, &format!("{suffix}-{number}"));
     }
     fs::rename(directory, &aside)
         .with_context(|| format!("cannot rename {}", directory.display()))?;
     Ok(aside)
+}
+
+/// Returns whether `aside` is where [`set_aside`] has put an attempt in `directory` that was ok.
+pub(crate) fn is_replaced_attempt(aside: &Path, directory: &Path) -> bool {
+    let name = |path: &Path| {
+        path.file_name()
+            .unwrap_or_default()
+            .to_string_lossy()
+            .into_owned()
+    };
+    aside.parent() == directory.parent()
+        && name(aside).starts_with(&(name(directory) + REPLACED_SUFFIX))
 }
 
 fn with_suffix(path: &Path, suffix: &str) -> PathBuf {

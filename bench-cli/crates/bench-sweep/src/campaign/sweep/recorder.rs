@@ -75,9 +75,12 @@ impl<O: Observer> Recorder<'_, O> {
             return Ok(());
         };
 
-        let keeps_files = !self.records[earlier].is_ok() && job.directory.exists();
-        self.records[earlier].measured.log = if keeps_files {
-            self.log_in(&replaced::set_aside(&job.directory)?)
+        // The next attempt may never finish, and the row must not lose its files then.
+        self.records[earlier].measured.log = if job.directory.exists() {
+            self.log_in(&replaced::set_aside(
+                &job.directory,
+                self.records[earlier].is_ok(),
+            )?)
         } else {
             String::new()
         };
@@ -97,7 +100,7 @@ impl<O: Observer> Recorder<'_, O> {
             && self.options.keep.keeps(measured.status)
             && job.directory.exists()
         {
-            measured.log = self.log_in(&replaced::set_aside(&job.directory)?);
+            measured.log = self.log_in(&replaced::set_aside(&job.directory, false)?);
         }
         let record = RunRecord {
             run: job.run.clone(),
@@ -156,14 +159,11 @@ impl<O: Observer> Recorder<'_, O> {
         }
         let is_repeated = !self.saved.insert(index);
         let replaces = is_repeated || self.tried[index] > 0;
-        if !replaces {
-            self.csv.append(&record)?;
-        } else {
-            self.retire_row(job, completed.retries)?;
-        }
-        self.records.push(record);
         if replaces {
-            self.csv.rewrite(&self.records)?;
+            self.replace_row(job, record, completed.retries)?;
+        } else {
+            self.csv.append(&record)?;
+            self.records.push(record);
         }
         if !kept {
             removal::remove_logs(&job.directory);
@@ -195,20 +195,41 @@ impl<O: Observer> Recorder<'_, O> {
         directory.join(LOG_FILE).display().to_string()
     }
 
-    /// Moves the earlier row of `job` to `attempts.csv`. `reason` is why the scheduler repeated the run, or `None` if
-    /// the run was repeated because the sweep was resumed.
-    fn retire_row(&mut self, job: &Job, reason: Option<RetryReason>) -> anyhow::Result<()> {
+    /// Puts `record` in the place of the earlier row of `job`, which moves to `attempts.csv`. That row keeps its files only
+    /// if it has failed. `reason` is why the scheduler repeated the run, or `None` if the sweep was resumed.
+    fn replace_row(
+        &mut self,
+        job: &Job,
+        record: RunRecord,
+        reason: Option<RetryReason>,
+    ) -> anyhow::Result<()> {
         let identity = job.run.identity();
         let rows: Vec<RunRecord> = self
             .records
             .extract_if(.., |row| row.run.identity() == identity)
             .collect();
+
         let mut retired = Vec::new();
-        for record in rows {
+        let mut needless = Vec::new();
+        for mut record in rows {
+            let log = self.options.directory.join(&record.measured.log);
+            if let Some(aside) = log.parent()
+                && replaced::is_replaced_attempt(aside, &job.directory)
+            {
+                needless.push(aside.to_owned());
+                record.measured.log.clear();
+            }
             let reason = reason.unwrap_or_else(|| self.reason_on_resuming(&record, job));
             retired.push(Replaced { record, reason });
         }
-        replaced::store(&self.options.directory, retired)
+        replaced::store(&self.options.directory, retired)?;
+
+        self.records.push(record);
+        self.csv.rewrite(&self.records)?;
+        needless
+            .iter()
+            .for_each(|aside| removal::remove_logs(aside));
+        Ok(())
     }
 
     fn reason_on_resuming(&self, earlier: &RunRecord, job: &Job) -> RetryReason {

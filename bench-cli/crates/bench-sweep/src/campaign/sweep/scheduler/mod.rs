@@ -97,7 +97,7 @@ pub(super) trait Events {
     /// Returns whether all nodes of a finished run came from one build. If not, the run is repeated.
     fn is_of_one_build(&mut self, index: usize, job: &Job, is_ok: bool) -> bool;
 
-    /// Frees a run's directory for its next attempt. The files of a failed attempt move aside, and no row names the others.
+    /// Frees a run's directory for its next attempt. The files that a row names move aside.
     fn vacate_directory(&mut self, _index: usize, _job: &Job) -> anyhow::Result<()> {
         Ok(())
     }
