@@ -49,6 +49,7 @@
 //! The last line may be torn, and a broken disk may return anything. The file is read up to the first line
 //! that is incomplete, or whose checksum is wrong. The rest is cut off, with a message. What is left is a
 //! prefix of what was written. A torn line was never acknowledged, because the write of it did not return.
+//! A file that does not begin as a log belongs to someone else. The node leaves it as it is, and refuses to start.
 //!
 //! # Incarnations
 //!
@@ -130,7 +131,7 @@ impl Log {
     /// Opens the log of the node `id`, truncates a torn or corrupt tail, and records a new incarnation.
     ///
     /// # Errors
-    /// If the file cannot be read or written, or if another process has locked it.
+    /// If the file cannot be read or written, is no log, or is locked by another process.
     pub(crate) fn open(disk: &Disk, id: &str) -> Result<Opened, LogError> {
         let path = disk.directory.join(file_name(id));
         let failed = |action| {
@@ -158,6 +159,12 @@ impl Log {
         let mut bytes = Vec::new();
         file.read_to_end(&mut bytes)
             .map_err(failed("cannot read"))?;
+        if !record::begins_as_log(&bytes) {
+            let error = io::Error::other(
+                "it is not a log of this node; give the node a directory of its own",
+            );
+            return Err(failed("cannot use")(error));
+        }
         let held = record::read(&bytes);
         let torn = bytes.len() - held.length;
         let notice = (torn > 0).then(|| {
@@ -356,6 +363,43 @@ mod tests {
             (known(&opened), opened.notice),
             (vec![Value::Int(1), Value::Int(3)], None)
         );
+    }
+
+    #[test]
+    fn a_torn_first_record_is_cut_off() {
+        let folder = tempfile::tempdir().unwrap();
+        let disk = disk(folder.path());
+        let path = Log::open(&disk, "n0").unwrap().log.path;
+        let first = fs::read(&path).unwrap();
+        for length in 0..first.len() {
+            for zeros in [0, first.len() - length] {
+                fs::write(&path, [&first[..length], &vec![0; zeros]].concat()).unwrap();
+                Log::open(&disk, "n0")
+                    .unwrap()
+                    .log
+                    .append(&[Value::Int(1)])
+                    .unwrap();
+                assert_eq!(known(&Log::open(&disk, "n0").unwrap()), [Value::Int(1)]);
+            }
+        }
+    }
+
+    #[test]
+    fn a_file_of_another_program_stays_as_it_is() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("n0.log");
+        for text in [
+            "a line\n",
+            "no line break",
+            "1234\n",
+            "\nlater",
+            "deadbeef life story\n",
+        ] {
+            fs::write(&path, text).unwrap();
+            let error = Log::open(&disk(folder.path()), "n0").unwrap_err();
+            assert!(error.to_string().contains("is not a log"), "{error}");
+            assert_eq!(fs::read_to_string(&path).unwrap(), text);
+        }
     }
 
     #[test]

@@ -56,6 +56,27 @@ pub fn read(bytes: &[u8]) -> Held {
     held
 }
 
+/// Returns whether a file begins as a log does: with a `life` record, which may be torn or corrupt. A power failure can
+/// leave zeros in the place of any bytes.
+pub fn begins_as_log(bytes: &[u8]) -> bool {
+    const NAME: &[u8] = b" life ";
+    let line = bytes
+        .split(|byte| *byte == b'\n')
+        .next()
+        .unwrap_or_default();
+    let fits = |(index, byte): (usize, &u8)| match index.checked_sub(Checksum::DIGITS) {
+        _ if *byte == 0 => true,
+        None => matches!(byte, b'0'..=b'9' | b'a'..=b'f'),
+        Some(index) => NAME
+            .get(index)
+            .map_or(byte.is_ascii_digit(), |letter| letter == byte),
+    };
+
+    let is_torn = line.len() == bytes.len();
+    let has_all_parts = line.len() > Checksum::DIGITS + NAME.len();
+    (is_torn || has_all_parts) && line.iter().enumerate().all(fits)
+}
+
 impl Held {
     /// Verifies and applies a line without its newline. Returns its checksum, or `None` if it is corrupt.
     fn take(&mut self, line: &[u8]) -> Option<Checksum> {
