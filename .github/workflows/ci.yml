@@ -21,6 +21,9 @@ jobs:
       RUSTUP_TOOLCHAIN: "1.100.1"
     steps:
       - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
       - run: >-
           rustup toolchain install "$RUSTUP_TOOLCHAIN" --no-self-update --profile minimal --component clippy,rustfmt
           --target aarch64-unknown-linux-gnu
@@ -54,6 +57,9 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
       - run: rustup update --no-self-update stable
       # The tests need root for their private Slurm, and for mount and PID namespaces.
       - run: sudo env "PATH=$PATH" "HOME=$HOME" SKIP_LINTS=1 CARGO_PROFILE_DEV_DEBUG_ASSERTIONS=true .ci/run
@@ -66,6 +72,9 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
       - run: rustup update --no-self-update stable
       - run: >-
           cargo test --locked --workspace --lib --bins --test it --

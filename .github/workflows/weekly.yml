@@ -25,6 +25,9 @@ jobs:
       REQUIRE_TEST_TOOLS: 1
     steps:
       - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
       - run: rustup update --no-self-update stable
       - run: ${{ matrix.command }}
 
@@ -38,6 +41,9 @@ jobs:
         draw: [1, 2, 3]
     steps:
       - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
       - run: rustup update --no-self-update stable
       - run: |
           seed=$(od -An -N4 -tu4 /dev/urandom | tr -d ' ')

@@ -17,6 +17,7 @@ use crate::storage::Disk;
 use crate::{Config, StrategyKind, Target, runtime};
 
 const EXAMPLES: &str = include_str!("examples.txt");
+const BATCH_TIMEOUT_VARIABLE: &str = "BATCH_TIMEOUT_MS";
 
 /// A broadcast node for Maelstrom that sends values to other nodes in batches.
 /// Reads messages from stdin and writes messages to stdout, one JSON object per line.
@@ -60,6 +61,16 @@ struct Args {
 /// Returns the command-line definition, for help and shell completions.
 pub fn command() -> clap::Command {
     Args::command()
+}
+
+/// Lists the environment variables that configure the node.
+pub fn variables() -> Vec<String> {
+    let command = Args::command();
+    let of_flags = command.get_arguments().filter_map(clap::Arg::get_env);
+    of_flags
+        .map(|name| name.to_string_lossy().into_owned())
+        .chain([BATCH_TIMEOUT_VARIABLE.to_owned()])
+        .collect()
 }
 
 impl Args {
@@ -160,8 +171,8 @@ fn parse_duration(text: &str) -> Result<Duration, String> {
     if text.bytes().all(|byte| byte.is_ascii_digit()) && !text.is_empty() {
         return Err(format!("a unit is missing: write {text}ms or {text}s"));
     }
-    humantime::parse_duration(text)
-        .map_err(|error| format!("{error}; write for example 200ms or 1.5s"))
+    crate::durations::parse(text)
+        .ok_or_else(|| "not a duration; write for example 200ms or 1.5s".to_owned())
 }
 
 fn parse_thousandths(text: &str) -> Result<u32, String> {
@@ -174,7 +185,7 @@ fn parse_thousandths(text: &str) -> Result<u32, String> {
 }
 
 fn timeout_from_environment() -> Result<Option<Duration>, String> {
-    let Some(text) = env::var_os("BATCH_TIMEOUT_MS") else {
+    let Some(text) = env::var_os(BATCH_TIMEOUT_VARIABLE) else {
         return Ok(None);
     };
     let millis = text

@@ -98,6 +98,7 @@
 pub mod batcher;
 pub mod command;
 mod config;
+pub mod durations;
 mod link;
 mod links;
 mod message;

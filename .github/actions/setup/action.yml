@@ -13,7 +13,7 @@ runs:
         echo "key=bench-cli-${ImageOS:-$RUNNER_OS}-$RUNNER_ARCH-${sources%% *}" >>"$GITHUB_OUTPUT"
         echo "$RUNNER_TEMP/bench-cli/bin" >>"$GITHUB_PATH"
     - id: cache
-      uses: actions/cache/restore@v5
+      uses: actions/cache/restore@v6
       with:
         path: ${{ runner.temp }}/bench-cli/bin
         key: ${{ steps.version.outputs.key }}
@@ -24,7 +24,7 @@ runs:
         RELEASE: ${{ github.server_url }}/${{ github.action_repository }}/releases/download/${{ github.action_ref }}
     # actions/cache would save only at the end of a job that passes, and a node's tests often fail.
     - if: steps.cache.outputs.cache-hit != 'true'
-      uses: actions/cache/save@v5
+      uses: actions/cache/save@v6
       with:
         path: ${{ runner.temp }}/bench-cli/bin
         key: ${{ steps.version.outputs.key }}

@@ -558,7 +558,7 @@ pub fn rounded(duration: Duration) -> String {
     } else {
         seconds
     };
-    humantime::format_duration(Duration::from_secs(seconds)).to_string()
+    node::durations::format(Duration::from_secs(seconds))
 }
 
 #[cfg(test)]

@@ -143,7 +143,7 @@ fn report(case: &Case, failure: &CaseFailure) {
     let (reduced, failure) = bundled_soak::reduce(case, failure);
     if reduced != *case {
         let took = Duration::from_secs(began.elapsed().as_secs());
-        outln!("reduced in {}: {failure}", humantime::format_duration(took));
+        outln!("reduced in {}: {failure}", node::durations::format(took));
         outln!("  to repeat it: {}", reduced.command().render(Reader::User));
     }
 }

@@ -64,8 +64,7 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
     let bar = bar.with_style(style.expect("the template is well-formed"));
     bar.enable_steady_tick(Duration::from_millis(500));
     let started = Instant::now();
-    let took =
-        || humantime::format_duration(Duration::from_secs(started.elapsed().as_secs())).to_string();
+    let took = || node::durations::format(Duration::from_secs(started.elapsed().as_secs()));
     let ended = explorer.run(Path::new("."), &mut |progress| match progress {
         Progress::Stage(SearchStage::Search) => bar.inc(1),
         Progress::Stage(SearchStage::Reduce(failing)) => {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use node::Time;
 
-use super::{INIT_TIMEOUT, Run, RunPhase, SetupError, Undeliverable};
+use super::{Run, RunPhase, SetupError, Undeliverable};
 use crate::address::{Address, ClientId, NodeId};
 use crate::json::Object;
 use crate::payload::{Payload, Reply, fields, short};
@@ -115,7 +115,7 @@ impl<P: Payload> Run<P> {
     /// Returns the timeout for a request of type `kind`.
     fn timeout_of(&self, kind: &str) -> Duration {
         if kind == "init" {
-            INIT_TIMEOUT
+            self.init_timeout
         } else {
             self.workload.timeout()
         }

@@ -69,7 +69,7 @@ pub enum RunPhase {
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 pub enum SetupError {
     /// The node did not reply in time.
-    #[error("expected node {node} to respond to {rpc}, but it did not within {}", humantime::format_duration(*.timeout))]
+    #[error("expected node {node} to respond to {rpc}, but it did not within {}", node::durations::format(*.timeout))]
     Silent {
         node: String,
         /// The request's `type`.
@@ -101,7 +101,7 @@ pub enum Undeliverable {
     #[error("client c{} is not (or no longer) on the network", .0.0)]
     NoClient(ClientId),
     /// The message answers a request that timed out, and the client has since been closed.
-    #[error("the client waited {} for the answer to {request}, and left", humantime::format_duration(*.timeout))]
+    #[error("the client waited {} for the answer to {request}, and left", node::durations::format(*.timeout))]
     Late {
         /// The request's `type`.
         request: &'static str,
@@ -151,6 +151,7 @@ pub struct Run<P> {
     /// For each node, the earliest time of its next request. Empty if it must be computed again.
     forecast: Vec<Time>,
     liveness: Liveness,
+    init_timeout: Duration,
 }
 
 impl<P: Payload> Run<P> {
@@ -194,9 +195,15 @@ impl<P: Payload> Run<P> {
             progress: Progress::default(),
             forecast: Vec::new(),
             liveness: Liveness::default(),
+            init_timeout: INIT_TIMEOUT,
             settings,
             names,
         }
+    }
+
+    /// Replaces Maelstrom's time limit for an answer to `init`. Call this before any node starts.
+    pub fn set_init_timeout(&mut self, timeout: Duration) {
+        self.init_timeout = timeout;
     }
 
     /// Limits the main phase to `max` client operations. The final operations still follow.

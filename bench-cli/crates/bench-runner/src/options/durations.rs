@@ -29,9 +29,7 @@ pub fn parse_duration(text: &str, default: DefaultUnit) -> anyhow::Result<Durati
     };
     // Reject durations whose nanoseconds overflow `u64`; no run is that long.
     let with_unit = format!("{text}{unit}");
-    let duration = humantime::parse_duration(&with_unit)
-        .ok()
-        .or_else(|| with_rounding_error(&with_unit));
+    let duration = node::durations::parse(&with_unit).or_else(|| with_rounding_error(&with_unit));
     let duration = duration.filter(|duration| u64::try_from(duration.as_nanos()).is_ok());
     let duration = duration.with_context(|| {
         format!("{text:?} is not a duration; write a number with a unit, such as 50ms or 1.5s")

@@ -119,7 +119,7 @@ fn typed(text: &str) -> anyhow::Result<Choice> {
         bail!("{text:?} has an unmatched quote; a comma always ends a value, even inside quotes");
     }
     let value = match Value::typed(text) {
-        Value::Word(_) if humantime::parse_duration(text).is_ok() => {
+        Value::Word(_) if node::durations::parse(text).is_some() => {
             Value::Duration(parse_duration(text, DefaultUnit::Milliseconds)?)
         }
         value => value,

@@ -93,7 +93,7 @@ impl ProtocolError {
                 format!("sent a message to {name:?}, which is not on the network: {line}")
             }
             ProtocolError::Late(request, timeout) | ProtocolError::Resumed(request, timeout) => {
-                let timeout = humantime::format_duration(*timeout);
+                let timeout = node::durations::format(*timeout);
                 let stopped = if let ProtocolError::Resumed(..) = self {
                     "resumed after --nemesis, and "
                 } else {

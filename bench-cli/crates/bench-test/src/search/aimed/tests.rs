@@ -75,10 +75,10 @@ fn a_granted_promise_deposes_its_receiver_or_restarts_its_voter() {
 fn some_cuts_outlast_retries_and_some_reactions_linger() {
     let text = plans(WorkloadKind::Broadcast, &[Fault::Partition]).concat();
     let is_long = |line: &str| {
-        let length = line
-            .rsplit(' ')
-            .next()
-            .and_then(|word| humantime::parse_duration(word).ok());
+        let length = line.rsplit(' ').next().and_then(|word| {
+            use bench_runner::options::durations::{DefaultUnit, parse_duration};
+            parse_duration(word, DefaultUnit::Milliseconds).ok()
+        });
         line.contains("isolate only")
             && length.is_some_and(|length| length >= Duration::from_secs(13))
     };
