@@ -137,7 +137,7 @@ pub(crate) fn prepare(
     let (Some(mut source), Some(recipe), Some(table)) =
         (source, build.recipe(&path), &build.source)
     else {
-        return Ok(KeptNode::new(build.clone(), None).with_start_date(file.start_date));
+        return Ok(KeptNode::new(build.clone(), None).with_dates(file.dates));
     };
 
     let mut is_resumed = given.is_resumed;
@@ -233,7 +233,7 @@ pub(crate) fn prepare(
             table.batcher_timeouts = listed.or(Some(ValueList(DEFAULT_BATCH_TIMEOUTS.to_owned())));
         }
     }
-    Ok(KeptNode::new(build.clone(), Some(source)).with_start_date(file.start_date))
+    Ok(KeptNode::new(build.clone(), Some(source)).with_dates(file.dates))
 }
 
 /// Offers the command that sweeps an environment variable of the node.

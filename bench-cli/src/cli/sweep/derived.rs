@@ -43,8 +43,7 @@ pub(crate) fn measure_derived(
         directory,
         existing,
         engine,
-        KeptNode::from_stored(extras.build, &spec.node, Trust::Trusted)?
-            .with_start_date(extras.start_date),
+        KeptNode::from_stored(extras.build, &spec.node, Trust::Trusted)?.with_dates(extras.dates),
         signals::STOPPING,
     )?;
     runs.warn_if_in_process(spec);

@@ -178,3 +178,24 @@ fn tune_and_confirm_use_the_runs_of_another_revision_with_one_note() {
     assert_notes(&tuned, 1);
     assert_notes(&screen(place, "confirm out --engine simulated"), 1);
 }
+
+#[test]
+fn the_bundled_node_takes_no_setting_from_the_shell() {
+    let place = Place::new();
+    fs::create_dir(place.path("other")).unwrap();
+    fs::write(place.path("other/n0.log"), "a line\n").unwrap();
+
+    let sweep = "sweep --real-time --node-count 2 --rate 20 --time-limit 1 --recovery 1s --runs 1 --batch-timeout 50 --out out";
+    let mut command = place.bench(&sweep.split(' ').collect::<Vec<_>>());
+    command.env("DATA_DIR", place.path("other"));
+    command.envs([
+        ("STRATEGY", "none"),
+        ("TARGET_LATENCY", "soon"),
+        ("TARGET_MSGS_PER_OP", "few"),
+    ]);
+    let output = command.output().unwrap();
+
+    assert!(place.records()[0].is_ok(), "{}", stderr(&output));
+    assert_eq!(fs::read_dir(place.path("other")).unwrap().count(), 1);
+    assert_eq!(fs::read(place.path("other/n0.log")).unwrap(), b"a line\n");
+}

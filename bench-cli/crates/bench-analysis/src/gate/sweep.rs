@@ -187,14 +187,14 @@ impl<'a> GatedSweep<'a> {
             .then(|| format!("the source went from {} to {}", list(&before), list(&after)))
     }
 
-    /// Says that the simulated clocks of `later` start on another date, and how to avoid that.
+    /// Says that the simulated clocks of `later` start on another date, and how to avoid that. No new sweep can have the
+    /// former default.
     pub fn other_date_in(&self, later: &GatedSweep<'_>) -> Option<String> {
         let date = |sweep: &GatedSweep<'_>| {
-            sweep.start_date.filter(|_| {
-                sweep
-                    .spec
-                    .is_some_and(|spec| spec.backend() == Backend::Runner(ClockKind::Simulated))
-            })
+            let is_simulated = sweep.spec?.backend() == Backend::Runner(ClockKind::Simulated);
+            sweep
+                .start_date
+                .filter(|date| is_simulated && *date != StartDate::FORMER_DEFAULT)
         };
         let (before, after) = date(self)
             .zip(date(later))

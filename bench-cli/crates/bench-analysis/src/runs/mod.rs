@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 
 use bench_data::record::attempts::{Replaced, RetryReason};
 use bench_data::record::{RunRecord, Validity};
+use bench_data::spec::clock_dates::ClockDates;
 use bench_data::spec::description::OtherTimer;
 use bench_data::spec::test_command::Repetition;
 use bench_data::spec::{FitRange, Limits, Node, Parameter, RunSpec, SweepSpec};
@@ -178,6 +179,8 @@ pub struct SweepRuns {
     /// The sweep in simulated time from whose answer one under Maelstrom starts. Its runs are no attempts of this one.
     pub simulated: Option<Box<SweepRuns>>,
     pub spec: Option<SweepSpec>,
+    /// When the simulated clocks of the runs have started, if that is stored.
+    pub dates: Option<ClockDates>,
     /// The stored `--fit-range`, which lies on the sweep's own axis.
     pub fit_range: Option<FitRange>,
     /// Whether the next command would keep a `--sample`, and so measure only a part of what it lists.
@@ -604,6 +607,9 @@ impl SweepRuns {
             &Limits::default(),
             Repetition {
                 seed: record.run.seed,
+                start_date: self
+                    .dates
+                    .map(|dates| dates.of_run(record.measured.started_at)),
                 is_strict,
                 plan,
             },

@@ -12,7 +12,6 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use bench_runner::options::engine::EngineKind;
-use bench_runner::options::start_date::StartDate;
 use bench_runner::options::value::Value;
 use bench_runner::options::value_list::ValueList;
 use bench_runner::text;
@@ -222,7 +221,7 @@ impl Description {
             parameters: BTreeMap<Spanned<String>, IgnoredAny>,
         }
         let mut file = SpecFile::from_toml(text)?;
-        file.start_date.get_or_insert(StartDate::UNDATED);
+        file.dates.get_or_insert_default();
         let Rest {
             build,
             fit_range,

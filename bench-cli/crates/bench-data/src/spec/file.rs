@@ -21,6 +21,7 @@ use node::StrategyKind;
 use serde::de::{Error as _, IgnoredAny};
 use serde::{Deserialize, Deserializer, Serialize};
 
+use super::clock_dates::ClockDates;
 use super::description::Description;
 use super::limits::Limits;
 use super::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT, Parameter, STRATEGY};
@@ -42,9 +43,9 @@ pub const DEFAULT_REPETITIONS: u32 = 3;
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(from = "Keys")]
 pub struct SpecFile {
-    /// The date on which simulated clocks start; `None` if no file has decided it. `store` writes this key.
+    /// When simulated clocks start; `None` if no file has decided it. `store` writes these keys.
     #[serde(skip_serializing)]
-    pub start_date: Option<StartDate>,
+    pub dates: Option<ClockDates>,
     pub engine: Option<EngineKind>,
     /// The base seed from which each run's seed is derived.
     pub seed: Option<u64>,
@@ -80,6 +81,8 @@ struct Keys {
     #[serde(rename = "extends", alias = "build")]
     _extends: IgnoredAny,
     start_date: Option<StartDate>,
+    #[serde(deserialize_with = "timestamp")]
+    start_date_changed_at: Option<jiff::Timestamp>,
     #[serde(rename = "fit_range")]
     _fit_range: IgnoredAny,
     #[serde(rename = "node_digest")]
@@ -102,8 +105,13 @@ impl From<Keys> for SpecFile {
             parameters,
             limits,
             start_date,
+            start_date_changed_at: changed_at,
             ..
         } = keys;
+        let dates = (start_date.is_some() || changed_at.is_some()).then(|| ClockDates {
+            current: start_date.unwrap_or(StartDate::DEFAULT),
+            changed_at,
+        });
         SpecFile {
             engine,
             seed,
@@ -113,9 +121,16 @@ impl From<Keys> for SpecFile {
             node,
             parameters,
             limits,
-            start_date,
+            dates,
         }
     }
+}
+
+fn timestamp<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Option<jiff::Timestamp>, D::Error> {
+    let text = String::deserialize(deserializer)?;
+    text.parse().map(Some).map_err(D::Error::custom)
 }
 
 /// The `[node]` table of `sweep.toml`.
@@ -247,7 +262,7 @@ impl SpecFile {
             node,
             parameters,
             limits,
-            start_date,
+            dates,
         } = over;
         if node.bin.is_some() {
             // Only the bundled node has strategies.
@@ -263,7 +278,7 @@ impl SpecFile {
             node: self.node.overlaid(node),
             parameters: self.parameters,
             limits: Limits::overlaid(&self.limits, &limits),
-            start_date: start_date.or(self.start_date),
+            dates: dates.or(self.dates),
         }
     }
 
@@ -354,7 +369,7 @@ impl From<&SweepSpec> for SpecFile {
             },
             parameters: parameters(&spec.grid),
             limits: spec.limits.clone(),
-            start_date: None,
+            dates: None,
         }
     }
 }

@@ -35,6 +35,7 @@ mod seed;
 pub mod shard;
 pub mod sweep;
 pub use bench_runner::options::template;
+pub mod clock_dates;
 pub mod test_command;
 
 pub use bench_runner::options::node::Node;

@@ -4,10 +4,12 @@ use std::path::PathBuf;
 
 use bench_harness::settings::{Nemesis, Settings};
 use bench_runner::challenge::{Challenge, maelstrom_defaults};
+use bench_runner::config::DATA_VARIABLE;
 use bench_runner::options::command_line::CommandLine;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::node::Node;
 use bench_runner::options::secrets;
+use bench_runner::options::start_date::StartDate;
 use bench_runner::options::usage::{differing_flags, node_flags};
 
 use super::parameter::BATCH_TIMEOUT;
@@ -17,6 +19,8 @@ use super::{Limits, SweepSpec};
 #[derive(Clone, Debug, Default)]
 pub struct Repetition {
     pub seed: Option<u64>,
+    /// The date on which the run's simulated clocks have started.
+    pub start_date: Option<StartDate>,
     /// Whether the run has failed for a finding that Maelstrom overlooks.
     pub is_strict: bool,
     /// The file with the plan that the run has followed.
@@ -36,6 +40,7 @@ impl SweepSpec {
         limits: &Limits,
         Repetition {
             seed,
+            start_date,
             is_strict,
             plan,
         }: Repetition,
@@ -81,6 +86,8 @@ impl SweepSpec {
         }
         if self.engine != EngineKind::Simulated {
             command = command.with_switch("--real-time");
+        } else if let Some(date) = start_date {
+            command = command.with_flags(date.flag_if_needed(run.settings.workload));
         }
 
         // If a placeholder already passes the batch timeout to the node, omit the variable `BATCH_TIMEOUT_MS`.
@@ -90,14 +97,16 @@ impl SweepSpec {
             run.environment()
         };
         let node = node_flags(bin, run.source.as_ref(), run.batcher, &mut variables);
-        // An assignment would replace the exported value of a secret with the asterisks.
-        let hidden: Vec<_> = variables
-            .extract_if(.., |(_, value)| value == secrets::HIDDEN)
+        // An assignment would replace the exported value of a secret with the asterisks, and name no data folder.
+        let as_flags: Vec<_> = variables
+            .extract_if(.., |(name, value)| {
+                value == secrets::HIDDEN || name == DATA_VARIABLE
+            })
             .collect();
         Some(
             command
                 .with_flags(node)
-                .with_node_inputs(&hidden, &run.args)
+                .with_node_inputs(&as_flags, &run.args)
                 .in_environment(variables),
         )
     }

@@ -12,6 +12,7 @@ pub use self::crash_point::CrashPoint;
 pub use self::validation::ensure_valid_settings;
 use crate::options::engine::ClockKind;
 use crate::options::node::NodeCommand;
+use crate::options::start_date::StartDate;
 
 /// The environment variable that names a directory whose files survive when a node is killed.
 pub const DATA_VARIABLE: &str = "DATA_DIR";
@@ -47,6 +48,12 @@ pub struct TestConfig {
 }
 
 impl TestConfig {
+    /// Returns the date on which the simulated clocks start.
+    pub fn start_date(&self) -> StartDate {
+        self.node
+            .start_date
+            .unwrap_or_else(|| StartDate::default_for(self.settings.workload))
+    }
     /// Returns the configuration of a run with the seed 0 that prints nothing and gets no plots.
     pub fn silent(
         node: NodeCommand,

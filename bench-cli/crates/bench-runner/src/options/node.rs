@@ -50,6 +50,8 @@ pub struct NodeCommand {
     pub source: Option<SourceFlags>,
     /// The timeout of the batcher, if the node runs behind one.
     pub batcher: Option<Duration>,
-    /// The date on which the node's simulated clock starts.
-    pub start_date: StartDate,
+    /// The date on which the node's simulated clock starts, or `None` for the default of the workload.
+    pub start_date: Option<StartDate>,
+    /// Variables that the node does not inherit. `env` may still set them.
+    pub withheld_variables: Vec<String>,
 }

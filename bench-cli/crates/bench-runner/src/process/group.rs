@@ -38,33 +38,76 @@ impl ProcessGroup {
     /// # Errors
     /// If the system has no `/proc`.
     pub(crate) fn request_thread_dump(&self) -> io::Result<()> {
-        let handler = |entry: std::fs::DirEntry| {
-            let pid = Pid::from_raw(entry.file_name().to_str()?.parse().ok()?)?;
-            // Not rustix's `getpgid`, which assumes a positive result. Kernel threads are in group 0.
-            let stat = std::fs::read_to_string(entry.path().join("stat")).ok()?;
-            let group: i32 = stat.rsplit_once(") ")?.1.split(' ').nth(2)?.parse().ok()?;
-            if group != self.0.as_raw_nonzero().get() {
-                return None;
+        for member in self.members()? {
+            if member.handles(Signal::QUIT) == Some(true) {
+                kill_process(member.pid, Signal::QUIT)?;
             }
-            let status = std::fs::read_to_string(entry.path().join("status")).ok()?;
-            let caught = status
-                .lines()
-                .find_map(|line| line.strip_prefix("SigCgt:"))?;
-            let caught = u64::from_str_radix(caught.trim(), 16).ok()?;
-            (caught & (1 << (Signal::QUIT.as_raw() - 1)) != 0).then_some(pid)
-        };
-        for pid in std::fs::read_dir(system::procfs().ok_or(io::ErrorKind::Unsupported)?)?
-            .flatten()
-            .filter_map(handler)
-        {
-            kill_process(pid, Signal::QUIT)?;
         }
         Ok(())
+    }
+
+    /// Adds up the processor time of all processes but the leader, in clock ticks. Those that have ended count too.
+    pub(crate) fn ticks_of_children(&self) -> u64 {
+        let ticks = |member: &Member| {
+            let own = if member.pid == self.0 {
+                0
+            } else {
+                member.own_ticks
+            };
+            own + member.reaped_ticks
+        };
+        self.members().unwrap_or_default().iter().map(ticks).sum()
+    }
+
+    fn members(&self) -> io::Result<Vec<Member>> {
+        let entries = std::fs::read_dir(system::procfs().ok_or(io::ErrorKind::Unsupported)?)?;
+        let processes = entries
+            .flatten()
+            .filter_map(|entry| Member::read(entry.path()));
+        let group = u64::from(self.0.as_raw_nonzero().get().unsigned_abs());
+        Ok(processes.filter(|process| process.group == group).collect())
     }
 
     /// Returns whether the group still has a process. Zombies count.
     pub fn exists(&self) -> bool {
         test_kill_process_group(self.0).is_ok()
+    }
+}
+
+/// A process, as its folder in `/proc` describes it.
+struct Member {
+    folder: std::path::PathBuf,
+    pid: Pid,
+    /// Not from rustix's `getpgid`, which assumes a positive result. Kernel threads are in group 0.
+    group: u64,
+    own_ticks: u64,
+    /// The processor time of the children that it has waited for.
+    reaped_ticks: u64,
+}
+
+impl Member {
+    fn read(folder: std::path::PathBuf) -> Option<Member> {
+        let pid = Pid::from_raw(folder.file_name()?.to_str()?.parse().ok()?)?;
+        let stat = std::fs::read_to_string(folder.join("stat")).ok()?;
+        let fields: Vec<&str> = stat.rsplit_once(") ")?.1.split(' ').collect();
+        // The numbers are those of proc_pid_stat(5).
+        let field = |number: usize| fields.get(number - 3)?.parse::<u64>().ok();
+        Some(Member {
+            pid,
+            group: field(5)?,
+            own_ticks: field(14)? + field(15)?,
+            reaped_ticks: field(16)? + field(17)?,
+            folder,
+        })
+    }
+
+    fn handles(&self, signal: Signal) -> Option<bool> {
+        let status = std::fs::read_to_string(self.folder.join("status")).ok()?;
+        let caught = status
+            .lines()
+            .find_map(|line| line.strip_prefix("SigCgt:"))?;
+        let caught = u64::from_str_radix(caught.trim(), 16).ok()?;
+        Some(caught & (1 << (signal.as_raw() - 1)) != 0)
     }
 }
 

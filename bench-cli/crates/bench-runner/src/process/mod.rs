@@ -151,6 +151,9 @@ impl NodeProcess {
                     .map(|path| ("PATH", path)),
             );
             command.envs(directory.is_new().then(|| ("TMPDIR", directory.path())));
+            for name in &node.withheld_variables {
+                command.env_remove(name);
+            }
             command.args(&node.args).envs(secrets::revealed(&node.env));
             command.current_dir(directory.path()).process_group(0);
             match &mut host {
@@ -296,6 +299,14 @@ impl NodeProcess {
     pub(crate) fn is_killed(&mut self) -> bool {
         self.status()
             .is_some_and(|status| status.signal() == Some(Signal::KILL.as_raw()))
+    }
+
+    /// See [`RealProcess::work_before_input`].
+    pub(crate) fn work_before_input(&self) -> Option<u64> {
+        match &self.execution {
+            Execution::Real(process) => process.work_before_input(),
+            Execution::Simulated(_) => None,
+        }
     }
 
     pub(crate) fn status(&mut self) -> Option<ExitStatus> {

@@ -98,6 +98,13 @@ impl RealProcess {
         pipe.is_some()
     }
 
+    /// Returns the processor time that the program's children have used, in clock ticks. Returns `None` once the program
+    /// has read its input.
+    pub(crate) fn work_before_input(&self) -> Option<u64> {
+        let unread = rustix::io::ioctl_fionread(self.stdin.as_ref()?).ok()?;
+        (unread > 0).then(|| self.group.ticks_of_children())
+    }
+
     /// Returns the exit status, or `None` while the program runs.
     pub(crate) fn status(&mut self) -> Option<ExitStatus> {
         self.child.try_wait().ok()?

@@ -439,7 +439,7 @@ fn add_leftovers(run: &mut ExecutedRun, spec: &TestConfig, testbed: &Testbed) {
     }
 }
 
-/// Points [`DATA_VARIABLE`] at a new, empty directory if nodes may be killed and the user has not set it.
+/// Points [`DATA_VARIABLE`] at a new, empty directory if nodes may be killed, and `--node-env` names none.
 fn with_data_folder(
     spec: &TestConfig,
     control: &RunControl,
@@ -454,7 +454,9 @@ fn with_data_folder(
         .env
         .retain(|variable| *variable != empty_data_folder());
     let is_given = spec.node.env.iter().any(|(name, _)| name == DATA_VARIABLE);
-    if !is_given && (is_wanted || is_killed && std::env::var_os(DATA_VARIABLE).is_none()) {
+    // Only a sweep passes on a folder that is meant for this run. The user's shell may have one for any program.
+    let is_from_sweep = orphans::is_marked() && std::env::var_os(DATA_VARIABLE).is_some();
+    if !is_given && (is_wanted || is_killed && !is_from_sweep) {
         let folder = store.file("data");
         std::fs::create_dir(&folder)?;
         spec.node

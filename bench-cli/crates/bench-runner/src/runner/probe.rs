@@ -44,6 +44,11 @@ pub fn probe(node: &NodeCommand, names: &[String]) -> Result<Duration, Box<Refus
     .map_err(RunError::from)?
 }
 
+/// Returns whether this command has already seen `node` answer `init` in real time.
+pub fn has_answered(node: &NodeCommand) -> bool {
+    attempt::has_answered(node)
+}
+
 /// Starts each of `nodes` once, so that no measured run is its first start. macOS scans a new program then, which can
 /// take longer than a node has to answer `init`. Gives up at the first that is slow twice.
 pub fn warm_up<'a>(nodes: impl IntoIterator<Item = &'a NodeCommand>, names: &[String]) {

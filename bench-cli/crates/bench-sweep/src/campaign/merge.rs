@@ -166,10 +166,7 @@ pub fn merge(
         .iter()
         .chain(latencies.warnings())
         .for_each(|warning| warn(warning));
-    let extras = Extras {
-        start_date: Some(widest.start_date()),
-        ..Extras::read(&widest.folder)
-    };
+    let extras = Extras::read(&widest.folder);
     let earlier_attempts_table = if replace {
         None
     } else {
@@ -351,9 +348,7 @@ impl SweepPart {
     }
 
     fn start_date(&self) -> StartDate {
-        Extras::read(&self.folder)
-            .start_date
-            .unwrap_or(StartDate::UNDATED)
+        Extras::read(&self.folder).dates.unwrap_or_default().current
     }
 
     /// Fails if `other` belongs to a different sweep or build. A smaller sweep is accepted if `self` extends
@@ -362,7 +357,9 @@ impl SweepPart {
         let is_smaller = other.spec.run_count() < self.spec.run_count();
         let mut differing = differences(&other.spec, &self.spec, is_smaller);
         let (stored, own) = (other.start_date(), self.start_date());
+        // Shards that begin on different days cannot agree on a date that follows the calendar.
         if stored != own
+            && !StartDate::follows_calendar(self.spec.first_run()?.settings.workload)
             && self.spec.engine == EngineKind::Simulated
             && self.spec.node != Node::Bundled
         {

@@ -166,6 +166,8 @@ impl Programs {
         Ok(NodeCommand {
             bin,
             args,
+            // The rows must say how the node was set up, and the user's shell may have such names for other programs.
+            withheld_variables: node::command::variables(),
             ..NodeCommand::default()
         })
     }

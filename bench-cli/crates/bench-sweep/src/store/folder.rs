@@ -16,6 +16,7 @@ use bench_data::record::{
     ALL_RUNS_FILE, CAUSES_FILE, LATENCIES_FILE, ROUTES_FILE, RunRecord, TALLIES_FILE, all_runs,
     csv_file, details,
 };
+use bench_data::spec::clock_dates::ClockDates;
 use bench_data::spec::description::{Build, Description};
 use bench_data::spec::file::{SPEC_FILE, SpecFile};
 use bench_data::spec::names::first_names;
@@ -26,7 +27,6 @@ use bench_harness::plural::count;
 use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::shell;
-use bench_runner::options::start_date::StartDate;
 use bench_runner::{listing, text};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -531,7 +531,7 @@ pub(crate) fn build_in(folder: &Path) -> Build {
 pub struct Extras {
     pub build: Build,
     /// `None` if no file has decided it.
-    pub start_date: Option<StartDate>,
+    pub dates: Option<ClockDates>,
     pub(crate) fit_range: Option<FitRange>,
 }
 
@@ -550,7 +550,7 @@ impl From<Description> for Extras {
     fn from(description: Description) -> Extras {
         Extras {
             build: description.build,
-            start_date: description.file.start_date,
+            dates: description.file.dates,
             fit_range: description.fit_range,
         }
     }
@@ -629,10 +629,7 @@ pub(crate) fn write_spec(
         "# The values among which bench-cli tune or confirm chose the configurations to run; sweep.csv has the runs."
             .to_owned()
     };
-    let date = match extras.start_date.unwrap_or_default() {
-        StartDate::UNDATED => String::new(),
-        date => format!("start_date = \"{date}\"\n"),
-    };
+    let date = extras.dates.unwrap_or_default().to_toml();
     let range = match extras.fit_range {
         None => String::new(),
         Some(range) => format!("fit_range = \"{range}\"\n"),

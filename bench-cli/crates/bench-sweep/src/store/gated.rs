@@ -27,9 +27,7 @@ pub fn gated_sweep<'a>(name: &str, sweep: &'a StoredSweep, runs: &'a SweepRuns) 
     let absolute = start
         .as_ref()
         .and_then(|_| std::path::absolute(folder).ok());
-    let Extras {
-        build, start_date, ..
-    } = Extras::read(folder);
+    let Extras { build, dates, .. } = Extras::read(folder);
 
     let planned = Planned {
         spec,
@@ -41,7 +39,7 @@ pub fn gated_sweep<'a>(name: &str, sweep: &'a StoredSweep, runs: &'a SweepRuns) 
             .flatten()
             .filter(|stored| stored.is_typed_here)
             .map(|stored| stored.path),
-        start_date,
+        start_date: dates.map(|dates| dates.current),
         shard: Origin::read(folder)
             .ok()
             .flatten()

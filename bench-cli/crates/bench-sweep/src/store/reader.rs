@@ -145,8 +145,12 @@ impl Reader<'_> {
         reader.runs.variant = variant;
         reader.runs.spec = spec.cloned();
         let Description {
-            build, fit_range, ..
+            build,
+            fit_range,
+            file,
+            ..
         } = reader.or_note(folder.whole_description());
+        reader.runs.dates = file.dates;
         reader.runs.fit_range = fit_range;
         if variant == NodeVariant::ORIGINAL {
             reader.runs.source_values = build.source_values();

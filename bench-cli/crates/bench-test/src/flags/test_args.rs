@@ -193,8 +193,8 @@ impl Invocation {
             Ok(case)
         };
 
-        let implied_date = replay.as_ref().map(|_| StartDate::UNDATED);
-        let start_date = args.start_date.or(implied_date).unwrap_or_default();
+        let implied_date = replay.as_ref().map(|_| StartDate::DEFAULT);
+        let start_date = args.start_date.or(implied_date);
         let mut cases = Vec::new();
         for (challenge, mut node) in nodes {
             node.start_date = start_date;
@@ -397,7 +397,7 @@ pub struct TestArgs {
     kill_after_output: Option<CrashPoint>,
     #[command(flatten)]
     clock: ClockArgs,
-    /// Date on which simulated clocks start [default: 2035-01-01]
+    /// Date on which simulated clocks start [default: 2026-01-01; for unique-ids, the next midnight in UTC]
     #[arg(long, value_name = "DATE", hide_short_help = true)]
     start_date: Option<StartDate>,
     /// Follow the plan in this file, which soak wrote: its flags, operations, faults and stalls

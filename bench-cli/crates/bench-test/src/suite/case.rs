@@ -156,7 +156,12 @@ impl TestCase {
 
     /// Returns the command that repeats the runs of this case.
     pub(crate) fn command(&self) -> CommandLine {
-        self.command_with([self.flags(), self.config.node.start_date.differing_flag()].concat())
+        let mut flags = self.flags();
+        if self.config.clock == ClockKind::Simulated {
+            let date = self.config.start_date();
+            flags.extend(date.flag_if_needed(self.config.settings.workload));
+        }
+        self.command_with(flags)
     }
 
     /// Returns the command that replays the plan in `file`.
@@ -178,7 +183,7 @@ impl TestCase {
         if self.has_data_folder() && !plan.kills_nodes() {
             flags.extend(["--node-env".to_owned(), format!("{DATA_VARIABLE}=")]);
         }
-        flags.extend(self.config.node.start_date.flag());
+        flags.extend(self.config.start_date().flag());
         Some(plan_file::plan_text(
             &shell::join(&flags),
             plan,

@@ -109,7 +109,7 @@ impl StoredDefaults {
     fn supply_findings(&self, description: &mut Description) {
         let stored = &self.description;
         let file = &mut description.file;
-        file.start_date = file.start_date.or(stored.file.start_date);
+        file.dates = file.dates.or(stored.file.dates);
 
         let build = &mut description.build;
         if let (Some(table), Some(stored)) = (&mut build.source, &stored.build.source) {

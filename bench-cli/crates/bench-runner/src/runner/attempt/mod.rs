@@ -1,10 +1,12 @@
 //! Attempts at a run. A simulated run starts again if it turns out that an optimisation may have changed it.
 //!
 //! Each attempt gets a new [`Testbed`]. [`shortcuts`] decides whether a crash is the simulation's fault, and
-//! [`leftovers`] finds the files of earlier attempts that a new working directory does not hide.
+//! [`leftovers`] finds the files of earlier attempts that a new working directory does not hide. Before the first
+//! attempt, [`wrapper`] lets a script build its node.
 
 mod leftovers;
 mod shortcuts;
+mod wrapper;
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,6 +24,8 @@ use crate::program::directory::WorkingDirectory;
 use crate::store::Store;
 use crate::store::log::Log;
 
+pub(super) use self::wrapper::has_answered;
+
 /// The folder in a run's directory with the files that the nodes left in their working directory.
 const FILES_FOLDER: &str = "node-files";
 
@@ -32,6 +36,8 @@ struct NodeRecord {
     shortcut_crash: OnceLock<Option<String>>,
     /// The paths that the node has both read and written outside the folders of its runs.
     written: Mutex<BTreeSet<PathBuf>>,
+    /// Whether a wrapper has answered `init` in real time. Unset until it has been started there.
+    has_wrapper_answered: OnceLock<bool>,
 }
 
 impl NodeRecord {
@@ -71,6 +77,7 @@ pub(super) struct Testbed {
 
 /// Calls `attempt` with a new testbed, until an attempt need not be [discarded](Testbed::is_discarded).
 pub(super) fn until_exact<T>(spec: &TestConfig, attempt: impl FnMut(&Testbed) -> T) -> T {
+    wrapper::start_once(spec);
     let has_no_shortcuts = matches!(
         NodeRecord::of(&spec.node).shortcut_crash.get(),
         Some(Some(_))
@@ -109,7 +116,7 @@ impl Testbed {
             Schedule::Parallel
         };
         let machine = Machine::new(schedule, crate::signals::has_arrived);
-        machine.set_start_date(spec.node.start_date.unix_seconds());
+        machine.set_start_date(spec.start_date().unix_seconds());
         machine.disable(precautions.is_stdin_blocking.then_some(Shortcut::GoStdin));
         machine.disable(Shortcut::all().filter(|_| precautions.has_no_shortcuts));
         Testbed {

@@ -5,6 +5,7 @@
 //! [`lookahead`] lets them run ahead of the clock, and [`injection`] arms crash points, stalls and clock jumps.
 //! After the run, [`liveness`] finds deadlocks, and [`thread_dump`] where they are.
 
+mod build;
 mod delivery;
 mod injection;
 mod lifecycle;
@@ -59,6 +60,8 @@ use crate::store::log::{Log, OPERATIONS_BEGIN, RECOVERY_BEGINS};
 use crate::wire::breach::Breach;
 use crate::wire::message::Body;
 use crate::wire::names::AddressBook;
+
+pub(super) use self::build::initialise_after_build;
 
 /// Everything that the driver records about a completed run, apart from the history.
 #[derive(Debug)]

@@ -157,9 +157,12 @@ pub(super) async fn check(
         && let Some(run) = runs.first()
     {
         let node = options.node_command(run)?;
-        let mut started = preflight::node::check(&node, run.settings.node_count).await;
-        preflight::node::suggest_format(&mut started, spec, &options.programs).await;
-        findings.push(started);
+        // In real time, the check also measures what a start costs.
+        if !(is_traced && bench_runner::runner::probe::has_answered(&node)) {
+            let mut started = preflight::node::check(&node, run.settings.node_count).await;
+            preflight::node::suggest_format(&mut started, spec, &options.programs).await;
+            findings.push(started);
+        }
     }
     let (faults, mut notes): (Vec<Finding>, Vec<Finding>) =
         findings.into_iter().partition(Finding::is_fault);

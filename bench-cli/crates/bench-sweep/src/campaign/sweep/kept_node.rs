@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use bench_analysis::plan::TIMER;
+use bench_data::spec::clock_dates::ClockDates;
 use bench_data::spec::description::Build;
 use bench_data::spec::file::DEFAULT_BATCH_TIMEOUTS;
 use bench_data::spec::parameter::BATCH_TIMEOUT;
@@ -64,7 +65,8 @@ impl KeptNode {
     }
 
     #[must_use]
-    pub fn with_start_date(self, start_date: Option<StartDate>) -> KeptNode {
+    pub fn with_dates(self, dates: Option<ClockDates>) -> KeptNode {
+        let start_date = dates.map(|dates| dates.current);
         KeptNode { start_date, ..self }
     }
 

@@ -336,11 +336,11 @@ pub fn run_chosen(
 fn list_jobs(spec: &SweepSpec, runs: Vec<RunSpec>, options: &Options) -> anyhow::Result<Vec<Job>> {
     // Derive names from the whole sweep, so that they do not depend on which runs are pending.
     let names = Names::among(&spec.outline()?);
-    let start_date = options.start_date();
+    let start_date = options.dates(spec).current;
     let job = |run: RunSpec| {
         let mut node = options.node_command(&run)?;
         if run.engine == EngineKind::Simulated {
-            node.start_date = start_date;
+            node.start_date = Some(start_date);
         }
         Ok(Job {
             node,

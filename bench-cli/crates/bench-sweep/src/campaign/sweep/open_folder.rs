@@ -181,7 +181,7 @@ impl OpenFolder {
         };
         let extras = Extras {
             build: options.kept_node.build.clone().unwrap_or(stored.build),
-            start_date: Some(options.start_date()),
+            dates: Some(options.dates(&self.pending.spec)),
             fit_range: options
                 .kept_node
                 .fit_range_to_store

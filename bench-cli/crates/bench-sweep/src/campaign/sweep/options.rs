@@ -7,6 +7,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use bench_data::record::Status;
+use bench_data::spec::SweepSpec;
+use bench_data::spec::clock_dates::ClockDates;
 use bench_data::spec::shard::Shard;
 use bench_data::spec::{Node, RunSpec};
 use bench_runner::options::engine::ClockKind;
@@ -139,16 +141,35 @@ impl Options {
         })
     }
 
-    /// Returns the date on which the sweep's simulated clocks start. A resumed sweep keeps its own, and a shard
-    /// takes that of the others.
-    pub(super) fn start_date(&self) -> StartDate {
-        let resumes = self.existing != Existing::Replace;
-        let folders =
-            std::iter::once(self.directory.clone()).chain(super::siblings::siblings(self));
-        let stored = folders
-            .filter(|_| resumes)
-            .find_map(|folder| Extras::read(&folder).start_date);
-        stored.or(self.kept_node.start_date).unwrap_or_default()
+    /// Returns when the simulated clocks of `spec` start. A resumed sweep keeps its date, and a shard takes that of the
+    /// others.
+    pub(super) fn dates(&self, spec: &SweepSpec) -> ClockDates {
+        let workload = spec
+            .first_run()
+            .map(|run| run.settings.workload)
+            .unwrap_or_default();
+        let now = jiff::Timestamp::now();
+        let stored = match self.existing {
+            Existing::Replace => None,
+            _ => std::iter::once(self.directory.clone())
+                .chain(super::siblings::siblings(self))
+                .find_map(|folder| Extras::read(&folder).dates),
+        };
+
+        match (stored, self.kept_node.start_date) {
+            // Shards with different dates could not be merged.
+            (Some(stored), _) if self.is_shard_of_unmerged_sweep() => stored,
+            (Some(stored), _) => stored.continued(workload, now),
+            (None, Some(given)) => {
+                ClockDates::new(ClockDates::new(given).continued(workload, now).current)
+            }
+            (None, None) => ClockDates::new(StartDate::default_for(workload)),
+        }
+    }
+
+    fn is_shard_of_unmerged_sweep(&self) -> bool {
+        let sweep = self.directory.ancestors().nth(2);
+        self.shard.is_some() && !sweep.is_some_and(crate::store::folder::has_rows)
     }
 
     /// Returns the command that starts a node of `run`, and fails if its program cannot exist.

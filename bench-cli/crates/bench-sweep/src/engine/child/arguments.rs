@@ -18,15 +18,9 @@ pub(super) fn test_arguments(settings: &Settings) -> Vec<OsString> {
         .collect()
 }
 
-/// Returns `--bin PROGRAM` and its start date, followed by `--` and the node's arguments if it has any.
+/// Returns `--bin PROGRAM`, followed by `--` and the node's arguments if it has any.
 pub(super) fn node_arguments(node: &NodeCommand) -> Vec<OsString> {
     let mut args: Vec<OsString> = vec!["--bin".into(), node.bin.clone().into()];
-    args.extend(
-        node.start_date
-            .differing_flag()
-            .into_iter()
-            .map(OsString::from),
-    );
     if !node.args.is_empty() {
         args.push("--".into());
         args.extend(node.args.iter().map(OsString::from));

@@ -61,6 +61,9 @@ impl Engine {
 
         let launcher = self.launcher_for(&request.run, &request.node);
         let mut command = Command::new(launcher.program);
+        for name in &request.node.withheld_variables {
+            command.env_remove(name);
+        }
         command
             // Use a `PATH` in which pyenv has already been resolved, so that pyenv is not invoked again in each run.
             .envs(PATH_WITHOUT_PYENV.iter().map(|path| ("PATH", path)))
@@ -102,6 +105,13 @@ impl Engine {
             }
             if clock == ClockKind::Real {
                 arguments.push("--real-time".into());
+            } else if let Some(date) = node.start_date {
+                let flag = date.flag_if_needed(run.settings.workload);
+                arguments.extend(flag.into_iter().map(OsString::from));
+            }
+            if let Some(folder) = Environment::from_node(node).node_value(DATA_VARIABLE) {
+                let variable = format!("{DATA_VARIABLE}={folder}");
+                arguments.extend(["--node-env".into(), variable.into()]);
             }
             arguments.extend(batcher::flags(node.batcher).into_iter().map(OsString::from));
         } else if let Ok(Some(batched)) = batcher::command(node, &node.bin) {

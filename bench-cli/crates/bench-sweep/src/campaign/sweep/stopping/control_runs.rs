@@ -154,7 +154,9 @@ fn execute_in(
         jobs: options.jobs,
         programs: options.programs.clone(),
         stop: options.stop.clone(),
-        kept_node: options.kept_node.for_other_folder(options.start_date()),
+        kept_node: options
+            .kept_node
+            .for_other_folder(options.dates(spec).current),
         ..Options::new(folder.path())?
     };
     let seed = match spec.engine {

@@ -1,0 +1,101 @@
+//! The dates on which the simulated clocks of a sweep's runs have started.
+
+use bench_harness::settings::WorkloadKind;
+use bench_runner::options::start_date::StartDate;
+use jiff::Timestamp;
+
+/// What `sweep.toml` says about the dates of its runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ClockDates {
+    /// The date of the latest runs.
+    pub current: StartDate,
+    /// The runs that were made before this time had [`StartDate::FORMER_DEFAULT`].
+    pub changed_at: Option<Timestamp>,
+}
+
+impl Default for ClockDates {
+    fn default() -> ClockDates {
+        ClockDates::new(StartDate::DEFAULT)
+    }
+}
+
+impl ClockDates {
+    pub fn new(current: StartDate) -> ClockDates {
+        ClockDates {
+            current,
+            changed_at: None,
+        }
+    }
+
+    /// Returns the dates of a sweep that goes on `now`. It leaves the former default, which lies in the future.
+    #[must_use]
+    pub fn continued(self, workload: WorkloadKind, now: Timestamp) -> ClockDates {
+        if self.current != StartDate::FORMER_DEFAULT {
+            return self;
+        }
+        ClockDates {
+            current: StartDate::default_for(workload),
+            // A row has its time in whole seconds.
+            changed_at: Timestamp::from_second(now.as_second()).ok(),
+        }
+    }
+
+    /// Returns the date of the run that was made at `started_at`.
+    pub fn of_run(self, started_at: Option<Timestamp>) -> StartDate {
+        match started_at.zip(self.changed_at) {
+            Some((started_at, changed_at)) if started_at < changed_at => StartDate::FORMER_DEFAULT,
+            _ => self.current,
+        }
+    }
+
+    /// Returns the lines for `sweep.toml`.
+    pub fn to_toml(self) -> String {
+        let mut lines = String::new();
+        if self.current != StartDate::DEFAULT {
+            lines += &format!("start_date = \"{}\"\n", self.current);
+        }
+        if let Some(time) = self.changed_at {
+            lines += &format!("start_date_changed_at = \"{time}\"\n");
+        }
+        lines
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::spec::description::Description;
+
+    fn read(text: &str) -> ClockDates {
+        Description::from_toml(text).unwrap().file.dates.unwrap()
+    }
+
+    #[test]
+    fn a_sweep_leaves_the_former_default_and_its_rows_keep_it() {
+        let time = |text: &str| format!("2027-01-09T{text}Z").parse::<Timestamp>().unwrap();
+        let stored = read("start_date = \"2035-01-01\"");
+        let dates = read(
+            &stored
+                .continued(WorkloadKind::Broadcast, time("12:00:00.7"))
+                .to_toml(),
+        );
+
+        assert_eq!(
+            dates.of_run(Some(time("11:59:59"))),
+            StartDate::FORMER_DEFAULT
+        );
+        assert_eq!(dates.of_run(Some(time("12:00:00"))), StartDate::DEFAULT);
+        assert_eq!(
+            dates.continued(WorkloadKind::Broadcast, time("13:00:00")),
+            dates
+        );
+    }
+
+    #[test]
+    fn any_other_date_stays() {
+        for text in ["", "start_date = \"2031-05-06\"\n"] {
+            let dates = read(text).continued(WorkloadKind::UniqueIds, Timestamp::now());
+            assert_eq!(dates.to_toml(), text);
+        }
+    }
+}
