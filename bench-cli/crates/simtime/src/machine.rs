@@ -78,6 +78,8 @@ struct FileState {
     first_user: Option<usize>,
     is_shared: bool,
     is_written: bool,
+    /// Whether a traced call has modified the file, or mapped it for writing.
+    is_modified: bool,
     has_been_locked: bool,
     claimant: Option<usize>,
     /// The simulated time of the last modification.
@@ -150,12 +152,19 @@ impl Machine {
 
     /// Returns the absolute paths that programs have written or found, in sorted order.
     pub fn used_paths(&self) -> Vec<(PathBuf, PathUse)> {
-        self.tables()
-            .paths
-            .0
-            .iter()
-            .map(|(path, used)| (path.clone(), used.clone()))
-            .collect()
+        use std::os::unix::fs::MetadataExt as _;
+
+        let tables = self.tables();
+        let is_modified = |file: &Metadata| {
+            let state = tables.files.get(&(file.dev(), file.ino()));
+            state.is_some_and(|state| state.is_modified)
+        };
+
+        let mut paths = Vec::from_iter(tables.paths.0.clone());
+        for (_, used) in paths.iter_mut().filter(|(_, used)| used.is_written) {
+            used.is_changed |= used.before.as_ref().is_none_or(is_modified);
+        }
+        paths
     }
 
     /// Adds a comment line to a program's trace, if `SIMTIME_TRACE` is set.
@@ -311,6 +320,22 @@ impl Machine {
         !is_race
     }
 
+    /// Returns whether a program may empty a file from before the simulation, in order to save it again. If another program
+    /// turned out to use it too, the simulation would end before the file is written, and its content would be lost.
+    pub(crate) fn may_truncate(&self, file: FileId) -> bool {
+        let tables = self.tables();
+        let is_read = tables
+            .files
+            .get(&file)
+            .is_some_and(|state| state.first_user.is_some());
+        let is_at_risk =
+            is_read && tables.programs.len() > 1 && self.0.schedule == Schedule::Parallel;
+        self.0
+            .needs_lockstep
+            .fetch_or(is_at_risk, Ordering::Relaxed);
+        !is_at_risk
+    }
+
     /// Records an attempt to lock a file. Returns whether the file has ever been locked on this machine.
     pub(crate) fn lock_file(&self, file: FileId, is_locked: bool) -> bool {
         let mut tables = self.tables();
@@ -342,6 +367,12 @@ impl Machine {
         let mut tables = self.tables();
         let state = tables.files.entry(file).or_default();
         (state.modified, state.real_timestamp) = (Some(now), None);
+        state.is_modified = true;
+    }
+
+    /// Records that a file can be modified through memory, without a further call.
+    pub(crate) fn map_for_writing(&self, file: FileId) {
+        self.tables().files.entry(file).or_default().is_modified = true;
     }
 
     /// Returns whether a real timestamp falls within this simulation.

@@ -15,6 +15,10 @@ pub struct PathUse {
     pub is_written: bool,
     /// Whether a program has tried to read the file, or asked whether it exists.
     pub is_read: bool,
+    /// Like `is_read`, but an attempt to create a new file does not count. `mktemp` tries names until one is free.
+    pub is_input: bool,
+    /// Whether a program has created, modified, renamed or removed the file. Opening it for reading and writing does not count.
+    pub is_changed: bool,
 }
 
 /// What a system call does with a path.
@@ -24,6 +28,10 @@ pub(crate) struct Intent {
     pub(crate) looks: bool,
     pub(crate) writes: bool,
     pub(crate) truncates: bool,
+    /// The call changes the file, or can only serve to change it.
+    pub(crate) changes: bool,
+    /// The call creates the file, and fails if it exists.
+    pub(crate) claims: bool,
 }
 
 impl Intent {
@@ -31,6 +39,17 @@ impl Intent {
         looks: true,
         writes: false,
         truncates: false,
+        changes: false,
+        claims: false,
+    };
+
+    /// Renames or removes the file, or renames another over it.
+    pub(crate) const MOVE: Intent = Intent {
+        looks: false,
+        writes: true,
+        truncates: false,
+        changes: true,
+        claims: false,
     };
 }
 
@@ -51,10 +70,14 @@ impl PathTable {
             finder: None,
             is_written: false,
             is_read: false,
+            is_input: false,
+            is_changed: false,
         };
         let used = self.0.entry(path).or_insert_with(unused);
         used.is_written |= intent.writes;
         used.is_read |= intent.looks;
+        used.is_input |= intent.looks && !intent.claims;
+        used.is_changed |= intent.changes;
         if intent.truncates && used.finder.is_none() {
             used.before = None;
         }

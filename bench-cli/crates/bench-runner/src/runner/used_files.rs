@@ -14,7 +14,7 @@ const FILE: &str = "used-files.json";
 pub struct UsedFiles {
     /// Files that existed before the run, and that a node opened, executed or called `stat` on.
     pub found: BTreeSet<PathBuf>,
-    /// Files that a node both wrote and looked up. A write-only file cannot affect the node's behaviour.
+    /// Files that a node has looked up, and has also modified, renamed or removed. A write-only file cannot affect the node's behaviour.
     pub written: BTreeSet<PathBuf>,
 }
 

@@ -1,6 +1,5 @@
 //! Finds the files of earlier runs and attempts that a node has met at a fixed path, such as `/tmp/state`.
 
-use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::PoisonError;
 use std::time::Duration;
@@ -43,28 +42,23 @@ impl Testbed {
     }
 
     pub(in crate::runner) fn used_files(&self, spec: &TestConfig) -> UsedFiles {
-        let paths = self.paths_outside_run(spec);
-        // Renaming is not traced, but a file that is saved in that way has had a draft beside it.
-        let drafts = paths
-            .iter()
-            .filter(|(path, used)| used.is_written && !path.exists());
-        let folders_of_drafts: Vec<_> = drafts.map(|(path, _)| path.parent()).collect();
         let run = std::path::absolute(&spec.directory).unwrap_or_default();
 
         let mut files = UsedFiles::default();
-        for (path, used) in &paths {
-            if !used.is_read || path.starts_with(&run) || path.to_str().is_none() || !path.is_file()
+        for (path, used) in self.paths_outside_run(spec) {
+            let was_file = used.before.as_ref().is_some_and(std::fs::Metadata::is_file);
+            if !used.is_input
+                || path.starts_with(&run)
+                || path.to_str().is_none()
+                || !(was_file || path.is_file())
             {
                 continue;
             }
-            let is_renamed = folders_of_drafts.contains(&path.parent())
-                && (used.before.is_none() || is_replaced(path, used));
-            let is_written = used.is_written || is_renamed;
-            if is_written {
+            if used.is_changed {
                 files.written.insert(path.clone());
             }
-            if !is_written || used.finder.is_some() {
-                files.found.insert(path.clone());
+            if !used.is_changed || used.finder.is_some() {
+                files.found.insert(path);
             }
         }
         files
@@ -108,8 +102,7 @@ impl Testbed {
             let mut found = self.lasting_paths(spec);
             // Runs of other processes leave no record. But a file that the node writes now, it wrote then too.
             found.retain(|(path, used)| {
-                used.finder.is_some()
-                    && (used.is_written || written.contains(path) || is_replaced(path, used))
+                used.finder.is_some() && (used.is_written || written.contains(path))
             });
             let finder = spec.names.get(found.first()?.1.finder?)?;
             (
@@ -133,15 +126,4 @@ impl Testbed {
              failed. {advice}, or with kills in {DATA_VARIABLE}."
         ))
     }
-}
-
-/// Returns whether a file has been renamed over or removed, which the simulation does not trace.
-fn is_replaced(path: &Path, used: &PathUse) -> bool {
-    let version = |file: &std::fs::Metadata| (file.ino(), file.modified().ok());
-    let before = used.before.as_ref().filter(|before| before.is_file());
-    before.is_some_and(|before| {
-        !path
-            .metadata()
-            .is_ok_and(|now| version(&now) == version(before))
-    })
 }

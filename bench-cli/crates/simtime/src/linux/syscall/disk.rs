@@ -172,6 +172,11 @@ pub fn mmap(
     if flags & libc::MAP_ANONYMOUS != 0 {
         return Ok(Action::Native);
     }
+    if prot & libc::PROT_WRITE != 0
+        && let Some(file) = procfs::regular_file(call.tid, fd)
+    {
+        call.kernel.options.machine.map_for_writing(file);
+    }
     read(call, fd);
     let path = procfs::descriptor_path(call.tid, fd);
     if procfs::position_and_flags(call.tid, fd).1 & libc::O_ACCMODE == libc::O_RDWR
@@ -279,6 +284,7 @@ pub fn link(call: &mut Call, oldpath: u64, newpath: Ptr<u8>) -> SyscallResult {
 }
 
 fn remove(call: &mut Call, dirfd: i32, pathname: Ptr<u8>) -> SyscallResult {
+    super::file::record_move(call, dirfd, pathname);
     let Some(path) = entry(call, dirfd, pathname) else {
         return Ok(Action::Native);
     };
@@ -319,6 +325,9 @@ pub fn renameat(
     if let Action::Gone = count_output(call)? {
         return Ok(Action::Gone);
     }
+    super::file::record_move(call, olddirfd, oldpath);
+    super::file::record_move(call, newdirfd, newpath);
+
     let (Some(from), Some(to)) = (
         entry(call, olddirfd, oldpath),
         entry(call, newdirfd, newpath),

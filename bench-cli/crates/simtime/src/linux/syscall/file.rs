@@ -184,6 +184,15 @@ fn record_path(
     Some(path)
 }
 
+/// Records a call that renames, replaces or removes the file at `pathname`.
+pub(super) fn record_move(call: &Call, dirfd: i32, pathname: Ptr<u8>) {
+    let path = call.memory().read_path(pathname).unwrap_or_default();
+    let file = std::fs::metadata(resolve(call, dirfd, &path)).ok();
+    if !is_virtual(&path) && file.as_ref().is_none_or(Metadata::is_file) {
+        record_path(call, dirfd, &path, file.as_ref(), Intent::MOVE);
+    }
+}
+
 /// Records the first read of a file that was opened for reading and writing.
 pub(super) fn record_read(call: &mut Call, fd: i32) {
     if !call.kernel.unread_files.is_empty()
@@ -264,6 +273,8 @@ fn open_file(
             looks: is_exclusive || flags & libc::O_ACCMODE == libc::O_RDONLY,
             writes: is_exclusive || flags & libc::O_ACCMODE != libc::O_RDONLY,
             truncates: !is_exclusive && flags & libc::O_TRUNC != 0,
+            changes: flags & libc::O_ACCMODE == libc::O_WRONLY,
+            claims: is_exclusive,
         };
         unread = record_path(call, dirfd, &path, existing.as_ref(), intent)
             .filter(|_| flags & libc::O_ACCMODE == libc::O_RDWR);
@@ -279,6 +290,19 @@ fn open_file(
         return Ok(Action::Native);
     }
     let truncates = flags & libc::O_TRUNC != 0;
+    if let Some(file) = existing
+        .as_ref()
+        .filter(|file| truncates && file.is_file() && !is_new(call, file))
+        && !call
+            .kernel
+            .options
+            .machine
+            .may_truncate((file.dev(), file.ino()))
+    {
+        return Err(unsupported(
+            "saves a file that a program in parallel may use",
+        ));
+    }
     if truncates && let Action::Gone = count_output(call)? {
         return Ok(Action::Gone);
     }
@@ -366,7 +390,7 @@ pub fn mkdirat(call: &mut Call, dirfd: i32, pathname: Ptr<u8>) -> SyscallResult 
     let intent = Intent {
         looks: is_retry && !has_entries,
         writes: !has_entries,
-        truncates: false,
+        ..Intent::default()
     };
     record_path(
         call,

@@ -83,12 +83,8 @@ fn unless_tracked(profile: Profile) -> Pass {
     }
 }
 
-fn private_mapping(profile: Profile) -> Pass {
-    if profile.tracks_disk {
-        Pass::UnlessSet(3, libc::MAP_SHARED as u32)
-    } else {
-        Pass::Always
-    }
+fn private_mapping(_: Profile) -> Pass {
+    Pass::UnlessSet(3, libc::MAP_SHARED as u32)
 }
 
 /// Lets a Go program read stdin untraced, since its stdin is made non-blocking; see
@@ -222,9 +218,9 @@ impl Table {
         self.emulate(&[utimensat], file::utimensat);
         self.emulate(&[pwrite64, pwritev, ftruncate], file::modify);
         self.emulate(&[copy_file_range], file::copy_file_range);
-        self.emulate_unless(&[renameat, renameat2], disk::renameat, unless_counted);
+        self.emulate(&[renameat, renameat2], disk::renameat);
         self.emulate_unless(&[truncate], disk::truncate, unless_counted);
-        self.emulate_unless(&[unlinkat], disk::unlinkat, unless_counted);
+        self.emulate(&[unlinkat], disk::unlinkat);
         self.emulate_unless(&[fallocate], disk::fallocate, unless_tracked);
         self.emulate_unless(&[fsync, fdatasync], disk::fsync, unless_tracked);
         self.emulate_unless(&[sync], disk::sync, unless_tracked);
@@ -286,8 +282,8 @@ impl Table {
         self.emulate(&[access, readlink], file::with_path::<0>);
         self.emulate(&[mkdir], file::mkdir);
         self.emulate(&[utime, utimes], file::utimes);
-        self.emulate_unless(&[rename], disk::rename, unless_counted);
-        self.emulate_unless(&[unlink], disk::unlink, unless_counted);
+        self.emulate(&[rename], disk::rename);
+        self.emulate(&[unlink], disk::unlink);
         self.emulate_unless(&[link, symlink], disk::link, unless_tracked);
         self.emulate_unless(&[rmdir], disk::rmdir, unless_tracked);
         self.emulate(&[dup2], io::dup3);
