@@ -9,7 +9,7 @@ use bench_data::record::RunRecord;
 use bench_data::spec::{Limits, Parameter};
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::store::folder::csv_of;
-use bench_sweep::store::origin::is_same_node;
+use bench_sweep::store::is_same_node;
 use bench_sweep::store::read_runs;
 use bench_sweep::store::versions::differ_only_in_length;
 
@@ -117,8 +117,8 @@ impl Sweeps {
     }
 
     /// Returns whether the sweep at `index` has only repeated the first in runs of another length.
-    pub fn has_other_length(&self, index: usize) -> bool {
-        let [first, other] = [0, index].map(|index| {
+    pub fn has_other_length(&self, indices: [usize; 2]) -> bool {
+        let [first, other] = indices.map(|index| {
             let sweep = &self.stored[index];
             Some((sweep.csv.parent()?, sweep.spec.as_ref()?))
         });

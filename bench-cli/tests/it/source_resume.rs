@@ -1,7 +1,6 @@
 //! `--source`: which edits keep a sweep from being resumed.
 
 use std::fs::{self, File};
-use std::time::{Duration, SystemTime};
 
 use crate::common::Place;
 use crate::common::tool::{Tool, has};
@@ -75,50 +74,23 @@ fn the_description_and_the_output_of_a_sweep_are_not_its_source() {
 }
 
 #[test]
-fn slow_an_older_folder_resumes_and_names_the_newer_files_that_it_cannot_check() {
+fn slow_a_folder_without_a_list_becomes_a_version() {
     if !has(Tool::Python) {
         return;
     }
     let place = swept_node();
-    let stored = fs::read_to_string(place.path("out/source.toml")).unwrap();
-    let make_older = || {
-        fs::remove_file(place.path("out/.measured"))?;
-        let spec = fs::read_to_string(place.path("out/sweep.toml"))?;
-        let tables = spec
-            .split("\n\n")
-            .filter(|table| !table.starts_with("[node_files]"));
-        fs::write(
-            place.path("out/sweep.toml"),
-            tables.collect::<Vec<_>>().join("\n\n"),
-        )?;
-        fs::write(
-            place.path("out/source.toml"),
-            stored.split_once("[others").unwrap().0,
-        )
-    };
-    make_older().unwrap();
-    assert!(!says(&place, SWEEP, 0, RESUMED).contains("node.json"));
-    assert_eq!(
-        fs::read_to_string(place.path("out/source.toml")).unwrap(),
-        stored
-    );
+    let rows = place.records();
+    fs::remove_file(place.path("out/.measured")).unwrap();
+    let spec = fs::read_to_string(place.path("out/sweep.toml")).unwrap();
+    let tables: Vec<&str> = spec
+        .split("\n\n")
+        .filter(|table| !table.starts_with("[node_files]"))
+        .collect();
+    fs::write(place.path("out/sweep.toml"), tables.join("\n\n")).unwrap();
 
-    make_older().unwrap();
-    let later = SystemTime::now() + Duration::from_secs(5);
-    File::create(place.path("node.json"))
-        .unwrap()
-        .set_modified(later)
-        .unwrap();
-    // The warning stays, since the file is not recorded as measured.
-    for _ in 0..2 {
-        says(&place, SWEEP, 0, "the runs in out are older than node.json");
-    }
-    fs::write(
-        place.path("tuning.py"),
-        "RESEND_AFTER = 3.0\nWINDOW = 0.2\n",
-    )
-    .unwrap();
-    says(&place, RESUME, 1, "(tuning.py)");
+    says(&place, SWEEP, 0, "its earlier sweep is now out.v1");
+    assert_eq!(crate::common::records(&place.path("out.v1")), rows);
+    says(&place, SWEEP, 0, RESUMED);
 }
 
 #[test]
@@ -145,7 +117,7 @@ fn a_script_in_the_home_folder_takes_only_its_namesakes() {
 }
 
 #[test]
-fn an_edit_during_a_sweep_to_a_file_that_is_too_large_to_copy_is_reported() {
+fn an_edit_to_a_file_that_is_too_large_to_copy_ends_the_sweep() {
     if !has(Tool::Python) {
         return;
     }
@@ -154,7 +126,9 @@ fn an_edit_during_a_sweep_to_a_file_that_is_too_large_to_copy_is_reported() {
         .unwrap()
         .set_len(17 << 20)
         .unwrap();
-    let edit = "import os\nopen(os.path.dirname(__file__) + '/tab' + 'le.bin', 'a').write('1')\n";
+    // The edit stands for the user's, so it is made only in real time, where nothing is traced.
+    let edit = "import os, time\ntable = os.path.dirname(__file__) + '/tab' + 'le.bin'\nopen(table).read(1)\n\
+                if time.gmtime()[:3] != (2026, 1, 1): open(table, 'a').write('1')\n";
     fs::write(
         place.path("tuning.py"),
         format!("RESEND_AFTER = 2.0\nWINDOW = 0.2\n{edit}"),
@@ -163,7 +137,7 @@ fn an_edit_during_a_sweep_to_a_file_that_is_too_large_to_copy_is_reported() {
     says(
         &place,
         &SWEEP.replace("simulated", "embedded"),
-        0,
-        "table.bin has changed during this command",
+        1,
+        "the node has changed while its sweep was running (table.bin)",
     );
 }

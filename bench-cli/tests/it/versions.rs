@@ -182,7 +182,10 @@ fn a_link_keeps_its_target_and_the_versions_lie_beside_that() {
     symlink(disk.path("sweep"), place.path("results/mine")).unwrap();
     for (lines, expected) in [
         ("", ""),
-        ("# edited", "since the last version: at 300 ms, "),
+        (
+            "# edited",
+            "since the last version: this version does not differ",
+        ),
     ] {
         write_node(&place, lines);
         says(&place, &format!("{SWEEP} --name mine"), 0, expected);

@@ -134,7 +134,7 @@ fn other_line_endings_change_nothing() {
         "sweep.csv",
         "sweep.toml",
         "origin.toml",
-        "source.toml",
+        ".node-files",
         "version.toml",
         ".measured",
     ] {
@@ -159,10 +159,11 @@ fn slow_a_version_is_named_by_the_commit_that_follows_its_sweep() {
     git(&place, "restore --source HEAD~2 node");
     sweep(&place, REUSED);
 
-    assert_eq!(names(&place, ""), ["First", "Faster"]);
+    // The current version is the last.
+    assert_eq!(names(&place, ""), ["Faster", "First"]);
     assert_eq!(
         names(&place, " --rename mine.v2=B --rename First=A"),
-        ["A", "B"]
+        ["B", "A"]
     );
     says(
         &place,

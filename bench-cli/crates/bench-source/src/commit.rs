@@ -26,10 +26,10 @@ impl Source {
         let top = PathBuf::from(
             git(folder, Query::RevParse, &["--show-toplevel"])?.trim_end_matches('\n'),
         );
-        let provenance = self.provenance();
-        let files: BTreeSet<PathBuf> = provenance
-            .names()
-            .filter_map(|name| folder.join(name).canonicalize().ok())
+        let files: BTreeSet<PathBuf> = self
+            .files()
+            .inputs()
+            .filter_map(|(name, _)| folder.join(name).canonicalize().ok())
             .collect();
         // Git is kept from looking into submodules, so each is asked by itself.
         let above_files = files.iter().flat_map(|file| file.ancestors());

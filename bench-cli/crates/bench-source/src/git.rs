@@ -4,7 +4,8 @@
 //! among them, since they refresh the index.
 
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::io::{Seek as _, Write as _};
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 /// The settings that name a program, or that make git start one, with values that do not.
@@ -18,6 +19,7 @@ const SAFE_SETTINGS: [(&str, &str); 3] = [
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Query {
     CatFile,
+    CheckIgnore,
     /// Compares the index with a commit.
     DiffIndex,
     /// Lists the names of the settings of all scopes.
@@ -32,6 +34,7 @@ impl Query {
     fn words(self) -> &'static [&'static str] {
         match self {
             Query::CatFile => &["cat-file", "--batch"],
+            Query::CheckIgnore => &["check-ignore", "--stdin", "-z"],
             // A submodule has a configuration of its own.
             Query::DiffIndex => &["diff-index", "--cached", "--ignore-submodules=dirty"],
             Query::ListSettings => &["config", "--list", "--name-only", "-z"],
@@ -96,6 +99,26 @@ pub(crate) fn changed_files(folder: &Path) -> Option<BTreeSet<String>> {
     let settings = without_filters(&git(folder, Query::ListSettings, &[])?);
     let edited = output(with_settings(folder, Query::LsFiles, settings).arg("--modified"))?;
     Some(names_in(&(staged + &edited)))
+}
+
+/// Returns those of the absolute `paths` that the repository at `top` ignores. It ignores no file that it tracks.
+pub(crate) fn ignored<'p>(top: &Path, paths: impl Iterator<Item = &'p Path>) -> Vec<PathBuf> {
+    let ask = || -> std::io::Result<Vec<u8>> {
+        // With a pipe, git and this process could wait for each other.
+        let mut list = tempfile::tempfile()?;
+        let names = paths.flat_map(|path| [path.as_os_str().as_encoded_bytes(), b"\0"]);
+        list.write_all(&names.collect::<Vec<_>>().concat())?;
+        list.rewind()?;
+        Ok(command(top, Query::CheckIgnore)
+            .stdin(list)
+            .output()?
+            .stdout)
+    };
+    let output = ask().unwrap_or_default();
+    names_in(&String::from_utf8_lossy(&output))
+        .into_iter()
+        .map(PathBuf::from)
+        .collect()
 }
 
 /// Splits the output of a command with `-z`.

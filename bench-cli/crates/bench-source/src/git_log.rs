@@ -5,11 +5,13 @@ use std::path::{Component, Path, PathBuf};
 
 use super::blobs::Blobs;
 use super::cache::digest;
-use super::provenance::without_values;
-use super::snapshot::MAX_FILE_BYTES;
+use super::node_folder::MAX_SMALL_BYTES;
+use super::source_files::without_values;
 use super::tokens::Language;
-use super::{Anchor, File, Provenance};
+use super::{Anchor, File, NodeFiles};
+use crate::NodeFolder;
 use crate::git::{Query, git};
+use crate::source_files::code_names;
 
 const MAX_COMMITS: &str = "--max-count=500";
 /// With more files, all commits are searched, so that git's command line stays short.
@@ -31,38 +33,39 @@ const REVISIONS: [&[&str]; 2] = [
 pub struct GitLog {
     /// Hashes and subjects. Parents come before their children.
     commits: Vec<(String, String)>,
-    /// The path in the repository of each file that can be compared, by its name in a [`Provenance`].
-    paths: BTreeMap<String, String>,
+    /// The path in the repository of each file that can be compared, by its name in a [`NodeFiles`].
+    paths: BTreeMap<PathBuf, String>,
     /// The paths that any commit has.
     tracked: HashSet<String>,
     blobs: Blobs,
-    digests: HashMap<CommittedFile, Option<[String; 2]>>,
+    folder: NodeFolder<'static>,
+    digests: HashMap<CommittedFile, Option<[String; 3]>>,
 }
 
 #[derive(Debug, PartialEq, Eq, Hash)]
 struct CommittedFile {
     /// An index into [`GitLog::commits`].
     commit: usize,
-    name: String,
+    name: PathBuf,
     /// The code of the constants that are varied in it.
     varied: Vec<String>,
 }
 
 impl GitLog {
     /// Reads the log for these `versions` of the source in `folder`. Returns `None` outside a repository.
-    pub fn read(folder: &Path, versions: &[&Provenance]) -> Option<GitLog> {
+    pub fn read(folder: &Path, versions: &[&NodeFiles]) -> Option<GitLog> {
         let top = PathBuf::from(
             git(folder, Query::RevParse, &["--show-toplevel"])?.trim_end_matches('\n'),
         );
         let folder = folder.canonicalize().ok()?;
-        let names: HashSet<&String> = versions
+        let names: HashSet<&Path> = versions
             .iter()
             .flat_map(|version| version.inputs())
             .map(|(name, _)| name)
             .collect();
-        let paths: BTreeMap<String, String> = names
+        let paths: BTreeMap<PathBuf, String> = names
             .into_iter()
-            .filter_map(|name| Some((name.clone(), comparable_path(&folder.join(name), &top)?)))
+            .filter_map(|name| Some((name.to_owned(), comparable_path(&folder.join(name), &top)?)))
             .collect();
 
         let mut commits = Vec::new();
@@ -84,12 +87,13 @@ impl GitLog {
             paths,
             tracked: tracked.split('\0').map(str::to_owned).collect(),
             blobs: Blobs::open(&top)?,
+            folder: NodeFolder::new(&folder, &[]),
             digests: HashMap::new(),
         })
     }
 
     /// Returns the subject of the first commit that has the code of `version`, with any values of the `varied` constants.
-    pub fn subject_of(&mut self, version: &Provenance, varied: &[Anchor]) -> Option<String> {
+    pub fn subject_of(&mut self, version: &NodeFiles, varied: &[Anchor]) -> Option<String> {
         let mut found = None;
         for commit in 0..self.commits.len() {
             if !self.has_code(commit, version, varied) {
@@ -105,7 +109,7 @@ impl GitLog {
         Some(self.commits[found?].1.clone())
     }
 
-    fn has_code(&mut self, commit: usize, version: &Provenance, varied: &[Anchor]) -> bool {
+    fn has_code(&mut self, commit: usize, version: &NodeFiles, varied: &[Anchor]) -> bool {
         let mut has_any = false;
         for (name, measured) in version.inputs() {
             let Some(path) = self.paths.get(name) else {
@@ -117,30 +121,31 @@ impl GitLog {
             }
             if !self
                 .digests_of(commit, name, version, varied)
-                .is_some_and(|digests| digests.contains(measured))
+                .is_some_and(|digests| digests.iter().any(|digest| digest == measured))
             {
                 return false;
             }
-            has_any |= may_be_code(Path::new(name));
+            has_any |= may_be_code(name);
         }
         has_any
     }
 
-    fn has_other_files(&mut self, commit: usize, version: &Provenance) -> bool {
-        let measured: HashSet<&String> = version.names().collect();
+    fn has_other_files(&mut self, commit: usize, version: &NodeFiles) -> bool {
+        let measured: HashSet<&Path> = version.names().collect();
         self.paths.iter().any(|(name, path)| {
-            !measured.contains(name) && self.blobs.read(&self.commits[commit].0, path).is_some()
+            !measured.contains(name.as_path())
+                && self.blobs.read(&self.commits[commit].0, path).is_some()
         })
     }
 
-    /// Hashes a file as it was committed, and as `core.autocrlf` would check it out.
+    /// Hashes a file as it was committed, as `core.autocrlf` would check it out, and as a traced list has it.
     fn digests_of(
         &mut self,
         commit: usize,
-        name: &str,
-        version: &Provenance,
+        name: &Path,
+        version: &NodeFiles,
         varied: &[Anchor],
-    ) -> Option<[String; 2]> {
+    ) -> Option<[String; 3]> {
         let anchors = varied.iter().filter(|anchor| is_in(anchor, name));
         let file = CommittedFile {
             commit,
@@ -156,12 +161,15 @@ impl GitLog {
         } else {
             self.content_without_values(commit, name, version, varied)
         };
-        let digests = content.map(|bytes| [digest([&bytes]), digest([with_crlf(&bytes)])]);
+        let digests = content.map(|bytes| {
+            let without_paths = digest(self.folder.split_at_own_paths(&bytes));
+            [digest([&bytes]), digest([with_crlf(&bytes)]), without_paths]
+        });
         self.digests.insert(file, digests.clone());
         digests
     }
 
-    fn content(&mut self, commit: usize, name: &str) -> Option<Vec<u8>> {
+    fn content(&mut self, commit: usize, name: &Path) -> Option<Vec<u8>> {
         self.blobs
             .read(&self.commits[commit].0, self.paths.get(name)?)
     }
@@ -169,16 +177,15 @@ impl GitLog {
     fn content_without_values(
         &mut self,
         commit: usize,
-        name: &str,
-        version: &Provenance,
+        name: &Path,
+        version: &NodeFiles,
         varied: &[Anchor],
     ) -> Option<Vec<u8>> {
         // Another file may give a constant its unit.
-        let code: Vec<File> = version
-            .code_names()
+        let code: Vec<File> = code_names(version, varied)
             .filter_map(|name| File::new(name.into(), self.content(commit, name)?))
             .collect();
-        match code.iter().position(|file| file.path == Path::new(name)) {
+        match code.iter().position(|file| file.path == name) {
             Some(index) => Some(without_values(&code, varied).swap_remove(index)),
             None => self.content(commit, name),
         }
@@ -189,15 +196,15 @@ fn may_be_code(file: &Path) -> bool {
     Language::from_path(file).is_some() || file.extension().is_none()
 }
 
-fn is_in(anchor: &Anchor, name: &str) -> bool {
-    anchor.file.file_name() == Path::new(name).file_name()
+fn is_in(anchor: &Anchor, name: &Path) -> bool {
+    anchor.file.file_name() == name.file_name()
 }
 
 fn log(
     top: &Path,
     format: &[&str],
     revisions: &[&str],
-    paths: &BTreeMap<String, String>,
+    paths: &BTreeMap<PathBuf, String>,
 ) -> String {
     let command = [
         "-z",
@@ -219,7 +226,7 @@ fn log(
 fn comparable_path(file: &Path, top: &Path) -> Option<String> {
     if file
         .symlink_metadata()
-        .is_ok_and(|file| !file.is_file() || file.len() > MAX_FILE_BYTES)
+        .is_ok_and(|file| !file.is_file() || file.len() > MAX_SMALL_BYTES)
     {
         return None;
     }

@@ -24,7 +24,8 @@ const HARMLESS_FOLDERS: &str =
     ".github .gitlab .circleci .devcontainer .idea .vscode .vs .svn .direnv .cache";
 /// What a sweep writes beside its `sweep.csv`, apart from other tables. This matters after `--out .`.
 const SWEEP_NAMES: &str = "origin.toml source.toml extension.toml maelstrom.toml version.toml sweep.json benchmark.json parity.txt \
-                           answer.json .measured .measuring .written .node-files .leftovers runs answer";
+                           answer.json .measured .measuring .written .node-files";
+const SWEEP_FOLDERS: &str = ".leftovers runs answer confirm node-copy shards slurm";
 
 const OBJECT_EXTENSIONS: &str = "o obj class pyc beam hi cmi cmo cmx gch pdb exe tsbuildinfo";
 const COMPILER_FOLDERS: &str = "target obj _build .build .gradle .cpcache .dart_tool .stack-work dist-newstyle \
@@ -39,7 +40,7 @@ fn lowercase_name(path: &Path) -> String {
         .to_lowercase()
 }
 
-fn has_extension(file: &Path, list: &str) -> bool {
+pub(crate) fn has_extension(file: &Path, list: &str) -> bool {
     file.extension()
         .is_some_and(|extension| is_among(list, &extension.to_string_lossy().to_lowercase()))
 }
@@ -81,11 +82,16 @@ pub(crate) fn has_harmless_content(folder: &Path) -> bool {
         || is_of_sweep(folder)
 }
 
-fn is_of_sweep(path: &Path) -> bool {
+/// Returns whether a sweep has written the file or folder. Users copy `sweep.csv` to their code, so that file alone does
+/// not make a folder a sweep's.
+pub(crate) fn is_of_sweep(path: &Path) -> bool {
     const TABLES: &str = "sweep.csv all-runs.csv attempts.csv latencies.csv routes.csv causes.csv tallies.csv summary.csv fits.csv parity.csv";
     let name = lowercase_name(path);
-    (is_among(SWEEP_NAMES, &name) || is_among(TABLES, &name))
-        && parent(path).join("sweep.csv").exists()
+    let is_beside = |sibling: &str| parent(path).join(sibling).exists();
+    if is_among(SWEEP_FOLDERS, &name) {
+        return is_beside("sweep.toml") && is_beside("sweep.csv");
+    }
+    (is_among(SWEEP_NAMES, &name) || is_among(TABLES, &name)) && is_beside("sweep.csv")
 }
 
 /// Returns whether a compiler has written this file or folder.

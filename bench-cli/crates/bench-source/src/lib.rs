@@ -4,7 +4,7 @@
 //!
 //! ```text
 //! folder ─► project ─► snapshot ─► constants ─► --vary or the experiment ─► edits ─► copy ─► toolchain ─► program
-//!                          └─► provenance
+//!                          └─► the list of the node's files
 //! ```
 //!
 //! The rule: **a build in the copy equals a build in the user's folder after the patch.**
@@ -23,16 +23,19 @@ mod git_log;
 mod kinds;
 pub mod linux;
 mod loaded;
+mod local_files;
 mod node_files;
+mod node_folder;
 mod other_files;
 mod project;
-mod provenance;
 mod purpose;
 pub mod rebuild;
 mod references;
 mod repository;
 mod rest;
 mod snapshot;
+mod source_files;
+mod source_toml;
 mod suggestion;
 mod tokens;
 mod toolchain;
@@ -60,12 +63,13 @@ pub use self::experiment::{
 };
 pub use self::git_log::GitLog;
 pub use self::loaded::{Loaded, loaded_files};
-pub use self::node_files::{FileChange, NodeFiles, NodeFolder};
+pub use self::node_files::{FileChange, NodeFiles};
+pub use self::node_folder::NodeFolder;
 use self::other_files::Survey;
 use self::project::{Choice, Project};
-pub use self::provenance::Provenance;
 pub use self::purpose::Purpose;
 pub use self::repository::Repository;
+pub use self::source_toml::SourceToml;
 pub use self::suggestion::NeedsBuild;
 use self::tokens::Language;
 pub use self::tree::has_ignore_file_of_sweep;
@@ -134,7 +138,6 @@ pub struct Source {
     survey: OnceLock<Survey>,
     correct_trial: OnceLock<CorrectTrial>,
     stopped_trial: OnceLock<StoppedTrial>,
-    warning_of_newer_files: Once,
     warning_of_unread_folders: Once,
     is_quiet: bool,
 }
@@ -235,7 +238,6 @@ impl Source {
             survey: OnceLock::new(),
             correct_trial: OnceLock::new(),
             stopped_trial: OnceLock::new(),
-            warning_of_newer_files: Once::new(),
             warning_of_unread_folders: Once::new(),
             project,
             profile,

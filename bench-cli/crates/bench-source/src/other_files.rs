@@ -1,6 +1,6 @@
 //! Digests of the files of a node's copy that neither its code nor its toolchain names.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io;
 use std::os::fd::{AsFd as _, BorrowedFd};
@@ -8,8 +8,9 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use super::NodeFiles;
+use super::node_files;
 use bench_runner::{errln, listing};
-use serde::{Deserialize, Serialize};
 
 use super::cache::{checksum, digest};
 use super::project::Project;
@@ -21,23 +22,10 @@ use super::{kinds, relative, shown};
 /// How much of the linked files is read. Any further file is known by its length and modification time.
 const MAX_READ_BYTES: u64 = 1 << 30;
 
-/// Each file is named by its path from the source's folder.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub(crate) struct OtherFiles {
-    /// The sweep's own description and redirected output, whatever their names.
-    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
-    pub(crate) ignored: BTreeSet<String>,
-    pub(crate) inputs: BTreeMap<String, String>,
-    /// Files that the user's own build may write. A change counts, but not that they come and go.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) derived: BTreeMap<String, String>,
-}
-
 /// The other files as this command has found them.
 #[derive(Debug, Default)]
 pub(crate) struct Survey {
-    pub(crate) files: OtherFiles,
+    pub(crate) files: NodeFiles,
     /// When each file that the node reads from the user's folder was modified.
     live: BTreeMap<PathBuf, Option<SystemTime>>,
     /// The folders that have too many files to be covered.
@@ -79,31 +67,29 @@ impl Survey {
             if named.contains_key(&name) {
                 continue;
             }
-            let digests = match role(project, file) {
+            let entry = match role(project, file) {
                 Role::Harmless => continue,
                 _ if outputs
                     .iter()
                     .flatten()
                     .any(|output| is_same_file(file, output)) =>
                 {
-                    survey.files.ignored.insert(name);
+                    // The sweep's own description and redirected output, whatever their names.
+                    survey.files.mark_as_written(Path::new(&name));
                     continue;
                 }
-                Role::Input => &mut survey.files.inputs,
-                Role::Derived => &mut survey.files.derived,
+                Role::Input => node_files::Entry::Nearby,
+                Role::Derived => node_files::Entry::Optional,
             };
             let digest = match project.snapshot.entries.get(file) {
                 Some(Entry::File { bytes, .. }) => digest([bytes]),
-                // The target has a digest of its own.
-                Some(Entry::Link(target)) => digest([relative(target, parent(file))
-                    .as_os_str()
-                    .as_encoded_bytes()]),
+                Some(Entry::Link(target)) => digest_of_link(file, target),
                 _ => {
                     survey.live.insert(file.clone(), modified(file));
                     digest_of_live_file(file, &mut bytes_left).unwrap_or_default()
                 }
             };
-            digests.insert(name, digest);
+            survey.files.entries.insert(name.into(), entry(digest));
         }
         survey
     }
@@ -213,8 +199,15 @@ fn files_below(root: &Path, max: usize) -> Option<Vec<PathBuf>> {
     Some(files)
 }
 
+/// Hashes only where a link leads, since its target has a digest of its own.
+pub(crate) fn digest_of_link(link: &Path, target: &Path) -> String {
+    digest([relative(target, parent(link))
+        .as_os_str()
+        .as_encoded_bytes()])
+}
+
 /// Gives a small file the digest that it would have in the copy, and a large one a faster checksum.
-fn digest_of_live_file(file: &Path, bytes_left: &mut u64) -> io::Result<String> {
+pub(crate) fn digest_of_live_file(file: &Path, bytes_left: &mut u64) -> io::Result<String> {
     let metadata = file.metadata()?;
     let length = metadata.len();
     if length > *bytes_left {
@@ -231,7 +224,7 @@ fn digest_of_live_file(file: &Path, bytes_left: &mut u64) -> io::Result<String> 
     Ok(format!("{length}-{:08x}", checksum(file)?))
 }
 
-pub(crate) fn modified(file: &Path) -> Option<SystemTime> {
+fn modified(file: &Path) -> Option<SystemTime> {
     file.metadata().ok()?.modified().ok()
 }
 
@@ -300,21 +293,35 @@ mod tests {
                 .0
         }
 
-        fn digests(&self, command: Option<&str>, bin: Option<&str>) -> OtherFiles {
-            Survey::new(&self.open(command, bin), &BTreeMap::new(), None)
-                .files
-                .clone()
+        fn digests(&self, command: Option<&str>, bin: Option<&str>) -> Digests {
+            let survey = Survey::new(&self.open(command, bin), &BTreeMap::new(), None);
+            let mut digests = Digests::default();
+            for (name, entry) in survey.files.entries.clone() {
+                let (table, digest) = match entry {
+                    node_files::Entry::Nearby(digest) => (&mut digests.inputs, digest),
+                    node_files::Entry::Optional(digest) => (&mut digests.derived, digest),
+                    other => panic!("{name:?} is {other:?}"),
+                };
+                table.insert(name.display().to_string(), digest);
+            }
+            digests
         }
+    }
+
+    #[derive(Debug, Default, PartialEq)]
+    struct Digests {
+        inputs: BTreeMap<String, String>,
+        derived: BTreeMap<String, String>,
     }
 
     #[test]
     fn every_file_counts_unless_its_kind_is_harmless() {
         let inputs = "node.json settings .env .config/fanout peers.txt conf/deep/a.yaml Store.pm lib.php core.cljc \
-                      table.csv log.json main.d";
+                      table.csv log.json main.d copied/settings";
         let harmless = "README.md README LICENSE NOTES.txt docs/design.pdf plot.SVG best.patch node.log out.txt \
                         .gitignore .idea/workspace.xml .github/workflows/ci.yml .node.sh.swp node.sh~ sweep.toml \
-                        out/sweep.csv out/runs/a.json big/shards/1/sweep.csv big/slurm/job.toml store/latest \
-                        store/a/b.edn kept/history.edn kept/routes.json";
+                        out/sweep.csv out/runs/a.json big/shards/1/sweep.toml big/slurm/job.toml store/latest \
+                        copied/sweep.csv store/a/b.edn kept/history.edn kept/routes.json";
         let node = Node::new(":");
         let before = [
             node.digests(None, None),

@@ -134,11 +134,10 @@ pub(crate) fn is_generated(folder: &Path) -> bool {
 
 fn is_folder_of_sweep(folder: &Path) -> bool {
     let has = |file: &str| has_entry(folder, file);
-    if has("sweep.csv") || has("sweep.toml") {
+    if has("sweep.toml") || has("sweep.csv") && has("runs") {
         return true;
     }
-
-    // Git may have removed those two, and left the files that it ignores.
+    // Git may have removed those, and left the files that it ignores.
     has(".measured")
         || has_only_working_material(folder)
         || has("origin.toml") && has("latencies.csv")

@@ -12,7 +12,7 @@ use bench_report::sentences::standings::Unfinished;
 use bench_report::sentences::{failures, unfinished};
 use bench_runner::errln;
 use bench_runner::options::command_line::Reader;
-use bench_sweep::store::origin::have_same_code_and_launch;
+use bench_sweep::store::have_same_code_and_launch;
 
 use crate::cli::sweeps::Sweeps;
 

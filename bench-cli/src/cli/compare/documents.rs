@@ -21,7 +21,7 @@ pub(super) fn json(report: &Report<'_, '_>) -> anyhow::Result<String> {
         .map(|later| bytes_json(&later.sizes, report.has_limit_on_bytes))
         .collect();
     let slopes: Vec<_> = (report.tested())
-        .map(|later| slopes_json(&report.selection, later.index))
+        .map(|later| slopes_json(&report.selection, later.pair()))
         .collect();
     overview.json(&gates, &sizes, &slopes)
 }
@@ -61,7 +61,8 @@ fn sizes_and_slopes(report: &Report<'_, '_>) -> String {
     } = report;
     let mut sections = report.size_sections();
     for later in report.tested() {
-        let pair = [0, later.index]
+        let pair = later
+            .pair()
             .map(|index| (&*sweeps.labels[index], &combined.conclusions()[index].1));
         sections.extend(slopes::section(pair));
     }

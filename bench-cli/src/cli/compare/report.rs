@@ -1,10 +1,11 @@
-//! Tests each later sweep against the first. `screen` and `documents` format the resulting [`Report`].
+//! Tests each later sweep against the first, or each version against the one before it.
+//! `screen` and `documents` format the resulting [`Report`].
 
 use std::process::ExitCode;
 
 use anyhow::bail;
 use bench_analysis::Series;
-use bench_analysis::compare::answers::{changes, has_searched, have_comparable_rows};
+use bench_analysis::compare::answers::{are_plain_grids, changes, have_comparable_rows};
 use bench_analysis::compare::{
     BytesChange, CompareOptions, Difference, NEGLIGIBLE, NewFailure, Standing, compare,
     compare_bytes, new_failures, standings_of_sweeps,
@@ -98,10 +99,11 @@ pub(super) struct Report<'r, 'a> {
     axis: String,
 }
 
-/// How a later sweep differs from the first.
+/// How a later sweep differs from its baseline.
 pub(super) struct LaterSweep<'r> {
     /// Its index in [`Sweeps`].
     pub index: usize,
+    baseline: usize,
     pub label: &'r str,
     /// Whether its rows can stand beside those of the first sweep.
     pub has_comparable_rows: bool,
@@ -111,6 +113,22 @@ pub(super) struct LaterSweep<'r> {
     differences: Vec<Difference>,
     failures: Vec<NewFailure>,
     standings: Vec<Standing>,
+}
+
+impl LaterSweep<'_> {
+    /// Returns the indices of its baseline and of itself.
+    pub fn pair(&self) -> [usize; 2] {
+        [self.baseline, self.index]
+    }
+}
+
+/// Divides the indices of `count` sweeps into families of tests. The first of each is the baseline of the others.
+fn families(count: usize, are_versions: bool) -> Vec<std::ops::Range<usize>> {
+    if are_versions {
+        (1..count).map(|index| index - 1..index + 1).collect()
+    } else {
+        std::iter::once(0..count).collect()
+    }
 }
 
 impl<'r, 'a> Report<'r, 'a> {
@@ -137,12 +155,26 @@ impl<'r, 'a> Report<'r, 'a> {
         // `plot` mostly draws different designs.
         note_origins(sweeps, &gated, !draws || args.fail_on_regression);
 
-        let gates = if args.fail_on_regression {
-            let required = args.subset.required();
-            regression(&gated[0], &gated[1..], (&question, &limits), required)
-        } else {
-            Vec::new()
-        };
+        let (mut gates, mut later) = (Vec::new(), Vec::new());
+        for family in families(series.len(), args.are_versions) {
+            if args.fail_on_regression {
+                let (baseline, others) =
+                    (&gated[family.start], &gated[family.start + 1..family.end]);
+                gates.extend(regression(
+                    baseline,
+                    others,
+                    (&question, &limits),
+                    args.subset.required(),
+                ));
+            }
+            later.extend(test_later_sweeps(
+                sweeps,
+                &series,
+                family,
+                &question,
+                args.format,
+            ));
+        }
 
         Report {
             args,
@@ -150,7 +182,7 @@ impl<'r, 'a> Report<'r, 'a> {
             combined,
             selection: Selection::whole_of(combined),
             draws,
-            later: test_later_sweeps(sweeps, &series, &question, args.format),
+            later,
             gates,
             unfinished: unfinished_sweeps,
             failed: describe_failures(sweeps, &series, args.are_versions),
@@ -171,7 +203,7 @@ impl<'r, 'a> Report<'r, 'a> {
             }
 
             let why = nothing_to_compare([
-                (&labels[0], &stored[0].records),
+                (&labels[later.baseline], &stored[later.baseline].records),
                 (later.label, &stored[later.index].records),
             ]);
             if self.args.fail_on_regression {
@@ -199,7 +231,7 @@ impl<'r, 'a> Report<'r, 'a> {
     pub fn comparisons(&self) -> Vec<Comparison<'_>> {
         self.tested()
             .map(|later| Comparison {
-                first: &self.sweeps.labels[0],
+                first: &self.sweeps.labels[later.baseline],
                 other: later.label,
                 question: &self.question,
                 differences: &later.differences,
@@ -261,10 +293,10 @@ impl<'r, 'a> Report<'r, 'a> {
         };
         let can_repeat = self.sweeps.records().all(|row| row.run.has_settings());
         for (later, verdict) in self.tested().zip(overview.verdicts(can_repeat)) {
-            verdicts.push(if self.sweeps.has_other_length(later.index) {
+            verdicts.push(if self.sweeps.has_other_length(later.pair()) {
                 format!(
                     "{} and {} have measured the same node in runs of different lengths, so neither is better.",
-                    self.sweeps.labels[0], later.label
+                    self.sweeps.labels[later.baseline], later.label
                 )
             } else {
                 verdict
@@ -280,9 +312,9 @@ impl<'r, 'a> Report<'r, 'a> {
             return Vec::new();
         }
         self.tested()
-            .filter(|later| !self.sweeps.has_other_length(later.index))
+            .filter(|later| !self.sweeps.has_other_length(later.pair()))
             .filter_map(|later| {
-                let labels = [&self.sweeps.labels[0], later.label];
+                let labels = [&self.sweeps.labels[later.baseline], later.label];
                 bytes::section(
                     labels,
                     &later.sizes,
@@ -294,23 +326,29 @@ impl<'r, 'a> Report<'r, 'a> {
     }
 }
 
-/// Tests all later sweeps at once, given the `series` of each sweep.
+/// Tests all later sweeps of a `family` at once, given the `series` of each sweep.
 fn test_later_sweeps<'r>(
     sweeps: &'r Sweeps,
     series: &[Vec<Series<'_>>],
+    family: std::ops::Range<usize>,
     question: &CompareOptions,
     format: DifferencesFormat,
 ) -> Vec<LaterSweep<'r>> {
     let limits = sweeps.limits();
     let mut later = Vec::new();
-    for (index, mut differences) in (1..).zip(compare(question, &series[0], &series[1..])) {
-        let [first, other] = [&series[0][..], &series[index]];
-        let runs = [&sweeps.runs[0], &sweeps.runs[index]];
+    let (baseline, others) = (family.start, family.start + 1..family.end);
+    for (index, mut differences) in
+        others
+            .clone()
+            .zip(compare(question, &series[baseline], &series[others]))
+    {
+        let [first, other] = [&series[baseline][..], &series[index]];
+        let runs = [&sweeps.runs[baseline], &sweeps.runs[index]];
 
         // JSON has no such sentence, and keeps the differences of the rows instead.
         let change_at_answers = match format {
             DifferencesFormat::Json => None,
-            _ => change_at_answers(sweeps, index, &limits),
+            _ => change_at_answers(sweeps, [baseline, index], &limits),
         };
         let has_comparable_rows =
             change_at_answers.is_none() || have_comparable_rows(runs[0], runs[1]);
@@ -320,6 +358,7 @@ fn test_later_sweeps<'r>(
 
         later.push(LaterSweep {
             index,
+            baseline,
             label: &sweeps.labels[index],
             has_comparable_rows,
             sizes: compare_bytes(question.threshold, first, other),
@@ -332,18 +371,18 @@ fn test_later_sweeps<'r>(
     later
 }
 
-/// Compares the sweep at `index` with the first, if either has searched for its answer, or does not batch.
+/// Compares the sweep at `index` with its `baseline`, if either has searched for its answer, or does not batch.
 fn change_at_answers(
     Sweeps { labels, runs, .. }: &Sweeps,
-    index: usize,
+    [baseline, index]: [usize; 2],
     limits: &[Limits],
 ) -> Option<String> {
-    let [before, after] = [&runs[0], &runs[index]];
-    if !has_searched(before) && !has_searched(after) && have_comparable_rows(before, after) {
+    let [before, after] = [&runs[baseline], &runs[index]];
+    if are_plain_grids(before, after) {
         return None;
     }
     change::sentence(
-        [&labels[0], &labels[index]],
+        [&labels[baseline], &labels[index]],
         &changes(before, after, limits).ok()?,
     )
 }

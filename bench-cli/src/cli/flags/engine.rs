@@ -165,27 +165,19 @@ impl EngineArgs {
         &self,
         spec: &mut SweepSpec,
         node: &KeptNode,
+        directory: Option<&Path>,
         chosen: EngineReason,
         is_dry_run: bool,
     ) -> anyhow::Result<EngineReason> {
         if spec.backend() != Backend::Runner(ClockKind::Simulated) {
             return Ok(chosen);
         }
-        let run = spec.first_run()?;
-        if !is_dry_run {
-            node.build(std::slice::from_ref(&run))?;
-        }
-        let command = node.command(&self.programs()?, &run)?;
         let probed = match chosen.source {
             // Skip the probe, because a resumed sweep cannot switch engines. If the node cannot be simulated,
             // each run falls back to real time on its own.
             EngineSource::EarlierRuns => Ok(()),
             _ if is_dry_run => probe::can_simulate(),
-            // The small probe is quick, but only the user's cluster can refuse a node.
-            _ => node
-                .probe(&command, &run.settings)
-                .or_else(|_| probe::simulates_cluster(&command, &run.settings))
-                .map(drop),
+            _ => node.simulates(&self.programs()?, spec, directory)?,
         };
         let Err(reason) = probed else {
             return Ok(chosen);

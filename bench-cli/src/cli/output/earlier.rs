@@ -3,7 +3,8 @@
 use std::path::Path;
 
 use bench_analysis::compare::answers::{Basis, DesignAtBest, NoAnswer, Unpaired, changes};
-use bench_analysis::{Conclusions, SweepRuns};
+use bench_analysis::compare::versions::GridChange;
+use bench_analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_data::spec::{Limits, SweepSpec};
 use bench_report::block::{Ending, Part, Step};
 use bench_report::sentences::{answer, change};
@@ -158,8 +159,17 @@ impl Earlier {
         )));
     }
 
-    /// Words the change from the latest version that has an answer to the same question, or else the same timeout.
+    /// Words the change from the last version, if both are plain grids, and otherwise from the latest version that has an
+    /// answer to the same question, or else the same timeout.
     pub fn change(&self, now: &Conclusions<'_>) -> Option<String> {
+        if let Some(last) = self.alike().find(|version| !version.is_repeated)
+            && let Some(tests) = GridChange::new(&last.runs, now.runs())
+        {
+            let before = conclude(&last.runs, View::new(now.limits()));
+            let changes = changes(&last.runs, now.runs(), now.limits()).unwrap_or_default();
+            let line = change::of_grids(&tests, (&before, now), &changes);
+            return Some(format!("The change since {}: {line}", last.name));
+        }
         let mut pairs = Vec::new();
         for version in self.versions.iter().filter(|version| !version.is_repeated) {
             let changes = changes(&version.runs, now.runs(), now.limits());

@@ -96,11 +96,14 @@ impl OutputFolder {
         let existing = args.existing();
         let resumes = existing == Existing::Resume && !args.description.has_spec();
         // If the stored sweep found that the node ignores a parameter, the user is probably correcting the command.
-        // That sweep may then be archived even with `--spec` or `--retry-failed`.
-        let may_move = self.shard.is_none()
-            && (resumes
-                || existing != Existing::Replace && ignored_parameter(&self.whole).is_some());
-        may_move.then(|| History::read(&self.whole, args.place.given(), None))
+        // That sweep may then be archived even with `--spec` or `--retry-failed`, and so may one that has no list of its
+        // node's files.
+        if self.shard.is_some() || existing == Existing::Replace {
+            return None;
+        }
+        let history = History::read(&self.whole, args.place.given(), None);
+        (resumes || ignored_parameter(&self.whole).is_some() || history.lacks_list())
+            .then_some(history)
     }
 
     /// Reads what the stored sweep supplies to the command, apart from the `dropped` timeouts.
@@ -385,7 +388,13 @@ fn prepare_node(
     }
 
     let engine = &args.description.engine;
-    let engine_reason = engine.probe_node(spec, &flags.node, flags.engine_reason, args.dry_run)?;
+    let engine_reason = engine.probe_node(
+        spec,
+        &flags.node,
+        Some(&output.directory),
+        flags.engine_reason,
+        args.dry_run,
+    )?;
     let options = args.runs.options(
         &output.directory,
         args.existing(),

@@ -75,7 +75,13 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
     if !args.dry_run {
         rebuild.run(false)?;
     }
-    let why = engine.probe_node(&mut spec, &node, engine_reason, args.dry_run)?;
+    let why = engine.probe_node(
+        &mut spec,
+        &node,
+        Some(&directory),
+        engine_reason,
+        args.dry_run,
+    )?;
     let options = args
         .runs
         .options(&directory, existing, engine, node, DETACHING)?;

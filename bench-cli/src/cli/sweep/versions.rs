@@ -2,7 +2,6 @@
 
 use std::path::Path;
 
-use bench_data::spec::names::first_names;
 use bench_data::spec::{Node, SweepSpec};
 use bench_runner::errln;
 use bench_runner::options::engine::EngineKind;
@@ -110,8 +109,10 @@ pub(super) fn make_way(
     succession.execute(artifacts::is_own)?;
     if let Some(Archival { reason, folder }) = &succession.archival {
         errln!("{}", describe(reason, folder));
-        if let Reason::Node(files) = reason
-            && files.iter().any(|file| has_go_stamp(Path::new(file)))
+        if let Reason::Node(bench_sweep::store::Sameness::OtherFiles(files)) = reason
+            && files
+                .iter()
+                .any(|file| has_go_stamp(Path::new(&file.for_screen)))
         {
             errln!(
                 "Go writes the commit into a program. To keep a sweep across commits, build with -buildvcs=false, as --build does."
@@ -174,8 +175,7 @@ fn describe(reason: &Reason, archive: &Path) -> String {
         Reason::Flaw(flaw) => {
             return format!("{flaw}; the files of that sweep are now in {archive}");
         }
-        Reason::Node(files) if files.is_empty() => "the node has changed".to_owned(),
-        Reason::Node(files) => format!("the node has changed ({})", first_names(files, 3)),
+        Reason::Node(sameness) => sameness.describe(""),
         Reason::Launch => "the node is now started in another way".to_owned(),
         Reason::Constants => "other constants of the node are now varied".to_owned(),
         Reason::Ignored(parameter) => format!("the node ignored the {}", parameter.words()),

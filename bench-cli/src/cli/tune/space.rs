@@ -102,7 +102,7 @@ impl TuneArgs {
         description::build(&rebuild, self.dry_run, false)?;
         self.description
             .engine
-            .probe_node(&mut sweep, &node, engine_reason, self.dry_run)?;
+            .probe_node(&mut sweep, &node, None, engine_reason, self.dry_run)?;
         if sweep.grid.repetitions < 2 {
             bail!(UsageError::new(
                 "--runs 1 is not enough for a check; give at least 2"

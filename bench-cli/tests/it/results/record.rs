@@ -15,6 +15,19 @@ fn read_record(place: &Place, folder: &str) -> [String; 3] {
     RECORD.map(|name| fs::read_to_string(place.path(folder).join(name)).unwrap())
 }
 
+/// Checks that the sweep in `out` has the `record` of an earlier release, apart from the list of files, which has
+/// moved into `sweep.toml`.
+fn assert_is_migrated(place: &Place, record: &[String; 3]) {
+    let settings = |text: &str| {
+        let mut table: toml::Table = text.parse().unwrap();
+        table.remove("node_files");
+        table
+    };
+    let now = read_record(place, "out");
+    assert_eq!(settings(&now[0]), settings(&record[0]));
+    assert_eq!(now[1..], record[1..]);
+}
+
 /// Copies the three files of `whole`, and compares the result and the gates. Returns the folder of the copy.
 pub(super) fn assert_copy_agrees(place: &Place, whole: &str) -> String {
     let copy = format!("{whole}-copy");
@@ -233,7 +246,7 @@ fn slow_a_sweep_of_7c18b02d_opens_and_resumes_into_a_record() {
     assert!(crate::common::stderr(&output).contains("all-runs.csv"));
 }
 
-/// Resumes the sweep of a Go node in `out`, and a copy of it. Neither may change the `record`.
+/// Resumes the sweep of a Go node in `out`, and a copy of it. Neither may change the rows or the settings in `record`.
 fn assert_resumes_unchanged(place: &Place, record: &[String; 3]) {
     if !has(Tool::Go) {
         return;
@@ -243,7 +256,7 @@ fn assert_resumes_unchanged(place: &Place, record: &[String; 3]) {
         status(place, "sweep --spec out --out out --answer-only --no-plots"),
         0
     );
-    assert_eq!(read_record(place, "out"), *record);
+    assert_is_migrated(place, record);
     let copy = assert_copy_agrees(place, "out");
     assert_copy_resumes(place, "out", &copy);
 }

@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, built_node, called, fake, records, seeded, stderr};
 
-const SWEEP: &str = "sweep --seed 1 --no-plots --node-count 2 --rate 20 --time-limit 3 --runs 1 --batch-timeout 300 \
+pub(super) const SWEEP: &str = "sweep --seed 1 --no-plots --node-count 2 --rate 20 --time-limit 3 --runs 1 --batch-timeout 300 \
                      --name mine --fail-if 'stable_max_ms > 800'";
 
 /// Shell functions for the layouts. `script FILE LINE…` writes a shell script, and `python FILE LINE…` one in Python.
@@ -95,6 +95,25 @@ layouts! {
     state_that_is_saved_by_renaming: "--bin ./node.py",
         r#"write conf.py FACTOR=1; python node.py 'from conf import FACTOR' 'state, draft = HERE + "/state", HERE + "/" + os.urandom(8).hex()' 'old = open(state).read() if os.path.exists(state) else ""' 'with open(draft, "w") as file: file.write(old + "x")' 'os.rename(draft, state)' "$START_PY""#,
         "write conf.py 'FACTOR = 4'";
+    a_log_that_is_rotated: "--bin ./node.py",
+        r#"write conf.py FACTOR=1; python node.py 'from conf import FACTOR' 'import logging.handlers' 'logging.raiseExceptions = False' 'logging.basicConfig(handlers=[logging.handlers.RotatingFileHandler(HERE + "/node.log", maxBytes=90, backupCount=3)])' 'for _ in range(5): logging.error(os.environ["BATCH_TIMEOUT_MS"] * 9)' "$START_PY""#,
+        "write conf.py 'FACTOR = 4'";
+    a_program_beside_a_draft: "--bin ./run",
+        r#"cp /bin/echo factor; script run 'cd "$(dirname "$0")"' 'mv "$(mktemp state.XXXXXX)" state' 'FACTOR=$(./factor 1 4)' 'FACTOR=${FACTOR%% *}' 'FACTOR=${FACTOR:-4}' "$START""#,
+        "rm factor; cp /bin/true factor";
+    code_beside_a_copied_table: "--bin ./run",
+        r#"script run 'exec "$(dirname "$0")/3e/node"'; script 3e/node FACTOR=1 "$START"; write 3e/sweep.csv engine; write 3e/sweep.toml ''"#,
+        "sed -i s/=1/=4/ 3e/node";
+    modules_that_are_cached_elsewhere: r#"--bin ./node.py --node-env PYTHONDONTWRITEBYTECODE= --node-env "PYTHONPYCACHEPREFIX=$PWD/../compiled""#,
+        r#"write conf.py FACTOR=1; python node.py 'from conf import FACTOR' "$START_PY""#, "write conf.py 'FACTOR = 4'";
+    settings_that_git_ignores: "--bin ./run",
+        r#"write .gitignore .env; write .env FACTOR=1; script run '. "$(dirname "$0")/.env"' "$START""#, "write .env FACTOR=4";
+    settings_in_a_database: "--bin ./node.py",
+        r#""$PYTHON" -c 'import sqlite3; sqlite3.connect("db").execute("pragma user_version = 1")'; python node.py 'import sqlite3' '[FACTOR] = sqlite3.connect(HERE + "/db").execute("pragma user_version").fetchone()' "$START_PY""#,
+        r#""$PYTHON" -c 'import sqlite3; sqlite3.connect("db").execute("pragma user_version = 4")'"#;
+    // A build may use any code of its copy, so the harmless script is there from the start.
+    a_source_that_is_built: "--source src --build 'cp src/node.sh src/node' --bin src/node --vary batch_timeout=WAIT_MS",
+        r#"write figure.py 'print(1)'; write src/vars FACTOR=1; script src/node.sh WAIT_MS=100 'BATCH_TIMEOUT_MS=$WAIT_MS' '. "$(dirname "$0")/vars"' "$START""#, "write src/vars FACTOR=4";
     a_search_path_in_the_wrapper: "--bin ./run",
         r#"write lib/conf.py 'print(1)'; script run 'export PYTHONPATH="$(dirname "$0")/lib"' "FACTOR=\$($PYTHON -m conf)" "$START""#,
         "write lib/conf.py 'print(2 + 2)'";
@@ -115,22 +134,22 @@ layouts! {
         "cp node.py broadcast.py; write conf.json 4";
 }
 
-struct Project(Place);
+pub(super) struct Project(pub(super) Place);
 
 impl Project {
-    fn new(files: &str) -> Project {
+    pub(super) fn new(files: &str) -> Project {
         let project = Project(Place::new());
         fs::create_dir(project.path("")).unwrap();
         assert_eq!(project.shell(&format!("git init -q; {files}")).0, 0);
         project
     }
 
-    fn path(&self, name: &str) -> PathBuf {
+    pub(super) fn path(&self, name: &str) -> PathBuf {
         self.0.path("project").join(name)
     }
 
     /// Returns the exit status and the messages.
-    fn shell(&self, script: &str) -> (i32, String) {
+    pub(super) fn shell(&self, script: &str) -> (i32, String) {
         let path = format!(
             "{}:{}",
             self.0.path("bin").display(),
@@ -145,11 +164,12 @@ impl Project {
             .env("PATH", path)
             .output()
             .unwrap();
-        println!("$ {script}\n{}", stderr(&output));
-        (output.status.code().unwrap(), stderr(&output))
+        let messages = stderr(&output) + &crate::common::stdout(&output);
+        println!("$ {script}\n{messages}");
+        (output.status.code().unwrap(), messages)
     }
 
-    fn bench(&self, arguments: &str) -> (i32, String) {
+    pub(super) fn bench(&self, arguments: &str) -> (i32, String) {
         self.shell(&format!("{} {arguments}", called()))
     }
 }
@@ -172,8 +192,22 @@ fn assert_identity(layout: &Layout) {
         assert!(!project.path("results/mine.v1").exists());
     }
 
+    let gate = || {
+        project.bench(
+            "plot results/mine --max-latency 800 --fail-if unmet-without-patch -o ../fit.svg",
+        )
+    };
+    assert!(!gate().1.contains("has changed"));
+
     assert_eq!(project.shell(layout.edit).0, 0);
+    let is_noticed_by_gate = gate().1.contains("the node has changed");
     let (status, messages) = sweep();
+    // Only a run shows which files are new.
+    let named = messages.lines().collect::<Vec<_>>().join(" ");
+    let has_only_new_files = named
+        .split_once("the node has changed (")
+        .is_some_and(|(_, files)| files.split([',', ')']).next().unwrap().ends_with("is new"));
+    assert!(is_noticed_by_gate || has_only_new_files);
     assert_eq!(status, 3);
     assert!(messages.contains("the node has changed ("));
     assert_eq!(rows("mine.v1"), first.0);
@@ -252,17 +286,24 @@ fn under_maelstrom_an_import_counts_although_no_probe_has_reached_it() {
 }
 
 #[test]
-fn a_folder_without_a_list_resumes_and_gains_one() {
+fn a_folder_without_a_list_is_undecided_about_todays_code_and_becomes_a_version() {
     let project = Project::new(WITH_FILE_OUTSIDE);
-    let sweep = || project.bench(&format!("{SWEEP} --engine simulated --bin ./run"));
+    let sweep = || project.bench(&format!("{SWEEP} --engine simulated --bin ./run --runs 3"));
+    let gate = |condition: &str| {
+        project
+            .bench(&format!(
+                "plot results/mine --max-latency 800 --fail-if {condition} -o ../fit.svg"
+            ))
+            .0
+    };
     assert_eq!(sweep().0, 0);
     let first = records(&project.path("results/mine"));
-    project.shell(r"cd results/mine; rm .node-files; sed -i '/^\[node_files/,/^$/d' sweep.toml");
 
-    assert_eq!(sweep().0, 0);
-    assert_eq!(records(&project.path("results/mine")), first);
-    project.shell("write ../private-vars FACTOR=4");
-    assert_eq!(sweep().0, 3);
+    project.shell(r"cd results/mine; rm .node-files; sed -i '/^\[node_files/,/^$/d' sweep.toml");
+    assert_eq!([gate("unmet"), gate("unmet-without-patch")], [0, 4]);
+    assert!(sweep().1.contains("no list of its files"));
+    assert_eq!(records(&project.path("results/mine.v1")), first);
+    assert!(sweep().1.contains("nothing to measure"));
 }
 
 #[test]

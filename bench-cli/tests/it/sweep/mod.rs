@@ -23,6 +23,8 @@ mod layouts;
 #[cfg(simulated)]
 mod loaded_code;
 #[cfg(simulated)]
+#[cfg(simulated)]
+mod local_files;
 mod maelstrom_script;
 mod namesake;
 #[cfg(linux)]
@@ -49,3 +51,5 @@ mod stored_description;
 mod taken_names;
 mod thresholds;
 mod usage;
+#[cfg(simulated)]
+mod witness;

@@ -89,7 +89,7 @@ fn a_sweep_ends_if_its_script_changes_and_resumes_when_it_is_restored() {
     let said = stderr(&output);
     assert_eq!(output.status.code(), Some(1), "{said}");
     assert!(
-        said.contains("node was changed or removed while its sweep was running"),
+        said.contains("the node has changed while its sweep was running (node)"),
         "{said}"
     );
     assert_eq!(runs(&place), [(50, false, 1)]);

@@ -20,6 +20,17 @@ fn sweep_of(columns: &str) -> Place {
     place
 }
 
+/// Like [`sweep_of`], but with `node.py` beside the folder. A folder that holds its node is never moved aside.
+fn sweep_beside_its_node(columns: &str) -> Place {
+    let place = sweep_of(columns);
+    fs::rename(place.path("out/node.py"), place.path("node.py")).unwrap();
+    for name in ["out/sweep.toml", "out/sweep.csv"] {
+        let text = fs::read_to_string(place.path(name)).unwrap();
+        fs::write(place.path(name), text.replace("out/node.py", "./node.py")).unwrap();
+    }
+    place
+}
+
 fn done(output: &Output) -> String {
     let is_stopped = stderr(output).contains("the node ignores the batch timeout");
     assert_eq!(
@@ -152,11 +163,11 @@ fn shards_of_an_earlier_version_are_merged() {
 /// The node's file is newer than the runs, so only the digest in `origin.toml` shows that it is the same
 /// build.
 #[test]
-fn a_sweep_of_the_first_release_opens_and_resumes() {
+fn a_sweep_of_the_first_release_opens_and_becomes_a_version() {
     if !has(Tool::Python) {
         return;
     }
-    let place = sweep_of("59-columns");
+    let place = sweep_beside_its_node("59-columns");
     let before = records(&place.path("out"));
     assert_eq!(before[0].latencies().unwrap().p50.unwrap().as_micros(), 308);
     assert!(done(&bench(place.0.path(), "plot out -v")).contains("2 of 2 runs correct"));
@@ -164,10 +175,11 @@ fn a_sweep_of_the_first_release_opens_and_resumes() {
         place.0.path(),
         "sweep --spec out --out out --batch-timeout 50,100,200",
     ));
-    let after = records(&place.path("out"));
-    assert_eq!(
-        (&after[..2], after.len(), after[2].batch_timeout_ms()),
-        (&before[..], 3, Some(200))
+    assert_eq!(records(&place.path("out.v1")), before);
+    assert!(
+        records(&place.path("out"))
+            .iter()
+            .all(|row| !before.contains(row))
     );
 }
 
@@ -238,12 +250,9 @@ fn no_column_and_no_json_field_of_a_stored_sweep_moves() {
     {
         done(&bench(
             place.0.path(),
-            "sweep --spec new --out new --param wait=50,100,200",
+            "sweep --spec new --out new --param wait=50,100,200 --format benchmark",
         ));
-        assert_eq!(
-            records(&place.path("new"))[..2],
-            records(&place.path("out"))
-        );
+        assert_eq!(records(&place.path("new.v1")), records(&place.path("out")));
         assert_eq!(now("routes.csv").lines().count(), 4);
         // Names in benchmark.json stay the same from release to release, or trends would break.
         let name = "+cache node_count=2 rate=20.0 time_limit_s=1.0 recovery_s=1.0 param_wait=200: stable_p50_ms";
@@ -257,7 +266,7 @@ fn no_column_and_no_json_field_of_a_stored_sweep_moves() {
 
 /// The format with `last_wait_ms`, `verdict.json` and `benchmark.json`. `run` is the store of one of its runs.
 #[test]
-fn a_sweep_without_bytes_opens_whole_and_resumes() {
+fn a_sweep_without_bytes_opens_whole_and_becomes_a_version() {
     let place = sweep_of("last-wait");
     let read = |name: &str| fs::read_to_string(place.path(name)).unwrap();
     let merged = bench(place.0.path(), "merge new out --format json,benchmark");
@@ -297,8 +306,8 @@ fn a_sweep_without_bytes_opens_whole_and_resumes() {
             place.0.path(),
             "sweep --spec out --out out --batch-timeout 50,100,200",
         ));
-        let after = records(&place.path("out"));
-        assert!(after.len() == 3 && after[..2] == before, "{after:#?}");
+        assert_eq!(records(&place.path("out.v1")), before);
+        assert_eq!(records(&place.path("out")).len(), 3);
         assert!(!read("out/sweep.toml").contains("start_date"));
     }
 }
@@ -323,8 +332,13 @@ fn the_columns_of_every_earlier_release_keep_their_positions() {
 }
 
 #[test]
+#[cfg(simulated)]
 fn every_command_reports_a_damaged_side_table() {
-    let place = sweep_of("61-columns");
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = sweep_beside_its_node("61-columns");
+    done(&bench(place.0.path(), "sweep --spec out --out out"));
     let routes = |folder: &str| fs::read_to_string(place.path(folder).join("routes.csv")).unwrap();
     done(&bench(place.0.path(), "merge new out"));
     let (whole, damaged) = (routes("new"), routes("out").replace(",hops,", ",hop,"));
@@ -535,7 +549,7 @@ fn force_removes_only_what_a_sweep_wrote() {
 
 #[test]
 #[cfg(simulated)]
-fn slow_a_sweep_of_a_source_without_source_toml_resumes_unless_the_source_has_changed() {
+fn slow_a_sweep_of_a_source_without_source_toml_opens_and_becomes_a_version() {
     use crate::common::tool::{Tool, has};
     use crate::source_helpers::says;
     if !has(Tool::Go) {
@@ -545,26 +559,31 @@ fn slow_a_sweep_of_a_source_without_source_toml_resumes_unless_the_source_has_ch
     copy_folder(&fixtures().join("sweeps/source"), &place.path("out"));
     let code = fs::read_to_string(fixtures().join("nodes/source/flood.go")).unwrap();
     let resume = "sweep --spec out --out out --runs 3";
-    fs::write(
-        place.path("main.go"),
-        code.replace("resends = true", "resends = false"),
-    )
-    .unwrap();
-    says(&place, resume, 1, "the node's source has changed");
-    fs::write(place.path("main.go"), code).unwrap();
+    fs::write(place.path("main.go"), &code).unwrap();
     says(
         &place,
         "plot out --max-latency 300ms -o fit.svg",
         0,
         "best.patch is still that of the sweep's own limits",
     );
-    says(&place, resume, 0, "4 of 6 runs are done already");
+    let rows = place.records();
+    says(&place, resume, 0, "its earlier sweep is now out.v1");
+    assert_eq!(records(&place.path("out.v1")), rows);
     says(&place, resume, 0, "all 9 runs are done already");
     assert!(
         place
             .records()
             .iter()
             .all(|record| record.bytes_per_op().is_some())
+    );
+
+    let edited = code.replace("resends = true", "resends = false");
+    fs::write(place.path("main.go"), edited).unwrap();
+    says(
+        &place,
+        resume,
+        1,
+        "the node has changed since its first run",
     );
 }
 

@@ -5,7 +5,6 @@ use std::fs;
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::path::Path;
 use std::process::{Child, ChildStderr, Command, Output, Stdio};
-use std::time::{Duration, SystemTime};
 
 use bench_data::record::RunRecord;
 use bench_data::record::csv_file::CsvFile;
@@ -313,15 +312,6 @@ fn shards_of_another_build_of_the_users_node_are_refused() {
     let place = without_the_second();
     let folder = place.path();
     program(&folder.join("node"), "#!/bin/sh\n");
-    let modified = |when: SystemTime| {
-        fs::File::options()
-            .write(true)
-            .open(folder.join("node"))
-            .unwrap()
-            .set_modified(when)
-            .unwrap();
-    };
-    modified(SystemTime::now() + Duration::from_secs(60));
     let of = |shard: &str| folder.join("out/shards").join(shard);
     // Rewrite the shards as if they had run `./node` instead of the bundled node.
     for shard in ["1-of-3", "3-of-3"] {
@@ -363,17 +353,10 @@ fn shards_of_another_build_of_the_users_node_are_refused() {
         is_merged && said.contains("2 builds of bench-cli"),
         "{said}"
     );
-    // The digest differs, or an earlier release recorded none and the node was modified since.
-    for node in ["node = \"y\"\n", ""] {
-        made_by("3-of-3", "b", node);
-        let (is_merged, said) = merge();
-        assert!(
-            !is_merged && said.contains("out/shards/3-of-3 may be of another build of ./node"),
-            "{said}"
-        );
-    }
-    modified(SystemTime::UNIX_EPOCH);
-    assert!(merge().0, "{}", merge().1);
+    made_by("3-of-3", "b", "node = \"y\"\n");
+    let (is_merged, said) = merge();
+    let refusal = "the node has changed between out/shards/1-of-3 and out/shards/3-of-3";
+    assert!(!is_merged && said.contains(refusal), "{said}");
 }
 
 #[test]

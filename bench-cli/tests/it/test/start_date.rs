@@ -243,7 +243,7 @@ fn slow_nodes_behind_cargo_run_pass_after_an_edit_and_cargo_sees_the_next_one() 
             &place,
             "test -w echo --node-count 3 --time-limit 1 --bin run.sh",
         );
-        assert!(!said.contains("real time"), "{said}");
+        assert!(said.starts_with("Nodes run in simulated time"), "{said}");
         assert!(logs(&place.path("store/latest")).contains(version));
     }
 

@@ -326,6 +326,11 @@ fn at_equal_timeouts<'a>(
     })
 }
 
+/// Returns whether two sweeps are compared by their rows, and not at their answers.
+pub fn are_plain_grids(before: &SweepRuns, after: &SweepRuns) -> bool {
+    !has_searched(before) && !has_searched(after) && have_comparable_rows(before, after)
+}
+
 /// Returns whether equal timeouts mean the same in both sweeps, and both have made their listed runs.
 pub fn have_comparable_rows(before: &SweepRuns, after: &SweepRuns) -> bool {
     let [old, new] = [before, after].map(|sweep| sweep.missing_data.skip_reason);

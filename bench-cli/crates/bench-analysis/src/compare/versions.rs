@@ -6,6 +6,11 @@ use bench_data::spec::Limits;
 use super::answers::{DesignAtBest, NoAnswer, Side};
 use crate::SweepRuns;
 
+use super::answers::are_plain_grids;
+use super::{CompareOptions, Difference, NEGLIGIBLE, NewFailure, compare, new_failures};
+use crate::Series;
+use bench_data::spec::Names;
+
 /// One version, with all its runs.
 #[derive(Clone, Debug, Default)]
 pub struct NamedVersion {
@@ -14,6 +19,36 @@ pub struct NamedVersion {
     /// The name of its folder.
     pub folder: String,
     pub runs: SweepRuns,
+}
+
+/// The tests that `compare` makes of two grids.
+#[derive(Clone, Debug)]
+pub struct GridChange {
+    pub question: CompareOptions,
+    pub differences: Vec<Difference>,
+    pub failures: Vec<NewFailure>,
+}
+
+impl GridChange {
+    /// Returns `None` unless both sweeps are plain grids that share a configuration.
+    pub fn new(before: &SweepRuns, after: &SweepRuns) -> Option<GridChange> {
+        if !are_plain_grids(before, after) {
+            return None;
+        }
+        let names =
+            Names::among_sweeps(before.grid().iter().chain(after.grid()).map(|row| &row.run));
+        let [old, new] = [before, after].map(|sweep| Series::group_named(&names, sweep.grid()));
+        let limits = before.spec.as_ref().map_or(&[][..], |spec| &spec.limits);
+        let question = CompareOptions::of_limits(limits, NEGLIGIBLE);
+
+        let failures = new_failures(&old, &new);
+        let differences = compare(&question, &old, &[new]).pop()?;
+        (!differences.is_empty()).then_some(GridChange {
+            question,
+            differences,
+            failures,
+        })
+    }
 }
 
 /// How one version stands to some limits.

@@ -7,6 +7,11 @@ use bench_analysis::compare::step::{Significance, Step};
 use bench_analysis::series::in_place_of_timeout;
 use bench_data::record::Metric;
 
+use bench_analysis::Conclusions;
+use bench_analysis::compare::versions::GridChange;
+
+use super::equation;
+use crate::tables::comparison::Comparison;
 use crate::tables::medians;
 
 const METRICS: [Metric; 2] = [Metric::MsgsPerOp, Metric::P50];
@@ -24,6 +29,59 @@ pub fn line(changes: &[Change<'_>]) -> Option<String> {
             .collect();
         clauses.push(subject(last, changes) + &figures.join(", ") + &reservation(last, &steps));
     }
+    clauses.extend(verdicts(changes, !steps.is_empty()));
+    (!clauses.is_empty()).then(|| clauses.join("; "))
+}
+
+/// Words the verdict of `compare` on two grids, its figures, the slopes, and each verdict on limits among `changes`:
+/// `this version is worse than before in msgs/op: +12.0 % msgs/op, …; slope of the median 0.50 ± 0.02 → 0.44 ± 0.02`.
+pub fn of_grids(
+    tests: &GridChange,
+    (before, after): (&Conclusions<'_>, &Conclusions<'_>),
+    changes: &[Change<'_>],
+) -> String {
+    let comparison = Comparison {
+        first: "before",
+        other: "this version",
+        question: &tests.question,
+        differences: &tests.differences,
+        failures: &tests.failures,
+        axis: "",
+    };
+    let mut clauses = vec![comparison.verdict(true)];
+
+    // The figures of several series are too many for a line.
+    if let ([before], [after]) = (before.curves(), after.curves()) {
+        if let Some((_, ratios)) = comparison
+            .ratios()
+            .first()
+            .and_then(|line| line.rsplit_once(": "))
+        {
+            clauses[0] += &format!(": {ratios}");
+        }
+        let has_steady_slope = before
+            .shown_steady_fit()
+            .or(after.shown_steady_fit())
+            .is_some();
+        let slopes = |latency: Metric| Some((latency, before.line(latency)?, after.line(latency)?));
+        let steady = has_steady_slope
+            .then(|| slopes(Metric::SteadyP50))
+            .flatten();
+        if let Some((latency, before, after)) = steady.or_else(|| slopes(Metric::P50)) {
+            let [before, after] = [before, after].map(equation::slope);
+            clauses.push(format!(
+                "slope of the {} {before} → {after}",
+                latency.label()
+            ));
+        }
+    }
+    clauses.extend(verdicts(changes, true));
+    clauses.join("; ")
+}
+
+/// Words each verdict on limits that has changed. Unless the line `has_figures`, it also has those that stay.
+fn verdicts(changes: &[Change<'_>], has_figures: bool) -> Vec<String> {
+    let mut clauses = Vec::new();
     for change in changes.iter().filter(|change| !change.limits.is_empty()) {
         let [before, after] = [&change.before, &change.after].map(verdict);
         let name = change.limits.challenge.unwrap_or("limits");
@@ -40,11 +98,11 @@ pub fn line(changes: &[Change<'_>]) -> Option<String> {
             ));
         } else if before != after && is_decided {
             clauses.push(format!("{name}: {before} → {after}"));
-        } else if before == after && steps.is_empty() {
+        } else if before == after && !has_figures {
             clauses.push(format!("{name}: still {after}"));
         }
     }
-    (!clauses.is_empty()).then(|| clauses.join("; "))
+    clauses
 }
 
 /// Like [`line()`], as the verdict on two sweeps with these labels.

@@ -327,9 +327,10 @@ fn diagnose_shebang(bin: &Path, head: &[u8]) -> Option<Unrunnable> {
 }
 
 /// Returns whether a path is in a folder such as `__pycache__` or `~/.cache`, whose files are meant to be reused, or
-/// belongs to a runtime.
+/// is a runtime's own record.
 pub fn is_in_runtime_cache(path: &Path) -> bool {
-    const PREFIXES: [&str; 6] = [
+    const PREFIXES: [&str; 7] = [
+        ".global-cache",
         "hsperfdata_",
         ".java_pid",
         ".dotnet",
@@ -342,8 +343,14 @@ pub fn is_in_runtime_cache(path: &Path) -> bool {
             .iter()
             .any(|prefix| name.as_encoded_bytes().starts_with(prefix.as_bytes()))
     };
-    path.iter()
-        .any(|name| name == "__pycache__" || name == ".cache" || is_of_runtime(name))
+    // With `PYTHONPYCACHEPREFIX`, `a.cpython-313.pyc` lies elsewhere. A module without a source has no such tag.
+    let stem = Path::new(path.file_stem().unwrap_or_default());
+    let is_cached_module =
+        path.extension().is_some_and(|end| end == "pyc") && stem.extension().is_some();
+    is_cached_module
+        || path
+            .iter()
+            .any(|name| name == "__pycache__" || name == ".cache" || is_of_runtime(name))
 }
 
 /// Creates the command that runs a user's build `script`. Go then leaves out its stamp of the commit, which would make

@@ -25,6 +25,7 @@ mod driver;
 pub mod early_count;
 pub mod estimate;
 mod examined;
+pub mod figures;
 mod files;
 pub(crate) mod flood;
 mod forwarding;

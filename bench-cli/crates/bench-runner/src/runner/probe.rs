@@ -17,6 +17,7 @@ use bench_harness::settings::{
 
 use super::attempt::{self, Testbed};
 use super::driver;
+use super::figures::Figures;
 pub use super::refusal::Refusal;
 use super::used_files::UsedFiles;
 use crate::config::TestConfig;
@@ -109,31 +110,43 @@ pub fn can_simulate() -> Result<(), String> {
 #[derive(Clone, Debug)]
 pub struct Observation {
     pub files: UsedFiles,
-    /// False if the node has not started or has crashed, for which simulated time is not the cause.
-    pub has_run: bool,
+    /// The error says why the nodes have not started, for which simulated time is not the cause.
+    pub figures: Result<Figures, String>,
 }
 
-/// Makes a run in simulated time, up to its recovery. The error says why the node cannot run there.
-fn simulate(node: &NodeCommand, settings: Settings) -> Result<Observation, String> {
+impl Observation {
+    /// Returns whether the nodes have started, and have not failed afterwards.
+    pub fn has_run(&self) -> bool {
+        self.figures
+            .as_ref()
+            .is_ok_and(|figures| !figures.has_failed)
+    }
+}
+
+/// Makes a run in simulated time with a fixed seed, up to its recovery. The error says why the node cannot run there.
+pub fn simulate(node: &NodeCommand, settings: Settings) -> Result<Observation, String> {
     let drive = |spec: &TestConfig, store: &Store, log: &mut Log, testbed: &Testbed| {
         let outcome = driver::drive_main_phase(spec, store, log, testbed);
         (outcome, testbed.used_files(spec))
     };
-    match start(
-        node,
-        &node_names(settings.node_count),
-        settings,
-        ClockKind::Simulated,
-        drive,
-    ) {
-        Ok((Err(RunError::NotSimulated(reason)), _)) => Err(reason),
-        Ok((outcome, files)) => Ok(Observation {
+    let names = node_names(settings.node_count);
+    let (outcome, files) = start(node, &names, settings, ClockKind::Simulated, drive)
+        .unwrap_or_else(|error| (Err(error.into()), UsedFiles::default()));
+
+    let figures = outcome.and_then(|run| match run.error {
+        None => Ok(Figures::new(&run.history, run.traffic, false)),
+        Some(RunError::Node { .. } | RunError::Limit { .. })
+            if !run.history.events().is_empty() =>
+        {
+            Ok(Figures::new(&run.history, run.traffic, true))
+        }
+        Some(error) => Err(error),
+    });
+    match figures {
+        Err(RunError::NotSimulated(reason)) => Err(reason),
+        figures => Ok(Observation {
             files,
-            has_run: outcome.is_ok(),
-        }),
-        Err(_) => Ok(Observation {
-            files: UsedFiles::default(),
-            has_run: false,
+            figures: figures.map_err(|error| error.brief()),
         }),
     }
 }
@@ -156,7 +169,7 @@ pub(crate) fn simulates(node: &NodeCommand) -> Result<Observation, String> {
 pub fn simulates_workload(node: &NodeCommand, settings: &Settings) -> Result<Observation, String> {
     let mut observation = simulate(node, small_run(settings))?;
     // The node may not support this workload, so fall back to checking an idle node.
-    if !observation.has_run {
+    if !observation.has_run() {
         observation.files.extend(simulates(node)?.files);
     }
     Ok(observation)
@@ -184,20 +197,6 @@ fn small_run(settings: &Settings) -> Settings {
         time_limit: Duration::from_secs(2),
         ..Settings::default()
     }
-}
-
-/// Like [`simulates_workload`], with all nodes of `settings`. Some programs hang or crash in a smaller cluster.
-pub fn simulates_cluster(node: &NodeCommand, settings: &Settings) -> Result<Observation, String> {
-    let brief = Settings {
-        workload: settings.workload,
-        node_count: settings.node_count,
-        topology: settings.topology,
-        concurrency: Concurrency::PerNode(2),
-        rate: 10.0,
-        time_limit: Duration::from_secs(2),
-        ..Settings::default()
-    };
-    simulate(node, brief)
 }
 
 /// Returns a notice if address randomisation cannot be disabled, so that seeds may not reproduce their runs.
@@ -238,7 +237,13 @@ pub fn try_workload(
         settings,
         ClockKind::Real,
         |spec, store, log, testbed| {
-            let (history, breaches) = driver::drive_main_phase(spec, store, log, testbed)?;
+            let driver::MainPhase {
+                history,
+                breaches,
+                error,
+                ..
+            } = driver::drive_main_phase(spec, store, log, testbed)?;
+            error.map_or(Ok(()), Err)?;
             // A node for the challenges may have a fixed hub, which is absent here.
             let peers = node_names(Settings::default().node_count);
             let is_for_peer = |line: &ProtocolError| matches!(line, ProtocolError::Receiver(name, _) if peers.contains(name));

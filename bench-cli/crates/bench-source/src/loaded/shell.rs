@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use bench_runner::program;
 
 use super::{has_extension, is_code};
-use crate::node_files::is_of_system;
+use crate::node_folder::is_of_system;
 use crate::tree::surroundings;
 
 /// The ways in which a script names its own folder.

@@ -349,17 +349,6 @@ impl Toolchain for Cargo {
         container(&self.workspace, cargo_home())
     }
 
-    fn released_inputs(&self, _: &Project) -> anyhow::Result<[Vec<PathBuf>; 2]> {
-        Ok([
-            self.modules.clone(),
-            self.roots
-                .iter()
-                .map(|root| tree::walk(root))
-                .collect::<anyhow::Result<Vec<_>>>()?
-                .concat(),
-        ])
-    }
-
     fn build(&self, build: &Build<'_>) -> anyhow::Result<Option<u32>> {
         let (
             Project {

@@ -241,15 +241,6 @@ impl Toolchain for UserCommand {
             ..Needs::default()
         }
     }
-
-    fn released_inputs(&self, project: &Project) -> anyhow::Result<[Vec<PathBuf>; 2]> {
-        let mut inputs = tree::walk(&self.root)?;
-        inputs.retain(|file| self.command.is_none() || *file != self.bin);
-        let is_code = |file: &&PathBuf| {
-            file.starts_with(&project.folder) && Language::from_path(file).is_some()
-        };
-        Ok([inputs.iter().filter(is_code).cloned().collect(), inputs])
-    }
 }
 
 /// Names the files beside the `missing` program that have its extension, as the end of an error.

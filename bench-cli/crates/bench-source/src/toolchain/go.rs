@@ -242,15 +242,6 @@ impl Toolchain for Go {
         true
     }
 
-    fn released_inputs(&self, project: &Project) -> anyhow::Result<[Vec<PathBuf>; 2]> {
-        let manifests = project
-            .snapshot
-            .entries
-            .keys()
-            .filter(|file| file.ends_with("go.mod"));
-        Ok([project.code.clone(), manifests.cloned().collect()])
-    }
-
     fn build(&self, build: &Build<'_>) -> anyhow::Result<Option<u32>> {
         let (scratch, folder) = (tempfile::tempdir()?, &build.project.folder);
         build

@@ -67,9 +67,6 @@ pub(crate) trait Toolchain: Debug + Send + Sync {
 
     /// Returns what a container needs for the node.
     fn needs(&self) -> Needs;
-
-    /// Lists the code, and the files around it, whose digest a sweep without `source.toml` has stored.
-    fn released_inputs(&self, project: &Project) -> anyhow::Result<[Vec<PathBuf>; 2]>;
 }
 
 /// One build of a project.

@@ -7,19 +7,18 @@ use bench_analysis::advice::{AIMS, BestConfiguration};
 use bench_analysis::runs::{Purpose, StoredAttempt};
 use bench_analysis::{Conclusions, SweepRuns};
 use bench_data::record::{Metric, RunRecord};
-use bench_data::spec::{Limits, Node, RunSpec, SweepSpec};
+use bench_data::spec::{Limits, RunSpec, SweepSpec};
 use bench_harness::plural::{are, count};
 use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::options::shell;
 use bench_runner::options::usage::UsageError;
-use bench_source::Trust;
 
-use super::sweep::{KeptNode, StoredSweep};
+use super::sweep::StoredSweep;
 use crate::campaign::sweep::{Mismatch, Script};
 use crate::engine::programs::Programs;
-use crate::store::code::{Code, Sameness, TodaysCode};
+use crate::store::code::Code;
 pub use crate::store::folder::CONFIRM_FOLDER;
-use crate::store::folder::{self, relocate_log};
+use crate::store::folder::relocate_log;
 use crate::store::origin::Origin;
 use crate::store::{add_unless_known, attempts_table, read_runs_so_far};
 
@@ -97,25 +96,9 @@ pub fn sweep_of(sweep: &StoredSweep, runs: &[&RunSpec]) -> anyhow::Result<SweepS
 pub fn is_another_build(sweep: &StoredSweep, directory: &Path) -> anyhow::Result<bool> {
     let folder = sweep.csv.with_file_name("");
     Origin::read(&folder).and(Origin::read(directory))?;
-    Ok(sweep
-        .records
-        .first()
-        .is_some_and(|row| is_other_code(&folder, directory, &row.run.node)))
-}
-
-/// Returns whether the `fresh` folder is known to have measured other code than `sweep`.
-fn is_other_code(sweep: &Path, fresh: &Path, node: &Node) -> bool {
-    let measured = Code::read(sweep);
-    let mut sameness = measured.compare(&Code::read(fresh));
-    // Releases differ in their digests of one source, but the source itself can be compared with each. It is
-    // trusted, since the fresh runs have just executed it.
-    if sameness == Sameness::Unknown
-        && let Ok(node) = KeptNode::from_stored(folder::build_in(fresh), node, Trust::Trusted)
-        && let Some(source) = node.source()
-    {
-        sameness = measured.compare_with_today(&TodaysCode::of_source(source));
-    }
-    sameness == Sameness::Other
+    Ok(Code::read(&folder)
+        .compare(&Code::read(directory))
+        .is_other())
 }
 
 /// Fails if any run in `confirming` is older than the newest run of `sweep`. Such a run is left over from

@@ -20,10 +20,12 @@ use bench_runner::text;
 
 use super::sweep::{CSV_FILE, SHARDS_FOLDER, SweepResult};
 use crate::store::attempts_table::{self, AttemptsTable};
-use crate::store::code::{Code, Sameness};
+use crate::store::code::Code;
 use crate::store::folder::{Extras, add_details, files_in, relocate_log, spec_in, write_spec};
+use crate::store::node_files;
 use crate::store::origin::Origin;
-use crate::store::resume::{ensure_not_rebuilt, ensure_records_match, recorded};
+use crate::store::resume::{ensure_records_match, recorded};
+use crate::store::sameness::Occasion;
 use crate::store::{read_runs_with_grid, replaced, series_names};
 
 /// The result of merging shards.
@@ -184,22 +186,28 @@ pub fn merge(
         .iter()
         .filter_map(|part| part.origin.as_ref())
         .collect();
-    // Prefer an `origin.toml` that includes a hash of the node. Earlier versions of bench-cli wrote none.
     if let Some(origin) = origins
         .iter()
-        .find(|origin| origin.node.is_some())
+        .find(|origin| origin.key.is_some())
         .or(origins.first())
     {
-        let lists = origins.iter().filter_map(|origin| origin.files.clone());
+        // The output folder may be one of the parts, so the lists are read first.
+        let lists: Option<Vec<_>> = parts
+            .iter()
+            .map(|part| node_files::read(&part.folder))
+            .collect();
+        let list = lists.into_iter().flatten().reduce(|mut all, more| {
+            all.include(more);
+            all
+        });
         Origin {
             shard: None,
-            files: lists.reduce(|mut all, more| {
-                all.include(more);
-                all
-            }),
+            is_whole: false,
+            files: None,
             ..(*origin).clone()
         }
         .write(out)?;
+        list.map_or(Ok(()), |list| node_files::write(out, &list))?;
     }
     latencies.rewrite(&records)?;
     csv.rewrite(&records)?;
@@ -377,24 +385,12 @@ impl SweepPart {
                 differing.join("\n  ")
             );
         }
-        let Node::Program(program) = &self.spec.node else {
+        if self.spec.node == Node::Bundled {
             return Ok(());
-        };
-        let is_same = match Code::read(&self.folder).compare(&Code::read(&other.folder)) {
-            // There are no digests to compare, so the node must not have been modified since the runs began.
-            Sameness::Unknown => [self, other]
-                .iter()
-                .all(|part| ensure_not_rebuilt(program, &part.records, false).is_ok()),
-            sameness => sameness == Sameness::Same,
-        };
-        ensure!(
-            is_same,
-            "{} may be of another build of {} than {}; runs of two builds are not one sweep",
-            other.folder.display(),
-            program.display(),
-            self.folder.display()
-        );
-        Ok(())
+        }
+        // If that is unknown, the merged sweep has no list either, and so vouches for no code.
+        let sameness = Code::read(&self.folder).compare(&Code::read(&other.folder));
+        sameness.ensure_not_other(Occasion::Merging(&self.folder, &other.folder))
     }
 }
 

@@ -7,7 +7,8 @@ use bench_data::record::RunRecord;
 use bench_data::spec::SweepSpec;
 
 use super::SweepFolder;
-use super::code::{Code, Sameness};
+use super::code::Code;
+use super::sameness::Sameness;
 
 /// Returns whether the runs in `part` have measured the same node as the `rows` of `sweep`.
 pub(crate) fn belongs_to(part: &SweepFolder, rows: &[RunRecord], sweep: &SweepFolder) -> bool {
@@ -24,7 +25,7 @@ pub(crate) fn belongs_to(part: &SweepFolder, rows: &[RunRecord], sweep: &SweepFo
             >= began.map(|at| at.as_second())
         && match Code::read(&sweep.path()).compare(&Code::read(&part.path())) {
             Sameness::Same => true,
-            Sameness::Other => false,
+            Sameness::OtherFiles(_) | Sameness::OtherBehaviour => false,
             Sameness::Unknown => first_row.run.source.is_none(),
         }
 }

@@ -1,41 +1,33 @@
 //! Whether two nodes are the same: those of two folders, or that of a folder and the one that is there now.
 //!
-//! A node is the user's files that it uses, so its list of files decides. Folders of earlier releases have no list, and
-//! neither has a source that is compiled, whose build says what it consists of. Their digests decide.
+//! Files show that a node has changed, and only a run shows that it has not. So the list of files decides first, and then
+//! the [witness](super::witness_note), in a command that starts the node. A folder without a list cannot tell.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use bench_data::spec::{Parameter, RunSpec, SweepSpec};
-use bench_source::{FileChange, NodeFiles, NodeFolder, Provenance, Source};
+use bench_data::spec::{Node, Parameter, RunSpec, SweepSpec};
+use bench_runner::program::on_path;
+use bench_source::{FileChange, NodeFiles, NodeFolder, Source, SourceToml};
 
-use super::folder::{SOURCE_FILE, build_in, read_toml, spec_in};
-use super::node_files;
-use super::origin::{Origin, stored_provenance};
+use super::folder::{StoredSweep, build_in, spec_in};
+use super::node_files::{self, StoredList};
+use super::origin::Origin;
+use super::sameness::{ChangedFile, Sameness};
+use super::witness_note::{Testimony, WitnessNote};
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Sameness {
-    Same,
-    Other,
-    Unknown,
-}
-
-impl From<Option<bool>> for Sameness {
-    fn from(is_same: Option<bool>) -> Sameness {
-        match is_same {
-            Some(true) => Sameness::Same,
-            Some(false) => Sameness::Other,
-            None => Sameness::Unknown,
-        }
-    }
-}
+/// Prefixes of the file names of known interpreters.
+const INTERPRETERS: [&str; 14] = [
+    "python", "pypy", "java", "node", "ruby", "perl", "php", "sh", "bash", "dotnet", "deno", "bun",
+    "lua", "elixir",
+];
 
 /// What a folder says about the node that it has measured.
 pub(crate) struct Code {
     folder: PathBuf,
-    provenance: Option<Provenance>,
-    /// `None` also if the folder has a file that [`Code::damage_in`] reports.
-    origin: Option<Origin>,
+    /// The default also if `origin.toml` is damaged.
+    origin: Origin,
+    list: Option<StoredList>,
 }
 
 /// The user's node as it is now.
@@ -45,12 +37,18 @@ pub(crate) struct TodaysCode<'a> {
     pub(crate) probes: Vec<Probe>,
     /// The digests with which this command has begun.
     pub(crate) files: NodeFiles,
+    /// Repeats the witness of a note. `None` in a command that starts nothing.
+    pub(crate) witness: Option<Witness<'a>>,
 }
+
+pub(crate) type Witness<'a> = Box<dyn Fn(&WitnessNote) -> Testimony + 'a>;
 
 /// What the user has named as the node.
 #[derive(Clone, Debug)]
 pub(crate) enum Entry<'a> {
     Source(&'a Source),
+    /// The folder of a source that has not been opened.
+    SourceFolder(PathBuf),
     Program(Program),
 }
 
@@ -59,8 +57,6 @@ pub(crate) struct Program {
     pub(crate) executable: PathBuf,
     /// What the executable runs, if that is an interpreter.
     pub(crate) script: Option<PathBuf>,
-    /// Its variables and arguments, as [`launch_text`](super::origin::launch_text) gives them.
-    pub(crate) launch: String,
 }
 
 /// The names of the files that a node has used in a short run, and not written.
@@ -71,6 +67,19 @@ pub(crate) struct Probe {
 }
 
 impl Program {
+    /// Finds the script among `arguments`, if `executable` is an interpreter on `PATH`. Only absolute paths are
+    /// considered, since nodes run in another directory.
+    pub(crate) fn new(executable: PathBuf, arguments: &[String]) -> Program {
+        let name = executable.file_name().unwrap_or_default().to_string_lossy();
+        let is_interpreter = INTERPRETERS.iter().any(|known| name.starts_with(known))
+            && on_path(&name).as_ref() == Some(&executable);
+        let mut files = arguments.iter().map(PathBuf::from);
+        Program {
+            script: files.find(|path| is_interpreter && path.is_absolute() && path.is_file()),
+            executable,
+        }
+    }
+
     /// Returns the user's file: the script, or else the executable.
     pub(crate) fn file(&self) -> &Path {
         self.script.as_deref().unwrap_or(&self.executable)
@@ -88,92 +97,155 @@ impl Probe {
 }
 
 impl<'a> TodaysCode<'a> {
-    /// Describes a `source` that has not been started.
-    pub(crate) fn of_source(source: &'a Source) -> TodaysCode<'a> {
+    /// Describes a node that has not been started.
+    pub(crate) fn unstarted(entry: Entry<'a>) -> TodaysCode<'a> {
         TodaysCode {
-            entry: Entry::Source(source),
+            entry,
             probes: Vec::new(),
             files: NodeFiles::default(),
+            witness: None,
         }
     }
 }
 
 impl Code {
     pub(crate) fn read(folder: &Path) -> Code {
-        let origin = Origin::claimed(folder);
         Code {
             folder: folder.to_owned(),
-            provenance: origin.as_ref().ok().and_then(|_| stored_provenance(folder)),
-            origin: origin.unwrap_or_default(),
+            origin: Origin::claimed(folder).ok().flatten().unwrap_or_default(),
+            list: node_files::read(folder),
         }
     }
 
-    /// Says which of the files that identify the code in `folder` cannot be read.
-    pub(crate) fn damage_in(folder: &Path) -> Option<anyhow::Error> {
-        Origin::read(folder)
-            .and(read_toml::<Provenance>(&folder.join(SOURCE_FILE)))
-            .err()
+    pub(crate) fn key(&self) -> Option<&str> {
+        self.origin.key.as_deref()
+    }
+
+    pub(crate) fn list(&self) -> Option<&StoredList> {
+        self.list.as_ref()
     }
 
     /// Compares the code of two folders.
     pub(crate) fn compare(&self, later: &Code) -> Sameness {
-        let origins = self.origin.as_ref().zip(later.origin.as_ref());
-        let is_same = origins.and_then(|(before, after)| before.has_same_code(after));
-        let has_lists =
-            origins.is_some_and(|(before, after)| before.files.is_some() && after.files.is_some());
+        let has_same_key = self.key().zip(later.key()).map(|(own, other)| own == other);
+        let (before, after) = match (&self.list, &later.list, has_same_key) {
+            (Some(before), Some(after), _) => (before, after),
+            (_, _, Some(true)) => return Sameness::Same,
+            (None, None, Some(false)) => return Sameness::OtherFiles(Vec::new()),
+            _ => return Sameness::Unknown,
+        };
 
-        match (&self.provenance, &later.provenance) {
-            _ if has_lists => is_same.into(),
-            (Some(before), Some(after)) => Some(before.is_same_as(after)).into(),
-            (None, None) => is_same.into(),
-            // Releases without `source.toml` computed the digest of a source in another way.
-            _ => is_same.filter(|is_same| *is_same).into(),
+        let mut changes = if before.local.is_some() && after.local.is_some() {
+            before.all().changes(&after.all())
+        } else {
+            before.committed.changes(&after.committed)
+        };
+        // A traced list grows with the runs of its folder, whereas its key stands for the first list.
+        let are_whole = self.origin.is_whole && later.origin.is_whole;
+        let are_built = before.committed.is_of_build() && after.committed.is_of_build();
+        if !are_built && (!are_whole || has_same_key == Some(true)) {
+            changes.retain(FileChange::is_edit);
+        }
+
+        if !changes.is_empty() {
+            let describe = |change: &FileChange| {
+                let is_committed = [before, after]
+                    .iter()
+                    .any(|list| list.committed.contains(change.name()));
+                ChangedFile {
+                    for_screen: change.for_report(false),
+                    for_report: change.for_report(!is_committed),
+                }
+            };
+            return Sameness::OtherFiles(changes.iter().map(describe).collect());
+        }
+        match (&before.witness, &after.witness) {
+            (Some(before), Some(after)) if before.contradicts(after) => Sameness::OtherBehaviour,
+            _ => Sameness::Same,
         }
     }
 
+    /// Compares the measured node with that of `today`.
     pub(crate) fn compare_with_today(&self, today: &TodaysCode<'_>) -> Sameness {
-        self.changes(today).map(|changes| changes.is_empty()).into()
+        let Some(list) = &self.list else {
+            return self.compare_without_list(today);
+        };
+        let changes = self.changed_files(list, today);
+        if !changes.is_empty() {
+            Sameness::OtherFiles(changes)
+        } else if self.testimony(today) == Testimony::Changed {
+            Sameness::OtherBehaviour
+        } else {
+            Sameness::Same
+        }
     }
 
-    /// Names the files in which the node of `today` differs from the measured one. Returns `None` if that is unknown.
-    pub(crate) fn changes(&self, today: &TodaysCode<'_>) -> Option<Vec<String>> {
-        let origin = self.origin.as_ref()?;
-        let (folder, known) = match (&today.entry, &origin.files) {
-            (Entry::Program(program), Some(_)) => {
-                (NodeFolder::of_program(program.file()), &today.files)
+    pub(crate) fn testimony(&self, today: &TodaysCode<'_>) -> Testimony {
+        let note = self.list.as_ref().and_then(|list| list.witness.as_ref());
+        match (note, &today.witness) {
+            (Some(note), Some(witness)) => witness(note),
+            _ => Testimony::Inconclusive,
+        }
+    }
+
+    /// A sweep may have been committed without its `source.toml`, whose key then tells that the list is today's.
+    fn compare_without_list(&self, today: &TodaysCode<'_>) -> Sameness {
+        match &today.entry {
+            Entry::Source(source)
+                if self.key() == Some(&SourceToml::from_list(&source.files()).key()) =>
+            {
+                Sameness::Same
             }
+            _ => Sameness::Unknown,
+        }
+    }
+
+    fn changed_files(&self, list: &StoredList, today: &TodaysCode<'_>) -> Vec<ChangedFile> {
+        let varied = || build_in(&self.folder).source.map(|table| table.vary);
+        let (folder, known) = match &today.entry {
+            Entry::Program(program) => (NodeFolder::of_program(program.file()), &today.files),
+            Entry::SourceFolder(path) => (
+                NodeFolder::new(path, &varied().unwrap_or_default()),
+                &today.files,
+            ),
             // Today's digests may leave out other constants.
-            (Entry::Source(source), Some(_)) if source.is_script() => {
-                let varied = build_in(&self.folder).source.map(|table| table.vary);
-                let varied = varied.unwrap_or_else(|| source.anchors(&[]));
+            Entry::Source(source) => {
+                let varied = varied().unwrap_or_else(|| source.anchors(&[]));
                 (
                     NodeFolder::of_source(source, &varied),
                     &NodeFiles::default(),
                 )
             }
-            (Entry::Program(program), None) => return origin.changes_in_program(program),
-            (Entry::Source(source), _) => return Some(self.changes_in_source(origin, source)),
         };
 
-        let listed = origin.files.as_ref()?;
-        let mut changes = listed.changes(&folder, known);
-        if origin.is_whole {
-            changes.extend(
-                self.unlisted(listed, &folder, today)
-                    .into_iter()
-                    .map(FileChange::New),
-            );
-        } else {
-            // Shards run on several machines, each with its own virtual environment.
-            changes.retain(|change| matches!(change, FileChange::Edited(_)));
-        }
-        changes.sort();
-        Some(
-            changes
+        let listed = list.all();
+        let mut now = listed.hashed_again(&folder, known);
+        if !listed.is_of_build() {
+            self.unlisted(&listed, &folder, today)
                 .iter()
-                .map(|change| change.for_screen(&folder))
-                .collect(),
-        )
+                .for_each(|name| now.insert(name, ""));
+        }
+        let mut changes = listed.changes(&now);
+        if !self.origin.is_whole && !listed.is_of_build() {
+            // Each shard lists the files of its own runs and machine.
+            changes.retain(FileChange::is_edit);
+        }
+
+        // git decides anew which files are local, since a list may be older than a line of `.gitignore`, or than the rule.
+        let local = folder.local_names(changes.iter().map(FileChange::name), &listed);
+        let is_local = |change: &FileChange| local.contains(change.name());
+        changes.retain(|change| list.local.is_some() || !is_local(change));
+        let describe = |change: &FileChange| {
+            let is_listed_as_local = list
+                .local
+                .as_ref()
+                .is_some_and(|files| files.contains(change.name()));
+            ChangedFile {
+                for_screen: change.for_screen(&folder),
+                for_report: change.for_report(is_listed_as_local || is_local(change)),
+            }
+        };
+        changes.iter().map(describe).collect()
     }
 
     /// Returns the files that today's node uses and the measured one did not, such as a module that hides another.
@@ -183,8 +255,7 @@ impl Code {
         folder: &NodeFolder<'_>,
         today: &TodaysCode<'_>,
     ) -> BTreeSet<PathBuf> {
-        let holder = node_files::holder(&self.folder);
-        let spec = spec_in(&holder).unwrap_or_default();
+        let spec = spec_in(&node_files::holder(&self.folder)).unwrap_or_default();
         let probes = (today.probes.iter())
             .filter(|probe| spec.as_ref().is_none_or(|spec| probe.repeats(spec)));
         let mut used: BTreeSet<PathBuf> = probes.flat_map(|probe| probe.files.clone()).collect();
@@ -192,19 +263,59 @@ impl Code {
             used.extend(source.code_files().filter_map(|file| folder.name_of(file)));
         }
 
-        let has_outside_files = node_files::outside_project(&holder).is_some();
         let known: BTreeSet<PathBuf> = listed.names().map(|name| folder.path_of(name)).collect();
-        used.retain(|name| {
-            (name.is_relative() || has_outside_files) && !known.contains(&folder.path_of(name))
-        });
+        used.retain(|name| !known.contains(&folder.path_of(name)));
         used
     }
+}
 
-    fn changes_in_source(&self, origin: &Origin, source: &Source) -> Vec<String> {
-        match &self.provenance {
-            _ if origin.is_of(source, &self.folder) => Vec::new(),
-            Some(stored) => stored.differences(&source.provenance()),
-            None => vec!["its source".to_owned()],
-        }
+/// Returns whether two sweeps in different folders are known to have measured the same build of the user's node, with
+/// the same arguments and variables.
+pub fn have_same_code_and_launch(a: &StoredSweep, b: &StoredSweep) -> bool {
+    let (Some(first), Some(second)) = (&a.spec, &b.spec) else {
+        return false;
+    };
+    first.node != Node::Bundled
+        && a.csv.canonicalize().ok() != b.csv.canonicalize().ok()
+        && is_same_node(
+            (&a.csv.with_file_name(""), first),
+            (&b.csv.with_file_name(""), second),
+        )
+}
+
+/// Like [`have_same_code_and_launch`], for the folders and specs of two sweeps. The bundled node counts as one node,
+/// since its revision is in the rows.
+pub fn is_same_node(
+    (first_folder, first): (&Path, &SweepSpec),
+    (second_folder, second): (&Path, &SweepSpec),
+) -> bool {
+    let is_same_code = if first.node == Node::Bundled || second.node == Node::Bundled {
+        first.node == second.node
+    } else {
+        Code::read(first_folder).compare(&Code::read(second_folder)) == Sameness::Same
+    };
+    is_same_code
+        && first.args == second.args
+        && first.env == second.env
+        && first.source == second.source
+        && first.has_batcher == second.has_batcher
+        && build_in(first_folder).source == build_in(second_folder).source
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_an_interpreter_runs_is_the_node() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let (shell, main) = (on_path("sh").unwrap(), file.path());
+        let text = |path: &Path| path.display().to_string();
+
+        assert_eq!(
+            Program::new(shell.clone(), &["-x".to_owned(), text(main)]).file(),
+            main
+        );
+        assert_eq!(Program::new(main.to_owned(), &[text(&shell)]).script, None);
     }
 }

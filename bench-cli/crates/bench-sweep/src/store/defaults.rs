@@ -3,13 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
-use bench_data::spec::Node;
 use bench_data::spec::defaults::{CodeChange, StoredDefaults};
 use bench_data::spec::file::SPEC_FILE;
 use bench_source::Source;
 
 use super::attempts_table::AttemptsTable;
-use super::origin::stored_provenance;
 use super::versions::History;
 use super::versions::history::has_measured_source;
 use super::{SweepFolder, folder, node_files, todays_code, typed_here};
@@ -74,15 +72,9 @@ pub fn compare_source(
 /// # Errors
 /// If `sweep.toml` is damaged.
 pub fn compare_program(folder: &Path) -> anyhow::Result<CodeChange> {
-    let is_edited = match folder::spec_in(folder)? {
-        Some(spec) => match &spec.node {
-            Node::Program(program) if !spec.has_source() => {
-                !todays_code::changes_in_program(folder, &spec, program).is_empty()
-            }
-            _ => false,
-        },
-        None => false,
-    };
+    let is_edited = folder::spec_in(folder)?.is_some_and(|spec| {
+        !spec.has_source() && !todays_code::changed_files(folder, &spec).is_empty()
+    });
     Ok(CodeChange {
         is_edited,
         ..CodeChange::default()
@@ -91,14 +83,11 @@ pub fn compare_program(folder: &Path) -> anyhow::Result<CodeChange> {
 
 /// Lists the canonical paths of the code that the sweep in `folder` has measured, whose `--source` is `source`.
 pub fn measured_code(folder: &Path, source: &Path) -> Vec<PathBuf> {
-    let paths: Vec<PathBuf> = match (stored_provenance(folder), node_files::read(folder)) {
-        (Some(provenance), _) => provenance.code_paths().collect(),
-        (None, Some(files)) => files.names().map(|name| source.join(name)).collect(),
-        (None, None) => Vec::new(),
-    };
-    paths
-        .iter()
-        .filter_map(|path| path.canonicalize().ok())
+    let files = node_files::read(folder).unwrap_or_default().all();
+    let source = files.source_folder.as_deref().unwrap_or(source);
+    files
+        .used_names()
+        .filter_map(|name| source.join(name).canonicalize().ok())
         .collect()
 }
 

@@ -32,7 +32,6 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::attempts_table::AttemptsTable;
-use super::code::Code;
 use super::receipts::RECEIPTS_FILE;
 use super::versions::{IsReport, VERSION_FILE};
 use super::{SESSION_FILE, SweepFolder, add_recorded_figures, removal, series_names, typed_here};
@@ -235,9 +234,12 @@ impl StoredSweep {
         let folder = SweepFolder::open(&self.csv.with_file_name(""));
         let damage = match folder.damage() {
             Some(damage) => damage.to_owned(),
-            None => format!("{:#}", Code::damage_in(folder.root())?)
-                .trim_end()
-                .to_owned(),
+            None => format!(
+                "{:#}",
+                super::node_files::ensure_readable(folder.root()).err()?
+            )
+            .trim_end()
+            .to_owned(),
         };
         Some(format!(
             "{damage}; the file is left out. Restore it, or repeat the sweep"
@@ -307,7 +309,7 @@ pub(crate) fn foreign_files_of_part(part: &Path) -> Vec<PathBuf> {
 
 pub fn is_named_like_ours(file: &Path) -> bool {
     const NAMES: [&str; 19] = [
-        super::node_files::OUTSIDE_FILE,
+        super::node_files::LOCAL_FILE,
         ALL_RUNS_FILE,
         SESSION_FILE,
         RECEIPTS_FILE,

@@ -6,11 +6,9 @@ use std::path::{Path, PathBuf};
 use bench_data::record::csv_file;
 use bench_data::spec::file::SPEC_FILE;
 
-use super::code::{Code, Sameness};
-use super::folder::{
-    self, CSV_FILE, ORIGIN_FILE, RUNS_FOLDER, SHARDS_FOLDER, SOURCE_FILE, files_in, has_runs,
-};
-use super::origin::{Origin, digest_in_spec, stored_provenance};
+use super::code::Code;
+use super::folder::{self, CSV_FILE, ORIGIN_FILE, RUNS_FOLDER, SHARDS_FOLDER, files_in, has_runs};
+use super::origin::{Origin, digest_in_spec};
 use super::receipts::{self, RECEIPTS_FILE};
 use super::{SweepFolder, manifest};
 use crate::engine::child::LOG_FILE;
@@ -111,7 +109,7 @@ fn replaced_in_answer(sweep: &Path, code: &Code) -> Option<PathBuf> {
         if let Some(name) = replaced_file(part, part) {
             return Some(part.join(name));
         }
-        if code.compare(&Code::read(part)) == Sameness::Other {
+        if code.compare(&Code::read(part)).is_other() {
             return Some(part.join(CSV_FILE));
         }
     }
@@ -131,9 +129,6 @@ fn replaced_file(folder: &Path, committed: &Path) -> Option<&'static str> {
 
     // Earlier releases wrote no receipts, and users need not commit them.
     let known = receipts::read(folder, &claimed)?;
-    if stored_provenance(folder).is_some_and(|stored| !known.contains(&stored.digest())) {
-        return Some(SOURCE_FILE);
-    }
     let rows = csv_file::read(&committed.join(CSV_FILE)).ok()?.records;
     rows.iter()
         .any(|row| !known.contains(&receipts::fingerprint(row)))

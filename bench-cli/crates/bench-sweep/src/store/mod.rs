@@ -29,10 +29,11 @@
 //! | `maelstrom.toml`, `runs/`, `shards/`, `node-copy/` | `folder` |
 //!
 //! `reader` turns all of them into [`SweepRuns`](bench_analysis::SweepRuns). `integrity` checks that they belong
-//! together, `code`, `node_files` and `todays_code` tell which code they have measured, `defaults` what the next command may leave out,
+//! together, `code`, `witness_note`, `sameness` and `todays_code` tell which code they have measured, `defaults` what the next command may leave out,
 //! `typed_here` which stored values may run, and `resume` which runs are left. `shrink` takes runs out of a sweep. The reports,
 //! the plots, `answer.json` and `best.patch` are derived from these files, by the crate `bench-cli`.
 
+pub use self::code::{have_same_code_and_launch, is_same_node};
 pub use self::defaults::{compare_program, compare_source, measured_code, read_defaults};
 pub use self::gated::gated_sweep;
 pub use self::manifest::FOLDER as ANSWER_FOLDER;
@@ -40,6 +41,7 @@ pub(crate) use self::reader::{add_unless_known, read_runs_in};
 pub use self::reader::{
     read_runs, read_runs_in_brief, read_runs_so_far, read_runs_with_grid, with_changed_files,
 };
+pub use self::sameness::{ChangedFile, Sameness};
 pub use self::todays_code::compare_with_todays_code;
 pub(crate) mod attempts_table;
 pub(crate) mod checks;
@@ -62,6 +64,7 @@ mod record;
 pub(crate) mod removal;
 pub(crate) mod replaced;
 pub(crate) mod resume;
+pub(crate) mod sameness;
 pub(crate) mod series_names;
 mod session;
 pub mod shrink;
@@ -70,6 +73,7 @@ mod sweep_folder;
 mod todays_code;
 pub mod typed_here;
 pub mod versions;
+pub(crate) mod witness_note;
 
 pub(crate) use self::ignore::{hide_from_git, is_own_ignore_file};
 pub use self::ignore::{is_hidden_from_git, renew_ignore_file};

@@ -39,7 +39,7 @@ use bench_source::relative;
 use super::folder::{self, CONFIRM_FOLDER, CSV_FILE, StoredSweep};
 use super::integrity::Flaw;
 use super::manifest::{self, Confirmed, Manifest};
-use super::origin::{self, Origin};
+use super::origin::Origin;
 use super::{SweepFolder, checks};
 
 /// Reads everything that belongs to the rows of `sweep`. What is damaged is named in [`SweepRuns::missing_data`].
@@ -64,7 +64,7 @@ pub fn with_changed_files(mut runs: SweepRuns, directory: &Path) -> SweepRuns {
     let changed = runs
         .spec
         .as_ref()
-        .map(|spec| origin::changed_files(directory, spec));
+        .map(|spec| super::todays_code::changed_files(directory, spec));
     runs.set_changed_files(&changed.unwrap_or_default());
     runs
 }

@@ -1,6 +1,6 @@
 //! The file `.measured`, which records the code that made each row of the `sweep.csv` beside it.
 //!
-//! Each line is a *receipt*: the digest of the node, and the fingerprint of a row or of `source.toml`. A receipt is
+//! Each line is a *receipt*: the digest of the node, and the fingerprint of a row. A receipt is
 //! true in any folder, so git cannot make this file vouch for the rows of other code.
 
 use std::collections::HashSet;

@@ -4,14 +4,11 @@
 //! the same way: additional repetitions or parameter values are simply pending runs.
 
 use std::collections::{HashMap, HashSet};
-use std::path::Path;
 
-use anyhow::{Context as _, bail, ensure};
+use anyhow::{bail, ensure};
 use bench_data::record::RunRecord;
-use bench_data::record::columns::to_the_second;
 use bench_data::spec::compatibility::differences;
 use bench_data::spec::{Node, RunSpec, SweepSpec};
-use jiff::Timestamp;
 
 /// The advice for a folder that holds an incompatible sweep.
 const INCOMPATIBLE_ADVICE: &str =
@@ -187,57 +184,9 @@ fn as_named(spec: &SweepSpec) -> String {
     }
 }
 
-/// Fails if `program`, the user's node, was modified after the first recorded run started. Resuming would
-/// then mix two builds in one sweep.
-///
-/// This is the fallback for folders whose [`Origin`](super::origin::Origin) does not identify the build. It
-/// ignores programs that a script starts, and records that will be repeated anyway.
-pub(crate) fn ensure_not_rebuilt(
-    program: &Path,
-    records: &[RunRecord],
-    retry_failed: bool,
-) -> anyhow::Result<()> {
-    let Some((first, modified)) = modified_since(program, records, retry_failed)? else {
-        return Ok(());
-    };
-    bail!(
-        "{} was modified at {}, after the stored runs began ({}); runs of two builds are not one sweep\nGive \
-         another --out or --name for the program as it is now",
-        program.display(),
-        to_the_second(modified),
-        to_the_second(first.measured.started_at.unwrap_or_default())
-    )
-}
-
-/// If `program` was modified after the earliest finished run started, returns that run and the modification
-/// time.
-fn modified_since<'a>(
-    program: &Path,
-    records: &'a [RunRecord],
-    retry_failed: bool,
-) -> anyhow::Result<Option<(&'a RunRecord, Timestamp)>> {
-    let is_final = |record: &&RunRecord| record.is_final(retry_failed);
-    let began = |record: &&RunRecord| record.measured.started_at;
-    let Some(first) = records
-        .iter()
-        .filter(is_final)
-        .filter(|record| began(record).is_some())
-        .min_by_key(began)
-    else {
-        return Ok(None);
-    };
-    let modified = program.metadata().and_then(|file| file.modified());
-    let modified = modified
-        .with_context(|| format!("cannot get the modification time of {}", program.display()))?;
-    let modified = Timestamp::try_from(modified)?;
-    // Start times are stored rounded down to seconds.
-    let is_later = Some(modified.as_second()) > began(&first).map(Timestamp::as_second);
-    Ok(is_later.then_some((first, modified)))
-}
-
 #[cfg(test)]
 mod tests {
-    use std::time::{Duration, SystemTime};
+    use std::time::Duration;
 
     use bench_data::examples::example;
     use bench_data::record::Status;
@@ -351,44 +300,6 @@ mod tests {
             (resumed.runs, resumed.tried),
             (vec![all[1].run.clone()], vec![2])
         );
-    }
-
-    #[test]
-    fn records_of_an_older_build_are_refused_unless_all_of_them_are_repeated() {
-        let program = tempfile::NamedTempFile::new().unwrap();
-        let first: Timestamp = "2026-01-02T03:04:05Z".parse().unwrap();
-        let at = |seconds: i64, repetition| {
-            let started_at = first + jiff::SignedDuration::from_secs(seconds);
-            example(50, repetition).with(|record| record.measured.started_at = Some(started_at))
-        };
-        let records = [at(20, 2), at(0, 1)];
-        let failed = records
-            .clone()
-            .map(|record| record.with(|record| record.measured.status = Status::Crashed));
-        let modified = |millis: i64, records: &[RunRecord], retry_failed| {
-            let time = first + jiff::SignedDuration::from_millis(millis);
-            program
-                .as_file()
-                .set_modified(SystemTime::try_from(time).unwrap())
-                .unwrap();
-            ensure_not_rebuilt(program.path(), records, retry_failed)
-                .map_err(|error| error.to_string())
-        };
-        // Built in the second in which the first run was started.
-        assert_eq!(modified(900, &records, false), Ok(()));
-        let error = modified(1000, &records, false).unwrap_err();
-        assert!(
-            error.contains("was modified at 2026-01-02T03:04:06Z, after the stored runs began"),
-            "{error}"
-        );
-        assert!(
-            !error.contains("--force") && error.contains("another --out"),
-            "{error}"
-        );
-        assert!(modified(1000, &records, true).is_err());
-        assert!(modified(1000, &failed, false).is_err());
-        assert_eq!(modified(1000, &failed, true), Ok(()));
-        assert_eq!(modified(1000, &[], false), Ok(()));
     }
 
     #[test]

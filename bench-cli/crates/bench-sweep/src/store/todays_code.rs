@@ -1,31 +1,81 @@
-//! Compares the code beside a stored sweep with what the sweep has measured, for a gate that judges that code.
-//!
-//! Other readers only compare the digests in `source.toml`, which leave out the varied constants, and which a clone may lack.
+//! Finds the node of a stored sweep on this machine, for the commands that do not start it.
 
 use std::path::{Path, PathBuf};
 
 use bench_analysis::SweepRuns;
 use bench_data::spec::description::Build;
 use bench_data::spec::{Node, SweepSpec};
-use bench_source::{NodeFolder, Profile, Provenance, Purpose, Recipe, Source, Trust};
+use bench_source::{NodeFiles, NodeFolder, Profile, Purpose, Recipe, Source, Trust};
 
+use super::SweepFolder;
+use super::code::{Code, Entry, Program, TodaysCode};
 use super::folder::build_in;
 use super::integrity::has_files_of_other_sweep;
-use super::node_files;
-use super::origin::{
-    Origin, changes_for_report, digest_in_spec, launch_text, source_places, stored_provenance,
-};
+use super::sameness::Sameness;
+use super::versions::Version;
 
-/// The node's source, as it is on this machine.
-enum Today {
-    Absent,
-    /// It is in this folder, and the provenance lists its files.
-    Found(PathBuf, Box<Provenance>),
-    Edited,
-    Unreadable(anyhow::Error),
+/// Lists the files of the node that are no longer those which the sweep of `spec` in `folder` has measured. It lists none
+/// if the node is not on this machine.
+pub(crate) fn changed_files(folder: &Path, spec: &SweepSpec) -> Vec<String> {
+    // The digests of another branch say nothing about this record.
+    if spec.node == Node::Bundled
+        || has_files_of_other_sweep(folder) && SweepFolder::open(folder).is_self_contained()
+    {
+        return Vec::new();
+    }
+    let code = Code::read(folder);
+    let entry = code
+        .list()
+        .and_then(|list| locate(folder, spec, &list.all()));
+    entry.map_or_else(Vec::new, |entry| {
+        code.compare_with_today(&TodaysCode::unstarted(entry))
+            .files_for_report()
+    })
 }
 
-/// Notes how the node differs from the one that the sweep in `folder` has measured. This builds nothing.
+fn locate(folder: &Path, spec: &SweepSpec, files: &NodeFiles) -> Option<Entry<'static>> {
+    let Node::Program(program) = &spec.node else {
+        return None;
+    };
+    if build_in(folder).source.is_some() {
+        // An earlier version is known to be of a node on this machine, whose files may since have been renamed.
+        let is_here = Version::read(folder).is_some_and(|version| version.number.is_some());
+        return locate_source(folder, program, files, is_here).map(Entry::SourceFolder);
+    }
+
+    let executable = spec.start(folder).unwrap_or_default().join(program);
+    let program = Program::new(executable, &spec.first_run().ok()?.args);
+    // Without its script, the program is only an interpreter.
+    let is_listed = files.contains(Path::new(program.file().file_name()?));
+    (is_listed && program.file().is_file()).then_some(Entry::Program(program))
+}
+
+/// Finds the folder of the source whose `files` the sweep in `folder` has listed. If the source `is_here` although no
+/// place has its code, returns the most likely place.
+pub(super) fn locate_source(
+    folder: &Path,
+    program: &Path,
+    files: &NodeFiles,
+    is_here: bool,
+) -> Option<PathBuf> {
+    let absolute = std::path::absolute(folder).unwrap_or_default();
+    let paths = match &files.source_folder {
+        Some(path) => vec![path.as_path()],
+        None => vec![program, program.parent().unwrap_or(program)],
+    };
+    let starts = std::iter::once(Path::new(".")).chain(absolute.ancestors());
+    let mut places = starts
+        .flat_map(|start| paths.iter().map(|path| start.join(path)))
+        .peekable();
+
+    let most_likely = places.peek().cloned().filter(|_| is_here);
+    places
+        .find(|place| files.has_code_in(place))
+        .or(most_likely)
+}
+
+/// Notes how the node differs from the one that the sweep in `folder` has measured, for a gate that judges today's code.
+/// Unlike a report, this opens a source, and so finds its new files. It builds nothing.
 pub fn compare_with_todays_code(runs: &mut SweepRuns, folder: &Path) {
     let Some(spec) = runs.spec.clone() else {
         return;
@@ -37,58 +87,56 @@ pub fn compare_with_todays_code(runs: &mut SweepRuns, folder: &Path) {
         return;
     }
 
-    let build = build_in(folder);
-    let Some(table) = &build.source else {
-        return runs.set_changed_files(&changes_in_program(folder, &spec, program));
+    let (code, build) = (Code::read(folder), build_in(folder));
+    let mut files = code.list().map(|list| list.all());
+    let mut place = files
+        .as_ref()
+        .and_then(|files| locate_source(folder, program, files, false));
+    let varied = build.source.clone().unwrap_or_default().vary;
+    if let Some(mut source) = open_source(runs, folder, &spec, &build) {
+        if source.select(&[], &varied).is_err() {
+            return runs.set_changed_files(&["its source".to_owned()]);
+        }
+        match code.compare_with_today(&TodaysCode::unstarted(Entry::Source(&source))) {
+            Sameness::Same => (files, place) = (Some(source.files()), source.folder_from_here()),
+            changed => runs.set_changed_files(&changed.files_for_report()),
+        }
+    }
+
+    let Some(files) = files else {
+        runs.missing_data.unchecked_source =
+            Some("it has no list of its node's files; repeat the sweep".to_owned());
+        return;
     };
-    match find_source(runs, folder, &spec, program, &build) {
-        Today::Absent => {}
-        Today::Edited => runs.set_changed_files(&["its source".to_owned()]),
-        Today::Unreadable(error) => runs.missing_data.unchecked_source = Some(format!("{error:#}")),
-        Today::Found(place, provenance) => {
-            // No run has an empty list of values.
-            let values = provenance
-                .values_in(&place, &table.vary, &runs.source_values)
-                .unwrap_or_default();
-            if values != runs.source_values {
-                if let Some(simulated) = &mut runs.simulated {
-                    simulated.edited_values = Some(values.clone());
-                }
-                runs.edited_values = Some(values);
+    if let Some(place) = place.filter(|_| build.source.is_some()) {
+        // No run has an empty list of values.
+        let values = NodeFolder::new(&place, &varied)
+            .values(&files, &runs.source_values)
+            .unwrap_or_default();
+        if values != runs.source_values {
+            if let Some(simulated) = &mut runs.simulated {
+                simulated.edited_values = Some(values.clone());
             }
+            runs.edited_values = Some(values);
         }
     }
 }
 
-fn find_source(
-    runs: &SweepRuns,
-    folder: &Path,
-    spec: &SweepSpec,
-    program: &Path,
-    build: &Build,
-) -> Today {
-    if !has_files_of_other_sweep(folder)
-        && let Some(stored) = stored_provenance(folder)
-        && let Some(place) = source_places(folder, program, &stored)
-            .into_iter()
-            .find(|place| stored.has_code_in(place))
-    {
-        return Today::Found(place, Box::new(stored));
-    }
-
-    let Some((measured, table)) = digest_in_spec(folder).zip(build.source.as_ref()) else {
-        return Today::Absent;
+/// Returns `None` if the sweep has no source, or if it cannot be opened here, as without its toolchain.
+fn open_source(runs: &SweepRuns, folder: &Path, spec: &SweepSpec, build: &Build) -> Option<Source> {
+    let (Node::Program(program), Some(table)) = (&spec.node, &build.source) else {
+        return None;
+    };
+    let has_constants = |start: &PathBuf| {
+        let path = start.join(program);
+        path.is_file() || table.vary.iter().any(|anchor| anchor.has_file_in(&path))
     };
     let patch_base = runs.patch_base.as_ref().map(|base| base.source.clone());
     let with_constants = patch_base
         .into_iter()
         .chain(spec.start(folder))
-        .find(|start| {
-            let path = start.join(program);
-            path.is_file() || table.vary.iter().any(|anchor| anchor.has_file_in(&path))
-        });
+        .find(has_constants);
     let start = with_constants
-        .clone()
         .or_else(|| spec.start(folder))
         .unwrap_or_default();
 
@@ -103,48 +151,5 @@ fn find_source(
         workload: runs.grid().first().map(|row| row.settings().workload),
         ..Purpose::default()
     };
-    let mut source = match Source::open(recipe, purpose, Profile::Release, Trust::default(), true) {
-        Ok(source) => source,
-        Err(error) if with_constants.is_some() => return Today::Unreadable(error),
-        Err(_) => return Today::Absent,
-    };
-    if source.select(&[], &table.vary).is_err() {
-        return Today::Edited;
-    }
-    let is_same = match node_files::read(folder) {
-        Some(files) => {
-            changes_for_report(&files, &NodeFolder::of_source(&source, &table.vary)).is_empty()
-        }
-        None => source.has_digest(&measured),
-    };
-    if !is_same {
-        return Today::Edited;
-    }
-
-    let provenance = source.provenance();
-    Today::Found(
-        provenance.folder().unwrap_or(&start).to_owned(),
-        Box::new(provenance),
-    )
-}
-
-/// Names the files of the node of `--bin` that have changed, if its program is here.
-pub(super) fn changes_in_program(folder: &Path, spec: &SweepSpec, program: &Path) -> Vec<String> {
-    let Ok(Some(origin)) = Origin::claimed(folder) else {
-        return Vec::new();
-    };
-    let start = spec.start(folder).unwrap_or_default();
-    let files = match spec.first_run() {
-        Ok(run) if origin.script.is_some() => run.args,
-        _ => vec![program.display().to_string()],
-    };
-
-    let Some(file) = files.into_iter().find(|file| start.join(file).is_file()) else {
-        return Vec::new();
-    };
-    let path = start.join(&file);
-    match &origin.files {
-        Some(files) => changes_for_report(files, &NodeFolder::of_program(&path)),
-        None => Vec::from_iter(origin.edited_part(&path, &file, &launch_text(spec))),
-    }
+    Source::open(recipe, purpose, Profile::Release, Trust::default(), true).ok()
 }

@@ -93,8 +93,8 @@ impl Overview<'_> {
     }
 }
 
-/// Converts the lines that the terminal shows for the first sweep of `selection`, and for that at `index`.
-pub fn slopes_json(selection: &Selection<'_>, index: usize) -> Value {
+/// Converts the lines that the terminal shows for two sweeps of `selection`.
+pub fn slopes_json(selection: &Selection<'_>, [first, other]: [usize; 2]) -> Value {
     let of_sweep = |sweep: usize| {
         let mut lines = Vec::new();
         for shown in selection.shown.iter().filter(|shown| shown.sweep == sweep) {
@@ -115,7 +115,7 @@ pub fn slopes_json(selection: &Selection<'_>, index: usize) -> Value {
         }
         lines
     };
-    json!({ "first": of_sweep(0), "other": of_sweep(index) })
+    json!({ "first": of_sweep(first), "other": of_sweep(other) })
 }
 
 /// Converts the changes in bytes, with the keys that the other differences have.

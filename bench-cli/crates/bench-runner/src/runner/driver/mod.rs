@@ -210,20 +210,32 @@ pub(super) fn initialise_first(
     })
 }
 
-/// Drives a run until recovery begins, and returns the history and the breaches so far. Kills all nodes before returning.
+/// A run up to its recovery, or up to the error that has ended it.
+pub(super) struct MainPhase {
+    pub(super) history: History,
+    pub(super) breaches: Vec<(NodeId, Breach)>,
+    pub(super) traffic: Traffic,
+    pub(super) error: Option<RunError>,
+}
+
+/// Drives a run until recovery begins. Kills all nodes before returning.
 pub(super) fn drive_main_phase(
     spec: &TestConfig,
     store: &Store,
     log: &mut Log,
     testbed: &Testbed,
-) -> Result<(History, Vec<(NodeId, Breach)>), RunError> {
+) -> Result<MainPhase, RunError> {
     let mut driver = Driver::new(spec, store, log, testbed, None)?;
     let outcome = driver
         .run_until(|phase| matches!(phase, RunPhase::Recovery(_)))
         .map_err(|error| testbed.directory.blame_if_missing(error));
     driver.kill_all();
-    let breaches = driver.breaches();
-    outcome.map(|_| (driver.run.into_history(), breaches))
+    Ok(MainPhase {
+        breaches: driver.breaches(),
+        traffic: driver.run.traffic(),
+        error: outcome.err(),
+        history: driver.run.into_history(),
+    })
 }
 
 struct Driver<'a> {

@@ -383,26 +383,4 @@ impl Toolchain for Script {
             ..Needs::default()
         }
     }
-
-    fn released_inputs(&self, project: &Project) -> anyhow::Result<[Vec<PathBuf>; 2]> {
-        let mut inputs = tree::walk(
-            project
-                .folder
-                .ancestors()
-                .take(4)
-                .find(|above| tree::has_any(above, &ROOT_MARKERS))
-                .unwrap_or(&project.folder),
-        )?;
-        inputs.retain(|file| file.metadata().is_ok_and(|file| file.len() < 1 << 20));
-        let modules = Modules::new(
-            inputs
-                .iter()
-                .filter(|file| Language::from_path(file) == Some(self.language))
-                .cloned(),
-        );
-        Ok([
-            imports::closure(&self.script, |file| modules.imported_by(file)),
-            inputs,
-        ])
-    }
 }

@@ -80,13 +80,14 @@ impl Simulation {
     }
 
     fn try_cluster(&self) -> anyhow::Result<Option<String>> {
-        let run = self.request.spec.first_run()?;
-        self.options.kept_node.build(std::slice::from_ref(&run))?;
-
-        let node = self.options.node_command(&run)?;
-        let simulated =
-            probe::can_simulate().and_then(|()| probe::simulates_cluster(&node, &run.settings));
-        Ok(simulated.err())
+        let Options {
+            kept_node,
+            programs,
+            directory,
+            ..
+        } = &self.options;
+        let simulated = kept_node.simulates(programs, &self.request.spec, Some(directory))?;
+        Ok(probe::can_simulate().and(simulated).err())
     }
 
     /// Makes the simulated runs, and then those that `request` needs of Maelstrom.

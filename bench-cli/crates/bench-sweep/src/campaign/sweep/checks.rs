@@ -159,9 +159,7 @@ pub(super) async fn check(
         let node = options.node_command(run)?;
         // In real time, the check also measures what a start costs.
         if !(is_traced && bench_runner::runner::probe::has_answered(&node)) {
-            let mut started = preflight::node::check(&node, run.settings.node_count).await;
-            preflight::node::suggest_format(&mut started, spec, &options.programs).await;
-            findings.push(started);
+            findings.push(check_start(spec, run, options).await?);
         }
     }
     let (faults, mut notes): (Vec<Finding>, Vec<Finding>) =
@@ -169,6 +167,36 @@ pub(super) async fn check(
     ensure!(faults.is_empty(), PreflightError { faults, others });
     notes.retain(|finding| finding.severity == Severity::Note);
     Ok(Passed { notes, unfinished })
+}
+
+async fn check_start(
+    spec: &SweepSpec,
+    run: &RunSpec,
+    options: &Options,
+) -> anyhow::Result<Finding> {
+    let mut started =
+        preflight::node::check(&options.node_command(run)?, run.settings.node_count).await;
+    preflight::node::suggest_format(&mut started, spec, &options.programs).await;
+    Ok(started)
+}
+
+/// Makes the check of the node's start by itself, ahead of the others.
+///
+/// # Errors
+/// Returns [`PreflightError`] if no run could start the node.
+pub(super) fn ensure_node_starts(spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
+    let run = spec.first_run()?;
+    options.kept_node.build(std::slice::from_ref(&run))?;
+    let runtime = tokio::runtime::Builder::new_current_thread().build()?;
+    let started = runtime.block_on(check_start(spec, &run, options))?;
+    ensure!(
+        !started.is_fault(),
+        PreflightError {
+            faults: vec![started],
+            others: ""
+        }
+    );
+    Ok(())
 }
 
 /// Adds the `findings` on Maelstrom and its tools, as `run` would start them. Returns the check that is left unfinished.

@@ -130,8 +130,26 @@ impl FileTracker {
         }
     }
 
+    /// Lists the files that reading the node's scripts has found. Returns their names.
+    pub(super) fn add_loaded(
+        &mut self,
+        folder: &NodeFolder<'_>,
+        loaded: &bench_source::Loaded,
+    ) -> BTreeSet<PathBuf> {
+        let mut names: BTreeSet<PathBuf> = loaded
+            .files
+            .iter()
+            .filter_map(|file| folder.name_of(file))
+            .collect();
+        names.iter().for_each(|name| self.add(folder, name));
+        if !loaded.is_complete {
+            names.extend(self.add_whole_project(folder));
+        }
+        names
+    }
+
     /// Lists every file of the project, since it is unknown which of them the node uses. Returns their names.
-    pub(super) fn add_whole_project(&mut self, folder: &NodeFolder<'_>) -> BTreeSet<PathBuf> {
+    fn add_whole_project(&mut self, folder: &NodeFolder<'_>) -> BTreeSet<PathBuf> {
         let names = project_names(folder);
         for name in &names {
             if !self.files.contains(name) {
@@ -310,11 +328,10 @@ mod tests {
         project
             .tracker
             .add_used_since(&folder, &used, SystemTime::UNIX_EPOCH);
+        let files = &project.tracker.files;
         assert_eq!(
-            project
-                .tracker
-                .files
-                .changes(&folder, &NodeFiles::default())
+            files
+                .changes(&files.hashed_again(&folder, &NodeFiles::default()))
                 .len(),
             1
         );

@@ -22,6 +22,7 @@ mod stopping;
 pub mod succession;
 mod trial;
 pub(crate) mod wave_folders;
+mod witness;
 
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -44,10 +45,10 @@ pub use self::stopping::{EarlyStop, IgnoredParameter, Watch};
 pub(crate) use self::stopping::{Mismatch, Script};
 use self::wave_folders::{FolderRuns, Preflight, Role, WaveFolders};
 use crate::engine::{Engine, Execute as _, Phase};
+pub use crate::store::folder;
 pub use crate::store::folder::{CSV_FILE, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep};
 pub(crate) use crate::store::resume::ended_runs;
 use crate::store::{Session, SweepFolder, attempts_table, read_runs_with_grid, resume};
-pub use crate::store::{folder, origin};
 
 /// The work that a sweep is about to do.
 #[derive(Clone, Copy, Debug)]

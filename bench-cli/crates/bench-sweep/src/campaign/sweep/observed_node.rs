@@ -1,99 +1,110 @@
-//! Observes the user's node once in each command, and keeps its list of files up to date in the sweep's folder.
+//! Observes the user's node once in each command, and keeps its list of files and the note of its witness up to date in the
+//! sweep's folder.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use anyhow::bail;
 use bench_data::spec::{Node, SweepSpec};
-use bench_harness::settings::{Settings, WorkloadKind};
 use bench_runner::options::engine::EngineKind;
-use bench_runner::options::node::NodeCommand;
-use bench_runner::program::on_path;
 use bench_runner::runner::probe::{self, Observation};
 use bench_runner::runner::used_files::UsedFiles;
 use bench_source::{NodeFiles, NodeFolder};
 
-use super::pinned_node::{Current, PinnedNode, Start, name_of, runs_to_probe};
-use super::{KeptNode, Options};
-use crate::store::code::{Entry, Program, TodaysCode};
-use crate::store::origin::{Origin, launch_text};
-use crate::store::{folder, node_files};
-
-/// Prefixes of the file names of known interpreters.
-const INTERPRETERS: [&str; 14] = [
-    "python", "pypy", "java", "node", "ruby", "perl", "php", "sh", "bash", "dotnet", "deno", "bun",
-    "lua", "elixir",
-];
+use super::pinned_node::{Current, PinnedNode, Start, name_of, runs_with_other_words};
+use super::witness::{Witness, WitnessRuns};
+use super::{Existing, KeptNode, Options, checks};
+use crate::engine::programs::Programs;
+use crate::store::code::{Code, Entry, Program, TodaysCode};
+use crate::store::folder;
+use crate::store::node_files::{self, StoredList};
+use crate::store::sameness::Sameness;
+use crate::store::witness_note::{Testimony, WitnessNote};
 
 /// What one command has seen of its node. Clones share their state.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Observed {
-    pinned: Arc<Mutex<Option<PinnedNode>>>,
-    last_probe: Arc<Mutex<Option<LastProbe>>>,
+    state: Arc<Mutex<State>>,
+    witness_runs: WitnessRuns,
 }
 
-/// The probe that has chosen the engine also shows the node's files, and so is not repeated.
-#[derive(Debug)]
-struct LastProbe {
-    node: NodeCommand,
-    workload: WorkloadKind,
-    result: Result<Observation, String>,
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// Returns the script that a node runs, if its program is an interpreter on `PATH`. Only absolute arguments
-/// are considered, since nodes run in another directory.
-pub(super) fn script(node: &NodeCommand) -> Option<&Path> {
-    let name = node.bin.file_name()?.to_str()?;
-    let is_interpreter = INTERPRETERS.iter().any(|own| name.starts_with(own));
-    if !is_interpreter || on_path(name).as_ref() != Some(&node.bin) {
-        return None;
-    }
-    let mut files = node.args.iter().map(Path::new);
-    files.find(|path| path.is_absolute() && path.is_file())
+#[derive(Debug, Default)]
+struct State {
+    /// The node that has been observed, if any.
+    node: Option<Node>,
+    /// `None` if the source does not build with any of its values.
+    witness: Option<Witness>,
+    /// `None` if the build of a source makes the list.
+    pinned: Option<PinnedNode>,
+    /// The last list and its two parts, so that git is not asked after each run.
+    divided: Option<(NodeFiles, StoredList)>,
 }
 
 impl Options {
-    /// Starts the user's node in simulated time, to see which files it uses. Does nothing if this command has done so.
+    /// Makes the witness of the user's node, and sees which files that uses. Does nothing if this command has done so.
     ///
     /// # Errors
-    /// If `spec` has no valid run.
+    /// If `spec` has no valid run, or if the node of a stored sweep does not start.
     pub fn observe_node(&self, spec: &SweepSpec) -> anyhow::Result<()> {
         let kept = &self.kept_node;
-        let mut pinned = lock(&kept.observed.pinned);
-        // A compiler says what its program consists of.
-        let is_compiled = kept.source().is_some_and(|source| !source.is_script());
-        if spec.node == Node::Bundled || is_compiled {
+        if spec.node == Node::Bundled || kept.state().node.as_ref() == Some(&spec.node) {
             return Ok(());
         }
         let program = match self.entry(spec)? {
             Entry::Program(program) => Some(program),
-            Entry::Source(_) => None,
+            Entry::Source(_) | Entry::SourceFolder(_) => None,
         };
-        let executable =
-            |program: &Option<Program>| program.as_ref().map(|program| program.executable.clone());
-        if pinned
+
+        // The sweep itself reports a value with which the source does not build.
+        let witness = Witness::new(kept, &self.programs, spec, Some(&self.directory)).ok();
+        let first = witness.as_ref().map(|witness| Start {
+            run: witness.run.clone(),
+            node: witness.node.clone(),
+            observation: kept.observed.witness_runs.get(witness, 0).ok(),
+        });
+        let failure = first
             .as_ref()
-            .is_some_and(|pinned| executable(&pinned.program) == executable(&program))
-        {
-            return Ok(());
+            .and_then(|start| start.observation.clone()?.figures.err());
+        let pinned = self.pin(spec, program, first)?;
+        *kept.state() = State {
+            node: Some(spec.node.clone()),
+            witness,
+            pinned,
+            divided: None,
+        };
+
+        failure.map_or(Ok(()), |failure| self.refuse_failed_start(spec, &failure))
+    }
+
+    /// Lists the files of the `first` start, and of one for each further word of a `--param`.
+    fn pin(
+        &self,
+        spec: &SweepSpec,
+        program: Option<Program>,
+        first: Option<Start>,
+    ) -> anyhow::Result<Option<PinnedNode>> {
+        let kept = &self.kept_node;
+        // A compiler says what its program consists of.
+        if kept.source().is_some_and(|source| !source.is_script()) {
+            return Ok(None);
         }
 
-        let stored = folder::spec_in(&self.directory).unwrap_or_default();
-        let mut starts = Vec::new();
-        for run in runs_to_probe(spec, stored.as_ref())? {
-            // The sweep itself reports a value with which the source does not build.
-            if kept.build(std::slice::from_ref(&run)).is_ok() {
-                let node = kept.command(&self.programs, &run)?;
-                let observation = kept.probe(&node, &run.settings).ok();
-                starts.push(Start {
-                    run,
-                    node,
-                    observation,
-                });
+        let mut starts = Vec::from_iter(first);
+        if let [first] = &starts[..] {
+            let can_simulate = first.observation.is_some();
+            for run in runs_with_other_words(spec, &first.run.clone())? {
+                if kept.build(std::slice::from_ref(&run)).is_ok() {
+                    let node = kept.command(&self.programs, &run)?;
+                    let observation = can_simulate
+                        .then(|| probe::simulates_workload(&node, &run.settings).ok())
+                        .flatten();
+                    starts.push(Start {
+                        run,
+                        node,
+                        observation,
+                    });
+                }
             }
         }
 
@@ -101,21 +112,61 @@ impl Options {
         let mut code =
             BTreeSet::from_iter(program.iter().map(|program| name_of(program).to_owned()));
         if let Some(source) = kept.source() {
-            let has_run =
-                |start: &Start| start.observation.as_ref().is_some_and(|seen| seen.has_run);
-            if !starts.iter().any(has_run) {
+            if !starts
+                .iter()
+                .any(|start| start.observation.as_ref().is_some_and(Observation::has_run))
+            {
                 source.warn_of_unread_folders();
-                return Ok(());
+                return Ok(None);
             }
             code.extend(source.code_files().filter_map(|file| folder.name_of(file)));
         }
-        *pinned = Some(PinnedNode::new(&folder, program, &code, starts));
+        Ok(Some(PinnedNode::new(&folder, program, &code, starts)))
+    }
+
+    /// Ends the command before it counts or moves stored runs, since a start that fails shows nothing about the node. A node
+    /// that has never started in simulated time may still run, for example behind the user's script for Maelstrom.
+    fn refuse_failed_start(&self, spec: &SweepSpec, failure: &str) -> anyhow::Result<()> {
+        let sweep = node_files::enclosing_sweep(&self.directory).unwrap_or(&self.directory);
+        if self.existing == Existing::Replace || !folder::has_runs(sweep) {
+            return Ok(());
+        }
+        if self.preflight {
+            checks::ensure_node_starts(spec, self)?;
+        }
+
+        let code = Code::read(sweep);
+        let noted = code.list().and_then(|list| list.witness.as_ref());
+        if noted.is_some_and(|note| self.repeated_witness(spec, note).is_some())
+            && code.compare_with_today(&self.todays_code(spec)?) == Sameness::Same
+        {
+            bail!("your node does not start, although its files are the same: {failure}");
+        }
         Ok(())
     }
 
-    /// Identifies the user's node as it is now. This starts nothing.
-    pub(crate) fn todays_code(&self, spec: &SweepSpec) -> anyhow::Result<TodaysCode<'_>> {
-        Ok(self.kept_node.todays_code(self.entry(spec)?))
+    fn repeated_witness(&self, spec: &SweepSpec, note: &WitnessNote) -> Option<Witness> {
+        Witness::from_note(&self.kept_node, &self.programs, spec, note)
+    }
+
+    /// Identifies the user's node as it is now. Comparing it starts the node only if this command has observed it.
+    pub(crate) fn todays_code<'a>(&'a self, spec: &'a SweepSpec) -> anyhow::Result<TodaysCode<'a>> {
+        let mut today = TodaysCode::unstarted(self.entry(spec)?);
+        let state = self.kept_node.state();
+        if let Some(pinned) = &state.pinned {
+            today.probes.clone_from(&pinned.probes);
+            today.files = pinned.files().clone();
+        }
+        // Once the runs start a copy, the original is no longer their node.
+        if state.node.is_some() && !state.pinned.as_ref().is_some_and(PinnedNode::is_replaced) {
+            today.witness = Some(Box::new(move |note| {
+                match self.repeated_witness(spec, note) {
+                    Some(witness) => self.kept_node.observed.witness_runs.judge(&witness, note),
+                    None => Testimony::Inconclusive,
+                }
+            }));
+        }
+        Ok(today)
     }
 
     fn entry(&self, spec: &SweepSpec) -> anyhow::Result<Entry<'_>> {
@@ -123,65 +174,113 @@ impl Options {
             return Ok(Entry::Source(source));
         }
         let node = self.programs.unchecked_node_command(&spec.first_run()?)?;
-        Ok(Entry::Program(Program {
-            script: script(&node).map(Path::to_owned),
-            executable: node.bin,
-            launch: launch_text(spec),
-        }))
+        Ok(Entry::Program(Program::new(node.bin, &node.args)))
     }
 
-    /// Joins what this command has seen with the `stored` files of the same node, and stores the result.
+    /// Joins what this command has seen with the `stored` list of the same node, and stores the result.
     pub(super) fn join_node_files(
         &self,
         spec: &SweepSpec,
-        stored: Option<NodeFiles>,
+        stored: Option<StoredList>,
+        has_runs: bool,
     ) -> anyhow::Result<()> {
         let settings = spec.first_run()?.settings;
-        self.kept_node.with_pinned(|pinned, folder| match &stored {
-            Some(stored) => pinned.tracker.add_stored(folder, stored),
-            None if spec.engine == EngineKind::Simulated => {}
+        let is_simulated = spec.engine == EngineKind::Simulated;
+        let traced = stored
+            .as_ref()
+            .map(StoredList::all)
+            .filter(|files| !files.is_of_build());
+        self.kept_node.with_pinned(|pinned, folder| match &traced {
+            Some(traced) => pinned.tracker.add_stored(folder, traced),
+            None if is_simulated => {}
             None => pinned.add_unseen_files(folder, self.kept_node.source(), &settings),
         });
-        self.store_node_files()
+
+        // A witness beside runs in real time would disturb them.
+        self.store_list(stored, has_runs || !is_simulated)
     }
 
-    /// Adds the files that runs have shown to the list in the folder, if that has one.
+    /// Adds the files that a run has shown to the list in the folder.
     pub(super) fn update_node_files(&self) -> anyhow::Result<()> {
-        match Origin::claimed(&self.directory)? {
-            Some(origin) if origin.files.is_some() => self.store_node_files(),
-            _ => Ok(()),
-        }
+        self.store_list(node_files::read(&self.directory), true)
     }
 
-    fn store_node_files(&self) -> anyhow::Result<()> {
-        let files = self.kept_node.files();
-        files.map_or(Ok(()), |files| node_files::write(&self.directory, &files))
+    /// Replaces the `stored` list. The witness is noted once the node `is_warm`, since a first start may fill caches.
+    fn store_list(&self, stored: Option<StoredList>, is_warm: bool) -> anyhow::Result<()> {
+        let kept = &self.kept_node;
+        let mut note = stored.as_ref().and_then(|stored| stored.witness.clone());
+        // The tasks of a sweep run on several machines.
+        if is_warm && self.shard.is_none() {
+            note = kept.renewed_note(note);
+        }
+
+        let is_traced_today = kept.state().pinned.is_some();
+        let list = match (kept.list_after(stored.as_ref()), stored) {
+            // Today's start has shown less than that list has.
+            (_, Some(stored)) if !is_traced_today && !stored.committed.is_of_build() => stored,
+            (Some(list), _) => list,
+            (None, _) => return Ok(()),
+        };
+        node_files::write(
+            &self.directory,
+            &StoredList {
+                witness: note,
+                ..list
+            },
+        )
     }
 }
 
 impl KeptNode {
-    /// Runs the first operations of a workload in simulated time. The error says why the node cannot run there.
-    pub fn probe(&self, node: &NodeCommand, settings: &Settings) -> Result<Observation, String> {
-        #[cfg(any(test, feature = "test-support"))]
-        if crate::engine::stand_in::is_active() {
-            return Err("the engine is a stand-in".to_owned());
-        }
+    /// Makes the first witness of the sweep of `spec` in `directory`. The inner error says why the node cannot be simulated.
+    ///
+    /// # Errors
+    /// If the node's source does not build.
+    pub fn simulates(
+        &self,
+        programs: &Programs,
+        spec: &SweepSpec,
+        directory: Option<&Path>,
+    ) -> anyhow::Result<Result<(), String>> {
+        let witness = Witness::new(self, programs, spec, directory)?;
+        Ok(self.observed.witness_runs.get(&witness, 0).map(drop))
+    }
 
-        let mut last = lock(&self.observed.last_probe);
-        match &*last {
-            Some(last) if (&last.node, last.workload) == (node, settings.workload) => {
-                last.result.clone()
-            }
-            _ => {
-                let result = probe::simulates_workload(node, settings);
-                *last = Some(LastProbe {
-                    node: node.clone(),
-                    workload: settings.workload,
-                    result: result.clone(),
-                });
-                result
-            }
+    /// Adds today's outcomes to the `stored` note. If that is missing or cannot be repeated, makes a second witness for a new one.
+    fn renewed_note(&self, stored: Option<WitnessNote>) -> Option<WitnessNote> {
+        let runs = &self.observed.witness_runs;
+        let Some(witness) = self
+            .state()
+            .witness
+            .clone()
+            .filter(|witness| !runs.outcomes(witness).is_empty())
+        else {
+            return stored;
+        };
+
+        let fresh = witness.empty_note();
+        let mut note = stored
+            .filter(|stored| stored.set_up == fresh.set_up)
+            .unwrap_or(fresh);
+        let is_edited = self.with_pinned(|pinned, folder| pinned.has_changed(folder)) == Some(true);
+        if note.outcomes.is_empty()
+            && !is_edited
+            && let Ok(second) = runs.get(&witness, 1)
+        {
+            self.with_pinned(|pinned, folder| {
+                pinned.tracker.add_used(folder, &second.files);
+                pinned.has_changed(folder)
+            });
         }
+        note.add(runs.outcomes(&witness));
+        Some(note)
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.observed
+            .state
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     fn folder_of(&self, program: Option<&Program>) -> NodeFolder<'_> {
@@ -195,43 +294,45 @@ impl KeptNode {
         &self,
         action: impl FnOnce(&mut PinnedNode, &NodeFolder<'_>) -> T,
     ) -> Option<T> {
-        let mut pinned = lock(&self.observed.pinned);
-        let pinned = pinned.as_mut()?;
+        let mut state = self.state();
+        let pinned = state.pinned.as_mut()?;
         let folder = self.folder_of(pinned.program.as_ref());
         Some(action(pinned, &folder))
     }
 
-    /// Returns the node's files, as far as this command knows them. A compiled source has no list.
-    pub(crate) fn files(&self) -> Option<NodeFiles> {
-        Some(lock(&self.observed.pinned).as_ref()?.files().clone())
+    /// Returns the node's files, as far as this command knows them.
+    pub(crate) fn list(&self) -> Option<StoredList> {
+        self.list_after(None)
     }
 
-    pub(super) fn todays_code<'a>(&self, entry: Entry<'a>) -> TodaysCode<'a> {
-        let probes = lock(&self.observed.pinned)
-            .as_ref()
-            .map(|pinned| pinned.probes.clone());
-        TodaysCode {
-            entry,
-            probes: probes.unwrap_or_default(),
-            files: self.files().unwrap_or_default(),
-        }
-    }
-
-    /// Returns the origin of a new sweep of this node.
-    pub(crate) fn origin(&self, entry: &Entry<'_>) -> anyhow::Result<Origin> {
-        let origin = match entry {
-            Entry::Source(source) => Origin::of_digest(source.provenance().digest()),
-            Entry::Program(program) => Origin {
-                used: lock(&self.observed.pinned)
-                    .as_ref()
-                    .map(|pinned| pinned.first_digest.clone()),
-                ..Origin::of_program(program)?
-            },
+    fn list_after(&self, stored: Option<&StoredList>) -> Option<StoredList> {
+        let mut state = self.state();
+        let mut files = match &state.pinned {
+            Some(pinned) => pinned.files().clone(),
+            None => {
+                let mut files = self.source()?.files();
+                stored.inspect(|stored| files.keep_ignoring(&stored.all()));
+                files
+            }
         };
-        Ok(Origin {
-            files: self.files(),
-            ..origin
-        })
+        files.source_folder = self
+            .source()
+            .and_then(bench_source::Source::folder_from_here);
+
+        if state
+            .divided
+            .as_ref()
+            .is_none_or(|(whole, _)| *whole != files)
+        {
+            let folder = self.folder_of(
+                state
+                    .pinned
+                    .as_ref()
+                    .and_then(|pinned| pinned.program.as_ref()),
+            );
+            state.divided = Some((files.clone(), StoredList::new(files, &folder)));
+        }
+        Some(state.divided.as_ref()?.1.clone())
     }
 
     /// Copies the program into the folder of a `sweep`, so that the user may rebuild it meanwhile.
@@ -256,26 +357,5 @@ impl KeptNode {
         let is_one_build =
             self.with_pinned(|pinned, folder| pinned.end_run(folder, run, used.as_ref(), is_ok));
         is_one_build.unwrap_or(true)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn what_an_interpreter_runs_is_the_node() {
-        let file = tempfile::NamedTempFile::new().unwrap();
-        let (shell, main) = (on_path("sh").unwrap(), file.path());
-        let command = |program: &Path, args: &[&Path]| NodeCommand {
-            bin: program.to_owned(),
-            args: args.iter().map(|arg| arg.display().to_string()).collect(),
-            ..NodeCommand::default()
-        };
-        assert_eq!(
-            script(&command(&shell, &[Path::new("-x"), main])),
-            Some(main)
-        );
-        assert_eq!(script(&command(main, &[&shell])), None);
     }
 }

@@ -20,7 +20,7 @@ use super::same_node::has_measured;
 use super::{CSV_FILE, Existing, Options, RUNS_FOLDER, Runs, SHARDS_FOLDER};
 use crate::store::attempts_table::AttemptsTable;
 use crate::store::folder::Extras;
-use crate::store::origin::{Origin, has_unchecked_files, store_provenance, stored_provenance};
+use crate::store::origin::Origin;
 use crate::store::{
     folder, hide_from_git, node_files, receipts, removal, replaced, series_names, typed_here,
 };
@@ -130,43 +130,31 @@ impl OpenFolder {
             &options.kept_node.build.clone().unwrap_or_default(),
         );
         let has_runs = has_measured(directory, &self.records);
-        let own_files = Origin::claimed(directory)
-            .ok()
-            .flatten()
-            .and_then(|origin| origin.files);
-        self.write_spec(is_whole_grid, options)?;
-        if let Some(origin) = &self.pending.origin {
-            origin.write(directory)?;
-        }
-        // A new subfolder shares the list of its sweep.
-        let stored_files = if has_runs {
-            own_files
-        } else {
-            node_files::of_enclosing_sweep(directory)
-        };
+        let own_list =
+            node_files::read(directory).filter(|_| has_runs && !self.pending.node.is_rebuilt);
 
-        // A receipt records which node produced a row. It takes the node's digest from the two files written above, so
-        // it must be added after them. Rows that an earlier release of bench-cli wrote get their receipts here.
-        let source_digest = stored_provenance(directory).map(|stored| stored.digest());
-        if has_runs {
-            let of_rows = self.records.iter().map(receipts::fingerprint);
-            receipts::add(directory, of_rows.chain(source_digest))?;
+        self.write_spec(is_whole_grid, options)?;
+        if let Some(origin) = &self.pending.node.origin {
+            origin.write(directory)?;
         }
         if self.pending.spec.backend().spawns_process() {
             hide_from_git(directory);
         }
-
-        // The old `source.toml` has its receipt by now. If the process crashes before replacing that file, the next
-        // command will therefore not mistake it for the description of other code.
-        if let Some(source) = options.kept_node.source() {
-            // Files that the runs may never have seen are not recorded as measured.
-            if has_runs && stored_files.is_none() && has_unchecked_files(source, directory)? {
-                return Ok(());
-            }
-            store_provenance(source, directory, has_runs)?;
+        if self.pending.spec.node == Node::Bundled {
+            return Ok(());
         }
 
-        options.join_node_files(&self.pending.spec, stored_files)
+        // A new subfolder shares the list of its sweep.
+        let is_part = node_files::holder(directory) != *directory;
+        let stored = if is_part {
+            node_files::read(directory)
+        } else {
+            own_list
+        };
+        options.join_node_files(&self.pending.spec, stored, has_runs)?;
+
+        // A receipt takes the node's key from the files above. Rows that were committed without theirs get them here.
+        receipts::add_rows(directory, &self.records)
     }
 
     /// Replaces `sweep.toml`, and carries over what the old file says about the build and about earlier attempts.
@@ -179,9 +167,11 @@ impl OpenFolder {
         } else {
             Extras::read(directory)
         };
+        let adds_no_run = self.pending.remaining.runs.is_empty();
+        let kept_dates = stored.dates.filter(|_| adds_no_run);
         let extras = Extras {
             build: options.kept_node.build.clone().unwrap_or(stored.build),
-            dates: Some(options.dates(&self.pending.spec)),
+            dates: kept_dates.or_else(|| Some(options.dates(&self.pending.spec))),
             fit_range: options
                 .kept_node
                 .fit_range_to_store
@@ -199,7 +189,7 @@ impl OpenFolder {
         }
         let attempts_table = AttemptsTable::with_plan(attempts_table, self.pending.plan.as_ref())?;
 
-        let node_digest = match &self.pending.origin {
+        let node_digest = match &self.pending.node.origin {
             Some(origin) => origin.node_digest(),
             None if self.pending.spec.node == Node::Bundled => None,
             None => Origin::claimed(directory)?.and_then(|origin| origin.node_digest()),

@@ -9,11 +9,10 @@ use bench_data::record::csv_file::{self, Rows};
 use bench_data::spec::{MAX_RUNS, RunSpec, SweepSpec, compatibility};
 
 use super::open_folder::ensure_usable_folder;
-use super::same_node::{check_node, ensure_same_source};
+use super::same_node::{CheckedNode, check_node, ensure_same_source};
 use super::siblings::recorded_by_siblings;
 use super::{CSV_FILE, CannotResume, Existing, Options, Runs};
 use crate::store::integrity::Flaw;
-use crate::store::origin::Origin;
 use crate::store::resume::{self, Remaining};
 use crate::store::{SweepFolder, folder};
 
@@ -26,8 +25,7 @@ pub(super) struct PendingRuns {
     pub(crate) remaining: Remaining,
     /// How many runs were asked for.
     pub(crate) planned: usize,
-    /// The content of `origin.toml`, if that file needs writing.
-    pub(crate) origin: Option<Origin>,
+    pub(super) node: CheckedNode,
 }
 
 /// The spec of a command, joined with the one that its folder has stored.
@@ -86,10 +84,7 @@ impl PendingRuns {
         options: &Options,
     ) -> anyhow::Result<PendingRuns> {
         let stored_spec = spec_to_resume(options)?;
-        // An edit of the source can change the spec too, so it is reported before any difference of the specs.
-        if let Some(source) = options.kept_node.source() {
-            ensure_same_source(source, options, records)?;
-        }
+        ensure_same_source(spec, records, options)?;
 
         let ExtendedSpec {
             spec,
@@ -103,7 +98,7 @@ impl PendingRuns {
         let done_by_siblings = resume::ended_runs(&of_siblings, retries_failed);
         wanted_runs.retain(|run| !done_by_siblings.contains_key(&run.identity()));
 
-        let origin = check_node(&spec, records, options)?;
+        let node = check_node(&spec, records, options)?;
 
         let planned = wanted_runs.len();
         let done = resume::remaining(wanted_runs.clone(), records, retries_failed).done;
@@ -120,7 +115,7 @@ impl PendingRuns {
                 done,
                 ..resume::remaining(wanted_runs, records, retries_failed)
             },
-            origin,
+            node,
         })
     }
 }

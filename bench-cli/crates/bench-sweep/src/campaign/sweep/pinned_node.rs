@@ -9,8 +9,6 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 use std::{fs, io};
 
-use anyhow::bail;
-use bench_data::spec::names::first_names;
 use bench_data::spec::{RunSpec, SweepSpec};
 use bench_harness::settings::Settings;
 use bench_runner::options::node::NodeCommand;
@@ -23,6 +21,7 @@ use bench_source::{FileChange, NodeFiles, NodeFolder, Source, loaded_files};
 use super::file_tracker::FileTracker;
 use crate::store::code::{Probe, Program};
 use crate::store::folder::COPY_FOLDER;
+use crate::store::sameness::{ChangedFile, Occasion, Sameness};
 
 /// A configuration with which the node has been started, to see its files.
 pub(super) struct Start {
@@ -37,8 +36,6 @@ pub(super) struct PinnedNode {
     /// `None` for the script of `--source`, whose runs start copies anyway.
     pub(super) program: Option<Program>,
     pub(super) probes: Vec<Probe>,
-    /// Identifies the files that the probes have shown.
-    pub(super) first_digest: String,
     pub(super) tracker: FileTracker,
     /// The first of the probed commands, until [`PinnedNode::add_unseen_files`] has used it.
     traced: Option<NodeCommand>,
@@ -84,31 +81,35 @@ impl PinnedNode {
             observation,
         } in starts
         {
-            let mut files = code.clone();
-            if let Some(observation) = &observation {
-                files.extend(tracker.add_used(folder, &observation.files));
-            }
-
+            let used = observation
+                .as_ref()
+                .map(|observation| tracker.add_used(folder, &observation.files));
+            let mut read = BTreeSet::new();
             // A node that has not run here may still run behind the user's script for Maelstrom.
-            if observation.is_some_and(|observation| observation.has_run) {
+            if observation.as_ref().is_some_and(Observation::has_run) {
                 traced.get_or_insert(node);
             } else if let Some(program) = &program {
-                let loaded = loaded_files(program.file(), &launch_of(&node), &[]);
-                for name in loaded.files.iter().filter_map(|file| folder.name_of(file)) {
-                    tracker.add(folder, &name);
-                    files.insert(name);
-                }
-                if !loaded.is_complete {
-                    files.extend(tracker.add_whole_project(folder));
-                }
+                read = tracker.add_loaded(
+                    folder,
+                    &loaded_files(program.file(), &launch_of(&node), &[]),
+                );
             }
-            probes.push(Probe { run, files });
+
+            let shown = match observation.map(|observation| observation.figures) {
+                None => read,
+                Some(Ok(_)) => used.unwrap_or_default(),
+                // A start that fails shows nothing.
+                Some(Err(_)) => BTreeSet::new(),
+            };
+            probes.push(Probe {
+                run,
+                files: code | &shown,
+            });
         }
 
         PinnedNode {
             program,
             probes,
-            first_digest: tracker.files.digest(),
             tracker,
             traced,
             copy: None,
@@ -128,16 +129,7 @@ impl PinnedNode {
         let Some(node) = self.traced.take() else {
             return;
         };
-        let mut observations = vec![probe::simulates_long_run(&node, settings)];
-        // A node that reads data may have a file for each member of the cluster.
-        let program = self.program.as_ref().map(name_of);
-        let is_data = |name: &Path| {
-            name.is_relative() && !NodeFolder::is_source_code(name) && Some(name) != program
-        };
-        if self.tracker.files.names().any(is_data) {
-            observations.push(probe::simulates_cluster(&node, settings));
-        }
-        for observation in observations.into_iter().flatten() {
+        if let Ok(observation) = probe::simulates_long_run(&node, settings) {
             self.tracker.add_used(folder, &observation.files);
         }
 
@@ -183,15 +175,15 @@ impl PinnedNode {
     ) -> anyhow::Result<Current> {
         let edited = self.edited(folder);
         if !edited.is_empty() {
-            let names: Vec<String> = edited
-                .into_iter()
-                .map(|name| FileChange::Edited(name).for_screen(folder))
-                .collect();
-            bail!(
-                "{} was changed or removed while its sweep was running; runs of two builds are not one sweep\n\
-                 Finished runs are saved. Restore the program to resume the sweep, or give another --out or --name",
-                first_names(&names, 3)
-            );
+            let describe = |name| {
+                let change = FileChange::Edited(name);
+                ChangedFile {
+                    for_screen: change.for_screen(folder),
+                    for_report: change.for_report(true),
+                }
+            };
+            Sameness::OtherFiles(edited.into_iter().map(describe).collect())
+                .ensure_same(Occasion::Running)?;
         }
 
         let copy = self.copy.clone().filter(|_| self.is_replaced);
@@ -209,11 +201,21 @@ impl PinnedNode {
         })
     }
 
+    /// Returns whether the user has changed a file of the node since the command began.
+    pub(super) fn has_changed(&mut self, folder: &NodeFolder<'_>) -> bool {
+        !self.edited(folder).is_empty() || self.is_replaced
+    }
+
+    pub(super) fn is_replaced(&self) -> bool {
+        self.is_replaced
+    }
+
     /// Returns the edited files that the runs would use. It switches to the copy if only the executable has changed.
     fn edited(&mut self, folder: &NodeFolder<'_>) -> Vec<PathBuf> {
         let mut edited = self.tracker.edited(folder);
         let Some(program) = self.program.as_ref().map(name_of) else {
-            return Vec::new();
+            edited.retain(|name| !folder.is_copied(name));
+            return edited;
         };
         if self.copy.is_some() && edited.iter().any(|name| name == program) {
             self.is_replaced = true;
@@ -264,31 +266,27 @@ pub(super) fn name_of(program: &Program) -> &Path {
     Path::new(program.file().file_name().unwrap_or_default())
 }
 
-/// Returns the runs with which to probe the node of `spec`: its first, and one for each further word of a `--param`,
-/// since a word may choose a file. They keep the first timeout of the `stored` sweep, so that a probe repeats itself.
-pub(super) fn runs_to_probe(
+/// Returns a run for each word of a `--param` that the `first` run lacks, since a word may choose a file. They keep its timeout.
+pub(super) fn runs_with_other_words(
     spec: &SweepSpec,
-    stored: Option<&SweepSpec>,
+    first: &RunSpec,
 ) -> anyhow::Result<Vec<RunSpec>> {
-    const MAX_PROBES: usize = 16;
-    let timeout = bench_data::spec::Parameter::BatchTimeout;
-
+    const MAX_PROBES: usize = 15;
     let mut spec = spec.clone();
-    if let Some(stored) = stored.map(|stored| stored.grid.values(&timeout))
-        && !stored.is_empty()
-        && !spec.grid.values(&timeout).is_empty()
-    {
-        spec.grid.set(timeout, stored.to_vec());
+    if let Some(timeout) = first.batch_timeout {
+        spec.grid.set_timeouts([timeout]);
     }
 
-    let mut runs = vec![spec.first_run()?];
+    let mut runs = Vec::new();
     for (parameter, values) in spec.grid.users() {
         for word in values
             .iter()
-            .skip(1)
             .filter(|choice| choice.value.as_word().is_some())
         {
-            if runs.len() < MAX_PROBES {
+            let is_known = first
+                .parameters
+                .contains(&(parameter.name().to_owned(), word.value.clone()));
+            if !is_known && runs.len() < MAX_PROBES {
                 let mut with_word = spec.clone();
                 with_word.grid.set(parameter.clone(), vec![word.clone()]);
                 runs.push(with_word.first_run()?);
@@ -346,7 +344,6 @@ mod tests {
             let program = Program {
                 executable: file.clone(),
                 script: None,
-                launch: String::new(),
             };
             let code = BTreeSet::from(["node".into()]);
             let mut node = PinnedNode::new(
@@ -421,7 +418,7 @@ mod tests {
         fs::write(&pinned.program, b"#!/bin/bash\n").unwrap();
         let error = pinned.current(None).unwrap_err().to_string();
         assert!(
-            error.contains("node was changed or removed while its sweep was running"),
+            error.contains("the node has changed while its sweep was running"),
             "{error}"
         );
     }

@@ -21,10 +21,9 @@ use bench_runner::store::verdict::{Outcome as RunOutcome, StoredVerdict};
 
 use super::scheduler::{Completed, Job};
 use super::stopping::{EarlyStop, StoppingRule};
-use super::{Event, Observer, Options, observed_node, space};
+use super::{Event, Observer, Options, space};
 use crate::engine::EngineResult;
 use crate::engine::child::{LOG_FILE, latest_store};
-use crate::store::resume::ensure_not_rebuilt;
 use crate::store::{VERSION, receipts, removal, replaced};
 
 /// Writes records, and reports them to the observer.
@@ -34,6 +33,8 @@ pub(super) struct Recorder<'a, O> {
     pub(crate) csv: &'a mut CsvFile,
     pub(crate) options: &'a Options,
     pub(crate) keeps_node_logs: bool,
+    /// Whether another node has made the rows that this command replaces.
+    pub(crate) is_rebuilt: bool,
     /// The number of attempts at each run before the sweep was resumed, by run index.
     pub(crate) tried: &'a [u32],
     /// The number of pending runs, for the disk space check. The check runs once and resets this to zero.
@@ -219,7 +220,7 @@ impl<O: Observer> Recorder<'_, O> {
                 needless.push(aside.to_owned());
                 record.measured.log.clear();
             }
-            let reason = reason.unwrap_or_else(|| self.reason_on_resuming(&record, job));
+            let reason = reason.unwrap_or_else(|| self.reason_on_resuming(&record));
             retired.push(Replaced { record, reason });
         }
         replaced::store(&self.options.directory, retired)?;
@@ -232,19 +233,12 @@ impl<O: Observer> Recorder<'_, O> {
         Ok(())
     }
 
-    fn reason_on_resuming(&self, earlier: &RunRecord, job: &Job) -> RetryReason {
-        // Programs that bench-cli builds from source code are rebuilt from files that must not change, so only a
-        // program that the user supplies is checked for a rebuild.
-        let is_users_program =
-            job.run.node != Node::Bundled && self.options.kept_node.source().is_none();
-        let program = observed_node::script(&job.node).unwrap_or(&job.node.bin);
+    fn reason_on_resuming(&self, earlier: &RunRecord) -> RetryReason {
         if !earlier.is_result() {
             RetryReason::NoResult
         } else if earlier.is_ok() && earlier.is_late() {
             RetryReason::Late
-        } else if is_users_program
-            && ensure_not_rebuilt(program, std::slice::from_ref(earlier), false).is_err()
-        {
+        } else if self.is_rebuilt {
             RetryReason::Rebuilt
         } else {
             RetryReason::Requested

@@ -2,162 +2,140 @@
 
 use std::path::Path;
 
-use anyhow::{anyhow, bail};
+use anyhow::bail;
 use bench_data::record::RunRecord;
-use bench_data::spec::names::first_names;
+use bench_data::spec::shard::Shard;
 use bench_data::spec::{Node, SweepSpec};
-use bench_source::Source;
 
 use super::siblings::{ensure_siblings_match, siblings};
 use super::{Existing, Options};
 use crate::campaign::slurm::submitted_code;
-use crate::store::code::{Code, Entry, Sameness, TodaysCode};
+use crate::store::code::{Code, TodaysCode};
 use crate::store::folder::has_runs_of_answer;
 use crate::store::node_files::enclosing_sweep;
-use crate::store::origin::{Origin, digest_in_spec};
-use crate::store::resume;
+use crate::store::origin::Origin;
+use crate::store::sameness::{Occasion, Sameness};
 
-/// Fails if the user's node has changed since it made `records`. A node that is built from a source has been checked
-/// already, by [`ensure_same_source`].
-///
-/// Returns the content of `origin.toml`, which identifies the node's build, if that file needs writing.
+/// What follows from the check of a folder's node.
+#[derive(Debug, Default)]
+pub(super) struct CheckedNode {
+    /// The content of `origin.toml`, if that file needs writing.
+    pub(super) origin: Option<Origin>,
+    /// Whether the node has changed, which it may if all rows are about to be repeated.
+    pub(super) is_rebuilt: bool,
+}
+
+/// Fails if the user's node has changed since it made `records`, or if they are those of another shard.
 pub(super) fn check_node(
     spec: &SweepSpec,
     records: &[RunRecord],
     options: &Options,
-) -> anyhow::Result<Option<Origin>> {
-    let directory = &options.directory;
-    let node = options.node_command(&spec.first_run()?)?;
-    // If the node was rebuilt during a `tune` search, use the saved copy of the original build.
-    let program = options.kept_node.current(&node.bin, None)?.program;
-
-    if options.shard.is_some() && options.existing != Existing::Replace {
-        submitted_code::ensure_unchanged(spec, options)?;
-    }
-
-    let stored = Origin::claimed(directory)?;
-    let is_empty = !has_measured(directory, records);
+) -> anyhow::Result<CheckedNode> {
+    let stored = Origin::claimed(&options.directory)?;
+    let is_empty = !has_measured(&options.directory, records);
     let is_whole = options.shard.is_none() && stored.as_ref().is_none_or(|stored| stored.is_whole);
-    // Skip the bundled node, so that a sweep resumes after an upgrade. Each row records the node's revision.
-    let mut of_users_node = None;
-    if spec.node != Node::Bundled {
-        let today = options.todays_code(spec)?;
-        ensure_same_program(&today, records, options)?;
-        if is_empty || !is_whole {
-            of_users_node = Some(origin_for_new_runs(&today, is_empty, options)?);
-        }
+    if !is_whole && !is_empty {
+        ensure_same_shard(stored.as_ref(), options.shard)?;
     }
-    if is_whole {
-        return Ok(of_users_node);
-    }
-
-    let runs_one_program = spec.backend().spawns_process() && options.kept_node.source().is_none();
-    let program = runs_one_program.then_some(program.as_path());
-    let now = Origin::of(
-        &options.programs.bench_cli,
-        program,
-        of_users_node,
-        options.shard,
-    )?;
-    if options.existing != Existing::Replace {
-        ensure_siblings_match(options, &now)?;
-    }
-    match stored {
-        Some(stored) if !is_empty => stored.ensure_compatible(&now)?,
-        None if !is_empty => {
-            bail!("the folder holds a sweep that is not a shard; give another --out")
-        }
-        _ => {}
-    }
-    Ok(Some(now))
-}
-
-/// Fails if the program of `--bin` is another than the one that has made those `records` that stay.
-fn ensure_same_program(
-    today: &TodaysCode<'_>,
-    records: &[RunRecord],
-    options: &Options,
-) -> anyhow::Result<()> {
-    let Entry::Program(program) = &today.entry else {
-        return Ok(());
+    let build = options
+        .shard
+        .and_then(|_| bench_source::checksum(&options.programs.bench_cli).ok());
+    let origin = |key| Origin {
+        key,
+        build: build.map(|checksum| format!("{checksum:08x}")),
+        shard: options.shard,
+        is_whole,
+        files: None,
     };
-    let retries_failed = options.existing == Existing::RetryFailed;
-    if !records.iter().any(|record| record.is_final(retries_failed)) {
-        return Ok(());
-    }
 
-    let changes = Code::read(&options.directory).changes(today);
-    if changes.as_ref().is_some_and(Vec::is_empty) {
-        return Ok(());
-    }
-
-    // This error also says when the program was built. In a folder without digests, only that time tells.
-    resume::ensure_not_rebuilt(program.file(), records, retries_failed)?;
-    if let Some(changes) = changes {
-        return Err(changed_since_first_run("the node", &changes));
-    }
-    Ok(())
-}
-
-/// Fails if the folder's `records` have measured another source than `source`.
-pub(super) fn ensure_same_source(
-    source: &Source,
-    options: &Options,
-    records: &[RunRecord],
-) -> anyhow::Result<()> {
-    let today = options.kept_node.todays_code(Entry::Source(source));
-    if has_measured(&options.directory, records)
-        && let Some(changes) = Code::read(&options.directory).changes(&today)
-        && !changes.is_empty()
-    {
-        return Err(changed_since_first_run("the node's source", &changes));
-    }
-    Ok(())
-}
-
-fn changed_since_first_run(subject: &str, changes: &[String]) -> anyhow::Error {
-    anyhow!(
-        "{subject} has changed since its first run ({}); runs of two builds are not one sweep\nUndo the change to \
-         resume, or give another --out or --name",
-        first_names(changes, 3)
-    )
-}
-
-/// Returns the origin for new runs of the node of `today`. If the sweep, or another of its shards, has measured that
-/// node already, the origin has the stored digests, so that all runs have the same ones.
-fn origin_for_new_runs(
-    today: &TodaysCode<'_>,
-    is_empty: bool,
-    options: &Options,
-) -> anyhow::Result<Origin> {
-    let directory = &options.directory;
-    let related = if is_empty {
-        enclosing_sweep(directory)
-    } else {
-        Some(directory.as_path())
-    };
-    let mut folders = related
-        .map(Path::to_owned)
-        .into_iter()
-        .chain(siblings(options));
-    let measured =
-        folders.find(|folder| Code::read(folder).compare_with_today(today) == Sameness::Same);
-
-    if let Some(stored) = measured.and_then(|folder| Origin::claimed(&folder).ok()?) {
-        return Ok(Origin {
-            files: options.kept_node.files(),
-            ..stored.of_node_alone()
+    // A sweep of the bundled node resumes after an upgrade. Each row records the node's revision.
+    if spec.node == Node::Bundled {
+        return Ok(CheckedNode {
+            origin: (!is_whole).then(|| origin(None)),
+            is_rebuilt: false,
         });
     }
 
-    // `confirm` may measure a node whose edited file is in no digest. It must not share the list of its sweep.
-    let mut origin = options.kept_node.origin(&today.entry)?;
-    if origin.files.is_some()
-        && enclosing_sweep(directory).and_then(digest_in_spec) == origin.node_digest()
-    {
-        origin.used = Some(origin.used.unwrap_or_default() + "-edited");
+    let today = options.todays_code(spec)?;
+    if options.shard.is_some() && options.existing != Existing::Replace {
+        submitted_code::ensure_unchanged(&options.directory, &today)?;
+        ensure_siblings_match(options, &today)?;
     }
-    Ok(origin)
+    if is_empty {
+        return Ok(CheckedNode {
+            origin: Some(origin(Some(key_for_new_runs(&today, options)))),
+            is_rebuilt: false,
+        });
+    }
+
+    let code = Code::read(&options.directory);
+    let sameness = code.compare_with_today(&today);
+    let retries_failed = options.existing == Existing::RetryFailed;
+    if has_runs_of_answer(&options.directory)
+        || records.iter().any(|record| record.is_final(retries_failed))
+    {
+        sameness.ensure_same(Occasion::Resuming)?;
+    }
+    Ok(CheckedNode {
+        origin: code
+            .key()
+            .is_none()
+            .then(|| origin(Some(key_for_new_runs(&today, options)))),
+        is_rebuilt: sameness.is_other(),
+    })
+}
+
+/// Fails if the folder's `records` have measured another source. An edit of a source can change the spec too, so this is
+/// called before the specs are compared.
+pub(super) fn ensure_same_source(
+    spec: &SweepSpec,
+    records: &[RunRecord],
+    options: &Options,
+) -> anyhow::Result<()> {
+    if options.kept_node.source().is_none() || !has_measured(&options.directory, records) {
+        return Ok(());
+    }
+    let sameness = Code::read(&options.directory).compare_with_today(&options.todays_code(spec)?);
+    sameness.ensure_not_other(Occasion::Resuming)
+}
+
+fn ensure_same_shard(stored: Option<&Origin>, shard: Option<Shard>) -> anyhow::Result<()> {
+    let shown = |shard: Option<Shard>| match shard {
+        Some(shard) => format!("shard {shard}"),
+        None => "a whole sweep".to_owned(),
+    };
+    match stored {
+        None => bail!("the folder holds a sweep that is not a shard; give another --out"),
+        Some(stored) if stored.shard != shard => {
+            bail!(
+                "the folder holds {}, not {}; give another --out",
+                shown(stored.shard),
+                shown(shard)
+            )
+        }
+        Some(_) => Ok(()),
+    }
+}
+
+/// Returns the key of the sweep around the folder, or of another of its shards, if that has measured the node of `today`.
+/// Otherwise returns a new one.
+fn key_for_new_runs(today: &TodaysCode<'_>, options: &Options) -> String {
+    let enclosing = enclosing_sweep(&options.directory).map(Code::read);
+    let others: Vec<Code> = siblings(options).map(|shard| Code::read(&shard)).collect();
+    let mut related = enclosing.iter().chain(&others);
+    if let Some(key) = related
+        .find(|code| code.compare_with_today(today) == Sameness::Same)
+        .and_then(Code::key)
+    {
+        return key.to_owned();
+    }
+
+    // `confirm` may measure another node with the same committed files. It must not share the list of its sweep.
+    let mut list = options.kept_node.list().unwrap_or_default().committed;
+    if let Some(key) = enclosing.as_ref().and_then(Code::key) {
+        list.insert(Path::new(".."), key);
+    }
+    list.digest()
 }
 
 /// Returns whether the folder has any run, either among the `rows` of its grid or in its subfolder `answer`.

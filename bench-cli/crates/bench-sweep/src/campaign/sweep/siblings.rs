@@ -2,12 +2,12 @@
 
 use std::path::PathBuf;
 
-use anyhow::bail;
 use bench_data::record::{RunRecord, csv_file};
 use bench_data::spec::SweepSpec;
 
 use super::{CSV_FILE, Existing, Options};
-use crate::store::origin::Origin;
+use crate::store::code::{Code, TodaysCode};
+use crate::store::sameness::Occasion;
 use crate::store::{folder, resume};
 
 /// Returns the folders of the other shards that are visible on this machine.
@@ -41,17 +41,16 @@ pub(super) fn recorded_by_siblings(spec: &SweepSpec, options: &Options) -> Vec<R
 
 /// Fails if the other shards use a different build of the user's node. Otherwise only the merge would notice,
 /// after all shards have run.
-pub(super) fn ensure_siblings_match(options: &Options, now: &Origin) -> anyhow::Result<()> {
+pub(super) fn ensure_siblings_match(
+    options: &Options,
+    today: &TodaysCode<'_>,
+) -> anyhow::Result<()> {
     // The other shards have passed this check, so one of them is enough to compare with.
-    let other = siblings(options)
-        .filter_map(|other| Some((Origin::read(&other).ok()??, other)))
-        .next();
-    if let Some((_, other)) = other.filter(|(stored, _)| stored.has_same_code(now) == Some(false)) {
-        bail!(
-            "the node was built again since the shard in {} began; runs of two builds are not one sweep\nGive another \
-             --out or --name",
-            other.display()
-        );
+    let mut others = siblings(options).map(|other| (Code::read(&other), other));
+    match others.find(|(code, _)| code.list().is_some()) {
+        Some((code, other)) => code
+            .compare_with_today(today)
+            .ensure_same(Occasion::Shard(&other)),
+        None => Ok(()),
     }
-    Ok(())
 }

@@ -8,13 +8,15 @@ use std::time::SystemTime;
 use bench_data::spec::{Node, Parameter, SweepSpec};
 
 use super::{CSV_FILE, Options, stopping};
-use crate::store::code::{Code, Sameness};
+use crate::store::code::Code;
 use crate::store::folder::{self, has_runs};
 use crate::store::integrity::entries_that_complete;
 use crate::store::origin::Origin;
+use crate::store::sameness::Sameness;
 use crate::store::versions::history::{is_varied_by_only_one, settings_that_differ};
 use crate::store::versions::relocation::{discard, ensure_movable};
 use crate::store::versions::{Flaw, History, IsReport, Lock, Member, Relocation, Version};
+use crate::store::witness_note::Testimony;
 use crate::store::{attempts_table, read_defaults};
 
 /// The runs that a command wants to make. They decide which version of a sweep it can resume.
@@ -31,8 +33,8 @@ pub struct WantedRuns<'a> {
 /// Why a sweep cannot go on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Reason {
-    /// The node has changed, in these files if they are known.
-    Node(Vec<String>),
+    /// The node has changed, or may have.
+    Node(Sameness),
     Engine,
     Challenge,
     /// The node gets other arguments or variables, or no longer runs behind a batcher.
@@ -89,13 +91,15 @@ impl<'h> Succession<'h> {
         };
         let flaw = Flaw::find(latest);
         let has_only_csv = flaw.is_none() && stored.is_none() && has_runs(latest);
-        if wanted.works_in(latest) || has_only_csv {
+        if wanted.works_in(latest) || has_only_csv && !history.lacks_list() {
             return Ok(succession);
         }
 
         let has_flaw = flaw.is_some();
         if let Some(flaw) = flaw {
             succession.archive(Reason::Flaw(flaw));
+        } else if has_only_csv {
+            succession.archive(Reason::Node(Sameness::Unknown));
         } else if let Some(stored) = &stored {
             match wanted.reason_for_new_version(latest, stored)? {
                 None => return Ok(succession),
@@ -107,9 +111,16 @@ impl<'h> Succession<'h> {
         // A command inherits nothing from an empty folder, so it resumes only a version with the limits that it names,
         // and without other timeouts.
         let inherits_timeouts = stored.is_some() || history.version_being_replaced().is_some();
+        // If the files do not tell this node from the last one, they do not tell it from an earlier one either.
+        let reason = succession
+            .archival
+            .as_ref()
+            .map(|archival| &archival.reason);
+        let needs_witness = reason == Some(&Reason::Node(Sameness::OtherBehaviour));
         succession.restored = history.moved_aside().find(|member| {
             let has_limits = stored.is_some() || member.spec.limits == wanted.spec.limits;
             has_limits
+                && (!needs_witness || wanted.behaves_like(member))
                 && wanted.can_resume(member)
                 && (inherits_timeouts || wanted.has_all_timeouts_of(member))
         });
@@ -137,7 +148,7 @@ impl<'h> Succession<'h> {
         }
 
         for member in self.history.moved_aside() {
-            if let Ok(Some(true)) = wanted.has_measured(&member.folder, stored)
+            if let Ok(Some(Sameness::Same)) = wanted.compare(&member.folder, stored)
                 && let Some(entries) = entries_that_complete(&member.folder, &self.history.latest)
             {
                 self.restored = Some(member);
@@ -163,7 +174,7 @@ impl<'h> Succession<'h> {
                 self.archive(Reason::Launch);
             }
         } else if stopping::has_gained_effect(&stored, &parameter, wanted.options, &records)? {
-            self.archive(Reason::Node(Vec::new()));
+            self.archive(Reason::Node(Sameness::OtherFiles(Vec::new())));
         }
         Ok(())
     }
@@ -286,9 +297,10 @@ impl WantedRuns<'_> {
             return Ok(Some(Reason::Launch));
         }
 
-        let Some(is_same_code) = self.has_measured(directory, stored)? else {
+        let Some(sameness) = self.compare(directory, stored)? else {
             return Ok(None);
         };
+        let is_same_code = sameness == Sameness::Same;
         let mut differing = settings_that_differ(stored, self.spec);
         if let Some(parameter) = ignored_parameter(directory)
             && (!differing.is_empty() || self.spec.grid.values(&parameter).is_empty())
@@ -327,8 +339,10 @@ impl WantedRuns<'_> {
 
         Ok(if differing.iter().any(|name| name != "engine") {
             None
-        } else if !is_same_code || is_renamed {
-            Some(Reason::Node(self.changed_files(directory)))
+        } else if !is_same_code {
+            Some(Reason::Node(sameness))
+        } else if is_renamed {
+            Some(Reason::Node(Sameness::OtherFiles(Vec::new())))
         } else if !differing.is_empty() {
             Some(Reason::Engine)
         } else {
@@ -375,34 +389,33 @@ impl WantedRuns<'_> {
     pub fn repeats(&self, member: &Member) -> bool {
         member.is_like(self.spec)
             && matches!(
-                self.has_measured(&member.folder, &member.spec),
-                Ok(Some(true))
+                self.compare(&member.folder, &member.spec),
+                Ok(Some(Sameness::Same))
             )
     }
 
-    /// Returns whether the sweep in `directory` has measured the node as it is now. That is unknown of shards and old
-    /// folders.
-    pub(crate) fn has_measured(
-        &self,
-        directory: &Path,
-        stored: &SweepSpec,
-    ) -> anyhow::Result<Option<bool>> {
-        let origin = Origin::claimed(directory)?;
-        if stored.node == Node::Bundled || self.spec.node == Node::Bundled {
-            return Ok((origin.is_none() && stored.node == self.spec.node).then_some(true));
-        }
-        if !origin.is_some_and(|origin| origin.is_whole) {
-            return Ok(None);
-        }
-
-        let now = self.options.todays_code(self.spec)?;
-        let sameness = Code::read(directory).compare_with_today(&now);
-        Ok((sameness != Sameness::Unknown).then_some(sameness == Sameness::Same))
+    fn behaves_like(&self, member: &Member) -> bool {
+        let today = self.options.todays_code(self.spec);
+        today
+            .is_ok_and(|today| Code::read(&member.folder).testimony(&today) == Testimony::Unchanged)
     }
 
-    fn changed_files(&self, directory: &Path) -> Vec<String> {
-        let today = self.options.todays_code(self.spec).ok();
-        let changes = today.and_then(|today| Code::read(directory).changes(&today));
-        changes.unwrap_or_default()
+    /// Compares the node of the `stored` sweep in `directory` with today's. Returns `None` for a sweep that has no versions:
+    /// a merged one that has its list, or one of another kind of node.
+    fn compare(&self, directory: &Path, stored: &SweepSpec) -> anyhow::Result<Option<Sameness>> {
+        let origin = Origin::claimed(directory)?;
+        if stored.node == Node::Bundled || self.spec.node == Node::Bundled {
+            return Ok(
+                (origin.is_none() && stored.node == self.spec.node).then_some(Sameness::Same)
+            );
+        }
+        let code = Code::read(directory);
+        let is_divided = origin.is_some_and(|origin| !origin.is_whole);
+        if code.list().is_some() && is_divided || code.list().is_none() && !has_runs(directory) {
+            return Ok(None);
+        }
+        Ok(Some(
+            code.compare_with_today(&self.options.todays_code(self.spec)?),
+        ))
     }
 }

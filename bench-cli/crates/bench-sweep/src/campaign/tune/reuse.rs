@@ -15,9 +15,10 @@ use crate::campaign::answer::batches;
 use crate::campaign::answer::waves::Planning as _;
 use crate::campaign::sweep::wave_folders::Preflight;
 use crate::campaign::sweep::{self, CSV_FILE, Event, Existing, Observer, StoredSweep};
-use crate::store::code::{Code, Sameness};
+use crate::store::code::Code;
 use crate::store::folder::relocate_log;
 use crate::store::integrity::Flaw;
+use crate::store::sameness::Sameness;
 use crate::store::{attempts_table, read_runs, receipts};
 
 impl Search {
@@ -94,7 +95,9 @@ impl Search {
                 .iter()
                 .all(|record| record.measured.bench_version == env!("CARGO_PKG_VERSION")));
         }
-        let today = self.options.todays_code(&self.request().spec)?;
+        let request = self.request();
+        self.options.observe_node(&request.spec)?;
+        let today = self.options.todays_code(&request.spec)?;
         Ok(Code::read(folder).compare_with_today(&today) == Sameness::Same)
     }
 

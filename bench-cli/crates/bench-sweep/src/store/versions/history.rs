@@ -10,8 +10,9 @@ use bench_data::spec::parameter::RUN_LENGTH;
 use bench_source::Source;
 
 use super::{Flaw, IsReport, Relocation, Version, unmarked};
-use crate::store::code::{Code, Sameness, TodaysCode};
+use crate::store::code::{Code, TodaysCode};
 use crate::store::folder::{self, has_runs};
+use crate::store::sameness::Sameness;
 
 /// A sweep's folder, and the versions before it.
 #[derive(Clone, Debug)]
@@ -283,12 +284,25 @@ impl History {
         Some(&self.moved_aside().next()?.folder)
     }
 
+    /// Returns whether the latest sweep has runs of a user's node, but no list of its files.
+    pub fn lacks_list(&self) -> bool {
+        let node = match folder::spec_in(&self.latest) {
+            Ok(Some(spec)) => Some(spec.node),
+            _ => folder::records_in(&self.latest)
+                .ok()
+                .and_then(|rows| Some(rows.into_iter().next()?.run.node)),
+        };
+        node.is_some_and(|node| node != bench_data::spec::Node::Bundled)
+            && has_runs(&self.latest)
+            && Code::read(&self.latest).list().is_none()
+    }
+
     /// Returns whether `member` has measured the code of the latest sweep.
     pub fn has_same_code(&self, member: &Member) -> bool {
         Code::read(&member.folder).compare(&Code::read(&self.latest)) == Sameness::Same
     }
 
-    /// Lists the folders of all versions that have runs of known code, in the order of their first sweeps. Of those that
+    /// Lists the folders of all versions that have runs of known code, the current one last. Of those that
     /// put the same question to the same code, it has only the last.
     pub fn distinct(&self) -> Vec<PathBuf> {
         let earlier = self
@@ -301,9 +315,8 @@ impl History {
 
         let mut distinct: Vec<Measurement<'_>> = Vec::new();
         for later in earlier.chain([latest]).flatten() {
-            let first = distinct.iter().position(|earlier| later.repeats(earlier));
             distinct.retain(|earlier| !later.repeats(earlier));
-            distinct.insert(first.unwrap_or(distinct.len()), later);
+            distinct.push(later);
         }
         distinct
             .iter()
@@ -312,15 +325,15 @@ impl History {
     }
 }
 
-/// Returns whether the sweep in `folder` has measured this very `source`, or `None` if the folder does not tell. This
+/// Returns whether the sweep in `folder` has measured this very `source`, or `None` if it has no source. This
 /// selects the constants that the sweep has varied.
 pub(crate) fn has_measured_source(folder: &Path, source: &mut Source) -> Option<bool> {
     let table = folder::build_in(folder).source?;
     if source.select(&[], &table.vary).is_err() {
         return Some(false);
     }
-    let sameness = Code::read(folder).compare_with_today(&TodaysCode::of_source(source));
-    (sameness != Sameness::Unknown).then_some(sameness == Sameness::Same)
+    let today = TodaysCode::unstarted(crate::store::code::Entry::Source(source));
+    Some(Code::read(folder).compare_with_today(&today) == Sameness::Same)
 }
 
 fn is_of_source(folder: &Path, source: &mut Source) -> bool {

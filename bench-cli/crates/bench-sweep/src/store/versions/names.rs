@@ -6,11 +6,10 @@ use std::path::{Path, PathBuf};
 use bench_analysis::SweepRuns;
 use bench_analysis::compare::versions::NamedVersion;
 use bench_data::spec::Node;
-use bench_source::{GitLog, Provenance};
+use bench_source::{GitLog, NodeFiles};
 
 use super::Version;
 use crate::store::folder::build_in;
-use crate::store::origin::{source_places, stored_provenance};
 use crate::store::read_runs_so_far;
 
 /// The names that a version could have, the best first.
@@ -68,44 +67,39 @@ pub fn read_named_with_paths(folders: &[PathBuf]) -> Vec<(PathBuf, NamedVersion)
 
 /// Returns an entry for each sweep whose source is in a repository. It is `None` if no commit has the code.
 fn look_up_subjects<'a>(sweeps: &[(&'a Path, SweepRuns)]) -> BTreeMap<&'a Path, Option<String>> {
-    let mut by_source: BTreeMap<PathBuf, Vec<(&Path, Provenance)>> = BTreeMap::new();
+    let mut by_source: BTreeMap<PathBuf, Vec<(&Path, NodeFiles)>> = BTreeMap::new();
     for (folder, runs) in sweeps {
-        if let Some((source, provenance)) = locate_source(folder, runs) {
-            by_source
-                .entry(source)
-                .or_default()
-                .push((folder, provenance));
+        if let Some((source, files)) = locate_source(folder, runs) {
+            by_source.entry(source).or_default().push((folder, files));
         }
     }
 
     let mut subjects = BTreeMap::new();
     for (source, versions) in by_source {
-        let provenances = Vec::from_iter(versions.iter().map(|(_, provenance)| provenance));
-        let Some(mut log) = GitLog::read(&source, &provenances) else {
+        let lists = Vec::from_iter(versions.iter().map(|(_, files)| files));
+        let Some(mut log) = GitLog::read(&source, &lists) else {
             continue;
         };
-        for (folder, provenance) in &versions {
+        for (folder, files) in &versions {
             let varied = build_in(folder).source.unwrap_or_default().vary;
-            subjects.insert(*folder, log.subject_of(provenance, &varied));
+            subjects.insert(*folder, log.subject_of(files, &varied));
         }
     }
     subjects
 }
 
-fn locate_source(folder: &Path, runs: &SweepRuns) -> Option<(PathBuf, Provenance)> {
+fn locate_source(folder: &Path, runs: &SweepRuns) -> Option<(PathBuf, NodeFiles)> {
     let Node::Program(program) = &runs.spec.as_ref()?.node else {
         return None;
     };
-    let provenance = stored_provenance(folder)?;
-
-    let places = source_places(folder, program, &provenance);
-    let place = match places.iter().find(|place| provenance.has_code_in(place)) {
-        Some(place) => place,
-        // Its files may have been renamed since.
-        None if Version::read(folder)?.git.is_some() => places.first()?,
-        None => return None,
-    };
-    Some((place.clone(), provenance))
+    let files = crate::store::node_files::read(folder)?.committed;
+    // Its files may have been renamed since.
+    let is_here = Version::read(folder).is_some_and(|version| version.git.is_some());
+    build_in(folder).source?;
+    Some((
+        crate::store::todays_code::locate_source(folder, program, &files, is_here)?,
+        files,
+    ))
 }
 
 fn uncommitted(runs: &SweepRuns) -> String {

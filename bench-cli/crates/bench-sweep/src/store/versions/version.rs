@@ -72,7 +72,7 @@ impl Version {
         let digest = Origin::read(folder)
             .ok()
             .flatten()
-            .and_then(|origin| origin.node);
+            .and_then(|origin| origin.key);
         let version = Version {
             digest,
             ..self.clone()
@@ -89,9 +89,13 @@ impl Version {
         let digest = Origin::read(folder)
             .ok()
             .flatten()
-            .and_then(|origin| origin.node);
+            .and_then(|origin| origin.key);
         let stored = Version::read(folder)
-            .filter(|stored| stored.digest == digest)
+            .filter(|stored| match (&stored.digest, &digest) {
+                // Where the key has several parts, this file may have only the first.
+                (Some(stored), Some(key)) => key.starts_with(stored),
+                (stored, key) => stored == key,
+            })
             .unwrap_or_default();
         let is_latest_already = stored.number.is_none();
         // A later commit of the same code is looked up when it is needed, so that it changes no file.

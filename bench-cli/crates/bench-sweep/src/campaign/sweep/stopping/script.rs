@@ -17,7 +17,7 @@ use super::mismatch::Mismatch;
 use crate::campaign::sweep::Options;
 use crate::engine::jvm;
 use crate::engine::programs::Programs;
-use crate::store::{origin, read_runs_so_far};
+use crate::store::read_runs_so_far;
 
 /// The number of seeds whose control runs are averaged. The phases of the nodes' timers shift the latencies of a whole run.
 const CONTROL_SEEDS: u64 = 3;
@@ -49,6 +49,15 @@ pub(crate) struct Script {
     pub(crate) digest: String,
 }
 
+/// Hashes the content of `file`. The digest is stored, so the hash must be stable across Rust versions.
+fn digest(file: &std::path::Path) -> std::io::Result<String> {
+    use std::hash::Hasher as _;
+
+    let mut hasher = siphasher::sip::SipHasher13::new();
+    hasher.write(&std::fs::read(file)?);
+    Ok(format!("{:016x}", hasher.finish()))
+}
+
 impl Script {
     /// Returns the script that makes the runs of `spec`, if there is one.
     pub(crate) fn find(spec: &SweepSpec, programs: &Programs) -> Option<Script> {
@@ -58,7 +67,7 @@ impl Script {
 
         let launcher = programs.maelstrom().ok()?;
         jvm::is_users_script(&launcher).then(|| Script {
-            digest: origin::digest(&[&launcher.program]).unwrap_or_default(),
+            digest: digest(&launcher.program).unwrap_or_default(),
             path: launcher.program,
         })
     }

@@ -207,6 +207,7 @@ impl<'p> OpenFolderRuns<'p> {
             csv: &mut self.folder.csv,
             options: &self.folder_runs.options,
             keeps_node_logs: self.folder_runs.keeps_node_logs,
+            is_rebuilt: self.folder.pending.node.is_rebuilt,
             tried,
             runs_for_space_check: 0,
             records: std::mem::take(&mut self.folder.records),
