@@ -178,6 +178,17 @@ impl Witness {
         format!("{:016x}", hasher.finish())
     }
 
+    /// Returns the node's command for the repetition with this `index`. Each has another meaningless variable, because a
+    /// tool such as `go run` draws other random numbers in another environment. Such a node then shows that it does not
+    /// repeat, instead of seeming to have changed.
+    fn repetition(&self, index: usize) -> NodeCommand {
+        let mut node = self.node.clone();
+        let padding = "-".repeat(100 * index);
+        node.env
+            .push((format!("BENCH_CLI_WITNESS_{index}"), padding));
+        node
+    }
+
     /// Returns a note that has no outcome yet.
     pub(super) fn empty_note(&self) -> WitnessNote {
         WitnessNote {
@@ -223,7 +234,7 @@ impl WitnessRuns {
             return known;
         }
         // The tracer waits for any child of its thread, and this thread may have started runs.
-        let simulate = || probe::simulate(&witness.node, witness.settings.clone());
+        let simulate = || probe::simulate(&witness.repetition(index), witness.settings.clone());
         let result = std::thread::scope(|scope| scope.spawn(simulate).join())
             .unwrap_or_else(|panic| std::panic::resume_unwind(panic));
         self.0
