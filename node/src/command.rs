@@ -98,6 +98,7 @@ impl Args {
             (Strategy::Tree, None) => Ok(StrategyKind::Tree),
             (Strategy::Hub, None) => Ok(StrategyKind::Hub),
             (Strategy::Direct, None) => Ok(StrategyKind::Direct),
+            (Strategy::Gossip, None) => Ok(StrategyKind::Gossip),
         }
     }
 }
@@ -108,8 +109,10 @@ enum Strategy {
     Tree,
     /// To one hub, and from there to all others: fewest messages
     Hub,
-    /// From each node to all others: lowest latency
+    /// From each node to all others: one hop, but many messages
     Direct,
+    /// From neighbour to neighbour in Maelstrom's topology: a wait for each hop
+    Gossip,
     /// Hub or direct, whichever meets a target best at the rate and the latency that the first node measures
     Auto,
 }

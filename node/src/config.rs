@@ -13,6 +13,8 @@ pub enum StrategyKind {
     Hub,
     /// One hop: the node that accepted a value sends it to every other node.
     Direct,
+    /// Along Maelstrom's topology: at each timeout, a node sends its new values to its neighbours.
+    Gossip,
     /// Chooses `hub` or `direct`, and the batch timeout, to meet a target. The first node decides once, from
     /// the rate and latency that it measures.
     Auto(Target),
@@ -33,8 +35,17 @@ pub enum Target {
 
 impl StrategyKind {
     /// All strategies that need no target, in the order in which help texts list them.
-    pub const ALL: [StrategyKind; 3] =
-        [StrategyKind::Tree, StrategyKind::Hub, StrategyKind::Direct];
+    pub const ALL: [StrategyKind; 4] = [
+        StrategyKind::Tree,
+        StrategyKind::Hub,
+        StrategyKind::Direct,
+        StrategyKind::Gossip,
+    ];
+
+    /// Returns whether values travel along Maelstrom's topology. The other strategies choose their own routes.
+    pub const fn follows_topology(self) -> bool {
+        matches!(self, StrategyKind::Gossip)
+    }
 
     /// Returns the name used on the command line.
     pub const fn name(self) -> &'static str {
@@ -42,6 +53,7 @@ impl StrategyKind {
             StrategyKind::Tree => "tree",
             StrategyKind::Hub => "hub",
             StrategyKind::Direct => "direct",
+            StrategyKind::Gossip => "gossip",
             StrategyKind::Auto(_) => "auto",
         }
     }
@@ -54,7 +66,7 @@ pub struct Config {
     pub strategy: StrategyKind,
     /// How long the node collects values before it sends them to other nodes. Zero sends at once.
     ///
-    /// With `tree`, this is the interval between each node's sends, counted from its process start. With
+    /// With `tree` and `gossip`, this is the interval between each node's sends, counted from its process start. With
     /// `direct`, it is how long a node waits after its first unsent value. With `hub`, it is the interval
     /// between the hub's sends. `auto` runs as `hub` with this interval until it has chosen its own.
     pub batch_timeout: Duration,

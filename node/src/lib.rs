@@ -59,8 +59,9 @@
 //!                                                  ├─ Values     what this node knows, in order of arrival
 //!                                                  └─ strategy   to whom new values go, and when
 //!                                                       tree     the baseline, with its own acks
-//!                                                       direct ┐ over links: reliable delivery to one peer
-//!                                                       hub    ┘   auto chooses between these two
+//!                                                       gossip ┐ over links: reliable delivery to one peer
+//!                                                       direct │
+//!                                                       hub    ┘   auto chooses between direct and hub
 //! ```
 //!
 //! [`Node`] is a state machine without I/O and without a clock. Its driver passes in messages and the time,
@@ -83,6 +84,7 @@
 //! | `strategy::hub` | two hops: the hub flushes periodically, and leaves time their batches to match |
 //! | `strategy::direct` | one hop, from the origin to every node |
 //! | `strategy::auto` | chooses one of these two for a user's target, by the public [`cost_model`] |
+//! | `strategy::gossip` | from neighbour to neighbour in Maelstrom's topology |
 //! | `strategy::tree` | the baseline, a published protocol; [`TreeGrid`] is its geometry |
 //! | `links` | a node's links to all its peers |
 //! | `link` | reliable delivery to one peer: sender, receiver, round-trip time |

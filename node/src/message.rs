@@ -48,9 +48,11 @@ pub enum Request {
         /// The size of the cluster.
         nodes: u32,
     },
-    /// Maelstrom's suggested topology, which all strategies ignore. It reaches all nodes at about the same
-    /// time, so it serves as a common start signal.
+    /// Maelstrom's `topology`, if it does not list this node. It reaches all nodes at about the same time, so it
+    /// serves as a common start signal.
     Topology,
+    /// Like [`Request::Topology`], with this node's neighbours. Only `gossip` follows them.
+    Neighbours(Box<[PeerId]>),
     /// Adds a value that must reach every node.
     Broadcast(Value),
     /// Asks for all values that the node knows.

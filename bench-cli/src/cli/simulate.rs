@@ -45,7 +45,7 @@ const RESULTS: &str = "results.edn";
 Exit status: 0 if the run passed; 1 if it or --check failed, or if the run cannot be executed; 2 if it is undecided, or \
 if the flags are wrong.")]
 pub struct SimulateArgs {
-    /// The node's strategy: tree, hub or direct
+    /// The node's strategy: tree, hub, direct or gossip
     #[arg(long, value_name = "NAME", default_value = "hub", value_parser = strategy)]
     strategy: StrategyKind,
     /// The node's batch timeout

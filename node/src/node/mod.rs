@@ -185,6 +185,10 @@ impl Node {
                 ErrorCode::TemporarilyUnavailable,
                 "this node has not been initialised: send init first",
             ),
+            Request::Neighbours(neighbours) => {
+                self.with_strategy(now, |strategy, _| strategy.on_neighbours(&neighbours));
+                self.reply(now, Request::Topology)
+            }
             Request::Topology => {
                 self.introduce_at = None;
                 self.with_strategy(now, |strategy, cx| strategy.on_topology(cx.now));

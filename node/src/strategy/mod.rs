@@ -2,6 +2,7 @@
 
 pub(crate) mod auto;
 mod direct;
+mod gossip;
 mod hub;
 pub(crate) mod tree;
 
@@ -61,6 +62,9 @@ impl Context<'_> {
 pub(crate) trait Strategy: fmt::Debug + Send {
     /// Handles `topology`, which Maelstrom sends to all nodes at about the same time, before clients begin.
     fn on_topology(&mut self, _now: Time) {}
+    /// Learns this node's neighbours in Maelstrom's topology.
+    fn on_neighbours(&mut self, _neighbours: &[PeerId]) {}
+
     /// Resynchronises with the peers after this node's restart. They may lack values recovered from its log,
     /// and may have values that it lacks.
     fn on_restart(&mut self, cx: &mut Context<'_>);
@@ -98,6 +102,7 @@ pub(crate) fn build(
     match config.strategy {
         StrategyKind::Tree => Box::new(tree::Tree::new(me, nodes, period, started, incarnation)),
         StrategyKind::Direct => Box::new(direct::Direct::new(me, nodes, period, links)),
+        StrategyKind::Gossip => Box::new(gossip::Gossip::new(me, nodes, period, started, links)),
         StrategyKind::Hub => hub::build(me, nodes, period, links),
         StrategyKind::Auto(target) => Box::new(auto::Auto::new(me, nodes, period, target, links)),
     }

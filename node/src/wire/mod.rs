@@ -15,6 +15,7 @@
 mod batch;
 
 use std::borrow::Cow;
+use std::collections::HashMap;
 
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -57,6 +58,12 @@ struct Head {
 #[derive(Deserialize)]
 struct Broadcast {
     message: Value,
+}
+
+#[derive(Deserialize)]
+struct Topology<'a> {
+    #[serde(borrow)]
+    topology: HashMap<String, &'a RawValue>,
 }
 
 #[derive(Deserialize)]
@@ -146,6 +153,14 @@ impl Wire {
         })
     }
 
+    /// Finds this node's neighbours in the body of `topology`.
+    fn neighbours(&self, body: &RawValue) -> Option<Box<[PeerId]>> {
+        let Topology { topology } = serde_json::from_str(body.get()).ok()?;
+        let names: Vec<String> =
+            serde_json::from_str(topology.get(self.names.me()?)?.get()).ok()?;
+        names.iter().map(|name| self.names.find(name)).collect()
+    }
+
     fn parse_request(
         &mut self,
         kind: Option<&str>,
@@ -159,7 +174,9 @@ impl Wire {
                     nodes: self.names.all().len() as u32,
                 })
             }
-            Some("topology") => Ok(Request::Topology),
+            Some("topology") => Ok(self
+                .neighbours(body)
+                .map_or(Request::Topology, Request::Neighbours)),
             Some("read") => Ok(Request::Read),
             Some("broadcast") => {
                 let Broadcast { message } =

@@ -559,7 +559,11 @@ fn restarted_empty(strategy: StrategyKind, restarted: &[usize]) -> Sim {
 /// Restarts the hub, one leaf, all nodes but one leaf, and all nodes but the hub.
 #[test]
 fn nodes_that_come_back_empty_are_filled_by_their_peers() {
-    for strategy in [StrategyKind::Hub, StrategyKind::Direct] {
+    for strategy in [
+        StrategyKind::Hub,
+        StrategyKind::Direct,
+        StrategyKind::Gossip,
+    ] {
         for restarted in [
             &[0][..],
             &[4],

@@ -178,7 +178,10 @@ impl Sim {
                 },
             );
             let learns = sim.now + MS.mul_f64(sim.dice.unit() * TOPOLOGY_SKEW_MS);
-            sim.request(learns, i, Request::Topology);
+            // A grid that is three nodes wide.
+            let is_neighbour = |j: &usize| (i / 3).abs_diff(j / 3) + (i % 3).abs_diff(j % 3) == 1;
+            let neighbours = (0..count).filter(is_neighbour).map(|j| PeerId(j as u32));
+            sim.request(learns, i, Request::Neighbours(neighbours.collect()));
         }
         sim
     }

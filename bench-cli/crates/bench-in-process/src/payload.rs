@@ -96,7 +96,7 @@ impl TypedBody {
                 ..
             } => r#"{"type":"init"}"#.to_owned(),
             TypedBody::Request {
-                request: node::Request::Topology,
+                request: node::Request::Topology | node::Request::Neighbours(_),
                 ..
             } => r#"{"type":"topology"}"#.to_owned(),
             TypedBody::Request {

@@ -12,6 +12,7 @@ use bench_harness::network::delays::HostDelays;
 use bench_harness::network::traffic::Traffic;
 use bench_harness::run::{ProcessAction, Run, RunPhase, SetupError};
 use bench_harness::settings::{Fault, Settings, node_names};
+use bench_harness::workload::topology::neighbours;
 use bench_harness::{checker, launch};
 use bench_runner::routes::{Routes, Tracer};
 use bench_runner::store::journal::Journal;
@@ -33,6 +34,8 @@ pub struct Simulation {
     processes: Processes,
     pipes: Pipes,
     config: node::Config,
+    /// The neighbours of each node, if its strategy follows the topology.
+    neighbours: Option<Vec<Vec<usize>>>,
     seed: u64,
     now: Time,
     /// The clients that await a reply from the node being woken, in request order.
@@ -65,6 +68,8 @@ impl Simulation {
             processes: Processes::new(nodes, launches, delays, seed),
             pipes: Pipes::new(nodes, seed),
             config,
+            neighbours: (config.strategy.follows_topology())
+                .then(|| neighbours(settings.topology, nodes)),
             seed,
             now: Time::ZERO,
             unanswered: VecDeque::new(),
@@ -249,7 +254,19 @@ impl Simulation {
             return self.launch(id);
         };
         let values = &mut self.values[id.index()];
-        while let Some((Inbound { src, body, .. }, is_late)) = stdin.poll(now) {
+        while let Some((Inbound { src, mut body, .. }, is_late)) = stdin.poll(now) {
+            // A typed request leaves the topology out, since it would grow with the square of the cluster.
+            if let TypedBody::Request {
+                request: request @ node::Request::Topology,
+                ..
+            } = &mut body
+                && let Some(neighbours) = &self.neighbours
+            {
+                let own = neighbours[id.index()]
+                    .iter()
+                    .map(|&peer| node::PeerId(peer as u32));
+                *request = node::Request::Neighbours(own.collect());
+            }
             match (body, src) {
                 (TypedBody::Request { request, .. }, Address::Client(_))
                     if is_late && !matches!(request, node::Request::Init { .. }) =>

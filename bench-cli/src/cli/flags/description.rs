@@ -81,7 +81,7 @@ pub struct DescriptionArgs {
 /// The flags that select and label the node.
 #[derive(Clone, Debug, Args)]
 pub struct NodeArgs {
-    /// The bundled node's strategy: hub, direct or tree
+    /// The bundled node's strategy: hub, direct, gossip or tree
     #[arg(long, value_name = "LIST", conflicts_with_all = ["bin", "source"], value_delimiter = ',')]
     #[arg(value_parser = strategy, long_help = strategies_help("hub"))]
     strategy: Vec<StrategyKind>,
@@ -128,7 +128,7 @@ pub(crate) fn timeouts_help(default: &str) -> String {
 /// Returns the long help of `--strategy`, with the given default.
 pub(crate) fn strategies_help(default: &str) -> String {
     format!(
-        "Strategies of the bundled node: a list of hub, direct and the baseline tree [default: {default}]"
+        "Strategies of the bundled node: a list of hub, direct, gossip and the baseline tree [default: {default}]"
     )
 }
 

@@ -6,9 +6,11 @@ use bench_analysis::grid_plan::PlanChange;
 use bench_analysis::plan::{NextSteps, SkipReason, SweepRequest};
 use bench_data::spec::defaults::{Inheritance, includes_default_timeouts};
 use bench_data::spec::description::Description;
+use bench_data::spec::names::distinct;
 use bench_data::spec::parameter::BATCH_TIMEOUT;
 use bench_data::spec::shard::Shard;
 use bench_data::spec::{Node, Parameter, SweepSpec};
+use bench_harness::plural::enumeration;
 use bench_runner::errln;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::shell;
@@ -151,6 +153,23 @@ impl OutputFolder {
     }
 }
 
+/// Says which strategies of the bundled node make no use of `--topology`, if any.
+fn ignored_topology(spec: &SweepSpec) -> Option<String> {
+    let runs = spec.runs().ok()?;
+    let strategies = runs.iter().filter_map(|run| run.strategy);
+    let ignoring = strategies.filter(|strategy| !strategy.follows_topology());
+    let names = distinct(ignoring.map(|strategy| strategy.name().to_owned()));
+    let verb = match names.len() {
+        0 => return None,
+        1 => "ignores",
+        _ => "ignore",
+    };
+    Some(format!(
+        "note: {} {verb} the topology; --strategy gossip follows it",
+        enumeration(&names)
+    ))
+}
+
 impl LocalSweep {
     /// Resolves the flags, and builds the node unless this is a dry run.
     pub fn new(args: &SweepArgs) -> anyhow::Result<LocalSweep> {
@@ -218,6 +237,9 @@ impl LocalSweep {
             // With `--source`, the node was already announced before its first build.
             Node::Program(_) if self.spec.has_source() => {}
             Node::Program(program) => screen.note(&format!("node: {}", program.display())),
+        }
+        if args.settings.given.contains_key("topology") {
+            ignored_topology(&self.spec).inspect(|note| screen.note(note));
         }
         if let Some(earlier) = &self.earlier
             && !args.runs.verbosity.quiet

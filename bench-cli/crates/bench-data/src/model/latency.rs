@@ -29,7 +29,7 @@ pub struct LatencyModel {
 
 impl LatencyModel {
     /// Predicts the line of `quantile` for batch timeouts up to `longest_timeout`. Returns `None` if latency
-    /// is not linear in that range, and for `auto`, which chooses its own timeout.
+    /// is not linear in that range, for `gossip`, whose hops follow the topology, and for `auto`, which chooses its own timeout.
     pub fn of(
         strategy: StrategyKind,
         cluster: &Cluster,
@@ -71,7 +71,7 @@ impl LatencyModel {
                     intercept_ms: latency_ms..=hops * latency_ms,
                 })
             }
-            StrategyKind::Auto(_) => None,
+            StrategyKind::Gossip | StrategyKind::Auto(_) => None,
         }
     }
 }

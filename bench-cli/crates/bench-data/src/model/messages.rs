@@ -71,13 +71,13 @@ pub struct MessageModel {
 }
 
 impl MessageModel {
-    /// Returns the model of a strategy. `tree` has none, and neither does `auto`, whose number of hops
+    /// Returns the model of a strategy. `tree` and `gossip` have none, and neither does `auto`, whose number of hops
     /// varies.
     pub fn of(strategy: StrategyKind, cluster: Cluster) -> Option<MessageModel> {
         let (name, cost): (_, fn(&Cluster, Duration) -> f64) = match strategy {
             StrategyKind::Direct => ("one hop, windows opened by first values", Cluster::one_hop),
             StrategyKind::Hub => ("two hops, one period for all", Cluster::two_hops),
-            StrategyKind::Tree | StrategyKind::Auto(_) => return None,
+            StrategyKind::Tree | StrategyKind::Gossip | StrategyKind::Auto(_) => return None,
         };
         Some(MessageModel {
             cluster,

@@ -113,6 +113,7 @@ fn corners(marker: Marker) -> Option<&'static [Point]> {
         Marker::Square => Some(&[(-0.9, -0.9), (0.9, -0.9), (0.9, 0.9), (-0.9, 0.9)]),
         Marker::Diamond => Some(&[(0.0, -1.3), (1.3, 0.0), (0.0, 1.3), (-1.3, 0.0)]),
         Marker::Triangle => Some(&[(0.0, -1.3), (1.2, 0.85), (-1.2, 0.85)]),
+        Marker::Wedge => Some(&[(0.0, 1.3), (1.2, -0.85), (-1.2, -0.85)]),
         Marker::Plus => Some(&PLUS),
     }
 }

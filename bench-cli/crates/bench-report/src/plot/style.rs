@@ -46,14 +46,16 @@ pub(crate) enum Marker {
     Square,
     /// A square rotated by 45°.
     Diamond,
-    /// A triangle pointing up.
+    /// A triangle pointing up, which only the max has.
     Triangle,
+    /// A triangle pointing down.
+    Wedge,
     /// A plus sign, which only the steady state has.
     Plus,
 }
 
-/// The style of a curve. The first few curves of a plot differ in colour, marker and dash pattern, so any one
-/// of the three distinguishes them.
+/// The style of a curve. The first few curves of a plot differ in colour and marker, so either distinguishes them.
+/// Dashes mean the steady state in every figure, and dots a line that is neither measured nor fitted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Look {
     /// The curve's colour. Most series use the colour-blind-safe Okabe–Ito palette.
@@ -94,7 +96,7 @@ pub(crate) const fn of(metric: Metric) -> Look {
         Metric::P95 => (PINK, Marker::Square),
         Metric::P99 => (TEAL, Marker::Diamond),
         Metric::Max => (VERMILION, Marker::Triangle),
-        Metric::MsgsPerOp | Metric::BytesPerOp | Metric::BusiestShare => (GREEN, Marker::Circle),
+        _ => (GREEN, Marker::Circle),
     };
     Look {
         colour,
@@ -113,7 +115,7 @@ pub(super) const fn of_steady_state(colour: Colour) -> Look {
 }
 
 /// Assigns looks to the series of one plot. The first series of a strategy gets that strategy's look, which
-/// is the same in every plot. The other series get the remaining colours, the strongest first. A single series is solid.
+/// is the same in every plot. The other series get the remaining colours, the strongest first.
 pub(crate) fn of_series<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> Vec<Look> {
     let series: Vec<&Series<'_>> = series.into_iter().collect();
     let has_timeouts = !series.iter().all(|series| series.is_unbatched());
@@ -136,31 +138,27 @@ pub(crate) fn of_series<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) ->
             .flatten()
             .all(|look| look.colour != *colour)
     });
-    // The hub has the marker and the solid line that would come first.
-    let first_pattern = usize::from(!free_colours.contains(&BLUE));
-    let mut free_looks = (0..).map(|index| of_other(index, &free_colours, first_pattern));
-    let mut looks: Vec<Look> = fixed_looks
+    // The hub has the marker that would come first.
+    let first_marker = usize::from(!free_colours.contains(&BLUE));
+    let mut free_looks = (0..).map(|index| of_other(index, &free_colours, first_marker));
+    fixed_looks
         .into_iter()
         .filter_map(|fixed| fixed.or_else(|| free_looks.next()))
-        .collect();
-    if let [only] = &mut looks[..] {
-        only.dash = None;
-    }
-    looks
+        .collect()
 }
 
 /// Returns the fixed look of a strategy, if it has one.
 pub(crate) const fn of_strategy(strategy: StrategyKind) -> Option<Look> {
-    let (colour, marker, dash) = match strategy {
-        StrategyKind::Tree => (VERMILION, Marker::Triangle, Some((12, 4))),
-        StrategyKind::Hub => (BLUE, Marker::Circle, None),
-        StrategyKind::Direct => (GREEN, Marker::Square, Some((5, 4))),
+    let (colour, marker) = match strategy {
+        StrategyKind::Tree => (VERMILION, Marker::Diamond),
+        StrategyKind::Hub => (BLUE, Marker::Circle),
+        StrategyKind::Direct => (GREEN, Marker::Square),
+        StrategyKind::Gossip => (PINK, Marker::Wedge),
         StrategyKind::Auto(_) => return None,
     };
     Some(Look {
-        colour,
         marker,
-        dash,
+        ..Look::solid(colour)
     })
 }
 
@@ -169,21 +167,19 @@ const PALETTE: [Colour; 11] = [
     BLUE, VERMILION, GREEN, PINK, BROWN, SKY, TEAL, ORANGE, OLIVE, CRIMSON, INDIGO,
 ];
 
-/// The markers and the dashes that tell apart series of one colour.
-pub(super) const PATTERNS: [(Marker, Option<(i32, i32)>); 4] = [
-    (Marker::Circle, None),
-    (Marker::Diamond, Some((8, 3))),
-    (Marker::Square, Some((2, 3))),
-    (Marker::Triangle, Some((12, 4))),
+/// The markers that tell apart series of one colour.
+pub(super) const MARKERS: [Marker; 4] = [
+    Marker::Circle,
+    Marker::Diamond,
+    Marker::Square,
+    Marker::Wedge,
 ];
 
-fn of_other(index: usize, colours: &[Colour], first_pattern: usize) -> Look {
+fn of_other(index: usize, colours: &[Colour], first_marker: usize) -> Look {
     // A colour that comes back gets another marker.
-    let (marker, dash) = PATTERNS[(first_pattern + index + index / MAX_COLOURS) % PATTERNS.len()];
     Look {
-        colour: colours[index % MAX_COLOURS],
-        marker,
-        dash,
+        marker: MARKERS[(first_marker + index + index / MAX_COLOURS) % MARKERS.len()],
+        ..Look::solid(colours[index % MAX_COLOURS.min(colours.len())])
     }
 }
 

@@ -137,9 +137,14 @@ pub fn ensure_strategy_can_run(
     strategy: StrategyKind,
     settings: &Settings,
 ) -> Result<(), InvalidSetting> {
-    if strategy == StrategyKind::Direct && settings.node_count > MAX_FULLY_CONNECTED_NODES {
+    // A restarted node of `gossip` knows no topology.
+    let is_total =
+        settings.topology == Topology::Total || settings.nemesis.faults.contains(Fault::Kill);
+    let connects_all = strategy == StrategyKind::Direct || strategy.follows_topology() && is_total;
+    if connects_all && settings.node_count > MAX_FULLY_CONNECTED_NODES {
+        let name = strategy.name();
         return Err(InvalidSetting(format!(
-            "--strategy direct has at most {MAX_FULLY_CONNECTED_NODES} nodes; lower --node-count, or choose another --strategy"
+            "--strategy {name} has at most {MAX_FULLY_CONNECTED_NODES} nodes; lower --node-count, or choose another --strategy"
         )));
     }
     Ok(())

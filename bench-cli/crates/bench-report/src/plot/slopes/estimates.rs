@@ -8,7 +8,7 @@ use bench_data::spec::Parameter;
 use bench_data::spec::names::distinct;
 
 use crate::further::{FurtherParameters, count_values, run_of};
-use crate::plot::style::{self, Look, PATTERNS};
+use crate::plot::style::{self, Look, MARKERS};
 use crate::plot::{Content, axes};
 use crate::sentences::equation;
 
@@ -183,11 +183,17 @@ impl Estimates {
     }
 }
 
-/// Chooses the numeric parameter with the most values. Of two with as many, it takes the first.
+/// Chooses the parameter of `--x`, or else the numeric one with the most values. Of two with as many, it takes the first.
 fn choose_parameter(further: &FurtherParameters, series: &[&Series<'_>]) -> Option<Parameter> {
     let runs: Vec<_> = series.iter().map(|series| run_of(series)).collect();
     (further.all().iter().rev())
         .filter(|parameter| parameter.is_numeric(&runs) && count_values(parameter, series) > 1)
+        .filter(|parameter| {
+            further
+                .on_axis
+                .as_ref()
+                .is_none_or(|chosen| chosen == *parameter)
+        })
         .max_by_key(|parameter| count_values(parameter, series))
         .cloned()
 }
@@ -229,7 +235,7 @@ fn looks(content: Content<'_>, series: &[&Series<'_>], on_axis: Option<&Paramete
     };
     let subjects = distinct(series.iter().map(|series| further.subject(series)));
     let variants = distinct(series.iter().map(|series| variant_of(series)));
-    if subjects.len() == 1 || !(2..=PATTERNS.len()).contains(&variants.len()) {
+    if subjects.len() == 1 || !(2..=MARKERS.len()).contains(&variants.len()) {
         let series: Vec<Series<'_>> = series.iter().copied().cloned().collect();
         return content.palette.looks(&series);
     }
@@ -249,10 +255,8 @@ fn looks(content: Content<'_>, series: &[&Series<'_>], on_axis: Option<&Paramete
         let variant = variants
             .iter()
             .position(|variant| *variant == variant_of(series));
-        let (marker, dash) = PATTERNS[variant.unwrap_or(0)];
         looks.push(Look {
-            marker,
-            dash,
+            marker: MARKERS[variant.unwrap_or(0)],
             ..of_subjects[subject.unwrap_or(0)]
         });
     }

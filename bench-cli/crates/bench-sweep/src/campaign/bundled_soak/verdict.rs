@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use bench_harness::checker;
 use bench_harness::plural::{count, were};
+use bench_harness::settings::Fault;
+use bench_harness::workload::topology::neighbours;
 use bench_runner::judge::{Circumstance, Evidence, Findings, Policy, judge};
 use node::{StrategyKind, Value};
 use rustc_hash::FxHashSet;
@@ -141,6 +143,14 @@ impl Case {
         let faultless = match self.config.strategy {
             // Every batch is acknowledged, and a value can reach a node from its parent and from its origin.
             StrategyKind::Tree => 4 * broadcasts * nodes,
+            // A value crosses each link at most once in each direction, and every batch may be acknowledged by itself.
+            StrategyKind::Gossip if self.settings.nemesis.faults.contains(Fault::Kill) => {
+                2 * broadcasts * links
+            }
+            StrategyKind::Gossip => {
+                let neighbours = neighbours(self.settings.topology, self.settings.node_count);
+                2 * broadcasts * neighbours.iter().map(Vec::len).sum::<usize>() as u64
+            }
             // Each value takes one message to the hub, one to each leaf, and a reply to the node that it came
             // from. Each link also carries one final acknowledgement.
             _ => broadcasts * (nodes + 2) * 21 / 20 + links + 4 * nodes,
