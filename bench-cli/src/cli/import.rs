@@ -111,7 +111,7 @@ pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
     if !args.batch_timeout.is_empty() {
         ensure_named_order(&runs, &timeouts)?;
     }
-    import::set_timeouts(&mut records, &timeouts, args.label.as_deref());
+    import::set_timeouts(&runs, &mut records, &timeouts, args.label.as_deref())?;
     outln!("{}\n", listing(&runs, &records));
     if records
         .iter()

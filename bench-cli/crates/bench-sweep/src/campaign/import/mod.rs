@@ -217,6 +217,22 @@ impl StoredRun {
         Ok(RunRecord { run, measured })
     }
 
+    /// Gives `record`, which is of this run, its batch timeout. The steady state depends on that, so it is measured again.
+    fn set_timeout(&self, record: &mut RunRecord, timeout: Option<Duration>) -> anyhow::Result<()> {
+        record.run.batch_timeout = timeout;
+        let figures = record.measured.figures.as_mut();
+        let Some(metrics) =
+            figures.filter(|metrics| metrics.steady_p50.is_some() && timeout.is_some())
+        else {
+            return Ok(());
+        };
+        metrics.steady_p50 = match self.saved.as_ref().and_then(|saved| saved.store.as_ref()) {
+            Some(files) => stored::steady_median(&record.run, restore(files)?.path()),
+            None => stored::steady_median(&record.run, &self.path),
+        };
+        Ok(())
+    }
+
     fn measure_files(&self, run: &RunSpec) -> anyhow::Result<Measured> {
         let EngineResult {
             outcome,
@@ -304,8 +320,8 @@ impl StoredRun {
     }
 }
 
-/// Gives the files that a whole log has restored to the judge of stored runs.
-fn measure_restored(run: &RunSpec, files: &StoreFiles) -> anyhow::Result<Measured> {
+/// Writes the files that a whole log has restored into a temporary folder.
+fn restore(files: &StoreFiles) -> anyhow::Result<tempfile::TempDir> {
     let store = tempfile::tempdir().context("cannot make a temporary folder")?;
     for (name, text) in [
         (RESULTS_FILE, &files.results),
@@ -316,6 +332,12 @@ fn measure_restored(run: &RunSpec, files: &StoreFiles) -> anyhow::Result<Measure
         fs::write(&file, text).with_context(|| format!("cannot write {}", file.display()))?;
     }
 
+    Ok(store)
+}
+
+/// Gives the files that a whole log has restored to the judge of stored runs.
+fn measure_restored(run: &RunSpec, files: &StoreFiles) -> anyhow::Result<Measured> {
+    let store = restore(files)?;
     let result = stored::measure(run, Some(store.path()), &store.path().join(RESULTS_FILE))?;
     let mut measured = measured_from(&result.outcome);
     // The clock of a log is too coarse to give the figures that the store would.
@@ -392,9 +414,14 @@ pub fn find(paths: &[PathBuf]) -> anyhow::Result<Vec<StoredRun>> {
 
 /// Gives each record its batch timeout and its series, which is `label` or else its design. Runs that agree in
 /// both, and in their settings, become repetitions.
-pub fn set_timeouts(records: &mut [RunRecord], timeouts: &[Option<Duration>], label: Option<&str>) {
-    for (record, timeout) in records.iter_mut().zip(timeouts) {
-        record.run.batch_timeout = *timeout;
+pub fn set_timeouts(
+    runs: &[StoredRun],
+    records: &mut [RunRecord],
+    timeouts: &[Option<Duration>],
+    label: Option<&str>,
+) -> anyhow::Result<()> {
+    for ((run, record), timeout) in runs.iter().zip(&mut *records).zip(timeouts) {
+        run.set_timeout(record, *timeout)?;
     }
     let designs = arguments::designs(&records.iter().map(|record| &record.run).collect::<Vec<_>>());
     for (record, design) in records.iter_mut().zip(designs) {
@@ -402,6 +429,7 @@ pub fn set_timeouts(records: &mut [RunRecord], timeouts: &[Option<Duration>], la
         record.run.label = Some(label.map_or(design, str::to_owned)).filter(|name| *name != own);
     }
     number_repetitions(records);
+    Ok(())
 }
 
 /// Writes the tables of a sweep into `folder`, to which the logs of `records` are relative from then on.

@@ -1,8 +1,10 @@
 //! Measures a run that somebody else started, from the files that it left.
 
 use std::path::Path;
+use std::time::Duration;
 
 use anyhow::bail;
+use bench_data::record::results::Metrics;
 use bench_data::record::{Details, Outcome, Status, results};
 use bench_data::spec::RunSpec;
 use bench_harness::checker::missing_values;
@@ -13,6 +15,13 @@ use bench_runner::store::recorded;
 use super::exit_outcome::{self, RunFiles};
 use super::messages::{self, MessageFigures};
 use crate::engine::{Backend, EngineResult};
+
+/// Returns the steady-state median of the run in `folder`, with the batch timeout of `run`.
+pub(crate) fn steady_median(run: &RunSpec, folder: &Path) -> Option<Duration> {
+    let mut metrics = Metrics::default();
+    exit_outcome::add_history(&mut metrics, &RunFiles::new(folder.to_owned()), run);
+    metrics.steady_p50
+}
 
 /// Judges and measures a run as a sweep would have. `folder` has its files; `None` if there is only `results`.
 pub(crate) fn measure(
