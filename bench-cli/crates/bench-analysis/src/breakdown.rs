@@ -178,7 +178,8 @@ pub(crate) fn cause(series: &Series<'_>, fit: Option<&Fit>) -> Option<String> {
             )
         });
     }
-    let all = Breakdown::all(series);
+    let mut all = Breakdown::all(series);
+    all.retain(|breakdown| fit.is_none_or(|fit| fit.range().contains(&breakdown.x)));
     let hops = match span(all.iter().map(|breakdown| breakdown.hops), 0).as_str() {
         "" => return None,
         "1" => "1 hop".to_owned(),

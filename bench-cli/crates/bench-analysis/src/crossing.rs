@@ -8,7 +8,8 @@ use bench_data::spec::{Limits, Parameter};
 use bench_data::stats::groups::{Group, Groups};
 use bench_runner::options::durations::milliseconds;
 
-use crate::fit::{Fits, NEGLIGIBLE};
+use crate::conclusions::Curve;
+use crate::fit::NEGLIGIBLE;
 use crate::rounding::Rounded;
 use crate::{Fit, Series};
 
@@ -33,7 +34,11 @@ pub struct Crossing {
 
 impl Crossing {
     /// Finds the first of `limits` that `series` reaches. Returns `None` if the runs do not tell which that is, or where.
-    pub(crate) fn first(series: &Series<'_>, fits: &Fits, limits: &Limits) -> Option<Crossing> {
+    pub(crate) fn first(
+        series: &Series<'_>,
+        curve: &Curve<'_>,
+        limits: &Limits,
+    ) -> Option<Crossing> {
         if series.axis != Parameter::BatchTimeout {
             return None;
         }
@@ -50,7 +55,7 @@ impl Crossing {
                 quantile,
                 limit_ms: milliseconds(limit),
                 groups: Groups::of(&series.points(quantile)),
-                fit: fits[quantile as usize].1.as_ref().ok(),
+                fit: curve.fit(quantile).ok(),
             };
             match latency.crossing(network_ms) {
                 Some(crossing) => known.push(crossing),

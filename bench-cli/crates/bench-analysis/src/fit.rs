@@ -1,32 +1,30 @@
-//! Fits a line to one latency quantile of a series, and checks how well the line fits.
+//! Fits a line to one metric of a series, and checks how well the line fits.
 
 use std::ops::RangeInclusive;
 
 use bench_data::model::LatencyModel;
-use bench_data::record::Quantile;
 use bench_data::record::RunRecord;
-use bench_data::spec::FitRange;
+use bench_data::record::{Metric, Shape};
+use bench_data::spec::{FitRange, Parameter};
 use bench_data::stats::groups::Groups;
 use bench_data::stats::least_squares::{FitError, Line};
 use bench_data::stats::median::Spread;
 use bench_data::stats::misses::{self, Misses};
 use bench_data::stats::outliers;
 use bench_data::stats::theil_sen::TheilSen;
-use bench_runner::options::durations::milliseconds;
 
 use crate::series::Series;
 
 /// The relative distance within which two lines count as the same, whatever a test says.
 pub(crate) const NEGLIGIBLE: f64 = 0.05;
 
-/// The line of each quantile of a series, or why it has none.
-pub(crate) type Fits = [(Quantile, Result<Fit, FitError>); Quantile::ALL.len()];
-
-/// The line fitted to one latency quantile of a series. All tables, plots and files show this same line.
+/// The line fitted to one metric of a series. All tables, plots and files show this same line.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Fit {
     /// The least-squares line through the ok runs within [`Fit::range`], with HC3 standard errors.
     pub line: Line,
+    /// With [`Shape::Inverse`], the x of the lines and of the outliers is 1/x.
+    pub shape: Shape,
     /// The Theil–Sen line through the same runs, which is robust to outliers.
     pub robust: TheilSen,
     /// The line that theory predicts, for this repository's strategies.
@@ -98,6 +96,7 @@ impl Fit {
 
         Ok(Fit {
             line,
+            shape: Shape::Linear,
             robust,
             slope_without_outliers: robust_slope_without(&points, &outliers),
             outliers,
@@ -114,42 +113,56 @@ impl Fit {
         })
     }
 
-    /// Fits `quantile` against the horizontal axis of `series`, over all its ok runs. A sweep may
+    /// Fits `metric` against the horizontal axis of `series`, over all its ok runs. A sweep may
     /// choose a narrower range.
     ///
     /// # Errors
     /// Fails if [`Line::fit`] does.
-    pub fn of(series: &Series<'_>, quantile: Quantile) -> Result<Fit, FitError> {
-        Fit::within(FitRange::ALL, series, quantile)
+    pub fn of(series: &Series<'_>, metric: impl Into<Metric>) -> Result<Fit, FitError> {
+        Fit::within(FitRange::ALL, series, metric)
     }
 
-    /// Fits `quantile` against the horizontal axis of `series`, over its ok runs in `range`.
+    /// Fits `metric` against the horizontal axis of `series`, over its ok runs in `range`.
     ///
     /// # Errors
-    /// Fails if [`Line::fit`] does.
+    /// Fails if [`Line::fit`] does, or if `metric` refines a quantile, and a run has only that quantile.
     pub(crate) fn within(
         range: FitRange,
         series: &Series<'_>,
-        quantile: Quantile,
+        metric: impl Into<Metric>,
     ) -> Result<Fit, FitError> {
-        let fit = Fit::from_points(&series.points_to_fit(quantile), range)?;
+        let metric = metric.into();
+        let plain = metric.quantile().map_or(metric, Metric::from);
+        let points = series.points_to_fit(metric);
+        let inside = within(&points, &range.into());
+        if inside.len() < within(&series.points_to_fit(plain), &range.into()).len() {
+            return Err(FitError::Lacking(metric.label()));
+        }
+
+        let has_periods =
+            series.axis == Parameter::BatchTimeout && inside.iter().all(|&(x, _)| x > 0.0);
+        let fit = match metric.shape() {
+            Shape::Inverse if has_periods => Fit::inverse(&inside)?,
+            // Outside the range, only the plain quantile is shown.
+            _ if plain != metric => Fit::from_points(&inside, FitRange::ALL)?,
+            _ => Fit::from_points(&points, range)?,
+        };
+        let modelled = metric.quantile().filter(|_| plain == metric);
         Ok(Fit {
-            left_out: series.points(quantile).len() - fit.line.count,
-            model: series.latency_model(quantile),
+            left_out: series.values(plain).len() - fit.line.count,
+            model: modelled.and_then(|quantile| series.latency_model(quantile)),
             ..fit
         })
     }
 
-    /// Fits the steady-state medians of the runs in the line of `median`. Returns `None` if any of them has none.
-    pub(crate) fn of_steady_state(series: &Series<'_>, median: &Fit) -> Option<Fit> {
-        let runs = series.runs(|record| record.latency(Quantile::P50).map(milliseconds));
-        let points: Vec<(f64, f64)> = runs
-            .filter(|((x, _), record)| median.has_run(*x, record))
-            .map(|((x, _), record)| Some((x, milliseconds(record.steady_median()?))))
-            .collect::<Option<_>>()?;
-        let fit = Fit::from_points(&points, FitRange::ALL).ok()?;
-        Some(Fit {
-            left_out: median.left_out,
+    /// Fits a line in 1/x to all `points`.
+    fn inverse(points: &[(f64, f64)]) -> Result<Fit, FitError> {
+        let inverted: Vec<_> = points.iter().map(|&(x, y)| (x.recip(), y)).collect();
+        let fit = Fit::from_points(&inverted, FitRange::ALL)?;
+        let xs = Spread::of(points.iter().map(|point| point.0)).ok_or(FitError::OneX)?;
+        Ok(Fit {
+            shape: Shape::Inverse,
+            range: xs.min..=xs.max,
             ..fit
         })
     }
@@ -259,7 +272,7 @@ pub(crate) fn within(points: &[(f64, f64)], range: &RangeInclusive<f64>) -> Vec<
 #[cfg(test)]
 mod tests {
     use bench_data::examples::with_max;
-    use bench_data::record::RunRecord;
+    use bench_data::record::{Quantile, RunRecord};
     use bench_data::spec::Node;
     use node::StrategyKind;
     use proptest::prelude::*;
@@ -383,7 +396,7 @@ mod tests {
                 })
             });
             let series = &Series::group(&records)[0];
-            Fit::of_steady_state(series, &Fit::of(series, Quantile::P50).unwrap()).is_some()
+            Fit::of(series, Metric::SteadyP50).is_ok()
         };
         assert!(has_line(13) && !has_line(11));
     }

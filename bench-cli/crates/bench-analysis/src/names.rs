@@ -90,10 +90,7 @@ fn settings_with<'a>(
     };
     let values = |setting: &SettingDef| {
         let label = |record: &&RunRecord| match setting.kind {
-            // A node may ignore it.
-            _ if setting.name == "topology" => {
-                format!("suggested topology {}", setting.text_of(record.settings()))
-            }
+            _ if setting.name == "topology" => setting.text_of(record.settings()),
             // A bare word such as "constant" needs the name of its setting.
             ValueKind::Word => {
                 format!(
@@ -107,6 +104,9 @@ fn settings_with<'a>(
         let labels = distinct(records.iter().map(label));
         if setting.name == "latency" {
             network_latencies(&records).unwrap_or_else(|| labels.join(" / "))
+        } else if setting.name == "topology" {
+            // A node may ignore it.
+            format!("suggested topology {}", labels.join(" / "))
         } else {
             labels.join(" / ")
         }

@@ -14,7 +14,6 @@ use bench_runner::options::setting_table::SettingDef;
 use bench_runner::options::value::{Number, Value};
 use node::StrategyKind;
 
-use crate::conclusions::routes;
 use crate::conditions;
 use crate::conditions::Conditions;
 use crate::plan::provisional::wait_in_each_node_ms;
@@ -67,7 +66,8 @@ pub(crate) fn routes_show_idle_timer(runs: &[&RunRecord]) -> bool {
     const MAX_SHARE_OF_SLOWEST: f64 = 0.5;
     !runs.is_empty()
         && runs.iter().all(|record| {
-            let (Some(routes), Some(timeout_ms)) = (routes(record), record.batch_timeout_ms())
+            let (Some(routes), Some(timeout_ms)) =
+                (record.undisturbed_routes(), record.batch_timeout_ms())
             else {
                 return false;
             };
@@ -323,9 +323,10 @@ impl<'a> Series<'a> {
             .collect()
     }
 
-    /// Returns `(x, latency in milliseconds)` for each ok run that a busy machine has not spoiled.
-    pub(crate) fn points_to_fit(&self, quantile: Quantile) -> Vec<(f64, f64)> {
-        let runs = self.runs(|record| record.latency(quantile).map(milliseconds));
+    /// Returns `(x, metric value)` for each ok run that a busy machine has not spoiled.
+    pub(crate) fn points_to_fit(&self, metric: impl Into<Metric>) -> Vec<(f64, f64)> {
+        let metric = metric.into();
+        let runs = self.runs(|record| metric.of(record));
         runs.filter(|(_, record)| !record.is_spoiled())
             .map(|(at, _)| at)
             .collect()
@@ -333,9 +334,7 @@ impl<'a> Series<'a> {
 
     /// Returns `(x, latency in milliseconds)` for each ok run.
     pub fn points(&self, quantile: Quantile) -> Vec<(f64, f64)> {
-        self.runs(|record| record.latency(quantile).map(milliseconds))
-            .map(|(at, _)| at)
-            .collect()
+        self.values(quantile.into())
     }
 
     /// Returns whether the runs come from a table that has no values of `quantile`.

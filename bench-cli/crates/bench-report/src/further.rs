@@ -20,6 +20,8 @@ pub(crate) struct FurtherParameters {
     all: Vec<Parameter>,
     /// Those that vary within a sweep, and not only from one sweep to another.
     swept: Vec<Parameter>,
+    /// The one that the user wants on the horizontal axis of the slopes.
+    pub(crate) on_axis: Option<Parameter>,
     renames: Vec<Rename>,
 }
 
@@ -44,6 +46,7 @@ impl FurtherParameters {
         FurtherParameters {
             all,
             swept,
+            on_axis: None,
             renames: renames.to_vec(),
         }
     }

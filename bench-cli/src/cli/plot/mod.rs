@@ -54,13 +54,13 @@ const FORMAT_HELP: &str =
     mut_arg("fit_range", |arg| arg.hide_short_help(false)),
     after_help = "Examples:
   bench-cli plot results/grid -o fit.png
-  bench-cli plot results/both --y median --series hub,tree -o median.png
+  bench-cli plot results/both --y steady --series hub,tree -o median.png
   bench-cli plot results/both --format markdown
   bench-cli plot results/before results/after -o both.png",
     after_long_help = "Examples:
   bench-cli plot results/hub
   bench-cli plot results/hub -o hub.png
-  bench-cli plot results/both --y median --series hub,tree -o median.png
+  bench-cli plot results/both --y steady --series hub,tree -o median.png
   bench-cli plot results/both --no-limits --format markdown
   bench-cli plot results/mine --versions --format markdown -o versions.png
   bench-cli plot results/hub --plot frontier --y median -o frontier.svg
@@ -123,6 +123,17 @@ pub struct PlotArgs {
 }
 
 impl PlotArgs {
+    /// Returns whether `--x` names what the slopes are drawn against. The lines are then still fitted to the batch timeout.
+    fn is_axis_of_slopes<'r>(
+        &self,
+        x: &Parameter,
+        records: impl IntoIterator<Item = &'r RunRecord>,
+    ) -> bool {
+        let varying = Parameter::varying(records.into_iter().map(|record| &record.run));
+        self.plot.as_deref() == Some(plot::SLOPES)
+            && *x != Parameter::BatchTimeout
+            && varying.contains(&Parameter::BatchTimeout)
+    }
     fn named_sweeps(&self) -> anyhow::Result<Vec<PathBuf>> {
         if !self.csvs.is_empty() {
             return Ok(self.csvs.iter().map(|path| latest::by_name(path)).collect());
@@ -289,10 +300,12 @@ fn redraw(
     output_file: OutputFile,
 ) -> anyhow::Result<()> {
     let outputs = Outputs::next_to(csv);
-    let axis = args
+    let mut axis = args
         .axis
-        .resolve(records.iter().map(|record| &record.run))?
-        .or(own_axis);
+        .resolve(records.iter().map(|record| &record.run))?;
+    let of_slopes = axis
+        .take_if(|axis| Some(&*axis) != own_axis.as_ref() && args.is_axis_of_slopes(axis, records));
+    let axis = axis.or(own_axis);
     let limits = args.limits.for_runs(records, spec.as_ref());
     let sweep = Sweep {
         records,
@@ -306,7 +319,7 @@ fn redraw(
     if args.formats.fit_range().is_none() {
         fit_notes::note_stored_ranges(&sweeps);
     }
-    let mut selection = Selection::new(&conclusions, choices)?;
+    let mut selection = Selection::new(&conclusions, choices)?.with_slopes_against(of_slopes);
     // A gate judges the whole sweep, so the printed result must be for the whole sweep too.
     let of_shown_series = if args.fail_if.given() {
         None
@@ -455,7 +468,7 @@ fn compare_all(
     let mut sweeps = Sweeps::read(csvs, args.limits.given())?;
     versions.label(&mut sweeps, csvs, args);
     // A sweep that lacks the parameter keeps its own axis.
-    let axis = args
+    let mut axis = args
         .axis
         .resolve(sweeps.records().map(|record| &record.run))
         .or_else(|error| {
@@ -466,6 +479,7 @@ fn compare_all(
             };
             sweeps.stored.iter().find_map(own).ok_or(error)
         })?;
+    let of_slopes = axis.take_if(|axis| args.is_axis_of_slopes(axis, sweeps.records()));
     let view = View {
         axis: axis.as_ref(),
         fit_range: args.formats.fit_range(),
@@ -476,7 +490,7 @@ fn compare_all(
     if view.fit_range.is_none() {
         fit_notes::note_stored_ranges(&in_folders);
     }
-    let selection = Selection::from_combined(&combined, choices)?;
+    let selection = Selection::from_combined(&combined, choices)?.with_slopes_against(of_slopes);
     let figures = Figures::new(&selection);
     let svg = match (&args.plot, of_versions) {
         (Some(name), _) => figures.draw(name)?,

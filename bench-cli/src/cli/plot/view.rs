@@ -12,10 +12,10 @@ use clap::Args;
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "What the figure shows")]
 pub(super) struct ViewArgs {
-    /// Show only these metrics: median, steady, p95, p99, max or msgs
+    /// Show only these metrics: median, steady, p95, p99, max, msgs, bytes, busiest or hops
     ///
     /// steady is the steady-state median. One metric gives one chart, or a grid of charts if further parameters vary.
-    /// [default: median,max; with msgs in trade-off and in tables; median in slopes]
+    /// [default: median,max; with msgs in trade-off and in tables; steady or else median in slopes]
     #[arg(long, value_name = "LIST", conflicts_with = "all_quantiles")]
     #[arg(value_delimiter = ',', value_parser = Metrics::parse_item)]
     pub y: Vec<Metric>,

@@ -5,6 +5,7 @@ mod figure;
 mod files;
 mod fit;
 mod further;
+mod hops;
 mod report;
 mod shape;
 mod slope;

@@ -1,19 +1,22 @@
 //! One series with what follows from it: a row for each x, the fitted lines, and why they are as they are.
 
+use std::sync::{Arc, OnceLock};
+
 use bench_data::record::{Metric, Quantile, RunRecord};
 use bench_data::spec::{FitRange, Parameter};
+use bench_data::stats::median::Spread;
 
 use super::scenario::Verdicts;
 use super::{Candidate, ChallengeOutcome, Decision, Doubt, NoLine};
 use crate::advice::Verdict;
+use crate::breakdown::Breakdown;
 use crate::cut_off::CutOff;
-use crate::fit::Fits;
 use crate::passing::ConfigurationVerdict;
 use crate::proof::{Blame, Proof};
 use crate::round_trips::default_range;
 use crate::runs::{Failure, Purpose};
 use crate::series::Point;
-use crate::{Fit, FitError, Series, SweepRuns, breakdown};
+use crate::{Fit, Series, SweepRuns, breakdown};
 
 #[derive(Clone, Debug)]
 pub struct Curve<'a> {
@@ -22,10 +25,11 @@ pub struct Curve<'a> {
     rows: Vec<Row<'a>>,
     /// The part of the axis whose runs are fitted.
     range: FitRange,
-    fits: Fits,
-    steady_fit: Option<Fit>,
-    /// For each of `fits` that has failed, the reason.
-    missing_lines: [Option<NoLine>; Quantile::ALL.len()],
+    /// The line of each metric, which is fitted when it is first needed. Clones share them.
+    fits: Arc<[OnceLock<Result<Fit, NoLine>>; Metric::EVERY.len()]>,
+    /// Whether the node ignores the parameter of the axis.
+    is_ignored: bool,
+    is_only_answer: bool,
     further: Vec<&'a RunRecord>,
 }
 
@@ -163,8 +167,8 @@ impl<'a> Row<'a> {
 }
 
 impl<'a> Curve<'a> {
-    /// Fits each quantile of `series`, which has the runs of the grid, to those within the `chosen` range, or else the
-    /// default one.
+    /// Creates the curve of `series`, which has the runs of the grid. Its lines are fitted to those within the `chosen`
+    /// range, or else the default one.
     pub(super) fn new(
         series: Series<'a>,
         sweep: &'a SweepRuns,
@@ -181,35 +185,13 @@ impl<'a> Curve<'a> {
         }
 
         let range = chosen.unwrap_or_else(|| default_range(&series));
-        // Such runs differ only by noise, and a line would pass it off as an effect.
-        let is_ignored = ignored == Some(&series.axis);
-        let fit = |quantile| {
-            if is_ignored {
-                Err(FitError::OneX)
-            } else {
-                Fit::within(range, &series, quantile)
-            }
-        };
-        let fits = Quantile::ALL.map(|quantile| (quantile, fit(quantile)));
-        let missing_lines = fits.each_ref().map(|(quantile, fit)| {
-            let error = fit.as_ref().err()?;
-            Some(if is_ignored {
-                NoLine::Ignored
-            } else {
-                NoLine::new(*error, (&series, *quantile), range, sweep)
-            })
-        });
-        let (_, median) = &fits[Quantile::P50 as usize];
-        let steady_fit =
-            (median.as_ref().ok()).and_then(|median| Fit::of_steady_state(&series, median));
-
         Curve {
+            is_ignored: ignored == Some(&series.axis),
+            is_only_answer: sweep.is_only_answer(),
             series,
             rows,
             range,
-            steady_fit,
-            fits,
-            missing_lines,
+            fits: Arc::default(),
             further,
         }
     }
@@ -280,20 +262,36 @@ impl<'a> Curve<'a> {
         })
     }
 
-    pub(crate) fn fits(&self) -> &Fits {
-        &self.fits
+    /// Returns the line of `metric`, or why it has none.
+    pub fn fit(&self, metric: impl Into<Metric>) -> Result<&Fit, &NoLine> {
+        let metric = metric.into();
+        let fit = || {
+            // Such runs differ only by noise, and a line would pass it off as an effect.
+            if self.is_ignored {
+                return Err(NoLine::Ignored);
+            }
+            Fit::within(self.range, &self.series, metric).map_err(|error| {
+                NoLine::new(
+                    error,
+                    (&self.series, metric),
+                    self.range,
+                    self.is_only_answer,
+                )
+            })
+        };
+        self.fits[metric as usize].get_or_init(fit).as_ref()
     }
 
-    pub fn fit(&self, quantile: Quantile) -> Result<&Fit, &FitError> {
-        self.fits[quantile as usize].1.as_ref()
-    }
-
-    /// Returns the line of `metric`, if that is a latency which has one.
+    /// Returns the line that figures draw for `metric`. The points of a cost are joined instead.
     pub fn line(&self, metric: Metric) -> Option<&Fit> {
-        match metric {
-            Metric::SteadyP50 => self.steady_fit(),
-            _ => self.fit(metric.quantile()?).ok(),
-        }
+        metric.is_latency().then(|| self.fit(metric).ok())?
+    }
+
+    /// Returns the hops of a typical value in the fitted runs, if their routes were followed.
+    pub fn hops(&self) -> Option<f64> {
+        let breakdowns = Breakdown::all(&self.series).into_iter();
+        let fitted = breakdowns.filter(|breakdown| self.range.contains(breakdown.x));
+        Some(Spread::of(fitted.map(|breakdown| breakdown.hops))?.median)
     }
 
     pub(crate) fn range(&self) -> FitRange {
@@ -302,7 +300,7 @@ impl<'a> Curve<'a> {
 
     /// Returns the line of the steady-state median, if every run in the median's line has that figure.
     pub fn steady_fit(&self) -> Option<&Fit> {
-        self.steady_fit.as_ref()
+        self.fit(Metric::SteadyP50).ok()
     }
 
     /// Like [`Curve::steady_fit`], but only if its slope differs from that of the median, and so is the one to quote.
@@ -327,9 +325,9 @@ impl<'a> Curve<'a> {
             .filter(|(x, _)| self.range.contains(*x))
     }
 
-    /// Says why `quantile` has no line. Returns `None` if it has one.
-    pub fn why_no_line(&self, quantile: Quantile) -> Option<NoLine> {
-        self.missing_lines[quantile as usize]
+    /// Says why `metric` has no line. Returns `None` if it has one.
+    pub fn why_no_line(&self, metric: impl Into<Metric>) -> Option<NoLine> {
+        self.fit(metric).err().copied()
     }
 
     /// Finds the rows in the median's line whose latencies the end of the run cuts off.
@@ -337,11 +335,10 @@ impl<'a> Curve<'a> {
         CutOff::find(self)
     }
 
-    /// Iterates over the lines that could be fitted.
+    /// Iterates over the lines of Maelstrom's quantiles that could be fitted.
     pub fn lines(&self) -> impl Iterator<Item = (Quantile, &Fit)> {
-        self.fits
-            .iter()
-            .filter_map(|(quantile, fit)| Some((*quantile, fit.as_ref().ok()?)))
+        (Quantile::ALL.into_iter())
+            .filter_map(|quantile| Some((quantile, self.fit(quantile).ok()?)))
     }
 
     /// Says in one clause what causes the latency, if the runs show that.

@@ -123,8 +123,7 @@ impl<'a> Decision<'a> {
             best: index_of(&advice, best),
             contender: index_of(&advice, advice.contender(series, Metric::MsgsPerOp)),
             crossing: None,
-            remedy: remedy(series, &by_series, &limits)
-                .filter(|remedy| remedy.rules_out_all_timeouts() || !lacks_listed_timeouts(sweep)),
+            remedy: None,
             is_as_it_is: matches!(series, [only] if only.is_as_it_is()),
             outcome: ChallengeOutcome::Undecided(Doubt::Unfinished),
             recommendation: None,
@@ -135,6 +134,11 @@ impl<'a> Decision<'a> {
             candidates,
             advice,
         };
+        let closest = decision
+            .subject(sweep)
+            .map(|subject| subject.assessed.series.clone());
+        decision.remedy = remedy(series, &by_series, &limits, closest.as_deref())
+            .filter(|remedy| remedy.rules_out_all_timeouts() || !lacks_listed_timeouts(sweep));
         decision.recommendation = Recommendation::new(&decision, sweep);
         let recommended = decision
             .recommendation()
@@ -153,6 +157,10 @@ impl<'a> Decision<'a> {
             decision.advice.next.clear();
         }
         decision.drop_futile_repetitions();
+        let subject = decision
+            .subject(sweep)
+            .map(|subject| subject.assessed.series.clone());
+        (decision.advice.next).sort_by_key(|next| Some(&next.series) != subject.as_ref());
 
         decision.outcome = ChallengeOutcome::new(&decision, sweep);
         decision.crossing = decision.find_crossing(evidence);
@@ -188,7 +196,7 @@ impl<'a> Decision<'a> {
             .curves
             .iter()
             .find(|curve| curve.belongs_to(series))?;
-        let crossing = Crossing::first(series, curve.fits(), self.limits())?;
+        let crossing = Crossing::first(series, curve, self.limits())?;
 
         // A line through the first few timeouts can be far off beyond them.
         let has_whole_grid =
@@ -698,11 +706,13 @@ fn hopeless_delay<'a>(
     first
 }
 
-/// Returns the mildest remedy, if every series needs one.
+/// Returns the remedy of the series that is `closest` to the limits, if every series needs one. One that another timeout
+/// may save comes first.
 fn remedy<'a>(
     series: &[Series<'a>],
     candidates: &[Vec<Candidate<'a>>],
     limits: &Limits,
+    closest: Option<&str>,
 ) -> Option<Remedy<'a>> {
     if series
         .iter()
@@ -714,7 +724,10 @@ fn remedy<'a>(
         .iter()
         .map(|candidates| Remedy::new(candidates, limits))
         .collect();
-    remedies?.into_iter().min_by_key(|remedy| remedy.shortfall)
+    remedies?.into_iter().min_by_key(|remedy| {
+        let is_other = closest != Some(&remedy.witness.assessed.series);
+        (remedy.rules_out_all_timeouts(), is_other, remedy.shortfall)
+    })
 }
 
 fn msgs_per_op_on_a_mac(run: &RunRecord) -> Option<f64> {

@@ -1,10 +1,10 @@
 //! Why a series has no fitted line.
 
-use bench_data::record::Quantile;
+use bench_data::record::Metric;
 use bench_data::spec::FitRange;
 use bench_harness::plural::count;
 
-use crate::{Fit, FitError, Series, SweepRuns};
+use crate::{Fit, FitError, Series};
 
 /// The reason for a missing line. `Display` gives one clause.
 #[derive(Clone, Copy, Debug, PartialEq, thiserror::Error)]
@@ -29,22 +29,22 @@ impl NoLine {
     /// Finds the reason for the `error` with which a fit within `range` has failed.
     pub(super) fn new(
         error: FitError,
-        (series, quantile): (&Series<'_>, Quantile),
+        (series, metric): (&Series<'_>, Metric),
         range: FitRange,
-        sweep: &SweepRuns,
+        is_only_answer: bool,
     ) -> NoLine {
-        if error == FitError::OneY {
+        if matches!(error, FitError::OneY | FitError::Lacking(_)) {
             return NoLine::Runs(error);
         }
 
-        if range != FitRange::ALL && Fit::within(FitRange::ALL, series, quantile).is_ok() {
-            let points = series.points_to_fit(quantile);
+        if range != FitRange::ALL && Fit::within(FitRange::ALL, series, metric).is_ok() {
+            let points = series.points_to_fit(metric);
             NoLine::Range {
                 range,
                 inside: points.iter().filter(|(x, _)| range.contains(*x)).count(),
                 runs: points.len(),
             }
-        } else if sweep.is_only_answer() {
+        } else if is_only_answer {
             NoLine::NoGrid
         } else {
             NoLine::Runs(error)

@@ -4,7 +4,7 @@ use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::Limits;
 use bench_harness::settings::Topology;
 use bench_harness::workload::topology::neighbours;
-use bench_runner::routes::{Cost, Routes};
+use bench_runner::routes::Cost;
 
 use super::Candidate;
 
@@ -150,7 +150,7 @@ fn fewest_hops(candidate: &Candidate<'_>) -> Option<u64> {
     candidate
         .runs
         .iter()
-        .filter_map(|run| Some(routes(run)?.slowest.cost.hops.into()))
+        .filter_map(|run| Some(run.undisturbed_routes()?.slowest.cost.hops.into()))
         .min()
 }
 
@@ -176,19 +176,13 @@ pub(crate) fn could_use_tree(runs: &[&RunRecord]) -> bool {
 /// Returns whether `tree4` or `total` would give fewer hops than the topology of `run`.
 fn has_deep_topology(run: &RunRecord) -> bool {
     ![Topology::Tree4, Topology::Total].contains(&run.settings().topology)
-        && routes(run).is_some_and(|routes| routes.slowest.cost.hops > 2)
-}
-
-/// Returns the routes of a run, unless faults may have caused detours.
-pub(crate) fn routes(run: &RunRecord) -> Option<&Routes> {
-    if !run.settings().nemesis.faults.is_empty() || run.settings().message_faults.loss > 0.0 {
-        return None;
-    }
-    run.routes()?.as_ref().ok()
+        && run
+            .undisturbed_routes()
+            .is_some_and(|routes| routes.slowest.cost.hops > 2)
 }
 
 fn route(run: &RunRecord, latency: Metric) -> Option<Cost> {
-    let routes = routes(run)?;
+    let routes = run.undisturbed_routes()?;
     if latency == Metric::Max {
         Some(routes.slowest.cost)
     } else {
@@ -204,14 +198,14 @@ fn is_too_far(run: &RunRecord, metric: Metric, limit: f64) -> bool {
 /// latency can be less.
 fn latency_without_waiting(run: &RunRecord, metric: Metric) -> Option<f64> {
     let route = route(run, metric)?;
-    let waited = (route.waited_ms + routes(run)?.last_wait_ms) as f64;
+    let waited = (route.waited_ms + run.undisturbed_routes()?.last_wait_ms) as f64;
     Some((metric.of(run)? - waited).min(route.network_ms as f64))
 }
 
 /// Returns whether the slowest value of `run` went only from neighbour to neighbour.
 pub(super) fn follows_topology(run: &RunRecord) -> bool {
     let settings = run.settings();
-    let Some(routes) = routes(run) else {
+    let Some(routes) = run.undisturbed_routes() else {
         return false;
     };
     if settings.topology == Topology::Total {

@@ -2,7 +2,7 @@
 
 use bench_data::record::{Metric, RunRecord};
 
-use super::remedy::{follows_topology, routes};
+use super::remedy::follows_topology;
 use super::{ChallengeOutcome, ChallengeResult, Miss};
 
 /// Through a hub, every value arrives within this many hops.
@@ -55,7 +55,7 @@ impl ChallengeResult<'_, '_> {
 
         let hops = runs
             .iter()
-            .map(|record| routes(record).map(|routes| routes.median.hops))
+            .map(|record| record.undisturbed_routes().map(|routes| routes.median.hops))
             .min()??;
         let has_own_links = !runs.iter().all(|record| follows_topology(record));
         (hops > HOPS_OF_A_STAR && has_own_links).then_some(TuningHint::ManyHops(hops))
@@ -64,7 +64,7 @@ impl ChallengeResult<'_, '_> {
 
 /// Returns `None` if the node does not batch at all, or the run cannot tell.
 fn has_early_batches(record: &RunRecord) -> Option<bool> {
-    let routes = routes(record)?;
+    let routes = record.undisturbed_routes()?;
     routes.wait_in_each_node_ms()?;
     let period_ms = record.batch_timeout_ms()? as f64;
     if (routes.median.waited_ms as f64) < MIN_WAIT_PER_PERIOD * period_ms {

@@ -7,7 +7,6 @@ use bench_runner::runner::estimate::Estimate;
 use super::SweepRequest;
 use super::line::Sample;
 use crate::SweepRuns;
-use crate::conclusions::routes;
 use crate::passing::CLEAR_MISS;
 use crate::runs::NodeVariant;
 
@@ -81,7 +80,7 @@ pub fn wait_in_each_node_ms(record: &RunRecord) -> Option<u64> {
     if record.run.has_batcher() || record.is_late() {
         return None;
     }
-    routes(record)?.wait_in_each_node_ms()
+    record.undisturbed_routes()?.wait_in_each_node_ms()
 }
 
 #[cfg(test)]

@@ -29,7 +29,6 @@ pub use self::folders::patch_file;
 pub use self::partition_kind::PartitionKind;
 pub use self::tally::{RunsLeft, Tally};
 use crate::Series;
-use crate::conclusions::routes;
 use crate::plan::{PlanningOptions, Revision, SkipReason};
 use crate::series::routes_show_idle_timer;
 use crate::warning::ignores_timeout;
@@ -409,7 +408,9 @@ impl SweepRuns {
     /// Tells from the routes of the runs whether values wait for the varied timer. Returns `None` if there are none.
     pub fn measure_batching(&self) -> Option<bool> {
         let mut runs: Vec<&RunRecord> = self.grid.iter().chain(self.further()).collect();
-        runs.retain(|record| record.run.batch_timeout.is_some() && routes(record).is_some());
+        runs.retain(|record| {
+            record.run.batch_timeout.is_some() && record.undisturbed_routes().is_some()
+        });
         (!runs.is_empty()).then(|| !routes_show_idle_timer(&runs))
     }
 

@@ -19,7 +19,7 @@ use self::ignored_timeout::is_flat;
 pub use self::loss::{LateRows, has_overlong_timeout};
 use crate::caveat::{self, Caveat};
 use crate::conclusions::Curve;
-use crate::fit::{Fit, Fits};
+use crate::fit::Fit;
 use crate::series::Series;
 
 /// A warning about a sweep's results. `Display` prints the message.
@@ -69,12 +69,12 @@ impl Warning {
         warnings.extend(Warning::unread_timeouts(series));
         warnings.extend(series.iter().filter_map(Warning::retries_behind_batcher));
         for curve in curves {
-            warnings.extend(Warning::outliers_in(curve.series(), curve.fits()));
+            warnings.extend(Warning::outliers_in(curve));
         }
 
         let mut missing = Vec::new();
         for curve in curves.iter().filter(|curve| !is_flat(curve.series())) {
-            warnings.extend(Warning::misfit(curve.series(), curve.fits()));
+            warnings.extend(Warning::misfit(curve));
             missing.extend(
                 Quantile::ALL
                     .into_iter()
@@ -107,11 +107,9 @@ impl Warning {
 
     /// Warns about the first line of a series that bends, or else that unnamed outliers move. The quantiles of a series
     /// usually do so together.
-    fn misfit(series: &Series<'_>, fits: &Fits) -> Option<Warning> {
-        let lines = || {
-            fits.iter()
-                .filter_map(|(quantile, fit)| Some((*quantile, fit.as_ref().ok()?)))
-        };
+    fn misfit(curve: &Curve<'_>) -> Option<Warning> {
+        let series = curve.series();
+        let lines = || curve.lines();
         let (quantile, text) = if let Some((quantile, fit)) =
             lines().find(|(_, fit)| fit.is_linear() == Some(false))
         {

@@ -6,7 +6,7 @@ use bench_runner::options::durations::milliseconds;
 
 use super::{Subject, Warning};
 use crate::conclusions::Curve;
-use crate::fit::{Fit, Fits};
+use crate::fit::Fit;
 use crate::series::Series;
 
 /// A slow run is often an outlier in several quantiles. Those that have limits are reported first.
@@ -18,16 +18,17 @@ impl Warning {
     pub fn outliers(curves: &[Curve<'_>]) -> Vec<Warning> {
         curves
             .iter()
-            .flat_map(|curve| Warning::outliers_in(curve.series(), curve.fits()))
+            .flat_map(|curve| Warning::outliers_in(curve))
             .collect()
     }
 
     /// Warns about each line that has an outlier which no earlier warning has named.
-    pub(super) fn outliers_in(series: &Series<'_>, fits: &Fits) -> Vec<Warning> {
+    pub(super) fn outliers_in(curve: &Curve<'_>) -> Vec<Warning> {
+        let series = curve.series();
         let mut warnings = Vec::new();
         let mut named = Vec::new();
         for quantile in QUANTILES {
-            let Ok(fit) = &fits[quantile as usize].1 else {
+            let Ok(fit) = curve.fit(quantile) else {
                 continue;
             };
             let Some(robust_slope) = fit.slope_without_outliers() else {

@@ -1,4 +1,4 @@
-//! The one table of metrics. Tables, `summary.csv`, `benchmark.json` and `--fail-if` all iterate over it.
+//! The one table of metrics. Tables, fits, figures, `summary.csv`, `benchmark.json`, `--y` and `--fail-if` all use it.
 
 use bench_harness::settings::WorkloadKind;
 use bench_runner::options::durations::milliseconds;
@@ -24,28 +24,71 @@ pub enum Metric {
     BytesPerOp,
     /// The largest share of the messages that one node sends or receives.
     BusiestShare,
+    /// The number of hops that the typical value makes. It stands beside the slopes, so it is not among [`Metric::ALL`].
+    Hops,
+}
+
+/// How a metric depends on the batch timeout, which decides what is fitted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Shape {
+    /// `slope · timeout + intercept`.
+    Linear,
+    /// `slope / timeout + intercept`, as for a cost that each batch has once.
+    Inverse,
 }
 
 /// What the table says about one metric.
 struct Definition {
     label: &'static str,
     noun: &'static str,
+    /// The name in tables that have a row for each metric.
+    key: &'static str,
+    /// The words for `--y`, beside the label and the column. `--help` shows the first.
+    aliases: &'static [&'static str],
+    axis_title: &'static str,
     unit: &'static str,
     decimals: usize,
     resolution: f64,
-    /// The column of `sweep.csv` in a workload with stable latencies, and in any other.
+    shape: Shape,
+    quantile: Option<Quantile>,
+    /// Whether Maelstrom's results have the metric.
+    is_maelstroms: bool,
+    /// The column of `sweep.csv` in a workload with stable latencies, and in any other. That of the hops is in `routes.csv`.
     columns: [&'static str; 2],
     value: fn(&RunRecord) -> Option<f64>,
 }
 
+/// What the definitions of the costs share.
+const COST: Definition = Definition {
+    label: "",
+    noun: "",
+    key: "",
+    aliases: &[],
+    axis_title: "",
+    unit: "",
+    decimals: 2,
+    resolution: 0.0,
+    shape: Shape::Inverse,
+    quantile: None,
+    is_maelstroms: false,
+    columns: [""; 2],
+    value: |_| None,
+};
+
 macro_rules! latency {
-    ($quantile:ident, $label:literal, $name:literal) => {
+    ($quantile:ident, $label:literal, $name:literal, $title:literal) => {
         Definition {
             label: $label,
             noun: concat!($label, " latency"),
+            key: concat!($name, "_ms"),
+            aliases: &[$label, $name],
+            axis_title: concat!($title, " (ms)"),
             unit: "ms",
             decimals: 0,
             resolution: 1.0,
+            shape: Shape::Linear,
+            quantile: Some(Quantile::$quantile),
+            is_maelstroms: true,
             columns: [
                 concat!("stable_", $name, "_ms"),
                 concat!("op_", $name, "_ms"),
@@ -67,6 +110,19 @@ impl From<Quantile> for Metric {
 }
 
 impl Metric {
+    /// Every metric, in the order of the enum. Each can be plotted and fitted.
+    pub const EVERY: [Metric; 9] = [
+        Metric::MsgsPerOp,
+        Metric::P50,
+        Metric::SteadyP50,
+        Metric::P95,
+        Metric::P99,
+        Metric::Max,
+        Metric::BytesPerOp,
+        Metric::BusiestShare,
+        Metric::Hops,
+    ];
+
     /// The metrics of tables and gates, in the order of their columns.
     pub const ALL: [Metric; 7] = [
         Metric::MsgsPerOp,
@@ -84,7 +140,7 @@ impl Metric {
     /// The metrics that a challenge limits.
     pub const LIMITED: [Metric; 3] = [Metric::MsgsPerOp, Metric::P50, Metric::Max];
 
-    /// The metrics to which lines are fitted.
+    /// The metrics whose lines figures draw and `fits.csv` lists.
     pub const LATENCIES: [Metric; 5] = [
         Metric::P50,
         Metric::SteadyP50,
@@ -98,44 +154,91 @@ impl Metric {
             Metric::MsgsPerOp => &Definition {
                 label: "msgs/op",
                 noun: "msgs/op",
-                unit: "",
-                decimals: 2,
-                resolution: 0.0,
+                key: "msgs_op",
+                aliases: &["msgs", "messages", "messages_per_op"],
+                axis_title: "msgs/op (messages per operation)",
+                is_maelstroms: true,
                 columns: ["msgs_per_op"; 2],
                 value: RunRecord::msgs_per_op,
+                ..COST
             },
-            Metric::P50 => &latency!(P50, "median", "p50"),
+            Metric::P50 => &latency!(P50, "median", "p50", "median latency"),
             Metric::SteadyP50 => &Definition {
                 label: "steady-state median",
                 noun: "steady-state median latency",
-                unit: "ms",
-                decimals: 0,
-                resolution: 1.0,
+                key: "steady_p50_ms",
+                aliases: &["steady", "steady_state", "steady_p50"],
+                is_maelstroms: false,
                 columns: ["steady_p50_ms"; 2],
                 value: |record| record.steady_median().map(milliseconds),
+                ..latency!(P50, "", "", "steady-state median")
             },
-            Metric::P95 => &latency!(P95, "p95", "p95"),
-            Metric::P99 => &latency!(P99, "p99", "p99"),
-            Metric::Max => &latency!(Max, "max", "max"),
+            Metric::P95 => &latency!(P95, "p95", "p95", "95th percentile"),
+            Metric::P99 => &latency!(P99, "p99", "p99", "99th percentile"),
+            Metric::Max => &latency!(Max, "max", "max", "max latency"),
             Metric::BytesPerOp => &Definition {
                 label: "bytes/op",
                 noun: "bytes/op",
-                unit: "",
+                key: "bytes_op",
+                aliases: &["bytes"],
+                axis_title: "bytes/op (between nodes)",
                 decimals: 0,
-                resolution: 0.0,
                 columns: ["bytes_per_op"; 2],
                 value: RunRecord::bytes_per_op,
+                ..COST
             },
             Metric::BusiestShare => &Definition {
                 label: "busiest",
                 noun: "share of the busiest node",
-                unit: "",
-                decimals: 2,
-                resolution: 0.0,
+                key: "busiest_share",
+                aliases: &["busiest"],
+                axis_title: "share of the busiest node",
+                shape: Shape::Linear,
                 columns: ["busiest_share"; 2],
                 value: RunRecord::busiest_share,
+                ..COST
+            },
+            Metric::Hops => &Definition {
+                label: "hops",
+                noun: "hops",
+                key: "hops",
+                aliases: &["hops"],
+                axis_title: "hops of a typical value",
+                decimals: 0,
+                shape: Shape::Linear,
+                columns: ["hops"; 2],
+                value: |record| Some(record.undisturbed_routes()?.median.hops.into()),
+                ..COST
             },
         }
+    }
+
+    /// Returns the name in tables that have a row for each metric, such as `p50_ms`.
+    pub const fn key(self) -> &'static str {
+        self.definition().key
+    }
+
+    /// Returns the word for `--y`.
+    pub const fn word(self) -> &'static str {
+        self.definition().aliases[0]
+    }
+
+    pub const fn axis_title(self) -> &'static str {
+        self.definition().axis_title
+    }
+
+    pub const fn shape(self) -> Shape {
+        self.definition().shape
+    }
+
+    /// Finds the metric with this label, word or column, in any letter case.
+    pub fn from_name(name: &str) -> Option<Metric> {
+        let name = name.trim().to_lowercase();
+        let word = name.replace('-', "_");
+        Metric::EVERY.into_iter().find(|metric| {
+            let known = metric.definition();
+            known.label == name || known.aliases.contains(&&*word) || known.columns[0] == word
+        })
     }
 
     /// Returns the heading in tables, which `--fail-if` accepts too.
@@ -165,10 +268,7 @@ impl Metric {
 
     /// Returns whether Maelstrom's results have the metric. The others need a record of the run.
     pub fn is_maelstroms(self) -> bool {
-        !matches!(
-            self,
-            Metric::SteadyP50 | Metric::BytesPerOp | Metric::BusiestShare
-        )
+        self.definition().is_maelstroms
     }
 
     /// Returns whether the metric is a latency, as opposed to a cost.
@@ -178,13 +278,7 @@ impl Metric {
 
     /// Returns the quantile that a latency is, or `None` for a cost.
     pub const fn quantile(self) -> Option<Quantile> {
-        match self {
-            Metric::P50 | Metric::SteadyP50 => Some(Quantile::P50),
-            Metric::P95 => Some(Quantile::P95),
-            Metric::P99 => Some(Quantile::P99),
-            Metric::Max => Some(Quantile::Max),
-            Metric::MsgsPerOp | Metric::BytesPerOp | Metric::BusiestShare => None,
-        }
+        self.definition().quantile
     }
 
     /// Finds the metric with this heading, in any letter case.
@@ -195,6 +289,9 @@ impl Metric {
     }
 
     /// Returns the column of `sweep.csv` that holds the metric in runs of `workload`.
+    ///
+    /// # Panics
+    /// For [`Metric::Hops`], which is in `routes.csv`.
     pub fn column(self, workload: WorkloadKind) -> &'static Column {
         let name = self.definition().columns[usize::from(!workload.has_stable_latencies())];
         columns::all()

@@ -29,6 +29,7 @@ mod revision;
 mod routes;
 pub mod saved_output;
 mod side_table;
+mod stored_steady_state;
 pub(crate) mod stored_variables;
 pub mod table;
 mod table_file;
@@ -41,7 +42,7 @@ use std::time::Duration;
 pub use all_runs::ALL_RUNS_FILE;
 pub use bench_harness::checker::Validity;
 use bench_harness::checker::operation_latencies;
-use bench_harness::checker::set_full::{Quantiles, steady_state};
+use bench_harness::checker::set_full::Quantiles;
 use bench_harness::history::History;
 use bench_harness::named;
 use bench_harness::plural::{count, were};
@@ -51,7 +52,7 @@ use bench_runner::judge::{
     Cause, Circumstance, Class, Evidence, Finding, Findings, Policy, has_healthy_network, judge,
 };
 use bench_runner::options::engine::{ClockKind, EngineKind};
-use bench_runner::routes::RoutesResult;
+use bench_runner::routes::{Routes, RoutesResult};
 use bench_runner::store::abort::on_one_line;
 pub use causes::CAUSES_FILE;
 pub use details::Details;
@@ -65,7 +66,7 @@ pub use routes::ROUTES_FILE;
 
 pub use self::limits_label::stored_label;
 pub use self::load::Load;
-pub use self::metric::Metric;
+pub use self::metric::{Metric, Shape};
 pub use self::revision::with_node_revision;
 use crate::spec::RunSpec;
 use crate::spec::backend::Backend;
@@ -245,21 +246,10 @@ impl RunRecord {
         quantile.of(self.latencies()?).filter(|_| self.is_ok())
     }
 
-    /// Returns the [steady-state median](Metrics::steady_p50), even if the run failed. A stored one counts only if its
-    /// run had room for a steady state, which earlier releases did not check.
+    /// Returns the [steady-state median](Metrics::steady_p50), even if the run failed. One that an earlier
+    /// release has stored counts only if it is close to today's.
     pub fn steady_median(&self) -> Option<Duration> {
-        let timeouts = self
-            .run
-            .batch_timeout
-            .unwrap_or_default()
-            .saturating_mul(steady_state::MIN_TIMEOUTS);
-        let max_latency = Quantile::Max.of(self.latencies()?)?;
-        if self.run.has_settings()
-            && timeouts.saturating_add(max_latency) > self.settings().time_limit
-        {
-            return None;
-        }
-        self.metrics()?.steady_p50
+        (self.metrics()?.steady_p50).filter(|median| stored_steady_state::holds(self, *median))
     }
 
     /// Returns the median latency of the values that have reached all nodes, even if others are lost.
@@ -280,6 +270,15 @@ impl RunRecord {
     /// Returns the routes of the run's values, or why they cannot be followed.
     pub fn routes(&self) -> Option<&RoutesResult> {
         self.measured.details.routes.as_deref()
+    }
+
+    /// Returns the routes of the values, unless faults may have caused detours.
+    pub fn undisturbed_routes(&self) -> Option<&Routes> {
+        let settings = self.settings();
+        if !settings.nemesis.faults.is_empty() || settings.message_faults.loss > 0.0 {
+            return None;
+        }
+        self.routes()?.as_ref().ok()
     }
 
     /// Returns whether the routes of the run show that values wait in the nodes.

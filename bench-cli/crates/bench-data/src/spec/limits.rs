@@ -249,6 +249,8 @@ impl Limits {
                 .collect();
             let labels: Vec<String> = labels.into_values().collect();
             match &labels[..] {
+                // Words are no range.
+                [_, _, _, ..] if setting.name == "topology" => "each topology".to_owned(),
                 [first, _, .., last] => format!("{first} to {last}"),
                 _ => labels.join(" or "),
             }

@@ -24,6 +24,9 @@ pub enum FitError {
     /// Every point has the same y, so R² is 0/0.
     #[error("every run has the same value, so there is nothing to fit")]
     OneY,
+    /// A line through the remaining points would stand for other runs than the lines beside it.
+    #[error("some runs have no {0}")]
+    Lacking(&'static str),
 }
 
 /// The least-squares line `y = slope·x + intercept`, with its standard errors.

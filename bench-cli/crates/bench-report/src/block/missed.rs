@@ -99,7 +99,7 @@ pub(super) fn remedies(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
     if let Some(remedy) = decision.remedy()
         && !decision.is_too_short()
     {
-        sentences.extend(on_hops(remedy));
+        sentences.extend(on_hops(remedy, decision));
     }
     if !sentences.is_empty() {
         parts.push(Part::Text(sentences.join(" ")));
@@ -217,9 +217,19 @@ fn timeouts_tried(sweep: &SweepRuns) -> String {
 }
 
 /// Says how many hops the slow values take. If they would be too slow without any waiting, also says what must change.
-fn on_hops(remedy: &Remedy<'_>) -> Option<String> {
+fn on_hops(remedy: &Remedy<'_>, decision: &Decision<'_>) -> Option<String> {
     let hops = remedy.route?.hops;
-    let route = format!("Values travel over {}", count(hops as usize, "hop"));
+    let series = &remedy.witness.assessed.series;
+    let values = if decision
+        .candidates()
+        .iter()
+        .all(|other| other.assessed.series == *series)
+    {
+        "Values".to_owned()
+    } else {
+        format!("The values of {series}")
+    };
+    let route = format!("{values} travel over {}", count(hops as usize, "hop"));
     let advice = match hops {
         _ if remedy.shortfall != Shortfall::Network => return Some(format!("{route}.")),
         ..=1 => "This network needs a higher limit on latency.",

@@ -17,6 +17,7 @@ use plotters::style::{FontTransform, TRANSPARENT};
 use super::backend::{SvgBackend, to_pixels, to_units};
 use super::canvas::{Canvas, DrawError, Font, Position, Root, regular, shortened, text_width};
 use super::clipping::{self, ViewRange};
+use super::layout::capitalized;
 use super::page::Page;
 use super::shapes::{self, Point};
 use super::style::{GRID, INK, Look, MUTED};
@@ -24,7 +25,7 @@ use super::style::{GRID, INK, Look, MUTED};
 /// The title of an axis of stable latencies.
 pub(crate) const STABLE_LATENCY: &str = "stable latency (ms)";
 /// The title of an axis that shows message counts.
-pub(crate) const MESSAGES: &str = "msgs/op (messages per operation)";
+pub(crate) const MESSAGES: &str = Metric::MsgsPerOp.axis_title();
 
 /// Pixels to the left of a chart for the labels and the title of its vertical axis.
 pub(crate) const LEFT: i32 = 64;
@@ -707,11 +708,11 @@ pub(super) fn title_with_unit(parameter: &Parameter, unit: &str) -> String {
 }
 
 /// Returns the title of an axis of messages or of bytes.
-pub(super) fn cost_title(metric: Metric) -> &'static str {
-    if metric == Metric::BytesPerOp {
-        "bytes/op (between nodes)"
-    } else {
-        MESSAGES
+/// Names a cost at the beginning of a figure's title.
+pub(super) fn cost_subject(metric: Metric) -> String {
+    match metric {
+        Metric::MsgsPerOp => "Messages".to_owned(),
+        _ => capitalized(metric.noun().trim_end_matches("/op")),
     }
 }
 

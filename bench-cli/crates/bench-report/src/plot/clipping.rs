@@ -29,6 +29,10 @@ impl ViewRange {
         self != ViewRange::ALL
     }
 
+    pub(super) fn overlaps(self, range: &RangeInclusive<f64>) -> bool {
+        self.from < *range.end() && *range.start() < self.to
+    }
+
     /// Allows for the rounding of a value that was computed to lie at an end.
     pub(super) fn contains(self, value: f64) -> bool {
         let tolerance = 1e-9 * value.abs();

@@ -132,14 +132,12 @@ fn strongest(rows: &[Effects], count: usize) -> Vec<usize> {
     indices
 }
 
-pub(super) const fn title(metric: Metric) -> &'static str {
-    match metric {
-        Metric::MsgsPerOp | Metric::BytesPerOp | Metric::BusiestShare => metric.noun(),
-        Metric::P50 => "median latency (ms)",
-        Metric::SteadyP50 => "steady-state median (ms)",
-        Metric::P95 => "95th percentile (ms)",
-        Metric::P99 => "99th percentile (ms)",
-        Metric::Max => "max latency (ms)",
+/// Returns a title for the axis of a small chart, where that of a cost would have no room.
+pub(super) fn title(metric: Metric) -> &'static str {
+    if metric.is_latency() {
+        metric.axis_title()
+    } else {
+        metric.noun()
     }
 }
 

@@ -4,7 +4,7 @@ use anyhow::{Context as _, ensure};
 use bench_analysis::breakdown::Breakdown;
 use bench_analysis::conclusions::Curve;
 use bench_analysis::{Conclusions, Series};
-use bench_data::record::Quantile;
+use bench_data::record::{Metric, Quantile};
 use bench_data::spec::Parameter;
 use bench_data::spec::names::plain_name;
 use bench_runner::options::usage::UsageError;
@@ -27,6 +27,9 @@ use crate::sentences::fitted_lines::has_many_lines;
 
 /// The maximum number of series that get their own plots. If a sweep has more, no such plots are drawn.
 const MAX_SEPARATE_PLOTS: usize = 24;
+
+/// How many times as tall as wide a figure may be, unless the user names it.
+const MAX_ASPECT: i32 = 3;
 
 /// The plots of a [`Selection`].
 #[derive(Clone, Debug)]
@@ -88,8 +91,8 @@ impl<'s, 'a> Figures<'s, 'a> {
     /// Draws what `-o` writes by default: the latencies, unless the user has chosen messages or a table has only those.
     pub fn draw_main(&self) -> anyhow::Result<String> {
         let metrics = self.selection.metrics();
-        let wants_messages = metrics.chosen().is_some() && metrics.has_messages();
-        let name = match wants_messages {
+        let wants_cost = metrics.chosen().is_some() && !metrics.costs().is_empty();
+        let name = match wants_cost {
             true if self.applies(TRADE_OFF) => TRADE_OFF,
             _ if self.applies(LATENCY_FIT) => LATENCY_FIT,
             _ => MESSAGES,
@@ -204,14 +207,23 @@ impl<'s, 'a> Figures<'s, 'a> {
         } else {
             self.draw_trade_off(self.content_of_trade_off(page), trade_off::NARROW)
         };
+        let svg = svg.ok().filter(|svg| !self.is_too_tall(svg))?;
         Some(Picture {
             name: STACKED.to_owned(),
             caption: String::new(),
-            svg: without_notes(&svg.ok()?).into_owned(),
+            svg: without_notes(&svg).into_owned(),
         })
     }
 
-    /// Draws each plot that applies. One that fails is left out, and passed to `on_error`.
+    /// Returns whether a figure is of no use to someone who has not asked for it, nor for its size.
+    fn is_too_tall(&self, svg: &str) -> bool {
+        let page = self.selection.page;
+        page.width().is_none()
+            && page.height.is_none()
+            && height::layout_size(svg).is_some_and(|(width, height)| height > MAX_ASPECT * width)
+    }
+
+    /// Draws each plot that applies, and is not too tall. One that fails is left out, and passed to `on_error`.
     pub fn draw_all(&self, mut on_error: impl FnMut(&str, anyhow::Error)) -> Vec<Picture> {
         let mut pictures = Vec::new();
         in_parallel(
@@ -222,6 +234,7 @@ impl<'s, 'a> Figures<'s, 'a> {
             |&(name, caption, _)| (name, caption, self.draw(name)),
             |(name, caption, svg)| {
                 match svg {
+                    Ok(svg) if self.is_too_tall(&svg) => {}
                     Ok(svg) => pictures.push(Picture {
                         name: name.to_owned(),
                         caption: caption.to_owned(),
@@ -335,7 +348,12 @@ impl<'s, 'a> Figures<'s, 'a> {
         match name {
             LATENCY_FIT | SLOPES => metrics.has_latency(),
             MESSAGES => metrics.has_messages(),
-            TRADE_OFF | FRONTIER => true,
+            BYTES => metrics.allows(Metric::BytesPerOp),
+            TRADE_OFF => true,
+            FRONTIER => metrics
+                .costs()
+                .iter()
+                .all(|cost| *cost == Metric::MsgsPerOp),
             _ => metrics.chosen().is_none(),
         }
     }

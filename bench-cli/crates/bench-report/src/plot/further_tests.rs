@@ -33,7 +33,7 @@ fn two_parameters_make_the_columns_and_the_rows_of_a_wide_figure() {
     let svg = draw(
         &grid(&[Tree, Hub], &[5, 25], &[10, 50, 100]),
         LATENCY_FIT,
-        showing(&[Metric::P50]),
+        showing(&[Metric::P50, Metric::SteadyP50]),
     )
     .unwrap();
     for once in [
@@ -48,7 +48,7 @@ fn two_parameters_make_the_columns_and_the_rows_of_a_wide_figure() {
     ] {
         assert_eq!(svg.matches(&format!(">{once}</text>")).count(), 1, "{once}");
     }
-    assert_eq!(svg.matches(">slope ").count(), 12 + 3);
+    assert_eq!(svg.matches(">slope ").count(), 2 * 12);
     assert!(!svg.contains("· timeout"));
 
     let (width, height) = super::height::layout_size(&svg).unwrap();
@@ -58,7 +58,12 @@ fn two_parameters_make_the_columns_and_the_rows_of_a_wide_figure() {
 #[test]
 fn the_steady_state_has_points_of_its_own_and_can_stand_alone() {
     let records = grid(&[Tree], &[25], &[100]);
-    let beside = draw(&records, LATENCY_FIT, showing(&[Metric::P50])).unwrap();
+    let beside = draw(
+        &records,
+        LATENCY_FIT,
+        showing(&[Metric::P50, Metric::SteadyP50]),
+    )
+    .unwrap();
     assert_eq!(count_runs(&beside), 2 * records.len());
     assert!(beside.contains(">median = ") && beside.contains(">steady-state median = "));
 
@@ -66,13 +71,8 @@ fn the_steady_state_has_points_of_its_own_and_can_stand_alone() {
     assert_eq!(count_runs(&alone), records.len());
     assert!(!alone.contains(">median = ") && alone.contains(">steady-state median = "));
 
-    let of_hub = draw(
-        &grid(&[Hub], &[25], &[100]),
-        LATENCY_FIT,
-        showing(&[Metric::P50]),
-    )
-    .unwrap();
-    assert!(!of_hub.contains("steady"));
+    let median = draw(&records, LATENCY_FIT, showing(&[Metric::P50])).unwrap();
+    assert!(!median.contains("steady"));
 }
 
 #[test]
@@ -106,6 +106,19 @@ fn a_range_hides_the_runs_outside_it_and_changes_no_equation() {
             "{x} {y}"
         );
     }
+}
+
+#[test]
+fn a_line_outside_the_range_has_no_equation_and_no_band() {
+    let page = clipped(showing(&[Metric::P50]), "0..300", "..");
+    let mut records = grid(&[Hub], &[25], &[100]);
+    records.push(
+        records[0]
+            .clone()
+            .with(|record| record.run.batch_timeout = Some(std::time::Duration::from_millis(100))),
+    );
+    let svg = draw(&records, LATENCY_FIT, page).unwrap();
+    assert!(!svg.contains("median = ") && !svg.contains("confidence band"));
 }
 
 #[test]

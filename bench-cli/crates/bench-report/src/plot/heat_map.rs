@@ -30,10 +30,7 @@ const LOWEST: Colour = Colour(0xf3, 0xf8, 0xfd);
 const HIGHEST: Colour = Colour(0x5b, 0x9b, 0xd5);
 const OUTLINES: [Look; 3] = [
     Look::solid(INK),
-    Look {
-        dash: Some((6, 3)),
-        ..Look::solid(VERMILION)
-    },
+    Look::solid(VERMILION),
     Look {
         dash: Some((2, 3)),
         ..Look::solid(INK)

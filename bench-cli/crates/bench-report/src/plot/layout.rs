@@ -163,12 +163,22 @@ fn title_font(title: &str, width: i32) -> Font {
 
 /// Wraps lines at spaces to `width` pixels. A single word may be wider.
 pub(super) fn wrap_lines(texts: &[&str], font: Font, width: i32) -> Vec<String> {
-    let fits = |_, line: &str| text_width(line, font) <= f64::from(width);
+    // Stands for the spaces around ±, since a figure must stay with its margin.
+    const TIE: &str = "\u{2060}±\u{2060}";
+    let untied = |line: &str| line.replace(TIE, " ± ");
+    let fits = |_, line: &str| text_width(&untied(line), font) <= f64::from(width);
     texts
         .iter()
         .filter(|text| !text.is_empty())
-        .flat_map(|text| wrap::lines(text, fits))
+        .flat_map(|text| wrap::lines(&text.replace(" ± ", TIE), fits))
+        .map(|line| untied(&line))
         .collect()
+}
+
+pub(super) fn capitalized(text: &str) -> String {
+    let mut chars = text.chars();
+    let first = chars.next().into_iter().flat_map(char::to_uppercase);
+    first.chain(chars).collect()
 }
 
 /// Wraps a footer between its items. Only an item that is wider than `width` is broken.

@@ -11,7 +11,6 @@ use super::limits::LimitLine;
 use super::recommended::LABEL_SIZE;
 use super::style::{Colour, INK, Look};
 
-const DASH: (i32, i32) = (10, 4);
 /// The pixels of a name in a label, which must fit into a column of a paper.
 const MAX_NAME_WIDTH: f64 = 160.0;
 
@@ -96,8 +95,5 @@ fn kind(level: &Series<'_>) -> &'static str {
 }
 
 pub(super) fn look(colour: Colour) -> Look {
-    Look {
-        dash: Some(DASH),
-        ..Look::solid(colour)
-    }
+    Look::solid(colour)
 }

@@ -31,7 +31,8 @@ const STEPS: u32 = 200;
 /// # Errors
 /// If no run is ok.
 pub(crate) fn draw(content: Content<'_>) -> anyhow::Result<String> {
-    render(content, "Messages", Metric::MsgsPerOp)
+    let costs = content.page.metrics.costs();
+    render(content, costs.first().copied().unwrap_or(Metric::MsgsPerOp))
 }
 
 /// Draws the plot of bytes as SVG.
@@ -58,7 +59,6 @@ pub(crate) fn draw_bytes(content: Content<'_>) -> anyhow::Result<String> {
             series: &measured,
             ..content
         },
-        "Bytes",
         Metric::BytesPerOp,
     )
 }
@@ -75,8 +75,8 @@ pub(super) fn has_bytes(series: &[Series<'_>]) -> bool {
     })
 }
 
-/// Draws `metric`. `what` begins the title.
-fn render(content: Content<'_>, what: &str, metric: Metric) -> anyhow::Result<String> {
+fn render(content: Content<'_>, metric: Metric) -> anyhow::Result<String> {
+    let what = &axes::cost_subject(metric);
     let Content {
         limits,
         recommended,
@@ -129,7 +129,7 @@ fn render(content: Content<'_>, what: &str, metric: Metric) -> anyhow::Result<St
         axes::parameter_title(&series[0]),
         page,
     );
-    let y = y.titled(axes::cost_title(metric));
+    let y = y.titled(metric.axis_title());
     let points = all().flat_map(|curve| &curve.runs).map(|run| run.at);
     let lowest = (
         axes::lowest(points.clone().map(|at| at.0)),

@@ -5,25 +5,9 @@ use bench_data::record::Metric;
 
 use crate::sentences::equation;
 
-/// Each metric that can be chosen, with the spellings that are understood beside its label.
-const CHOICES: [(Metric, &[&str]); 6] = [
-    (Metric::P50, &["p50", "stable_p50_ms"]),
-    (
-        Metric::SteadyP50,
-        &["steady", "steady_state", "steady_p50", "steady_p50_ms"],
-    ),
-    (Metric::P95, &["stable_p95_ms"]),
-    (Metric::P99, &["stable_p99_ms"]),
-    (Metric::Max, &["stable_max_ms"]),
-    (
-        Metric::MsgsPerOp,
-        &["msgs", "messages", "msgs_per_op", "messages_per_op"],
-    ),
-];
-
 /// A set of metrics, or the usual ones of each figure and table.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Metrics(Option<[bool; CHOICES.len()]>);
+pub struct Metrics(Option<[bool; Metric::EVERY.len()]>);
 
 impl Metrics {
     pub(super) const USUAL: Metrics = Metrics(None);
@@ -33,25 +17,22 @@ impl Metrics {
         if chosen.is_empty() {
             return Metrics::USUAL;
         }
-        Metrics(Some(CHOICES.map(|(metric, _)| chosen.contains(&metric))))
+        Metrics(Some(Metric::EVERY.map(|metric| chosen.contains(&metric))))
     }
 
     /// Parses one item of `--y`.
     pub fn parse_item(text: &str) -> Result<Metric, String> {
-        let name = text.trim().to_lowercase();
-        let choice = CHOICES.iter().find(|(metric, aliases)| {
-            metric.label() == name || aliases.contains(&&*name.replace('-', "_"))
-        });
-        choice.map(|(metric, _)| *metric).ok_or_else(|| {
-            format!("{name:?} is no metric; choose from median, steady, p95, p99, max and msgs")
+        Metric::from_name(text).ok_or_else(|| {
+            let words = Metric::EVERY.map(Metric::word).join(", ");
+            format!("{:?} is no metric; choose from {words}", text.trim())
         })
     }
 
     /// Returns `None` unless the user has chosen any.
     pub(crate) fn chosen(self) -> Option<Vec<Metric>> {
-        let choices = CHOICES.iter().zip(self.0?);
+        let choices = Metric::EVERY.into_iter().zip(self.0?);
         let chosen = choices.filter(|(_, is_chosen)| *is_chosen);
-        Some(chosen.map(|((metric, _), _)| *metric).collect())
+        Some(chosen.map(|(metric, _)| metric).collect())
     }
 
     /// Returns the latencies among the [chosen](Metrics::chosen) metrics.
@@ -59,6 +40,13 @@ impl Metrics {
         let mut chosen = self.chosen()?;
         chosen.retain(|metric| metric.is_latency());
         Some(chosen)
+    }
+
+    /// Returns the metrics other than latencies that a figure shows beside those, each in a chart of its own.
+    pub(crate) fn costs(self) -> Vec<Metric> {
+        let mut costs = self.chosen().unwrap_or_else(|| vec![Metric::MsgsPerOp]);
+        costs.retain(|metric| !metric.is_latency());
+        costs
     }
 
     /// Returns whether a figure or a table that usually has `metric` shows it.
@@ -83,22 +71,52 @@ impl Metrics {
 
     /// Returns the latencies of `curve` whose lines are shown, in ascending order.
     pub(crate) fn latencies(self, curve: &Curve<'_>) -> Vec<Metric> {
-        let usual = || equation::main_latencies(curve.series());
-        with_steady_state(curve, &self.chosen().unwrap_or_else(usual))
+        match self.chosen() {
+            Some(chosen) => measured_latencies(curve, &chosen),
+            None => with_steady_state(curve, &equation::main_latencies(curve.series())),
+        }
+    }
+
+    /// Unless the user has chosen, takes one latency for all `curves`: the steady state if each that has a line has one,
+    /// and else the first with a line, which is usually the median.
+    pub(crate) fn or_one_slope<'c>(
+        self,
+        curves: impl IntoIterator<Item = &'c Curve<'c>>,
+    ) -> Metrics {
+        let mut fitted = Vec::from_iter(curves);
+        fitted.retain(|curve| curve.lines().next().is_some());
+        let first = fitted
+            .iter()
+            .filter_map(|curve| Some(Metric::from(curve.lines().next()?.0)))
+            .min();
+        match first {
+            Some(_) if self.chosen().is_some() => self,
+            Some(_) if fitted.iter().all(|curve| curve.steady_fit().is_some()) => {
+                Metrics::new(&[Metric::SteadyP50])
+            }
+            Some(latency) => Metrics::new(&[latency]),
+            None => self,
+        }
     }
 }
 
 /// Returns the latencies among `wanted` that `curve` has. The steady state joins the median if its slope is another.
 pub(crate) fn with_steady_state(curve: &Curve<'_>, wanted: &[Metric]) -> Vec<Metric> {
-    let adds_steady_state = wanted.contains(&Metric::P50) && curve.shown_steady_fit().is_some();
+    let mut wanted = wanted.to_vec();
+    if wanted.contains(&Metric::P50) && curve.shown_steady_fit().is_some() {
+        wanted.push(Metric::SteadyP50);
+    }
+    measured_latencies(curve, &wanted)
+}
+
+/// Returns the latencies among `wanted` that `curve` has, in ascending order.
+fn measured_latencies(curve: &Curve<'_>, wanted: &[Metric]) -> Vec<Metric> {
     let mut latencies = Metric::LATENCIES.to_vec();
-    latencies.retain(|metric| {
-        wanted.contains(metric) || *metric == Metric::SteadyP50 && adds_steady_state
-    });
+    latencies.retain(|metric| wanted.contains(metric));
     latencies.retain(|metric| {
         metric
             .quantile()
-            .is_some_and(|quantile| !curve.series().lacks(quantile))
+            .is_none_or(|quantile| !curve.series().lacks(quantile))
     });
     latencies
 }
@@ -111,7 +129,7 @@ mod tests {
     fn a_list_has_names_of_metrics_in_any_order_and_case() {
         let items = ["msgs", " Median"].map(|item| Metrics::parse_item(item).unwrap());
         let metrics = Metrics::new(&items);
-        assert_eq!(metrics.chosen().unwrap(), [Metric::P50, Metric::MsgsPerOp]);
+        assert_eq!(metrics.chosen().unwrap(), [Metric::MsgsPerOp, Metric::P50]);
         assert!(!metrics.allows(Metric::Max) && Metrics::USUAL.allows(Metric::Max));
 
         let error = Metrics::parse_item("mean").unwrap_err();

@@ -151,7 +151,7 @@ pub const LATENCY_FIT: &str = "latency-fit";
 pub(crate) const TRADE_OFF: &str = "trade-off";
 
 /// The file name of the plot of slopes and intercepts against a further parameter.
-pub(crate) const SLOPES: &str = "slopes";
+pub const SLOPES: &str = "slopes";
 
 /// The name of [`TRADE_OFF`] or [`SLOPES`] with its charts stacked. Only the report has it, for narrow screens.
 pub(crate) const STACKED: &str = "stacked";

@@ -224,7 +224,7 @@ impl Guide {
             self.colour
         };
         let look = Look {
-            dash: Some((4, 4)),
+            dash: Some((2, 3)),
             ..Look::solid(colour)
         };
         let ends = [(self.x, chart.axes.y.start), (self.x, chart.axes.y.end)];

@@ -1,12 +1,14 @@
 //! What `plot` shows of one sweep or of several: which series and metrics, under which names, and with which limits.
 //! The figures, the Markdown table and the printed fits all read this one decision.
 
+use std::collections::BTreeSet;
+
 use bench_analysis::conclusions::combined::Combined;
 use bench_analysis::conclusions::{Curve, default_limits_at};
 use bench_analysis::{Conclusions, Series};
 use bench_data::record::{Metric, RunRecord};
-use bench_data::spec::Limits;
 use bench_data::spec::names::first_names;
+use bench_data::spec::{Limits, Parameter};
 use bench_harness::plural::count;
 use bench_runner::options::usage::UsageError;
 
@@ -16,6 +18,7 @@ use super::page::Page;
 use super::palette::Palette;
 use super::rename::{self, Rename};
 use crate::further::FurtherParameters;
+use crate::sentences::fitted_lines::has_many_lines;
 
 /// The most names that an error lists.
 const MAX_LISTED: usize = 24;
@@ -279,12 +282,8 @@ impl<'a> Selection<'a> {
 
     fn keep_series(&mut self, lists: &[String]) -> Result<(), UsageError> {
         let mut is_wanted = vec![false; self.shown.len()];
-        for wanted in lists.iter().flat_map(|list| self.split_list(list)) {
-            let matching = self.find(&wanted);
-            if matching.is_empty() {
-                return Err(self.unknown_series(&wanted));
-            }
-            for index in matching {
+        for list in lists {
+            for index in self.find_all(list)? {
                 is_wanted[index] = true;
             }
         }
@@ -309,6 +308,33 @@ impl<'a> Selection<'a> {
             on_words.retain(|series| !series.records.is_empty());
         }
         Ok(())
+    }
+
+    /// Returns the series that a list chooses. Names that exclude each other add up, as in `hub,tree`, whereas others
+    /// narrow the choice, as in `tree,25 nodes`.
+    fn find_all(&self, list: &str) -> Result<BTreeSet<usize>, UsageError> {
+        let mut alternatives: Vec<BTreeSet<usize>> = Vec::new();
+        for wanted in self.split_list(list) {
+            let matching = BTreeSet::from_iter(self.find(&wanted));
+            if matching.is_empty() {
+                return Err(self.unknown_series(&wanted));
+            }
+            match alternatives
+                .iter_mut()
+                .find(|known| known.is_disjoint(&matching) || **known == matching)
+            {
+                Some(known) => known.extend(matching),
+                None => alternatives.push(matching),
+            }
+        }
+        let common = alternatives
+            .into_iter()
+            .reduce(|a, b| &a & &b)
+            .unwrap_or_default();
+        if common.is_empty() {
+            return Err(self.unknown_series(list));
+        }
+        Ok(common)
     }
 
     /// Splits a list at its commas. One that is followed by a space stays, if the text around it names a series.
@@ -356,6 +382,23 @@ impl<'a> Selection<'a> {
 
     pub(crate) fn metrics(&self) -> Metrics {
         self.page.metrics
+    }
+
+    /// Returns the metrics whose slopes are printed. Many series have one slope each, unless the user has chosen.
+    pub(crate) fn metrics_of_slopes(&self) -> Metrics {
+        let curves = || self.shown.iter().map(|shown| &shown.curve);
+        if has_many_lines(curves()) {
+            self.metrics().or_one_slope(curves())
+        } else {
+            self.metrics()
+        }
+    }
+
+    /// Draws the slopes against `parameter`, unless it is `None`.
+    #[must_use]
+    pub fn with_slopes_against(mut self, parameter: Option<Parameter>) -> Selection<'a> {
+        self.further.on_axis = parameter;
+        self
     }
 
     /// Returns whether `--series` has left out a series.

@@ -156,9 +156,7 @@ pub(super) fn draw(content: Content<'_>, what: &str, metrics: &[Metric]) -> anyh
     let lowest = axes::lowest(values.iter().copied());
     let (limits, recommended) = limits_and_stars(content, metrics, 1.25 * highest);
     let (y_title, entries) = match metrics {
-        [ratio] if ratio.unit().is_empty() => {
-            (super::axes::cost_title(*ratio).to_owned(), Vec::new())
-        }
+        [ratio] if ratio.unit().is_empty() => (ratio.axis_title().to_owned(), Vec::new()),
         _ => (
             format!("{} (ms)", Series::latency_name(series)),
             metrics

@@ -1,11 +1,11 @@
 //! Formats a fitted line as text. The terminal and the plots share this code, so that they cannot disagree.
 
-use bench_analysis::conclusions::Curve;
+use bench_analysis::conclusions::{Curve, NoLine};
 use bench_analysis::rounding::Rounded;
 use bench_analysis::{Fit, Series, caveat};
-use bench_data::record::{Metric, Quantile};
+use bench_data::record::{Metric, Quantile, Shape};
 use bench_data::spec::Parameter;
-use bench_data::stats::least_squares::Line;
+use bench_data::stats::least_squares::FitError;
 use bench_harness::plural::count;
 
 /// Lists the label and the line of each of `latencies` that has one.
@@ -25,12 +25,20 @@ pub(crate) fn equation(series: &Series<'_>, label: &str, fit: &Fit) -> String {
 
 /// Formats what follows the equals sign of an [`equation`].
 pub(crate) fn right_side(series: &Series<'_>, fit: &Fit) -> String {
+    format!("{} ms", terms(series, fit))
+}
+
+fn terms(series: &Series<'_>, fit: &Fit) -> String {
     let axis = axis(series);
     let slope = Rounded::slope(fit).as_term();
     let mut intercept = Rounded::intercept(fit);
     let sign = if intercept.value < 0.0 { '−' } else { '+' };
     intercept.value = intercept.value.abs();
-    format!("{slope} · {axis} {sign} {} ms", intercept.as_term())
+    let operator = match fit.shape {
+        Shape::Linear => '·',
+        Shape::Inverse => '/',
+    };
+    format!("{slope} {operator} {axis} {sign} {}", intercept.as_term())
 }
 
 /// Appends the number of runs to an `equation` that has no margins to show how far it can be trusted.
@@ -51,24 +59,22 @@ pub(crate) fn quality(fit: &Fit) -> String {
     }
 }
 
-/// Fits and formats msgs/op, for a table without latencies. Takes a line in x or, as batching suggests, in 1/x, whichever
-/// fits better.
-pub(crate) fn of_messages(series: &Series<'_>) -> Option<String> {
-    let points = series.values(Metric::MsgsPerOp);
-    let inverted: Vec<_> = points.iter().map(|&(x, y)| (x.recip(), y)).collect();
-    let inverse = Line::fit(&inverted)
-        .ok()
-        .filter(|_| points.iter().all(|point| point.0 > 0.0));
-    let straight = Line::fit(&points).ok()?;
-    let better = inverse.filter(|inverse| inverse.r_squared > straight.r_squared);
-    let (operator, line) = better.map_or(('·', straight), |line| ('/', line));
-    let slope = Rounded::new(line.slope, line.slope_margin()).as_term();
-    let intercept = Rounded::new(line.intercept, line.intercept_margin()).as_term();
-    Some(format!(
-        "msgs/op = {slope} {operator} {} + {intercept}; R² = {:.3}",
-        axis(series),
-        line.r_squared
-    ))
+/// Formats the line of a metric that has no unit, or its value if that never changes.
+pub(crate) fn of_cost(curve: &Curve<'_>, cost: Metric) -> Option<String> {
+    let (series, label) = (curve.series(), cost.label());
+    match curve.fit(cost) {
+        Ok(fit) => Some(format!(
+            "{label} = {}; {}",
+            terms(series, fit),
+            quality(fit)
+        )),
+        Err(NoLine::Runs(FitError::OneY)) => {
+            let values = cost.spread(series.records.iter().copied())?;
+            (values.min == values.max)
+                .then(|| format!("{label}: {} in every run", cost.show(values.median)))
+        }
+        Err(_) => None,
+    }
 }
 
 pub(crate) fn slope(fit: &Fit) -> String {
@@ -87,13 +93,7 @@ pub(crate) fn constant(series: &Series<'_>, latency: Metric) -> Option<String> {
 
 /// Says in a clause why a latency has no line. Returns `None` if it has one.
 pub(crate) fn why_no_line(curve: &Curve<'_>, latency: Metric) -> Option<String> {
-    match curve.why_no_line(latency.quantile()?) {
-        Some(reason) => Some(reason.to_string()),
-        None if curve.line(latency).is_none() => {
-            Some("some runs have no steady-state median".to_owned())
-        }
-        None => None,
-    }
+    Some(curve.why_no_line(latency)?.to_string())
 }
 
 /// Like [`why_no_line`], as a line of its own.

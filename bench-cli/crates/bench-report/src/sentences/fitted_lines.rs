@@ -1,6 +1,7 @@
 //! The fitted lines of a sweep in words.
 
 use bench_analysis::conclusions::Curve;
+use bench_analysis::rounding::Rounded;
 use bench_analysis::slope_doubt::SlopeDoubt;
 use bench_analysis::{Conclusions, Series};
 use bench_data::record::{Metric, Quantile};
@@ -39,7 +40,7 @@ impl<'a> Lines<'a> {
         };
         let latencies = Metrics::default().latencies(curve);
         let mut equations: Vec<String> = if latencies.is_empty() {
-            equation::of_messages(series).into_iter().collect()
+            Vec::from_iter(equation::of_cost(curve, Metric::MsgsPerOp))
         } else {
             latencies.into_iter().filter_map(line).collect()
         };
@@ -83,9 +84,9 @@ pub(crate) fn has_skipped_lines(conclusions: &Conclusions<'_>) -> bool {
     conclusions.runs().is_only_answer() && !has_lines(conclusions.with_lines())
 }
 
-pub(crate) fn has_many_lines(curves: &[Curve<'_>]) -> bool {
+pub(crate) fn has_many_lines<'c>(curves: impl IntoIterator<Item = &'c Curve<'c>>) -> bool {
     curves
-        .iter()
+        .into_iter()
         .filter(|curve| curve.lines().next().is_some())
         .count()
         > MAX_FEW_LINES
@@ -106,7 +107,8 @@ pub(crate) fn explanations(selection: &Selection<'_>) -> Vec<String> {
     sentences
 }
 
-/// Explains the steady state, if its line is shown beside a median. Its slope is the one to quote, unless a remark doubts it.
+/// Explains the steady state, if its slope differs from that of a median. It is the one to quote, unless it is uncertain,
+/// or a remark doubts it.
 pub(crate) fn on_steady_state(selection: &Selection<'_>) -> Option<String> {
     const MEANING: &str = "leaves out the last values, whose latencies are cut off";
     let mut with_line = Vec::from_iter(&selection.shown);
@@ -117,14 +119,24 @@ pub(crate) fn on_steady_state(selection: &Selection<'_>) -> Option<String> {
 
     let quotable: Vec<&Series<'_>> = (with_line.iter())
         .filter(|shown| SlopeDoubt::find(&shown.curve).is_none())
+        .filter(|shown| {
+            (shown.curve.steady_fit())
+                .is_some_and(|fit| Rounded::shows_margins(fit) && !fit.is_uncertain())
+        })
         .map(|shown| &shown.series)
         .collect();
+    let metrics = selection.metrics_of_slopes();
+    let subject = if metrics.allows(Metric::SteadyP50) {
+        "The steady state"
+    } else {
+        "The steady state (--y steady)"
+    };
     let quoted = match quotable.len() {
-        0 => return Some(format!("The steady state {MEANING}.")),
+        0 => return Some(format!("{subject} {MEANING}.")),
         count if count == with_line.len() => String::new(),
         _ => selection.for_series(&quotable),
     };
     Some(format!(
-        "The steady state has the slope to quote{quoted}. It {MEANING}."
+        "{subject} has the slope to quote{quoted}. It {MEANING}."
     ))
 }

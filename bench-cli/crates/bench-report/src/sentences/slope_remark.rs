@@ -121,9 +121,10 @@ impl SlopeRemark {
     }
 
     fn on_any_line(selection: &Selection<'_>) -> Option<SlopeRemark> {
+        let metrics = selection.metrics_of_slopes();
         let mut doubts = Vec::new();
         for shown in &selection.shown {
-            let latencies = selection.metrics().latencies(&shown.curve);
+            let latencies = metrics.latencies(&shown.curve);
             doubts.extend(LineDoubt::find(&shown.curve, &latencies).map(|doubt| (shown, doubt)));
         }
         let kind = doubts.iter().map(|(_, doubt)| doubt.kind).min()?;

@@ -1,5 +1,6 @@
 //! The table of the fitted lines.
 
+use bench_analysis::conclusions::Curve;
 use bench_analysis::{Conclusions, Fit, Series};
 use bench_data::record::Metric;
 use bench_runner::output::sheet::Sheet;
@@ -8,6 +9,15 @@ use super::cells::range;
 use crate::further::FurtherParameters;
 use crate::plot::metrics::with_steady_state;
 use crate::sentences::equation;
+
+/// The title of the column with the hops of a typical value.
+pub(crate) const HOPS: &str = Metric::Hops.label();
+
+pub(crate) fn hops_cell(curve: &Curve<'_>) -> String {
+    curve
+        .hops()
+        .map_or_else(|| "–".to_owned(), |hops| hops.to_string())
+}
 
 /// Builds the table of linear fits, one row per series and quantile. A warning explains each missing fit.
 pub(crate) fn fit_table(conclusions: &Conclusions<'_>) -> Sheet {
@@ -18,6 +28,7 @@ pub(crate) fn fit_table(conclusions: &Conclusions<'_>) -> Sheet {
     };
     let mut sheet = Sheet::new(&[
         "",
+        HOPS,
         "slope",
         "theory",
         "intercept (ms)",
@@ -31,16 +42,24 @@ pub(crate) fn fit_table(conclusions: &Conclusions<'_>) -> Sheet {
     ]);
     sheet.header.splice(..0, further.titles());
 
+    sheet.attached = &["theory", "intercept (ms)", "robust intercept"];
     let mut has_model = false;
     for curve in conclusions.curves() {
         for (label, fit) in equation::labelled_lines(curve, &with_steady_state(curve, &Metric::ALL))
         {
             let mut row = further.cells(curve.series());
-            row.push(label.to_owned());
+            row.extend([label.to_owned(), hops_cell(curve)]);
             row.extend(fit_cells(fit));
             sheet.rows.push(row);
             has_model |= fit.model.is_some();
         }
+    }
+    if conclusions
+        .curves()
+        .iter()
+        .all(|curve| curve.hops().is_none())
+    {
+        sheet.remove(HOPS);
     }
     if !has_model {
         // Two columns are titled "theory": one for the slope, and one for the intercept.

@@ -78,13 +78,9 @@ fn build(
     let mut metrics = measured_metrics(series);
     metrics.retain(|metric| chosen.allows(*metric));
 
-    if chosen
-        .chosen()
-        .is_some_and(|chosen| chosen.contains(&Metric::SteadyP50))
-    {
-        metrics.push(Metric::SteadyP50);
-        metrics.sort();
-    }
+    let on_request = chosen.chosen().unwrap_or_default().into_iter();
+    metrics.extend(on_request.filter(|metric| !Metric::ALL.contains(metric)));
+    metrics.sort();
 
     let mut sheet = Sheet::new(&[&axis_title(series)]);
     sheet.header.splice(..0, further.titles());

@@ -24,6 +24,8 @@ pub struct Sheet {
     pub numbers: Range<usize>,
     /// Whether a row is identified by its first two cells, and not by the first alone.
     pub has_two_keys: bool,
+    /// The titles of the columns that stay with the column before them when the table is split.
+    pub attached: &'static [&'static str],
 }
 
 impl Sheet {
@@ -35,6 +37,7 @@ impl Sheet {
             rows: Vec::new(),
             numbers: 1..usize::MAX,
             has_two_keys: false,
+            attached: &[],
         }
     }
 
@@ -53,15 +56,17 @@ impl Sheet {
     /// that is not enough, splits the table into several. If even that fails, returns the table at its full
     /// width.
     pub fn text(&self, words: usize, width: usize) -> String {
-        let fits = |text: &String| text.lines().all(|line| line.chars().count() <= width);
-        let shown = |columns: &[usize]| {
-            let whole = Some(self.table(columns).trim_fmt()).filter(fits);
-            whole.or_else(|| Some(self.narrow(columns, words, width)).filter(fits))
-        };
         let all: Vec<usize> = (0..self.header.len()).collect();
-        shown(&all)
-            .or_else(|| self.divided(shown))
+        self.within(&all, words, width)
+            .or_else(|| self.divided(words, width))
             .unwrap_or_else(|| self.table(&all).trim_fmt())
+    }
+
+    /// Renders `columns`, or returns `None` if they do not fit into `width`.
+    fn within(&self, columns: &[usize], words: usize, width: usize) -> Option<String> {
+        let fits = |text: &String| text.lines().all(|line| line.chars().count() <= width);
+        let whole = Some(self.table(columns).trim_fmt()).filter(fits);
+        whole.or_else(|| Some(self.narrow(columns, words, width)).filter(fits))
     }
 
     /// Builds a table of the columns with these indices.
@@ -129,9 +134,9 @@ impl Sheet {
         table.trim_fmt()
     }
 
-    /// Splits a table that is too wide into several narrower ones. `shown` renders a set of columns, or
-    /// returns `None` if they do not fit. Each table repeats the leading columns that identify a row.
-    fn divided(&self, shown: impl Fn(&[usize]) -> Option<String>) -> Option<String> {
+    /// Splits a table that is too wide into several narrower ones. Each repeats the leading columns that identify a row,
+    /// and leaves out the rows that are empty in it.
+    fn divided(&self, words: usize, width: usize) -> Option<String> {
         let all = self.header.len();
         let is_distinct = |first: &usize| {
             let mut seen = HashSet::new();
@@ -141,12 +146,16 @@ impl Sheet {
         let (mut parts, mut next) = (Vec::new(), first);
         while next < all {
             let with = |end: usize| {
-                Some((
-                    end,
-                    shown(&(0..first).chain(next..end).collect::<Vec<_>>())?,
-                ))
+                let mut part = self.clone();
+                part.rows
+                    .retain(|row| row[next..end].iter().any(|cell| !cell.is_empty()));
+                let columns: Vec<usize> = (0..first).chain(next..end).collect();
+                Some((end, part.within(&columns, words, width)?))
             };
-            let (end, part) = (next + 1..=all).rev().find_map(with)?;
+            let may_end = |end: &usize| {
+                (self.header.get(*end)).is_none_or(|title| !self.attached.contains(&&**title))
+            };
+            let (end, part) = (next + 1..=all).rev().filter(may_end).find_map(with)?;
             parts.push(part);
             next = end;
         }

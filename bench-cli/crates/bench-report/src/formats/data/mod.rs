@@ -135,6 +135,7 @@ pub fn fitted_lines(conclusions: &Conclusions<'_>) -> anyhow::Result<Option<Stri
             ("linear", fit.is_linear().map_or(Cell::Empty, Cell::Flag)),
             ("spoiled_runs", Cell::Text(spoiled.join(" "))),
             ("runs", Cell::Count(fit.line.count as u64)),
+            ("hops", curve.hops().map_or(Cell::Empty, Cell::Number)),
             // Scripts join on all columns after this one.
             ("runs_left_out", Cell::Count(fit.left_out() as u64)),
         ];
@@ -144,12 +145,16 @@ pub fn fitted_lines(conclusions: &Conclusions<'_>) -> anyhow::Result<Option<Stri
             .collect()
     };
     let curves = conclusions.curves().iter();
+    let mut latencies = Metric::LATENCIES;
+    latencies.sort_by_key(|latency| !latency.is_maelstroms());
     let lines = curves.flat_map(|curve| {
-        let named = curve.lines().map(|(quantile, fit)| (quantile.name(), fit));
-        let steady = curve.steady_fit().map(|fit| ("steady_p50", fit));
-        named
-            .chain(steady)
-            .map(move |(name, fit)| (curve, name, fit))
+        latencies.into_iter().filter_map(move |latency| {
+            Some((
+                curve,
+                latency.key().trim_end_matches("_ms"),
+                curve.line(latency)?,
+            ))
+        })
     });
     Ok(Some(csv(lines.map(row))?).filter(|text| !text.is_empty()))
 }

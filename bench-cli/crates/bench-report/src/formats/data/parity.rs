@@ -1,7 +1,6 @@
 //! `parity.csv`.
 
 use bench_analysis::parity::{MedianRatio, Parity};
-use bench_data::record::Metric;
 use bench_data::record::columns::Cell;
 use node::StrategyKind;
 
@@ -20,22 +19,12 @@ fn line(one: &MedianRatio<'_>) -> Vec<(&'static str, Cell)> {
         interval,
         ..
     } = one;
-    let quantity = match one.figure {
-        Metric::MsgsPerOp => "msgs_op",
-        Metric::P50 => "p50_ms",
-        Metric::SteadyP50 => "steady_p50_ms",
-        Metric::P95 => "p95_ms",
-        Metric::P99 => "p99_ms",
-        Metric::Max => "max_ms",
-        Metric::BytesPerOp => "bytes_op",
-        Metric::BusiestShare => "busiest_share",
-    };
     vec![
         (
             "batch_timeout_ms",
             Cell::Count(configuration.batch_timeout_ms().unwrap_or_default()),
         ),
-        ("quantity", quantity.into()),
+        ("quantity", one.figure.key().into()),
         ("recorded", Cell::Number(recorded.median)),
         ("recorded_min", Cell::Number(recorded.min)),
         ("recorded_max", Cell::Number(recorded.max)),

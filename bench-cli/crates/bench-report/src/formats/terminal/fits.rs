@@ -14,18 +14,26 @@ use crate::plot::selection::ShownSeries;
 use crate::plot::{Metrics, Selection};
 use crate::sentences::slope_remark::SlopeRemark;
 use crate::sentences::{equation, fitted_lines};
+use crate::tables::fits::{HOPS, hops_cell};
 
 const R_SQUARED: &str = "R²";
 
 /// Formats the lines of `selection`, and below them what a reader must know about these. Empty if there is nothing to say.
 pub fn render(selection: &Selection<'_>, width: usize) -> String {
     if !selection.metrics().has_latency() {
-        return String::new();
+        let lines = missing_lines(selection);
+        return lines.iter().map(|line| wrapped(line, width)).collect();
     }
 
     let mut text = match &selection.shown[..] {
         _ if !selection.has_lines() => String::new(),
-        [only] => equations(&only.curve, selection.metrics(), width),
+        [only] => {
+            let cause = only
+                .curve
+                .cause()
+                .map(|cause| wrapped(&format!("why: {cause}"), width));
+            equations(&only.curve, selection.metrics(), width) + &cause.unwrap_or_default()
+        }
         _ => table(selection, width),
     };
 
@@ -98,7 +106,7 @@ fn equations(curve: &Curve<'_>, metrics: Metrics, width: usize) -> String {
 
 /// Builds a table with the slopes and intercepts of each series. A steady state has a row of its own, below the median.
 pub(crate) fn sheet(selection: &Selection<'_>) -> Sheet {
-    let metrics = selection.metrics();
+    let metrics = selection.metrics_of_slopes();
     let mut latencies = Metric::LATENCIES.to_vec();
     latencies.retain(|latency| {
         selection
@@ -119,6 +127,9 @@ pub(crate) fn sheet(selection: &Selection<'_>) -> Sheet {
     sheet
         .header
         .extend(has_ranges.then(|| "fitted on".to_owned()));
+    let has_hops = (selection.shown.iter()).any(|shown| shown.curve.hops().is_some());
+    sheet.header.extend(has_hops.then(|| HOPS.to_owned()));
+    sheet.attached = &["intercept", R_SQUARED];
     for latency in &latencies {
         sheet.header.extend([
             format!("{} slope", latency.label()),
@@ -140,6 +151,7 @@ pub(crate) fn sheet(selection: &Selection<'_>) -> Sheet {
         };
 
         let mut row = keys("");
+        row.extend(has_hops.then(|| hops_cell(curve)));
         row.extend(
             latencies
                 .iter()
@@ -149,6 +161,7 @@ pub(crate) fn sheet(selection: &Selection<'_>) -> Sheet {
 
         if has_steady_rows && metrics.latencies(curve).contains(&Metric::SteadyP50) {
             let mut row = keys("steady state");
+            row.extend(has_hops.then(String::new));
             row.extend(cells(curve.steady_fit()));
             row.resize(sheet.header.len(), String::new());
             sheet.rows.push(row);
@@ -217,8 +230,9 @@ pub(crate) fn caption(selection: &Selection<'_>) -> String {
 
 /// Says what stands in place of each missing line, once for all series that share the reason.
 fn missing_lines(selection: &Selection<'_>) -> Vec<String> {
+    let metrics = selection.metrics_of_slopes();
     let of_series: Vec<Vec<String>> = (selection.shown.iter())
-        .map(|shown| in_place_of_lines(&shown.curve, selection.metrics(), selection.has_lines()))
+        .map(|shown| in_place_of_lines(&shown.curve, metrics, selection.has_lines()))
         .collect();
 
     let mut sentences = Vec::new();
@@ -240,7 +254,10 @@ fn in_place_of_lines(curve: &Curve<'_>, metrics: Metrics, has_lines: bool) -> Ve
     let series = curve.series();
     let latencies = metrics.latencies(curve);
     if latencies.is_empty() {
-        return Vec::from_iter(equation::of_messages(series));
+        let costs = metrics.costs().into_iter();
+        return costs
+            .filter_map(|cost| equation::of_cost(curve, cost))
+            .collect();
     }
 
     let missing = latencies

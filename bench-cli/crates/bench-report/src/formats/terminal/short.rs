@@ -97,7 +97,9 @@ fn table_and_fits(
     if conclusions.runs().variant.batcher {
         text.insert_str(0, &wrapped("Forecast, if your node batched:", width));
     }
-    if content == Content::Explained && shown <= MAX_EXPLAINED_SERIES {
+    // The equations of a single series come with their cause.
+    let has_cause = shown == 1 && selection.has_lines() && selection.metrics().has_latency();
+    if content == Content::Explained && shown <= MAX_EXPLAINED_SERIES && !has_cause {
         text.extend(causes(selection).iter().map(|cause| wrapped(cause, width)));
     }
     if shown < total {

@@ -1,5 +1,7 @@
 //! The title and the footer of a figure with fitted lines. It has no subtitle, so that the charts get the room.
 
+use std::collections::BTreeSet;
+
 use bench_analysis::Series;
 use bench_analysis::conclusions::Curve;
 use bench_analysis::rounding::Rounded;
@@ -9,7 +11,7 @@ use super::{LatencyPanel, Scales};
 use crate::plot::canvas::Canvas;
 use crate::plot::layout::{self, Layout};
 use crate::plot::page::Page;
-use crate::plot::runs;
+use crate::plot::{Content, runs};
 
 /// Pixels above the middle of the footer's first line. The room below a chart or a caption already separates the two.
 const FOOTER_GAP: i32 = 12;
@@ -22,22 +24,25 @@ pub(in crate::plot) struct Frame {
 
 impl Frame {
     pub(crate) fn new(
-        page: Page,
+        content: Content<'_>,
         title: String,
-        series: &[Series<'_>],
         panels: &[LatencyPanel<'_>],
         scales: &Scales,
     ) -> Frame {
+        let Content { series, page, .. } = content;
         let sizes = panels.iter().map(|panel| panel.records().count());
         let thinning = runs::thinning_notice(sizes, scales.max_points).trim_end_matches('.');
 
         let mut parts = vec![layout::settings(series).trim_end_matches('.').to_owned()];
-        match slope_doubt(panels.iter().map(|panel| panel.curve), page) {
-            // The warning matters more than the method, and so takes its place.
-            Some(_) if page.is_cramped => parts.push("do not quote the slope".to_owned()),
-            Some(doubt) => parts.extend([method(panels, page), doubt].map(str::to_owned)),
-            None => parts.push(method(panels, page).to_owned()),
+        let doubts = slope_doubts(
+            panels.iter().map(|panel| (panel.series, panel.curve)),
+            content,
+        );
+        // A warning matters more than the method, and so takes its place.
+        if doubts.is_empty() || !page.is_cramped {
+            parts.push(method(panels, page).to_owned());
         }
+        parts.extend(doubts);
         parts.push(thinning.to_lowercase());
         parts.retain(|part| !part.is_empty());
         Frame {
@@ -73,19 +78,43 @@ fn method(panels: &[LatencyPanel<'_>], page: Page) -> &'static str {
     }
 }
 
-/// Says in a few words why the slope of a median that is drawn cannot be quoted, as the screen does.
-pub(in crate::plot) fn slope_doubt<'c>(
-    curves: impl Iterator<Item = &'c Curve<'c>>,
-    page: Page,
-) -> Option<&'static str> {
-    if !page.metrics.has_median() {
-        return None;
+/// Says in a few words why slopes of the median cannot be quoted, as the screen does. Each reason names its series.
+pub(in crate::plot) fn slope_doubts<'c>(
+    drawn: impl Iterator<Item = (&'c Series<'c>, &'c Curve<'c>)>,
+    content: Content<'_>,
+) -> Vec<String> {
+    if !content.page.metrics.has_median() {
+        return Vec::new();
     }
+    let doubts: Vec<_> = drawn
+        .map(|(series, curve)| (series, SlopeDoubt::find(curve)))
+        .collect();
+    let all: Vec<&Series<'_>> = doubts.iter().map(|(series, _)| *series).collect();
+    let for_series = |is_meant: &dyn Fn(SlopeDoubt) -> bool| {
+        let meant = doubts
+            .iter()
+            .filter(|(_, doubt)| doubt.is_some_and(is_meant));
+        let meant: Vec<&Series<'_>> = meant.map(|(series, _)| *series).collect();
+        if meant.len() == all.len() {
+            String::new()
+        } else {
+            format!(" for {}", content.further.describe(&meant, &all))
+        }
+    };
 
-    let doubts = curves.filter_map(SlopeDoubt::find);
-    Some(match doubts.min()? {
-        SlopeDoubt::ShortGrid => "too few long timeouts to quote the median's slope",
-        SlopeDoubt::ShortRuns => "the end of the run cuts off long latencies",
-        SlopeDoubt::Bend => "the median bends, so its slope cannot be quoted",
-    })
+    let kinds: BTreeSet<SlopeDoubt> = doubts.iter().filter_map(|(_, doubt)| *doubt).collect();
+    if content.page.is_cramped && !kinds.is_empty() {
+        return vec![format!("do not quote the slope{}", for_series(&|_| true))];
+    }
+    let describe = |kind: SlopeDoubt| {
+        let series = for_series(&|doubt| doubt == kind);
+        match kind {
+            SlopeDoubt::ShortGrid => {
+                format!("too few long timeouts to quote the median's slope{series}")
+            }
+            SlopeDoubt::ShortRuns => format!("the end of the run cuts off long latencies{series}"),
+            SlopeDoubt::Bend => format!("the median bends{series}, so its slope cannot be quoted"),
+        }
+    };
+    kinds.into_iter().map(describe).collect()
 }

@@ -11,7 +11,7 @@ mod scales;
 use bench_analysis::conclusions::Curve;
 
 pub(super) use self::caption::{Caption, SeriesRow};
-pub(super) use self::frame::{Frame, slope_doubt};
+pub(super) use self::frame::{Frame, slope_doubts};
 pub(super) use self::inset::Inset;
 pub(super) use self::panel::{LatencyPanel, Markers, OpenMarker};
 pub(super) use self::scales::Scales;

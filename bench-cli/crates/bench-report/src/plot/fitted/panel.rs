@@ -85,6 +85,7 @@ pub(in crate::plot) struct LatencyPanel<'a> {
     /// In ascending order.
     pub(crate) latencies: Vec<Metric>,
     pub(crate) recommended: Vec<Recommended>,
+    x_range: ViewRange,
 }
 
 impl<'a> LatencyPanel<'a> {
@@ -100,6 +101,7 @@ impl<'a> LatencyPanel<'a> {
                 curve,
                 latencies,
                 recommended,
+                x_range: content.page.x_range,
             });
         }
         panels
@@ -247,8 +249,16 @@ impl<'a> LatencyPanel<'a> {
 
     /// Returns the line of `latency`, if it has a band in the chart of one series. That of the median would hide a second one.
     fn banded_line(&self, latency: Metric, axes: &Axes) -> Option<&'a Fit> {
-        let fit = self.curve.line(latency)?;
+        let fit = self
+            .curve
+            .line(latency)
+            .filter(|fit| self.is_visible(fit))?;
         (line::has_band(fit, axes) && !self.is_beside_median(latency)).then_some(fit)
+    }
+
+    /// Returns whether a part of the line is within the user's range of x.
+    fn is_visible(&self, fit: &Fit) -> bool {
+        self.x_range.overlaps(fit.range())
     }
 
     /// Draws a dotted line through the runs outside the range of the fit.
@@ -391,8 +401,7 @@ impl<'a> LatencyPanel<'a> {
         self.curve.rows().iter().filter(|row| row.has_failed_run())
     }
 
-    /// Returns the points of the runs that were not used in the fit. Runs at a recommended value are omitted, so that
-    /// these most important markers stay filled.
+    /// Returns the points of the runs that were not used in the fit.
     fn hollow_points(&self, latency: Metric) -> Vec<Point> {
         let Some(fit) = self.curve.line(latency) else {
             return Vec::new();
@@ -401,16 +410,17 @@ impl<'a> LatencyPanel<'a> {
         let mut unfitted = self.points(self.series.records.iter().copied(), latency);
         unfitted.retain(|run| !fit.has_run(run.at.0, run.record));
         unfitted.extend(self.points(self.curve.further().iter().copied(), latency));
-        unfitted.retain(|run| {
-            run.record.is_spoiled() || self.recommended.iter().all(|star| star.x != run.at.0)
-        });
         unfitted.iter().map(|run| run.at).collect()
     }
 
     /// Returns the equation of a line with its R², or says why the latency has no line.
     pub(crate) fn equation(&self, latency: Metric) -> Equation {
         match self.curve.line(latency) {
-            Some(fit) => self.equation_of(latency.label(), fit),
+            Some(fit) if self.is_visible(fit) => self.equation_of(latency.label(), fit),
+            Some(_) => Equation {
+                text: format!("{}: the line is outside this range", latency.label()),
+                quality: String::new(),
+            },
             None => Equation {
                 text: equation::constant(self.series, latency)
                     .or_else(|| equation::why_no_line(self.curve, latency))

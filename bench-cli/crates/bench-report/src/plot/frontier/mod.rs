@@ -95,7 +95,7 @@ pub(crate) fn draw(content: Content<'_>) -> anyhow::Result<String> {
                     let top = top + title_height + row * panel_height;
                     if rows > 1 {
                         let title = format!("{} {latency}", which.label());
-                        let title = title[..1].to_uppercase() + &title[1..];
+                        let title = layout::capitalized(&title);
                         layout::chart_title(canvas, (left, top), &title);
                     }
                     let chart = Chart::new(canvas, scene.axes(which, (left, top), chart));

@@ -15,7 +15,7 @@ use super::Content;
 use super::axes::{self, Axes, Axis};
 use super::canvas::{Canvas, Note, regular, text_width};
 use super::chart::Chart;
-use super::fitted::{Caption, slope_doubt};
+use super::fitted::{Caption, slope_doubts};
 use super::key::KeySymbol;
 use super::layout::{self, Layout, MARGIN};
 use super::page::Page;
@@ -29,10 +29,8 @@ const CHART_HEIGHT: i32 = 320;
 const COLUMN_GAP: i32 = 16;
 /// Below a chart whose horizontal axis is labelled by the chart under it.
 const UNLABELLED_GAP: i32 = 20;
-/// Between the error bars of two lines at the same value.
+/// Between the error bars of a series that has a place of its own.
 const BAR_SPACING: f64 = 4.0;
-/// The share of a chart's width over which the error bars of one value may spread.
-const MAX_SPREAD: f64 = 0.06;
 
 /// Draws the plot as SVG, with lines through all runs.
 pub(super) fn draw(content: Content<'_>) -> anyhow::Result<String> {
@@ -48,6 +46,10 @@ pub(super) fn render(
     curves: &[Curve<'_>],
     screen_width: i32,
 ) -> anyhow::Result<String> {
+    let mut content = content;
+    if !content.page.has_all_quantiles {
+        content.page.metrics = content.page.metrics.or_one_slope(curves);
+    }
     let Content { series, page, .. } = content;
     let latencies = chart_latencies(page, curves);
     let estimates = Estimates::new(content, curves, &latencies);
@@ -81,7 +83,7 @@ pub(super) fn render(
     ))
 }
 
-/// Returns the latencies that get charts: the chosen ones, or else the first that has a line, which is usually the median.
+/// Returns the latencies that get charts.
 fn chart_latencies(page: Page, curves: &[Curve<'_>]) -> Vec<Metric> {
     let mut latencies = Metric::LATENCIES.to_vec();
     latencies.retain(|&latency| {
@@ -92,9 +94,6 @@ fn chart_latencies(page: Page, curves: &[Curve<'_>]) -> Vec<Metric> {
     // The steady state shares the charts of the median.
     if latencies.contains(&Metric::P50) {
         latencies.retain(|latency| *latency != Metric::SteadyP50);
-    }
-    if page.metrics.chosen().is_none() && !page.has_all_quantiles {
-        latencies.truncate(1);
     }
     latencies
 }
@@ -118,7 +117,7 @@ fn footer(content: Content<'_>, curves: &[Curve<'_>], estimates: &Estimates) -> 
     } else {
         parts.push("least squares, with too few runs for margins".to_owned());
     }
-    parts.extend(slope_doubt(curves.iter(), content.page).map(str::to_owned));
+    parts.extend(slope_doubts(content.series.iter().zip(curves), content));
     parts.retain(|part| !part.is_empty());
     parts.join(layout::SEPARATOR)
 }
@@ -262,38 +261,28 @@ impl<'e> SlopeFigure<'e> {
     }
 
     fn draw_lines(&self, chart: &mut Chart<'_>, latency: Metric, coefficient: Coefficient) {
-        let lines: Vec<_> = self.estimates.in_chart(latency).collect();
         let has_parameter = self.estimates.parameter_title.is_some();
-        let spacing =
-            (BAR_SPACING / f64::from(self.chart_width)).min(MAX_SPREAD / lines.len() as f64);
-
         let mut marked = Vec::new();
-        for (index, line) in lines.iter().enumerate() {
-            // Error bars at the same value would hide each other.
-            let steps = match (has_parameter, line.is_beside_median) {
-                (true, _) => index as f64 - (lines.len() - 1) as f64 / 2.0,
-                (false, true) => 2.0,
-                (false, false) => 0.0,
-            };
+        for line in self.estimates.in_chart(latency) {
+            // On an axis of numbers, a point stands at its value, even if error bars then overlap.
+            let is_moved = line.is_beside_median && !has_parameter;
+            let shift = 2.0 * BAR_SPACING / f64::from(self.chart_width);
             let mut corners = Vec::new();
             for point in line
                 .points
                 .iter()
                 .filter(|point| chart.axes.shows((point.x, 0.0)))
             {
-                let x = chart
-                    .axes
-                    .x
-                    .shifted(point.x, steps * spacing)
-                    .clamp(chart.axes.x.start, chart.axes.x.end);
+                let x = if is_moved {
+                    chart.axes.x.shifted(point.x, shift).min(chart.axes.x.end)
+                } else {
+                    point.x
+                };
                 let estimate = point.of(coefficient);
                 corners.push((x, estimate.value));
                 marked.push((x, estimate, line.look, &point.description));
             }
-            // Another line for each steady state would look like a further series.
-            if !line.is_beside_median {
-                chart.curve(&corners, line.look, 1.6);
-            }
+            chart.curve(&corners, line.look, 1.6);
         }
 
         for &(x, estimate, look, _) in &marked {
@@ -327,7 +316,7 @@ impl<'e> SlopeFigure<'e> {
             .iter()
             .any(|line| line.is_beside_median)
         {
-            let symbol = KeySymbol::Run(style::of_steady_state(MUTED));
+            let symbol = KeySymbol::Curve(style::of_steady_state(MUTED));
             key.add_note(Some(symbol), Metric::SteadyP50.label());
         }
         key

@@ -79,7 +79,7 @@ fn the_parameter_with_the_most_values_is_the_axis_and_the_others_name_the_lines(
         ">network latency (ms)<",
         ">tree, 25 nodes<",
         ">hub, 5 nodes<",
-        ">Slope and intercept of the median<",
+        ">Slope and intercept of the steady-state median<",
     ] {
         assert!(svg.contains(text), "{text}");
     }

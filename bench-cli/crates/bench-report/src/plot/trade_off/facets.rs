@@ -11,6 +11,8 @@ use crate::plot::fitted::LatencyPanel;
 use crate::plot::palette::Palette;
 use crate::plot::style::{Look, MAX_COLOURS};
 
+const MAX_IN_ONE_CHART: usize = 4;
+
 pub(super) struct Facets<'p, 'a> {
     pub(super) column_headings: Vec<String>,
     /// Has one empty heading if only one parameter varies.
@@ -22,7 +24,7 @@ pub(super) struct Facets<'p, 'a> {
 }
 
 impl<'p, 'a> Facets<'p, 'a> {
-    /// Returns `None` if no further parameter varies, or if too many series would still share a chart. The parameter
+    /// Returns `None` if no further parameter varies, if one chart can show all series, or if too many series would still share a chart. The parameter
     /// with more values makes the columns, unless only the other fits into `max_columns`.
     pub(super) fn new(
         panels: &'p [LatencyPanel<'a>],
@@ -47,6 +49,10 @@ impl<'p, 'a> Facets<'p, 'a> {
             .map(|series| further.name_without(&parameters, series))
             .collect();
         let key = key(&names, &series, palette)?;
+        // A few lines of one design are easier to compare in one chart.
+        if key.len() == 1 && parameters.len() == 1 && series.len() <= MAX_IN_ONE_CHART {
+            return None;
+        }
 
         let mut charts = Vec::new();
         charts.resize_with(column_headings.len() * row_headings.len(), || Group {
@@ -121,9 +127,6 @@ fn key(names: &[String], series: &[&Series<'_>], palette: &Palette) -> Option<Ve
     for name in &listed {
         first_series.push(series[names.iter().position(|other| other == name)?].clone());
     }
-    let looks = palette
-        .looks(&first_series)
-        .into_iter()
-        .map(|look| Look { dash: None, ..look });
+    let looks = palette.looks(&first_series);
     Some(listed.into_iter().zip(looks).collect())
 }

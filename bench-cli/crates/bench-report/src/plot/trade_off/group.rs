@@ -31,10 +31,7 @@ impl<'p, 'a> Group<'p, 'a> {
         let mut remaining = panels.iter();
         let mut groups = Vec::new();
         for series in rows_of_designs(&series) {
-            let looks = palette
-                .looks(series)
-                .into_iter()
-                .map(|look| Look { dash: None, ..look });
+            let looks = palette.looks(series);
             groups.push(Group {
                 members: remaining.by_ref().take(series.len()).zip(looks).collect(),
             });
@@ -125,6 +122,12 @@ impl<'p, 'a> Group<'p, 'a> {
 
     /// Returns the name of each member, with the equations that it has in `charts`. Its steady state follows in a row without a name.
     pub(crate) fn rows(&self, charts: &[MetricScale]) -> Vec<SeriesRow> {
+        // In a figure about one latency, the hops explain why the slopes differ.
+        let has_hops = matches!(charts, [only] if only.metric.is_latency())
+            && self
+                .members
+                .iter()
+                .all(|(panel, _)| panel.latencies.len() == 1);
         let mut rows = Vec::new();
         for &(panel, look) in &self.members {
             let mut shown: Vec<Metric> = charts
@@ -142,9 +145,15 @@ impl<'p, 'a> Group<'p, 'a> {
                 .collect();
             // The fits of all latencies usually fail for the same reason.
             equations.dedup();
+            let name = &panel.series.name;
+            let hops = panel.curve.hops().filter(|_| has_hops);
             rows.push(SeriesRow {
                 look,
-                name: panel.series.name.clone(),
+                name: match hops {
+                    Some(1.0) => format!("{name} (1 hop)"),
+                    Some(hops) => format!("{name} ({hops} hops)"),
+                    None => name.clone(),
+                },
                 equations,
             });
             rows.extend(steady.map(|steady| SeriesRow {

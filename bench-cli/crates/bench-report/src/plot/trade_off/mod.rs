@@ -16,9 +16,12 @@ mod tests;
 use anyhow::ensure;
 use bench_analysis::Series;
 use bench_data::record::{Metric, Quantile, RunRecord};
+use bench_harness::plural::enumeration;
 
 use super::fitted::Lines;
+use super::layout::capitalized;
 use super::levels::Levels;
+use super::page::Page;
 use super::palette::Palette;
 use super::{Content, axes, side_by_side};
 
@@ -37,6 +40,15 @@ const LONE_CHART_HEIGHT: i32 = 420;
 pub(super) enum Charts {
     Latencies,
     All,
+}
+
+impl Charts {
+    fn costs(self, page: Page) -> Vec<Metric> {
+        match self {
+            Charts::Latencies => Vec::new(),
+            Charts::All => page.metrics.costs(),
+        }
+    }
 }
 
 /// Returns whether a series has latencies and messages at several values of a numeric parameter.
@@ -92,7 +104,8 @@ pub(super) fn render_charts(
     screen_width: i32,
 ) -> anyhow::Result<String> {
     let is_only_series = content.series.len() == 1 && !lines.palette.has_hidden_series();
-    if is_only_series && content.page.metrics.has_latency() {
+    if is_only_series && content.page.metrics.has_latency() && charts.costs(content.page).len() <= 1
+    {
         single::render(content, lines, charts, screen_width)
     } else {
         several::render(content, lines, charts, screen_width)
@@ -101,14 +114,24 @@ pub(super) fn render_charts(
 
 /// Returns the title of a figure that shows these `metrics`.
 fn title(series: &[Series<'_>], metrics: &[Metric]) -> String {
-    let subject = match metrics {
-        [Metric::MsgsPerOp] => "Messages",
-        [.., Metric::MsgsPerOp] => "Latency and messages",
-        [Metric::P50] | [Metric::P50, Metric::SteadyP50] => "Median latency",
-        [Metric::SteadyP50] => "Steady-state median latency",
-        [Metric::Max] => "Max latency",
-        _ => "Latency",
+    let (latencies, costs): (Vec<Metric>, Vec<Metric>) =
+        metrics.iter().partition(|metric| metric.is_latency());
+    let mut subjects = match latencies[..] {
+        [] => Vec::new(),
+        [only @ (Metric::P50 | Metric::SteadyP50 | Metric::Max)]
+        | [only @ Metric::P50, Metric::SteadyP50]
+            if costs.is_empty() =>
+        {
+            vec![only.noun().to_owned()]
+        }
+        _ => vec!["latency".to_owned()],
     };
+    subjects.extend(
+        costs
+            .into_iter()
+            .map(|cost| axes::cost_subject(cost).to_lowercase()),
+    );
+    let subject = capitalized(&enumeration(&subjects));
     format!(
         "{subject} against {}",
         axes::parameter_name(&series[0].axis)

@@ -41,12 +41,12 @@ impl MetricScale {
         }
     }
 
-    pub(crate) fn from_messages(
+    pub(crate) fn from_cost(
+        metric: Metric,
         panels: &[LatencyPanel<'_>],
         scales: &Scales,
         levels: &Levels<'_>,
     ) -> MetricScale {
-        let metric = Metric::MsgsPerOp;
         let by_series: Vec<Vec<f64>> = panels
             .iter()
             .map(|panel| {
@@ -95,7 +95,7 @@ impl MetricScale {
     /// Returns the axis with the longest name of its metric that fits into `height` pixels.
     pub(super) fn titled_axis(&self, latency_name: &str, height: i32) -> Axis {
         if !self.metric.is_latency() {
-            return self.axis.clone().titled(axes::MESSAGES);
+            return self.axis.clone().titled(self.metric.axis_title());
         }
         let label = self.metric.label();
         let long = self

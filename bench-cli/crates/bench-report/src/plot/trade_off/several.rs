@@ -41,8 +41,7 @@ pub(in crate::plot) fn render(
 
     let (mut panels, scales) = fitted::prepare(content, lines);
     let omitted = keep_best(&mut panels);
-    let has_messages = charts == Charts::All && page.metrics.has_messages();
-    let metrics = measured_metrics(&panels, &scales, lines.levels, has_messages);
+    let metrics = measured_metrics(&panels, &scales, lines.levels, &charts.costs(page));
     ensure!(!metrics.is_empty(), nothing_to_draw(series));
 
     let notes = SharedNotes {
@@ -52,7 +51,7 @@ pub(in crate::plot) fn render(
         omitted: omitted.as_deref(),
     };
     let shown: Vec<Metric> = metrics.iter().map(|scale| scale.metric).collect();
-    let frame = Frame::new(page, title(series, &shown), series, &panels, &scales);
+    let frame = Frame::new(content, title(series, &shown), &panels, &scales);
     if let [only] = &metrics[..]
         && let Some(facets) = Facets::new(
             &panels,
@@ -220,7 +219,7 @@ fn measured_metrics(
     panels: &[LatencyPanel<'_>],
     scales: &Scales,
     levels: &Levels<'_>,
-    has_messages: bool,
+    costs: &[Metric],
 ) -> Vec<MetricScale> {
     let mut metrics = Vec::new();
     for latency in Metric::LATENCIES {
@@ -233,12 +232,10 @@ fn measured_metrics(
             metrics.push(MetricScale::from_latency(latency, scales, levels));
         }
     }
-    if has_messages
-        && panels
-            .iter()
-            .any(|panel| !panel.runs(Metric::MsgsPerOp).is_empty())
-    {
-        metrics.push(MetricScale::from_messages(panels, scales, levels));
+    for &cost in costs {
+        if panels.iter().any(|panel| !panel.runs(cost).is_empty()) {
+            metrics.push(MetricScale::from_cost(cost, panels, scales, levels));
+        }
     }
     metrics
 }

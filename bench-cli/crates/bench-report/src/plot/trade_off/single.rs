@@ -40,14 +40,15 @@ pub(super) fn render(
     let (panels, scales) = fitted::prepare(content, lines);
     let panel = &panels[0];
     ensure!(panel.has_runs(), nothing_to_draw(series));
-    let has_messages = charts == Charts::All && page.metrics.has_messages();
-    let messages = has_messages.then(|| MetricScale::from_messages(&panels, &scales, lines.levels));
+    let cost = charts.costs(page).first().copied();
+    let has_messages = cost.is_some();
+    let messages = cost.map(|cost| MetricScale::from_cost(cost, &panels, &scales, lines.levels));
 
     let width = layout::adaptive_width(page, screen_width);
     let latency_axis = scales.y.clone().titled(latency_title(panel));
     let message_axis = messages
         .as_ref()
-        .map(|scale| scale.axis.clone().titled(axes::MESSAGES));
+        .map(|scale| scale.axis.clone().titled(scale.metric.axis_title()));
     let (of_latency, of_messages) = arrange(page, width, &scales.x, latency_axis, message_axis);
     let of_latency = of_latency.clear_of(scales.lowest);
 
@@ -77,7 +78,7 @@ pub(super) fn render(
     let charts_height = above + lowest.top + lowest.height + axes::BELOW;
     let mut shown = panel.latencies.clone();
     shown.extend(messages.as_ref().map(|scale| scale.metric));
-    let frame = Frame::new(page, title(series, &shown), series, &panels, &scales);
+    let frame = Frame::new(content, title(series, &shown), &panels, &scales);
 
     Ok(
         frame.draw((width, charts_height + caption.height()), |canvas, top| {
@@ -214,14 +215,14 @@ fn draw_messages(
         guide.draw_line(chart);
     }
 
-    let look = style::of(Metric::MsgsPerOp);
-    let runs = panel.runs(Metric::MsgsPerOp);
+    let look = style::of(scale.metric);
+    let runs = panel.runs(scale.metric);
     let medians = runs::medians(&runs);
     chart.curve(&medians, look, 2.0);
 
     let markers = Markers::new(look, max_points);
-    panel.draw_rims(chart, Metric::MsgsPerOp, markers);
-    panel.draw_runs(chart, Metric::MsgsPerOp, markers);
+    panel.draw_rims(chart, scale.metric, markers);
+    panel.draw_runs(chart, scale.metric, markers);
     panel.draw_failures(chart);
     for guide in panel.guides() {
         guide.draw_star(chart);

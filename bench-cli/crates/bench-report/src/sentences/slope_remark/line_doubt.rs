@@ -4,7 +4,7 @@ use bench_analysis::caveat::Caveat;
 use bench_analysis::conclusions::Curve;
 use bench_analysis::rounding::Rounded;
 use bench_analysis::trend;
-use bench_data::record::{Metric, Quantile};
+use bench_data::record::Metric;
 use bench_harness::plural::{are, enumeration};
 
 /// In the order of their importance.
@@ -20,7 +20,7 @@ pub(super) enum Kind {
 pub(super) struct LineDoubt {
     pub(super) kind: Kind,
     /// The lines that have a doubt of this kind.
-    quantiles: Vec<Quantile>,
+    latencies: Vec<Metric>,
     /// The details on the first of them, if there are any.
     caveat: Option<Caveat>,
 }
@@ -29,14 +29,24 @@ impl LineDoubt {
     /// Returns `None` if the lines of all `latencies` hold, and are known well.
     pub(super) fn find(curve: &Curve<'_>, latencies: &[Metric]) -> Option<LineDoubt> {
         let mut doubts = Vec::new();
-        for (quantile, fit) in curve
-            .lines()
-            .filter(|(quantile, _)| latencies.contains(&Metric::from(*quantile)))
-        {
+        for &latency in latencies {
+            // Beside the median, the steady state has no remark of its own.
+            let is_beside_median = latency == Metric::SteadyP50 && latencies.contains(&Metric::P50);
+            let Some((quantile, fit)) = latency
+                .quantile()
+                .zip(curve.line(latency))
+                .filter(|_| !is_beside_median)
+            else {
+                continue;
+            };
             let (kind, caveat) = match Caveat::of(curve.series(), quantile, fit) {
                 _ if trend::is_absent(fit) => (Kind::NoTrend, None),
                 // The end of the run bends the lines that the steady state replaces.
-                Some(Caveat::Off { .. }) if curve.shown_steady_fit().is_some() => continue,
+                Some(Caveat::Off { .. })
+                    if curve.shown_steady_fit().is_some() || latency == Metric::SteadyP50 =>
+                {
+                    continue;
+                }
                 bend @ Some(Caveat::Off { .. }) => (Kind::NotLinear, bend),
                 Some(caveat) => (Kind::Uncertain, Some(caveat)),
                 None if !Rounded::shows_margins(fit) && trend::may_have_no_slope(fit) => {
@@ -44,14 +54,14 @@ impl LineDoubt {
                 }
                 None => continue,
             };
-            doubts.push((kind, quantile, caveat));
+            doubts.push((kind, latency, caveat));
         }
 
         let (kind, _, caveat) = doubts.iter().min_by_key(|(kind, ..)| *kind)?.clone();
         doubts.retain(|(other, ..)| *other == kind);
         Some(LineDoubt {
             kind,
-            quantiles: doubts.iter().map(|(_, quantile, _)| *quantile).collect(),
+            latencies: doubts.iter().map(|(_, latency, _)| *latency).collect(),
             caveat,
         })
     }
@@ -60,15 +70,15 @@ impl LineDoubt {
 /// Words `doubts` of one kind. `for_series` is empty, or names their series after a space.
 pub(super) fn describe(doubts: &[(&Curve<'_>, &LineDoubt)], for_series: &str) -> String {
     let (curve, first) = doubts[0];
-    let mut quantiles = Quantile::ALL.to_vec();
-    quantiles.retain(|quantile| {
+    let mut latencies = Metric::LATENCIES.to_vec();
+    latencies.retain(|latency| {
         doubts
             .iter()
-            .any(|(_, doubt)| doubt.quantiles.contains(quantile))
+            .any(|(_, doubt)| doubt.latencies.contains(latency))
     });
-    let labels: Vec<String> = quantiles
+    let labels: Vec<String> = latencies
         .iter()
-        .map(|quantile| format!("the {}", quantile.label()))
+        .map(|latency| format!("the {}", latency.label()))
         .collect();
     let lines = enumeration(&labels);
 
@@ -81,14 +91,14 @@ pub(super) fn describe(doubts: &[(&Curve<'_>, &LineDoubt)], for_series: &str) ->
             labels.join(" or ")
         ),
         (Kind::NotLinear, Some(bend)) => {
-            format!("The {}{for_series} is {bend}.", quantiles[0].label())
+            format!("The {}{for_series} is {bend}.", latencies[0].label())
         }
         (Kind::NotLinear, None) => {
             let subject = lines.replacen("the", "The", 1);
             format!("{subject}{for_series} {} not linear.", are(labels.len()))
         }
         (Kind::Uncertain, Some(trend @ Caveat::FewRuns { trend_ms: Some(_) })) => {
-            format!("The {}{for_series} {trend}{remedy}.", quantiles[0].label())
+            format!("The {}{for_series} {trend}{remedy}.", latencies[0].label())
         }
         (Kind::Uncertain, Some(caveat)) => {
             format!("The slope of {lines}{for_series} is {caveat}{remedy}.")
