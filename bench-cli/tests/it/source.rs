@@ -66,7 +66,7 @@ fn slow_the_timeout_is_found_swept_and_patched_and_edits_are_noticed() {
         &place,
         "sweep --spec out --out out",
         1,
-        "the node's source has changed",
+        "the node has changed since its first run (tuning.py)",
     );
     says(
         &place,

@@ -87,7 +87,9 @@ pub(crate) fn enclosing_sweep(folder: &Path) -> Option<&Path> {
 /// Returns the folder that has the list for the runs in `folder`.
 pub(crate) fn holder(folder: &Path) -> PathBuf {
     let key = |folder: &Path| Origin::claimed(folder).ok()??.key;
-    let sweep = enclosing_sweep(folder).filter(|sweep| key(sweep) == key(folder));
+    // A forecast gets its key with its first row, but the runs of its search may come before that.
+    let is_unclaimed = key(folder).is_none() && !super::folder::has_rows(folder);
+    let sweep = enclosing_sweep(folder).filter(|sweep| is_unclaimed || key(sweep) == key(folder));
     sweep.unwrap_or(folder).to_owned()
 }
 
