@@ -139,10 +139,10 @@ fn in_timeouts(
         .then_some(multiples)
 }
 
-/// Formats a wait as `2.0 to 4.0 times the batch timeout`, or else in milliseconds.
+/// Formats a wait as `2.0 to 4.0 timeouts`, or else in milliseconds.
 fn duration(series: &Series<'_>, all: &[Breakdown], wait: fn(&Breakdown) -> f64) -> String {
     match in_timeouts(series, all, wait) {
-        Some(multiples) => format!("{} times the batch timeout", span(multiples, 1)),
+        Some(multiples) => format!("{} timeouts", span(multiples, 1)),
         None => format!("{} ms", span(all.iter().map(wait), 0)),
     }
 }
@@ -194,7 +194,7 @@ pub(crate) fn cause(series: &Series<'_>, fit: Option<&Fit>) -> Option<String> {
         _ => String::new(),
     };
     Some(format!(
-        "{place}a typical value makes {hops} ({} ms), and waits in nodes for {wait}",
+        "{place}a typical value makes {hops} ({} ms), and waits {wait} in nodes",
         network(&all)
     ))
 }
@@ -303,19 +303,19 @@ mod tests {
             (
                 TIMEOUTS,
                 0,
-                "2 hops (200 ms), and waits in nodes for 1.0 times the batch timeout. 100 %",
+                "2 hops (200 ms), and waits 1.0 timeouts in nodes. 100 %",
             ),
             (
                 TIMEOUTS,
                 50,
-                "1.5 times the batch timeout. Of that, it waits in the last node for 0.5 times",
+                "1.5 timeouts in nodes. Of that, it waits in the last node for 0.5 timeouts",
             ),
             (
                 [50, 100, 150, 150, 250, 400],
                 0,
-                "0.5 to 1.0 times the batch timeout. The factor is 1.0 up to 150 ms, and 0.5 from 300 ms on.",
+                "0.5 to 1.0 timeouts in nodes. The factor is 1.0 up to 150 ms, and 0.5 from 300 ms on.",
             ),
-            ([70; 6], 0, "waits in nodes for 70 ms. "),
+            ([70; 6], 0, "waits 70 ms in nodes. "),
         ] {
             let said = said(&swept(TIMEOUTS, waits, last_wait_percent)).unwrap();
             assert!(said.contains(expected), "{said}");

@@ -81,7 +81,7 @@ pub struct DescriptionArgs {
 /// The flags that select and label the node.
 #[derive(Clone, Debug, Args)]
 pub struct NodeArgs {
-    /// The bundled node's strategy: hub, direct, gossip or tree
+    /// Bundled strategy: hub, direct, gossip or tree
     #[arg(long, value_name = "LIST", conflicts_with_all = ["bin", "source"], value_delimiter = ',')]
     #[arg(value_parser = strategy, long_help = strategies_help("hub"))]
     strategy: Vec<StrategyKind>,

@@ -70,13 +70,13 @@ fn line(answer: &ChallengeResult<'_, '_>) -> String {
             let best = &pass.recommendation().best;
             let name = short_name(best, answer);
             let edge = if has_longest_timeout(best, answer) {
-                ", the longest timeout measured"
+                "; longest timeout"
             } else {
                 ""
             };
             match best.median(Metric::MsgsPerOp) {
                 Some(messages) => format!(
-                    "Fewest messages within the limits of {title}: {name} ({messages:.2} msgs/op){edge}"
+                    "Fewest messages within the limits of {title}: {name} ({messages:.2} msgs/op{edge})"
                 ),
                 None => {
                     format!("Within the limits of {title}: {name} (the messages were not measured)")
