@@ -78,7 +78,7 @@ fn one_line_is_drawn_printed_and_exported() {
     let fits = read("fits.csv");
     assert!(
         fits.contains("hub,max,batch_timeout,ms,200.0,500.0,2.0,")
-            && fits.ends_with(",true,,8,4\n"),
+            && fits.ends_with(",true,,8,,4\n"),
         "{fits}"
     );
     assert!(read("msgs-per-op.svg").contains("msgs/op &lt; 20<"));

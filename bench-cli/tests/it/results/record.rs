@@ -163,7 +163,7 @@ fn a_sweep_of_44c18cde_keeps_its_fit_range_and_its_dropped_timeout() {
         assert!(!screen.contains("warning"), "{screen}");
     }
     assert_eq!(read_record(place, "out"), record);
-    assert_eq!(without_spoiled_runs(&read("out/fits.csv")), fits);
+    assert_eq!(without_newer_columns(&read("out/fits.csv")), fits);
 
     fs::create_dir(place.path("clone")).unwrap();
     for (name, text) in RECORD.iter().zip(&record) {
@@ -189,7 +189,7 @@ fn logs_that_e53309a9_has_imported_keep_their_figures() {
 
     assert_eq!(status(place, "plot imported"), 0);
     for (name, before) in tables {
-        let after = without_spoiled_runs(&read(name));
+        let after = without_newer_columns(&read(name));
         assert_eq!(after.lines().count(), before.lines().count(), "{name}");
         // Later releases may add columns at the end.
         for (row, earlier) in after.lines().zip(before.lines()) {
@@ -324,8 +324,8 @@ fn an_unfinished_extension_of_9789f61d_is_read_as_it_is_and_resumes_also_in_a_cl
     }
 }
 
-/// Removes that column from a table, if it has it, since earlier releases had none.
-fn without_spoiled_runs(table: &str) -> String {
+/// Removes the columns that the stored tables lack.
+fn without_newer_columns(table: &str) -> String {
     let mut reader = csv::ReaderBuilder::new()
         .has_headers(false)
         .from_reader(table.as_bytes());
@@ -335,7 +335,7 @@ fn without_spoiled_runs(table: &str) -> String {
         let cells = row
             .iter()
             .zip(&rows[0])
-            .filter(|(_, name)| *name != "spoiled_runs");
+            .filter(|(_, name)| !["spoiled_runs", "hops"].contains(name));
         writer.write_record(cells.map(|(cell, _)| cell)).unwrap();
     }
     String::from_utf8(writer.into_inner().unwrap()).unwrap()
