@@ -91,6 +91,112 @@ pub fn with_outliers(run: RunSpec) -> RunRecord {
     )
 }
 
+/// A node that may be late by chance.
+#[derive(Clone, Copy, Debug)]
+pub enum LateNode {
+    /// One tick in `ticks` stops the sending for `pause_ms`, whatever the timeout.
+    Pauses { ticks: f64, pause_ms: f64 },
+    /// Gossip to a random peer, whose tail grows with its timeout, and varies much.
+    RandomGossip,
+    /// A queue grows at timeouts below 200 ms.
+    Overloaded,
+    /// The same, and one tick in 2,000 stops the sending for 3 s.
+    OverloadedWithPauses,
+    /// The node is never late, but the machine stalls in one run of twenty, for up to 2.2 s.
+    OnStallingMachine,
+}
+
+impl LateNode {
+    pub const ALL: [LateNode; 9] = [
+        LateNode::Pauses {
+            ticks: 20.0,
+            pause_ms: 3000.0,
+        },
+        LateNode::Pauses {
+            ticks: 200.0,
+            pause_ms: 3000.0,
+        },
+        LateNode::Pauses {
+            ticks: 2000.0,
+            pause_ms: 3000.0,
+        },
+        // These miss the limit only narrowly.
+        LateNode::Pauses {
+            ticks: 200.0,
+            pause_ms: 1900.0,
+        },
+        LateNode::Pauses {
+            ticks: 2000.0,
+            pause_ms: 1900.0,
+        },
+        LateNode::RandomGossip,
+        LateNode::Overloaded,
+        LateNode::OverloadedWithPauses,
+        LateNode::OnStallingMachine,
+    ];
+
+    pub fn measure(self, run: RunSpec) -> RunRecord {
+        let ms = run.batch_timeout_ms().unwrap_or(1).max(1) as f64;
+        let length_ms = run.settings.time_limit.as_millis() as f64;
+        let seed = run.seed.unwrap_or(0) % (1 << 30) * 4099 + ms as u64;
+        let plain = [ms / 2.0, 0.95 * ms, ms].map(|wait| wait + 100.0);
+        let queued = || {
+            let backlog = ((200.0 / ms - 1.0) * length_ms).clamp(0.0, 9000.0);
+            [
+                plain[0] + backlog / 2.0,
+                plain[1] + backlog,
+                plain[2] + backlog,
+            ]
+        };
+
+        let latencies = match self {
+            LateNode::Pauses { ticks, pause_ms } => {
+                with_pauses(plain, (ms * ticks, pause_ms), length_ms, seed)
+            }
+            LateNode::RandomGossip => [1.2 * ms, 2.4 * ms, 3.4 * ms * (0.2 * normal(seed)).exp()],
+            LateNode::Overloaded => queued(),
+            LateNode::OverloadedWithPauses => {
+                with_pauses(queued(), (ms * 2000.0, 3000.0), length_ms, seed)
+            }
+            LateNode::OnStallingMachine if uniform(seed) < 0.05 => {
+                [plain[0], plain[1], plain[2] + 2200.0 * uniform(seed + 1)]
+            }
+            LateNode::OnStallingMachine => plain,
+        };
+        let noise = 1.0 + 0.01 * normal(seed + 2);
+        let [p50, p95, max] = latencies.map(|ms| Some(Duration::from_millis((ms * noise) as u64)));
+        measure(run, |ms| (300.0 / ms, 0.0), 0.0).with(|record| {
+            let stable = record.stable_mut();
+            (stable.p50, stable.p95, stable.p99, stable.max) = (p50, p95, p95, max);
+        })
+    }
+}
+
+/// Adds to the median, p95 and max of a run on three nodes, each of which pauses once in `interval_ms` on average.
+fn with_pauses(
+    latencies: [f64; 3],
+    (interval_ms, pause_ms): (f64, f64),
+    length_ms: f64,
+    seed: u64,
+) -> [f64; 3] {
+    const SLOTS: u64 = 60;
+    let slot_ms = 3.0 * length_ms / SLOTS as f64;
+    let is_paused = |slot: &u64| uniform(seed * SLOTS + slot) < slot_ms / (interval_ms + pause_ms);
+    let delayed_share = (0..SLOTS).filter(is_paused).count() as f64 * pause_ms / (3.0 * length_ms);
+    let wait = |share_above: f64| {
+        if delayed_share > share_above {
+            pause_ms * (1.0 - share_above / delayed_share)
+        } else {
+            0.0
+        }
+    };
+    [
+        latencies[0] + wait(0.5),
+        latencies[1] + wait(0.05),
+        latencies[2] + wait(0.0),
+    ]
+}
+
 /// Returns the minimum, median, 90th percentile and maximum.
 pub fn spread(mut values: Vec<f64>) -> [f64; 4] {
     values.sort_by(f64::total_cmp);
