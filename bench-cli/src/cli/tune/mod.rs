@@ -220,7 +220,7 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
     let searches = searches?;
     let Searches { found, searched } = &searches;
     if !searched.stopped {
-        answer::adopt(&searches, &spec.limits, &options)?;
+        answer::adopt(&searches, &spec, &options)?;
     }
     drop(screen);
     if args.force && given.is_some() {

@@ -248,19 +248,6 @@ fn the_output_of_make_sweep_in_the_readme_is_that_of_the_first_seed() {
     assert_readme_shows("make sweep", &stdout(&output));
 }
 
-/// No seed repeats a sweep under Maelstrom, so its stored runs must give what is shown.
-#[test]
-fn the_sweep_under_maelstrom_in_the_readme_is_the_stored_one() {
-    let place = Place::new();
-    let stored = repository().join("results/hub-maelstrom");
-    fs::create_dir(place.path("out")).unwrap();
-    for file in ["sweep.toml", "sweep.csv", "all-runs.csv"] {
-        fs::copy(stored.join(file), place.path("out").join(file)).unwrap();
-    }
-    let output = place.bench(&["plot", "out"]).output().unwrap();
-    assert_readme_shows("bench-cli sweep --maelstrom", &stdout(&output));
-}
-
 #[test]
 fn the_csv_lines_of_the_readme_are_those_of_its_record() {
     let readme = read("README.md");

@@ -278,7 +278,7 @@ impl Project {
         };
         let searches = tune::run_each(&spec, given, options, &mut ()).unwrap();
         if !searches.searched.stopped {
-            answer::adopt(&searches, &LIMITS[0], options).unwrap();
+            answer::adopt(&searches, &spec, options).unwrap();
         }
     }
 }

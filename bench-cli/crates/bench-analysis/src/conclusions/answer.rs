@@ -134,6 +134,9 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
             patches: Vec::new(),
         };
 
+        if answer.confirming_engine() == Some(EngineKind::Maelstrom) {
+            answer.basis = Basis::Confirmed;
+        }
         if scenario.has_batcher() && !matches!(answer.outcome, ChallengeOutcome::Incorrect { .. }) {
             answer.outcome = ChallengeOutcome::Undecided(Doubt::OnlyForecast);
             answer.forecast = answer.decision.take();
@@ -264,7 +267,21 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
 
     /// Returns the engine that has measured the figures. A typed table has none.
     pub fn engine(&self) -> Option<EngineKind> {
-        self.scenario.has_engine().then_some(self.scenario.engine)
+        let own = self.scenario.has_engine().then_some(self.scenario.engine);
+        self.confirming_engine().or(own)
+    }
+
+    /// Returns the engine that has confirmed a pass, if that is not the sweep's own.
+    fn confirming_engine(&self) -> Option<EngineKind> {
+        Some(
+            self.outcome
+                .passed()?
+                .best
+                .confirmed_elsewhere
+                .first()?
+                .run
+                .engine,
+        )
     }
 
     /// Returns the configuration whose figures stand for the node.

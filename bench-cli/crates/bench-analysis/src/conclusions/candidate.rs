@@ -2,15 +2,17 @@
 
 use std::cmp::Ordering;
 use std::collections::HashSet;
+use std::ops::RangeInclusive;
 
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{Limits, RunSpec};
+use bench_runner::options::engine::EngineKind;
 
 use super::Grade;
 use super::decision::Evidence;
 use crate::advice::{Assessed, assess};
-use crate::passing::{ConfigurationVerdict, Judge, NextRun};
-use crate::proof::{Blame, CleanRuns, Delay, Proof, Prover, RareDelays};
+use crate::passing::{CLEAR_MISS, ConfigurationVerdict, Judge, NextRun};
+use crate::proof::{Blame, CleanRuns, Delays, Proof, Prover, RareDelays};
 use crate::runs::Confirmation;
 use crate::service::ServiceChange;
 use crate::{Series, SweepRuns};
@@ -31,6 +33,10 @@ pub struct Candidate<'a> {
     pub(crate) is_near_failure: bool,
     /// Whether it is within the limits so far, but a delay at another timeout asks for more runs.
     pub lacks_clean_runs: bool,
+    /// Whether a reader would call one of its figures close to a limit. This changes no verdict.
+    pub is_near_limit: bool,
+    /// The runs on another engine that have confirmed it, in a check or by `confirm`.
+    pub(crate) confirmed_elsewhere: Vec<&'a RunRecord>,
     /// The runs of `confirm` on another engine, if they speak against it. They are in none of its figures.
     pub refutation: Vec<&'a RunRecord>,
     /// The latest check that has confirmed it within these limits.
@@ -46,7 +52,7 @@ impl<'a> Candidate<'a> {
         limits: &Limits,
         evidence: &Evidence<'_, 'a>,
         prover: &Prover<'a>,
-        (delays, rare_delays): (&[Delay<'a>], &RareDelays<'a>),
+        (delays, rare_delays): (&Delays<'a>, &RareDelays<'a>),
     ) -> Vec<Candidate<'a>> {
         let Evidence {
             sweep, failures, ..
@@ -57,16 +63,13 @@ impl<'a> Candidate<'a> {
             .map(std::ptr::from_ref)
             .collect();
         let judge = Judge::new(failures).with_baseline(sweep);
-        let first_delays = Delay::first_of_each_series(delays);
         let mut candidates = Vec::new();
         for mut assessed in assess(series, limits) {
             let runs: Vec<&RunRecord> = series.at(assessed.x).collect();
             let mut listed = runs.clone();
             listed.retain(|run| !further.contains(&std::ptr::from_ref(*run)));
             let proof = prover.prove(&runs[0].run, limits);
-            let is_beyond_delay = first_delays
-                .iter()
-                .any(|delay| delay.rules_out(&runs[0].run));
+            let is_beyond_delay = delays.ruling_out(&runs[0].run).is_some();
             let clean_runs = rare_delays.judge(&runs[0].run);
             let mut confirmation =
                 if proof.shows_bug() || is_beyond_delay || clean_runs != CleanRuns::Enough {
@@ -100,10 +103,27 @@ impl<'a> Candidate<'a> {
             }
 
             let mut refutation = sweep.repeated_elsewhere(&runs[0].run);
+            let mut confirmed_elsewhere =
+                Vec::from_iter(confirmation.iter().flat_map(|check| &check.runs));
+            confirmed_elsewhere.retain(|run| run.run.engine != runs[0].run.engine && run.is_ok());
             match judge.judge(limits, &refutation, NextRun::Unknown) {
                 elsewhere if elsewhere.is_ruled_out() => judgement = judgement.max(elsewhere),
+                elsewhere
+                    if elsewhere.is_within_limits()
+                        && refutation
+                            .iter()
+                            .all(|run| !run.is_simulated() && limits.are_met_by(run)) =>
+                {
+                    confirmed_elsewhere.append(&mut refutation);
+                }
                 _ => refutation.clear(),
             }
+            // The table of a result has one engine, and Maelstrom's is the one that counts.
+            let last_word = (confirmed_elsewhere.iter().map(|run| run.run.engine))
+                .max_by_key(|engine| *engine == EngineKind::Maelstrom);
+            confirmed_elsewhere.retain(|run| {
+                Some(run.run.engine) == last_word && runs[0].run.engine != EngineKind::Maelstrom
+            });
 
             if is_beyond_delay && judgement.is_within_limits() {
                 judgement = ConfigurationVerdict::BeyondDelay;
@@ -122,6 +142,8 @@ impl<'a> Candidate<'a> {
             assessed.verdict = judgement.verdict();
             candidates.push(Candidate {
                 service: judge.service(&runs),
+                is_near_limit: is_near_limit(&runs, limits),
+                confirmed_elsewhere,
                 assessed,
                 judgement,
                 runs,
@@ -173,6 +195,15 @@ impl<'a> Candidate<'a> {
         }
     }
 
+    /// Returns the runs whose figures a result shows.
+    pub fn deciding_runs(&self) -> &[&'a RunRecord] {
+        if self.confirmed_elsewhere.is_empty() {
+            &self.runs
+        } else {
+            &self.confirmed_elsewhere
+        }
+    }
+
     /// Returns one run of the configuration.
     pub fn run(&self) -> &'a RunSpec {
         &self.runs[0].run
@@ -204,6 +235,13 @@ impl<'a> Candidate<'a> {
     pub fn is(&self, other: &Candidate<'_>) -> bool {
         std::ptr::eq(self.runs[0], other.runs[0])
     }
+}
+
+fn is_near_limit(runs: &[&RunRecord], limits: &Limits) -> bool {
+    /// The shares of a limit that count as close to it.
+    const NEAR: RangeInclusive<f64> = 0.8..=CLEAR_MISS;
+    let mut loads = runs.iter().flat_map(|run| limits.loads(&[run]));
+    loads.any(|(_, load)| NEAR.contains(&load))
 }
 
 fn find_confirmation<'a>(

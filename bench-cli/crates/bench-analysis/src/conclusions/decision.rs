@@ -2,30 +2,23 @@
 
 use std::collections::HashSet;
 
-use bench_data::record::{Metric, RunRecord};
+use bench_data::record::Metric;
 use bench_data::spec::{Limits, Parameter};
-use bench_data::stats::median::Spread;
 use bench_harness::settings::Settings;
-use bench_runner::runner::message_storm;
 
-use super::below_delay::BelowDelay;
 use super::curve::Curve;
 use super::{
-    Candidate, ChallengeOutcome, Doubt, MIN_GAIN, Objection, Recommendation, Rejection, Remedy,
-    Shortfall, remedy,
+    Candidate, ChallengeOutcome, Doubt, Objection, Recommendation, Rejection, Remedy, Shortfall,
+    next_runs,
 };
-use crate::advice::{Assessed, Verdict, is_evidence, shorter_than};
+use crate::advice::{Assessed, Verdict, is_evidence};
 use crate::compare::answers::has_searched;
 use crate::crossing::Crossing;
 use crate::passing::ConfigurationVerdict;
 use crate::plan::SkipReason;
-use crate::proof::{CLEAN_RUNS, Delay, Prover, RareDelays};
+use crate::proof::{Delay, Delays, Prover, RareDelays};
 use crate::runs::Failure;
-use crate::{Advice, Conditions, Series, SweepRuns};
-
-/// The fewest operations among seven runs of the challenges that three authors published from Macs. The other engines
-/// have about 1950.
-pub const OPERATIONS_ON_A_MAC: u64 = 1654;
+use crate::{Advice, Series, SweepRuns};
 
 /// The answer to "which configuration should I use?".
 #[derive(Clone, Copy, Debug)]
@@ -78,7 +71,7 @@ pub struct Decision<'a> {
     crossing: Option<(String, Crossing)>,
     recommendation: Option<Recommendation<'a>>,
     rejections: Vec<Rejection<'a>>,
-    delays: Vec<Delay<'a>>,
+    delays: Delays<'a>,
     hopeless_delay: Option<Delay<'a>>,
     remedy: Option<Remedy<'a>>,
     is_as_it_is: bool,
@@ -100,8 +93,8 @@ impl<'a> Decision<'a> {
             .map(|record| record.settings());
         let (title, other_settings) = title(limits, settings.clone().collect(), labels);
         let limits = limits.at(settings);
-        let delays = sweep.incurable_delays(sweep.variant, &limits);
-        let rare_delays = RareDelays::new(sweep, sweep.variant, &limits, failures);
+        let delays = Delays::new(sweep, sweep.variant, &limits);
+        let rare_delays = RareDelays::of(&delays, sweep, sweep.variant, &limits, failures);
         let prover = Prover::new(sweep);
         let by_series: Vec<Vec<Candidate<'a>>> = series
             .iter()
@@ -128,7 +121,7 @@ impl<'a> Decision<'a> {
             outcome: ChallengeOutcome::Undecided(Doubt::Unfinished),
             recommendation: None,
             rejections: Vec::new(),
-            hopeless_delay: hopeless_delay(&by_series, &delays, &limits)
+            hopeless_delay: next_runs::hopeless_delay(&by_series, &delays, &limits)
                 .filter(|_| !lacks_listed_timeouts(sweep)),
             delays,
             candidates,
@@ -156,7 +149,21 @@ impl<'a> Decision<'a> {
         if decision.is_settled() || has_bug || has_searched_gap || decision.ignores_parameter() {
             decision.advice.next.clear();
         }
-        decision.drop_futile_repetitions();
+        let has_no_answer = decision.recommendation.is_none();
+        decision.advice.next.retain_mut(|next| {
+            let series = by_series.iter().find(|series| {
+                series
+                    .first()
+                    .is_some_and(|one| one.assessed.series == next.series)
+            });
+            next_runs::drop_futile(
+                next,
+                series.map_or(&[], Vec::as_slice),
+                (&decision.delays, &limits),
+                has_no_answer,
+            );
+            !next.timeouts_ms.is_empty()
+        });
         let subject = decision
             .subject(sweep)
             .map(|subject| subject.assessed.series.clone());
@@ -209,69 +216,17 @@ impl<'a> Decision<'a> {
         Some((series.name.clone(), crossing))
     }
 
-    /// Keeps the advice from asking for runs that cannot pass. If the shortest timeout of a series was too slow in some
-    /// runs, asks for shorter ones instead.
-    fn drop_futile_repetitions(&mut self) {
-        let mut sweeps = std::mem::take(&mut self.advice.next);
-        for next in &mut sweeps {
-            let mut all = self
-                .candidates
-                .chunk_by(|a, b| a.assessed.series == b.assessed.series);
-            let series = all
-                .find(|series| series[0].assessed.series == next.series)
-                .unwrap_or_default();
-            for candidate in series {
-                let ms = candidate.assessed.timeout_ms();
-                if candidate.judgement.is_ruled_out() {
-                    next.timeouts_ms.retain(|other| *other != ms);
-                }
-                if self.delay_below(candidate).is_some() {
-                    next.timeouts_ms.retain(|other| *other < ms);
-                }
-            }
-            let below_delay = BelowDelay::new(series, &self.delays, self.limits());
-            if let Some(BelowDelay::Untried(ms)) = below_delay {
-                next.timeouts_ms = vec![ms];
-            }
-            let lacking = series.iter().filter(|candidate| candidate.lacks_clean_runs);
-            let lacking: Vec<u64> = lacking
-                .map(|candidate| candidate.assessed.timeout_ms())
-                .collect();
-            if below_delay.is_some() && self.delay_by_chance().is_some() || !lacking.is_empty() {
-                next.repetitions = CLEAN_RUNS;
-            }
-            if !lacking.is_empty() {
-                next.timeouts_ms = lacking;
-            }
-            if let Some(shortest) = series.first()
-                && next.timeouts_ms.is_empty()
-                && self.recommendation.is_none()
-                && self.has_missed_only_latencies(shortest)
-            {
-                next.timeouts_ms = shorter_than(shortest.assessed.timeout_ms(), self.limits());
-            }
-        }
-        sweeps.retain(|next| !next.timeouts_ms.is_empty());
-        self.advice.next = sweeps;
-    }
-
-    fn has_missed_only_latencies(&self, candidate: &Candidate<'_>) -> bool {
-        let missed = candidate.missed(self.limits());
-        !missed.is_empty() && missed.iter().all(|metric| metric.is_latency())
-    }
-
     /// Returns the delay by chance at the shortest timeout. Any recommendation in its series lies below it.
     pub fn delay_by_chance(&self) -> Option<Delay<'a>> {
-        let matters = |delay: &&Delay<'a>| {
+        let matters = |delay: &Delay<'a>| {
             self.recommendation()
                 .is_none_or(|best| best.run().differs_only_in_timeout(&delay.record.run))
                 || self.has_verdict(ConfigurationVerdict::BeyondDelay)
         };
         self.delays
-            .iter()
-            .filter(|delay| delay.is_by_chance)
+            .incurable()
+            .filter(Delay::is_by_chance)
             .find(matters)
-            .copied()
     }
 
     /// Returns a delay of single values, if such delays have struck at several timeouts, and no other could pass.
@@ -289,8 +244,12 @@ impl<'a> Decision<'a> {
 
     /// Returns the delay at a shorter timeout that keeps `candidate` from passing, if there is one.
     pub(crate) fn delay_below(&self, candidate: &Candidate<'_>) -> Option<Delay<'a>> {
-        let mut delays = self.delays.iter().copied();
-        delays.find(|delay| delay.rules_out(candidate.run()))
+        self.delays.ruling_out(candidate.run())
+    }
+
+    /// Returns whether a value was late by chance in a run of `candidate`.
+    pub fn was_late_by_chance(&self, candidate: &Candidate<'_>) -> bool {
+        self.delays.has_struck(candidate.run())
     }
 
     pub(crate) fn ignores_parameter(&self) -> bool {
@@ -378,23 +337,17 @@ impl<'a> Decision<'a> {
     /// Returns whether the row of `candidate` is undecided because it is near a limit. A row far within the limits can be
     /// undecided too, since few runs give a wide prediction interval.
     pub(super) fn is_near_limit(&self, candidate: &Candidate<'_>) -> bool {
-        /// The share of a limit from which a reader would call a figure close to it. This changes no verdict.
-        const MIN_LOAD: f64 = 0.8;
-
         if self.obstacle(candidate) != Obstacle::TooClose {
             return false;
         }
 
-        // A sentence below the table calls these too close, and their rows must agree with it.
         let mut named = self.too_close().into_iter().chain(self.contender());
-        let is_named = named.any(|other| other.is(candidate));
-        let loads = self.limits().loads(&candidate.runs);
         match candidate.judgement {
-            ConfigurationVerdict::WithinSoFar => {
-                is_named || loads.iter().any(|(_, load)| *load >= MIN_LOAD)
+            ConfigurationVerdict::WithinSoFar => candidate.is_near_limit,
+            // Its runs lie on both sides of a limit, and a sentence below the table calls it too close.
+            ConfigurationVerdict::Mixed => {
+                candidate.is_near_limit && named.any(|other| other.is(candidate))
             }
-            // Its runs lie on both sides of a limit.
-            ConfigurationVerdict::Mixed => is_named,
             _ => false,
         }
     }
@@ -443,39 +396,11 @@ impl<'a> Decision<'a> {
         self.candidates.first().filter(|_| self.is_as_it_is)
     }
 
-    /// Returns whether the node has no batch timeout, and misses no limit but that on messages.
-    pub fn needs_batching(&self) -> bool {
-        let limits = self.limits();
-        let needs_fewer = |remedy: &Remedy<'_>| {
-            remedy.witness.run().batch_timeout.is_none() && remedy.is_batching(limits)
-        };
-        self.remedy().is_some_and(needs_fewer) && !self.is_storm()
-    }
-
-    /// Returns whether a node without a timeout sends more than any sensible algorithm, so that `test` warns of it.
-    pub(crate) fn is_storm(&self) -> bool {
-        self.as_it_is().is_some_and(|node| {
-            let most = message_storm::most_per_operation(node.run().settings.node_count);
-            node.median(Metric::MsgsPerOp)
-                .is_some_and(|messages| messages > most as f64)
-        })
-    }
-
     /// Returns whether the runs are shorter than those of the challenge, so that they justify no change of design.
     pub fn is_too_short(&self) -> bool {
         self.candidates
             .iter()
             .any(|candidate| self.limits().is_too_short(&candidate.run().settings))
-    }
-
-    /// Returns a run of the configuration from which to try `tree4`, if the node follows a deeper suggested topology.
-    pub fn start_of_tree(&self) -> Option<&'a RunRecord> {
-        let recommended = self
-            .recommendation()
-            .map(|recommendation| &recommendation.best);
-        let start = recommended.or(self.remedy().map(|remedy| &remedy.witness))?;
-        (remedy::could_use_tree(&start.runs) && !self.is_too_short() && !self.is_storm())
-            .then_some(start.runs[0])
     }
 
     /// Returns whether other batch timeouts need no measuring: one is confirmed, or none can pass.
@@ -541,64 +466,6 @@ impl<'a> Decision<'a> {
             && !contender.proof.shows_bug()
             && !self.has_only_rejected(contender))
         .then_some(contender)
-    }
-
-    /// Returns a listed configuration that passes with fewer messages than the confirmed one, which the search did not check
-    /// because it leaves no room for another machine or engine.
-    pub fn too_tight(&self) -> Option<&Candidate<'a>> {
-        let recommended = &self.recommendation()?.best;
-        let cheapest = &self.candidates[self.best?];
-        let is_cheaper = cheapest.messages() < recommended.messages() * (1.0 - MIN_GAIN);
-        // A search stays below a value that has failed.
-        let is_explained = self
-            .rejections
-            .iter()
-            .any(|rejection| rejection.candidate.is(cheapest))
-            || self
-                .candidates
-                .iter()
-                .any(|candidate| candidate.failure.is_some());
-        (recommended.confirmation.is_some()
-            && is_cheaper
-            && !is_explained
-            && !cheapest.listed.is_empty())
-        .then_some(cheapest)
-    }
-
-    /// Returns the passing configuration with the fewest bytes, if the best one sends at least twice as many.
-    pub fn leaner(&self) -> Option<&Candidate<'a>> {
-        const MIN_FACTOR: f64 = 2.0;
-        let recommended_bytes = self.recommendation()?.best.median(Metric::BytesPerOp)?;
-        let passing = self
-            .candidates
-            .iter()
-            .filter(|candidate| candidate.assessed.verdict == Verdict::Pass);
-        let with_bytes = passing
-            .filter_map(|candidate| Some((candidate, candidate.median(Metric::BytesPerOp)?)));
-        let (leanest, bytes) = with_bytes.min_by(|a, b| a.1.total_cmp(&b.1))?;
-        (recommended_bytes > bytes && recommended_bytes >= MIN_FACTOR * bytes).then_some(leanest)
-    }
-
-    /// Returns the msgs/op of the best configuration if it sent as many messages for only [`OPERATIONS_ON_A_MAC`], as
-    /// a node that sends on a timer does. Returns `None` unless that misses the limit.
-    pub fn miss_on_a_mac(&self) -> Option<f64> {
-        let runs = &self.recommendation()?.best.runs;
-        let msgs_per_op = Spread::of(runs.iter().copied().filter_map(msgs_per_op_on_a_mac))?.median;
-        (msgs_per_op >= self.limits().msgs_per_op()?).then_some(msgs_per_op)
-    }
-
-    /// Returns whether the best configuration has the highest of several x of its series.
-    pub fn is_at_edge(&self) -> bool {
-        let Choice::Best(Candidate { assessed: best, .. }) = self.choice() else {
-            return false;
-        };
-        let series: Vec<&Assessed> = self
-            .advice
-            .assessed
-            .iter()
-            .filter(|assessed| assessed.series == best.series)
-            .collect();
-        series.len() > 1 && series.iter().all(|assessed| assessed.x <= best.x)
     }
 
     /// Returns the batch timeout at which a series reaches its first limit, and its name. That is the series that the
@@ -687,25 +554,6 @@ pub(super) fn lacks_listed_timeouts(sweep: &SweepRuns) -> bool {
     sweep.tuned.is_none() && planned.any(|run| !measured.contains(&run.batch_timeout))
 }
 
-/// Returns the first hopeless delay, if each series either has one or fails at every timeout.
-fn hopeless_delay<'a>(
-    by_series: &[Vec<Candidate<'a>>],
-    delays: &[Delay<'a>],
-    limits: &Limits,
-) -> Option<Delay<'a>> {
-    let mut first = None;
-    for series in by_series {
-        match BelowDelay::new(series, delays, limits) {
-            Some(BelowDelay::Hopeless(delay)) => first = first.or(Some(delay)),
-            None if series
-                .iter()
-                .all(|one| one.assessed.verdict == Verdict::Fail) => {}
-            _ => return None,
-        }
-    }
-    first
-}
-
 /// Returns the remedy of the series that is `closest` to the limits, if every series needs one. One that another timeout
 /// may save comes first.
 fn remedy<'a>(
@@ -728,14 +576,4 @@ fn remedy<'a>(
         let is_other = closest != Some(&remedy.witness.assessed.series);
         (remedy.rules_out_all_timeouts(), is_other, remedy.shortfall)
     })
-}
-
-fn msgs_per_op_on_a_mac(run: &RunRecord) -> Option<f64> {
-    let is_as_published = Conditions::of(run.settings()) == Conditions::Challenge
-        && run.settings().time_limit == Settings::default().time_limit;
-    if !is_as_published {
-        return None;
-    }
-    let operations = run.metrics()?.operations?;
-    Some(Metric::MsgsPerOp.of(run)? * operations as f64 / OPERATIONS_ON_A_MAC as f64)
 }

@@ -14,11 +14,12 @@
 //! Curves stand beside scenarios, since an axis such as `--x node_count` crosses them.
 
 mod answer;
-mod below_delay;
 mod candidate;
 pub mod combined;
 mod curve;
 mod decision;
+mod hints;
+mod next_runs;
 mod no_line;
 mod outcome;
 pub mod ranking;
@@ -42,7 +43,8 @@ pub use self::answer::{Basis, ChallengeResult};
 pub use self::candidate::Candidate;
 pub use self::curve::{Curve, Row, RowVerdict};
 pub(crate) use self::decision::Choice;
-pub use self::decision::{Decision, OPERATIONS_ON_A_MAC, Obstacle};
+pub use self::decision::{Decision, Obstacle};
+pub use self::hints::OPERATIONS_ON_A_MAC;
 pub use self::no_line::NoLine;
 pub use self::outcome::{ChallengeOutcome, Doubt, Miss, Pass};
 pub use self::reason::{Grade, Reason};

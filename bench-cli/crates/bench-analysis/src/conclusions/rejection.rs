@@ -30,6 +30,8 @@ pub enum Objection {
     },
     /// All were within the limits, but too close to one.
     TooClose,
+    /// All were far within the limits, but other runs of the search spoke against the configuration.
+    OtherRuns,
 }
 
 /// What has become of a check.
@@ -107,8 +109,12 @@ impl CheckOutcome {
             CheckOutcome::Confirmed
         } else if latest_of_tune.is_some_and(|latest| latest.messages() <= candidate.messages()) {
             CheckOutcome::Superseded
-        } else {
+        } else if candidate.is_near_limit
+            && candidate.judgement != ConfigurationVerdict::BeyondDelay
+        {
             CheckOutcome::Rejected(Objection::TooClose)
+        } else {
+            CheckOutcome::Rejected(Objection::OtherRuns)
         }
     }
 }

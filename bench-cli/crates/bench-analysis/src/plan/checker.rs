@@ -3,13 +3,13 @@
 use std::path::Path;
 
 use bench_data::record::RunRecord;
-use bench_data::spec::{Limits, SweepSpec};
+use bench_data::spec::{Limits, RunSpec, SweepSpec};
 
 use super::check::{FRESH_RUNS, Room, Ruling, is_inconclusive, rule};
 use super::{Batch, Halt, Wave};
 use crate::SweepRuns;
 use crate::passing::{ConfigurationVerdict, Judge, NextRun};
-use crate::proof::{CLEAN_RUNS, CleanRuns, Delay, RareDelays};
+use crate::proof::{CLEAN_RUNS, CleanRuns, Delay, Delays, RareDelays};
 use crate::runs::{Check, NodeVariant, Purpose};
 
 pub(super) struct Checker<'a> {
@@ -18,6 +18,8 @@ pub(super) struct Checker<'a> {
     pub(super) limits: &'a Limits,
     pub(super) judge: &'a Judge,
     pub(super) size: Size,
+    /// The runs of full length that the search knows.
+    pub(super) known: Vec<&'a RunRecord>,
 }
 
 /// How many runs a check gets.
@@ -40,6 +42,8 @@ pub(super) enum Outcome<'a> {
     TooFewCleanRuns,
     /// Runs within the limits are luck, since a shorter timeout has had this delay.
     BeyondDelay(Delay<'a>),
+    /// They are luck, since a somewhat shorter timeout was too slow.
+    Contradicted,
     Rejected,
 }
 
@@ -47,8 +51,10 @@ impl<'a> Checker<'a> {
     /// Halts to add runs to `check` while they can change its outcome, and then returns that.
     pub(super) fn complete(&self, check: &Check, room: Room) -> Result<Outcome<'a>, Halt> {
         let outcome = self.outcome(check, room)?;
-        if !matches!(outcome, Outcome::BeyondDelay(_))
-            && is_inconclusive(&check.runs, self.limits)
+        if matches!(outcome, Outcome::BeyondDelay(_) | Outcome::Contradicted) {
+            return Ok(outcome);
+        }
+        if is_inconclusive(&check.runs, self.limits)
             && !self.sweep.has_confirmed(self.variant, check)
         {
             return Err(Halt::Inconclusive);
@@ -66,9 +72,11 @@ impl<'a> Checker<'a> {
     /// Judges `check` by the runs that it has.
     pub(super) fn outcome(&self, check: &Check, room: Room) -> anyhow::Result<Outcome<'a>> {
         let run = check.planned()?;
-        let delays = self.sweep.incurable_delays(self.variant, self.limits);
-        if let Some(delay) = delays.into_iter().find(|delay| delay.rules_out(&run)) {
+        if let Some(delay) = Delays::new(self.sweep, self.variant, self.limits).ruling_out(&run) {
             return Ok(Outcome::BeyondDelay(delay));
+        }
+        if self.is_contradicted(&run) {
+            return Ok(Outcome::Contradicted);
         }
 
         match rule(&check.runs, room, self.limits, self.judge) {
@@ -77,12 +85,38 @@ impl<'a> Checker<'a> {
             Ruling::Rejected => return Ok(Outcome::Rejected),
         }
 
-        let failures = self.sweep.failures();
-        let rare_delays = RareDelays::new(self.sweep, self.variant, self.limits, &failures);
-        Ok(match rare_delays.judge(&run) {
+        Ok(match self.clean_runs(&run) {
             CleanRuns::Enough => Outcome::Confirmed,
             CleanRuns::TooFew => Outcome::TooFewCleanRuns,
             CleanRuns::Refuted => Outcome::Rejected,
+        })
+    }
+
+    fn clean_runs(&self, run: &RunSpec) -> CleanRuns {
+        let failures = self.sweep.failures();
+        RareDelays::new(self.sweep, self.variant, self.limits, &failures).judge(run)
+    }
+
+    /// Returns whether a somewhat shorter timeout than that of `run` was too slow. The code's own needs no such margin.
+    fn is_contradicted(&self, run: &RunSpec) -> bool {
+        let Some(ms) = run
+            .batch_timeout_ms()
+            .filter(|_| !self.sweep.has_source_values(run))
+        else {
+            return false;
+        };
+        self.known.iter().any(|other| {
+            other
+                .batch_timeout_ms()
+                .is_some_and(|other| (ms / 2..ms).contains(&other))
+                && other.run.differs_only_in_timeout(run)
+                && other.is_ok()
+                && !other.is_late()
+                && self
+                    .limits
+                    .missed_by(&[other])
+                    .iter()
+                    .any(|metric| metric.is_latency())
         })
     }
 
@@ -104,11 +138,15 @@ impl<'a> Checker<'a> {
             return Some(min.min(2 * size));
         }
 
-        let is_open = match outcome {
-            Outcome::TooFewRuns => true,
-            Outcome::TooFewCleanRuns => check.runs.len() < CLEAN_RUNS,
-            _ => false,
+        // Whether the configuration leaves room below the limits is known only after its check.
+        let lacks_clean_runs = || {
+            check.runs.len() < CLEAN_RUNS
+                && self.verdict_so_far(check).is_within_limits()
+                && check
+                    .planned()
+                    .is_ok_and(|run| self.clean_runs(&run) == CleanRuns::TooFew)
         };
+        let is_open = matches!(outcome, Outcome::TooFewRuns) || lacks_clean_runs();
         (is_open && check.is_complete() && size < max).then(|| max.min(size + FRESH_RUNS))
     }
 }

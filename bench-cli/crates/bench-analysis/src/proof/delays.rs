@@ -1,12 +1,23 @@
-//! Finds the delays that a longer timeout cannot cure.
+//! The one rule for a late value: which runs are late by chance, and what follows for each timeout.
 //!
 //! A node that now and then delivers a value seconds late does so at every timeout, and a few runs at a longer one meet
-//! the limit only by luck. But a short timeout can also overload a node. Then every run is slow, and a longer timeout
-//! helps. [`Overload`] tells the two apart.
+//! the limit only by luck. But a short timeout can also overload a node, and a long one is slow for a good reason.
+//!
+//! | the worst run of a timeout misses the limit on the max | [`Cause`] | what follows |
+//! |---|---|---|
+//! | with values that queue, as [`Overload`] shows | `Overload` | No shorter timeout is proposed, and a longer one may pass. |
+//! | far above what the other runs lead us to expect | `Chance` | No longer timeout passes, and a shorter one needs [clean runs](super::RareDelays). |
+//! | the same, but narrowly, in real time, and only once in the series | `Unconfirmed` | The run is repeated, since the machine may have stalled. |
+//! | by a quarter or more, as expected | `Timeout` | No longer timeout passes. |
+//!
+//! A longer timeout cures a queue, so a delay by chance there refutes a partial overload, which frequent pauses resemble.
 
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{Limits, RunSpec};
+use bench_data::stats::distribution::t_quantile;
+use bench_data::stats::groups::Groups;
 use bench_runner::judge::has_healthy_network;
+use bench_runner::options::durations::milliseconds;
 
 use super::Overload;
 use super::controls::MIN_FURTHER_TICKS;
@@ -14,30 +25,32 @@ use crate::SweepRuns;
 use crate::passing::CLEAR_MISS;
 use crate::runs::{Attempt, NodeVariant};
 
-/// A run on a healthy network that has missed the limit on the max latency by far.
+/// The phases of the timers, or the luck of random gossip, can double the max of a run.
+const MAX_SCATTER: f64 = 2.0;
+/// So many runs that are all late show that no luck will help.
+const TELLING_RUNS: usize = 3;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Cause {
+    Overload(Overload),
+    Chance,
+    Unconfirmed,
+    Timeout,
+}
+
+/// The worst run of a timeout, on a healthy network, if it says something about other timeouts.
 #[derive(Clone, Copy, Debug)]
 pub struct Delay<'a> {
     pub record: &'a RunRecord,
-    /// Whether another run has met that limit, at this timeout or a longer one.
-    pub(crate) is_by_chance: bool,
+    pub(crate) cause: Cause,
+    /// The number of the timeout's runs of full length, and of those that have missed the limit.
+    runs: usize,
+    misses: usize,
 }
 
-impl<'a> Delay<'a> {
-    /// Keeps the delay at the shortest timeout of each series, which rules out all that the others do. `delays` ascend.
-    pub(crate) fn first_of_each_series(delays: &[Delay<'a>]) -> Vec<Delay<'a>> {
-        let mut first: Vec<Delay<'a>> = Vec::new();
-        for delay in delays {
-            if !first.iter().any(|other| other.rules_out(&delay.record.run)) {
-                first.push(*delay);
-            }
-        }
-        first
-    }
-
-    /// Returns whether `run` differs from the delayed run at most by a longer timeout.
-    pub(crate) fn rules_out(&self, run: &RunSpec) -> bool {
-        let delayed = &self.record.run;
-        run.batch_timeout >= delayed.batch_timeout && run.differs_only_in_timeout(delayed)
+impl Delay<'_> {
+    pub(crate) fn is_by_chance(&self) -> bool {
+        self.cause == Cause::Chance
     }
 
     /// Returns the longest timeout that could not explain a delay of this length, not even by gossip to random peers.
@@ -46,153 +59,210 @@ impl<'a> Delay<'a> {
     }
 
     /// Returns whether only single values were late, and not all that have a long way.
-    pub(crate) fn is_of_single_values(&self) -> bool {
+    pub(crate) fn is_far_above_median(&self) -> bool {
         const MIN_FACTOR: f64 = 4.0;
-        let hop_ms = self.record.settings().latency.mean.as_millis() as f64;
-        let usual_ms = Metric::P50.of(self.record).map(|median| median.max(hop_ms));
-        self.is_by_chance || usual_ms.is_some_and(|usual| max_ms(self.record) > MIN_FACTOR * usual)
+        let usual_ms = Metric::P50
+            .of(self.record)
+            .map(|median| median.max(hop_ms(self.record)));
+        usual_ms.is_some_and(|usual| max_ms(self.record) > MIN_FACTOR * usual)
     }
 }
 
-/// The worst delay of a configuration.
-struct FarMiss<'a> {
-    delay: Delay<'a>,
-    /// The number of the configuration's runs of full length.
-    runs: usize,
-    /// The overload that explains the delay, so that a longer timeout cures it.
-    overload: Option<Overload>,
-}
+/// The delays of one variant, by ascending timeout within each series.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Delays<'a>(Vec<Delay<'a>>);
 
-impl SweepRuns {
-    /// Lists the worst delay of each configuration of `variant`, by ascending timeout, unless a longer timeout cures it.
-    pub(crate) fn incurable_delays(&self, variant: NodeVariant, limits: &Limits) -> Vec<Delay<'_>> {
-        let misses = self.far_misses(variant, limits).into_iter();
-        let incurable = misses.filter(|miss| miss.overload.is_none());
-        incurable.map(|miss| miss.delay).collect()
-    }
-
-    /// Lists the delayed runs that only a [partial overload](Overload::Partial) explains.
-    pub(super) fn partial_overloads(
-        &self,
-        variant: NodeVariant,
-        limits: &Limits,
-    ) -> Vec<&RunRecord> {
-        let misses = self.far_misses(variant, limits).into_iter();
-        let partial = misses.filter(|miss| miss.overload == Some(Overload::Partial));
-        partial.map(|miss| miss.delay.record).collect()
-    }
-
-    /// Lists the delayed runs that are the only evidence of their overload, here and in simulated time.
-    pub(crate) fn overloads_in_one_run(
-        &self,
-        variant: NodeVariant,
-        limits: &Limits,
-    ) -> Vec<&RunRecord> {
-        let in_simulated_time: Vec<FarMiss<'_>> = (self.simulated.iter())
-            .flat_map(|simulated| simulated.far_misses(variant, limits))
-            .collect();
-        let is_repeated_there = |record: &RunRecord| {
-            in_simulated_time.iter().any(|miss| {
-                miss.overload.is_some()
-                    && miss.delay.record.run.configuration() == record.run.configuration()
-            })
-        };
-
-        let misses = self.far_misses(variant, limits).into_iter();
-        misses
-            .filter(|miss| miss.overload.is_some() && miss.runs == 1)
-            .map(|miss| miss.delay.record)
-            .filter(|record| !is_repeated_there(record))
-            .collect()
-    }
-
-    fn far_misses(&self, variant: NodeVariant, limits: &Limits) -> Vec<FarMiss<'_>> {
+impl<'a> Delays<'a> {
+    pub(crate) fn new(sweep: &'a SweepRuns, variant: NodeVariant, limits: &Limits) -> Delays<'a> {
         let Some(limit_ms) = limits.bound(Metric::Max) else {
-            return Vec::new();
+            return Delays::default();
         };
-
-        let mut attempts = self.attempts();
+        let mut attempts = sweep.attempts();
         attempts.retain(|attempt| attempt.variant == variant && is_usable(attempt.record));
-
-        let mut misses = Vec::new();
-        for series in by_series(attempts) {
-            for here in by_timeout(&series) {
-                let miss = self.far_miss(variant, &full_runs(here), &full_runs(&series), limit_ms);
-                misses.extend(miss.or_else(|| self.far_miss_in_short_run(here, &series, limit_ms)));
-            }
-        }
-        misses.sort_by_key(|miss| miss.delay.record.batch_timeout_ms());
-        misses
+        let series = by_series(attempts);
+        let mut delays = Vec::from_iter(
+            series
+                .iter()
+                .flat_map(|series| judge(sweep, series, limit_ms)),
+        );
+        delays.sort_by_key(|delay| delay.record.batch_timeout_ms());
+        Delays(delays)
     }
 
-    /// Judges the runs `here`, which are those of one timeout in `series`.
-    fn far_miss<'a>(
-        &self,
-        variant: NodeVariant,
-        here: &[&'a RunRecord],
-        series: &[&RunRecord],
-        limit_ms: f64,
-    ) -> Option<FarMiss<'a>> {
-        let worst = *here.iter().max_by(|a, b| max_ms(a).total_cmp(&max_ms(b)))?;
-        if max_ms(worst) < CLEAR_MISS * limit_ms {
-            return None;
-        }
+    /// Iterates over the delays that no longer timeout cures.
+    pub(crate) fn incurable(&self) -> impl Iterator<Item = Delay<'a>> {
+        (self.0.iter().copied())
+            .filter(|delay| matches!(delay.cause, Cause::Chance | Cause::Timeout))
+    }
 
-        let is_by_chance = series.iter().any(|other| {
-            other.run.batch_timeout >= worst.run.batch_timeout && max_ms(other) < limit_ms
-        });
-        let is_in_every_run = here.iter().all(|run| max_ms(run) >= limit_ms);
-        let mut overloads = self.overloads(variant, &worst.run).into_iter();
-        Some(FarMiss {
-            delay: Delay {
-                record: worst,
-                is_by_chance,
-            },
-            runs: here.len(),
-            overload: overloads.find(|overload| is_in_every_run || *overload != Overload::Mild),
+    pub(crate) fn with_cause(&self, cause: Cause) -> impl Iterator<Item = &'a RunRecord> {
+        self.0
+            .iter()
+            .filter(move |delay| delay.cause == cause)
+            .map(|delay| delay.record)
+    }
+
+    /// Returns the delay for which `run` could meet the limit only by luck. It has the same timeout, or a shorter one.
+    pub(crate) fn ruling_out(&self, run: &RunSpec) -> Option<Delay<'a>> {
+        self.incurable().find(|delay| {
+            let delayed = &delay.record.run;
+            run.batch_timeout >= delayed.batch_timeout && run.differs_only_in_timeout(delayed)
         })
     }
 
-    /// Finds a short run `here` whose delay neither its timeout nor an overload explains.
-    fn far_miss_in_short_run<'a>(
-        &self,
-        here: &[Attempt<'a>],
-        series: &[Attempt<'_>],
-        limit_ms: f64,
-    ) -> Option<FarMiss<'a>> {
-        /// The phases of the timers can double the max of a short run.
-        const PHASE_FACTOR: f64 = 2.0;
+    /// Returns whether a value was late by chance in the configuration of `run`.
+    pub(crate) fn has_struck(&self, run: &RunSpec) -> bool {
+        let mut struck = self.with_cause(Cause::Chance);
+        struck.any(|late| {
+            late.run.batch_timeout == run.batch_timeout && late.run.differs_only_in_timeout(run)
+        })
+    }
 
-        let worst = here
-            .iter()
-            .max_by(|a, b| max_ms(a.record).total_cmp(&max_ms(b.record)))?;
-        let timeout_ms = |record: &RunRecord| record.batch_timeout_ms().unwrap_or(0) as f64;
-        let worst_ms = max_ms(worst.record);
-        let is_far_faster = |others: &[Attempt<'_>]| {
-            let other_ms = timeout_ms(others[0].record);
-            let growth = timeout_ms(worst.record) / other_ms;
-            let records = others.iter().map(|other| other.record);
-            Metric::Max.spread(records).is_some_and(|max| {
-                if growth <= 1.0 {
-                    max.min < limit_ms
-                } else {
-                    // Latency grows at most in proportion to the timeout.
-                    PHASE_FACTOR * growth * max.median.max(other_ms) < worst_ms
-                }
+    /// Returns the longest timeout in the series of `run` below which none need be tried: each of several runs there was
+    /// late, and not because that timeout is too long.
+    pub(crate) fn floor_ms(&self, run: &RunSpec) -> Option<u64> {
+        let is_floor = |delay: &&Delay<'_>| {
+            delay.cause != Cause::Timeout
+                && delay.runs >= TELLING_RUNS
+                && delay.misses == delay.runs
+                && delay.record.run.differs_only_in_timeout(run)
+        };
+        self.0.iter().rfind(is_floor)?.record.batch_timeout_ms()
+    }
+
+    /// Iterates over the delays whose cause rests on a single run.
+    pub(crate) fn in_one_run(&self) -> impl Iterator<Item = Delay<'a>> {
+        let is_doubtful =
+            |delay: &Delay<'_>| matches!(delay.cause, Cause::Overload(_) | Cause::Unconfirmed);
+        (self.0.iter().copied()).filter(move |delay| delay.runs == 1 && is_doubtful(delay))
+    }
+
+    /// Returns whether these delays show an overload in the configuration of `run`.
+    pub(crate) fn show_overload(&self, run: &RunSpec) -> bool {
+        (self.0.iter()).any(|delay| {
+            matches!(delay.cause, Cause::Overload(_))
+                && delay.record.run.configuration() == run.configuration()
+        })
+    }
+}
+
+/// Finds the delays of one `series`, whose timeouts ascend.
+fn judge<'a>(sweep: &SweepRuns, series: &[Attempt<'a>], limit_ms: f64) -> Vec<Delay<'a>> {
+    let mut delays: Vec<Delay<'a>> = Vec::new();
+    for here in by_timeout(series).rev() {
+        let full = full_runs(here);
+        let misses = full.iter().filter(|run| max_ms(run) >= limit_ms).count();
+        let has_longer_delay = delays.iter().any(Delay::is_by_chance);
+
+        let cause_of = |worst: &Attempt<'a>| {
+            let is_full = worst.length.is_none();
+            let is_by_chance =
+                max_ms(worst.record) >= limit_ms && is_unexpected(worst, series, limit_ms);
+            if !(is_by_chance || is_full && is_far_miss(worst.record, limit_ms)) {
+                return None;
+            }
+            let stands = |overload: &Overload| match overload {
+                Overload::Severe => true,
+                Overload::Mild => !is_full || misses == full.len(),
+                Overload::Partial => !has_longer_delay,
+            };
+            match sweep
+                .overloads(worst.variant, &worst.record.run)
+                .into_iter()
+                .find(stands)
+            {
+                // A short run ends before a queue shows its size.
+                Some(overload) => is_full.then_some(Cause::Overload(overload)),
+                None if is_by_chance => Some(Cause::Chance),
+                None => Some(Cause::Timeout),
+            }
+        };
+        let worst = |is_full: bool| {
+            let alike = here
+                .iter()
+                .filter(|attempt| attempt.length.is_none() == is_full);
+            let worst = alike.max_by(|a, b| max_ms(a.record).total_cmp(&max_ms(b.record)))?;
+            Some(Delay {
+                record: worst.record,
+                cause: cause_of(worst)?,
+                runs: full.len(),
+                misses,
             })
         };
-        let is_delay = worst_ms >= CLEAR_MISS * limit_ms
-            && by_timeout(series).any(is_far_faster)
-            && self.overloads(worst.variant, &worst.record.run).is_empty();
-        is_delay.then_some(FarMiss {
-            delay: Delay {
-                record: worst.record,
-                is_by_chance: true,
-            },
-            runs: 0,
-            overload: None,
-        })
+        delays.extend(worst(true).or_else(|| worst(false)));
     }
+
+    if let [only] = &mut Vec::from_iter(delays.iter_mut().filter(|delay| delay.is_by_chance()))[..]
+        && only.misses <= 1
+        && !only.record.is_simulated()
+        && !is_far_miss(only.record, limit_ms)
+    {
+        only.cause = Cause::Unconfirmed;
+    }
+    delays
+}
+
+fn is_far_miss(record: &RunRecord, limit_ms: f64) -> bool {
+    max_ms(record) >= CLEAR_MISS * limit_ms
+}
+
+/// Returns whether the max of `late` is far above what the other runs at some timeout of its `series` lead us to expect.
+fn is_unexpected(late: &Attempt<'_>, series: &[Attempt<'_>], limit_ms: f64) -> bool {
+    let is_full = late.length.is_none();
+    let mut others = series.to_vec();
+    others.retain(|other| !std::ptr::eq(other.record, late.record));
+    let scatter = scatter(&others, limit_ms);
+
+    by_timeout(&others).any(|there| {
+        let full = full_runs(there);
+        let is_comparable = is_full && !full.is_empty();
+        let runs = if is_comparable {
+            full
+        } else {
+            there.iter().map(|other| other.record).collect()
+        };
+        let Some(max) = Metric::Max.spread(runs.iter().copied()) else {
+            return false;
+        };
+        // Latency grows at most in proportion to the timeout. In a small cluster, the reads can miss a whole wait and hop.
+        let growth = timeout_ms(late.record) / timeout_ms(runs[0]);
+        let expected_ms = growth.max(1.0) * max.median.max(timeout_ms(runs[0]) + hop_ms(runs[0]));
+        let factor = match (is_comparable, is_full) {
+            (true, _) if growth <= 1.0 => scatter,
+            // A short run cuts off its slowest values.
+            (false, true) => MAX_SCATTER * MAX_SCATTER,
+            _ => MAX_SCATTER,
+        };
+        let is_avoidable = growth <= 1.0 && max.min < limit_ms && (is_comparable || !is_full);
+        max_ms(late.record) > factor * expected_ms
+            || is_avoidable && is_far_miss(late.record, limit_ms)
+    })
+}
+
+/// Returns the factor by which the max of a run may exceed that of its repetitions, by the noise among `runs`.
+fn scatter(runs: &[Attempt<'_>], limit_ms: f64) -> f64 {
+    const CONFIDENCE: f64 = 0.995;
+    let usual = full_runs(runs)
+        .into_iter()
+        .filter(|run| !is_far_miss(run, limit_ms));
+    let groups = Groups::of(&Vec::from_iter(
+        usual.map(|run| (timeout_ms(run), max_ms(run))),
+    ));
+    let Some(noise) = groups.relative_noise() else {
+        return MAX_SCATTER;
+    };
+    let t = t_quantile(CONFIDENCE, groups.degrees_of_freedom() as f64);
+    (t * noise * std::f64::consts::SQRT_2)
+        .exp()
+        .clamp(CLEAR_MISS, MAX_SCATTER)
+}
+
+fn timeout_ms(record: &RunRecord) -> f64 {
+    record.batch_timeout_ms().unwrap_or(0) as f64
+}
+
+fn hop_ms(record: &RunRecord) -> f64 {
+    milliseconds(record.settings().latency.mean)
 }
 
 fn is_usable(record: &RunRecord) -> bool {
@@ -208,7 +278,9 @@ fn full_runs<'a>(attempts: &[Attempt<'a>]) -> Vec<&'a RunRecord> {
     full.map(|attempt| attempt.record).collect()
 }
 
-fn by_timeout<'s, 'a>(series: &'s [Attempt<'a>]) -> impl Iterator<Item = &'s [Attempt<'a>]> {
+fn by_timeout<'s, 'a>(
+    series: &'s [Attempt<'a>],
+) -> impl DoubleEndedIterator<Item = &'s [Attempt<'a>]> {
     series.chunk_by(|a, b| a.record.run.batch_timeout == b.record.run.batch_timeout)
 }
 
@@ -247,23 +319,27 @@ mod tests {
     use std::time::Duration;
 
     use bench_data::examples::{example, with_latencies};
+    use bench_runner::options::engine::EngineKind;
 
     use super::*;
     use crate::conclusions::Grade;
     use crate::{View, conclude};
 
-    /// Lists the timeouts with an incurable delay among `rows` of timeout, median and max, within the limits of 3e.
+    /// Builds a simulated run from its timeout, median and max.
+    fn row((repetition, &(ms, median, max)): (u32, &(u64, u64, u64))) -> RunRecord {
+        example(ms, repetition).with(|record| {
+            record.run.engine = EngineKind::Simulated;
+            record.stable_mut().p50 = Some(Duration::from_millis(median));
+            record.stable_mut().max = Some(Duration::from_millis(max));
+        })
+    }
+
+    /// Lists the timeouts with an incurable delay among `rows`, within the limits of 3e.
     fn delayed_ms(rows: &[(u64, u64, u64)]) -> Vec<u64> {
-        let record = |(repetition, &(ms, median, max)): (u32, &(u64, u64, u64))| {
-            example(ms, repetition).with(|record| {
-                record.stable_mut().p50 = Some(Duration::from_millis(median));
-                record.stable_mut().max = Some(Duration::from_millis(max));
-            })
-        };
-        let sweep = SweepRuns::from_rows(&Vec::from_iter((1..).zip(rows).map(record)));
-        let delays = sweep.incurable_delays(sweep.variant, &Limits::of_3e());
+        let sweep = SweepRuns::from_rows(&Vec::from_iter((1..).zip(rows).map(row)));
+        let delays = Delays::new(&sweep, sweep.variant, &Limits::of_3e());
         delays
-            .iter()
+            .incurable()
             .filter_map(|delay| delay.record.batch_timeout_ms())
             .collect()
     }
@@ -302,6 +378,83 @@ mod tests {
     }
 
     #[test]
+    fn a_narrow_miss_is_a_delay_only_beyond_the_scatter_of_its_series() {
+        assert_eq!(delayed_ms(&[(300, 150, 2221), (240, 120, 253)]), [300]);
+        let steady = [1480, 1500, 1510, 1520].map(|max| (300, 700, max));
+        assert_eq!(
+            delayed_ms(&[&steady[..], &[(300, 700, 2423)]].concat()),
+            [300]
+        );
+        let gossip = [1335, 1580, 1750, 1990].map(|max| (300, 700, max));
+        assert!(delayed_ms(&[&gossip[..], &[(300, 700, 2423)]].concat()).is_empty());
+    }
+
+    #[test]
+    fn in_real_time_a_narrow_miss_counts_once_it_has_been_repeated() {
+        let cause = |maxima: &[u64]| {
+            let rows = (1..).zip(maxima).map(|(repetition, &max)| {
+                row((repetition, &(300, 150, max)))
+                    .with(|record| record.run.engine = EngineKind::Embedded)
+            });
+            let sweep = SweepRuns::from_rows(&Vec::from_iter(rows));
+            Delays::new(&sweep, sweep.variant, &Limits::of_3e()).0[0].cause
+        };
+        assert_eq!(cause(&[400, 400, 2100]), Cause::Unconfirmed);
+        assert_eq!(cause(&[400, 400, 2100, 2200]), Cause::Chance);
+        assert_eq!(cause(&[400, 400, 3000]), Cause::Chance);
+    }
+
+    #[test]
+    fn a_delay_at_a_longer_timeout_refutes_only_a_partial_overload() {
+        let at_short_timeout = |median, longest_max| {
+            let mut rows = Vec::from_iter(
+                (1..)
+                    .zip(&[
+                        (50, median, 3100),
+                        (900, 450, 1000),
+                        (1500, 750, longest_max),
+                        (1500, 750, 1600),
+                    ])
+                    .map(row),
+            );
+            rows[0].stable_mut().p95 = Some(Duration::from_millis(2500));
+            let sweep = SweepRuns::from_rows(&rows);
+            Delays::new(&sweep, sweep.variant, &Limits::of_3e()).0[0].cause
+        };
+        assert_eq!(
+            at_short_timeout(100, 1600),
+            Cause::Overload(Overload::Partial)
+        );
+        assert_eq!(at_short_timeout(100, 4500), Cause::Chance);
+        assert_eq!(
+            at_short_timeout(1500, 4500),
+            Cause::Overload(Overload::Severe)
+        );
+    }
+
+    #[test]
+    fn a_timeout_at_which_every_run_was_late_ends_the_way_down() {
+        let grade = |rows: &[(u64, u64, u64)]| {
+            let sweep = SweepRuns::from_rows(&Vec::from_iter((1..).zip(rows).map(row)));
+            conclude(&sweep, View::new(&[Limits::of_3e()])).answers()[0]
+                .outcome
+                .grade()
+        };
+        let longer = [
+            (150, 100, 4100),
+            (150, 100, 250),
+            (150, 100, 250),
+            (800, 400, 900),
+        ];
+        for median in [200, 1500] {
+            assert_eq!(
+                grade(&[&[(20, median, 4100); 3][..], &longer].concat()),
+                Grade::Missed
+            );
+        }
+    }
+
+    #[test]
     fn a_near_miss_and_an_overload_rule_out_nothing() {
         let longer = (340, 700, 1876);
         assert!(delayed_ms(&[(260, 600, 2399), (260, 600, 1900), longer]).is_empty());
@@ -334,9 +487,10 @@ mod tests {
                     record.stable_mut().p50 = Some(Duration::from_millis(300));
                 })
             }));
-            !sweep
-                .incurable_delays(sweep.variant, &Limits::of_3e())
-                .is_empty()
+            Delays::new(&sweep, sweep.variant, &Limits::of_3e())
+                .incurable()
+                .count()
+                > 0
         };
         assert!(!is_incurable(1500));
         assert!(is_incurable(400));

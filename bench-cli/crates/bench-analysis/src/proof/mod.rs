@@ -15,8 +15,8 @@
 //! | `late_values` | whether the timeout has made values late |
 //! | `overload` | whether a timeout is too short for the node to keep up |
 //! | `distance` | which timeouts are too near to one that breaks the node |
-//! | `delays` | which misses of the max latency rule out all longer timeouts |
-//! | `rare_delays` | which shorter timeouts need more runs because of such a miss |
+//! | `delays` | which runs are late by chance, and what follows for each timeout |
+//! | `rare_delays` | whether a timeout has the clean runs that such a delay asks for |
 //! | `stored_failures` | which failures of a finished sweep stay the node's without further control runs |
 //! | `missing` | the runs that a proof still needs |
 //!
@@ -44,6 +44,7 @@ use bench_data::spec::{Limits, RunSpec};
 
 pub use self::blame::{Blame, Symptom};
 pub use self::delays::Delay;
+pub(crate) use self::delays::{Cause, Delays};
 use self::distance::Exclusion;
 pub use self::distance::SAFETY_FACTOR;
 pub(crate) use self::overload::Overload;

@@ -10,9 +10,9 @@ use bench_data::record::RunRecord;
 use bench_data::spec::{Limits, RunSpec};
 use bench_runner::judge::has_healthy_network;
 
-use super::Blame;
 use super::controls::{MIN_FURTHER_TICKS, SLOW};
 use super::delays::has_longer_timeout;
+use super::{Blame, Cause, Delays, Overload};
 use crate::SweepRuns;
 use crate::lateness::{MachineEffect, machine_effect};
 use crate::runs::{Attempt, Failure, NodeVariant, Purpose};
@@ -45,18 +45,33 @@ impl<'a> RareDelays<'a> {
         limits: &Limits,
         failures: &[Failure<'a>],
     ) -> RareDelays<'a> {
-        let far_misses = sweep
-            .incurable_delays(variant, limits)
-            .into_iter()
-            .filter(|delay| delay.is_by_chance);
+        RareDelays::of(
+            &Delays::new(sweep, variant, limits),
+            sweep,
+            variant,
+            limits,
+            failures,
+        )
+    }
+
+    /// Like [`RareDelays::new`], for a caller that has the `delays` of that variant.
+    pub(crate) fn of(
+        delays: &Delays<'a>,
+        sweep: &'a SweepRuns,
+        variant: NodeVariant,
+        limits: &Limits,
+        failures: &[Failure<'a>],
+    ) -> RareDelays<'a> {
         let late_values = failures.iter().filter(|failure| {
             failure.attempt.variant == variant && sweep.has_far_too_late_values(failure)
         });
-        let delayed: Vec<&RunRecord> = (far_misses.map(|delay| delay.record))
+        let delayed: Vec<&RunRecord> = delays
+            .with_cause(Cause::Chance)
             .chain(late_values.map(|failure| failure.attempt.record))
             .collect();
 
-        let partial_overloads = sweep.partial_overloads(variant, limits);
+        let partial_overloads =
+            Vec::from_iter(delays.with_cause(Cause::Overload(Overload::Partial)));
 
         let mut evidence = Vec::new();
         if !delayed.is_empty() || !partial_overloads.is_empty() {

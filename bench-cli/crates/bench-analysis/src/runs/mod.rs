@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use bench_data::record::attempts::{Replaced, RetryReason};
-use bench_data::record::{RunRecord, Validity};
+use bench_data::record::{Metric, RunRecord, Validity};
 use bench_data::spec::clock_dates::ClockDates;
 use bench_data::spec::description::OtherTimer;
 use bench_data::spec::test_command::Repetition;
@@ -36,6 +36,7 @@ use crate::warning::ignores_timeout;
 /// The fresh runs of one check.
 #[derive(Clone, Debug)]
 pub struct Check {
+    pub(crate) owner: Searcher,
     /// Relative to the folder of its variant.
     pub folder: PathBuf,
     /// The runs that it has planned, all of one configuration.
@@ -45,8 +46,9 @@ pub struct Check {
 }
 
 impl Check {
-    pub fn new(folder: PathBuf, spec: SweepSpec, runs: Vec<RunRecord>) -> Check {
+    pub fn new(owner: Searcher, folder: PathBuf, spec: SweepSpec, runs: Vec<RunRecord>) -> Check {
         Check {
+            owner,
             folder,
             limits: spec.limits.first().cloned().unwrap_or_default(),
             spec,
@@ -193,6 +195,8 @@ pub struct SweepRuns {
     pub source_values: Vec<(String, Value)>,
     /// The limits of `tune`, if the grid is its search. Only what it has confirmed is recommended for these limits.
     pub tuned: Option<Limits>,
+    /// What `tune` has minimised, if that is not the number of messages.
+    pub objective: Option<Metric>,
     /// The sets of limits for which the search after the grid has ended, or was not needed.
     pub searched: Vec<Limits>,
     /// Present if the sweep varies constants of a source, and so ends in a patch.

@@ -16,7 +16,7 @@ pub(super) fn table<'c, 'a: 'c>(
     candidates.dedup_by(|a, b| a.is(b));
     let columns = candidates
         .iter()
-        .map(|candidate| (heading(candidate, answer), &candidate.runs[..]));
+        .map(|candidate| (heading(candidate, answer), candidate.deciding_runs()));
     table_of_runs(columns.collect(), answer)
 }
 

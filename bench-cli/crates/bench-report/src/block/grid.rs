@@ -74,9 +74,13 @@ fn line(answer: &ChallengeResult<'_, '_>) -> String {
             } else {
                 ""
             };
+            let aim = answer
+                .decision
+                .map(|decision| decision.aim(answer.conclusions.runs()));
+            let aim = crate::plot::layout::capitalized(&aim.unwrap_or_default());
             match best.median(Metric::MsgsPerOp) {
                 Some(messages) => format!(
-                    "Fewest messages within the limits of {title}: {name} ({messages:.2} msgs/op{edge})"
+                    "{aim} within the limits of {title}: {name} ({messages:.2} msgs/op{edge})"
                 ),
                 None => {
                     format!("Within the limits of {title}: {name} (the messages were not measured)")

@@ -242,7 +242,7 @@ fn engine(answer: &ChallengeResult<'_, '_>) -> &'static str {
         ChallengeOutcome::Incorrect { failure: run, .. }
         | ChallengeOutcome::Missed(Miss::Storm(run)) => Some(run),
         ChallengeOutcome::Passed(_) | ChallengeOutcome::Missed(Miss::Limits) => {
-            answer.subject().map(|subject| subject.runs[0])
+            answer.subject().map(|subject| subject.deciding_runs()[0])
         }
         ChallengeOutcome::Undecided(_) => None,
     };

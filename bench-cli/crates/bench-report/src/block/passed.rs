@@ -87,7 +87,12 @@ fn evidence(best: &Recommendation<'_>, answer: &ChallengeResult<'_, '_>) -> Vec<
         } else {
             "run"
         };
-        sentences.push(format!("Confirmed in {}.", count(passed.len(), kind)));
+        // A delay asks for clean runs beyond those of the check.
+        let runs = match answer.decision.and_then(Decision::delay_by_chance) {
+            Some(_) => best.best.deciding_runs().len().max(passed.len()),
+            None => passed.len(),
+        };
+        sentences.push(format!("Confirmed in {}.", count(runs, kind)));
         if let Some((metric, load)) = limits
             .loads(&passed)
             .into_iter()
@@ -132,6 +137,9 @@ fn need_for_patch(best: &Recommendation<'_>, answer: &ChallengeResult<'_, '_>) -
         Grade::Passed => Some(format!(
             "Your {value} passes too, so the patch is optional.{}",
             describe_saving(own.messages(), best.best.messages())
+        )),
+        Grade::Missed if answer.decision?.was_late_by_chance(own) => Some(format!(
+            "Your {value} missed the limits because a value was late by chance. The patch is not known to cure that."
         )),
         Grade::Missed => Some(format!(
             "Your {value} misses the limits, so you need the patch."

@@ -23,7 +23,18 @@ pub(super) fn near_misses(decision: &Decision<'_>) -> Option<String> {
         .iter()
         .filter_map(beyond_limit)
         .collect();
-    sentences.extend(too_close(decision.rejections()));
+    for (objection, reason) in [
+        (Objection::TooClose, "came too close to a limit to be safe"),
+        (
+            Objection::OtherRuns,
+            "other runs of the search spoke against that",
+        ),
+    ] {
+        sentences.extend(
+            also_tried(decision.rejections(), objection)
+                .map(|tried| format!("{tried}, but {reason}.")),
+        );
+    }
     if let Some(tight) = decision.too_tight() {
         sentences.push(format!(
             "{} passes with {:.2} msgs/op, but is too close to a limit to recommend.",
@@ -143,10 +154,10 @@ fn beyond_limit(rejection: &Rejection<'_>) -> Option<String> {
     ))
 }
 
-fn too_close(rejections: &[Rejection<'_>]) -> Option<String> {
+fn also_tried(rejections: &[Rejection<'_>], objection: Objection) -> Option<String> {
     let tried: Vec<String> = rejections
         .iter()
-        .filter(|rejection| rejection.objection == Objection::TooClose)
+        .filter(|rejection| rejection.objection == objection)
         .map(|rejection| values(rejection.candidate.run()))
         .collect();
     let verb = match tried.len() {
@@ -161,9 +172,7 @@ fn too_close(rejections: &[Rejection<'_>]) -> Option<String> {
     } else {
         enumeration(&tried)
     };
-    Some(format!(
-        "{list} {verb} also tried, but came too close to a limit to be safe."
-    ))
+    Some(format!("{list} {verb} also tried"))
 }
 
 /// Lists the runs in which the search has seen the node fail with other values than the `best` ones.
@@ -246,7 +255,10 @@ pub fn withdrawal(run: &RunSpec, answer: &ChallengeResult<'_, '_>) -> String {
             }),
             _,
         ) => "another value needs fewer messages".to_owned(),
-        (Some(_), _) => "later runs came too close to a limit".to_owned(),
+        (Some(candidate), _) if candidate.is_near_limit => {
+            "later runs came too close to a limit".to_owned()
+        }
+        (Some(_), _) => "later runs did not confirm it".to_owned(),
         (None, _) => "later runs of your node gave other figures".to_owned(),
     };
     format!("{} is withdrawn, since {why}", values(run))

@@ -139,7 +139,10 @@ pub(super) fn obstacle(candidate: &Candidate<'_>, obstacle: Obstacle) -> String 
         Obstacle::TooFewRuns => "has too few usable runs to tell".to_owned(),
         Obstacle::Flaky => "failed in a run that then passed when it was repeated".to_owned(),
         Obstacle::ServesLess => "serves clients less than your current code".to_owned(),
-        Obstacle::TooClose => "is too close to a limit to tell".to_owned(),
+        Obstacle::TooClose if candidate.is_near_limit => {
+            "is too close to a limit to tell".to_owned()
+        }
+        Obstacle::TooClose => "varies too much between runs to tell".to_owned(),
     }
 }
 

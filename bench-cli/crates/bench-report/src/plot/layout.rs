@@ -175,7 +175,7 @@ pub(super) fn wrap_lines(texts: &[&str], font: Font, width: i32) -> Vec<String> 
         .collect()
 }
 
-pub(super) fn capitalized(text: &str) -> String {
+pub(crate) fn capitalized(text: &str) -> String {
     let mut chars = text.chars();
     let first = chars.next().into_iter().flat_map(char::to_uppercase);
     first.chain(chars).collect()

@@ -27,6 +27,8 @@ pub(crate) struct Recommended {
     /// The x value and the challenges that it is recommended for, such as `300 ms for 3d`.
     pub(super) label: String,
     pub(super) is_unclear: bool,
+    /// What makes it the best, such as `fewest messages`.
+    pub(super) aim: String,
     /// Each set of limits that the star stands for, with the label that names no other.
     limit_sets: Vec<(Limits, String)>,
 }
@@ -68,6 +70,7 @@ impl Recommended {
                     limit_sets: vec![(limits, label.clone())],
                     label,
                     is_unclear,
+                    aim: decision.aim(conclusions.runs()),
                 };
 
                 match all
@@ -186,12 +189,13 @@ impl Recommended {
 
 /// Says what `stars` stand for, and names their challenge if all have the same.
 fn meaning(stars: &[Recommended]) -> String {
+    let aim = distinct(stars.iter().map(|star| star.aim.clone())).join(" or ");
     let limit_sets = stars.iter().flat_map(|star| &star.limit_sets);
     match distinct(limit_sets.map(|(limits, _)| limits.challenge.unwrap_or_default()))[..] {
         [challenge] if !challenge.is_empty() => {
-            format!("fewest messages within the limits of {challenge}")
+            format!("{aim} within the limits of {challenge}")
         }
-        _ => "fewest messages within the limits".to_owned(),
+        _ => format!("{aim} within the limits"),
     }
 }
 

@@ -81,15 +81,18 @@ fn findings(
     }
     if decision.outcome().passed().is_some() {
         for best in decision.advice().recommended() {
+            let mut aim = best.aim.to_owned();
             let candidate = match decision.outcome().passed() {
-                Some(recommended) if best.aim == FEWEST_MESSAGES => Some(&recommended.best),
+                Some(recommended) if best.aim == FEWEST_MESSAGES => {
+                    aim = decision.aim(conclusions.runs());
+                    Some(&recommended.best)
+                }
                 _ => decision
                     .candidates()
                     .iter()
                     .find(|candidate| candidate.assessed == best.assessed),
             };
-            findings
-                .extend(candidate.map(|candidate| format!("{}: {}", best.aim, medians(candidate))));
+            findings.extend(candidate.map(|candidate| format!("{aim}: {}", medians(candidate))));
         }
     }
     if let Some(contender) = decision.contender() {

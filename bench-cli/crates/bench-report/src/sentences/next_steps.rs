@@ -96,6 +96,15 @@ pub(super) fn all(
             }
         }
     }
+    // Without it, the command would leave the sweep short of the runs for its plots.
+    if conclusions.runs().is_only_answer() {
+        for (_, command) in steps
+            .iter_mut()
+            .filter(|(_, command)| command.values_of("--spec").next().is_none())
+        {
+            *command = command.clone().with_switch("--answer-only");
+        }
+    }
     // The settings are not for `tune` to choose.
     if conclusions.scenarios().len() == 1
         && let Some(command) = sweep.and_then(|sweep| tune_command(decision, sweep))

@@ -26,6 +26,8 @@ pub(crate) struct Manifest {
     pub(crate) earlier_answer_ms: Option<u64>,
     /// The limits of `tune`, if it has made the folder.
     pub(crate) tuned: Option<Limits>,
+    /// The metric of `tune --minimize`, unless that is the default.
+    pub(crate) minimized: Option<String>,
     /// What the user left for the sweep to choose.
     #[serde(rename = "freedom")]
     pub(crate) planning: Option<PlanningOptions>,

@@ -28,7 +28,7 @@ use bench_analysis::runs::{
     Check, Confirmation, Length, NodeVariant, PatchBase, Purpose, RunCount, Searcher, StoredAttempt,
 };
 use bench_data::record::attempts::{self, Replaced, is_same_attempt};
-use bench_data::record::{RunRecord, csv_file};
+use bench_data::record::{Metric, RunRecord, csv_file};
 use bench_data::spec::description::Description;
 use bench_data::spec::file::{DEFAULT_BATCH_TIMEOUTS, SPEC_FILE};
 use bench_data::spec::{RunSpec, SweepSpec};
@@ -161,8 +161,8 @@ impl Reader<'_> {
         reader.add_replaced(Path::new(""), grid, Purpose::Grid);
         reader.add_probes();
         reader.add_search();
-        reader.add_checks(Path::new(""));
-        reader.add_checks(Path::new(NodeVariant::SEARCH_FOLDER));
+        reader.add_checks(Searcher::Tune, Path::new(""));
+        reader.add_checks(Searcher::Sweep, Path::new(NodeVariant::SEARCH_FOLDER));
         reader.add_partitions();
         reader.add_controls();
         reader.add_confirm();
@@ -403,7 +403,7 @@ impl Reader<'_> {
     }
 
     /// Adds the checks of the search in the subfolder `search`.
-    fn add_checks(&mut self, search: &Path) {
+    fn add_checks(&mut self, owner: Searcher, search: &Path) {
         for check in self.folder.part(search).checks() {
             let subfolder = search.join(check);
             let runs = self.records_in(&subfolder);
@@ -413,7 +413,9 @@ impl Reader<'_> {
                 self.runs.add(Purpose::Check, runs);
                 continue;
             };
-            self.runs.checks.push(Check::new(subfolder, planned, runs));
+            self.runs
+                .checks
+                .push(Check::new(owner, subfolder, planned, runs));
         }
     }
 
@@ -446,6 +448,7 @@ impl Reader<'_> {
         self.runs.planning = manifest.planning;
         self.runs.earlier_answer_ms = manifest.earlier_answer_ms;
         self.runs.tuned = manifest.tuned.clone();
+        self.runs.objective = manifest.minimized.as_deref().and_then(Metric::from_name);
         self.runs.searched = manifest.searched.to_vec();
         self.runs.patch_base = manifest
             .source

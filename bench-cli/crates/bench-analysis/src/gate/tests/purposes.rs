@@ -80,8 +80,12 @@ fn with_last(purpose: Purpose, record: RunRecord) -> SweepRuns {
                 .run
                 .as_fixed_sweep()
                 .unwrap_or_else(|| steady("new").spec.unwrap());
-            runs.checks
-                .push(Check::new("check-1".into(), spec, vec![record]));
+            runs.checks.push(Check::new(
+                crate::runs::Searcher::Tune,
+                "check-1".into(),
+                spec,
+                vec![record],
+            ));
         }
         _ => runs.add(purpose, [record]),
     }

@@ -177,8 +177,12 @@ impl Sweep {
                     .flat_map(|check| check.runs)
                     .chain([record])
                     .collect();
-                runs.checks
-                    .push(Check::new(folder.to_owned(), batch.spec.clone(), records));
+                runs.checks.push(Check::new(
+                    Searcher::Sweep,
+                    folder.to_owned(),
+                    batch.spec.clone(),
+                    records,
+                ));
             }
             purpose => runs.add(purpose, [record]),
         }

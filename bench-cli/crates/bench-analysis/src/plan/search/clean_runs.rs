@@ -15,7 +15,13 @@ impl Search<'_> {
     /// Returns whether `ms` has enough clean runs. Halts to make the missing ones, a few at a time, since one miss settles it.
     pub(crate) fn has_clean_runs(&self, ms: u64) -> Result<bool, Halt> {
         let failures = self.sweep.failures();
-        let rare_delays = RareDelays::new(self.sweep, self.variant, &self.limits, &failures);
+        let rare_delays = RareDelays::of(
+            &self.delays,
+            self.sweep,
+            self.variant,
+            &self.limits,
+            &failures,
+        );
         let state = rare_delays.judge(&at_timeouts(&self.spec, &[ms], 1).first_run()?);
         if state != CleanRuns::TooFew {
             return Ok(state == CleanRuns::Enough);

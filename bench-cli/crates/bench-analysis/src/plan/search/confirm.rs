@@ -186,13 +186,10 @@ impl<'a> Search<'a> {
         judge: &Judge,
     ) -> Result<bool, Halt> {
         let ms = check.timeout_ms();
-        let is_contradicted = self.source_timeout_ms != Some(ms) && self.is_contradicted(ms, known);
-        if is_contradicted
-            || matches!(
-                prove(self.sweep, &check.planned()?, &self.limits),
-                Proof::Rejected(_)
-            )
-            || is_ruled_out(&full_runs_at(known, ms), &self.limits)
+        if matches!(
+            prove(self.sweep, &check.planned()?, &self.limits),
+            Proof::Rejected(_)
+        ) || is_ruled_out(&full_runs_at(known, ms), &self.limits)
         {
             return Ok(false);
         }
@@ -203,11 +200,14 @@ impl<'a> Search<'a> {
             limits: &self.limits,
             judge,
             size: Size::Least,
+            known: (known.iter().filter(|sample| sample.length.is_none()))
+                .map(|sample| sample.record)
+                .collect(),
         };
         match checker.complete(check, self.room(ms, line))? {
             Outcome::Confirmed => Ok(true),
             Outcome::TooFewCleanRuns => self.has_clean_runs(ms),
-            Outcome::TooFewRuns | Outcome::BeyondDelay(_) | Outcome::Rejected => Ok(false),
+            _ => Ok(false),
         }
     }
 
@@ -219,28 +219,6 @@ impl<'a> Search<'a> {
             Aim::Roomy(_) => Room::Elsewhere,
             _ => Room::Nowhere,
         }
-    }
-
-    /// Returns whether a somewhat shorter timeout was too slow. The fresh runs at `ms` were then lucky.
-    fn is_contradicted(&self, ms: u64, known: &[Sample<'_>]) -> bool {
-        let limits = &self.limits;
-        let shorter = known
-            .iter()
-            .filter(|sample| sample.length.is_none())
-            .map(|sample| sample.record);
-        let shorter = shorter.filter(|record| {
-            record
-                .batch_timeout_ms()
-                .is_some_and(|other| (ms / 2..ms).contains(&other))
-        });
-        shorter
-            .filter(|record| record.is_ok() && !record.is_late())
-            .any(|record| {
-                limits
-                    .missed_by(&[record])
-                    .iter()
-                    .any(|metric| metric.is_latency())
-            })
     }
 
     /// Halts unless the stored confirmations among `checks` are those that are `confirmed`, in this order.

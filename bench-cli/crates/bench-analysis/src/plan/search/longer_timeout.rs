@@ -9,7 +9,7 @@ use crate::passing::CLEAR_MISS;
 use crate::plan::Halt;
 use crate::plan::line::{Sample, rounded};
 use crate::plan::wave::at_timeouts;
-use crate::proof::Overload;
+use crate::proof::{Cause, Delays, Overload};
 use crate::runs::Purpose;
 
 /// The factor from the longest timeout so far to the next.
@@ -154,7 +154,9 @@ impl<'a> Search<'a> {
                 .overloads(self.variant, run)
                 .contains(&Overload::Severe)
         } else {
-            self.misses_latency(sample, 1.0) && !self.sweep.overloads(self.variant, run).is_empty()
+            self.misses_latency(sample, 1.0)
+                && !self.delays.has_struck(run)
+                && !self.sweep.overloads(self.variant, run).is_empty()
         }
     }
 
@@ -174,11 +176,21 @@ impl<'a> Search<'a> {
         longest_timeout_ms(&overloaded)
     }
 
-    /// Halts to repeat the runs below `ms` that alone show an overload, since one long pause can raise a median too.
+    /// Halts to repeat the runs below `ms` that alone show an overload, since one long pause can raise a median too, and
+    /// those whose narrow miss may be the machine's.
     pub(super) fn repeat_single_slow_runs(&self, ms: u64) -> Result<(), Halt> {
-        for slow in self.sweep.overloads_in_one_run(self.variant, &self.limits) {
-            let slow_ms = slow.batch_timeout_ms().unwrap_or(0);
-            if self.has(&slow.run) && slow_ms < ms {
+        let simulated = self.sweep.simulated.as_deref();
+        let simulated = simulated
+            .map(|sweep| Delays::new(sweep, self.variant, &self.limits))
+            .unwrap_or_default();
+        for slow in self.delays.in_one_run() {
+            let (run, slow_ms) = (
+                &slow.record.run,
+                slow.record.batch_timeout_ms().unwrap_or(0),
+            );
+            let matters =
+                slow.cause == Cause::Unconfirmed || slow_ms < ms && !simulated.show_overload(run);
+            if self.has(run) && matters {
                 let note = format!("Checking whether {slow_ms} ms is always too slow");
                 self.whole_runs(
                     &at_timeouts(&self.spec, &[slow_ms], 2),

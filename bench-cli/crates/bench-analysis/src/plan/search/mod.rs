@@ -23,6 +23,7 @@ pub use self::confirm::has_lost;
 use super::line::{Aim, Line, Sample};
 use super::{Batch, Halt, proposal};
 use crate::SweepRuns;
+use crate::proof::Delays;
 use crate::runs::{NodeVariant, Purpose};
 
 /// The runs of one variant that differ only in their timeout, and the limits within which the best is wanted.
@@ -43,8 +44,7 @@ pub(super) struct Search<'a> {
     pub(crate) proposed_ms: Option<u64>,
     /// The listed timeouts, if the search must stay between them.
     pub(crate) range_ms: Option<(u64, u64)>,
-    /// The shortest timeout with a delay that a longer timeout cannot cure.
-    pub(crate) delayed_ms: Option<u64>,
+    pub(crate) delays: Delays<'a>,
 }
 
 /// How a search has ended.
@@ -64,12 +64,6 @@ impl<'a> Search<'a> {
     ) -> anyhow::Result<Search<'a>> {
         let run = spec.first_run()?;
         let proposed_ms = proposal::first_timeout_ms(sweep, variant, limits);
-        let delayed_ms = sweep
-            .incurable_delays(variant, limits)
-            .iter()
-            .find(|delay| delay.record.run.differs_only_in_timeout(&run))
-            .and_then(|delay| delay.record.batch_timeout_ms());
-
         Ok(Search {
             sweep,
             variant,
@@ -80,8 +74,16 @@ impl<'a> Search<'a> {
             earlier_ms: None,
             proposed_ms,
             range_ms: None,
-            delayed_ms,
+            delays: Delays::new(sweep, variant, limits),
         })
+    }
+
+    /// Returns the shortest timeout with a delay that a longer timeout cannot cure.
+    pub(crate) fn delayed_ms(&self) -> Option<u64> {
+        let mut delayed = self.delays.incurable().map(|delay| delay.record);
+        delayed
+            .find(|record| self.has(&record.run))?
+            .batch_timeout_ms()
     }
 
     fn has(&self, run: &RunSpec) -> bool {

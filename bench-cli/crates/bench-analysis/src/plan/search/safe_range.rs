@@ -36,7 +36,7 @@ impl Search<'_> {
 
     /// Returns whether runs at `ms` could meet the limit on the max latency only by luck.
     pub(super) fn is_beyond_delay(&self, ms: u64) -> bool {
-        self.delayed_ms.is_some_and(|delayed| ms >= delayed)
+        self.delayed_ms().is_some_and(|delayed| ms >= delayed)
     }
 
     /// Returns whether `ms` is safe, and has not failed for any other reason.
@@ -107,7 +107,7 @@ impl Search<'_> {
         if let Some(ms) = self.overloaded_ms(known) {
             line.floor_ms = line.floor_ms.max(ms as f64);
         }
-        if let Some(ms) = self.delayed_ms {
+        if let Some(ms) = self.delayed_ms() {
             line.ceiling_ms = line.ceiling_ms.min(ms as f64);
         }
         if let Some(source_timeout_ms) = self.source_timeout_ms {

@@ -1,7 +1,7 @@
 //! Hands the leader of the race to the check and the proof, and gives a rejection back to the race.
 
 use std::ops::RangeInclusive;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use bench_data::record::RunRecord;
 use bench_data::spec::{Limits, Names, RunSpec, SweepSpec};
@@ -15,7 +15,7 @@ use crate::plan::checker::{self, Checker, Outcome, Size};
 use crate::plan::steps::Planner;
 use crate::plan::{Halt, varies_only_timeout};
 use crate::proof::Proof;
-use crate::runs::{Check, NodeVariant};
+use crate::runs::{Check, NodeVariant, Searcher};
 use crate::{Advice, Series, SweepRuns, Warning};
 
 /// The leader of the race, on its way through the check and the proof.
@@ -111,7 +111,7 @@ impl Tuner {
             }
             None => PathBuf::from(Check::folder_name(checks_of_tune(sweep).count() + 1)),
         };
-        Check::new(folder, spec, Vec::new())
+        Check::new(Searcher::Tune, folder, spec, Vec::new())
     }
 
     fn check_size(&self, clock: Clock) -> Size {
@@ -128,6 +128,11 @@ impl Tuner {
             limits: &self.tuning.limits,
             judge: &self.race.judge,
             size,
+            known: self
+                .race
+                .records()
+                .chain(self.checks.iter().flatten())
+                .collect(),
         }
     }
 
@@ -238,7 +243,8 @@ impl Tuner {
             ..
         } = proposal;
         let checker = self.checker(sweep, Size::Least);
-        let delayed = match checker.outcome(check, *room)? {
+        let outcome = checker.outcome(check, *room)?;
+        let delayed = match outcome {
             Outcome::Confirmed => return Ok(None),
             Outcome::BeyondDelay(delay) => Some(delay.record.run.clone()),
             _ => None,
@@ -246,14 +252,18 @@ impl Tuner {
 
         let missed = largest_miss(&self.tuning.limits, &check.runs);
         let why = match checker.verdict_so_far(check) {
-            verdict if verdict.is_within_limits() && !check.is_complete() => {
+            verdict
+                if verdict.is_within_limits()
+                    && (!check.is_complete() || matches!(outcome, Outcome::TooFewCleanRuns)) =>
+            {
                 return Ok(Some(Step::Fallback(Ending::Budget)));
             }
             ConfigurationVerdict::Failed | ConfigurationVerdict::Flaky => "a run failed",
             ConfigurationVerdict::ServesLess => "it serves clients less than your code does",
             _ if missed > 0.0 => "a run missed a limit",
             _ if delayed.is_some() => "a value was far too late at a shorter timeout",
-            _ => "it is too close to a limit",
+            _ if matches!(outcome, Outcome::Contradicted) => "a shorter timeout was too slow",
+            _ => "its next run may miss a limit",
         };
         if let Some(assessed) = assess_check(&check.runs, self.race.records(), &self.tuning.limits)
         {
@@ -318,10 +328,10 @@ fn timeout_ms(run: &RunSpec) -> f64 {
     run.batch_timeout_ms().unwrap_or(0) as f64
 }
 
-/// Leaves out the checks of a `sweep` in the same folder, which lie in a subfolder.
+/// Leaves out the checks of a `sweep` in the same folder.
 pub(super) fn checks_of_tune(sweep: &SweepRuns) -> impl DoubleEndedIterator<Item = &Check> {
     let checks = sweep.checks.iter();
-    checks.filter(|check| check.folder.parent() == Some(Path::new("")))
+    checks.filter(|check| check.owner == Searcher::Tune)
 }
 
 /// Returns whether `stored` has the configuration, the engine and the seeds of `spec`.

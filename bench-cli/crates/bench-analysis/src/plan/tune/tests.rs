@@ -81,7 +81,12 @@ impl Folder {
                 let earlier = checks.pop_if(|check| check.folder == batch.folder);
                 let mut runs = earlier.map(|check| check.runs).unwrap_or_default();
                 runs.push(record);
-                checks.push(Check::new(batch.folder.clone(), batch.spec.clone(), runs));
+                checks.push(Check::new(
+                    crate::runs::Searcher::Tune,
+                    batch.folder.clone(),
+                    batch.spec.clone(),
+                    runs,
+                ));
             }
             purpose => self.attempts.add(purpose, [record]),
         }
@@ -96,6 +101,31 @@ fn loses_in_partitions(run: RunSpec) -> RunRecord {
         with_lost_values(record)
     } else {
         record
+    }
+}
+
+#[test]
+fn below_a_delay_by_chance_the_result_has_its_clean_runs() {
+    for seed in 0..4 {
+        let is_first = std::cell::Cell::new(true);
+        let late_once = |run: RunSpec| {
+            let is_late = run.batch_timeout_ms() >= Some(300) && is_first.replace(false);
+            let mut record = measure(run, |ms| (300.0 / ms, ms / 2.0), 0.01);
+            if is_late {
+                record.stable_mut().max = Some(std::time::Duration::from_millis(3500));
+            }
+            record
+        };
+        let mut folder = Folder::new(seed);
+        let ms = folder.tune(usize::MAX, &late_once).unwrap();
+        let runs = folder
+            .made
+            .iter()
+            .filter(|(_, run)| run.batch_timeout_ms() == Some(ms));
+        assert!(
+            runs.count() >= crate::proof::CLEAN_RUNS,
+            "seed {seed}: {ms} ms"
+        );
     }
 }
 

@@ -93,6 +93,13 @@ struct Figures {
 
 impl Figures {
     fn new(candidate: &Candidate<'_>) -> Figures {
+        let median = |metric: Metric| {
+            Some(
+                metric
+                    .spread(candidate.deciding_runs().iter().copied())?
+                    .median,
+            )
+        };
         Figures {
             configuration: Some(crate::sentences::answer::values(candidate.run())),
             batch_timeout_ms: candidate.run().batch_timeout_ms(),
@@ -102,9 +109,9 @@ impl Figures {
                 .iter()
                 .map(|(name, value)| (name.clone(), to_json(value)))
                 .collect(),
-            msgs_per_op: candidate.median(Metric::MsgsPerOp),
-            median_ms: candidate.median(Metric::P50),
-            max_ms: candidate.median(Metric::Max),
+            msgs_per_op: median(Metric::MsgsPerOp),
+            median_ms: median(Metric::P50),
+            max_ms: median(Metric::Max),
         }
     }
 }

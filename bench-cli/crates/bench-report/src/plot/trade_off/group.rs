@@ -185,12 +185,12 @@ fn draw_line(chart: &mut Chart<'_>, panel: &LatencyPanel<'_>, metric: Metric, lo
 /// Names the series of each star, cross and outlier. The charts are too small for such labels.
 fn add_notes(caption: &mut Caption, panel: &LatencyPanel<'_>, look: Look) {
     let name = &panel.series.name;
-    let verdict = if panel.series.is_forecast() {
-        "would pass"
-    } else {
-        "fewest messages"
-    };
     for star in &panel.recommended {
+        let verdict = if panel.series.is_forecast() {
+            "would pass"
+        } else {
+            &star.aim
+        };
         caption.add_note(
             Some(KeySymbol::Star(look.colour)),
             &format!("{verdict}: {name} at {}", star.label),

@@ -16,6 +16,7 @@ use bench_analysis::SweepRuns;
 use bench_analysis::plan::{NextSteps, PlanningOptions, SweepRequest};
 pub use bench_analysis::runs::patch_file;
 use bench_analysis::runs::{Length, Searcher};
+use bench_data::record::Metric;
 use bench_data::spec::{Limits, SweepSpec};
 use bench_runner::options::engine::EngineKind;
 use bench_source::{Source, relative};
@@ -23,7 +24,7 @@ use bench_source::{Source, relative};
 pub use self::patches::PatchState;
 use self::simulation::Simulation;
 use super::sweep::{Ended, Existing, Observer, Options, SweepResult};
-use super::tune::Searches;
+use super::tune::{Searches, TuneSpec};
 use crate::campaign::sweep::in_session;
 use crate::store::manifest::{self, Confirmed, Manifest};
 use crate::store::{
@@ -234,12 +235,15 @@ fn store(
 ///
 /// # Errors
 /// If a file cannot be written.
-pub fn adopt(searches: &Searches, limits: &Limits, options: &Options) -> anyhow::Result<()> {
+pub fn adopt(searches: &Searches, spec: &TuneSpec, options: &Options) -> anyhow::Result<()> {
     let session = Session::begin(&options.directory)?;
     let attempts = read(&searches.searched, options);
     store_patches(&attempts, options)?;
     Manifest::update(&options.directory, |manifest| {
+        let limits = &spec.limits;
         manifest.tuned = Some(limits.clone());
+        manifest.minimized =
+            (spec.minimize != Metric::MsgsPerOp).then(|| spec.minimize.word().to_owned());
         manifest.confirmed.clear();
         for (scenario, result) in &searches.found {
             manifest

@@ -1,0 +1,128 @@
+//! What a user may want to know beside a decision: a change of design that would help, or a configuration worth a look.
+
+use bench_data::record::{Metric, RunRecord};
+use bench_data::stats::median::Spread;
+use bench_harness::settings::Settings;
+use bench_runner::runner::message_storm;
+
+use super::{Candidate, Choice, Decision, MIN_GAIN, Remedy, remedy};
+use crate::advice::{Assessed, FEWEST_MESSAGES, Verdict};
+use crate::{Conditions, SweepRuns};
+
+/// The fewest operations among seven runs of the challenges that three authors published from Macs. The other engines
+/// have about 1950.
+pub const OPERATIONS_ON_A_MAC: u64 = 1654;
+
+impl<'a> Decision<'a> {
+    /// Says what makes the recommended configuration of `sweep` the best, as in `fewest messages`.
+    pub fn aim(&self, sweep: &SweepRuns) -> String {
+        let is_tuned =
+            (sweep.tuned.as_ref()).is_some_and(|tuned| tuned.bounds == self.limits().bounds);
+        match sweep.objective.filter(|_| is_tuned) {
+            Some(metric) => format!("lowest {}", metric.noun()),
+            None => FEWEST_MESSAGES.to_owned(),
+        }
+    }
+    /// Returns whether the node has no batch timeout, and misses no limit but that on messages.
+    pub fn needs_batching(&self) -> bool {
+        let limits = self.limits();
+        let needs_fewer = |remedy: &Remedy<'_>| {
+            remedy.witness.run().batch_timeout.is_none() && remedy.is_batching(limits)
+        };
+        self.remedy().is_some_and(needs_fewer) && !self.is_storm()
+    }
+
+    /// Returns whether a node without a timeout sends more than any sensible algorithm, so that `test` warns of it.
+    pub(crate) fn is_storm(&self) -> bool {
+        self.as_it_is().is_some_and(|node| {
+            let most = message_storm::most_per_operation(node.run().settings.node_count);
+            node.median(Metric::MsgsPerOp)
+                .is_some_and(|messages| messages > most as f64)
+        })
+    }
+
+    /// Returns a run of the configuration from which to try `tree4`, if the node follows a deeper suggested topology.
+    pub fn start_of_tree(&self) -> Option<&'a RunRecord> {
+        let recommended = self
+            .recommendation()
+            .map(|recommendation| &recommendation.best);
+        let start = recommended.or(self.remedy().map(|remedy| &remedy.witness))?;
+        (remedy::could_use_tree(&start.runs) && !self.is_too_short() && !self.is_storm())
+            .then_some(start.runs[0])
+    }
+
+    /// Returns a listed configuration that passes with fewer messages than the confirmed one, which the search did not check
+    /// because it leaves no room for another machine or engine.
+    pub fn too_tight(&self) -> Option<&Candidate<'a>> {
+        let recommended = &self.recommendation()?.best;
+        let cheapest = self.cheapest()?;
+        let is_cheaper = cheapest.messages() < recommended.messages() * (1.0 - MIN_GAIN);
+        // A search stays below a value that has failed.
+        let is_explained = self
+            .rejections()
+            .iter()
+            .any(|rejection| rejection.candidate.is(cheapest))
+            || self
+                .candidates()
+                .iter()
+                .any(|candidate| candidate.failure.is_some());
+        (recommended.confirmation.is_some()
+            && is_cheaper
+            && !is_explained
+            && !cheapest.listed.is_empty())
+        .then_some(cheapest)
+    }
+
+    /// Returns the passing configuration with the fewest bytes, if the best one sends at least twice as many.
+    pub fn leaner(&self) -> Option<&Candidate<'a>> {
+        const MIN_FACTOR: f64 = 2.0;
+        let recommended_bytes = self.recommendation()?.best.median(Metric::BytesPerOp)?;
+        let passing = self
+            .candidates()
+            .iter()
+            .filter(|candidate| candidate.assessed.verdict == Verdict::Pass);
+        let with_bytes = passing
+            .filter_map(|candidate| Some((candidate, candidate.median(Metric::BytesPerOp)?)));
+        let (leanest, bytes) = with_bytes.min_by(|a, b| a.1.total_cmp(&b.1))?;
+        (recommended_bytes > bytes && recommended_bytes >= MIN_FACTOR * bytes).then_some(leanest)
+    }
+
+    /// Returns the msgs/op of the best configuration if it sent as many messages for only [`OPERATIONS_ON_A_MAC`], as
+    /// a node that sends on a timer does. Returns `None` unless that misses the limit.
+    pub fn miss_on_a_mac(&self) -> Option<f64> {
+        let runs = &self.recommendation()?.best.runs;
+        let msgs_per_op = Spread::of(runs.iter().copied().filter_map(msgs_per_op_on_a_mac))?.median;
+        (msgs_per_op >= self.limits().msgs_per_op()?).then_some(msgs_per_op)
+    }
+
+    /// Returns whether the best configuration has the highest of several x of its series.
+    pub fn is_at_edge(&self) -> bool {
+        let Choice::Best(Candidate { assessed: best, .. }) = self.choice() else {
+            return false;
+        };
+        let series: Vec<&Assessed> = self
+            .advice()
+            .assessed
+            .iter()
+            .filter(|assessed| assessed.series == best.series)
+            .collect();
+        series.len() > 1 && series.iter().all(|assessed| assessed.x <= best.x)
+    }
+
+    fn cheapest(&self) -> Option<&Candidate<'a>> {
+        match self.choice() {
+            Choice::Best(best) => Some(best),
+            Choice::Undecided(_) | Choice::None => None,
+        }
+    }
+}
+
+fn msgs_per_op_on_a_mac(run: &RunRecord) -> Option<f64> {
+    let is_as_published = Conditions::of(run.settings()) == Conditions::Challenge
+        && run.settings().time_limit == Settings::default().time_limit;
+    if !is_as_published {
+        return None;
+    }
+    let operations = run.metrics()?.operations?;
+    Some(Metric::MsgsPerOp.of(run)? * operations as f64 / OPERATIONS_ON_A_MAC as f64)
+}
