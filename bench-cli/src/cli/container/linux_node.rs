@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use bench_runner::options::shell;
 use bench_runner::program::executable;
 use bench_source::linux::Needs;
-use bench_source::rebuild::{Rebuild, relative};
 
 /// The interpreters in the image, all in `/usr/bin`. Keep this in step with `dist/Containerfile`.
 const INTERPRETERS: [&str; 4] = ["python3", "python", "node", "ruby"];
@@ -19,15 +18,8 @@ pub(super) struct LinuxNode {
     /// The value of `--bin`, unless the node comes from `--source`.
     pub bin: Option<PathBuf>,
     pub needs: Needs,
-    pub build: Build,
-}
-
-#[derive(Debug, PartialEq)]
-pub(super) enum Build {
-    None,
-    Again(Rebuild),
-    /// A step for which no command is known, in the imperative.
-    ByHand(String),
+    /// What the user must do first, in the imperative.
+    pub step: Option<String>,
 }
 
 impl LinuxNode {
@@ -38,7 +30,7 @@ impl LinuxNode {
             .filter(|name| interpreter(name).is_none());
         LinuxNode {
             bin: None,
-            build: lacking.map_or(Build::None, |name| Build::ByHand(add_to_image(name))),
+            step: lacking.map(add_to_image),
             needs,
         }
     }
@@ -46,7 +38,7 @@ impl LinuxNode {
     pub(super) fn from_bin(
         bin: PathBuf,
         folders: impl IntoIterator<Item = PathBuf>,
-        build: Build,
+        step: Option<String>,
     ) -> LinuxNode {
         LinuxNode {
             bin: Some(bin),
@@ -54,7 +46,7 @@ impl LinuxNode {
                 folders: folders.into_iter().collect(),
                 ..Needs::default()
             },
-            build,
+            step,
         }
     }
 
@@ -64,35 +56,40 @@ impl LinuxNode {
         let path = here.join(bin);
         let path = path.canonicalize().unwrap_or(path);
         let content = fs::read(&path).unwrap_or_default();
-        let in_image = |bin: String| LinuxNode::from_bin(bin.into(), [], Build::None);
+        let in_image = |bin: String| LinuxNode::from_bin(bin.into(), [], None);
         if BUNDLED.contains(&&*name) {
             return in_image(format!("/usr/local/bin/{name}"));
         }
-        // A compiled node is often called `node`, too. An installed interpreter is in a `bin` elsewhere.
-        let is_installed =
-            !path.starts_with(here) && bin.parent().is_some_and(|folder| folder.ends_with("bin"));
-        let rebuilt = here.join(format!("{name}-linux"));
-        let rebuild = Rebuild::new(&content, &path, &rebuilt, here);
-        if let Some(interpreter) = interpreter(&name).filter(|_| is_installed && rebuild.is_none())
-        {
+        // A compiled node is often called `node`, too. An installed interpreter is in a `bin` elsewhere, but not in Go's or Cargo's.
+        let is_installed = !path.starts_with(here)
+            && bin.parent().is_some_and(|folder| {
+                folder.ends_with("bin")
+                    && !folder.ends_with("go/bin")
+                    && !folder.ends_with(".cargo/bin")
+            });
+        if let Some(interpreter) = interpreter(&name).filter(|_| is_installed) {
             return in_image(format!("/usr/bin/{interpreter}"));
         }
         if executable::platform(&content).is_none() {
             let (bin, folder) = (relative(&path, here), path.parent().map(Path::to_owned));
-            let build = script_step(&bin, &content).map_or(Build::None, Build::ByHand);
-            return LinuxNode::from_bin(bin, folder, build);
+            let step = script_step(&bin, &content);
+            return LinuxNode::from_bin(bin, folder, step);
         }
-        if let Some(rebuild) = rebuild {
-            return LinuxNode::from_bin(
-                rebuild.bin.clone(),
-                rebuild.needs.folders.clone(),
-                Build::Again(rebuild),
-            );
-        }
-        let bin = relative(&rebuilt, here);
-        let step = format!("build the node for Linux, as {}", shell::path(&bin));
-        LinuxNode::from_bin(bin, [], Build::ByHand(step))
+        let bin = PathBuf::from(format!("./{name}-linux"));
+        let step = format!(
+            "build the node for Linux, as {} (or use --source instead of --bin)",
+            shell::path(&bin)
+        );
+        LinuxNode::from_bin(bin, [], Some(step))
     }
+}
+
+/// Returns `path` as the user would type it in the folder `here`.
+fn relative(path: &Path, here: &Path) -> PathBuf {
+    path.strip_prefix(here).map_or_else(
+        |_| path.to_owned(),
+        |rest| Path::new(".").join(rest).components().collect(),
+    )
 }
 
 /// Returns the image's interpreter for a program name, which may end in a version.
@@ -145,65 +142,32 @@ mod tests {
 
     const MACH_O: &[u8] = b"\xcf\xfa\xed\xfe\x0c\0\0\x01";
 
-    /// Creates the file `bin` in a Cargo project, and inspects it from the project's folder.
-    fn inspect(bin: &str, content: &[u8]) -> (String, Build) {
+    /// Creates the file `bin` in a project, and inspects it from the project's folder.
+    fn inspect(bin: &str, content: &[u8]) -> (String, Option<String>) {
         let folder = tempfile::tempdir().unwrap();
         let here = folder.path().canonicalize().unwrap().join("app");
         fs::create_dir_all(here.join(bin).parent().unwrap()).unwrap();
-        fs::write(here.join("Cargo.toml"), "").unwrap();
+        fs::create_dir_all(&here).unwrap();
         fs::write(here.join(bin), content).unwrap();
         let node = LinuxNode::new(Path::new(bin), &here);
-        (node.bin.unwrap().display().to_string(), node.build)
+        (node.bin.unwrap().display().to_string(), node.step)
     }
 
     #[test]
-    fn an_executable_is_built_again_or_found_in_the_image() {
-        let go = [MACH_O, b"\xff Go buildinf:path\tm\n"].concat();
-        let command = "GOOS=linux go build -o ./node-linux m";
-        let go_build = || {
-            Build::Again(Rebuild {
-                command: command.to_owned(),
-                bin: "./node-linux".into(),
-                needs: Needs::default(),
-                checks: Vec::new(),
-            })
-        };
-        let by_hand = Build::ByHand("build the node for Linux, as ./node-linux".to_owned());
-        for (bin, content, expected, build) in [
-            ("node", &go[..], "./node-linux", go_build()),
-            ("../go/bin/node", &go, "./node-linux", go_build()),
-            ("bin/node", MACH_O, "./node-linux", by_hand),
-            (
-                "../brew/bin/python3.13",
-                MACH_O,
-                "/usr/bin/python3",
-                Build::None,
-            ),
-            (
-                "../bin/glomers-node",
-                MACH_O,
-                "/usr/local/bin/glomers-node",
-                Build::None,
-            ),
+    fn an_executable_is_built_for_linux_or_found_in_the_image() {
+        for (bin, expected, needs_build) in [
+            ("node", "./node-linux", true),
+            ("../go/bin/node", "./node-linux", true),
+            ("bin/node", "./node-linux", true),
+            ("../brew/bin/python3.13", "/usr/bin/python3", false),
+            ("../bin/glomers-node", "/usr/local/bin/glomers-node", false),
         ] {
-            assert_eq!(inspect(bin, content), (expected.to_owned(), build), "{bin}");
-        }
-    }
-
-    #[test]
-    fn cargo_builds_the_same_target_with_the_same_profile() {
-        for (built, flags) in [
-            ("debug/a", "dev --bin a"),
-            ("release/examples/b", "release --example b"),
-        ] {
-            let (bin, build) = inspect(&format!("target/{built}"), MACH_O);
-            assert_eq!(bin, format!("./target/linux/{built}"));
-            let expected = format!(
-                "cargo build --manifest-path ./Cargo.toml --target-dir ./target/linux --workspace --profile {flags}"
-            );
-            assert!(
-                matches!(&build, Build::Again(Rebuild { command, needs, .. }) if *command == expected && needs.compiler.is_some()),
-                "{build:?}"
+            let (shown, step) = inspect(bin, MACH_O);
+            assert_eq!(shown, expected);
+            assert_eq!(
+                step.is_some_and(|step| step.contains("for Linux") && step.contains("--source")),
+                needs_build,
+                "{bin}"
             );
         }
     }
@@ -224,8 +188,8 @@ mod tests {
             let (bin, build) = inspect("a", line.as_bytes());
             assert_eq!(bin, "./a");
             match (build, step) {
-                (Build::ByHand(text), Some(step)) => assert!(text.starts_with(step), "{text}"),
-                other => assert_eq!(other, (Build::None, None)),
+                (Some(text), Some(step)) => assert!(text.starts_with(step), "{text}"),
+                other => assert_eq!(other, (None, None)),
             }
         }
     }

@@ -13,10 +13,9 @@ use bench_runner::process::orphans;
 use bench_runner::program::{is_executable, on_path};
 use bench_runner::system::IS_LINUX;
 use bench_source::linux::Needs;
-use bench_source::rebuild::Rebuild;
 use bench_source::{Recipe, Trust};
 
-use self::linux_node::{Build, LinuxNode};
+use self::linux_node::LinuxNode;
 use super::output::invocation;
 
 /// The tag that `make image` gives to the image.
@@ -101,28 +100,7 @@ impl Host<'_> {
             )),
             None => by_hand.push(format!("run `make {target}` in a clone of bench-cli")),
         }
-        match &node.build {
-            Build::None => {}
-            Build::Again(Rebuild {
-                command,
-                checks,
-                needs,
-                ..
-            }) => {
-                by_hand.extend(checks.iter().cloned());
-                commands.push(match needs.compiler {
-                    Some(compiler) => {
-                        format!(
-                            "{} {compiler} sh -c {}",
-                            self.run(needs),
-                            shell::quote(command)
-                        )
-                    }
-                    None => command.clone(),
-                });
-            }
-            Build::ByHand(step) => by_hand.push(step.clone()),
-        }
+        by_hand.extend(node.step.clone());
         if let Some(bin) = &node.bin {
             command = command.replacing("--bin", &bin.to_string_lossy())?;
         }
@@ -177,29 +155,21 @@ mod tests {
         }
     }
 
-    fn advice(host: &Host<'_>, bin: &str, folder: &str, build: Build) -> String {
+    fn advice(host: &Host<'_>, bin: &str, folder: &str, step: Option<String>) -> String {
         let words = shlex::split("--challenge 3b --bin node -- --bin 'a b'").unwrap();
         host.advice(
             CommandLine::new("test").with_flags(words),
-            &LinuxNode::from_bin(bin.into(), [folder.into()], build),
+            &LinuxNode::from_bin(bin.into(), [folder.into()], step),
         )
         .unwrap()
     }
 
     #[test]
-    fn one_command_builds_the_image_and_the_node_and_runs_the_same_test() {
-        let command = "GOOS=linux go build -o ./node-linux .".to_owned();
-        let build = Build::Again(Rebuild {
-            command,
-            bin: PathBuf::new(),
-            checks: Vec::new(),
-            needs: Needs::default(),
-        });
+    fn one_command_builds_the_image_and_runs_the_same_test() {
         assert_eq!(
-            advice(&mac(), "./node-linux", "/me/app", build),
+            advice(&mac(), "./node-linux", "/me/app", None),
             "A Linux container has simulated time:\n  \
              (make -sC /src image || docker image inspect -f 'Using the image of {{.Created}}' localhost/bench-cli) && \
-             GOOS=linux go build -o ./node-linux . && \
              docker run --rm -v \"$PWD:$PWD\" -w \"$PWD\" -v bench-cli-cache:/root/.cache/bench-cli -it --security-opt seccomp=unconfined localhost/bench-cli \
              bench-cli test --challenge 3b --bin ./node-linux -- --bin 'a b'"
         );
@@ -218,7 +188,7 @@ mod tests {
                 &host,
                 "/my nodes/a",
                 "/my nodes",
-                Build::ByHand("build it".to_owned())
+                Some("build it".to_owned())
             ),
             "A Linux container has simulated time. First run `make image` in a clone of bench-cli, and build it. \
              Then:\n  \
@@ -253,33 +223,8 @@ mod tests {
     }
 
     #[test]
-    fn a_build_that_needs_a_compiler_for_linux_runs_in_a_container() {
-        let (command, checks) = ("go build -race .".to_owned(), vec!["check it".to_owned()]);
-        let needs = Needs {
-            compiler: Some("golang"),
-            folders: ["/me".into()].into(),
-            ..Needs::default()
-        };
-        let build = Build::Again(Rebuild {
-            command,
-            bin: PathBuf::new(),
-            checks,
-            needs,
-        });
-        let text = advice(&mac(), "./node-linux", "/me/app", build);
-        assert!(
-            text.contains("First check it. Then:") && text.contains(" -v /me:/me "),
-            "{text}"
-        );
-        assert!(
-            text.contains("golang sh -c 'go build -race .' && docker run "),
-            "{text}"
-        );
-    }
-
-    #[test]
     fn the_command_runs_offline_if_the_image_exists() {
-        let text = advice(&mac(), "./node.py", "/me/app", Build::None);
+        let text = advice(&mac(), "./node.py", "/me/app", None);
         for (inspect_status, expected) in [(0, "image\nrun\n"), (1, "image\n")] {
             let fakes =
                 format!("make() {{ false; }}; docker() {{ echo $1; return {inspect_status}; }}");

@@ -6,7 +6,7 @@ use bench_data::spec::{Node, SweepSpec};
 use bench_runner::errln;
 use bench_runner::options::engine::EngineKind;
 use bench_source::Source;
-use bench_source::rebuild::has_go_stamp;
+use bench_source::go_stamp::has_go_stamp;
 use bench_sweep::campaign::sweep::succession::{
     Archival, Reason, Succession, WantedRuns, has_script_lost_parameter, ignored_parameter,
 };
