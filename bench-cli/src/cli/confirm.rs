@@ -58,7 +58,7 @@ pub struct ConfirmArgs {
     #[arg(value_name = "SWEEP")]
     csv: PathBuf,
     /// Number of runs of each configuration
-    #[arg(long = "runs", value_name = "N", default_value_t = 5)]
+    #[arg(short = 'r', long = "runs", value_name = "N", default_value_t = 5)]
     #[arg(value_parser = count::<u32, MAX_RUNS>)]
     repetitions: u32,
     #[command(flatten)]

@@ -110,6 +110,7 @@ enum Command {
 /// Runs the command line and prints any error. The exit status is 0 on success, 1 on failure, 2 for a usage
 /// error and 130 after an interrupt. `test` and `check` use Maelstrom's exit statuses instead.
 pub fn run() -> ExitCode {
+    bench_test::flags::refusal::know_commands(manual::command);
     // This dispatches `test` and `node`, which parse their own flags.
     if let Some(status) = run_as_child() {
         return status;
@@ -276,6 +277,7 @@ mod tests {
 
     #[test]
     fn a_flag_of_one_command_is_accepted_by_its_siblings_or_refused_with_a_reason() {
+        refusal::know_commands(manual::command);
         let commands = SIBLINGS.map(|name| (name, manual::command(name).unwrap()));
         let mut flags: BTreeSet<String> = SHARED.split_whitespace().map(str::to_owned).collect();
         for arg in commands
@@ -303,11 +305,12 @@ mod tests {
                         !SHARED.split_whitespace().any(|own| own == flag),
                         "{name} lacks {flag}"
                     );
-                    let text = refusal::explained(name, error).to_string();
+                    let text = refusal::explained(&command, error).to_string();
                     let tips: Vec<&str> =
                         text.lines().filter(|line| line.contains("tip: ")).collect();
                     let is_reason = |tip: &str| {
-                        tip.contains(&format!("tip: {name} ")) && !tip.contains("no such")
+                        tip.contains(&format!("tip: {name} calls it"))
+                            || tip.contains(&format!("tip: {flag} is a flag of"))
                     };
                     assert!(
                         matches!(tips[..], [tip] if is_reason(tip)),
@@ -332,13 +335,14 @@ mod tests {
         ]
         .map(str::to_owned);
         let command = manual::command("soak").unwrap();
+        refusal::know_commands(manual::command);
         let error = refusal::explained(
-            "soak",
+            &command,
             command.clone().try_get_matches_from(&words).unwrap_err(),
         );
         let text = refusal::with_other_flags(&command, &words, error).to_string();
         assert!(
-            text.contains("--max-latency is refused, too: soak varies"),
+            text.contains("--max-latency is refused, too: --max-latency is a flag of test"),
             "{text}"
         );
         assert_eq!(text.matches("tip: ").count(), 2, "{text}");
@@ -355,9 +359,41 @@ mod tests {
         ] {
             let words: Vec<&str> = line.split(' ').collect();
             let error = Cli::try_parse_from([&["bench-cli"], &words[..]].concat()).unwrap_err();
-            let text = refusal::explained(words[0], error).to_string();
+            let text = refusal::explained(&manual::command(words[0]).unwrap(), error).to_string();
             assert!(text.contains(words[1]) && !text.contains("'-- -"), "{text}");
         }
+    }
+
+    #[test]
+    fn a_natural_guess_leads_to_the_right_word_and_spelling_only_to_a_near_one() {
+        refusal::know_commands(manual::command);
+        for (line, right, wrong) in [
+            ("sweep --timeout", "--batch-timeout", "--drop-timeout"),
+            ("sweep --repeat", "--runs", "--real-time"),
+            ("sweep --duration", "--time-limit", "--duplication"),
+            ("sweep --export-csv", "sweep.csv", "--x'"),
+            ("sweep --nodes", "--node-count", "--noise"),
+            ("sweep --y", "a flag of plot", "--dry-run"),
+            ("sweep --sead", "--seed", "no such"),
+            ("sweep --reason", "no such flag", "similar"),
+            ("plot --xlim", "--x-range", "--limit"),
+            ("plot --logx", "--log-x", "no such"),
+            ("run", "bench-cli sweep", "tune"),
+            ("swep", "'sweep'", "serve"),
+        ] {
+            let words: Vec<&str> = line.split(' ').collect();
+            let error = Cli::try_parse_from([&["bench-cli"], &words[..]].concat()).unwrap_err();
+            let text = match manual::command(words[0]) {
+                Some(command) => refusal::explained(&command, error),
+                None => refusal::of_command(words[0], error),
+            }
+            .to_string();
+            assert!(
+                text.contains(right) && !text.contains(wrong),
+                "{line}: {text}"
+            );
+        }
+        assert!(Cli::try_parse_from(["bench-cli", "sweep", "-r", "5", "-j", "2"]).is_ok());
     }
 
     /// clap wraps longer lines, and a wrapped command cannot be pasted into a shell.

@@ -101,22 +101,18 @@ pub(super) fn with_tip(mut error: clap::Error) -> clap::Error {
         .map(|word| word.to_string_lossy().into_owned())
         .collect();
     let name = words.get(1).map_or("", String::as_str);
-    if error.kind() == ErrorKind::InvalidSubcommand && name == "replay" {
-        let tip = "to replay a plan: bench-cli test --replay PLAN --bin NODE";
-        error.insert(
-            ContextKind::Suggested,
-            ContextValue::StyledStrs(vec![tip.into()]),
-        );
-        return error;
+    if error.kind() == ErrorKind::InvalidSubcommand && super::manual::command(name).is_none() {
+        return refusal::of_command(name, error);
     }
     let stray = match error.get(ContextKind::InvalidArg) {
         Some(ContextValue::String(argument)) if !argument.starts_with('-') => argument.clone(),
         _ if error.kind() != ErrorKind::UnknownArgument => return error,
         _ => {
-            let error = refusal::explained(name, error);
+            // Before a command, clap's tip is about the flag's position.
             let Some(command) = super::manual::command(name) else {
                 return error;
             };
+            let error = refusal::explained(&command, error);
             return refusal::with_other_flags(&command, &words, error);
         }
     };

@@ -58,8 +58,12 @@ pub fn search_node(bin: impl AsRef<Path>, flags: &str) -> Result<(), NodeFailure
         args: SearchArgs,
     }
     let bin = bin.as_ref();
-    let flags = Flags::try_parse_from(arguments(bin, flags))
-        .map_err(|error| NodeFailure::new(refusal::explained("soak", error)))?;
+    let flags = Flags::try_parse_from(arguments(bin, flags)).map_err(|error| {
+        NodeFailure::new(refusal::explained(
+            &<Flags as clap::CommandFactory>::command(),
+            error,
+        ))
+    })?;
     flags.args.prepare().map_err(NodeFailure::new)?;
     let explorer = flags.args.explorer(bin).map_err(NodeFailure::new)?;
     let search = &explorer.search;

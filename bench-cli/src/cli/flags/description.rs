@@ -60,7 +60,7 @@ pub struct DescriptionArgs {
     #[arg(long = "param", value_name = "NAME=LIST", value_parser = parameter)]
     parameters: Vec<(String, ValueList)>,
     /// Number of runs of each configuration [default: 3]
-    #[arg(long = "runs", alias = "test-count", value_name = "N")]
+    #[arg(short = 'r', long = "runs", alias = "test-count", value_name = "N")]
     #[arg(value_parser = count::<u32, MAX_RUNS>)]
     pub(crate) repetitions: Option<u32>,
     /// Number of configurations to measure, spread evenly over all combinations (Sobol sequence) [default:

@@ -104,7 +104,8 @@ impl Faults {
         // In a sweep, `none,kill` looks like a list of two values, so it must not quietly mean `kill`.
         if names.any(is_none) && faults.kinds().next().is_some() {
             return Err(InvalidSetting(format!(
-                "{NO_FAULTS} cannot be combined with {faults}; remove one of them"
+                "{NO_FAULTS} cannot be combined with {faults}; remove one of them. To get two series, make a sweep with each, \
+                 as --name calm and --name faults, and run: bench-cli plot results/calm results/faults"
             )));
         }
         Ok(faults)

@@ -1,190 +1,161 @@
-//! Why a command refuses a flag of a sibling command, and what to type instead.
+//! What to type instead of a flag or a command that does not exist.
+//!
+//! The first of these gives the tip: a word that users are known to try, a flag of another command, a near miss in spelling.
 
+use std::sync::OnceLock;
+
+use clap::Command;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
 /// The commands that run a node, between which users carry their flags.
 pub const SIBLINGS: [&str; 5] = ["test", "soak", "doctor", "sweep", "tune"];
+/// The other commands whose flags users try on those.
+const READERS: [&str; 3] = ["plot", "compare", "confirm"];
 
-/// Rows of commands, flags and the reason, which continues the sentence that the command's name begins. The first
-/// row that matches counts, and only a command that lacks the flag consults it.
-const REASONS: &[(&str, &str, &str)] = &[
+/// Finds the definition of a command by its name. A program that only tests a node has none.
+static DEFINITIONS: OnceLock<fn(&str) -> Option<Command>> = OnceLock::new();
+
+/// The words of our own screens, of hyperfine and of Maelstrom, each with the flag that does the job, and what more to say.
+/// The first row counts whose flag the command has.
+const GUESSES: &[(&str, &str, &str)] = &[
     (
-        "sweep tune",
-        "--plot",
-        "draws all plots into its folder; to draw one into a file, run bench-cli plot FOLDER -o FILE afterwards",
+        "--timeout --timeouts --batch-timeouts --batch --interval --period -t",
+        "--batch-timeout",
+        "",
     ),
     (
-        "sweep tune",
-        "--from --to --step",
-        "takes a range in one flag; write it as --batch-timeout 100..500:100",
+        "--from --to --step --parameter-scan -P",
+        "--batch-timeout",
+        "; a range is 100..=500:100",
     ),
+    ("--parameter-list --parameter -L", "--param", ""),
     (
-        "sweep",
-        "--csv",
-        "always writes results/NAME/sweep.csv; choose NAME with --name",
+        "--repeat --repetitions --iterations --trials --min-runs --max-runs -m -M",
+        "--runs",
+        "",
     ),
+    ("--duration --time --seconds -d", "--time-limit", ""),
+    ("--nodes --node --cluster-size -n", "--node-count", ""),
+    ("--parallel --threads --workers", "--jobs", ""),
+    ("--delay --network-latency", "--latency", ""),
+    ("--partition --partitions --fault --faults", "--nemesis", ""),
+    ("--design --algorithm", "--strategy", ""),
+    ("--program --binary --command", "--bin", ""),
+    ("--prepare --setup", "--build", ""),
+    ("--preset", "--challenge", ""),
+    ("--challenge", "--limit", ""),
+    ("--budget", "--for", ""),
     (
-        "test soak doctor tune",
-        "--drop-timeout",
-        "changes no stored grid; leave it out, or use sweep",
+        "--csv --export-csv --export-markdown",
+        "--name",
+        "; results/NAME always gets sweep.csv and summary.md",
     ),
-    ("plot compare", "--challenge", "calls it --limit"),
+    ("--json --export-json --export-markdown", "--format", ""),
     (
-        "test",
-        "--jobs",
-        "executes one run at a time; leave it out, or use soak for parallel runs",
+        "--resume --continue",
+        "--name",
+        "; the same command with the same name resumes",
     ),
+    ("--command-name", "--label", ""),
+    ("--output", "--out", ""),
+    ("--out --png --svg --pdf --file", "--output", ""),
+    ("--metric --metrics --quantile", "--y", ""),
+    ("--xlim --xmin --xmax", "--x-range", ""),
+    ("--ylim --ymin --ymax", "--y-range", ""),
     (
-        "test",
-        "--for --budget",
-        "does not search; use --time-limit for a run's length, --runs for more runs, or soak",
-    ),
-    (
-        "test soak",
-        "-o --out --name",
-        "always stores its runs in ./store, as Maelstrom does; leave it out",
-    ),
-    (
-        "test soak doctor tune",
-        "--answer-only",
-        "makes no extra runs for plots; leave it out",
-    ),
-    (
-        "test soak",
-        "--force --retry-failed",
-        "always starts afresh; leave it out",
-    ),
-    (
-        "test soak",
-        "--label --x --fit-range --sample --spec",
-        "runs one configuration; leave it out, or use sweep",
-    ),
-    (
-        "test soak",
-        "--maelstrom",
-        "does not run Maelstrom; leave it out, or use sweep --engine maelstrom",
-    ),
-    (
-        "test soak",
-        "--skip-preflight",
-        "has no checks before the first run; leave it out",
-    ),
-    (
-        "test soak",
-        "--run-timeout",
-        "derives a run's deadline from --time-limit; leave it out",
-    ),
-    (
-        "test soak",
-        "--dry-run",
-        "has no list of runs to print; leave it out, or check the node with doctor",
-    ),
-    (
-        "test",
-        "--fail-if",
-        "judges single runs; use --max-msgs-per-op, --max-median or --max-latency",
-    ),
-    (
-        "test",
-        "--max-bytes-per-op",
-        "has no limit on bytes; give it to sweep, with --fail-if unmet",
-    ),
-    (
-        "test",
-        "--strategy",
-        "runs the program of --bin; use simulate --strategy for the bundled node",
-    ),
-    (
-        "soak",
-        "--limit --max-msgs-per-op --max-bytes-per-op --max-median --max-latency --fail-if",
-        "varies latencies and faults, so limits do not apply to its runs; leave it out, or use test or sweep",
-    ),
-    (
-        "soak",
-        "--keep --no-plots",
-        "keeps only the run that fails, with its plots; leave it out",
-    ),
-    (
-        "soak",
-        "--budget",
-        "takes a time in --for, and a number of runs in --runs",
-    ),
-    (
-        "soak",
-        "--format",
-        "prints only text; leave it out, or add it to the test command that soak prints",
-    ),
-    ("soak", "--strict", "is always strict; leave it out"),
-    (
-        "doctor",
-        "--format --fit-range --fail-if",
-        "measures nothing, and prints only text; leave it out",
-    ),
-    (
-        "doctor",
-        "--force --retry-failed --dry-run",
-        "changes no sweep; leave it out",
-    ),
-    ("doctor", "--for --budget", "does not search; leave it out"),
-    (
-        "sweep",
-        "--for --budget",
-        "executes all its runs; use --runs or --sample for fewer, or tune --for",
-    ),
-    (
-        "tune",
-        "--fail-if",
-        "fails if no configuration meets the limits; use --limit or --max-msgs-per-op",
-    ),
-    (
-        "tune",
-        "--retry-failed",
-        "chooses its runs itself; leave it out, or give another --name",
-    ),
-    (
-        "doctor sweep tune",
-        "--strict",
-        "has fixed rules for what fails a run; leave it out, or use test or soak",
-    ),
-    (
-        "soak doctor sweep tune",
-        "-n --node --nodes --nodes-file",
-        "names the nodes itself; use --node-count",
-    ),
-    (
-        "soak doctor sweep tune",
-        "--log-stderr --log-net-send --log-net-recv --max-operations --kill-after-output --replay --start-date",
-        "leaves the details of a single run to test; leave it out, or use test",
-    ),
-    (
-        "test doctor sweep tune",
-        "--shrink-runs --include",
-        "does not search for failures; leave it out, or use soak",
-    ),
-    (
-        "test soak doctor sweep",
-        "--minimize",
-        "does not choose a configuration; leave it out, or use tune",
-    ),
-    (
-        "test soak doctor tune",
-        "--shard --shards --on --sbatch",
-        "runs on one machine; leave it out, or use sweep",
+        "--open",
+        "--output",
+        "; bench-cli serve shows reports in a browser",
     ),
 ];
 
-/// Says why `command`, which must lack `flag`, does so.
-fn reason(command: &str, flag: &str) -> Option<String> {
-    let has = |list: &str, word: &str| list.split(' ').any(|own| own == word);
-    let (.., reason) = REASONS
-        .iter()
-        .find(|(commands, flags, _)| has(commands, command) && has(flags, flag))?;
-    Some(format!("{command} {reason}"))
+/// The same for the name of a command.
+const COMMAND_GUESSES: &[(&str, &str)] = &[
+    (
+        "run bench benchmark measure",
+        "bench-cli sweep measures a grid of timeouts, and bench-cli test makes one run",
+    ),
+    (
+        "fit show report graph chart draw",
+        "bench-cli plot prints a sweep's table and fits, and draws them",
+    ),
+    (
+        "list ls open view",
+        "bench-cli serve lists the sweeps in a browser",
+    ),
+    ("diff", "bench-cli compare compares two sweeps"),
+    (
+        "resume continue",
+        "to resume a sweep, repeat its command with its --name",
+    ),
+    (
+        "replay",
+        "to replay a plan: bench-cli test --replay PLAN --bin NODE",
+    ),
+];
+
+/// Lets tips name the commands that have a flag.
+pub fn know_commands(definition: fn(&str) -> Option<Command>) {
+    DEFINITIONS.get_or_init(|| definition);
+}
+
+fn has_word(list: &str, word: &str) -> bool {
+    list.split(' ').any(|own| own == word)
+}
+
+fn has_flag(command: &Command, flag: &str) -> bool {
+    command.get_arguments().any(|arg| {
+        let mut longs = arg
+            .get_long()
+            .into_iter()
+            .chain(arg.get_all_aliases().unwrap_or_default());
+        longs.any(|long| flag.strip_prefix("--") == Some(long))
+            || arg
+                .get_short()
+                .is_some_and(|short| flag == format!("-{short}"))
+    })
+}
+
+/// Says what `command` has in place of `flag`, or else which commands have it.
+fn tip(command: &Command, flag: &str) -> Option<String> {
+    let is_meant =
+        |(guesses, own, _): &&(&str, &str, &str)| has_word(guesses, flag) && has_flag(command, own);
+    if let Some((_, own, more)) = GUESSES.iter().find(is_meant) {
+        return Some(format!("{} calls it {own}{more}", command.get_name()));
+    }
+    let definition = DEFINITIONS.get()?;
+    let is_owner = |name: &&str| definition(name).is_some_and(|other| has_flag(&other, flag));
+    let owners: Vec<String> = SIBLINGS
+        .into_iter()
+        .chain(READERS)
+        .filter(is_owner)
+        .map(str::to_owned)
+        .collect();
+    (!owners.is_empty()).then(|| {
+        format!(
+            "{flag} is a flag of {}",
+            bench_harness::plural::enumeration(&owners)
+        )
+    })
+}
+
+/// Returns whether `typed` is a slip of the fingers for `known`, or its beginning.
+fn is_near_miss(typed: &str, known: &str) -> bool {
+    let [typed, known] = [typed, known].map(|word| word.replace(['-', '_'], "").to_lowercase());
+    let slips = if typed.len() >= 8 { 2 } else { 1 };
+    strsim::osa_distance(&typed, &known) <= slips || typed.len() >= 3 && known.starts_with(&typed)
+}
+
+fn set_tip(error: &mut clap::Error, tip: String) {
+    error.insert(
+        ContextKind::Suggested,
+        ContextValue::StyledStrs(vec![tip.into()]),
+    );
 }
 
 /// Adds a tip for each further flag among `words` that `command` refuses, so that one correction is enough.
 pub fn with_other_flags(
-    command: &clap::Command,
+    command: &Command,
     words: &[String],
     mut error: clap::Error,
 ) -> clap::Error {
@@ -194,45 +165,25 @@ pub fn with_other_flags(
     ) else {
         return error;
     };
-    let names = command.get_arguments().flat_map(|arg| {
-        arg.get_long()
-            .into_iter()
-            .chain(arg.get_all_aliases().unwrap_or_default())
-    });
-    let known: Vec<&str> = names.collect();
-    let flags = words
-        .iter()
-        .take_while(|word| *word != "--")
-        .filter_map(|word| word.split('=').next());
-    let refused = flags.filter(|flag| {
-        flag != first
-            && flag
-                .strip_prefix("--")
-                .is_some_and(|name| !known.contains(&name))
-    });
-    let more = refused.filter_map(|flag| {
-        Some(
-            format!(
-                "{flag} is refused, too: {}",
-                reason(command.get_name(), flag)?
-            )
-            .into(),
-        )
-    });
+    let own = words.iter().take_while(|word| *word != "--");
+    let flags = own.filter_map(|word| word.split('=').next());
+    let refused =
+        flags.filter(|flag| flag != first && flag.starts_with("--") && !has_flag(command, flag));
+    let more = refused
+        .filter_map(|flag| Some(format!("{flag} is refused, too: {}", tip(command, flag)?).into()));
     let tips = tips.iter().cloned().chain(more).collect();
     error.insert(ContextKind::Suggested, ContextValue::StyledStrs(tips));
     error
 }
 
 /// Replaces clap's tips about an unknown flag of `command`, one of which would pass the flag to the node.
-pub fn explained(command: &str, mut error: clap::Error) -> clap::Error {
+pub fn explained(command: &Command, mut error: clap::Error) -> clap::Error {
     if let Some(ContextValue::Strings(missing)) = error.get(ContextKind::InvalidArg)
         && missing.iter().any(|flag| flag.starts_with("--bin"))
     {
-        let tip = "to build the node in this folder, give --source . instead";
-        error.insert(
-            ContextKind::Suggested,
-            ContextValue::StyledStrs(vec![tip.into()]),
+        set_tip(
+            &mut error,
+            "to build the node in this folder, give --source . instead".to_owned(),
         );
     }
     let flag = match error.get(ContextKind::InvalidArg) {
@@ -243,24 +194,46 @@ pub fn explained(command: &str, mut error: clap::Error) -> clap::Error {
         }
         _ => return error,
     };
-    let tip = match reason(command, &flag) {
-        Some(reason) => {
-            error.remove(ContextKind::SuggestedArg);
-            reason
+
+    // The line of usage would show clap's guess.
+    error.remove(ContextKind::Usage);
+    error.remove(ContextKind::Suggested);
+    let guess = error.remove(ContextKind::SuggestedArg);
+    let name = command.get_name();
+    match (tip(command, &flag), guess) {
+        (Some(tip), _) => set_tip(&mut error, tip),
+        (None, Some(guess)) if is_near_miss(&flag, &guess.to_string()) => {
+            drop(error.insert(ContextKind::SuggestedArg, guess))
         }
-        // clap's tip is about the position of a subcommand.
-        None if command.starts_with('-') => return error,
-        None if error.get(ContextKind::SuggestedArg).is_some() || !SIBLINGS.contains(&command) => {
-            error.remove(ContextKind::Suggested);
-            return error;
+        _ if SIBLINGS.contains(&name) => {
+            set_tip(
+                &mut error,
+                format!(
+                    "{name} has no such flag. Only your node's own arguments go last, after --"
+                ),
+            );
         }
-        None => {
-            format!("{command} has no such flag. Only your node's own arguments go last, after --")
+        _ => {}
+    }
+    error
+}
+
+/// Replaces clap's tip about the unknown command `name`.
+pub fn of_command(name: &str, mut error: clap::Error) -> clap::Error {
+    let guesses = error.remove(ContextKind::SuggestedSubcommand);
+    if let Some((_, tip)) = COMMAND_GUESSES
+        .iter()
+        .find(|(words, _)| has_word(words, name))
+    {
+        set_tip(&mut error, (*tip).to_owned());
+    } else if let Some(ContextValue::Strings(mut guesses)) = guesses {
+        guesses.retain(|known| is_near_miss(name, known));
+        if !guesses.is_empty() {
+            error.insert(
+                ContextKind::SuggestedSubcommand,
+                ContextValue::Strings(guesses),
+            );
         }
-    };
-    error.insert(
-        ContextKind::Suggested,
-        ContextValue::StyledStrs(vec![tip.into()]),
-    );
+    }
     error
 }

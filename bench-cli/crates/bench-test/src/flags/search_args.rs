@@ -44,7 +44,7 @@ pub struct SearchArgs {
     #[arg(long = "for", value_name = "TIME", value_parser = |text: &str| positive(text, DefaultUnit::Seconds))]
     pub time: Option<Duration>,
     /// Number of runs [default for the bundled node: 10000, unless --for is given]
-    #[arg(long, alias = "test-count", value_name = "N")]
+    #[arg(short, long, alias = "test-count", value_name = "N")]
     #[arg(value_parser = count::<u64, MAX_SOAK_RUNS>)]
     pub runs: Option<u64>,
     /// Maximum number of runs for shrinking a failure; 0 turns shrinking off [default: 3600, or 1000 for a script]
@@ -60,7 +60,7 @@ pub struct SearchArgs {
     #[arg(long, value_name = "TACTICS", requires = "program", hide = true, num_args = 0.., value_delimiter = ',', value_parser = tactic_named)]
     pub without: Option<Vec<&'static str>>,
     /// Number of parallel runs [default: one per core]
-    #[arg(long, value_name = "N", value_parser = count::<NonZeroUsize, MAX_JOBS>)]
+    #[arg(short, long, value_name = "N", value_parser = count::<NonZeroUsize, MAX_JOBS>)]
     jobs: Option<NonZeroUsize>,
     /// Arguments of your node, after --
     #[arg(value_name = "NODE_ARGUMENTS", last = true, requires = "program")]

@@ -272,7 +272,9 @@ fn matches(arguments: &[OsString]) -> Result<ArgMatches, EarlyExit> {
             } else {
                 0
             },
-            text: refusal::explained("test", error).render().to_string(),
+            text: refusal::explained(&TestArgs::command(), error)
+                .render()
+                .to_string(),
         })
 }
 
@@ -354,7 +356,13 @@ pub struct TestArgs {
     #[arg(long, value_name = "FILE", hide_short_help = true)]
     nodes_file: Option<PathBuf>,
     /// Number of runs, until one fails
-    #[arg(long, alias = "test-count", value_name = "N", default_value = "1")]
+    #[arg(
+        short,
+        long,
+        alias = "test-count",
+        value_name = "N",
+        default_value = "1"
+    )]
     #[arg(value_parser = size_limits::count::<u64, { size_limits::MAX_SOAK_RUNS }>)]
     runs: u64,
     /// The runs whose files stay in store/

@@ -173,10 +173,7 @@ fn errors_name_the_flag_and_the_fix() {
             "-w echo --bin x --limit 3d",
             "echo has no median or max latency",
         ),
-        (
-            "-w echo --bin x --jobs 2",
-            "test executes one run at a time",
-        ),
+        ("-w echo --bin x --repeat 2", "test calls it --runs"),
     ] {
         let error = parsed(line).expect_err("an error");
         assert!(error.contains(hint), "{line}: {error}");
