@@ -315,6 +315,38 @@ fn a_running_sweep_shows_its_progress_until_it_is_killed() {
 }
 
 #[test]
+#[cfg(simulated)]
+fn slow_a_sweep_is_never_shown_as_stopped_while_it_builds_or_draws() {
+    let place = Place::with_plots();
+    fs::create_dir(place.path("code")).unwrap();
+    let node = format!(
+        "#!/bin/sh\nWAIT_MS=100\nBATCH_TIMEOUT_MS=$WAIT_MS exec {}\n",
+        crate::common::built_node().display()
+    );
+    crate::common::program(&place.path("code/node.sh"), &node);
+    let server = Server::start(place.0.path());
+    let flags = "sweep --source . --bin node --vary batch_timeout=WAIT_MS --engine simulated --node-count 2 --rate 20 \
+                 --time-limit 3 --max-latency 500 --seed 1 -q --out ../live";
+    let mut sweep = place.bench(&Vec::from_iter(flags.split_whitespace()));
+    sweep
+        .args(["--build", "sleep 0.4; cp node.sh node"])
+        .current_dir(place.path("code"));
+    let mut sweep = sweep.stdout(Stdio::null()).spawn().unwrap();
+
+    let mut seen_running = false;
+    loop {
+        let pages = server.get("/") + &server.get("/live/report.html");
+        if let Some(status) = sweep.try_wait().unwrap() {
+            assert!(status.success() && seen_running);
+            break;
+        }
+        assert!(!pages.contains("stopped"), "{pages}");
+        seen_running |= pages.contains("running: ");
+        std::thread::sleep(Duration::from_millis(50));
+    }
+}
+
+#[test]
 fn an_address_or_folder_that_cannot_be_served_is_named() {
     let place = Place::with_plots();
     let serve = |args: &[&str]| {

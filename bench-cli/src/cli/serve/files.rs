@@ -3,11 +3,9 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use bench_data::record::csv_file;
 use bench_report::formats::html::{index, report};
 use bench_runner::listing::is_file_manager_metadata;
 use bench_runner::page::FILE;
-use bench_sweep::campaign::sweep::CSV_FILE;
 use percent_encoding::percent_decode_str;
 
 use super::results::is_result;
@@ -65,7 +63,7 @@ pub(super) fn contents(file: &Path) -> io::Result<Vec<u8>> {
     if !file.ends_with(REPORT) {
         return fs::read(file);
     }
-    let is_running = csv_file::is_being_written(&file.with_file_name(CSV_FILE));
+    let is_running = super::sweeps::is_running(&file.with_file_name(""));
     Ok(report::as_served(&fs::read_to_string(file)?, is_running).into_bytes())
 }
 

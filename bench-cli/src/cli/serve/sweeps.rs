@@ -7,6 +7,7 @@ use bench_data::record::{LATENCIES_FILE, csv_file};
 use bench_data::spec::file::SPEC_FILE;
 use bench_report::formats::html::index::Listed;
 use bench_sweep::campaign::sweep::{CSV_FILE, RUNS_FOLDER};
+use bench_sweep::store::versions::Lock;
 use bench_sweep::store::{ANSWER_FOLDER, LEFTOVERS_FOLDER, read_runs_in_brief};
 
 use crate::cli::output::artifacts::{FITS_CSV, REPORT, SUMMARY};
@@ -21,11 +22,16 @@ pub(super) fn below(root: &Path) -> Vec<Listed> {
     entries
 }
 
+/// Returns whether the command of the sweep in `folder` is running. That of a shard locks only its table.
+pub(super) fn is_running(folder: &Path) -> bool {
+    Lock::is_held(folder) || csv_file::is_being_written(&folder.join(CSV_FILE))
+}
+
 fn search(root: &Path, relative: &Path, depth: usize, entries: &mut Vec<Listed>) {
     let folder = root.join(relative);
     let csv = folder.join(CSV_FILE);
     if csv.is_file() {
-        let is_running = csv_file::is_being_written(&csv);
+        let is_running = is_running(&folder);
         // The files that the index page links to.
         let files = [
             REPORT,

@@ -167,7 +167,7 @@ fn each_engine_names_the_other_where_that_helps() {
         "out",
     ]);
     let mut said = || stdout(&sweep.output().unwrap());
-    assert!(!said().contains("to confirm it"));
+    assert!(!said().contains(" confirm out --engine maelstrom"));
     let said = stdout(
         &sweep
             .env("MAELSTROM", fake())

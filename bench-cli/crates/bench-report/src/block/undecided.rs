@@ -20,7 +20,7 @@ pub(super) fn describe<'a>(
 
     let reason = match doubt {
         Doubt::Storm(storm) => return missed::describe_storm(storm, answer),
-        Doubt::Unfinished => "the sweep was stopped too early".to_owned(),
+        Doubt::Unfinished => "the sweep has not finished".to_owned(),
         Doubt::NoPartitions(best) => {
             parts.push(Part::Text("These figures meet the limits, but the challenge also requires that no value is lost under partitions.".to_owned()));
             let stopped = best.partitioned.iter().find(|run| !run.is_ok());

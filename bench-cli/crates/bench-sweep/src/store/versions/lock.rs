@@ -2,6 +2,7 @@
 
 use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::bail;
 
@@ -27,16 +28,28 @@ impl Lock {
         let folder = fs::create_dir_all(directory)
             .and_then(|()| File::open(directory))
             .ok();
-        if let Some(Err(TryLockError::WouldBlock)) = folder.as_ref().map(File::try_lock) {
-            bail!(
-                "another sweep is writing to {}; wait for it, or give another --out or --name",
-                directory.display()
-            );
+        while let Some(Err(TryLockError::WouldBlock)) = folder.as_ref().map(File::try_lock) {
+            // Otherwise a reader was asking just then.
+            if Lock::is_held(directory) {
+                bail!(
+                    "another sweep is writing to {}; wait for it, or give another --out or --name",
+                    directory.display()
+                );
+            }
+            std::thread::sleep(Duration::from_millis(1));
         }
         Ok(Lock {
             _folder: folder,
             created,
         })
+    }
+}
+
+impl Lock {
+    /// Returns whether a command is working in `directory`.
+    pub fn is_held(directory: &Path) -> bool {
+        let asked = File::open(directory).map(|folder| folder.try_lock_shared());
+        matches!(asked, Ok(Err(TryLockError::WouldBlock)))
     }
 }
 
