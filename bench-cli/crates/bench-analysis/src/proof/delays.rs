@@ -213,6 +213,14 @@ fn is_unexpected(late: &Attempt<'_>, series: &[Attempt<'_>], limit_ms: f64) -> b
     others.retain(|other| !std::ptr::eq(other.record, late.record));
     let scatter = scatter(&others, limit_ms);
 
+    let is_repetition = |other: &Attempt<'_>| {
+        other.length.is_none() && other.record.run.batch_timeout == late.record.run.batch_timeout
+    };
+    if is_full && others.iter().any(is_repetition) {
+        // Repetitions say more than a guess from shorter timeouts.
+        others.retain(|other| other.record.run.batch_timeout >= late.record.run.batch_timeout);
+    }
+
     by_timeout(&others).any(|there| {
         let full = full_runs(there);
         let is_comparable = is_full && !full.is_empty();

@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use bench_analysis::conclusions::Grade;
-use bench_analysis::plan::examples::models::{Model, go_node, measure, uniform};
+use bench_analysis::plan::examples::models::{LateNode, Model, go_node, measure, uniform};
 use bench_analysis::plan::examples::rows::Sweep;
 use bench_analysis::{SweepRuns, View, conclude};
 use bench_data::record::Metric;
+use bench_runner::options::command_line::Reader;
 use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
 
@@ -164,4 +165,34 @@ fn a_single_delay_at_or_beyond_a_costly_timeout_is_no_dead_end() {
         let (grade, _) = node.follow(&timeouts_ms, &limits(msgs_per_op));
         assert_eq!(grade, Grade::Missed, "{timeouts_ms:?}");
     }
+}
+
+#[test]
+fn slow_an_undecided_search_has_a_command_that_needs_no_runs_for_plots() {
+    let mut undecided = 0;
+    for (node, seed) in LateNode::ALL
+        .into_iter()
+        .flat_map(|node| (0..12).map(move |seed| (node, seed)))
+    {
+        let sweep = Sweep::with_timer([50, 300, 1000][seed % 3], 1000 * seed as u64).answer_only();
+        let mut sweep = sweep.searched(&|run| node.measure(run));
+        sweep.attempts.missing_data.skip_reason = sweep.skip_reason;
+        let conclusions = conclude(&sweep.attempts, View::new(&sweep.request.limits));
+        if conclusions.answers()[0].outcome.grade() == Grade::Undecided {
+            let described = Described {
+                spec: &sweep.request.spec,
+                folder: Some("out"),
+            };
+            let step = most_useful(&conclusions, Some(described));
+            let command = step.map(|step| step.command.render(Reader::Anyone));
+            assert!(
+                command
+                    .as_ref()
+                    .is_some_and(|command| command.contains("--answer-only")),
+                "{node:?}, seed {seed}: {command:?}"
+            );
+            undecided += 1;
+        }
+    }
+    assert!(undecided > 0);
 }
