@@ -1,4 +1,6 @@
 //! Recognises a median that bends, and finds the range in which it is straight.
+//!
+//! A line bends if it is more than 10 % away from the mean of some runs, beyond their noise.
 
 use bench_data::record::Quantile;
 use bench_data::spec::FitRange;

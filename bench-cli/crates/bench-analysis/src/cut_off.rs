@@ -4,6 +4,8 @@
 //! of the last values are therefore cut off, the more so the longer they are, and that flattens a fitted line.
 //!
 //! The steady-state median leaves those values out. Runs that lack it must be made longer.
+//!
+//! Without `--y`, its equation is shown if its slope differs from the median's by more than 0.1, or than the median's margin.
 
 use std::time::Duration;
 

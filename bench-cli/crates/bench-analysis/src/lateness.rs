@@ -2,6 +2,11 @@
 //!
 //! A busy machine delivers messages late, which inflates latencies. [`machine_effect`] says what that means for one run,
 //! and [`evidence`] selects the runs of a configuration that still count. Lateness never excuses a failed run.
+//!
+//! A run is spoiled if 1 % of its messages were delayed by 100 ms, or by the network's latency if that is longer. It is also
+//! spoiled if the delays kept the clients below three quarters of their operations, unless the node itself answered slowly.
+//! Fewer operations raise msgs/op, so a run still counts against the node if its messages exceed the limit even when they
+//! are divided by the full number of operations.
 
 use bench_data::record::{Metric, RunRecord, max_operations};
 use bench_data::spec::{Limits, RunSpec};

@@ -3,6 +3,9 @@
 //! Up to two round trips of the network, latency depends on how timers and messages happen to line up. A line through
 //! such timeouts may look straight, but its slope does not tell what a longer timeout costs. The range follows from the
 //! settings and the grid alone, so noise cannot move it.
+//!
+//! A series is fitted from two round trips on if it has correct runs at three such timeouts, and one of them is at least
+//! four round trips. All timeouts are fitted otherwise, and also if the latency is 0 or unknown, or `--x` names another axis.
 
 use bench_data::record::Quantile;
 use bench_data::spec::{FitRange, Parameter};

@@ -2,6 +2,9 @@
 //!
 //! An operation that a node refuses, or that a waiting client never starts, costs neither messages nor stable latency.
 //! No limit notices it, and it would pass for a saving.
+//!
+//! The share of failed operations may rise by at most 5 percentage points, and clients that wait may make at most 10 % fewer
+//! operations, or more in runs that are too short to tell. If only other timeouts meet the limits, the result is undecided.
 
 use bench_data::record::{RunRecord, deviation_of_operations};
 use bench_data::spec::RunSpec;

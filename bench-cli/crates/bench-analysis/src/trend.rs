@@ -1,4 +1,6 @@
 //! Recognises a grid on which latency shows no trend at all.
+//!
+//! That is so if the slope cannot be told from 0, and R² is below 0.5.
 
 use crate::Fit;
 use crate::rounding::Rounded;

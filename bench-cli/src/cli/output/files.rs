@@ -1,4 +1,7 @@
 //! Writes the plots and reports of a sweep next to its CSV.
+//!
+//! Plots and tables are drawn again each time, and only those that have changed are written. A plot that no longer applies
+//! is removed, and so is an outdated one under `--no-plots`. Figures with the user's own flags are left alone.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

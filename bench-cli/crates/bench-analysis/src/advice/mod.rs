@@ -1,4 +1,6 @@
 //! Finds the batch timeouts that meet the limits, recommends the best, and suggests what to measure next.
+//!
+//! If two message counts differ only by noise, and by at most 3 %, the configuration with the lower latency wins.
 
 pub mod describe;
 mod next_sweep;

@@ -1,4 +1,8 @@
 //! The gate of `--fail-if`.
+//!
+//! A condition on the limits is undecided if a limited metric was not measured, or the runs with partitions are missing.
+//! `unmet-without-patch` is also undecided after an edit, unless that only sets a timeout which the sweep has checked.
+//! A condition on a column fails if the column is empty in all runs, and is undecided if it is in only some correct ones.
 
 use std::str::FromStr;
 

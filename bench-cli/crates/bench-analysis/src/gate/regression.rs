@@ -2,6 +2,11 @@
 //!
 //! That no difference is significant does not make a pass, since few or noisy runs show nothing. A pass needs an upper
 //! confidence bound below a doubling, for each primary metric of each series.
+//!
+//! A sweep overwrites the batch timeout in the code, which would hide a change to that constant. If it has changed, the old
+//! code at the old timeout is also compared with the new code at the new one. With limits on latency, the new timeout is no
+//! regression if it passes all limits, and either saves messages or replaces one that missed them. If only the later
+//! source batches, the results of the two sweeps are compared.
 
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::Limits;

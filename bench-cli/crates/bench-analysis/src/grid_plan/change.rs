@@ -1,4 +1,8 @@
 //! How a further command changes the plan of a sweep.
+//!
+//! Three kinds of command cancel runs that were asked for and never made: a lower `--runs`, which applies to all timeouts;
+//! a list that repeats some stored timeouts and leaves out others; and a smaller `--sample`. A list of only new timeouts
+//! adds them. Finished runs always stay, and a sweep with shards cancels nothing.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 

@@ -1,4 +1,7 @@
 //! Whether a busy machine has delivered a run's messages late.
+//!
+//! A run is late if 1 % of its messages were delayed by more than 2.7 % of the network's latency, and by more than 20 ms
+//! under Maelstrom or 2.7 ms in real time.
 
 use std::time::Duration;
 

@@ -1,4 +1,7 @@
 //! Parses the lines of `sweep.csv` or of a side table, and accounts for each one that is not a row.
+//!
+//! A last line that is cut off gets a warning, and resuming repeats its run. Any other unreadable line is an error in
+//! `sweep.csv`, and a warning in a side table. Resuming then saves a copy, such as `routes.csv.1.bak`.
 
 use super::layout::{self, ColumnLayout};
 use super::table::{Row, Table};

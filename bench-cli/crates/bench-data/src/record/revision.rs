@@ -1,4 +1,7 @@
 //! The revision of the bundled node, which a row stores at the end of `engine_version`: `0.2.0+node.5d41402a`.
+//!
+//! It is a hash of the Rust files in `node/src`, and so the same on every machine. A row lacks it if the executable was
+//! replaced before the run ended, or if a user of the library has set another program.
 
 use super::Measured;
 

@@ -2,6 +2,9 @@
 //!
 //! Maelstrom's checker only looks at operations that have succeeded. A node without a final read therefore lacks no
 //! value, and a refused broadcast costs neither messages nor latency.
+//!
+//! During the first 3 s, a broadcast node may refuse a type of request that it has not yet served. Apart from those refusals,
+//! a run without faults fails if three operations fail, or if a node never serves some type of request.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;

@@ -1,4 +1,4 @@
-//! The runs that a sequence of commands has asked for, as `docs/operations.md` describes them. It shares no code with the
+//! The runs that a sequence of commands has asked for, by the laws of the parent module. It shares no code with the
 //! product's plan, so that a forgotten run and an invented one both show.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,4 +1,14 @@
-//! The five laws of a sweep's folder, which `docs/operations.md` states, on random sequences of commands.
+//! The five laws of a sweep's folder, on random sequences of commands.
+//!
+//! The first two hold while the node's code is unchanged, and without `--force` or `--retry-failed`.
+//!
+//! 1. A repeated command does nothing new. After an interruption, it finishes the job. Once the sweep has finished, it
+//!    repeats only runs that the machine has spoiled, cancels no run, and exits with the same status.
+//! 2. Nothing is measured that nobody asked for. A command makes the runs of the values that it lists, or without a list
+//!    the missing runs of earlier commands.
+//! 3. Only the user lowers the number of runs. A new timeout gets at least the last `--runs` that was typed.
+//! 4. A command says which stored flags it keeps or drops, unless they were typed again or have their default value.
+//! 5. Each suggested command runs as it is printed. It does what the message says, and keeps `--fail-if`.
 //!
 //! A stand-in for Maelstrom makes the runs, so that a test can count them and press Ctrl-C in any of them. The [`ledger`] knows
 //! what was asked for. A failing test prints its commands with their screens.

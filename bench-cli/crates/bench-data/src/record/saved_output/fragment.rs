@@ -2,6 +2,8 @@
 //!
 //! A fragment ends with its verdict, at prose or the fence of a code block, and before a key that its output cannot have
 //! again.
+//!
+//! A verdict counts only in the fragment of its figures. After prose or a fence, it may be another run's.
 
 use anyhow::Context as _;
 

@@ -1,4 +1,4 @@
-//! Decides whether a stored value is kept. `docs/operations.md` has the same table.
+//! Decides whether a stored value is kept.
 //!
 //! The first of these rules that applies counts:
 //!

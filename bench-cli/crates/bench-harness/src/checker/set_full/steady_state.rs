@@ -5,6 +5,9 @@
 //!
 //! In a node that batches, latency is a sawtooth: a value that just misses a batch waits for a whole timeout. A part of a
 //! period would add only slow or only fast values, so the steady state is a whole number of timeouts long.
+//!
+//! It counts the values that were sent at least one max latency before the regular reads end. A run has no steady state if
+//! that would span under three batch timeouts, or under a quarter of the values.
 
 use std::ops::Range;
 use std::time::Duration;
