@@ -211,8 +211,10 @@ fn help_headings_have_only_their_own_flags() {
             .lines()
             .take_while(|line| line.is_empty() || line.starts_with(' '));
         let flags = lines.filter_map(|line| {
-            line.strip_prefix("      --")
-                .or(line.strip_prefix("  -o, --"))
+            let starts = ["      --", "  -o, --", "  -r, --", "  -j, --"];
+            starts
+                .into_iter()
+                .find_map(|start| line.strip_prefix(start))
         });
         flags
             .map(|flag| flag.split([' ', '=']).next().unwrap().to_owned())

@@ -43,9 +43,9 @@ fn the_slope_of_gossip_follows_the_hops_of_its_topology() {
         let [count, slope] = ["hops", "slope"].map(|name| row[name].parse::<f64>().unwrap());
         // The first wait is half a timeout, and each further one a whole.
         assert!((slope - (count - 0.5)).abs() < 0.5, "{row:?}");
-        hops.push(row["hops"].clone());
+        hops.push(count);
     }
-    assert_eq!(hops, ["1", "7", "5"]);
+    assert_eq!(hops, [1.0, 7.0, 5.0]);
     assert!(figure(&place, "--y steady").contains(">gossip, tree4 (5 hops)<"));
 }
 
@@ -151,7 +151,7 @@ fn a_caveat_in_a_figure_names_its_series() {
     assert!(
         fs::read_to_string(place.path("figure.svg"))
             .unwrap()
-            .contains("bends for curved")
+            .contains("bends for the series with design curved")
     );
 }
 
@@ -168,9 +168,15 @@ fn the_advice_is_for_the_series_that_comes_closest() {
 
 #[test]
 fn slow_a_sweep_draws_no_figure_that_is_over_three_times_as_tall_as_wide() {
-    let (place, _) = swept(
-        "--strategy tree,hub --node-count 2..=21:1 --rate 5 --time-limit 4 --batch-timeout 100,200,300 --runs 1",
+    let place = Place::with_plots();
+    let flags = format!(
+        "{SWEEP} --strategy tree,hub --node-count 2..=21:1 --rate 5 --time-limit 4 --batch-timeout 100,200,300 --runs 1"
     );
+    let output = place
+        .bench(&Vec::from_iter(flags.split(' ')))
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{}", stderr(&output));
     let mut figures = 0;
     for file in fs::read_dir(place.path("out"))
         .unwrap()

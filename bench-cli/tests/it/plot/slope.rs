@@ -343,7 +343,7 @@ fn spoiled_runs_leave_the_fit_and_stay_ok() {
 
 #[test]
 fn a_recommendation_says_if_no_longer_timeout_was_measured() {
-    const REMARK: &str = "; longest timeout";
+    const REMARK: &str = "the longest timeout measured";
     let place = Place::new();
     let sweep = format!("{SWEEP} --no-plots --limit 3e --name hub");
     assert!(run(&place, &format!("{sweep} --batch-timeout 400,800")).contains(REMARK));

@@ -65,6 +65,14 @@ pub(super) fn all(
     }
     if sweep.is_some() || is_repeatable(scenario) {
         let limits = limits_to_name(conclusions, sweep);
+        // Without the flag, a command would leave such a sweep short of the runs for its plots.
+        let as_before = |command: CommandLine| {
+            if conclusions.runs().is_only_answer() {
+                command.with_switch("--answer-only")
+            } else {
+                command
+            }
+        };
         let too_close = if decision.advice().next.is_empty() {
             decision.worth_repeating()
         } else {
@@ -75,7 +83,7 @@ pub(super) fn all(
         {
             steps.push((
                 format!("To decide {}", contender.assessed.configuration()),
-                command,
+                as_before(command),
             ));
         }
         let mut sweeps: Vec<&NextSweep> = decision.advice().next.iter().collect();
@@ -91,18 +99,9 @@ pub(super) fn all(
             if let Some(command) = series.and_then(|series| command(next, series, sweep, limits)) {
                 steps.push((
                     format!("To narrow down the result for {}", next.series),
-                    command,
+                    as_before(command),
                 ));
             }
-        }
-    }
-    // Without it, the command would leave the sweep short of the runs for its plots.
-    if conclusions.runs().is_only_answer() {
-        for (_, command) in steps
-            .iter_mut()
-            .filter(|(_, command)| command.values_of("--spec").next().is_none())
-        {
-            *command = command.clone().with_switch("--answer-only");
         }
     }
     // The settings are not for `tune` to choose.
