@@ -117,6 +117,12 @@ fn slow_a_message_of_a_log_is_followed_and_not_a_key_that_reads_like_it() {
         has("send", "msg") && has("write", "value") && has("poll_ok", "msgs"),
         "{log} {message}: {seen}"
     );
+    let carries = |body: &serde_json::Value| match body["type"].as_str().unwrap() {
+        "poll_ok" => (body["msgs"][log].as_array().unwrap().iter())
+            .any(|entry| entry[1].as_u64() == message.parse().ok()),
+        kind => !kind.contains("offsets") && kind != "poll",
+    };
+    assert!(marked.iter().all(carries), "{log} {message}: {seen}");
 }
 
 #[test]

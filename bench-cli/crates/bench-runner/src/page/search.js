@@ -16,10 +16,21 @@ function withoutCounters(i, name, part) {
   return part.map((item) => (Array.isArray(item) ? values(item) : item));
 }
 
+// In the requests and replies of `kafka`, an offset says where a message stands, and so carries none.
+function withoutOffsets(name, part) {
+  if (name === "offset" || name === "offsets") return undefined;
+  if (name !== "msgs" || !isObject(part) || Array.isArray(part)) return part;
+  const messages = (log) => (Array.isArray(log) ? log.map((entry) => (Array.isArray(entry) ? entry[1] : entry)) : log);
+  return Object.fromEntries(Object.entries(part).map(([key, log]) => [key, messages(log)]));
+}
+
 // Returns the body of message `i` without its counters, or its text if that was truncated.
 function parsed(i) {
   try {
-    return JSON.parse(texts[i], (name, part) => withoutCounters(i, name, part));
+    const isOfClient = kindOf(i) === "clients";
+    return JSON.parse(texts[i], (name, part) =>
+      withoutCounters(i, name, isOfClient ? withoutOffsets(name, part) : part),
+    );
   } catch {
     return texts[i];
   }
