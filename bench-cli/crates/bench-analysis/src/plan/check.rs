@@ -1,4 +1,4 @@
-//! The one rule by which fresh runs confirm a value, for `sweep`, its forecasts and `tune`.
+//! The one rule by which fresh runs confirm a value, for `sweep`, its forecasts, `tune` and `confirm`.
 
 use bench_data::record::RunRecord;
 use bench_data::spec::Limits;
@@ -58,14 +58,30 @@ pub fn rule(fresh: &[RunRecord], room: Room, limits: &Limits, judge: &Judge) -> 
     }
 }
 
+/// Judges `fresh` runs by themselves, and predicts nothing.
+pub fn verdict(fresh: &[&RunRecord], limits: &Limits) -> ConfigurationVerdict {
+    Judge::default().judge(limits, fresh, NextRun::Unknown)
+}
+
+/// Returns whether the `runs` of a check so far have decided against its timeout.
+pub fn has_lost(runs: &[RunRecord], limits: &Limits) -> bool {
+    verdict(&in_order(runs), limits).is_ruled_out()
+}
+
+/// Returns the repetitions from the first on, up to one that is missing.
+pub(super) fn in_order(runs: &[RunRecord]) -> Vec<&RunRecord> {
+    (1..)
+        .map_while(|repetition| {
+            runs.iter()
+                .find(|record| record.run.repetition == repetition)
+        })
+        .collect()
+}
+
 /// Returns whether the machine has spoiled runs of a check that no other run has lost. The next command repeats them.
 pub(crate) fn is_inconclusive(fresh: &[RunRecord], limits: &Limits) -> bool {
     let is_repeated = fresh.iter().any(|record| awaits_repetition(record, limits));
-    let runs: Vec<&RunRecord> = fresh.iter().collect();
-    is_repeated
-        && !Judge::default()
-            .judge(limits, &runs, NextRun::Unknown)
-            .is_ruled_out()
+    is_repeated && !verdict(&Vec::from_iter(fresh), limits).is_ruled_out()
 }
 
 pub(super) fn awaits_repetition(record: &RunRecord, limits: &Limits) -> bool {

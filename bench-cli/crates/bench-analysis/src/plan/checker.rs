@@ -10,7 +10,7 @@ use super::{Batch, Halt, Wave};
 use crate::SweepRuns;
 use crate::passing::{ConfigurationVerdict, Judge, NextRun};
 use crate::proof::{CLEAN_RUNS, CleanRuns, Delay, Delays, RareDelays};
-use crate::runs::{Check, NodeVariant, Purpose};
+use crate::runs::{Check, NodeVariant, Purpose, Searcher};
 
 pub(super) struct Checker<'a> {
     pub(super) sweep: &'a SweepRuns,
@@ -22,14 +22,19 @@ pub(super) struct Checker<'a> {
     pub(super) known: Vec<&'a RunRecord>,
 }
 
-/// How many runs a check gets.
+/// How many runs a check gets: at least `min` while none misses, and no more than `max` after that.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Size {
-    /// No more than its verdict needs. It ends at its first miss, and the clean runs that a rare delay asks for are
-    /// left to the search.
-    Least,
-    /// At least `min` while none misses, and no more than `max` after that. The clean runs are part of the check.
-    Between { min: u32, max: u32 },
+pub(super) struct Size {
+    pub(super) min: u32,
+    pub(super) max: u32,
+}
+
+impl Size {
+    /// No more runs than the verdict needs.
+    pub(super) const LEAST: Size = Size {
+        min: FRESH_RUNS,
+        max: u32::MAX,
+    };
 }
 
 /// What the runs of a check show.
@@ -63,10 +68,9 @@ impl<'a> Checker<'a> {
         let Some(repetitions) = self.next_size(check, outcome) else {
             return Ok(outcome);
         };
-        let mut longer = check.spec.clone();
-        longer.grid.repetitions = repetitions;
-        let wave = wave(self.variant, self.size, longer, &check.folder, &check.runs)?;
-        Err(Halt::Run(wave))
+        let mut longer = check.clone();
+        longer.spec.grid.repetitions = repetitions;
+        Err(Halt::Run(longer.missing_runs(self.variant)?))
     }
 
     /// Judges `check` by the runs that it has.
@@ -129,18 +133,18 @@ impl<'a> Checker<'a> {
     /// Returns the number of runs to which `check` grows, if it does.
     fn next_size(&self, check: &Check, outcome: Outcome<'_>) -> Option<u32> {
         let size = check.spec.grid.repetitions;
-        let Size::Between { min, max } = self.size else {
-            return matches!(outcome, Outcome::TooFewRuns).then_some(size + FRESH_RUNS);
-        };
+        let Size { min, max } = self.size;
 
         // It doubles, since a bad configuration usually fails early.
         if size < min && self.verdict_so_far(check).is_within_limits() {
             return Some(min.min(2 * size));
         }
 
-        // Whether the configuration leaves room below the limits is known only after its check.
+        // Whether the configuration leaves room below the limits is known only after its check. A sweep makes these
+        // runs itself, since it may be able to simulate them.
         let lacks_clean_runs = || {
-            check.runs.len() < CLEAN_RUNS
+            check.owner == Searcher::Tune
+                && check.runs.len() < CLEAN_RUNS
                 && self.verdict_so_far(check).is_within_limits()
                 && check
                     .planned()
@@ -151,33 +155,57 @@ impl<'a> Checker<'a> {
     }
 }
 
-/// Returns the runs of the check `spec` that are not `done`. `folder` is relative to that of `variant`.
-pub(super) fn wave(
-    variant: NodeVariant,
-    size: Size,
-    spec: SweepSpec,
-    folder: &Path,
-    done: &[RunRecord],
-) -> anyhow::Result<Wave> {
-    let mut runs = spec.runs()?;
-    runs.retain(|run| {
-        done.iter()
-            .all(|record| record.run.repetition != run.repetition)
-    });
+impl Check {
+    /// Plans the `number`th check of `owner` for the one configuration of `spec`, with other seeds than the search and its
+    /// earlier checks. If one of the `stored` checks has these seeds, it is continued.
+    pub(super) fn begin(
+        owner: Searcher,
+        number: usize,
+        mut spec: SweepSpec,
+        size: Size,
+        stored: &[Check],
+    ) -> Check {
+        spec.grid.repetitions = size.min.min(FRESH_RUNS);
+        spec.seed = spec.seed.wrapping_sub(u64::from(size.min) * number as u64);
+        let mut own = stored.iter().filter(|check| check.owner == owner);
+        let name = Check::folder_name(own.clone().count() + 1);
+        let folder = match own.find(|check| check.has_runs_of(&spec)) {
+            Some(same) => {
+                spec.grid.repetitions = spec.grid.repetitions.max(same.spec.grid.repetitions);
+                same.folder.clone()
+            }
+            None if owner == Searcher::Sweep => Path::new(NodeVariant::SEARCH_FOLDER).join(name),
+            None => name.into(),
+        };
+        Check::new(owner, folder, spec, Vec::new())
+    }
 
-    let note = format!(
-        "Confirming {} ms{}",
-        spec.first_run()?.batch_timeout_ms().unwrap_or(0),
-        variant.suffix()
-    );
-    let ends_at_miss = match size {
-        Size::Least => spec.limits.first().cloned(),
-        Size::Between { .. } => None,
-    };
-    let batch = Batch {
-        folder: variant.folder().join(folder),
-        ends_at_miss,
-        ..Batch::new(variant, Purpose::Check, spec, runs)
-    };
-    Ok(Wave::new(note, batch))
+    /// Returns whether this check has the configuration, the engine and the seeds of `spec`.
+    fn has_runs_of(&self, spec: &SweepSpec) -> bool {
+        let mut own = SweepSpec {
+            limits: spec.limits.clone(),
+            axis: spec.axis.clone(),
+            label: spec.label.clone(),
+            ..self.spec.clone()
+        };
+        own.grid.repetitions = spec.grid.repetitions;
+        own == *spec
+    }
+
+    pub(super) fn missing_runs(&self, variant: NodeVariant) -> anyhow::Result<Wave> {
+        let mut runs = self.spec.runs()?;
+        runs.retain(|run| {
+            self.runs
+                .iter()
+                .all(|done| done.run.repetition != run.repetition)
+        });
+        let note = format!("Confirming {} ms{}", self.timeout_ms(), variant.suffix());
+        let batch = Batch {
+            folder: variant.folder().join(&self.folder),
+            // The race of `tune` takes all runs, which must not depend on how many ran at a time.
+            ends_at_miss: (self.owner == Searcher::Sweep).then(|| self.limits.clone()),
+            ..Batch::new(variant, Purpose::Check, self.spec.clone(), runs)
+        };
+        Ok(Wave::new(note, batch))
+    }
 }

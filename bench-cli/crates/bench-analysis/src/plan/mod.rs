@@ -70,7 +70,7 @@ pub use self::forecast::TIMER;
 pub use self::line::{AIMED_LOAD, room_for_maelstrom, timeout_step};
 pub use self::outlook::Missing;
 pub(crate) use self::proposal::has_objection;
-pub use self::search::has_lost;
+
 use self::steps::Planner;
 pub use self::wave::{Batch, Wave};
 use crate::conclusions::is_tried_with_partitions;

@@ -1,7 +1,7 @@
 //! The table of `bench-cli confirm`: predictions for recommended configurations, next to fresh runs of them.
 
 use bench_analysis::advice::{BestConfiguration, Predicted};
-use bench_analysis::lateness;
+use bench_analysis::plan::check;
 use bench_data::record::{Metric, RunRecord};
 use bench_data::stats::median::Spread;
 use bench_harness::plural::count;
@@ -46,7 +46,7 @@ impl<'a> Confirmation<'a> {
 
     /// Returns whether all runs meet every limit, and a busy machine has left at least one of them meaningful.
     pub fn is_confirmed(&self) -> bool {
-        self.runs.iter().any(|run| !run.had_overloaded_machine())
+        check::verdict(&self.runs, &self.recommended.limits).is_within_limits()
             && self.runs_within_limits() == self.runs.len()
     }
 
@@ -59,10 +59,7 @@ impl<'a> Confirmation<'a> {
 
     /// Returns whether a run failed or exceeded a limit, and the machine cannot be the cause.
     fn is_refuted(&self) -> bool {
-        let limits = &self.recommended.limits;
-        lateness::evidence(limits, self.runs.iter().copied())
-            .iter()
-            .any(|run| !run.is_ok() || limits.are_exceeded_by(run))
+        check::verdict(&self.runs, &self.recommended.limits).is_ruled_out()
     }
 }
 

@@ -1,20 +1,19 @@
 //! Checks timeouts with fresh runs of full length, until one is confirmed.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use bench_data::record::RunRecord;
-use bench_data::spec::{Limits, SweepSpec};
 
 use super::next_timeout::last_chance;
 use super::{Found, Search, full_runs_at};
-use crate::passing::{CLEAR_MISS, Judge, NextRun};
-use crate::plan::check::{FRESH_RUNS, MAX_CHECKS, Room, awaits_repetition};
-use crate::plan::checker::{self, Checker, Outcome, Size};
+use crate::passing::{CLEAR_MISS, Judge};
+use crate::plan::check::{FRESH_RUNS, MAX_CHECKS, Room, awaits_repetition, in_order, verdict};
+use crate::plan::checker::{Checker, Outcome, Size};
 use crate::plan::line::{Aim, Line, Sample, rounded_down};
 use crate::plan::wave::at_timeouts;
 use crate::plan::{Halt, Revision, Wave};
 use crate::proof::{Proof, prove};
-use crate::runs::{Check, NodeVariant};
+use crate::runs::{Check, Searcher};
 
 /// After so many failed checks, only the source's own timeout is left to try.
 const MAX_FAILED_CHECKS: usize = 2;
@@ -112,7 +111,7 @@ impl<'a> Search<'a> {
         let may_go_on = may_go_on || best.is_some() && next == self.source_timeout_ms;
         match next {
             Some(ms) if may_go_on && checks.iter().all(|check| check.timeout_ms() != ms) => {
-                Err(Halt::Run(self.new_check(ms)?))
+                Err(Halt::Run(self.begin_check(ms)?))
             }
             // The missing runs may have hidden the timeout that passes.
             _ if best.is_none()
@@ -164,16 +163,12 @@ impl<'a> Search<'a> {
     fn fresh_runs(&self, check: &'a Check) -> Result<Vec<&'a RunRecord>, Halt> {
         let runs = in_order(&check.runs);
         if let Some(count) =
-            (1..=runs.len()).find(|count| is_ruled_out(&runs[..*count], &self.limits))
+            (1..=runs.len()).find(|count| verdict(&runs[..*count], &self.limits).is_ruled_out())
         {
             return Ok(runs[..count].to_vec());
         }
         if runs.len() < check.spec.run_count() {
-            return Err(Halt::Run(self.check_wave(
-                check.spec.clone(),
-                &check.folder,
-                &check.runs,
-            )?));
+            return Err(Halt::Run(check.missing_runs(self.variant)?));
         }
         Ok(runs)
     }
@@ -189,7 +184,7 @@ impl<'a> Search<'a> {
         if matches!(
             prove(self.sweep, &check.planned()?, &self.limits),
             Proof::Rejected(_)
-        ) || is_ruled_out(&full_runs_at(known, ms), &self.limits)
+        ) || verdict(&full_runs_at(known, ms), &self.limits).is_ruled_out()
         {
             return Ok(false);
         }
@@ -199,7 +194,7 @@ impl<'a> Search<'a> {
             variant: self.variant,
             limits: &self.limits,
             judge,
-            size: Size::Least,
+            size: Size::LEAST,
             known: (known.iter().filter(|sample| sample.length.is_none()))
                 .map(|sample| sample.record)
                 .collect(),
@@ -245,52 +240,14 @@ impl<'a> Search<'a> {
         }))
     }
 
-    /// Starts a check, whose seeds differ from those of the grid and of earlier checks.
-    fn new_check(&self, ms: u64) -> anyhow::Result<Wave> {
-        let number = self
+    fn begin_check(&self, ms: u64) -> anyhow::Result<Wave> {
+        let stored = self
             .sweep
             .of_variant(self.variant)
-            .map_or(0, |runs| runs.checks.len())
-            + 1;
+            .map_or(&[][..], |runs| &runs.checks);
         let mut spec = at_timeouts(&self.spec, &[ms], FRESH_RUNS);
-        spec.seed = spec
-            .seed
-            .wrapping_sub(u64::from(FRESH_RUNS) * number as u64);
         spec.limits = vec![self.limits.clone()];
-        self.check_wave(
-            spec,
-            &Path::new(NodeVariant::SEARCH_FOLDER).join(Check::folder_name(number)),
-            &[],
-        )
+        Check::begin(Searcher::Sweep, stored.len() + 1, spec, Size::LEAST, stored)
+            .missing_runs(self.variant)
     }
-
-    fn check_wave(
-        &self,
-        spec: SweepSpec,
-        folder: &Path,
-        done: &[RunRecord],
-    ) -> anyhow::Result<Wave> {
-        checker::wave(self.variant, Size::Least, spec, folder, done)
-    }
-}
-
-/// Returns the repetitions from the first on, up to one that is missing.
-fn in_order(runs: &[RunRecord]) -> Vec<&RunRecord> {
-    (1..)
-        .map_while(|repetition| {
-            runs.iter()
-                .find(|record| record.run.repetition == repetition)
-        })
-        .collect()
-}
-
-fn is_ruled_out(runs: &[&RunRecord], limits: &Limits) -> bool {
-    Judge::default()
-        .judge(limits, runs, NextRun::Unknown)
-        .is_ruled_out()
-}
-
-/// Returns whether the `runs` of a check so far have decided against its timeout.
-pub fn has_lost(runs: &[RunRecord], limits: &Limits) -> bool {
-    is_ruled_out(&in_order(runs), limits)
 }

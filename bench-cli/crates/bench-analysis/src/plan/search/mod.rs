@@ -19,7 +19,6 @@ mod safe_range;
 use bench_data::record::RunRecord;
 use bench_data::spec::{Limits, RunSpec, SweepSpec};
 
-pub use self::confirm::has_lost;
 use super::line::{Aim, Line, Sample};
 use super::{Batch, Halt, proposal};
 use crate::SweepRuns;

@@ -32,7 +32,7 @@ impl Tuner {
 
     /// Judges the figures of `check` anew if the stored result is for other limits.
     fn was_confirmed(&self, check: &Check, stored: &SweepRuns) -> bool {
-        let outcome = self.checker(stored, Size::Least).outcome(check, Room::Here);
+        let outcome = self.checker(stored, Size::LEAST).outcome(check, Room::Here);
         if !matches!(outcome, Ok(Outcome::Confirmed)) {
             return false;
         }

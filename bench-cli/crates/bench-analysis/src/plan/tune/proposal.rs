@@ -1,17 +1,16 @@
 //! Hands the leader of the race to the check and the proof, and gives a rejection back to the race.
 
 use std::ops::RangeInclusive;
-use std::path::PathBuf;
 
 use bench_data::record::RunRecord;
-use bench_data::spec::{Limits, Names, RunSpec, SweepSpec};
+use bench_data::spec::{Limits, Names, RunSpec};
 
 use super::{Clock, Ending, Recommendation, Step, Tuner, ensure_results, is_spoiled};
 use crate::advice::describe::describe;
 use crate::advice::{Assessed, Verdict};
 use crate::passing::ConfigurationVerdict;
-use crate::plan::check::{FRESH_RUNS, MAX_CHECKS, Room};
-use crate::plan::checker::{self, Checker, Outcome, Size};
+use crate::plan::check::{MAX_CHECKS, Room};
+use crate::plan::checker::{Checker, Outcome, Size};
 use crate::plan::steps::Planner;
 use crate::plan::{Halt, varies_only_timeout};
 use crate::proof::Proof;
@@ -69,16 +68,13 @@ impl Tuner {
             assessed.map(describe).unwrap_or_default()
         ));
 
-        let check = self.new_check(leader, sweep);
-        let size = self.check_size(clock);
+        let point = &self.race.candidates[leader].point;
+        let mut spec = self.race.space.sweep_of(std::iter::once(point), 1);
+        spec.engine = self.tuning.check_engine;
+        let (number, size) = (self.checks.len() + 1, self.check_size(clock));
+        let check = Check::begin(Searcher::Tune, number, spec, size, &sweep.checks);
         // The stored runs are asked for too, so that those without a result are repeated.
-        let wave = checker::wave(
-            NodeVariant::ORIGINAL,
-            size,
-            check.spec.clone(),
-            &check.folder,
-            &[],
-        )?;
+        let wave = check.missing_runs(NodeVariant::ORIGINAL)?;
         self.step = Step::Check(Proposal {
             leader,
             ending,
@@ -92,30 +88,8 @@ impl Tuner {
         Err(Halt::Run(wave))
     }
 
-    /// Plans a check with other seeds than the race and earlier checks. It continues a stored one that has these seeds.
-    fn new_check(&self, leader: usize, sweep: &SweepRuns) -> Check {
-        let min_runs = self.tuning.spec.grid.repetitions;
-        let point = &self.race.candidates[leader].point;
-        let mut spec = (self.race.space).sweep_of(std::iter::once(point), min_runs.min(FRESH_RUNS));
-        spec.engine = self.tuning.check_engine;
-        spec.seed = (spec.seed).wrapping_sub(u64::from(min_runs) * (self.checks.len() as u64 + 1));
-
-        let folder = match sweep
-            .checks
-            .iter()
-            .find(|stored| is_same_check(stored, &spec))
-        {
-            Some(stored) => {
-                spec.grid.repetitions = spec.grid.repetitions.max(stored.spec.grid.repetitions);
-                stored.folder.clone()
-            }
-            None => PathBuf::from(Check::folder_name(checks_of_tune(sweep).count() + 1)),
-        };
-        Check::new(Searcher::Tune, folder, spec, Vec::new())
-    }
-
     fn check_size(&self, clock: Clock) -> Size {
-        Size::Between {
+        Size {
             min: self.tuning.spec.grid.repetitions,
             max: self.runs_left(0, clock).try_into().unwrap_or(u32::MAX),
         }
@@ -242,7 +216,7 @@ impl Tuner {
             room,
             ..
         } = proposal;
-        let checker = self.checker(sweep, Size::Least);
+        let checker = self.checker(sweep, Size::LEAST);
         let outcome = checker.outcome(check, *room)?;
         let delayed = match outcome {
             Outcome::Confirmed => return Ok(None),
@@ -332,18 +306,6 @@ fn timeout_ms(run: &RunSpec) -> f64 {
 pub(super) fn checks_of_tune(sweep: &SweepRuns) -> impl DoubleEndedIterator<Item = &Check> {
     let checks = sweep.checks.iter();
     checks.filter(|check| check.owner == Searcher::Tune)
-}
-
-/// Returns whether `stored` has the configuration, the engine and the seeds of `spec`.
-fn is_same_check(stored: &Check, spec: &SweepSpec) -> bool {
-    let mut stored = SweepSpec {
-        limits: spec.limits.clone(),
-        axis: spec.axis.clone(),
-        label: spec.label.clone(),
-        ..stored.spec.clone()
-    };
-    stored.grid.repetitions = spec.grid.repetitions;
-    stored == *spec
 }
 
 /// Assesses a configuration, and names it by the parameters that varied among the `searched` runs. Only the `fresh` runs

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::*;
 use crate::plan::examples::models::{
-    LIMITS, go_node, in_groups, measure, with_lost_values, with_outliers,
+    LIMITS, LateNode, go_node, in_groups, measure, with_lost_values, with_outliers,
 };
 use crate::plan::examples::rows::{Measure, Sweep};
 
@@ -126,6 +126,27 @@ fn below_a_delay_by_chance_the_result_has_its_clean_runs() {
             runs.count() >= crate::proof::CLEAN_RUNS,
             "seed {seed}: {ms} ms"
         );
+    }
+}
+
+#[test]
+fn slow_a_search_of_a_late_node_ends_and_stays_finished() {
+    for (node, seed) in LateNode::ALL
+        .into_iter()
+        .flat_map(|node| (0..4).map(move |seed| (node, 1000 * seed)))
+    {
+        let mut folder = Folder::new(seed);
+        let answer = folder.tune(usize::MAX, &|run| node.measure(run));
+        let runs = folder.rows_and_checks().len();
+        let again = folder.tune(usize::MAX, &|run| node.measure(run));
+        assert_eq!(
+            (again, folder.rows_and_checks().len()),
+            (answer, runs),
+            "{node:?}, seed {seed}"
+        );
+        if matches!(node, LateNode::RandomGossip | LateNode::Overloaded) {
+            assert!(answer.is_some(), "{node:?}, seed {seed}");
+        }
     }
 }
 
