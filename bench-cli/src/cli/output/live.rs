@@ -39,18 +39,20 @@ impl LiveReport {
         }
     }
 
-    /// Rewrites the report after a run that `took` this long, unless runs end too often for that. The first run also
-    /// removes the plots and tables, which lack it.
+    /// Rewrites the report after a run that `took` this long, unless runs end too often for that.
     pub(crate) fn update(&mut self, took: Duration) -> anyhow::Result<()> {
+        match self.last {
+            Some((at, interval)) if took.max(at.elapsed()) < interval => Ok(()),
+            _ => self.rewrite(),
+        }
+    }
+
+    /// Rewrites the report now. The first time also removes the plots and tables, which lack the new runs.
+    pub(crate) fn rewrite(&mut self) -> anyhow::Result<()> {
         let began = Instant::now();
-        match self.last.replace((began, MIN_INTERVAL)) {
+        if self.last.replace((began, MIN_INTERVAL)).is_none() {
             // The sweep may be killed before it draws them again.
-            None => artifacts::remove_reports(&self.directory)?,
-            Some(last @ (at, interval)) if took.max(began - at) < interval => {
-                self.last = Some(last);
-                return Ok(());
-            }
-            Some(_) => {}
+            artifacts::remove_reports(&self.directory)?;
         }
 
         write(

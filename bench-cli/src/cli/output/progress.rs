@@ -253,9 +253,10 @@ impl Screen {
             return;
         }
         let after = self.runs_after();
-        if after > 0 && done > 0 {
+        if done > 0 {
+            let about = if after > 0 { "about " } else { "" };
             self.progress(&format!(
-                "{done} of about {} runs {} done already",
+                "{done} of {about}{} runs {} done already",
                 done + runs + after,
                 are(done)
             ));
@@ -278,13 +279,7 @@ impl Screen {
                 count(runs + after, "run")
             ));
         }
-        if done > 0 {
-            self.progress(&format!(
-                "{done} of {} runs {} done already",
-                done + runs,
-                are(done)
-            ));
-        }
+
         let is_worth_saying =
             (jobs.now.is_some() || runs == 1) && plan.duration() >= Duration::from_secs(1);
         let all = self.estimate(plan).filter(|_| is_worth_saying);
@@ -310,7 +305,7 @@ impl Screen {
         if self.finished.remove(&index) {
             self.sweep.inc_length(1);
             // A run that is repeated loses the files to which the report links.
-            self.update_report(Duration::MAX);
+            self.update_report(LiveReport::rewrite);
         }
         self.note_overlap();
         self.measuring.insert(index);
@@ -409,12 +404,12 @@ impl Screen {
             None if !(record.is_ok() && is_on_bar) => self.note(&line),
             _ => {}
         }
-        self.update_report(duration);
+        self.update_report(|live| live.update(duration));
     }
 
     /// A failed update is not fatal: the final report is written when the sweep ends.
-    fn update_report(&mut self, took: Duration) {
-        if let Some(Err(error)) = self.live.as_mut().map(|live| live.update(took)) {
+    fn update_report(&mut self, update: impl FnOnce(&mut LiveReport) -> anyhow::Result<()>) {
+        if let Some(Err(error)) = self.live.as_mut().map(update) {
             log::warn!("the report is not up to date: {error:#}");
         }
     }

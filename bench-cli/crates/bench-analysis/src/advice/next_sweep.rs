@@ -92,7 +92,7 @@ fn crossing(passing: &Assessed, failing: &Assessed, limits: &Limits) -> Option<u
 /// latency limit, since longer is then always better.
 fn longer(assessed: &[Assessed], limits: &Limits) -> Vec<u64> {
     let longest = assessed.last().filter(|last| {
-        last.verdict == Verdict::Pass || last.x > 0.0 && is_only_costly(last, limits)
+        last.verdict == Verdict::Pass || last.x > 0.0 && may_only_be_costly(last, limits)
     });
     let has_passed = longest.is_some_and(|last| last.verdict == Verdict::Pass);
     match longest
@@ -123,7 +123,7 @@ fn may_pass_between(shorter: &Assessed, longer: &Assessed, limits: &Limits) -> b
     let may_be_slow =
         latency_bounds(limits).any(|(metric, limit)| may_exceed(longer, metric, limit));
     let may_miss = longer.verdict == Verdict::Fail || may_be_slow;
-    is_only_costly(shorter, limits) && may_miss && !is_costly(longer, limits)
+    may_only_be_costly(shorter, limits) && may_miss && !is_costly(longer, limits)
 }
 
 fn is_slow(assessed: &Assessed, limits: &Limits) -> bool {
@@ -131,18 +131,21 @@ fn is_slow(assessed: &Assessed, limits: &Limits) -> bool {
 }
 
 fn is_costly(assessed: &Assessed, limits: &Limits) -> bool {
-    let mut costs = limits
-        .bounds
-        .iter()
-        .filter(|(metric, _)| !metric.is_latency());
-    costs.any(|&(metric, limit)| exceeds(assessed, metric, limit))
+    cost_bounds(limits).any(|(metric, limit)| exceeds(assessed, metric, limit))
 }
 
 /// Returns whether `assessed` is fast enough, but its next run may cost too much.
-fn is_only_costly(assessed: &Assessed, limits: &Limits) -> bool {
-    let mut bounds = limits.bounds.iter();
-    bounds.any(|&(metric, limit)| !metric.is_latency() && may_exceed(assessed, metric, limit))
+fn may_only_be_costly(assessed: &Assessed, limits: &Limits) -> bool {
+    cost_bounds(limits).any(|(metric, limit)| may_exceed(assessed, metric, limit))
         && !is_slow(assessed, limits)
+}
+
+fn cost_bounds(limits: &Limits) -> impl Iterator<Item = (Metric, f64)> {
+    limits
+        .bounds
+        .iter()
+        .copied()
+        .filter(|(metric, _)| !metric.is_latency())
 }
 
 fn may_exceed(assessed: &Assessed, metric: Metric, limit: f64) -> bool {

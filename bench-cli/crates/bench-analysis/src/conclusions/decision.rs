@@ -102,6 +102,11 @@ impl<'a> Decision<'a> {
                 Candidate::all(series, &limits, evidence, &prover, (&delays, &rare_delays))
             })
             .collect();
+        let below_delays = Vec::from_iter(
+            by_series
+                .iter()
+                .map(|series| next_runs::BelowDelay::new(series, &delays, &limits)),
+        );
         let candidates = by_series.concat();
         let assessed = candidates
             .iter()
@@ -121,7 +126,7 @@ impl<'a> Decision<'a> {
             outcome: ChallengeOutcome::Undecided(Doubt::Unfinished),
             recommendation: None,
             rejections: Vec::new(),
-            hopeless_delay: next_runs::hopeless_delay(&by_series, &delays, &limits)
+            hopeless_delay: next_runs::hopeless_delay(&by_series, &below_delays)
                 .filter(|_| !lacks_listed_timeouts(sweep)),
             delays,
             candidates,
@@ -151,14 +156,16 @@ impl<'a> Decision<'a> {
         }
         let has_no_answer = decision.recommendation.is_none();
         decision.advice.next.retain_mut(|next| {
-            let series = by_series.iter().find(|series| {
+            let index = by_series.iter().position(|series| {
                 series
                     .first()
                     .is_some_and(|one| one.assessed.series == next.series)
             });
             next_runs::drop_futile(
                 next,
-                series.map_or(&[], Vec::as_slice),
+                index.map_or((&[], None), |index| {
+                    (&by_series[index], below_delays[index])
+                }),
                 (&decision.delays, &limits),
                 has_no_answer,
             );

@@ -13,7 +13,7 @@ use bench_runner::spacing::round_down;
 /// slow in some runs, asks for shorter ones instead.
 pub(super) fn drop_futile(
     next: &mut NextSweep,
-    series: &[Candidate<'_>],
+    (series, below_delay): (&[Candidate<'_>], Option<BelowDelay<'_>>),
     (delays, limits): (&Delays<'_>, &Limits),
     has_no_answer: bool,
 ) {
@@ -32,7 +32,7 @@ pub(super) fn drop_futile(
 
     let lacking = series.iter().filter(|candidate| candidate.lacks_clean_runs);
     let lacking = Vec::from_iter(lacking.map(|candidate| candidate.assessed.timeout_ms()));
-    let below_delay = BelowDelay::new(series, delays, limits);
+
     if !lacking.is_empty()
         || below_delay.is_some() && series.iter().any(|one| delays.has_struck(one.run()))
     {
@@ -59,12 +59,11 @@ pub(super) fn drop_futile(
 /// Returns the first hopeless delay, if each series either has one or fails at every timeout.
 pub(super) fn hopeless_delay<'a>(
     by_series: &[Vec<Candidate<'a>>],
-    delays: &Delays<'a>,
-    limits: &Limits,
+    below_delays: &[Option<BelowDelay<'a>>],
 ) -> Option<Delay<'a>> {
     let mut first = None;
-    for series in by_series {
-        match BelowDelay::new(series, delays, limits) {
+    for (series, below_delay) in by_series.iter().zip(below_delays) {
+        match *below_delay {
             Some(BelowDelay::Hopeless(delay)) => first = first.or(Some(delay)),
             None if series
                 .iter()
@@ -77,7 +76,7 @@ pub(super) fn hopeless_delay<'a>(
 
 /// What is left of a series below its shortest timeout with a [`Delay`].
 #[derive(Clone, Copy, Debug)]
-enum BelowDelay<'a> {
+pub(super) enum BelowDelay<'a> {
     /// Single values are late whatever the timeout. Holds the delay at the shortest one.
     Hopeless(Delay<'a>),
     /// Runs at this timeout would pass, or show that the delay does not depend on the timeout.
@@ -88,7 +87,7 @@ enum BelowDelay<'a> {
 
 impl<'a> BelowDelay<'a> {
     /// Examines one `series`, by ascending timeout. Returns `None` unless single values were late in it.
-    fn new(
+    pub(super) fn new(
         series: &[Candidate<'a>],
         delays: &Delays<'a>,
         limits: &Limits,

@@ -51,17 +51,20 @@ impl ChallengeVerdict {
         result: &TestResult,
         measured: &Measurements,
     ) -> ChallengeVerdict {
-        let outcome = match challenge.limits {
-            Some(limits) => efficiency(loosened(limits, own), measured),
+        let in_force = challenge.limits.map(|limits| loosened(limits, own));
+        let outcome = match in_force {
+            Some(limits) => efficiency(limits, measured),
             None if challenge.name == "5c" => log_cost(result, measured),
             None => ChallengeOutcome::Passed,
         };
         let mut deviations = stage.deviations(&config.settings, config.max_operations);
-        for (flag, value) in challenge
-            .limits
-            .into_iter()
-            .flat_map(|limits| RunLimits::from(limits).below(own).flags())
-        {
+        let flags = |limits: Option<EfficiencyLimits>| {
+            limits
+                .into_iter()
+                .flat_map(|limits| RunLimits::from(limits).flags())
+        };
+        let pairs = flags(challenge.limits).zip(flags(in_force));
+        for ((flag, value), _) in pairs.filter(|(asked, in_force)| asked != in_force) {
             deviations = format!("{deviations} --{flag} {value}")
                 .trim_start()
                 .to_owned();
@@ -188,17 +191,6 @@ impl RunLimits {
             msgs_per_op: self.msgs_per_op.or(other.msgs_per_op),
             median: self.median.or(other.median),
             max: self.max.or(other.max),
-        }
-    }
-
-    /// Keeps the limits that `other` loosens.
-    fn below(self, other: RunLimits) -> RunLimits {
-        RunLimits {
-            msgs_per_op: self
-                .msgs_per_op
-                .filter(|_| self.msgs_per_op < other.msgs_per_op),
-            median: self.median.filter(|_| self.median < other.median),
-            max: self.max.filter(|_| self.max < other.max),
         }
     }
 

@@ -43,9 +43,9 @@ impl Focus {
         let has_unique_values = history.workload() != WorkloadKind::LinKv;
         let mut messages = Vec::new();
         if let Some(journal) = journal.filter(|_| !is_of_loss) {
-            messages = serving(history, counterexample, journal);
+            let search = Search::without_counters(history, journal);
+            messages = serving(history, counterexample, journal, &search);
             if !has_unique_values && !counterexample.subjects.is_empty() {
-                let search = Search::without_counters(history, journal);
                 messages.extend(search.of_counterexample(history, counterexample));
             }
         }
@@ -68,8 +68,8 @@ fn serving<'a>(
     history: &History,
     counterexample: &Counterexample,
     journal: &'a Journal,
+    search: &Search<'a>,
 ) -> Vec<&'a Message> {
-    let search = Search::without_counters(history, journal);
     let has_key = |message: &Message| match &*counterexample.subjects {
         [key, _] => search.has_word(message, &plain(key)),
         _ => true,
