@@ -432,7 +432,10 @@ fn slow_a_search_is_one_card_and_a_later_test_is_listed() {
             && !index.contains("running"),
         "{index}"
     );
-    assert!(!index.contains("http-equiv=\"refresh\""), "nothing runs");
+    assert!(
+        index.contains("http-equiv=\"refresh\" content=\"20\""),
+        "nothing runs"
+    );
     // The address is the one that a server gives which starts now.
     assert!(index.contains("href=\"./mine/report.html\""), "{index}");
     assert!(open("mine/report.html").contains("all sweeps and tests"));

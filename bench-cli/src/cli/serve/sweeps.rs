@@ -7,6 +7,7 @@ use bench_data::record::{LATENCIES_FILE, csv_file};
 use bench_data::spec::file::SPEC_FILE;
 use bench_report::formats::html::index::Listed;
 use bench_sweep::campaign::sweep::{CSV_FILE, RUNS_FOLDER};
+use bench_sweep::store::folder::check_folders;
 use bench_sweep::store::versions::Lock;
 use bench_sweep::store::{ANSWER_FOLDER, LEFTOVERS_FOLDER, read_runs_in_brief};
 
@@ -55,14 +56,17 @@ fn search(root: &Path, relative: &Path, depth: usize, entries: &mut Vec<Listed>)
     let Some(depth) = depth.checked_sub(1) else {
         return;
     };
+    let checks = check_folders(&folder);
     let folders = fs::read_dir(&folder).into_iter().flatten().flatten();
     let mut folders: Vec<_> = folders
         .filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()))
         .map(|entry| entry.file_name())
         // Skip the folders that contain the output and logs of runs, or what is left of them, but no sweeps.
         .filter(|name| name != RUNS_FOLDER && name != LEFTOVERS_FOLDER)
-        // Its runs are on the card of its sweep.
-        .filter(|name| name != ANSWER_FOLDER || !csv.is_file())
+        // Their runs are on the card of their sweep.
+        .filter(|name| {
+            !csv.is_file() || name != ANSWER_FOLDER && !checks.contains(&folder.join(name))
+        })
         .collect();
     folders.sort();
     for name in folders {
@@ -79,7 +83,7 @@ mod tests {
     #[test]
     fn sweeps_are_found_wherever_they_are_and_a_writer_is_seen() {
         let place = tempfile::tempdir().unwrap();
-        for folder in ["a", "b/c", "b/runs/x"] {
+        for folder in ["a", "a/check-1", "b/c", "b/runs/x"] {
             fs::create_dir_all(place.path().join(folder)).unwrap();
             fs::write(place.path().join(folder).join(CSV_FILE), "").unwrap();
         }

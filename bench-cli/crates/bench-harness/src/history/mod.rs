@@ -300,6 +300,14 @@ impl History {
         self.cluster.1
     }
 
+    /// Returns the client that runs `process`. After a request with an unknown outcome, a client goes on as a new process.
+    pub fn client_of(&self, process: Process) -> Process {
+        match (process, u32::try_from(self.clients())) {
+            (Process::Client(number), Ok(clients @ 1..)) => Process::Client(number % clients),
+            _ => process,
+        }
+    }
+
     /// Returns the name of the node that `process` talks to, or `client 3's node` if the names are unknown.
     pub fn node_of(&self, process: Process) -> Cow<'_, str> {
         let (names, clients) = &self.cluster;
@@ -499,6 +507,14 @@ mod tests {
             .iter()
             .map(|&value| history.element(&Value::Int(value)))
             .collect()
+    }
+
+    #[test]
+    fn a_client_keeps_its_number_when_it_becomes_a_new_process() {
+        let mut history = History::default();
+        assert_eq!(history.client_of(Process::Client(5)), Process::Client(5));
+        history.set_nodes(&["n0".to_owned(), "n1".to_owned()], 4);
+        assert_eq!(history.client_of(Process::Client(5)), Process::Client(1));
     }
 
     #[test]

@@ -88,7 +88,11 @@ impl TimelineRow {
             is_cause: false,
             began: history.began(witness.operation),
             ended: (event.kind != OpType::Invoke).then_some(event.time),
-            who: format!("client {}{}", event.process, node.unwrap_or_default()),
+            who: format!(
+                "client {}{}",
+                history.client_of(event.process),
+                node.unwrap_or_default()
+            ),
             what: witness.request.clone(),
             answer: witness.answer.clone(),
             remark: witness.remark.clone(),

@@ -364,6 +364,8 @@ document.addEventListener("keydown", (event) => {
       $("scroll").focus();
     },
   };
+  // The arrow keys then step through what was found. Leaving the box starts the search.
+  if (event.key === "Enter" && event.target === $("follow")) return $("scroll").focus();
   if ([" ", "Enter"].includes(event.key) && event.target.matches?.("tr[data-at]")) {
     event.preventDefault();
     return event.target.click();
@@ -396,12 +398,16 @@ function paint() {
   draw();
 }
 matchMedia("(prefers-color-scheme: dark)").addEventListener("change", paint);
+// The layout for paper loses the position on the screen.
+let scrolledBeforePrint = 0;
 addEventListener("beforeprint", () => {
+  scrolledBeforePrint = $("scroll").scrollTop;
   document.documentElement.dataset.print = "";
   paint();
 });
 addEventListener("afterprint", () => {
   delete document.documentElement.dataset.print;
+  $("scroll").scrollTop = scrolledBeforePrint;
   paint();
 });
 new ResizeObserver(refresh).observe($("scroll"));

@@ -41,7 +41,7 @@ use crate::store::{read_runs_so_far, with_changed_files};
 
 /// The file that records which build and shard produced a folder's runs.
 pub const ORIGIN_FILE: &str = "origin.toml";
-/// The file in which earlier releases recorded the last request of an extended sweep.
+/// The last request of an extended sweep, in folders without a stored plan. It is only read.
 pub(crate) const EXTENSION_FILE: &str = "extension.toml";
 /// The file that has a digest of each file of the node's source.
 pub(crate) const SOURCE_FILE: &str = "source.toml";
@@ -79,7 +79,7 @@ fn is_table_of_all_runs(path: &Path) -> bool {
 }
 
 /// Lists the `check-N` folders of the search in `directory`.
-pub(crate) fn check_folders(directory: &Path) -> Vec<PathBuf> {
+pub fn check_folders(directory: &Path) -> Vec<PathBuf> {
     (1..)
         .map(|number| directory.join(Check::folder_name(number)))
         .take_while(|check| {

@@ -23,7 +23,7 @@ pub(super) fn render(report: &SweepReport<'_>, conclusions: &Conclusions<'_>) ->
     html! {
         header {
             h1 { (report.title) ": " (heading(sweep)) }
-            p class="lead" { (lead(report, &records, conclusions)) " " (prose(&settings)) "." }
+            p class="lead" { (lead(report, &records, conclusions)) @if !settings.is_empty() { " " (prose(&settings)) "." } }
             @if let Some(tally) = report.progress { (progress(tally)) }
         }
     }

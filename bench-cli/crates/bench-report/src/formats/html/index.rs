@@ -44,9 +44,10 @@ pub struct Tests {
 }
 
 /// Renders the list of sweeps below `root`, running ones first and then the newest, and a table of `tests`. The page
-/// reloads itself while a sweep runs, or until there is one.
+/// reloads itself, and does so more often while a sweep runs, or until there is one.
 pub fn page(root: &str, mut sweeps: Vec<Listed>, tests: &Tests) -> String {
     const REFRESH_SECONDS: u32 = 5;
+    const IDLE_REFRESH_SECONDS: u32 = 20;
     let newest = |listed: &Listed| {
         let attempts = listed.runs.iter().flat_map(SweepRuns::ended);
         attempts
@@ -74,7 +75,11 @@ pub fn page(root: &str, mut sweeps: Vec<Listed>, tests: &Tests) -> String {
     };
     html::document(
         &title,
-        may_change.then_some(REFRESH_SECONDS),
+        Some(if may_change {
+            REFRESH_SECONDS
+        } else {
+            IDLE_REFRESH_SECONDS
+        }),
         body,
         Html::default(),
     )
@@ -252,7 +257,7 @@ mod tests {
             listed("live/x", vec![example(50, 1)], 18, true),
         ];
         let idle = page("results", sweeps[..2].to_vec(), &Tests::default());
-        assert!(!idle.contains("http-equiv=\"refresh\""));
+        assert!(idle.contains("http-equiv=\"refresh\" content=\"20\""));
 
         let page = page("results", sweeps, &Tests::default());
         let at = |text: &str| page.find(text).unwrap_or_else(|| panic!("{text}\n{page}"));
@@ -265,7 +270,7 @@ mod tests {
             "<a href=\"./live/x/sweep.csv\">sweep.csv</a>",
             "<p class=\"bad\">no &lt;columns&gt;</p>",
             "<p>hub · real time · <time>2026-01-01 00:00 UTC</time></p>",
-            "http-equiv=\"refresh\"",
+            "http-equiv=\"refresh\" content=\"5\"",
         ] {
             at(part);
         }
