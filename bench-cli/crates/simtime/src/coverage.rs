@@ -49,7 +49,7 @@ impl Coverage {
         self.state().main_library.clone()
     }
 
-    /// Returns the symbol into which the function of a site was inlined. Plans of earlier releases name that instead.
+    /// Returns the symbol into which the function of a site was inlined. Some stored plans name that instead.
     pub fn host(&self, location: &Location) -> Option<String> {
         self.state().hosts.get(location).cloned()
     }

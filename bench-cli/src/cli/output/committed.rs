@@ -56,7 +56,7 @@ impl Committed {
 
     /// Returns whether `report.html` is committed, and shows the same results and plots as the new `page`.
     pub fn has_current_report(&self, outputs: &Outputs, stamps: &Stamps, page: &str) -> bool {
-        // The reports of earlier releases have no stamps.
+        // A stored report may have no stamps.
         self.read(outputs, REPORT)
             .is_some_and(|stored| stamps.are_in(&stored) || stored.lines().eq(page.lines()))
     }

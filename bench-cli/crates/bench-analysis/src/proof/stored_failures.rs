@@ -1,4 +1,5 @@
-//! Keeps the failure of a finished sweep whose control runs are those of an earlier release. Such runs never clear a node.
+//! Keeps the failure of a finished sweep whose stored control runs have a doubled timeout or an idle cluster.
+//! Such runs never clear a node.
 
 use std::time::Duration;
 

@@ -55,7 +55,7 @@ impl NodeVariant {
     pub const SEARCH_FOLDER: &str = "answer/search";
     pub const PARTITIONS_FOLDER: &str = "answer/partitions";
 
-    /// The short partitions of a sweep under Maelstrom. Earlier releases have stored Maelstrom's own in `partitions`.
+    /// The short partitions of a sweep under Maelstrom. A stored sweep may have Maelstrom's own in `partitions`.
     pub const SHORT_PARTITIONS_FOLDER: &str = "answer/short-cuts";
     pub const LONG_PARTITION_FOLDER: &str = "answer/long-cut";
     pub const FOLDERS_WITH_PARTITIONS: [&str; 3] = [

@@ -154,7 +154,7 @@ pub struct MissingData {
     pub deleted_files: Vec<PathBuf>,
     /// The number of attempts that rows count, but that no file describes.
     pub unknown_attempts: usize,
-    /// Whether runs may have followed the grid, of which a folder of an older release has kept nothing.
+    /// Whether runs may have followed the grid, of which a folder without `attempts.csv` has kept nothing.
     pub may_lack_answer: bool,
 
     /// Present if the grid is unfinished.
@@ -461,7 +461,7 @@ impl SweepRuns {
         full: Length,
         retried: Option<RetryReason>,
     ) {
-        // Earlier releases shortened the recovery too, so such values may only have been on their way.
+        // Some stored probes have a shortened recovery, so such values may only have been on their way.
         if record.has_lost_values() && record.settings().recovery < full.recovery {
             return;
         }

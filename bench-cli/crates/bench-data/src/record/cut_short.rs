@@ -1,11 +1,11 @@
-//! Rows of f8b020d3, which stopped the clients of a run early and still stored its figures.
+//! Stored rows that have figures, although the clients of their run were stopped early.
 
 use bench_runner::runner::budget::{Ending, MessageCount};
 
 use super::{RunRecord, Status};
 
 impl RunRecord {
-    /// Leaves only the count of messages to a row whose clients f8b020d3 stopped early. That release marked it by a
+    /// Leaves only the count of messages to a row whose clients were stopped early. Such a row is marked by a
     /// warning: `it was cut short after 5.6 of 10 s, since its 7500 messages already miss the limit`.
     pub(crate) fn void_if_cut_short(&mut self) {
         let warning = self.warning().unwrap_or_default().to_lowercase();
@@ -32,7 +32,7 @@ impl RunRecord {
             .clone_into(&mut self.measured.reason);
     }
 
-    /// Returns whether this is such a row. A run that a later release has stopped has no metrics.
+    /// Returns whether this is such a row. Any other run that was stopped has no metrics.
     pub fn was_cut_short(&self) -> bool {
         self.storm().is_some() && self.metrics().is_some()
     }

@@ -11,7 +11,7 @@ use super::table::column_name;
 use super::{RunRecord, localized, parameter_columns};
 use crate::spec::run::UNKNOWN_NODE_COUNT;
 
-/// The columns of side tables that files of earlier releases lack. Their fields then count as empty.
+/// The columns of side tables that stored files may lack. Their fields then count as empty.
 const OPTIONAL: [&str; 1] = ["last_wait_ms"];
 
 /// The field index of each column in one file.

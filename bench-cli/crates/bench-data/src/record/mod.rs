@@ -722,7 +722,7 @@ fn lost_values(slowest: Duration, missed: Option<usize>) -> String {
 #[cfg(test)]
 pub mod tests;
 
-/// Returns whether `reason` begins with the words that earlier releases had for invalid output. They stored no cause for it.
+/// Returns whether `reason` begins with the words for invalid output that rows without a stored cause have.
 fn tells_of_invalid_output(reason: &str) -> bool {
     // What follows a colon may be the node's own words.
     let finding = reason.split([':', ';']).next().unwrap_or_default();

@@ -38,7 +38,7 @@ pub fn judge(evidence: &Evidence, policy: Policy) -> Judgement {
                 && finding.doubt != Some(Circumstance::Polling)
     };
     let mut failures: Vec<Finding> = findings.iter().filter(fails).cloned().collect();
-    // Earlier releases stored no finding for some histories that Maelstrom rejects.
+    // A stored verdict may lack a finding for a history that Maelstrom rejects.
     let is_polled = evidence.circumstances.contains(&Circumstance::Polling);
     if failures.is_empty() && is_rejected && evidence.validity.is_some() && !is_polled {
         failures.push(Finding::new(

@@ -106,7 +106,7 @@ impl Findings {
             .map_err(|error| with_path("write", &path, &error))
     }
 
-    /// Reads the findings of the run in `directory`. Maelstrom and earlier releases wrote none.
+    /// Reads the findings of the run in `directory`. Some stored runs have none, such as Maelstrom's.
     pub fn read(directory: &Path) -> Option<Findings> {
         serde_json::from_str(&crate::text::read(&directory.join(FINDINGS_FILE)).ok()?).ok()
     }

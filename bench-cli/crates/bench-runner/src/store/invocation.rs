@@ -23,7 +23,7 @@ pub struct Invocation {
     command: Vec<String>,
     /// The words after `--`.
     trailing: Vec<String>,
-    /// The content of `settings.edn`, or of `embedded.edn` for earlier releases. Maelstrom writes neither.
+    /// The content of `settings.edn`, or of `embedded.edn` in a run without that file. Maelstrom writes neither.
     settings: Option<edn::Value>,
     /// The engine, if it was one of ours.
     engine: Option<EngineKind>,

@@ -29,8 +29,7 @@ pub(crate) fn write(store: &Store, config: &TestConfig) -> io::Result<()> {
     store.write(FILE, &format!("{{{}}}", lines.join(",\n ")))
 }
 
-/// Reads the settings in `folder`. Returns `None` if Maelstrom or an earlier release wrote the folder,
-/// because neither writes this file.
+/// Reads the settings in `folder`. Returns `None` if it has none, as in a run of Maelstrom.
 pub(super) fn read(folder: &Path) -> Option<Value> {
     edn::parse(&fs::read_to_string(folder.join(FILE)).ok()?).ok()
 }

@@ -39,7 +39,7 @@ pub struct StoredVerdict {
 }
 
 impl StoredVerdict {
-    /// Reads the verdict of the run in `folder`. Maelstrom and earlier releases stored none, so their runs are judged
+    /// Reads the verdict of the run in `folder`. Runs without `verdict.json`, such as Maelstrom's, are judged
     /// by their results and findings.
     pub fn read(folder: &Path) -> StoredVerdict {
         let stored = text::read(&folder.join(FILE))

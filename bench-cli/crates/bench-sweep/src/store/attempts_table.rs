@@ -104,7 +104,7 @@ impl Entry {
 }
 
 impl AttemptsTable {
-    /// Reads the table of the sweep in `folder`. Sweeps of older releases have none, nor do those that need none.
+    /// Reads the table of the sweep in `folder`. A folder without `attempts.csv` has none.
     pub(crate) fn read(folder: &Path) -> anyhow::Result<Option<AttemptsTable>> {
         Ok(read_toml(&folder.join(SPEC_FILE))?
             .and_then(|file: InSpecFile<AttemptsTable>| file.attempts))

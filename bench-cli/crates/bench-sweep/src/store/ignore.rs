@@ -7,7 +7,7 @@ use bench_source::TrackedFiles;
 
 use super::folder::{IGNORE_FILE, replace_file};
 
-/// The contents that earlier releases gave the `.gitignore` of a sweep.
+/// The other contents that the `.gitignore` of a stored sweep may have, unless its user has edited it.
 const EARLIER_IGNORE_FILES: [&str; 5] = [
     "/runs/\n/answer/*\n/check-[0-9]*/*\n/confirm/*\n/node-copy/\n/maelstrom.toml\n/.measuring\n/.written\n",
     "# The working material of a sweep of bench-cli.\n\
@@ -24,7 +24,7 @@ const HEADING: &str = "# The working material of a sweep of bench-cli.";
 /// `git add answer` would fail if the folder itself were ignored.
 const PATTERNS: &str = "/runs/\n/answer/*\n/check-[0-9]*/*\n/confirm/*\n/node-copy/\n/maelstrom.toml\n/.node-files\n/.measuring\n/.written\n";
 
-/// A comment with which earlier releases ended the file.
+/// A comment with which a stored file may end.
 const MEASURED_HERE: &str = "# The sweep has run in this folder.\n";
 
 /// The file hides itself too, so that it stays with what it hides when git switches to another branch.

@@ -127,7 +127,7 @@ fn replaced_file(folder: &Path, committed: &Path) -> Option<&'static str> {
         return Some(SPEC_FILE);
     }
 
-    // Earlier releases wrote no receipts, and users need not commit them.
+    // Receipts are optional: not every format has them, and users need not commit them.
     let known = receipts::read(folder, &claimed)?;
     let rows = csv_file::read(&committed.join(CSV_FILE)).ok()?.records;
     rows.iter()

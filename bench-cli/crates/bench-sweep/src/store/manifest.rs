@@ -123,7 +123,7 @@ pub(crate) fn claim_folders(sweep: &Path, subfolder: &Path) -> anyhow::Result<()
 
 /// Returns whether a sweep has written the folder `answer` in `sweep`.
 pub(crate) fn is_claimed(sweep: &Path) -> bool {
-    // After an early Ctrl-C, c2a63c0a has left its simulated part without the manifest.
+    // A stored sweep that was stopped early may have its simulated part without the manifest.
     sweep.join(FILE).exists()
         || sweep
             .join(NodeVariant::SIMULATED_FOLDER)

@@ -16,7 +16,7 @@
 //! | `sweep.csv`, `latencies.csv`, `routes.csv`, `causes.csv`, `tallies.csv` | `folder`, in the formats of `bench_data::record` |
 //! | `all-runs.csv` | `record`; `own_columns` keeps what the user has added |
 //! | `attempts.csv` | `replaced` |
-//! | `extension.toml`, which only earlier releases write | `stored_plan` |
+//! | `extension.toml`, which is only read | `stored_plan` |
 //! | `origin.toml`, `source.toml` | `origin` |
 //! | `[node_files]` in `sweep.toml`, `.node-files` | `node_files` |
 //! | `.measured` | `receipts` |

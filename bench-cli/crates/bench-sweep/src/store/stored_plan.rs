@@ -67,7 +67,7 @@ impl StoredPlan {
             let cancelled = self.cancelled.get(parameter.name());
             !cancelled.is_some_and(|values| values.contains(&choice.value.to_string()))
         });
-        // Earlier releases did not list the cancelled values, but kept only those timeouts in the grid that had rows.
+        // A folder without a stored plan lists no cancelled values. Its grid has only the timeouts that have rows.
         let rows = if added.is_empty() {
             Vec::new()
         } else {

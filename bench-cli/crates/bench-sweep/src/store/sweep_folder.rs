@@ -271,7 +271,7 @@ impl SweepFolder {
         self.spec_in(SPEC_FILE)
     }
 
-    /// Reads the last request, as earlier releases stored it.
+    /// Reads the last request from `extension.toml`.
     pub(crate) fn extension(&self) -> anyhow::Result<Option<SweepSpec>> {
         self.spec_in(EXTENSION_FILE)
     }

@@ -234,7 +234,7 @@ impl fmt::Display for Anchor {
     }
 }
 
-/// Names inlined sites after the symbols that contain them, if the plan does so, as those of earlier releases do.
+/// Names inlined sites after the symbols that contain them, if the stored plan does so.
 fn use_names_of_plan(sites: &mut [Site], anchors: &[Anchor], coverage: &Coverage) {
     let names_host = |anchor: &Anchor| {
         let is_named = |name: &str| is_same_function(name, &anchor.function);

@@ -93,7 +93,7 @@ fn a_damaged_file_is_reported_backed_up_and_repaired() {
             1,
         ),
         (|text| text[..text.len() - 20].to_owned(), "is cut off", 1),
-        // Earlier releases ended a torn line with a newline, and appended to it.
+        // A stored table may have rows after a torn line.
         (
             |text| text[..text.len() - 20].to_owned() + "\n",
             "(line 3 has ",

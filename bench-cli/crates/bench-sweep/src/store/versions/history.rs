@@ -163,7 +163,7 @@ impl History {
         })
     }
 
-    /// Returns `sibling` if an earlier release, which stored no `version.toml`, took it for a version of this sweep.
+    /// Returns `sibling` if it is a version of this sweep in the format `NAME.vN` without `version.toml`.
     fn released_member(&self, sibling: &Path, latest: Option<&SweepSpec>) -> Option<Member> {
         let number = self.number_of(sibling);
         let has_fitting_name = number.is_some()

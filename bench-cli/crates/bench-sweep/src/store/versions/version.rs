@@ -18,7 +18,7 @@ pub struct Version {
     pub series: Option<String>,
     /// Present if bench-cli has moved the sweep aside, to `SERIES.vNUMBER`.
     pub number: Option<u64>,
-    /// When the sweep became the latest version, in microseconds since 1970. Earlier releases did not store that.
+    /// When the sweep became the latest version, in microseconds since 1970. A `version.toml` may lack it.
     pub latest_since_us: Option<i64>,
     /// The digest of the node, as in `origin.toml`.
     pub digest: Option<String>,
@@ -33,7 +33,7 @@ pub struct Version {
 }
 
 impl Version {
-    /// Returns `None` for a folder of an earlier release. So does a damaged file, since no measurement depends on it.
+    /// Returns `None` for a folder without `version.toml`. So does a damaged file, since no measurement depends on it.
     pub fn read(folder: &Path) -> Option<Version> {
         let version: Version = read_toml(&folder.join(VERSION_FILE)).ok()??;
         let is_complete = version.latest_since_us.is_some()
@@ -122,7 +122,7 @@ impl Version {
         latest.write(folder)
     }
 
-    /// Returns the challenge of the sweep in `folder`. Of earlier releases, only the limits tell.
+    /// Returns the challenge of the sweep in `folder`. If none is stored, only the limits tell.
     pub fn challenge_in(folder: &Path) -> Option<String> {
         let of_limits = || {
             Some(
