@@ -156,7 +156,7 @@ pub fn has_ignore_file_of_sweep(folder: &Path) -> bool {
     })
 }
 
-/// Recognises a sweep of which git has left only the ignored files. Earlier releases left only the logs of runs.
+/// Recognises a sweep of which git has left only the ignored files. Those may be only the logs of runs.
 fn has_only_working_material(folder: &Path) -> bool {
     has_ignore_file_of_sweep(folder)
         || folder.ends_with("answer") && folder.join("answer.toml").exists()
