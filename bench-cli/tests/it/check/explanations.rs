@@ -134,7 +134,7 @@ fn each_anomaly_is_explained_with_the_operations_that_prove_it() {
 
 #[test]
 fn the_manual_has_a_row_for_each_anomaly() {
-    let documented = include_str!("../../../docs/failures.md");
+    let documented = include_str!("../../../docs/anomalies.md");
     for (run, expected) in FAULTS {
         let name = expected.split(':').next().unwrap_or_default();
         assert!(

@@ -12,7 +12,7 @@ use crate::plural::enumeration;
 use crate::{history, json};
 
 /// The message templates, separated by blank lines. Each has three lines: its name, a headline and advice.
-/// `{name}` is a placeholder.
+/// `{name}` is a placeholder. For the manual, the first one with a title may have a fourth: its keys in `results.edn`.
 const TEMPLATES: &str = include_str!("../../data/anomaly-texts.txt");
 
 /// The anomaly types of the Kafka and transaction workloads, one per line, in the order in which they are
@@ -111,13 +111,13 @@ impl Counterexample {
         let template = TEMPLATES
             .split("\n\n")
             .find_map(|template| template.strip_prefix(name)?.strip_prefix('\n'));
-        let filled = details.iter().fold(
-            template.unwrap_or(name).to_owned(),
-            |template, (name, detail)| {
+        let lines = Vec::from_iter(template.unwrap_or(name).lines().take(2));
+        let filled = details
+            .iter()
+            .fold(lines.join("\n"), |template, (name, detail)| {
                 template.replace(&format!("{{{name}}}"), &truncated(detail.to_string()))
-            },
-        );
-        let (headline, advice) = filled.trim_end().split_once('\n').unwrap_or((&filled, ""));
+            });
+        let (headline, advice) = filled.split_once('\n').unwrap_or((&filled, ""));
         Counterexample {
             kind: name.to_owned(),
             headline: headline.to_owned(),

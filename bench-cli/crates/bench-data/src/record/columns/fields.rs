@@ -17,23 +17,29 @@ use crate::spec::parameter::strategy;
 fn column(
     name: &'static str,
     unit: &'static str,
+    meaning: &'static str,
     write: fn(&RunRecord) -> Cell,
     read: fn(&mut RunRecord, &str) -> Result<(), String>,
 ) -> Column {
     Column {
         name,
         unit,
-        access: Access::Field { write, read },
+        access: Access::Field {
+            meaning,
+            write,
+            read,
+        },
         follows_parameters: false,
     }
 }
 
 /// Defines a column that maps directly to a field of the record.
 macro_rules! plain {
-    ($name:literal, $unit:expr, $part:ident.$field:ident) => {
+    ($name:literal, $unit:expr, $part:ident.$field:ident, $meaning:literal) => {
         column(
             $name,
             $unit,
+            $meaning,
             |record| record.$part.$field.cell(),
             |record, text| Field::read(text).map(|value| record.$part.$field = value),
         )
@@ -42,10 +48,11 @@ macro_rules! plain {
 
 /// Defines a column for a ratio in [`Metrics`].
 macro_rules! ratio {
-    ($field:ident) => {
+    ($field:ident, $meaning:literal) => {
         column(
             stringify!($field),
             "ratio",
+            $meaning,
             |record| record.metrics().and_then(|metrics| metrics.$field).cell(),
             |record, text| optional(text, |value| metrics_mut(record).$field = value),
         )
@@ -54,10 +61,11 @@ macro_rules! ratio {
 
 /// Defines a column for a figure of the load on the network.
 macro_rules! load {
-    ($field:ident, $unit:literal) => {
+    ($field:ident, $unit:literal, $meaning:literal) => {
         column(
             stringify!($field),
             $unit,
+            $meaning,
             |record| record.$field().cell(),
             |record, text| optional(text, |value| record.measured.load.$field = value),
         )
@@ -67,10 +75,11 @@ macro_rules! load {
 /// Defines a column for a count in [`Metrics`]. If the macro is given `if predicate`, the column is empty for
 /// records that do not satisfy the predicate.
 macro_rules! count {
-    ($field:ident $(, if $has:ident)?) => {
+    ($field:ident, $meaning:literal $(, if $has:ident)?) => {
         column(
             stringify!($field),
             "number",
+            $meaning,
             |record| {
                 let metrics = record.metrics()$(.filter(|_| $has(record)))?;
                 metrics.and_then(|metrics| metrics.$field).cell()
@@ -82,10 +91,11 @@ macro_rules! count {
 
 /// Defines a column for a latency quantile. The value is in milliseconds, and has the numeric type `$number`.
 macro_rules! quantile {
-    ($name:literal, $latencies:ident.$quantile:ident, $number:ty) => {
+    ($name:literal, $latencies:ident.$quantile:ident, $number:ty, $meaning:literal) => {
         column(
             $name,
             "ms",
+            $meaning,
             |record| {
                 let latencies = record.metrics().and_then(|metrics| metrics.$latencies);
                 let latency = latencies.and_then(|latencies| latencies.$quantile);
@@ -117,12 +127,14 @@ pub(super) fn outcome() -> Vec<Column> {
         column(
             "engine",
             "text",
+            "`maelstrom`, `simulated`, or `embedded` for real time; empty if unknown",
             |record| record.run.has_engine().then_some(record.run.engine).cell(),
             |record, text| optional(text, |engine| record.run.engine = engine),
         ),
         column(
             "strategy",
             "text",
+            "the strategy of the bundled node; empty for any other node",
             |record| record.strategy().map_or("", StrategyKind::name).into(),
             |record, text| {
                 record.run.strategy = if text.is_empty() {
@@ -136,6 +148,7 @@ pub(super) fn outcome() -> Vec<Column> {
         column(
             "batch_timeout_ms",
             "ms",
+            "the batch timeout; empty for a node without one",
             |record| record.batch_timeout_ms().cell(),
             |record, text| {
                 optional(text, |ms| {
@@ -143,11 +156,17 @@ pub(super) fn outcome() -> Vec<Column> {
                 })
             },
         ),
-        plain!("repetition", "number", run.repetition),
-        plain!("status", "text", measured.status),
+        plain!("repetition", "number", run.repetition, "counted from 1"),
+        plain!(
+            "status",
+            "text",
+            measured.status,
+            "[how the run ended](operations.md#failed-runs)"
+        ),
         column(
             "valid",
             "text",
+            "Maelstrom's verdict: `true`, `false` or `unknown`",
             |record| {
                 let own = record.metrics().map(|metrics| metrics.validity);
                 let named = VALIDITIES
@@ -165,24 +184,25 @@ pub(super) fn outcome() -> Vec<Column> {
                 Ok(())
             },
         ),
-        count!(operations),
-        ratio!(msgs_per_op),
-        ratio!(msgs_per_op_all),
-        quantile!("stable_p0_ms", stable.p0, u64),
-        quantile!("stable_p50_ms", stable.p50, u64),
-        quantile!("stable_p95_ms", stable.p95, u64),
-        quantile!("stable_p99_ms", stable.p99, u64),
-        quantile!("stable_max_ms", stable.max, u64),
-        count!(lost_count, if counts_values),
-        ratio!(ok_fraction),
-        count!(attempt_count, if counts_values),
-        count!(stable_count, if counts_values),
-        count!(never_read_count, if counts_values),
-        count!(fail_count),
-        count!(info_count),
+        count!(operations, "operations invoked, all reads included"),
+        ratio!(msgs_per_op, "messages between nodes, per operation"),
+        ratio!(msgs_per_op_all, "all messages, per operation"),
+        quantile!("stable_p0_ms", stable.p0, u64, "minimum stable latency"),
+        quantile!("stable_p50_ms", stable.p50, u64, "median stable latency"),
+        quantile!("stable_p95_ms", stable.p95, u64, "its 95th percentile"),
+        quantile!("stable_p99_ms", stable.p99, u64, "its 99th percentile"),
+        quantile!("stable_max_ms", stable.max, u64, "its maximum"),
+        count!(lost_count, "values lost, by the checker's count; [a node may lack more](testing.md#what-maelstrom-overlooks)", if counts_values),
+        ratio!(ok_fraction, "operations that succeeded"),
+        count!(attempt_count, "values whose broadcast was attempted", if counts_values),
+        count!(stable_count, "values that became stable", if counts_values),
+        count!(never_read_count, "values that no read showed", if counts_values),
+        count!(fail_count, "operations that failed for certain"),
+        count!(info_count, "operations with an unknown outcome"),
         column(
             "timer_p99_us",
             "µs",
+            "how late messages were delivered, 99th percentile",
             |record| Cell::count(record.measured.timer_p99.map(|late| late.as_micros())),
             |record, text| {
                 optional(text, |us| {
@@ -190,7 +210,12 @@ pub(super) fn outcome() -> Vec<Column> {
                 })
             },
         ),
-        plain!("seed", "number", run.seed),
+        plain!(
+            "seed",
+            "number",
+            run.seed,
+            "follows from the sweep's seed, the repetition and the parameters"
+        ),
     ]
 }
 
@@ -200,6 +225,7 @@ pub(super) fn provenance() -> Vec<Column> {
         column(
             "node_bin",
             "text",
+            "`--bin`, as given",
             |record| Cell::Text(record.run.node.shown()),
             |record, text| {
                 let program = || Node::Program(text.into());
@@ -210,18 +236,35 @@ pub(super) fn provenance() -> Vec<Column> {
         column(
             "node_args",
             "text",
+            "the node's arguments, shell-quoted",
             |record| Cell::Arguments(record.run.args_shown()),
             |record, text| {
                 record.run.args = shlex::split(text).unwrap_or_else(|| vec![text.to_owned()]);
                 Ok(())
             },
         ),
-        plain!("engine_version", "text", measured.engine_version),
-        plain!("bench_version", "text", measured.bench_version),
-        plain!("started_at", TIME, measured.started_at),
+        plain!(
+            "engine_version",
+            "text",
+            measured.engine_version,
+            "for simulated processes, with `+sim` and the simulator's revision; for the bundled node, with `+node.` and [the node's revision](engines.md#the-bundled-node); reports warn if runs differ in it"
+        ),
+        plain!(
+            "bench_version",
+            "text",
+            measured.bench_version,
+            "the version of bench-cli"
+        ),
+        plain!(
+            "started_at",
+            TIME,
+            measured.started_at,
+            "when the run began, in UTC"
+        ),
         column(
             "duration_s",
             "s",
+            "wall-clock duration, with start and checks",
             |record| record.duration().map(seconds).cell(),
             |record, text| {
                 if text.is_empty() {
@@ -232,13 +275,34 @@ pub(super) fn provenance() -> Vec<Column> {
                 Ok(())
             },
         ),
-        plain!("attempts", "number", measured.attempts),
-        plain!("reason", "text", measured.reason),
-        plain!("log", "text", measured.log),
-        plain!("late", "text", measured.late),
+        plain!(
+            "attempts",
+            "number",
+            measured.attempts,
+            "more than 1 after a retry"
+        ),
+        plain!(
+            "reason",
+            "text",
+            measured.reason,
+            "why the run is not `ok`. Paths are relative to the folder in which you ran the sweep, and `~` is your home folder"
+        ),
+        plain!(
+            "log",
+            "text",
+            measured.log,
+            "the log's path, relative to the CSV"
+        ),
+        plain!(
+            "late",
+            "text",
+            measured.late,
+            "whether the run was [late](operations.md#late-runs)"
+        ),
         column(
             "node_env",
             "text",
+            "`--node-env`, shell-quoted, with `***` for [the value of a secret](operations.md#what-a-shared-folder-can-run)",
             |record| {
                 let words = stored_variables::variables_of(&record.run)
                     .into_iter()
@@ -265,6 +329,7 @@ pub(super) fn series_and_host() -> Vec<Column> {
         column(
             "series",
             "text",
+            "the name of the node: `--label`, or else the strategy or the program. To rename it, repeat the sweep's command with another `--label`, which makes no run",
             |record| Cell::Text(record.series()),
             |record, text| {
                 // Without a label, the series is named after the strategy or the program.
@@ -273,24 +338,49 @@ pub(super) fn series_and_host() -> Vec<Column> {
                 Ok(())
             },
         ),
-        plain!("host", "text", measured.host),
+        plain!(
+            "host",
+            "text",
+            measured.host,
+            "for a run of a shard, the machine's name, or Slurm's name for it"
+        ),
     ]
 }
 
 /// Returns the columns for the quantiles of operation latency, which every workload has.
 pub(super) fn operation_latencies() -> Vec<Column> {
     vec![
-        quantile!("op_p50_ms", operation_latencies.p50, f64),
-        quantile!("op_p95_ms", operation_latencies.p95, f64),
-        quantile!("op_p99_ms", operation_latencies.p99, f64),
-        quantile!("op_max_ms", operation_latencies.max, f64),
+        quantile!(
+            "op_p50_ms",
+            operation_latencies.p50,
+            f64,
+            "median latency of successful operations"
+        ),
+        quantile!(
+            "op_p95_ms",
+            operation_latencies.p95,
+            f64,
+            "its 95th percentile"
+        ),
+        quantile!(
+            "op_p99_ms",
+            operation_latencies.p99,
+            f64,
+            "its 99th percentile"
+        ),
+        quantile!("op_max_ms", operation_latencies.max, f64, "its maximum"),
     ]
 }
 
 /// Returns the column for the clock that a run actually used, since a simulated run may fall back to real
 /// time.
 pub(super) fn clock() -> Column {
-    plain!("clock", "text", measured.clock)
+    plain!(
+        "clock",
+        "text",
+        measured.clock,
+        "`simulated` or `real`, as the run really had it"
+    )
 }
 
 /// Returns the column for what the node did wrong in a run that is ok.
@@ -298,6 +388,7 @@ pub(super) fn warning() -> Column {
     column(
         "warning",
         "text",
+        "what the node did wrong in an `ok` run",
         |record| record.warning().unwrap_or_default().into(),
         |record, text| optional(text, |text| metrics_mut(record).complaints = vec![text]),
     )
@@ -305,13 +396,25 @@ pub(super) fn warning() -> Column {
 
 /// Returns the columns for the size of the messages between nodes, and their spread over the nodes.
 pub(super) fn load() -> [Column; 2] {
-    [load!(bytes_per_op, "bytes"), load!(busiest_share, "ratio")]
+    [
+        load!(
+            bytes_per_op,
+            "bytes",
+            "size of the messages of `msgs_per_op`, per operation, in an `ok` run"
+        ),
+        load!(
+            busiest_share,
+            "ratio",
+            "largest share of those messages that one node sends or receives; 1 for a star"
+        ),
+    ]
 }
 
 pub(super) fn steady_median() -> Column {
     column(
         "steady_p50_ms",
         "ms",
+        "[the steady-state median](grid.md#the-steady-state-median) of the stable latency",
         |record| {
             (record.metrics().and_then(|metrics| metrics.steady_p50))
                 .map(|median| median.as_millis() as u64)

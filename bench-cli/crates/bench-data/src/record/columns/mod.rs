@@ -1,4 +1,4 @@
-//! The fixed columns of `sweep.csv`, and how each maps to a [`RunRecord`]. `docs/files.md` documents them.
+//! The fixed columns of `sweep.csv`, and how each maps to a [`RunRecord`]. `docs/columns.md` is generated from them.
 //!
 //! The format is stable: a column keeps its name, meaning and position, and new columns are appended, after
 //! those of user parameters.
@@ -31,7 +31,7 @@ pub struct Column {
     /// The name in the header, with a unit suffix where applicable.
     pub name: &'static str,
     /// The unit, such as `ms`, or the type of the fields, such as `text`.
-    pub(crate) unit: &'static str,
+    pub unit: &'static str,
     access: Access,
     /// Whether the column was added after the positions of `param_` columns were fixed.
     follows_parameters: bool,
@@ -41,6 +41,8 @@ pub struct Column {
 enum Access {
     /// A metric or other record field, with its own conversion functions.
     Field {
+        /// A phrase for the manual, in Markdown.
+        meaning: &'static str,
         write: fn(&RunRecord) -> Cell,
         read: fn(&mut RunRecord, &str) -> Result<(), String>,
     },
@@ -60,6 +62,23 @@ impl Column {
                 Cell::Empty
             }
             Access::Setting(setting) => setting_cell(setting, record.settings()),
+        }
+    }
+
+    /// Says what the column holds, in Markdown.
+    pub fn meaning(&self) -> String {
+        match self.access {
+            Access::Field { meaning, .. } => meaning.to_owned(),
+            Access::Setting(setting) => {
+                let empty = setting
+                    .left_empty
+                    .map(|value| format!("; empty for `{value}`"));
+                format!(
+                    "`--{}`{}",
+                    setting.name.replace('_', "-"),
+                    empty.unwrap_or_default()
+                )
+            }
         }
     }
 
@@ -92,7 +111,7 @@ impl Column {
             Access::Field { read, .. } if self.is_number() => read(record, text)
                 .map_err(|_| format!("{text:?} is too large or not a whole number")),
             Access::Field { read, .. } => read(record, text),
-            // Earlier releases left the default workload empty.
+            // Stored rows may leave the default workload empty.
             Access::Setting(setting) if setting.name == "workload" && text.is_empty() => Ok(()),
             Access::Setting(setting) if setting.name == "node_count" && text.is_empty() => {
                 record.run.settings.node_count = UNKNOWN_NODE_COUNT;
@@ -313,35 +332,8 @@ pub(super) fn is_number(name: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::path::Path;
-
     use super::*;
     use crate::examples::example;
-
-    #[test]
-    fn every_column_is_documented_in_the_files_order() {
-        let expected: Vec<String> = all()
-            .iter()
-            .map(|Column { name, unit, .. }| format!("| `{name}` | {unit} | "))
-            .collect();
-        let readme = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/files.md");
-        let readme = std::fs::read_to_string(readme).unwrap();
-        let table = readme
-            .split_once("| column | unit | meaning |\n|---|---|---|\n")
-            .unwrap()
-            .1;
-        let table: Vec<&str> = table
-            .lines()
-            .take_while(|line| line.starts_with('|'))
-            .collect();
-        let is_documented =
-            |(row, start): (&&str, &String)| row.starts_with(start) && row.len() > start.len() + 10;
-        assert!(
-            table.len() == expected.len() && table.iter().zip(&expected).all(is_documented),
-            "the table of columns in docs/files.md should have these rows, each with a meaning:\n{}",
-            expected.join("\n")
-        );
-    }
 
     #[test]
     fn the_first_columns_are_those_that_there_have_always_been() {
