@@ -276,7 +276,7 @@ mod tests {
                           --engine --real-time -q -v --node-count --nemesis -w --time-limit";
 
     #[test]
-    fn a_flag_of_one_command_is_accepted_by_its_siblings_or_refused_with_a_reason() {
+    fn slow_a_flag_of_one_command_is_accepted_by_its_siblings_or_refused_with_a_reason() {
         refusal::know_commands(manual::command);
         let commands = SIBLINGS.map(|name| (name, manual::command(name).unwrap()));
         let mut flags: BTreeSet<String> = SHARED.split_whitespace().map(str::to_owned).collect();

@@ -173,7 +173,7 @@ fn slow_a_lost_value_fails_every_command() {
 }
 
 #[test]
-fn a_crash_fails_every_command() {
+fn slow_a_crash_fails_every_command() {
     row(
         "crash",
         "Node n0 crashed with exit status 3",
@@ -234,7 +234,7 @@ fn slow_a_survived_panic_is_a_warning_everywhere() {
 }
 
 #[test]
-fn a_second_init_ok_is_a_warning_everywhere() {
+fn slow_a_second_init_ok_is_a_warning_everywhere() {
     row(
         "init-twice",
         "n0 answered init twice",
@@ -348,7 +348,7 @@ fn a_warning_of_soak_comes_with_its_command() {
 }
 
 #[test]
-fn a_sweep_stops_once_its_first_runs_fail_alike_and_then_resumes() {
+fn slow_a_sweep_stops_once_its_first_runs_fail_alike_and_then_resumes() {
     let Some(place) = place() else { return };
     let sweep = format!(
         "sweep --engine simulated {RUN} --batch-timeout 1,2,3,4 --runs 2 --jobs 1 --out out"

@@ -3,7 +3,7 @@
 use crate::common::{self, Place, bench, stderr, stdout};
 
 #[test]
-fn recommended_configurations_are_run_again() {
+fn slow_recommended_configurations_are_run_again() {
     let place = tempfile::tempdir().unwrap();
     let sweep = "sweep --engine simulated --strategy hub,direct --node-count 5 --time-limit 5s --latency 20ms \
                  --batch-timeout 0,100,400 --runs 5 --seed 1 --out out -q";
@@ -131,7 +131,7 @@ fn a_sweep_is_confirmed_by_newer_runs_alone() {
 
 #[test]
 #[cfg(simulated)]
-fn confirm_needs_the_directory_of_the_node_and_warns_if_the_node_changed() {
+fn slow_confirm_needs_the_directory_of_the_node_and_warns_if_the_node_changed() {
     let place = Place::new();
     let script = format!("#!/bin/sh\nexec '{}' node\n", common::called());
     common::program(&place.path("node"), &script);

@@ -58,7 +58,7 @@ fn a_sweep_with_other_settings_is_repeated_with_those_of_the_baseline() {
 }
 
 #[test]
-fn the_command_of_an_undecided_gate_decides_it() {
+fn slow_the_command_of_an_undecided_gate_decides_it() {
     let place = Place::new();
     let run = |line: &str| {
         place

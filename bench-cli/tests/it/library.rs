@@ -83,10 +83,10 @@ fn test_node_executes_every_run_of_test_count() {
     let (bin, mark) = (folder.path().join("once"), folder.path().join("started"));
     let echo = fixture_node("workloads/echo.py");
     // A wrapper starts once before the runs, so its third start is the second run.
-let second = mark.join("again");
-program(
-&bin,
-&format!("#!/bin/sh\nmkdir {mark:?} 2>/dev/null || mkdir {second:?} && exec {echo:?}\n"),
+    let second = mark.join("again");
+    program(
+        &bin,
+        &format!("#!/bin/sh\nmkdir {mark:?} 2>/dev/null || mkdir {second:?} && exec {echo:?}\n"),
     );
     let flags = "-w echo --node-count 1 --time-limit 1 --seed 7 --test-count 2";
     let failure = bench_cli::test_node(&bin, flags)

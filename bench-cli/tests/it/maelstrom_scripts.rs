@@ -66,7 +66,7 @@ fn results_in_another_folder_say_nothing_about_the_node() {
 }
 
 #[test]
-fn a_failure_counts_although_the_script_exits_with_0() {
+fn slow_a_failure_counts_although_the_script_exits_with_0() {
     let behind_tee = "\"$M\" \"$@\" 2>&1 | tee copy.log";
     let cut_off = "\"$M\" \"$@\"; sed -i.old '$d' store/latest/results.edn";
     let elsewhere =
@@ -159,7 +159,7 @@ fn runs_made(place: &Place) -> usize {
 }
 
 #[test]
-fn a_broken_set_up_stops_after_one_run_and_the_repaired_one_makes_all() {
+fn slow_a_broken_set_up_stops_after_one_run_and_the_repaired_one_makes_all() {
     let cannot_run = |program: &str| {
         format!("REPORT='java.io.IOException: Cannot run program \"{program}\"'; {CRASH}")
     };
@@ -236,7 +236,7 @@ fn nodes_that_all_exit_in_silence_only_behind_the_script_stop_the_sweep_until_it
 }
 
 #[test]
-fn a_crash_counts_if_a_node_has_answered_or_runs_have_worked_or_nothing_was_checked() {
+fn slow_a_crash_counts_if_a_node_has_answered_or_runs_have_worked_or_nothing_was_checked() {
     let only_at = |ms: u64, crash: &str| {
         format!(
             "[ $BATCH_TIMEOUT_MS = {ms} ] || exec \"$M\" \"$@\"\n{}",

@@ -74,7 +74,7 @@ fn parity_compares_every_strategy_of_two_sweeps() {
 
 /// Neither the reference sweep nor an earlier sweep in `--out` may be overwritten.
 #[test]
-fn parity_replaces_a_sweep_only_by_force() {
+fn slow_parity_replaces_a_sweep_only_by_force() {
     let place = tempfile::tempdir().unwrap();
     let run = |args: &str| {
         let mut command = assert_cli();
@@ -170,7 +170,7 @@ fn medians_of_hub() -> BTreeMap<u64, [f64; 2]> {
 
 /// Just above a round trip, the clients' values reach the hub at the moment of its flush. See engines.md.
 #[test]
-fn the_hub_agrees_with_maelstrom_except_just_above_a_round_trip() {
+fn slow_the_hub_agrees_with_maelstrom_except_just_above_a_round_trip() {
     let medians = medians_of_hub();
     for timeout_ms in [100, 150, 190, 300, 500] {
         let [simulated, recorded] = medians[&timeout_ms];

@@ -68,7 +68,7 @@ fn values_are_followed_at_any_depth_and_among_counters() {
 }
 
 #[test]
-fn encoded_values_are_never_guessed() {
+fn slow_encoded_values_are_never_guessed() {
     let Some(place) = chain() else { return };
     for encoding in ["bits", "range"] {
         let sweep = format!(
@@ -84,7 +84,7 @@ fn encoded_values_are_never_guessed() {
 }
 
 #[test]
-fn the_bundled_node_has_the_same_routes_in_process_and_as_a_program() {
+fn slow_the_bundled_node_has_the_same_routes_in_process_and_as_a_program() {
     let place = Place::new();
     let sweep = "sweep --engine simulated --node-count 9 --rate 50 --time-limit 4 --batch-timeout 200 --runs 1 --seed 1 --force";
     let program = format!(

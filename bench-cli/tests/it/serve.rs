@@ -176,7 +176,7 @@ fn tests_are_listed_with_their_verdicts_and_pages() {
 }
 
 #[test]
-fn sweeps_are_served_read_only_and_nothing_else_is() {
+fn slow_sweeps_are_served_read_only_and_nothing_else_is() {
     let place = served();
     fs::write(place.path("secret.txt"), "secret").unwrap();
     std::os::unix::fs::symlink(place.path("secret.txt"), place.path("all/link.txt")).unwrap();
@@ -272,7 +272,7 @@ fn sweeps_are_served_read_only_and_nothing_else_is() {
 }
 
 #[test]
-fn a_running_sweep_shows_its_progress_until_it_is_killed() {
+fn slow_a_running_sweep_shows_its_progress_until_it_is_killed() {
     let place = Place::with_plots();
     fs::create_dir(place.path("all")).unwrap();
     let server = Server::start(&place.path("all"));

@@ -195,7 +195,7 @@ fn slow_a_go_node_is_built_with_its_own_paths_in_errors_and_commands() {
 }
 
 #[test]
-fn cargo_and_a_build_command_work_on_copies() {
+fn slow_cargo_and_a_build_command_work_on_copies() {
     let place = Place::new();
     fs::create_dir(place.path("src")).unwrap();
     fs::write(
@@ -314,7 +314,7 @@ fn slow_only_a_variable_that_has_an_effect_replaces_the_constant() {
 }
 
 #[test]
-fn a_crash_names_the_users_files_and_a_dry_run_executes_nothing() {
+fn slow_a_crash_names_the_users_files_and_a_dry_run_executes_nothing() {
     if !has(Tool::Python) {
         return;
     }

@@ -86,7 +86,7 @@ fn the_users_own_script_is_taken_and_named() {
 }
 
 #[test]
-fn go_says_which_files_are_programs() {
+fn slow_go_says_which_files_are_programs() {
     if !has(Tool::Go) {
         return;
     }

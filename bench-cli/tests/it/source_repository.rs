@@ -36,7 +36,7 @@ fn repository() -> Place {
 }
 
 #[test]
-fn the_table_has_the_program_and_the_verdict_of_each_challenge() {
+fn slow_the_table_has_the_program_and_the_verdict_of_each_challenge() {
     if !has(Tool::Python) || !has(Tool::Go) {
         return;
     }
@@ -64,7 +64,7 @@ fn the_table_has_the_program_and_the_verdict_of_each_challenge() {
 }
 
 #[test]
-fn a_challenge_without_a_program_is_not_a_pass_in_any_format() {
+fn slow_a_challenge_without_a_program_is_not_a_pass_in_any_format() {
     if !has(Tool::Python) {
         return;
     }

@@ -31,7 +31,7 @@ fn swept_node() -> Place {
 }
 
 #[test]
-fn a_refusal_names_the_file_that_is_changed_new_or_gone() {
+fn slow_a_refusal_names_the_file_that_is_changed_new_or_gone() {
     if !has(Tool::Python) {
         return;
     }
@@ -54,7 +54,7 @@ fn a_refusal_names_the_file_that_is_changed_new_or_gone() {
 }
 
 #[test]
-fn the_description_and_the_output_of_a_sweep_are_not_its_source() {
+fn slow_the_description_and_the_output_of_a_sweep_are_not_its_source() {
     if !has(Tool::Python) {
         return;
     }
@@ -94,7 +94,7 @@ fn slow_a_folder_without_a_list_becomes_a_version() {
 }
 
 #[test]
-fn a_script_in_the_home_folder_takes_only_its_namesakes() {
+fn slow_a_script_in_the_home_folder_takes_only_its_namesakes() {
     if !has(Tool::Python) {
         return;
     }

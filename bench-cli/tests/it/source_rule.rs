@@ -239,7 +239,7 @@ fn slow_python_starts_as_its_author_starts_it() {
 }
 
 #[test]
-fn a_package_that_is_installed_for_editing_is_varied_too() {
+fn slow_a_package_that_is_installed_for_editing_is_varied_too() {
     if !has(Tool::Python) {
         return;
     }
@@ -250,7 +250,7 @@ fn a_package_that_is_installed_for_editing_is_varied_too() {
 }
 
 #[test]
-fn javascript_finds_installed_packages_and_those_of_its_workspace() {
+fn slow_javascript_finds_installed_packages_and_those_of_its_workspace() {
     if !has(Tool::Node) {
         return;
     }

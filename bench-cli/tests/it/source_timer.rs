@@ -21,7 +21,7 @@ fn with_tuning(code: &str) -> Place {
 }
 
 #[test]
-fn a_number_in_a_decorator_is_found_after_the_provisional_verdict() {
+fn slow_a_number_in_a_decorator_is_found_after_the_provisional_verdict() {
     if !has(Tool::Python) {
         return;
     }
@@ -46,7 +46,7 @@ fn a_number_in_a_decorator_is_found_after_the_provisional_verdict() {
 }
 
 #[test]
-fn the_command_that_sweeps_a_variable_works_in_the_same_folder() {
+fn slow_the_command_that_sweeps_a_variable_works_in_the_same_folder() {
     if !has(Tool::Python) {
         return;
     }
@@ -73,7 +73,7 @@ fn the_command_that_sweeps_a_variable_works_in_the_same_folder() {
 }
 
 #[test]
-fn a_node_in_which_values_wait_is_never_said_to_have_no_batch_timeout() {
+fn slow_a_node_in_which_values_wait_is_never_said_to_have_no_batch_timeout() {
     if !has(Tool::Python) {
         return;
     }
@@ -89,7 +89,7 @@ fn a_node_in_which_values_wait_is_never_said_to_have_no_batch_timeout() {
 }
 
 #[test]
-fn a_node_that_forwards_at_once_is_said_to_have_no_batch_timeout() {
+fn slow_a_node_that_forwards_at_once_is_said_to_have_no_batch_timeout() {
     if !has(Tool::Python) {
         return;
     }
@@ -140,7 +140,7 @@ fn the_advice_for_a_node_that_does_not_start_works_after_the_sweep() {
 }
 
 #[test]
-fn a_timer_that_has_moved_into_a_variable_is_not_called_no_batching() {
+fn slow_a_timer_that_has_moved_into_a_variable_is_not_called_no_batching() {
     if !has(Tool::Python) {
         return;
     }

@@ -354,7 +354,7 @@ fn limits_that_cannot_be_met_are_reported() {
 
 /// The grid has 10¹² configurations.
 #[test]
-fn a_grid_too_large_for_memory_is_searched_and_sampled() {
+fn slow_a_grid_too_large_for_memory_is_searched_and_sampled() {
     const GRID: &str = "--engine simulated --strategy hub --batch-timeout 1..=100:1 --node-count 3..=102 --rate 1..=100 \
                         --latency 1..=100:1 --loss 0..=0.099:0.001 --duplication 0..=0.099:0.001 --time-limit 1s --seed 1";
     let place = tempfile::tempdir().unwrap();
@@ -424,7 +424,7 @@ fn a_budget_too_small_for_the_check_is_refused_and_replaces_nothing() {
 }
 
 #[test]
-fn the_reports_lead_with_the_metrics_of_the_terminal() {
+fn slow_the_reports_lead_with_the_metrics_of_the_terminal() {
     let place = tempfile::tempdir().unwrap();
     let said = stdout(&tune(
         place.path(),

@@ -45,7 +45,7 @@ pub fn git(place: &Place, arguments: &str) {
 }
 
 #[test]
-fn other_variables_start_a_version_and_the_first_ones_bring_it_back() {
+fn slow_other_variables_start_a_version_and_the_first_ones_bring_it_back() {
     let place = swept("--name mine --node-env A=1");
     let other = format!("{SWEEP} --name mine --node-env A=2");
     says(&place, &other, 0, "earlier sweep is now results/mine.v1");
@@ -60,7 +60,7 @@ fn other_variables_start_a_version_and_the_first_ones_bring_it_back() {
 }
 
 #[test]
-fn a_version_stores_its_series_its_code_and_its_commit() {
+fn slow_a_version_stores_its_series_its_code_and_its_commit() {
     let place = Place::new();
     write_node(&place, "");
     for arguments in ["init", "add node", "commit -m Batch"] {
@@ -136,7 +136,7 @@ fn slow_the_figure_names_versions_by_their_commits_and_opens_the_report_of_an_an
 }
 
 #[test]
-fn only_our_files_move_and_the_moved_report_names_no_other_sweep() {
+fn slow_only_our_files_move_and_the_moved_report_names_no_other_sweep() {
     let place = swept("--out results");
     fs::create_dir(place.path("results/figures")).unwrap();
     let own = ["thesis.tex", "best-old.patch", "figures/mine.png"]
@@ -160,7 +160,7 @@ fn only_our_files_move_and_the_moved_report_names_no_other_sweep() {
 }
 
 #[test]
-fn a_file_among_the_runs_keeps_the_whole_sweep_in_place() {
+fn slow_a_file_among_the_runs_keeps_the_whole_sweep_in_place() {
     let place = swept("--out out");
     fs::write(place.path("out/answer/notes.md"), "").unwrap();
     write_node(&place, "# edited");
@@ -174,7 +174,7 @@ fn a_file_among_the_runs_keeps_the_whole_sweep_in_place() {
 }
 
 #[test]
-fn a_link_keeps_its_target_and_the_versions_lie_beside_that() {
+fn slow_a_link_keeps_its_target_and_the_versions_lie_beside_that() {
     let disk = Place::new();
     fs::create_dir(disk.path("sweep")).unwrap();
     let place = Place::new();
@@ -208,7 +208,7 @@ fn a_locked_folder_is_refused_before_anything_moves() {
 }
 
 #[test]
-fn a_renamed_node_and_a_challenge_with_other_settings_each_begin_a_version() {
+fn slow_a_renamed_node_and_a_challenge_with_other_settings_each_begin_a_version() {
     let place = Place::new();
     write_node(&place, "");
     let sweep = |source: &str, challenge: &str| {

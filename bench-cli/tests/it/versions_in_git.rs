@@ -107,7 +107,7 @@ fn slow_restored_rows_of_other_code_are_kept_but_neither_gated_nor_resumed() {
 }
 
 #[test]
-fn two_committed_files_resume_only_for_their_code() {
+fn slow_two_committed_files_resume_only_for_their_code() {
     let place = committed_sweep();
     git(&place, "clean -fdx");
     assert!(!sweep(&place, "").contains("mine.v1"));
@@ -174,7 +174,7 @@ fn slow_a_version_is_named_by_the_commit_that_follows_its_sweep() {
 }
 
 #[test]
-fn a_repeat_without_a_name_is_measured_but_is_no_version() {
+fn slow_a_repeat_without_a_name_is_measured_but_is_no_version() {
     let place = Place::new();
     write_node(&place, "");
     for _ in 0..2 {
@@ -197,7 +197,7 @@ fn a_users_source_toml_is_not_overwritten() {
 }
 
 #[test]
-fn a_report_on_a_part_of_the_answer_moves_with_its_sweep() {
+fn slow_a_report_on_a_part_of_the_answer_moves_with_its_sweep() {
     let place = committed_sweep();
     let part = place.path("results/mine/answer/simulated");
     fs::create_dir_all(&part).unwrap();

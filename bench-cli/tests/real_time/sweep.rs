@@ -158,7 +158,7 @@ fn files_that_are_not_programs_are_explained_with_the_fix() {
 
 /// Exceeding a limit of the runner counts neither as the node's failure nor as ok.
 #[test]
-fn a_run_that_the_runner_cuts_short_has_its_own_status() {
+fn slow_a_run_that_the_runner_cuts_short_has_its_own_status() {
     let folder = tempfile::tempdir().expect("a folder");
     let bin = folder.path().join("endless");
     let mut text = fs::read_to_string(fixture_node("cat"))
@@ -204,7 +204,7 @@ fn paces(size: &str) -> [(f64, usize); 2] {
 
 /// CPU-bound nodes would inflate each other's latencies, so fewer of them run at a time.
 #[test]
-fn the_cost_of_a_run_decides_how_many_run_in_parallel() {
+fn slow_the_cost_of_a_run_decides_how_many_run_in_parallel() {
     if has(Tool::Python) {
         let [cheap, busy] = paces("--node-count 1 --time-limit 1s --skip-preflight");
         assert!(cheap.0 < busy.0 && cheap.1 >= busy.1, "{cheap:?} {busy:?}");

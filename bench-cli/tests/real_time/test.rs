@@ -357,7 +357,7 @@ exec python3 "$1"
 "#;
 
 #[test]
-fn nodes_get_messages_sent_before_their_launch() {
+fn slow_nodes_get_messages_sent_before_their_launch() {
     if !has(Tool::Python) {
         return;
     }

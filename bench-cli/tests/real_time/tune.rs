@@ -48,7 +48,7 @@ fn search() -> Duration {
 }
 
 #[test]
-fn no_run_starts_after_a_time_budget() {
+fn slow_no_run_starts_after_a_time_budget() {
     if has(Tool::Python) {
         assert!(search() <= BUDGET);
     }

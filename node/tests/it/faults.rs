@@ -216,7 +216,7 @@ proptest! {
     #![proptest_config(props::config(1200))]
 
     #[test]
-    fn everyone_ends_with_everything_and_falls_silent(setting in settings()) {
+    fn slow_everyone_ends_with_everything_and_falls_silent(setting in settings()) {
         if let Err(complaint) = check(&setting) {
             return Err(TestCaseError::fail(format!("{complaint}\nsetting: {setting:?}")));
         }

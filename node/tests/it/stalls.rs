@@ -143,7 +143,7 @@ proptest! {
     #![proptest_config(props::config(300))]
 
     #[test]
-    fn one_or_two_stalls_cost_their_length_and_not_a_period(
+    fn slow_one_or_two_stalls_cost_their_length_and_not_a_period(
         period_ms in 250..=2000u32,
         latency_ms in prop_oneof![Just(100), 5..100u32],
         mishaps in prop::collection::vec(mishap(), 1..=2),

@@ -371,7 +371,7 @@ mod tests {
     }
 
     #[test]
-    fn edits_are_noticed_behind_links_and_in_what_is_too_large_to_copy() {
+    fn slow_edits_are_noticed_behind_links_and_in_what_is_too_large_to_copy() {
         let node = Node::new(
             "mkdir ../profiles many; echo 1 | tee ../profiles/a ../profiles/b ../outside >many/settings
              ln -s ../profiles/a profile; ln -s ../profiles all; ln -s ../outside .; ln -s nothing dangling

@@ -196,7 +196,7 @@ fn io() {
 }
 
 #[test]
-fn descriptors_work_under_the_seccomp_profile_of_a_container() {
+fn slow_descriptors_work_under_the_seccomp_profile_of_a_container() {
     let _turn = take_turn();
     let (folder, container) = build("container");
     let mut command = Command::new(container);

@@ -110,7 +110,7 @@ fn a_bounded_busy_wait_takes_the_time_that_it_waits_for() {
 }
 
 #[test]
-fn a_program_that_spins_without_a_system_call_is_not_simulated() {
+fn slow_a_program_that_spins_without_a_system_call_is_not_simulated() {
     let error = run(&mut start("flag", 1), 2_000 * MS).expect_err("a spinning thread");
     assert!(
         matches!(&error, Error::NotSimulated(text) if text.contains("without waiting")),
@@ -160,7 +160,7 @@ fn a_cancelled_machine_stops_a_thread_that_computes() {
 }
 
 #[test]
-fn time_passes_for_a_program_that_is_never_idle() {
+fn slow_time_passes_for_a_program_that_is_never_idle() {
     let lines = lines(&run(&mut start("ping-pong", 1), 20 * MS).expect("a simulated program"));
     assert!(
         matches!(&*lines, [(5..=7, tick)] if tick == "tick"),

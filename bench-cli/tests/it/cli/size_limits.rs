@@ -47,7 +47,7 @@ fn numeric_flags(help: &str) -> Vec<&str> {
 }
 
 #[test]
-fn each_numeric_flag_refuses_a_huge_value_and_is_named() {
+fn slow_each_numeric_flag_refuses_a_huge_value_and_is_named() {
     let place = Place::new();
     let run = |command: &str| bench(&place.path(""), command);
     assert!(run("sweep --engine simulated --node-count 2 --time-limit 2 --batch-timeout 100,200 --runs 1 --out out").status.success());

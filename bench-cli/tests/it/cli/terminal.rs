@@ -227,7 +227,7 @@ fn slow_progress_bars_work_on_a_narrow_terminal_and_next_to_log_lines() {
 }
 
 #[test]
-fn the_default_sweep_ends_in_its_engine_table_and_lines_on_one_small_screen() {
+fn slow_the_default_sweep_ends_in_its_engine_table_and_lines_on_one_small_screen() {
     if !has(Tool::Python) {
         return;
     }

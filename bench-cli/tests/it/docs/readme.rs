@@ -168,7 +168,7 @@ fn commands_run_as_they_are_and_print_the_shown_output() {
 /// Sweeps of the bundled node have their full size, so that the page's figures are compared too.
 #[cfg(simulated)]
 #[test]
-fn the_first_page_leads_from_a_grid_to_a_csv_and_a_figure() {
+fn slow_the_first_page_leads_from_a_grid_to_a_csv_and_a_figure() {
     if !has(Tool::Python) {
         return;
     }
@@ -373,7 +373,7 @@ fn run_examples(page: &str, folder: &TempDir, adapt: impl Fn(&str) -> String) {
 
 /// Uses a fake cargo, which runs the bench-cli that is already built.
 #[test]
-fn make_sweep_leaves_a_sweep_that_the_same_command_resumes() {
+fn slow_make_sweep_leaves_a_sweep_that_the_same_command_resumes() {
     if !has(Tool::Make) {
         return;
     }

@@ -163,7 +163,7 @@ fn doctor_starts_the_node_as_a_sweep_does() {
 }
 
 #[test]
-fn doctor_names_the_request_that_a_node_does_not_answer() {
+fn slow_doctor_names_the_request_that_a_node_does_not_answer() {
     if !has(Tool::Python) {
         return;
     }

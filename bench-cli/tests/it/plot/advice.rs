@@ -59,7 +59,7 @@ fn the_result_is_that_of_the_shown_series_unless_a_gate_judges_all() {
 }
 
 #[test]
-fn plot_names_the_command_that_stores_its_range() {
+fn slow_plot_names_the_command_that_stores_its_range() {
     const PLOT: &str = "plot results/grid --fit-range 300..900";
     let place = Place::new();
     run(

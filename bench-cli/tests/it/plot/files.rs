@@ -6,7 +6,7 @@ use std::fs;
 use crate::common::{Place, stderr, stdout};
 
 #[test]
-fn plotting_another_csv_keeps_the_files_of_the_sweep() {
+fn slow_plotting_another_csv_keeps_the_files_of_the_sweep() {
     let place = Place::with_plots();
     assert!(
         place
@@ -73,7 +73,7 @@ fn plotting_another_csv_keeps_the_files_of_the_sweep() {
 }
 
 #[test]
-fn a_plot_overwrites_only_plots_and_checks_that_first() {
+fn slow_a_plot_overwrites_only_plots_and_checks_that_first() {
     let place = Place::with_plots();
     assert!(
         place
@@ -128,7 +128,7 @@ fn a_plot_overwrites_only_plots_and_checks_that_first() {
 }
 
 #[test]
-fn plot_reproduces_the_plots_of_the_sweep() {
+fn slow_plot_reproduces_the_plots_of_the_sweep() {
     let place = Place::with_plots();
     assert!(
         place
@@ -294,7 +294,7 @@ fn plot_draws_a_single_named_plot_and_refuses_flags_that_do_not_apply() {
 }
 
 #[test]
-fn a_torn_last_row_is_left_out_with_a_warning() {
+fn slow_a_torn_last_row_is_left_out_with_a_warning() {
     let place = Place::with_plots();
     assert!(
         place

@@ -88,7 +88,7 @@ fn one_line_is_drawn_printed_and_exported() {
 }
 
 #[test]
-fn the_manuals_statsmodels_example_reproduces_the_fit() {
+fn slow_the_manuals_statsmodels_example_reproduces_the_fit() {
     if !has(Tool::Statsmodels) {
         return;
     }

@@ -9,7 +9,7 @@ use crate::common::Place;
 const SMALL: &str = "sweep --engine simulated --seed 1 --rate 30 --time-limit 10 --runs 2";
 
 #[test]
-fn many_series_end_in_their_fits_and_only_failed_rows_are_shown() {
+fn slow_many_series_end_in_their_fits_and_only_failed_rows_are_shown() {
     let place = Place::new();
     let grid = "--node-count 3,5,9 --latency 10,100 --batch-timeout 400,600,800";
     let printed = run(&place, &format!("{SMALL} -q {grid} --name many"));

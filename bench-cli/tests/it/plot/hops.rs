@@ -204,7 +204,7 @@ fn slow_a_sweep_draws_no_figure_that_is_over_three_times_as_tall_as_wide() {
 
 #[test]
 #[cfg(simulated)]
-fn an_imported_run_has_the_steady_state_of_its_sweep() {
+fn slow_an_imported_run_has_the_steady_state_of_its_sweep() {
     let node = crate::common::built_node();
     let (place, _) = swept(&format!(
         "--no-plots --bin {} --batch-timeout 2800 --runs 1 --node-count 5 --rate 30 --time-limit 15",

@@ -52,7 +52,7 @@ fn slow_the_command_in_the_report_repeats_the_sweep() {
 }
 
 #[test]
-fn other_formats_hold_the_same_rows() {
+fn slow_other_formats_hold_the_same_rows() {
     let place = tempfile::tempdir().unwrap();
     sweep(place.path(), "tree");
     bench(
@@ -89,7 +89,7 @@ fn other_formats_hold_the_same_rows() {
 }
 
 #[test]
-fn a_plot_from_within_the_folder_writes_the_report_there() {
+fn slow_a_plot_from_within_the_folder_writes_the_report_there() {
     let place = tempfile::tempdir().unwrap();
     sweep(place.path(), "hub");
     let out = place.path().join("out");
@@ -254,7 +254,7 @@ fn slow_a_report_suits_a_narrow_window_a_dark_screen_and_paper() {
 }
 
 #[test]
-fn the_timeout_and_both_latencies_are_on_the_screen_of_a_phone() {
+fn slow_the_timeout_and_both_latencies_are_on_the_screen_of_a_phone() {
     let Some(chromium) = chromium() else { return };
     let place = tempfile::tempdir().unwrap();
     let sweep = "sweep --engine simulated --batch-timeout 50,800 --seed 1 --no-plots --out out";
@@ -296,7 +296,7 @@ fn the_timeout_and_both_latencies_are_on_the_screen_of_a_phone() {
 }
 
 #[test]
-fn a_plain_grid_opens_with_its_figure_its_table_and_its_equations() {
+fn slow_a_plain_grid_opens_with_its_figure_its_table_and_its_equations() {
     let Some(chromium) = chromium() else { return };
     let place = tempfile::tempdir().unwrap();
     let sweep = "sweep --engine simulated --batch-timeout 100,300,500 --seed 1 --out out";
@@ -340,7 +340,7 @@ fn observe(chromium: &Path, page: &str, hash: &str) -> serde_json::Value {
 }
 
 #[test]
-fn a_click_on_a_point_marks_its_own_row_although_the_page_scrolls() {
+fn slow_a_click_on_a_point_marks_its_own_row_although_the_page_scrolls() {
     let Some(chromium) = chromium() else { return };
     let place = tempfile::tempdir().unwrap();
     let sweep = "sweep --engine simulated --node-count 3 --time-limit 4 --batch-timeout 400,600 --seed 1 --out out";

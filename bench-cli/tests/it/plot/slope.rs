@@ -37,7 +37,7 @@ pub(super) fn slope(place: &Place, name: &str, quantile: &str) -> f64 {
 }
 
 #[test]
-fn the_bare_sweep_is_fitted_from_two_round_trips_on() {
+fn slow_the_bare_sweep_is_fitted_from_two_round_trips_on() {
     let place = Place::new();
     let printed = run(&place, &format!("{SWEEP} --name hub"));
     assert!(printed.contains("fitted on 400–800 ms"), "{printed}");
@@ -261,7 +261,7 @@ fn a_range_that_leaves_too_few_runs_is_named_with_the_flag_that_clears_it() {
 }
 
 #[test]
-fn longer_runs_are_no_new_version() {
+fn slow_longer_runs_are_no_new_version() {
     let place = Place::new();
     program(&place.path("node"), "#!/bin/sh\nexec cat\n");
     let sweep = |seconds: &str| {
@@ -282,7 +282,7 @@ fn longer_runs_are_no_new_version() {
 }
 
 #[test]
-fn a_short_grid_gets_one_remark_on_the_screen_in_the_reports_and_in_the_figure() {
+fn slow_a_short_grid_gets_one_remark_on_the_screen_in_the_reports_and_in_the_figure() {
     let place = Place::new();
     let sweep = format!("{SMALL} --time-limit 8 --batch-timeout 50,100,200 --name short");
     let read = |name: &str| fs::read_to_string(place.path("results/short").join(name)).unwrap();

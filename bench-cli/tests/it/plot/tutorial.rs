@@ -28,7 +28,7 @@ fn the_plotted_table_differs_from_the_published_one_in_one_cell() {
 }
 
 #[test]
-fn simulated_medians_and_messages_are_within_a_tenth_of_the_published_ones() {
+fn slow_simulated_medians_and_messages_are_within_a_tenth_of_the_published_ones() {
     let place = Place::new();
     let screen = stdout(&bench(&place.path(""), &format!("{SWEEP} --limit 3e")));
     assert!(
@@ -59,7 +59,7 @@ fn simulated_medians_and_messages_are_within_a_tenth_of_the_published_ones() {
 }
 
 #[test]
-fn single_runs_end_in_advice_for_the_last_challenge_and_in_their_files() {
+fn slow_single_runs_end_in_advice_for_the_last_challenge_and_in_their_files() {
     let place = Place::new();
     let screen = stdout(&bench_with_plots(
         &place.path(""),

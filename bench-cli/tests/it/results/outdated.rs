@@ -91,7 +91,7 @@ fn slow_a_record_that_is_newer_than_the_other_files_gives_its_own_plots() {
 }
 
 #[test]
-fn a_committed_report_gets_its_plots_but_no_new_name() {
+fn slow_a_committed_report_gets_its_plots_but_no_new_name() {
     let place = &committed_sweep("--no-plots");
     run(place, "plot out");
     let report = read(place, "report.html");
@@ -124,7 +124,7 @@ fn slow_a_clone_loses_the_plots_of_a_removed_series_but_not_the_users() {
 }
 
 #[test]
-fn a_killed_sweep_leaves_no_plot_or_table_of_fewer_runs() {
+fn slow_a_killed_sweep_leaves_no_plot_or_table_of_fewer_runs() {
     let place = &committed_sweep("");
     let command = format!("{GRID} --runs 1000");
     let mut sweep = place

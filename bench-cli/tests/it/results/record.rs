@@ -149,7 +149,7 @@ fn slow_a_sweep_of_660d3480_with_controls_of_new_seeds_keeps_its_safe_patch() {
 }
 
 #[test]
-fn a_sweep_of_44c18cde_keeps_its_fit_range_and_its_dropped_timeout() {
+fn slow_a_sweep_of_44c18cde_keeps_its_fit_range_and_its_dropped_timeout() {
     let place = &unpack("dropped-44c18cde.tar.gz");
     let read = |name: &str| fs::read_to_string(place.path(name)).unwrap();
     let [record, before_drop] = ["out", "out.v1"].map(|folder| read_record(place, folder));
@@ -263,7 +263,7 @@ fn assert_resumes_unchanged(place: &Place, record: &[String; 3]) {
 
 /// The sweep has 200, 400 and 800 ms with one run, and then 600 ms with five, of which two are missing.
 #[test]
-fn the_plan_of_b8d9cf7a_is_read_as_it_is_and_resumes_and_a_list_gets_its_runs() {
+fn slow_the_plan_of_b8d9cf7a_is_read_as_it_is_and_resumes_and_a_list_gets_its_runs() {
     let place = &unpack("plan-b8d9cf7a.tar.gz");
     let record = read_record(place, "out");
     let gate = "plot out --fail-if msgs_per_op>100";
@@ -296,7 +296,7 @@ fn the_plan_of_b8d9cf7a_is_read_as_it_is_and_resumes_and_a_list_gets_its_runs() 
 }
 
 #[test]
-fn an_unfinished_extension_of_9789f61d_is_read_as_it_is_and_resumes_also_in_a_clone() {
+fn slow_an_unfinished_extension_of_9789f61d_is_read_as_it_is_and_resumes_also_in_a_clone() {
     let place = &unpack("extension-9789f61d.tar.gz");
     let record = read_record(place, "out");
     fs::create_dir(place.path("clone")).unwrap();

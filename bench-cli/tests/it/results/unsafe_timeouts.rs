@@ -25,7 +25,7 @@ fn sweep(timeouts: &str) -> (Place, String) {
 }
 
 #[test]
-fn its_row_is_rejected_and_a_safe_timeout_is_recommended() {
+fn slow_its_row_is_rejected_and_a_safe_timeout_is_recommended() {
     let (place, screen) = sweep("300,500,800");
 
     assert_eq!(answer(&place, "out")["batch_timeout_ms"], 300);

@@ -150,7 +150,7 @@ fn an_edited_series_gets_advice_that_renames_it() {
 }
 
 #[test]
-fn the_manuals_grouping_reproduces_the_fit_after_a_run_was_replaced() {
+fn slow_the_manuals_grouping_reproduces_the_fit_after_a_run_was_replaced() {
     if !has(Tool::Statsmodels) {
         return;
     }

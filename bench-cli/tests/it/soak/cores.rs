@@ -66,8 +66,9 @@ fn parallel_runs_are_pinned_to_different_allowed_cores() {
         );
         let used = fs::read_to_string(&seen).expect("cores");
         // A wrapper starts once before the runs, on any core.
-let used = used
-.lines().skip(1)
+        let used = used
+            .lines()
+            .skip(1)
             .filter_map(|line| Some(line.rsplit_once('\t')?.1.to_owned()));
         assert_eq!(used.collect::<BTreeSet<_>>(), given);
         fs::remove_file(&seen).expect("a file");

@@ -23,7 +23,7 @@ fn go_node(folder: &Path) -> Option<PathBuf> {
 }
 
 #[test]
-fn a_race_is_shrunk_to_one_stall_between_the_locks_and_its_plan_passes_the_fixed_node() {
+fn slow_a_race_is_shrunk_to_one_stall_between_the_locks_and_its_plan_passes_the_fixed_node() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
     let Some(node) = go_node(folder) else { return };

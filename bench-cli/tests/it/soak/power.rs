@@ -92,7 +92,7 @@ fn slow_what_is_synced_survives() {
 }
 
 #[test]
-fn sqlite_fails_without_syncs() {
+fn slow_sqlite_fails_without_syncs() {
     if !has(Tool::Python) {
         return;
     }
@@ -151,7 +151,7 @@ fn unsynced_state_outside_the_data_folder_is_named() {
 }
 
 #[test]
-fn a_power_loss_in_mid_write_waits_for_a_write_that_can_tear() {
+fn slow_a_power_loss_in_mid_write_waits_for_a_write_that_can_tear() {
     if !has(Tool::Python) {
         return;
     }

@@ -171,7 +171,7 @@ fn slow_a_map_is_found_that_escapes_its_lock_or_is_filled_during_the_set_up() {
 }
 
 #[test]
-fn a_node_that_spins_is_told_its_line() {
+fn slow_a_node_that_spins_is_told_its_line() {
     if !has(Tool::Go) {
         return;
     }

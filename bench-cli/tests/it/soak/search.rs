@@ -175,7 +175,7 @@ fn the_shortest_search_still_has_the_challenges_own_run() {
 }
 
 #[test]
-fn a_search_without_a_failure_says_what_was_tried() {
+fn slow_a_search_without_a_failure_says_what_was_tried() {
     if !has(Tool::Python) {
         return;
     }

@@ -130,7 +130,7 @@ fn assert_notes(text: &str, expected: usize) {
 }
 
 #[test]
-fn a_series_of_two_revisions_has_one_note_in_each_output() {
+fn slow_a_series_of_two_revisions_has_one_note_in_each_output() {
     let place = &Place::new();
     let first = format!("sweep {SMALL} --strategy hub,tree --batch-timeout 100,200");
     assert_notes(&screen(place, &format!("{first} --out out")), 0);

@@ -107,7 +107,7 @@ fn a_drop_needs_no_chmod() {
 }
 
 #[test]
-fn a_failed_copy_or_move_is_taken_back() {
+fn slow_a_failed_copy_or_move_is_taken_back() {
     let Some(grid) = Grid::new() else { return };
     let fault = [("NO_RENAME", "grid.v1/sweep.toml")];
     assert!(!grid.sweep(DROP, &fault).status.success());
@@ -122,7 +122,7 @@ fn a_failed_copy_or_move_is_taken_back() {
 }
 
 #[test]
-fn logs_that_cannot_be_deleted_are_moved_aside_with_one_warning() {
+fn slow_logs_that_cannot_be_deleted_are_moved_aside_with_one_warning() {
     let Some(grid) = Grid::new() else { return };
     let force = format!("{GRID} --force");
     for (flags, rows) in [

@@ -54,7 +54,7 @@ fn a_late_run_keeps_its_files_until_its_repetition_has_finished() {
 }
 
 #[test]
-fn an_interrupted_sweep_keeps_its_rows_and_leaves_no_process() {
+fn slow_an_interrupted_sweep_keeps_its_rows_and_leaves_no_process() {
     for signal in ["INT", "TERM", "HUP"] {
         let place = Place::new();
         let (mut sweep, node) = hanging(&place, &[]);
@@ -329,7 +329,7 @@ fn nodes_that_outlive_a_sweep_and_its_guard_are_ended_by_the_next_start() {
 
 #[cfg(linux)]
 #[test]
-fn nodes_that_outlive_an_embedded_run_and_all_guards_are_ended_by_the_next_start() {
+fn slow_nodes_that_outlive_an_embedded_run_and_all_guards_are_ended_by_the_next_start() {
     let place = Place::new();
     let pids = place.path("pids");
     // The node answers nothing, never reads stdin, and ignores signals.

@@ -46,90 +46,90 @@ macro_rules! layouts {
 
 layouts! {
     one_script: "--bin ./run", r#"script run FACTOR=1 "$START""#, "sed -i s/=1/=4/ run";
-    a_sourced_file: "--bin ./run", r#"write vars FACTOR=1; script run '. "$(dirname "$0")/vars"' "$START""#, "write vars FACTOR=4";
-    a_build_output_above_the_wrapper: "--bin scripts/run",
+    slow_a_sourced_file: "--bin ./run", r#"write vars FACTOR=1; script run '. "$(dirname "$0")/vars"' "$START""#, "write vars FACTOR=4";
+    slow_a_build_output_above_the_wrapper: "--bin scripts/run",
         r#"script scripts/run 'cd $(dirname $0)/..' 'exec ./target/node'; script target/node FACTOR=1 "$START"; touch target/CACHEDIR.TAG"#,
         "sed -i s/=1/=4/ target/node";
-    a_program_on_the_path: "--bin ./run", r#"script run 'exec installed -v'; script ../bin/installed FACTOR=1 "$START""#,
+    slow_a_program_on_the_path: "--bin ./run", r#"script run 'exec installed -v'; script ../bin/installed FACTOR=1 "$START""#,
         "sed -i s/=1/=4/ ../bin/installed";
-    a_class_in_the_working_directory: "--bin ./run",
+    slow_a_class_in_the_working_directory: "--bin ./run",
         r#"script ../bin/java '. ./$1.class' "$START"; script run 'cd "$(dirname "$0")/out"' 'exec java Main'; write out/Main.class FACTOR=1"#,
         "write out/Main.class FACTOR=4";
-    another_language: "--bin ./run",
+    slow_another_language: "--bin ./run",
         r#"script ../bin/php '. "$1"' "$START"; script run 'exec php "$(dirname "$0")/node.php"'; write node.php FACTOR=1"#,
         "write node.php FACTOR=4";
-    a_wildcard: "--bin ./run", r#"script run 'exec "$(dirname "$0")"/dist/node-*'; script dist/node-1 FACTOR=1 "$START""#,
+    slow_a_wildcard: "--bin ./run", r#"script run 'exec "$(dirname "$0")"/dist/node-*'; script dist/node-1 FACTOR=1 "$START""#,
         r#"rm dist/node-1; script dist/node-2 FACTOR=4 "$START""#;
-    a_link_to_a_folder: "--bin ./run",
+    slow_a_link_to_a_folder: "--bin ./run",
         r#"write a/vars FACTOR=1; write b/vars FACTOR=4; ln -s a now; script run '. "$(dirname "$0")/now/vars"' "$START""#,
         "ln -sfn b now";
-    a_file_outside_the_project: "--bin ./run", r#"write ../vars FACTOR=1; script run ". $PWD/../vars" "$START""#, "write ../vars FACTOR=4";
-    a_file_in_an_argument: r#"--bin ./run --node-args "$PWD/factor""#,
+    slow_a_file_outside_the_project: "--bin ./run", r#"write ../vars FACTOR=1; script run ". $PWD/../vars" "$START""#, "write ../vars FACTOR=4";
+    slow_a_file_in_an_argument: r#"--bin ./run --node-args "$PWD/factor""#,
         r#"write factor 1; script run 'read FACTOR <"$1"' "$START""#, "write factor 4";
-    a_file_that_a_parameter_chooses: "--bin ./run --param kind=a,b --node-args '{kind}'",
+    slow_a_file_that_a_parameter_chooses: "--bin ./run --param kind=a,b --node-args '{kind}'",
         r#"write a.conf FACTOR=1; write b.conf FACTOR=1; script run '. "$(dirname "$0")/$1.conf"' "$START""#, "write b.conf FACTOR=4";
-    optional_settings_that_appear: "--bin ./run",
+    slow_optional_settings_that_appear: "--bin ./run",
         r#"script run FACTOR=1 'own=$(dirname "$0")/.env' 'if [ -f $own ]; then . $own; fi' "$START""#, "write .env FACTOR=4";
-    optional_settings_that_go: "--bin ./run",
+    slow_optional_settings_that_go: "--bin ./run",
         r#"write .env FACTOR=1; script run FACTOR=4 'own=$(dirname "$0")/.env' 'if [ -f $own ]; then . $own; fi' "$START""#, "rm .env";
-    state_that_the_node_reads_and_writes: "--bin ./run",
+    slow_state_that_the_node_reads_and_writes: "--bin ./run",
         r#"write vars FACTOR=1; script run 'cd "$(dirname "$0")"' '. ./vars' '[ -f starts ] && read last <starts' 'echo $$ >>starts' "$START""#,
         "write vars FACTOR=4";
-    defaults_that_the_node_creates: "--bin ./run",
+    slow_defaults_that_the_node_creates: "--bin ./run",
         r#"script run 'cd "$(dirname "$0")"' '[ -f vars ] || echo FACTOR=1 >vars' '. ./vars' "$START""#, "write vars FACTOR=4";
     a_module: "--bin ./node.py", r#"write conf.py FACTOR=1; python node.py 'from conf import FACTOR' "$START_PY""#, "write conf.py 'FACTOR = 4'";
-    a_computed_import: "--bin ./node.py",
+    slow_a_computed_import: "--bin ./node.py",
         r#"write conf.py FACTOR=1; python node.py 'FACTOR = __import__("fnoc"[::-1]).FACTOR' "$START_PY""#, "write conf.py 'FACTOR = 4'";
-    a_package_that_hides_a_module: "--bin ./node.py",
+    slow_a_package_that_hides_a_module: "--bin ./node.py",
         r#"write conf.py FACTOR=1; python node.py 'from conf import FACTOR' "$START_PY""#, "write conf/__init__.py FACTOR=4";
-    a_link_to_the_script: "--bin ./link",
+    slow_a_link_to_the_script: "--bin ./link",
         r#"write src/conf.py FACTOR=1; python src/node.py 'from conf import FACTOR' "$START_PY"; ln -s src/node.py link"#,
         "write src/conf.py 'FACTOR = 4'";
-    a_script_in_an_argument: r#"--bin "$PYTHON" --node-args "$PWD/node.py""#,
+    slow_a_script_in_an_argument: r#"--bin "$PYTHON" --node-args "$PWD/node.py""#,
         r#"write conf.py FACTOR=1; python node.py 'from conf import FACTOR' "$START_PY""#, "write conf.py 'FACTOR = 4'";
-    settings_beside_a_log: "--bin ./node.py",
+    slow_settings_beside_a_log: "--bin ./node.py",
         r#"write conf.json 1; python node.py 'print(os.urandom(4), file=open(HERE + "/trace", "a"), flush=True)' 'FACTOR = json.load(open(HERE + "/conf.json"))' "$START_PY""#,
         "write conf.json 4";
-    settings_that_are_opened_for_writing: "--bin ./node.py",
+    slow_settings_that_are_opened_for_writing: "--bin ./node.py",
         r#"write conf.json 1; python node.py 'FACTOR = json.load(open(HERE + "/conf.json", "r+"))' "$START_PY""#, "write conf.json 4";
-    state_that_is_saved_by_renaming: "--bin ./node.py",
+    slow_state_that_is_saved_by_renaming: "--bin ./node.py",
         r#"write conf.py FACTOR=1; python node.py 'from conf import FACTOR' 'state, draft = HERE + "/state", HERE + "/" + os.urandom(8).hex()' 'old = open(state).read() if os.path.exists(state) else ""' 'with open(draft, "w") as file: file.write(old + "x")' 'os.rename(draft, state)' "$START_PY""#,
         "write conf.py 'FACTOR = 4'";
-    a_log_that_is_rotated: "--bin ./node.py",
+    slow_a_log_that_is_rotated: "--bin ./node.py",
         r#"write conf.py FACTOR=1; python node.py 'from conf import FACTOR' 'import logging.handlers' 'logging.raiseExceptions = False' 'logging.basicConfig(handlers=[logging.handlers.RotatingFileHandler(HERE + "/node.log", maxBytes=90, backupCount=3)])' 'for _ in range(5): logging.error(os.environ["BATCH_TIMEOUT_MS"] * 9)' "$START_PY""#,
         "write conf.py 'FACTOR = 4'";
-    a_program_beside_a_draft: "--bin ./run",
+    slow_a_program_beside_a_draft: "--bin ./run",
         r#"cp /bin/echo factor; script run 'cd "$(dirname "$0")"' 'mv "$(mktemp state.XXXXXX)" state' 'FACTOR=$(./factor 1 4)' 'FACTOR=${FACTOR%% *}' 'FACTOR=${FACTOR:-4}' "$START""#,
         "rm factor; cp /bin/true factor";
-    code_beside_a_copied_table: "--bin ./run",
+    slow_code_beside_a_copied_table: "--bin ./run",
         r#"script run 'exec "$(dirname "$0")/3e/node"'; script 3e/node FACTOR=1 "$START"; write 3e/sweep.csv engine; write 3e/sweep.toml ''"#,
         "sed -i s/=1/=4/ 3e/node";
-    modules_that_are_cached_elsewhere: r#"--bin ./node.py --node-env PYTHONDONTWRITEBYTECODE= --node-env "PYTHONPYCACHEPREFIX=$PWD/../compiled""#,
+    slow_modules_that_are_cached_elsewhere: r#"--bin ./node.py --node-env PYTHONDONTWRITEBYTECODE= --node-env "PYTHONPYCACHEPREFIX=$PWD/../compiled""#,
         r#"write conf.py FACTOR=1; python node.py 'from conf import FACTOR' "$START_PY""#, "write conf.py 'FACTOR = 4'";
-    settings_that_git_ignores: "--bin ./run",
+    slow_settings_that_git_ignores: "--bin ./run",
         r#"write .gitignore .env; write .env FACTOR=1; script run '. "$(dirname "$0")/.env"' "$START""#, "write .env FACTOR=4";
-    settings_in_a_database: "--bin ./node.py",
+    slow_settings_in_a_database: "--bin ./node.py",
         r#""$PYTHON" -c 'import sqlite3; sqlite3.connect("db").execute("pragma user_version = 1")'; python node.py 'import sqlite3' '[FACTOR] = sqlite3.connect(HERE + "/db").execute("pragma user_version").fetchone()' "$START_PY""#,
         r#""$PYTHON" -c 'import sqlite3; sqlite3.connect("db").execute("pragma user_version = 4")'"#;
     // A build may use any code of its copy, so the harmless script is there from the start.
-    a_source_that_is_built: "--source src --build 'cp src/node.sh src/node' --bin src/node --vary batch_timeout=WAIT_MS",
+    slow_a_source_that_is_built: "--source src --build 'cp src/node.sh src/node' --bin src/node --vary batch_timeout=WAIT_MS",
         r#"write figure.py 'print(1)'; write src/vars FACTOR=1; script src/node.sh WAIT_MS=100 'BATCH_TIMEOUT_MS=$WAIT_MS' '. "$(dirname "$0")/vars"' "$START""#, "write src/vars FACTOR=4";
-    a_search_path_in_the_wrapper: "--bin ./run",
+    slow_a_search_path_in_the_wrapper: "--bin ./run",
         r#"write lib/conf.py 'print(1)'; script run 'export PYTHONPATH="$(dirname "$0")/lib"' "FACTOR=\$($PYTHON -m conf)" "$START""#,
         "write lib/conf.py 'print(2 + 2)'";
-    a_wrapper_of_a_virtual_environment: "--bin ./run",
+    slow_a_wrapper_of_a_virtual_environment: "--bin ./run",
         r#"venv; write "$SITE/app.pth" "$PWD/src"; write src/app/conf.py FACTOR=1; python src/app/__main__.py 'from .conf import FACTOR' "$START_PY"; script run 'exec "$(dirname "$0")/.venv/bin/python" -m app'"#,
         "write src/app/conf.py 'FACTOR = 4'";
-    an_installed_package: "--bin .venv/bin/app",
+    slow_an_installed_package: "--bin .venv/bin/app",
         r#"venv; write "$SITE/conf.py" FACTOR=1; PYTHON=$PWD/.venv/bin/python; python .venv/bin/app 'from conf import FACTOR' "$START_PY""#,
         "write .venv/lib/python*/site-packages/conf.py 'FACTOR = 4'";
-    a_package_in_node_modules: "--bin ./node.js",
+    slow_a_package_in_node_modules: "--bin ./node.js",
         r#"write node_modules/conf/index.js 'exports.FACTOR = 1'; write node.js '#!/usr/bin/env node' 'const {FACTOR} = require("conf")' "$START_JS"; chmod +x node.js"#,
         "write node_modules/conf/index.js 'exports.FACTOR = 4'";
-    a_source_with_a_module: "--source . --vary batch_timeout=WAIT_MS",
+    slow_a_source_with_a_module: "--source . --vary batch_timeout=WAIT_MS",
         r#"write conf.py FACTOR=1; python node.py '# Answers with init_ok.' 'from conf import FACTOR' 'WAIT_MS = 100' 'os.environ["BATCH_TIMEOUT_MS"] = str(WAIT_MS)' "$START_PY""#,
         "write conf.py 'FACTOR = 4'";
-    a_source_with_settings_and_a_second_node: "--source . --vary batch_timeout=WAIT_MS",
+    slow_a_source_with_settings_and_a_second_node: "--source . --vary batch_timeout=WAIT_MS",
         r#"write conf.json 1; python node.py '# Answers with init_ok.' 'FACTOR = json.load(open(HERE + "/" + "nosj.fnoc"[::-1]))' 'WAIT_MS = 100' 'os.environ["BATCH_TIMEOUT_MS"] = str(WAIT_MS)' "$START_PY""#,
         "cp node.py broadcast.py; write conf.json 4";
 }
@@ -216,7 +216,7 @@ fn assert_identity(layout: &Layout) {
 const WITH_FILE_OUTSIDE: &str = r#"write ../private-vars FACTOR=1; write vars ''; script run ". $PWD/../private-vars" '. "$(dirname "$0")/vars"' 'echo >>"$(dirname "$0")/../starts"' "$START""#;
 
 #[test]
-fn no_committed_file_names_a_file_outside_and_a_reader_starts_nothing() {
+fn slow_no_committed_file_names_a_file_outside_and_a_reader_starts_nothing() {
     let project = Project::new(WITH_FILE_OUTSIDE);
     let sweep = format!("{SWEEP} --engine simulated --bin ./run");
     assert_eq!(project.bench(&sweep).0, 0);
@@ -245,7 +245,7 @@ fn no_committed_file_names_a_file_outside_and_a_reader_starts_nothing() {
 }
 
 #[test]
-fn confirming_an_edited_node_does_not_vouch_for_the_old_rows() {
+fn slow_confirming_an_edited_node_does_not_vouch_for_the_old_rows() {
     let project = Project::new(WITH_FILE_OUTSIDE);
     let sweep = || {
         project.bench(&format!(
@@ -261,7 +261,7 @@ fn confirming_an_edited_node_does_not_vouch_for_the_old_rows() {
 }
 
 #[test]
-fn under_maelstrom_an_import_counts_although_no_probe_has_reached_it() {
+fn slow_under_maelstrom_an_import_counts_although_no_probe_has_reached_it() {
     let project = Project::new(
         r#"write lazy.py ''; write conf.json 1; script run 'exec "$(dirname "$0")"/*.node'
            python a.node 'if len(sys.argv) > 5: import lazy' 'FACTOR = json.load(open(HERE + "/conf.json"))' "$START_PY"; mv a.node a.py; ln -s a.py a.node"#,
@@ -286,7 +286,7 @@ fn under_maelstrom_an_import_counts_although_no_probe_has_reached_it() {
 }
 
 #[test]
-fn a_folder_without_a_list_is_undecided_about_todays_code_and_becomes_a_version() {
+fn slow_a_folder_without_a_list_is_undecided_about_todays_code_and_becomes_a_version() {
     let project = Project::new(WITH_FILE_OUTSIDE);
     let sweep = || project.bench(&format!("{SWEEP} --engine simulated --bin ./run --runs 3"));
     let gate = |condition: &str| {
@@ -307,7 +307,7 @@ fn a_folder_without_a_list_is_undecided_about_todays_code_and_becomes_a_version(
 }
 
 #[test]
-fn a_file_that_only_a_later_run_uses_joins_the_list() {
+fn slow_a_file_that_only_a_later_run_uses_joins_the_list() {
     let project = Project::new(
         r#"write long.conf FACTOR=1; script run FACTOR=1 '[ $BATCH_TIMEOUT_MS = 300 ] || . "$(dirname "$0")/long.conf"' "$START""#,
     );

@@ -30,7 +30,7 @@ fn status(place: &Place, command: &str) -> Option<i32> {
 }
 
 #[test]
-fn an_edit_of_a_loaded_file_starts_a_version_and_other_files_do_not() {
+fn slow_an_edit_of_a_loaded_file_starts_a_version_and_other_files_do_not() {
     let place = wrapped_node();
     let rows = || records(&place.path("results/mine"));
     assert_eq!(status(&place, SWEEP), Some(0));

@@ -158,7 +158,7 @@ fn placeholders_and_parameters_need_each_other() {
 
 /// A common mistake: the node reads `BATCH_TIMEOUT_MS` as seconds.
 #[test]
-fn a_node_that_reads_its_batch_timeout_as_seconds_gets_a_hint() {
+fn slow_a_node_that_reads_its_batch_timeout_as_seconds_gets_a_hint() {
     if !has(Tool::Python) {
         return;
     }
@@ -220,7 +220,7 @@ fn a_node_that_reads_its_batch_timeout_as_seconds_gets_a_hint() {
 /// Runs the Python example of `docs/files.md`, and checks the column types, for a node without a strategy or
 /// a batch timeout.
 #[test]
-fn pandas_reads_every_type_in_the_rows_of_a_foreign_node() {
+fn slow_pandas_reads_every_type_in_the_rows_of_a_foreign_node() {
     if !has(Tool::Pandas) {
         return;
     }

@@ -58,7 +58,7 @@ fn runs(place: &Place) -> Vec<(u64, bool, u32)> {
 }
 
 #[test]
-fn a_sweep_continues_with_a_copy_of_a_binary_that_is_built_again() {
+fn slow_a_sweep_continues_with_a_copy_of_a_binary_that_is_built_again() {
     for change in ["cp other node", "rm node"] {
         let place = Place::new();
         // Any two binaries do: the fake Maelstrom never starts them.

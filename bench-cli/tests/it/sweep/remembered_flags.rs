@@ -78,7 +78,7 @@ fn both_commands_that_a_refusal_advises_keep_the_rest_of_the_sweep() {
 }
 
 #[test]
-fn new_code_keeps_its_variables_and_loses_the_batcher() {
+fn slow_new_code_keeps_its_variables_and_loses_the_batcher() {
     let place = Place::new();
     write_node(&place, "");
     sweep(

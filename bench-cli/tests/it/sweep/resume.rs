@@ -8,7 +8,7 @@ use bench_data::record::{RunRecord, Status};
 use crate::common::{self, Place, bench, cat, fake, stderr, stdout};
 
 #[test]
-fn an_earlier_sweep_is_replaced_only_by_force() {
+fn slow_an_earlier_sweep_is_replaced_only_by_force() {
     let place = Place::new();
     let args = ["--batch-timeout", "50", "--runs", "3"];
     assert!(place.sweep(&args).status().unwrap().success());
@@ -57,7 +57,7 @@ fn files_of_file_managers_do_not_keep_a_sweep_from_being_replaced() {
 }
 
 #[test]
-fn a_stopped_sweep_is_resumed() {
+fn slow_a_stopped_sweep_is_resumed() {
     let place = Place::new();
     let args = ["--batch-timeout", "50,200", "--runs", "2"];
     let failed = place

@@ -10,7 +10,7 @@ use bench_data::record::{StableLatencies, Status, Validity};
 use crate::common::{self, Place, bench, cat, fake, seeded, stderr, stdout};
 
 #[test]
-fn a_sweep_writes_rows_plots_and_a_summary() {
+fn slow_a_sweep_writes_rows_plots_and_a_summary() {
     let place = Place::with_plots();
     let output = place
         .sweep(&[

@@ -111,7 +111,7 @@ fn a_sweep_without_sweep_toml_opens_and_resumes() {
 }
 
 #[test]
-fn a_sweep_with_an_older_sweep_toml_opens_and_resumes() {
+fn slow_a_sweep_with_an_older_sweep_toml_opens_and_resumes() {
     let place = sweep_of("49-columns");
     let before = records(&place.path("out"));
     assert_eq!(before.len(), 8);
@@ -163,7 +163,7 @@ fn shards_of_an_earlier_version_are_merged() {
 /// The node's file is newer than the runs, so only the digest in `origin.toml` shows that it is the same
 /// build.
 #[test]
-fn a_sweep_of_the_first_release_opens_and_becomes_a_version() {
+fn slow_a_sweep_of_the_first_release_opens_and_becomes_a_version() {
     if !has(Tool::Python) {
         return;
     }
@@ -202,7 +202,7 @@ fn assert_keeps(before: &Json, now: &Json) {
 }
 
 #[test]
-fn no_column_and_no_json_field_of_a_stored_sweep_moves() {
+fn slow_no_column_and_no_json_field_of_a_stored_sweep_moves() {
     if !has(Tool::Pandas) {
         return;
     }
@@ -266,7 +266,7 @@ fn no_column_and_no_json_field_of_a_stored_sweep_moves() {
 
 /// The format with `last_wait_ms`, `verdict.json` and `benchmark.json`. `run` is the store of one of its runs.
 #[test]
-fn a_sweep_without_bytes_opens_whole_and_becomes_a_version() {
+fn slow_a_sweep_without_bytes_opens_whole_and_becomes_a_version() {
     let place = sweep_of("last-wait");
     let read = |name: &str| fs::read_to_string(place.path(name)).unwrap();
     let merged = bench(place.0.path(), "merge new out --format json,benchmark");
@@ -333,7 +333,7 @@ fn the_columns_of_every_earlier_release_keep_their_positions() {
 
 #[test]
 #[cfg(simulated)]
-fn every_command_reports_a_damaged_side_table() {
+fn slow_every_command_reports_a_damaged_side_table() {
     if !has(Tool::Python) {
         return;
     }
@@ -417,7 +417,7 @@ fn utf16(text: &str) -> Vec<u8> {
 }
 
 #[test]
-fn input_files_may_have_utf16_a_byte_order_mark_or_no_final_newline() {
+fn slow_input_files_may_have_utf16_a_byte_order_mark_or_no_final_newline() {
     let place = sweep_of("49-columns");
     let read = |args: &str| {
         let output = bench(place.0.path(), args);
@@ -628,7 +628,7 @@ fn slow_a_sweep_with_an_answer_opens_and_resumes_with_the_same_answer() {
 /// `sweeps/forecast` was written by b8f7e861.
 #[cfg(simulated)]
 #[test]
-fn a_sweep_with_a_forecast_opens_and_resumes_without_another_run() {
+fn slow_a_sweep_with_a_forecast_opens_and_resumes_without_another_run() {
     use crate::source_helpers::says;
     const ANSWER: &str = "send each peer one message every 470 ms";
     let place = sweep_of("forecast");

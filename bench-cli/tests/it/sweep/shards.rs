@@ -484,7 +484,7 @@ fn a_task_that_is_started_twice_waits_for_the_first_and_repeats_nothing() {
 }
 
 #[test]
-fn gnu_parallel_executes_the_documented_line() {
+fn slow_gnu_parallel_executes_the_documented_line() {
     const LINE: &str = "parallel -j1 bench-cli sweep --name mine --shard {}/4 ::: 1 2 3 4; bench-cli merge results/mine";
     const SHORT: &str = "sweep --engine simulated --batch-timeout 50,100 --runs 2 --node-count 3 --time-limit 1s -q";
     assert!(include_str!("../../../docs/clusters.md").contains(LINE));

@@ -51,7 +51,7 @@ fn measure(place: &Place, cache: &str, flags: &str) -> String {
 }
 
 #[test]
-fn a_stored_program_runs_only_where_it_was_typed() {
+fn slow_a_stored_program_runs_only_where_it_was_typed() {
     let place = &place_with_node();
     measure(place, "here", "--node-env DESIGN=tree");
     succeed(place, "here", "sweep --name mine --runs 2 --bin ./node");
@@ -103,7 +103,7 @@ fn a_note_holds_for_one_value_and_one_folder() {
 }
 
 #[test]
-fn a_word_that_fills_a_placeholder_needs_a_note_and_a_number_does_not() {
+fn slow_a_word_that_fills_a_placeholder_needs_a_note_and_a_number_does_not() {
     let place = &place_with_node();
     measure(
         place,
@@ -250,7 +250,7 @@ fn a_label_with_a_minus_stays_text() {
 }
 
 #[test]
-fn a_suggested_spec_spells_out_code_that_was_not_typed_here() {
+fn slow_a_suggested_spec_spells_out_code_that_was_not_typed_here() {
     let place = &place_with_node();
     let flags = "--bin ./node --batch-timeout 100 --max-latency 9s --node-env DESIGN=tree";
     succeed(place, "here", &format!("{SWEEP} {flags}"));
@@ -312,7 +312,7 @@ fn an_import_links_to_its_logs_without_naming_the_project() {
 }
 
 #[test]
-fn a_program_with_a_minus_stays_a_path_in_commands() {
+fn slow_a_program_with_a_minus_stays_a_path_in_commands() {
     let place = &place_with_node();
     fs::rename(place.path("node"), place.path("-node")).unwrap();
     let screen = succeed(

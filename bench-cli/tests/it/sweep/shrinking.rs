@@ -87,7 +87,7 @@ fn only_a_list_that_repeats_stored_timeouts_cancels_others() {
 }
 
 #[test]
-fn a_sweep_with_dropped_timeouts_equals_one_that_never_had_them() {
+fn slow_a_sweep_with_dropped_timeouts_equals_one_that_never_had_them() {
     let place = Place::new();
     let grid = format!("{SMALL} --strategy hub,tree --runs 2 --batch-timeout 100,300,500");
     sweep(&place, &format!("{grid} --name never"), 0);

@@ -286,7 +286,7 @@ fn rest(mut said: BufReader<ChildStderr>) -> String {
 }
 
 #[test]
-fn two_nodes_execute_a_sweep_while_the_controller_restarts() {
+fn slow_two_nodes_execute_a_sweep_while_the_controller_restarts() {
     if !has(Tool::Slurm) {
         return;
     }
@@ -322,7 +322,7 @@ fn two_nodes_execute_a_sweep_while_the_controller_restarts() {
 }
 
 #[test]
-fn a_dead_node_loses_no_run_and_duplicates_none() {
+fn slow_a_dead_node_loses_no_run_and_duplicates_none() {
     if !has(Tool::Slurm) {
         return;
     }
@@ -370,7 +370,7 @@ fn a_dead_node_loses_no_run_and_duplicates_none() {
 }
 
 #[test]
-fn ctrl_c_detaches_and_the_same_command_attaches_or_submits_the_rest() {
+fn slow_ctrl_c_detaches_and_the_same_command_attaches_or_submits_the_rest() {
     if !has(Tool::Slurm) {
         return;
     }
@@ -462,7 +462,7 @@ fn pretending(sbatch: &str, squeue: &str) -> (TempDir, Output) {
 }
 
 #[test]
-fn a_number_in_a_banner_is_not_taken_for_the_job() {
+fn slow_a_number_in_a_banner_is_not_taken_for_the_job() {
     let banner = r"printf 'Welcome\n\033[0m701\nRemaining core hours:\n5000\n'";
     let knows_701 = "case \"$*\" in *701*) echo '701|701|COMPLETED|None|';; esac";
     let said = stderr(&pretending(banner, knows_701).1);
@@ -476,7 +476,7 @@ fn a_number_in_a_banner_is_not_taken_for_the_job() {
 }
 
 #[test]
-fn an_error_of_sbatch_is_quoted_with_the_fix() {
+fn slow_an_error_of_sbatch_is_quoted_with_the_fix() {
     let array = "sbatch: error: Batch job submission failed: Invalid job array specification";
     let (_, output) = pretending(&format!("echo '{array}' >&2; exit 1"), "exit 0");
     let said = stderr(&output);
@@ -502,7 +502,7 @@ fn an_error_of_sbatch_is_quoted_with_the_fix() {
 }
 
 #[test]
-fn jobs_on_another_cluster_are_followed_there() {
+fn slow_jobs_on_another_cluster_are_followed_there() {
     let far = "case \"$*\" in *--clusters=far*) echo '7|8|FAILED|';; esac";
     let (place, output) = pretending("echo '7;far'", far);
     assert!(

@@ -47,7 +47,7 @@ fn a_resumed_search_keeps_its_limits() {
 }
 
 #[test]
-fn a_repeated_sweep_builds_again_and_a_resumed_one_does_not() {
+fn slow_a_repeated_sweep_builds_again_and_a_resumed_one_does_not() {
     let place = Place::new();
     let sweep = |flags: &[&str]| {
         let output = place
@@ -128,7 +128,7 @@ fn a_resumed_sweep_makes_only_the_runs_that_were_asked_for() {
 }
 
 #[test]
-fn the_arguments_of_a_program_are_remembered_only_where_they_were_typed() {
+fn slow_the_arguments_of_a_program_are_remembered_only_where_they_were_typed() {
     let place = Place::new();
     let run = |flags: &[&str]| place.sweep(flags).output().unwrap();
     let variable = ["--node-env", "WAIT={batch_timeout_ms}"];

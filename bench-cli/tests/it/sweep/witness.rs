@@ -46,12 +46,12 @@ fn assert_noticed(files: &str, change: &str, undo: &str) {
 const INHERITS: &str = r#"script run 'FACTOR=${FACTOR:-1}' "$START""#;
 
 #[test]
-fn an_inherited_variable() {
+fn slow_an_inherited_variable() {
     assert_noticed(INHERITS, "FACTOR=4", "");
 }
 
 #[test]
-fn settings_that_the_node_saves() {
+fn slow_settings_that_the_node_saves() {
     assert_noticed(
         r#"write vars FACTOR=1 starts=0; script run 'cd "$(dirname "$0")"' '. ./vars' 'printf "FACTOR=$FACTOR\nstarts=$((starts + 1))\n" >vars' "$START""#,
         "sed -i s/R=1/R=4/ vars;",
@@ -60,7 +60,7 @@ fn settings_that_the_node_saves() {
 }
 
 #[test]
-fn a_package_below_a_cache() {
+fn slow_a_package_below_a_cache() {
     assert_noticed(
         r#"write ../.cache/vars FACTOR=1; script run ". $PWD/../.cache/vars" "$START""#,
         "write ../.cache/vars FACTOR=4;",
@@ -69,7 +69,7 @@ fn a_package_below_a_cache() {
 }
 
 #[test]
-fn a_link_that_is_removed() {
+fn slow_a_link_that_is_removed() {
     assert_noticed(
         r#"write fast FACTOR=1; ln -s fast profile; script run FACTOR=4 'cd "$(dirname "$0")"' '[ ! -e profile ] || . ./profile' "$START""#,
         "rm profile;",
@@ -78,7 +78,7 @@ fn a_link_that_is_removed() {
 }
 
 #[test]
-fn a_command_that_starts_no_version_refuses_and_one_under_maelstrom_notices() {
+fn slow_a_command_that_starts_no_version_refuses_and_one_under_maelstrom_notices() {
     let project = Project::new(INHERITS);
     assert_eq!(sweep(&project, "", "").0, 0);
     let (status, messages) = sweep(&project, "FACTOR=4", "--retry-failed");

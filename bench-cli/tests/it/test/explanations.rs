@@ -72,7 +72,7 @@ fn main() {
 /// The plan names the symbol into which the closure was inlined, as earlier releases did, and there is no source.
 #[test]
 #[cfg(simulated)]
-fn a_deadlock_in_optimised_rust_is_shown_with_its_requests_and_lines() {
+fn slow_a_deadlock_in_optimised_rust_is_shown_with_its_requests_and_lines() {
     let place = Place::new();
     fs::write(place.path("node.rs"), LOCK_ORDER).unwrap();
     let built = Command::new("rustc")

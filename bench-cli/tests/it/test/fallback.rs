@@ -301,7 +301,7 @@ fn slow_doctor_and_auto_predict_a_fallback_at_the_first_operation() {
 }
 
 #[test]
-fn a_sweep_records_each_clock_and_warns_of_a_mixed_series() {
+fn slow_a_sweep_records_each_clock_and_warns_of_a_mixed_series() {
     let (_server, connects) = server_and_client();
     let on_echo = format!("os.environ['BATCH_TIMEOUT_MS'] == '2' and {connects}");
     let Some(place) = place_with_node(&on_echo) else {
@@ -348,7 +348,7 @@ fn a_sweep_records_each_clock_and_warns_of_a_mixed_series() {
 }
 
 #[test]
-fn a_failed_test_promises_repetition_only_if_a_second_run_agrees() {
+fn slow_a_failed_test_promises_repetition_only_if_a_second_run_agrees() {
     let reads_a_file =
         "log = open(here + '/log', 'a'); body['echo'] = log.tell(); print(file=log, flush=True)";
     for (on_echo, repeats) in [

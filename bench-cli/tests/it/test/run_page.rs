@@ -311,7 +311,7 @@ fn slow_the_search_skips_the_counters_of_a_node_whatever_their_names() {
 }
 
 #[test]
-fn the_page_of_a_run_of_maelstrom_opens_on_its_loss() {
+fn slow_the_page_of_a_run_of_maelstrom_opens_on_its_loss() {
     let place = Place::new();
     let run = fixtures().join("maelstrom/fail-lost");
     let output = place
@@ -333,7 +333,7 @@ fn the_page_of_a_run_of_maelstrom_opens_on_its_loss() {
 }
 
 #[test]
-fn a_run_can_be_explored_by_clicks_search_and_playback() {
+fn slow_a_run_can_be_explored_by_clicks_search_and_playback() {
     let place = Place::new();
     let run = [
         "simulate",
@@ -449,7 +449,7 @@ fn a_run_can_be_explored_by_clicks_search_and_playback() {
 /// Like the smallest run of a search, this one has few messages, and its first request is at time 0.
 #[cfg(simulated)]
 #[test]
-fn a_small_run_is_shown_whole() {
+fn slow_a_small_run_is_shown_whole() {
     if !has(Tool::Python) {
         return;
     }
@@ -530,7 +530,7 @@ fn a_large_run_has_a_small_page_and_a_diagram() {
 
 /// A node's output must not be able to inject HTML or scripts into the page.
 #[test]
-fn messages_and_names_of_nodes_are_escaped() {
+fn slow_messages_and_names_of_nodes_are_escaped() {
     let place = Place::new();
     // With these, the page compresses the bodies.
     let long = |digit: &str| format!(r#"{{"type":"é<{}"}}"#, digit.repeat(19_000));

@@ -484,7 +484,7 @@ while True:
 }
 
 #[test]
-fn a_node_that_answers_init_at_once_does_not_run_past_its_first_request() {
+fn slow_a_node_that_answers_init_at_once_does_not_run_past_its_first_request() {
     let script = r#"#!/usr/bin/env bash
 pattern='"src":"(c[0-9]+)".*"type":"([a-z]+)"(,"echo":"[^"]*")?.*"msg_id":([0-9]+)'
 while true; do
@@ -561,7 +561,7 @@ fn a_trace_shows_the_system_calls_of_each_node_and_does_not_change_the_run() {
 }
 
 #[test]
-fn the_shortcuts_for_go_do_not_change_a_run() {
+fn slow_the_shortcuts_for_go_do_not_change_a_run() {
     if !has(Tool::Go) {
         return;
     }

@@ -531,7 +531,7 @@ proptest! {
     #![proptest_config(crate::props::config(150))]
 
     #[test]
-    fn deleting_or_spoiling_rows_never_turns_a_failure_into_a_pass(
+    fn slow_deleting_or_spoiling_rows_never_turns_a_failure_into_a_pass(
         factors in prop::collection::vec(prop::sample::select(&[0.5, 1.0, 1.0, 1.0, 1.2, 3.0][..]), 3),
         crashes in prop::collection::vec(prop::bool::weighted(0.25), 2),
         has_plan in any::<bool>(),

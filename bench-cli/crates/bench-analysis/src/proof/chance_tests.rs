@@ -294,7 +294,7 @@ fn a_bug_that_strikes_by_chance_is_not_blamed_on_the_timeout() {
 }
 
 #[test]
-fn a_timeout_that_breaks_the_node_rejects_only_its_side() {
+fn slow_a_timeout_that_breaks_the_node_rejects_only_its_side() {
     assert_timeouts_are_excused(6);
 }
 

@@ -154,7 +154,7 @@ fn compare(built: &Built, seed: u64, rare: &[&str]) -> f64 {
 }
 
 #[test]
-fn messages_and_timers_need_few_stops() {
+fn slow_messages_and_timers_need_few_stops() {
     if !has("go") {
         return;
     }

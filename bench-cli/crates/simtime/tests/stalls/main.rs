@@ -246,7 +246,7 @@ fn a_stall_inside_a_write_to_a_go_map_crashes_only_a_program_without_a_lock() {
 }
 
 #[test]
-fn a_stall_at_a_line_shows_a_race_in_rust() {
+fn slow_a_stall_at_a_line_shows_a_race_in_rust() {
     check_lines(
         &Built::new("rust", "rustc -g --crate-name race", "race.rs"),
         "race.rs",

@@ -54,7 +54,7 @@ proptest! {
 }
 
 #[test]
-fn an_interrupted_addition_is_still_an_addition_when_it_is_repeated() {
+fn slow_an_interrupted_addition_is_still_an_addition_when_it_is_repeated() {
     let steps = [
         Step::stopped(Change::MoreRuns, 3),
         Step::stopped(Change::AddTimeout, 1),
@@ -65,7 +65,7 @@ fn an_interrupted_addition_is_still_an_addition_when_it_is_repeated() {
 }
 
 #[test]
-fn a_timeout_that_is_added_to_a_sample_or_to_one_series_asks_for_nothing_else() {
+fn slow_a_timeout_that_is_added_to_a_sample_or_to_one_series_asks_for_nothing_else() {
     for first in [Change::Sample, Change::Nothing] {
         let steps = [first, Change::AddTimeoutToOneSeries, Change::MoreRuns].map(Step::whole);
         live(Node::Bundled, &steps);
@@ -73,7 +73,7 @@ fn a_timeout_that_is_added_to_a_sample_or_to_one_series_asks_for_nothing_else() 
 }
 
 #[test]
-fn interrupted_runs_of_a_grid_with_a_gap_are_remembered() {
+fn slow_interrupted_runs_of_a_grid_with_a_gap_are_remembered() {
     let steps = [
         Step::whole(Change::Nothing),
         Step::whole(Change::AddTimeoutToOneSeries),
@@ -84,7 +84,7 @@ fn interrupted_runs_of_a_grid_with_a_gap_are_remembered() {
 }
 
 #[test]
-fn an_addition_to_an_unfinished_sweep_multiplies_nothing() {
+fn slow_an_addition_to_an_unfinished_sweep_multiplies_nothing() {
     let steps = [
         Step::stopped(Change::Nothing, 5),
         Step::whole(Change::AddTimeoutWithRuns(3)),
@@ -94,7 +94,7 @@ fn an_addition_to_an_unfinished_sweep_multiplies_nothing() {
 }
 
 #[test]
-fn a_shorter_list_cancels_runs_of_a_sample_that_is_the_whole_grid() {
+fn slow_a_shorter_list_cancels_runs_of_a_sample_that_is_the_whole_grid() {
     let steps = [
         Step::stopped(Change::MoreRuns, 3),
         Step::stopped(Change::Sample, 3),
@@ -130,7 +130,7 @@ fn a_further_series_of_an_unfinished_sample_leaves_nothing_to_its_repetition() {
 }
 
 #[test]
-fn the_timeouts_that_are_advised_with_a_spec_get_its_runs() {
+fn slow_the_timeouts_that_are_advised_with_a_spec_get_its_runs() {
     let fewer_runs = Step::Sweep {
         change: Change::FewerRuns,
         has_gate: false,
@@ -143,7 +143,7 @@ fn the_timeouts_that_are_advised_with_a_spec_get_its_runs() {
 }
 
 #[test]
-fn a_drop_does_not_draw_a_sample_again() {
+fn slow_a_drop_does_not_draw_a_sample_again() {
     let steps = [
         Change::Sample,
         Change::AddTimeout,
@@ -155,7 +155,7 @@ fn a_drop_does_not_draw_a_sample_again() {
 }
 
 #[test]
-fn neither_cancelling_nor_dropping_lowers_the_runs() {
+fn slow_neither_cancelling_nor_dropping_lowers_the_runs() {
     let steps = [
         Step::stopped(Change::MoreRuns, 8),
         Step::whole(Change::ListSome(0b1)),
@@ -166,7 +166,7 @@ fn neither_cancelling_nor_dropping_lowers_the_runs() {
 }
 
 #[test]
-fn the_advice_of_a_refusal_and_of_a_shorter_list_works() {
+fn slow_the_advice_of_a_refusal_and_of_a_shorter_list_works() {
     let steps = [
         Step::stopped(Change::MoreRuns, 5),
         Step::whole(Change::ListSome(0b11)),

@@ -138,7 +138,7 @@ fn grade(sweep: &Sweep) -> Grade {
 }
 
 #[test]
-fn an_overloaded_node_gets_a_longer_timeout() {
+fn slow_an_overloaded_node_gets_a_longer_timeout() {
     for (period_ms, seed) in [(200, 1), (400, 2), (500, 3)] {
         for own_ms in [
             10,

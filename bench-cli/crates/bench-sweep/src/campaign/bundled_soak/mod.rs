@@ -178,7 +178,7 @@ mod tests {
     /// In the direct plan of `auto`, a leaf may die after acknowledging a value whose message to another leaf
     /// was lost. The hub has the value, but would not normally forward it.
     #[test]
-    fn auto_loses_nothing_in_its_direct_plan() {
+    fn slow_auto_loses_nothing_in_its_direct_plan() {
         let target = node::Target::Latency(Duration::from_millis(250));
         for seed in 0..100 {
             let faults = Faults::of([Fault::Kill]);
