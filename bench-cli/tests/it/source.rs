@@ -81,7 +81,7 @@ fn slow_the_timeout_is_found_swept_and_patched_and_edits_are_noticed() {
         .lines()
         .find(|line| line.starts_with("  The change since the last version: "));
     assert!(
-        change.is_some_and(|line| line.contains("(both within the noise)")),
+        change.is_some_and(|line| line.contains("does not differ significantly")),
         "{said}"
     );
     assert_eq!(records(&place.path("out.v1")), earlier);

@@ -72,7 +72,10 @@ pub fn assert_agree(screen: &str, folder: &Path, timeouts: &RangeInclusive<f64>)
         let summary = fs::read_to_string(folder.join("summary.md")).unwrap();
         let (slope, _) = on_screen[0].split_once(" · ").unwrap();
         assert!(
-            summary.contains(&format!("| {label} | {slope} |")),
+            summary
+                .lines()
+                .any(|row| row.contains(&format!("| {label} | "))
+                    && row.contains(&format!("| {slope} |"))),
             "{summary}"
         );
     }

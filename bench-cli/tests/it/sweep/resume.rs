@@ -170,7 +170,8 @@ fn slow_a_sweep_is_not_resumed_with_another_build_of_the_node() {
         let said = stderr(&refused);
         assert_eq!(refused.status.code(), Some(1), "{said}");
         assert!(
-            said.contains("node was modified at") && !said.contains("--force"),
+            said.contains("the node has changed since its first run (node)")
+                && !said.contains("--force"),
             "{said}"
         );
         // The error ends with the command that starts over.

@@ -101,28 +101,46 @@ fn slow_a_message_of_a_log_is_followed_and_not_a_key_that_reads_like_it() {
         "-w kafka --bin {} --rate 100 --time-limit 5 --latency 10 --seed 1",
         node.display()
     );
-    let Some(seen) = on_page(&Place::new(), &flags, OPENING) else {
+    // Of two messages at one offset, the polls return only one.
+    let both = r#"
+        const [, log, ...messages] = seen.heading.match(/log "(\w+)" has (\d+) and (\d+)/);
+        seen.searches = messages.map((message) => {
+            follow(`${log} ${message}`);
+            return [log, message, highlighted.map((i) => JSON.parse(texts[i]))];
+        });
+    "#;
+    let Some(seen) = on_page(&Place::new(), &flags, &format!("{OPENING}{both}")) else {
         return;
     };
     assert_opens_on(&seen, "send", "the same offset");
 
-    let (log, message) = seen["followed"].as_str().unwrap().split_once(' ').unwrap();
-    let marked = seen["marked"].as_array().unwrap();
-    let has = |kind: &str, field: &str| {
-        marked
-            .iter()
-            .any(|body| body["type"] == kind && body[field].to_string().contains(message))
-    };
-    assert!(
-        has("send", "msg") && has("write", "value") && has("poll_ok", "msgs"),
-        "{log} {message}: {seen}"
+    let searches: Vec<(String, String, Vec<Json>)> =
+        serde_json::from_value(seen["searches"].clone()).unwrap();
+    let mut polls = 0;
+    for (log, message, marked) in &searches {
+        let has = |kind: &str, field: &str| {
+            marked
+                .iter()
+                .any(|body| body["type"] == kind && body[field].to_string().contains(message))
+        };
+        assert!(
+            has("send", "msg") && has("write", "value"),
+            "{log} {message}: {seen}"
+        );
+        polls += usize::from(has("poll_ok", "msgs"));
+
+        let carries = |body: &Json| match body["type"].as_str().unwrap() {
+            "poll_ok" => (body["msgs"][log].as_array().unwrap().iter())
+                .any(|entry| entry[1].as_u64() == message.parse().ok()),
+            kind => !kind.contains("offsets") && kind != "poll",
+        };
+        assert!(marked.iter().all(carries), "{log} {message}: {seen}");
+    }
+    assert!(polls > 0, "{seen}");
+    assert_eq!(
+        seen["followed"],
+        format!("{} {}", searches[0].0, searches[0].1)
     );
-    let carries = |body: &serde_json::Value| match body["type"].as_str().unwrap() {
-        "poll_ok" => (body["msgs"][log].as_array().unwrap().iter())
-            .any(|entry| entry[1].as_u64() == message.parse().ok()),
-        kind => !kind.contains("offsets") && kind != "poll",
-    };
-    assert!(marked.iter().all(carries), "{log} {message}: {seen}");
 }
 
 #[test]
