@@ -10,6 +10,7 @@ use bench_data::spec::{Node, SweepSpec};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::runner::probe::{self, Observation};
 use bench_runner::runner::used_files::UsedFiles;
+use bench_runner::signals;
 use bench_source::{NodeFiles, NodeFolder};
 
 use super::pinned_node::{Current, PinnedNode, Start, name_of, runs_with_other_words};
@@ -45,12 +46,18 @@ impl Options {
     /// Makes the witness of the user's node, and sees which files that uses. Does nothing if this command has done so.
     ///
     /// # Errors
-    /// If `spec` has no valid run, or if the node of a stored sweep does not start.
+    /// If `spec` has no valid run, if the node of a stored sweep does not start, or after a signal.
     pub fn observe_node(&self, spec: &SweepSpec) -> anyhow::Result<()> {
         let kept = &self.kept_node;
         if spec.node == Node::Bundled || kept.state().node.as_ref() == Some(&spec.node) {
             return Ok(());
         }
+        // Builds and starts may fail here, so an interrupted one would pass unnoticed.
+        signals::interruptible(|| self.observe(spec))
+    }
+
+    fn observe(&self, spec: &SweepSpec) -> anyhow::Result<()> {
+        let kept = &self.kept_node;
         let program = match self.entry(spec)? {
             Entry::Program(program) => Some(program),
             Entry::Source(_) | Entry::SourceFolder(_) => None,
@@ -235,15 +242,17 @@ impl KeptNode {
     /// Makes the first witness of the sweep of `spec` in `directory`. The inner error says why the node cannot be simulated.
     ///
     /// # Errors
-    /// If the node's source does not build.
+    /// If the node's source does not build, or after a signal.
     pub fn simulates(
         &self,
         programs: &Programs,
         spec: &SweepSpec,
         directory: Option<&Path>,
     ) -> anyhow::Result<Result<(), String>> {
-        let witness = Witness::new(self, programs, spec, directory)?;
-        Ok(self.observed.witness_runs.get(&witness, 0).map(drop))
+        signals::interruptible(|| {
+            let witness = Witness::new(self, programs, spec, directory)?;
+            Ok(self.observed.witness_runs.get(&witness, 0).map(drop))
+        })
     }
 
     /// Adds today's outcomes to the `stored` note. If that is missing or cannot be repeated, makes a second witness for a new one.
