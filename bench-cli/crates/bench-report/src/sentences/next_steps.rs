@@ -139,9 +139,13 @@ pub fn most_useful(
         .failures()
         .iter()
         .any(|failure| failure.is_flaky());
-    let is_too_close = conclusions
-        .decisions()
-        .any(|(_, decision)| decision.too_close().is_some());
+    let needs_runs = conclusions.decisions().any(|(_, decision)| {
+        decision.too_close().is_some()
+            || matches!(
+                decision.outcome(),
+                ChallengeOutcome::Undecided(Doubt::Delay(_))
+            )
+    });
     let is_unfit = conclusions.decisions().any(|(_, decision)| {
         matches!(
             decision.outcome(),
@@ -152,7 +156,7 @@ pub fn most_useful(
         )
     });
     let has_other_way = conclusions.with_batcher().is_some()
-        || conclusions.runs().missing_data.skip_reason.is_some() && !is_too_close;
+        || conclusions.runs().missing_data.skip_reason.is_some() && !needs_runs;
     let is_outdated = !conclusions.runs().changed_files.is_empty();
     if is_flaky || is_unfit || has_other_way || is_outdated || !conclusions.missing().is_empty() {
         return None;
@@ -169,7 +173,7 @@ pub fn most_useful(
         let is_open = decision.contender().is_some()
             || matches!(
                 decision.outcome(),
-                ChallengeOutcome::Undecided(Doubt::Unproven(..))
+                ChallengeOutcome::Undecided(Doubt::Unproven(..) | Doubt::Delay(_))
             );
         if (is_open || !is_any_met)
             && let Some((purpose, command)) = all(scenario, decision, conclusions, sweep)

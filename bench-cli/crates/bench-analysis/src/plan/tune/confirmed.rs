@@ -61,8 +61,11 @@ impl Tuner {
         if self.confirmed_index() == Some(leader) {
             self.confirmed_before = None;
         }
-        // A search that has its answer already makes no runs beyond its usual number.
-        if self.confirmed_before.is_none() {
+        // A search that has its answer already makes no runs beyond those that have led to it.
+        let is_reached = |check: &Check| {
+            (1..=self.checks.len()).any(|number| check.folder.ends_with(Check::folder_name(number)))
+        };
+        if !self.confirmed_before.as_ref().is_some_and(is_reached) {
             self.race.extend_after_refutation(leader);
         }
         Step::Round { is_first: false }
