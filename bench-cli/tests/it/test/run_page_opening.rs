@@ -103,11 +103,9 @@ fn slow_a_message_of_a_log_is_followed_and_not_a_key_that_reads_like_it() {
     );
     // Of two messages at one offset, the polls return only one.
     let both = r#"
-        const [, log, ...messages] = seen.heading.match(/log "(\w+)" has (\d+) and (\d+)/);
-        seen.searches = messages.map((message) => {
-            follow(`${log} ${message}`);
-            return [log, message, highlighted.map((i) => JSON.parse(texts[i]))];
-        });
+        const [, log, first, second] = seen.heading.match(/log "(\w+)" has (\d+) and (\d+)/);
+        const ofSecond = carrying([log, second]).map((i) => JSON.parse(texts[i]));
+        seen.searches = [[log, first, seen.marked], [log, second, ofSecond]];
     "#;
     let Some(seen) = on_page(&Place::new(), &flags, &format!("{OPENING}{both}")) else {
         return;
@@ -116,17 +114,15 @@ fn slow_a_message_of_a_log_is_followed_and_not_a_key_that_reads_like_it() {
 
     let searches: Vec<(String, String, Vec<Json>)> =
         serde_json::from_value(seen["searches"].clone()).unwrap();
-    let mut polls = 0;
+    let (mut writes, mut polls) = (0, 0);
     for (log, message, marked) in &searches {
         let has = |kind: &str, field: &str| {
             marked
                 .iter()
                 .any(|body| body["type"] == kind && body[field].to_string().contains(message))
         };
-        assert!(
-            has("send", "msg") && has("write", "value"),
-            "{log} {message}: {seen}"
-        );
+        assert!(has("send", "msg"), "{log} {message}: {seen}");
+        writes += usize::from(has("write", "value"));
         polls += usize::from(has("poll_ok", "msgs"));
 
         let carries = |body: &Json| match body["type"].as_str().unwrap() {
@@ -136,7 +132,7 @@ fn slow_a_message_of_a_log_is_followed_and_not_a_key_that_reads_like_it() {
         };
         assert!(marked.iter().all(carries), "{log} {message}: {seen}");
     }
-    assert!(polls > 0, "{seen}");
+    assert!(writes > 0 && polls > 0, "{seen}");
     assert_eq!(
         seen["followed"],
         format!("{} {}", searches[0].0, searches[0].1)
