@@ -272,7 +272,7 @@ fn a_node_that_answers_only_known_values_is_stuck() {
 }
 
 #[test]
-fn a_crash_during_the_check_for_deadlocks_excuses_nothing() {
+fn slow_a_crash_during_the_check_for_deadlocks_excuses_nothing() {
     let Some(place) = place() else { return };
     let crash = "after the run: Node n0 crashed with exit status 2";
     for (command, fault, expected, words) in [

@@ -86,7 +86,7 @@ fn swept(folder: &Path, name: &str, seed: u64, latency: &str) -> std::path::Path
 }
 
 #[test]
-fn a_slower_node_is_a_regression_and_another_seed_or_network_is_not() {
+fn slow_a_slower_node_is_a_regression_and_another_seed_or_network_is_not() {
     let folder = tempfile::tempdir().unwrap();
     let before = swept(folder.path(), "before", 1, "300ms");
     let again = swept(folder.path(), "again", 1_000, "300ms");
@@ -346,7 +346,7 @@ fn slow_several_sweeps_are_drawn_for_a_paper_under_other_names() {
 
 /// `sweep.toml` then has all timeouts with the larger number of repetitions, which no command asked for.
 #[test]
-fn a_sweep_that_its_next_command_extended_is_finished() {
+fn slow_a_sweep_that_its_next_command_extended_is_finished() {
     let place = Place::new();
     let said = stdout(&small_sweep(&place, "v1", &["--max-latency", "160ms"]));
     let (_, next) = said

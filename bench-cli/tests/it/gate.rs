@@ -135,7 +135,7 @@ fn slow_the_command_of_an_undecided_gate_decides_it() {
 }
 
 #[test]
-fn shards_are_gated_when_they_are_merged() {
+fn slow_shards_are_gated_when_they_are_merged() {
     let place = Place::new();
     let shard =
         |shard, condition| small_sweep(&place, "out", &["--shard", shard, "--fail-if", condition]);

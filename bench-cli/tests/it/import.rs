@@ -41,7 +41,7 @@ fn log(run: &Path, flags: &str) {
 }
 
 #[test]
-fn the_articles_bare_results_have_a_slope_of_about_4() {
+fn slow_the_articles_bare_results_have_a_slope_of_about_4() {
     let place = Place::new();
     let files = [25, 50, 100, 200, 400, 600, 800].map(|ms| {
         fs::copy(
@@ -82,7 +82,7 @@ fn the_articles_bare_results_have_a_slope_of_about_4() {
 }
 
 #[test]
-fn a_store_gives_settings_timeouts_routes_and_failures() {
+fn slow_a_store_gives_settings_timeouts_routes_and_failures() {
     let place = Place::new();
     let flags = "-w broadcast --bin ./batch.py --node-count 7 --topology tree2 --latency 50 --rate 20 --time-limit 15 \
                  --nemesis partition --nemesis-interval 3";

@@ -33,7 +33,7 @@ fn place_with_runs() -> Place {
 }
 
 #[test]
-fn a_corrected_import_keeps_its_name_and_the_earlier_one() {
+fn slow_a_corrected_import_keeps_its_name_and_the_earlier_one() {
     let place = place_with_runs();
     said(
         &place,
@@ -189,7 +189,7 @@ fn a_sweeps_own_reports_are_refused_with_its_folder() {
 }
 
 #[test]
-fn a_line_that_is_too_long_for_a_row_is_named() {
+fn slow_a_line_that_is_too_long_for_a_row_is_named() {
     let place = Place::new();
     fs::write(place.path("one.csv"), "timeout,1,".repeat(200_000)).unwrap();
     let text = said(&place, "plot one.csv", 1);

@@ -24,7 +24,7 @@ fn succeed(place: &Place, command: &str) -> String {
 }
 
 #[test]
-fn saved_output_has_the_figures_of_its_results() {
+fn slow_saved_output_has_the_figures_of_its_results() {
     let place = &Place::new();
     let recorded = fixtures().join("maelstrom/pass");
     let log = fs::read_to_string(recorded.join("stdout")).unwrap();
@@ -81,7 +81,7 @@ fn an_excerpt_passes_only_with_its_verdict() {
 }
 
 #[test]
-fn other_commands_print_the_command_that_imports_saved_output() {
+fn slow_other_commands_print_the_command_that_imports_saved_output() {
     let place = &Place::new();
     let log = fs::read_to_string(fixtures().join("maelstrom/pass/stdout")).unwrap();
     let excerpt = ":servers {:msgs-per-op 3.25}\n:stable-latencies {0 0,\n 0.5 840,\n 1 1300}\n";

@@ -269,7 +269,7 @@ fn slow_a_crash_counts_if_a_node_has_answered_or_runs_have_worked_or_nothing_was
 }
 
 #[test]
-fn a_failure_after_working_runs_ends_the_sweep_only_under_another_script() {
+fn slow_a_failure_after_working_runs_ends_the_sweep_only_under_another_script() {
     let place = Place::new();
     install_counting(
         &place,
@@ -324,7 +324,7 @@ fn logging(arguments: &str) -> String {
 }
 
 #[test]
-fn a_script_with_its_own_settings_stops_the_sweep_until_it_passes_them_on() {
+fn slow_a_script_with_its_own_settings_stops_the_sweep_until_it_passes_them_on() {
     let place = Place::new();
     install_counting(
         &place,

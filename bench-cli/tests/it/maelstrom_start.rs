@@ -132,7 +132,7 @@ fn a_sweep_does_not_wait_for_maelstroms_help() {
 }
 
 #[test]
-fn a_maelstrom_that_fails_while_loading_gets_one_message_and_no_row() {
+fn slow_a_maelstrom_that_fails_while_loading_gets_one_message_and_no_row() {
     let place = Place::new();
     install_java(&place, FAIL_SLOWLY);
     let said = ends_with(1, &mut command(&place, SWEEP));
@@ -180,7 +180,7 @@ fn tune_finds_a_maelstrom_that_fails_while_loading() {
 }
 
 #[test]
-fn runs_that_never_started_rule_out_no_candidate_of_tune() {
+fn slow_runs_that_never_started_rule_out_no_candidate_of_tune() {
     let of_own_node = format!("{TUNE} --bin node").replace("--strategy hub", "");
     for (words, subject) in [(TUNE, "check"), (&of_own_node, "search")] {
         let place = Place::new();

@@ -254,7 +254,7 @@ proptest! {
     #![proptest_config(props::config(48))]
 
     #[test]
-    fn a_damaged_journal_is_refused_or_analysed(
+    fn slow_a_damaged_journal_is_refused_or_analysed(
         file: prop::sample::Index,
         edits in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 1..3),
         cut in prop::option::weighted(0.2, any::<prop::sample::Index>()),

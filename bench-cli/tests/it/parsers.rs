@@ -94,7 +94,7 @@ proptest! {
     }
 
     #[test]
-    fn the_node_parses_or_skips_any_line(lines in prop::collection::vec(any_line(), 0..20)) {
+    fn slow_the_node_parses_or_skips_any_line(lines in prop::collection::vec(any_line(), 0..20)) {
         let mut wire = node::wire::Wire::default();
         for line in lines {
             if let Err(skipped) = wire.parse(&line) {

@@ -30,7 +30,7 @@ fn said(place: &Place, command: &str) -> String {
 }
 
 #[test]
-fn values_are_followed_at_any_depth_and_among_counters() {
+fn slow_values_are_followed_at_any_depth_and_among_counters() {
     let Some(place) = chain() else { return };
     for encoding in ["plain", "nested"] {
         let text = said(&place, &format!("test -w broadcast {CHAIN} -- {encoding}"));

@@ -163,7 +163,7 @@ fn vendored_code_and_the_links_of_tools_have_no_constants() {
 }
 
 #[test]
-fn an_edit_to_any_reachable_module_ends_a_sweep_and_no_copy_stays() {
+fn slow_an_edit_to_any_reachable_module_ends_a_sweep_and_no_copy_stays() {
     if !has(Tool::Python) {
         return;
     }

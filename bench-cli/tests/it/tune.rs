@@ -50,7 +50,7 @@ fn recommended_ms(said: &str) -> u64 {
 }
 
 #[test]
-fn tune_recommends_a_configuration_whose_runs_met_the_limits() {
+fn slow_tune_recommends_a_configuration_whose_runs_met_the_limits() {
     let place = tempfile::tempdir().unwrap();
     let output = tune(place.path(), &["--max-latency", "500ms", "--quiet"]);
     assert_eq!(String::from_utf8_lossy(&output.stderr), "");
@@ -87,7 +87,7 @@ fn tune_recommends_a_configuration_whose_runs_met_the_limits() {
 }
 
 #[test]
-fn the_latency_limit_sets_the_range_of_batch_timeouts() {
+fn slow_the_latency_limit_sets_the_range_of_batch_timeouts() {
     let place = tempfile::tempdir().unwrap();
     let output = tune(place.path(), &["--max-latency", "2s"]);
     let said = stdout(&output);
@@ -404,7 +404,7 @@ fn slow_a_grid_too_large_for_memory_is_searched_and_sampled() {
 }
 
 #[test]
-fn a_budget_too_small_for_the_check_is_refused_and_replaces_nothing() {
+fn slow_a_budget_too_small_for_the_check_is_refused_and_replaces_nothing() {
     let place = tempfile::tempdir().unwrap();
     let first = tune(place.path(), &["--max-latency", "500ms", "--quiet"]);
     assert!(first.status.success(), "{}", common::stderr(&first));

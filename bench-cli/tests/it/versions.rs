@@ -194,7 +194,7 @@ fn slow_a_link_keeps_its_target_and_the_versions_lie_beside_that() {
 }
 
 #[test]
-fn a_locked_folder_is_refused_before_anything_moves() {
+fn slow_a_locked_folder_is_refused_before_anything_moves() {
     let place = swept("--out out");
     let _lock = Lock::take(&place.path("out")).unwrap();
     write_node(&place, "# edited");
@@ -233,7 +233,7 @@ fn slow_a_renamed_node_and_a_challenge_with_other_settings_each_begin_a_version(
 }
 
 #[test]
-fn an_edit_during_a_sweep_is_on_its_last_screen() {
+fn slow_an_edit_during_a_sweep_is_on_its_last_screen() {
     let place = Place::new();
     // The copy that runs sees the user's folder under its own name. Another name leads to the user's file.
     let outside = Place::new();

@@ -128,7 +128,7 @@ fn slow_a_half_emptied_folder_is_used_again() {
 }
 
 #[test]
-fn other_line_endings_change_nothing() {
+fn slow_other_line_endings_change_nothing() {
     let place = committed_sweep();
     for name in [
         "sweep.csv",

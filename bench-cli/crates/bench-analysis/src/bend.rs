@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn noise_is_taken_for_a_bend_in_at_most_one_of_twenty_sweeps() {
+    fn slow_noise_is_taken_for_a_bend_in_at_most_one_of_twenty_sweeps() {
         for noise in [0.01, 0.03, 0.1, 0.2] {
             for (slope, intercept) in [(0.5, 200.0), (4.5, 0.0)] {
                 let share = share_of_bends(noise, |timeout| slope * timeout + intercept);

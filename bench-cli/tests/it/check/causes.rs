@@ -61,7 +61,7 @@ const REPLAY: &str = "#!/bin/sh\n[ \"$2\" = --help ] && exit\nmkdir store && cp 
                       cat \"$RECORDING/jepsen.log\"\nexit \"$(cat \"$RECORDING/exit-status\")\"\n";
 
 #[test]
-fn a_failure_under_maelstrom_has_the_cause_that_test_gives() {
+fn slow_a_failure_under_maelstrom_has_the_cause_that_test_gives() {
     let place = Place::new();
     let archive = common::recorded().join("failures.tar.gz");
     assert!(

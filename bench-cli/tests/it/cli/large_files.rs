@@ -11,7 +11,7 @@ use crate::common::{bench, stderr, stdout};
 const HUGE_BYTES: u64 = 2 << 30;
 
 #[test]
-fn a_huge_file_of_another_kind_is_refused_by_its_beginning() {
+fn slow_a_huge_file_of_another_kind_is_refused_by_its_beginning() {
     let folder = TempDir::new().unwrap();
     for beginning in [String::new(), "INFO a line of some log\n".repeat(5000)] {
         let mut file = File::create(folder.path().join("huge")).unwrap();

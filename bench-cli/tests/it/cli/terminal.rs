@@ -18,7 +18,7 @@ fn is_plain(text: &str) -> bool {
 }
 
 #[test]
-fn nothing_that_a_node_writes_reaches_the_terminal_raw() {
+fn slow_nothing_that_a_node_writes_reaches_the_terminal_raw() {
     let place = Place::new();
     program(
         &place.path("mute"),

@@ -360,7 +360,7 @@ fn slow_closing_stdout_early_keeps_the_exit_status() {
 }
 
 #[test]
-fn no_home_and_no_terminal_are_needed() {
+fn slow_no_home_and_no_terminal_are_needed() {
     let place = tempfile::tempdir().unwrap();
     let folder = place.path().join("où ça 测试");
     fs::create_dir(&folder).unwrap();

@@ -177,7 +177,7 @@ fn runs_with_partitions_are_not_repeated() {
 }
 
 #[test]
-fn the_last_screen_says_why_maelstrom_could_not_check_the_result() {
+fn slow_the_last_screen_says_why_maelstrom_could_not_check_the_result() {
     let project = Project::new(true).under_maelstrom();
     let (_, runs) = sweep(&project, folder_in_memory().path(), Mishap::None);
     let first = runs

@@ -78,7 +78,7 @@ fn slow_plot_names_the_command_that_stores_its_range() {
 }
 
 #[test]
-fn a_mistyped_timeout_gets_the_command_that_drops_it() {
+fn slow_a_mistyped_timeout_gets_the_command_that_drops_it() {
     let place = Place::new();
     let command = format!("{SWEEP} {SMALL} --strategy tree --batch-timeout 300,600,60000");
     let mistyped = bench(&place.path(""), &command);

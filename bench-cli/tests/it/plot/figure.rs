@@ -223,7 +223,7 @@ fn the_fit_has_limits_only_on_request() {
 }
 
 #[test]
-fn a_height_is_exact_or_refused_with_the_smallest_that_fits() {
+fn slow_a_height_is_exact_or_refused_with_the_smallest_that_fits() {
     let place = Place::new();
     store_both(&place);
 

@@ -247,7 +247,7 @@ fn slow_figures_for_a_paper_have_their_width_and_legible_text() {
 }
 
 #[test]
-fn plot_draws_a_single_named_plot_and_refuses_flags_that_do_not_apply() {
+fn slow_plot_draws_a_single_named_plot_and_refuses_flags_that_do_not_apply() {
     let place = Place::with_plots();
     assert!(
         place

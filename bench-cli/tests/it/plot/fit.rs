@@ -33,7 +33,7 @@ fn bent_sweep_with(latency: Duration) -> Place {
 }
 
 #[test]
-fn one_line_is_drawn_printed_and_exported() {
+fn slow_one_line_is_drawn_printed_and_exported() {
     let place = bent_sweep();
     let whole = stdout(
         &place
@@ -138,7 +138,7 @@ assert all(abs(a / b - 1) < 1e-6 for a, b in zip(ours, theirs)) and len(theirs) 
 }
 
 #[test]
-fn markdown_is_one_narrow_table_with_units() {
+fn slow_markdown_is_one_narrow_table_with_units() {
     let said = stdout(
         &bent_sweep()
             .bench(&["plot", "out", "--format", "markdown", "--limit", "3d"])

@@ -28,7 +28,7 @@ fn figure(place: &Place, flags: &str) -> String {
 }
 
 #[test]
-fn the_slope_of_gossip_follows_the_hops_of_its_topology() {
+fn slow_the_slope_of_gossip_follows_the_hops_of_its_topology() {
     let (place, said) = swept(
         "--no-plots --strategy gossip --topology total,tree4,tree2 --batch-timeout 400,600,800 --runs 2",
     );
@@ -76,7 +76,7 @@ fn a_topology_that_the_strategy_ignores_is_pointed_out() {
 }
 
 #[test]
-fn every_metric_can_be_drawn_alone_or_beside_a_latency() {
+fn slow_every_metric_can_be_drawn_alone_or_beside_a_latency() {
     let (place, _) = swept("--no-plots --node-count 5 --batch-timeout 400,600,800 --runs 2");
     for metric in Metric::EVERY {
         let name = if metric.is_latency() {
@@ -95,7 +95,7 @@ fn every_metric_can_be_drawn_alone_or_beside_a_latency() {
 }
 
 #[test]
-fn many_series_have_one_slope_each_against_any_parameter() {
+fn slow_many_series_have_one_slope_each_against_any_parameter() {
     let (place, said) = swept(
         "--no-plots --strategy tree,hub --node-count 4,5,9 --latency 10,100 --batch-timeout 400,600,800 --runs 2",
     );

@@ -91,7 +91,7 @@ fn the_equations_stand_inside_the_chart_only_if_there_is_room() {
 }
 
 #[test]
-fn a_series_keeps_its_colour_when_others_are_hidden() {
+fn slow_a_series_keeps_its_colour_when_others_are_hidden() {
     let place = swept("--node-count 3,4,5");
     let colours = |flags: &[&str]| {
         let output = place

@@ -326,7 +326,7 @@ fn a_sample_gets_no_command_of_which_it_would_measure_only_a_part() {
 }
 
 #[test]
-fn spoiled_runs_leave_the_fit_and_stay_ok() {
+fn slow_spoiled_runs_leave_the_fit_and_stay_ok() {
     let place = Place::new();
     fs::copy(
         repository().join("bench-cli/tests/fixtures/spoiled-runs.csv"),

@@ -182,7 +182,7 @@ fn slow_a_sweep_of_44c18cde_keeps_its_fit_range_and_its_dropped_timeout() {
 }
 
 #[test]
-fn logs_that_e53309a9_has_imported_keep_their_figures() {
+fn slow_logs_that_e53309a9_has_imported_keep_their_figures() {
     let place = &unpack("record-e53309a9.tar.gz");
     let read = |name: &str| fs::read_to_string(place.path("imported").join(name)).unwrap();
     let tables = ["sweep.csv", "summary.csv", "fits.csv"].map(|name| (name, read(name)));

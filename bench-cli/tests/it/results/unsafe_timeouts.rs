@@ -34,7 +34,7 @@ fn slow_its_row_is_rejected_and_a_safe_timeout_is_recommended() {
 }
 
 #[test]
-fn without_a_safe_timeout_the_node_misses_but_is_not_called_incorrect() {
+fn slow_without_a_safe_timeout_the_node_misses_but_is_not_called_incorrect() {
     let (place, screen) = sweep("500,800");
 
     assert_eq!(answer(&place, "out")["result"], "missed");

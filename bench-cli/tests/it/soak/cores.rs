@@ -12,7 +12,7 @@ use crate::common::{called, program, seeded, stderr, stdout};
 
 /// `taskset` and Slurm restrict a process to some cores.
 #[test]
-fn parallel_runs_are_pinned_to_different_allowed_cores() {
+fn slow_parallel_runs_are_pinned_to_different_allowed_cores() {
     if !has(Tool::NetworkNamespace) {
         return;
     }

@@ -166,7 +166,7 @@ fn slow_shrinking_keeps_to_its_limit() {
 }
 
 #[test]
-fn the_shortest_search_still_has_the_challenges_own_run() {
+fn slow_the_shortest_search_still_has_the_challenges_own_run() {
     let folder = tempfile::tempdir().unwrap();
     // On three nodes, this batch timeout loses nothing, but misses the limits.
     let flags = "--challenge 3d --node-count 3 --time-limit 2 --runs 1 -- --batch-timeout 1500ms";

@@ -156,7 +156,7 @@ fn a_regression_is_undecided_between_settings_but_not_between_strategies() {
 }
 
 #[test]
-fn an_import_in_another_order_than_its_names_is_refused_with_the_right_command() {
+fn slow_an_import_in_another_order_than_its_names_is_refused_with_the_right_command() {
     for pattern in ["MS.log", "T-MS/output.txt"] {
         let place = Place::new();
         let names = [1000, 300, 500].map(|ms| {

@@ -42,7 +42,7 @@ fn status_of(place: &Place, command: &str) -> Option<i32> {
 }
 
 #[test]
-fn a_failure_that_does_not_repeat_alone_is_shown_everywhere_and_leaves_the_sweep_undecided() {
+fn slow_a_failure_that_does_not_repeat_alone_is_shown_everywhere_and_leaves_the_sweep_undecided() {
     let place = Place::new();
     let (status, said) = sweep(&place, " 2 ", "--max-latency 1s");
     assert_eq!(status, 4, "{said}");
@@ -93,7 +93,7 @@ fn a_failure_that_does_not_repeat_alone_is_shown_everywhere_and_leaves_the_sweep
 }
 
 #[test]
-fn retrying_and_merging_keep_every_failed_attempt_with_its_log() {
+fn slow_retrying_and_merging_keep_every_failed_attempt_with_its_log() {
     let place = Place::new();
     assert_eq!(sweep(&place, " 1 3 ", "--shard 1/1").0, 1);
     assert_eq!(sweep(&place, " 1 3 ", "--shard 1/1 --retry-failed").0, 1);

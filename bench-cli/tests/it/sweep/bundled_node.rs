@@ -164,7 +164,7 @@ fn merged_shards_of_two_revisions_have_one_note() {
 }
 
 #[test]
-fn tune_and_confirm_use_the_runs_of_another_revision_with_one_note() {
+fn slow_tune_and_confirm_use_the_runs_of_another_revision_with_one_note() {
     let place = &Place::new();
     let flags = "--engine simulated --node-count 5 --rate 30 --time-limit 5 --challenge 3e";
     screen(

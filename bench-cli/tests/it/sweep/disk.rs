@@ -8,7 +8,7 @@ use crate::common::tool::{Tool, has};
 use crate::common::{self, Place, seeded, stderr, tools};
 
 #[test]
-fn keep_selects_which_runs_keep_their_files() {
+fn slow_keep_selects_which_runs_keep_their_files() {
     for (keep, kept) in [("all", &[50, 200][..]), ("failed", &[50]), ("none", &[])] {
         let place = Place::new();
         let args = ["--batch-timeout", "50,200", "--runs", "1", "--keep", keep];
@@ -64,7 +64,7 @@ fn an_unwritable_output_folder_is_named() {
 }
 
 #[test]
-fn a_file_size_limit_ends_a_sweep_and_keeps_its_rows() {
+fn slow_a_file_size_limit_ends_a_sweep_and_keeps_its_rows() {
     let place = Place::new();
     let args = ["--batch-timeout", "50,200", "--runs", "2"];
     assert!(place.sweep(&args).status().unwrap().success());
@@ -215,7 +215,7 @@ fn slow_runs_that_a_full_disk_broke_are_executed_when_there_is_space_again() {
 }
 
 #[test]
-fn nothing_is_written_outside_the_output_directory() {
+fn slow_nothing_is_written_outside_the_output_directory() {
     let place = Place::new();
     for folder in ["home", "tmp", "work"] {
         fs::create_dir(place.path(folder)).unwrap();

@@ -7,7 +7,7 @@ use predicates::prelude::*;
 use crate::common::{Place, assert_cli, fake, program, stderr, stdout, tools};
 
 #[test]
-fn an_in_process_sweep_writes_rows_and_plots_but_no_run_folders() {
+fn slow_an_in_process_sweep_writes_rows_and_plots_but_no_run_folders() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().join("sweep");
     assert_cli()
@@ -142,7 +142,7 @@ fn the_script_of_maelstrom_without_its_jar_is_not_the_default_runs() {
 }
 
 #[test]
-fn each_engine_names_the_other_where_that_helps() {
+fn slow_each_engine_names_the_other_where_that_helps() {
     let under_maelstrom = |runs| {
         stderr(
             &Place::new()
@@ -182,7 +182,7 @@ fn each_engine_names_the_other_where_that_helps() {
 }
 
 #[test]
-fn maelstrom_is_needed_only_for_a_run_that_is_missing() {
+fn slow_maelstrom_is_needed_only_for_a_run_that_is_missing() {
     let place = Place::new();
     let sweep = |runs, maelstrom: &[&str]| {
         let mut command = place.sweep(&["--batch-timeout", "50", "--runs", runs]);

@@ -89,7 +89,7 @@ fn slow_a_grid_is_named_resumed_and_repeated() {
 }
 
 #[test]
-fn a_sample_of_a_grid_names_its_size_and_can_be_resumed_and_enlarged() {
+fn slow_a_sample_of_a_grid_names_its_size_and_can_be_resumed_and_enlarged() {
     let place = tempfile::tempdir().unwrap();
     let place = place.path();
     let planned = bench(

@@ -18,7 +18,7 @@ fn hanging(place: &Place, args: &[&str]) -> (Child, String) {
 }
 
 #[test]
-fn a_late_run_keeps_its_files_until_its_repetition_has_finished() {
+fn slow_a_late_run_keeps_its_files_until_its_repetition_has_finished() {
     let place = Place::new();
     let resume = || {
         let flags = ["--batch-timeout", "50,100,200", "--runs", "1"];
@@ -300,7 +300,7 @@ fn kill_with_guards(sweep: &mut Child) {
 
 #[cfg(linux)]
 #[test]
-fn nodes_that_outlive_a_sweep_and_its_guard_are_ended_by_the_next_start() {
+fn slow_nodes_that_outlive_a_sweep_and_its_guard_are_ended_by_the_next_start() {
     let place = Place::new();
     let (mut sweep, node) = hanging(&place, &[]);
     kill_with_guards(&mut sweep);
@@ -452,7 +452,7 @@ fn a_run_is_retried_if_maelstrom_lost_replies_but_not_if_nodes_were_silent() {
 }
 
 #[test]
-fn rust_log_shows_runs_and_processes() {
+fn slow_rust_log_shows_runs_and_processes() {
     let run = |level: Option<&str>, args: &[&str]| {
         let place = Place::new();
         let mut sweep = place.sweep(&["--batch-timeout", "50,200", "--runs", "1"]);

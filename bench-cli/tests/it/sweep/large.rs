@@ -15,7 +15,7 @@ fn sweep(folder: &Path, args: &str) -> Command {
 }
 
 #[test]
-fn a_second_signal_interrupts_the_drawing_of_plots() {
+fn slow_a_second_signal_interrupts_the_drawing_of_plots() {
     let place = tempfile::tempdir().unwrap();
     let args = "--batch-timeout 50,100,200 --out out";
     assert!(sweep(place.path(), args).output().unwrap().status.success());

@@ -363,7 +363,7 @@ fn slow_a_commit_keeps_the_sweep_of_a_go_node_that_we_build() {
 }
 
 #[test]
-fn a_clone_is_told_the_stored_build() {
+fn slow_a_clone_is_told_the_stored_build() {
     let project = Project::new(r#"script source FACTOR=1 "$START""#);
     let flags = "--engine simulated --build 'cp source node' --bin ./node";
     assert_eq!(project.bench(&format!("{SWEEP} {flags}")).0, 0);

@@ -46,7 +46,7 @@ fn slow_an_edit_of_a_loaded_file_starts_a_version_and_other_files_do_not() {
 }
 
 #[test]
-fn shards_of_different_code_are_not_merged() {
+fn slow_shards_of_different_code_are_not_merged() {
     let place = wrapped_node();
     let shard = |number: u32| {
         format!(

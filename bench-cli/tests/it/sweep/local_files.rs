@@ -47,7 +47,7 @@ fn slow_committed_files_are_the_same_for_any_password() {
 }
 
 #[test]
-fn a_clone_is_gated_without_the_ignored_settings_but_not_without_the_built_code() {
+fn slow_a_clone_is_gated_without_the_ignored_settings_but_not_without_the_built_code() {
     let project = Project::new(FILES);
     assert_eq!(
         project

@@ -14,7 +14,7 @@ fn output_of(place: &Place, command: &str) -> String {
 }
 
 #[test]
-fn only_a_native_program_that_nobody_named_and_that_refuses_help_is_passed_over() {
+fn slow_only_a_native_program_that_nobody_named_and_that_refuses_help_is_passed_over() {
     const NOTE: &str = "games/maelstrom, another program";
     let place = Place::new();
     let game = place.path("games/maelstrom");

@@ -45,7 +45,7 @@ fn a_random_latency_with_a_mean_of_0_is_no_latency() {
 }
 
 #[test]
-fn a_run_without_values_is_not_said_to_lose_them() {
+fn slow_a_run_without_values_is_not_said_to_lose_them() {
     let command = format!("{SWEEP} --rate 0 --bin {}", built_node().display());
     let output = bench(&Place::new().path(""), &command);
     let screen = stderr(&output) + &stdout(&output);

@@ -81,7 +81,7 @@ fn slow_a_sweep_continues_with_a_copy_of_a_binary_that_is_built_again() {
 }
 
 #[test]
-fn a_sweep_ends_if_its_script_changes_and_resumes_when_it_is_restored() {
+fn slow_a_sweep_ends_if_its_script_changes_and_resumes_when_it_is_restored() {
     let place = Place::new();
     copy_program(&cat(), &place.path("node"));
     copy_program(&cat(), &place.path("first"));

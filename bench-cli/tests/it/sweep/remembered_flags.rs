@@ -109,7 +109,7 @@ fn slow_new_code_keeps_its_variables_and_loses_the_batcher() {
 }
 
 #[test]
-fn a_new_version_that_has_not_begun_still_gets_the_stored_flags() {
+fn slow_a_new_version_that_has_not_begun_still_gets_the_stored_flags() {
     let place = Place::new();
     write_node(&place, "");
     sweep(
@@ -138,7 +138,7 @@ fn a_new_version_that_has_not_begun_still_gets_the_stored_flags() {
 }
 
 #[test]
-fn the_range_of_the_fit_stays_until_it_is_cleared() {
+fn slow_the_range_of_the_fit_stays_until_it_is_cleared() {
     let place = Place::new();
     let fitted_from = || {
         let mut table = csv::Reader::from_path(place.path("results/grid/fits.csv")).unwrap();
@@ -208,7 +208,7 @@ fn git(place: &Place, arguments: &str) {
 }
 
 #[test]
-fn a_committed_sweep_without_its_logs_is_no_clone_and_a_clone_chooses_no_maelstrom() {
+fn slow_a_committed_sweep_without_its_logs_is_no_clone_and_a_clone_chooses_no_maelstrom() {
     let place = Place::new();
     write_node(&place, "");
     sweep(

@@ -205,7 +205,7 @@ fn timeless(place: &Place) -> Vec<RunRecord> {
 }
 
 #[test]
-fn a_resumed_grid_is_the_same_as_one_that_never_stopped() {
+fn slow_a_resumed_grid_is_the_same_as_one_that_never_stopped() {
     let grid = [
         "sweep",
         "--engine",

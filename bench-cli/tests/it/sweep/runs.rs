@@ -125,7 +125,7 @@ fn slow_a_sweep_writes_rows_plots_and_a_summary() {
 }
 
 #[test]
-fn runs_that_fail_are_recorded_and_left_out() {
+fn slow_runs_that_fail_are_recorded_and_left_out() {
     let place = Place::with_plots();
     let output = place
         .sweep(&[
@@ -610,7 +610,7 @@ fn a_node_is_built_before_it_is_measured() {
 }
 
 #[test]
-fn a_dry_run_refuses_what_the_sweep_refuses() {
+fn slow_a_dry_run_refuses_what_the_sweep_refuses() {
     let place = Place::new();
     let sweep = "sweep --engine simulated --batch-timeout 50 --time-limit 1s --runs 1 --seed 1";
     assert!(
@@ -662,7 +662,7 @@ fn a_dry_run_refuses_what_the_sweep_refuses() {
 }
 
 #[test]
-fn no_plots_leaves_the_tables_and_removes_the_plots_that_would_be_stale() {
+fn slow_no_plots_leaves_the_tables_and_removes_the_plots_that_would_be_stale() {
     let place = Place::with_plots();
     let exists = |name: &str| place.path("out").join(name).exists();
     assert!(

@@ -124,7 +124,7 @@ fn slow_shards_merge_to_the_rows_of_the_whole_sweep() {
 
 /// Shards keep their rows and execute only new runs, even if a run now belongs to another shard.
 #[test]
-fn extending_shards_gives_the_same_rows_as_extending_the_whole_sweep() {
+fn slow_extending_shards_gives_the_same_rows_as_extending_the_whole_sweep() {
     let place = tempfile::tempdir().unwrap();
     let folder = place.path();
     let more = SWEEP
@@ -234,7 +234,7 @@ fn slow_a_missing_shard_is_named_with_the_command_that_runs_it() {
 }
 
 #[test]
-fn a_duplicate_shard_counts_once() {
+fn slow_a_duplicate_shard_counts_once() {
     let place = without_the_second();
     let folder = place.path();
     let copy = folder.join("out/shards/copy-of-1");
@@ -257,7 +257,7 @@ fn a_duplicate_shard_counts_once() {
 }
 
 #[test]
-fn a_foreign_shard_is_refused_by_name() {
+fn slow_a_foreign_shard_is_refused_by_name() {
     let place = without_the_second();
     let folder = place.path();
     let other = SWEEP.replace("--time-limit 1s", "--time-limit 2s");
@@ -360,7 +360,7 @@ fn shards_of_another_build_of_the_users_node_are_refused() {
 }
 
 #[test]
-fn a_torn_shard_loses_its_torn_line_only() {
+fn slow_a_torn_shard_loses_its_torn_line_only() {
     let place = without_the_second();
     let folder = place.path();
     done(folder, &format!("{SWEEP} --seed 7 --out out --shard 2/3"));
@@ -526,7 +526,7 @@ fn the_sweep_toml_of_an_extended_sweep_repeats_all_its_runs() {
 }
 
 #[test]
-fn a_merged_sweep_that_was_extended_takes_a_late_shard() {
+fn slow_a_merged_sweep_that_was_extended_takes_a_late_shard() {
     let place = without_the_second();
     let folder = place.path();
     refused(folder, "merge out");

@@ -79,7 +79,7 @@ fn slow_a_stored_program_runs_only_where_it_was_typed() {
 }
 
 #[test]
-fn a_note_holds_for_one_value_and_one_folder() {
+fn slow_a_note_holds_for_one_value_and_one_folder() {
     let place = &place_with_node();
     measure(place, "here", "--node-env DESIGN=tree");
     copy_folder(&place.path("results/mine"), &place.path("results/copy"));
@@ -179,7 +179,7 @@ fn the_bundled_node_needs_no_note() {
 }
 
 #[test]
-fn without_a_cache_the_typed_command_runs_and_a_refusal_names_the_variable() {
+fn slow_without_a_cache_the_typed_command_runs_and_a_refusal_names_the_variable() {
     let place = &place_with_node();
     // No folder can be made below a file.
     measure(place, "node/cache", "");
@@ -211,7 +211,7 @@ fn an_exported_secret_is_hidden_in_a_crash_and_reaches_the_replay() {
 }
 
 #[test]
-fn a_secret_reaches_the_node_and_no_file() {
+fn slow_a_secret_reaches_the_node_and_no_file() {
     let place = &place_with_node();
     let variables = "--node-env MY_TOKEN=hunter2 --node-env KEY_COUNT=7";
     assert!(!measure(place, "here", variables).contains("hunter2"));

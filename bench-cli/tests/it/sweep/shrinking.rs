@@ -113,7 +113,7 @@ fn slow_a_sweep_with_dropped_timeouts_equals_one_that_never_had_them() {
 }
 
 #[test]
-fn an_archive_is_passed_over_unless_it_is_named() {
+fn slow_an_archive_is_passed_over_unless_it_is_named() {
     let place = Place::new();
     let grid = format!("{SMALL} --name grid --runs 1 --batch-timeout 100,200");
     sweep(&place, &format!("{grid},4000"), 0);

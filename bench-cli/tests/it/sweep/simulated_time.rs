@@ -34,7 +34,7 @@ fn slow_a_simulated_sweep_of_any_node_repeats_with_its_seed() {
 }
 
 #[test]
-fn the_nodes_of_a_sweep_with_kills_have_a_folder_for_their_data() {
+fn slow_the_nodes_of_a_sweep_with_kills_have_a_folder_for_their_data() {
     if !has(Tool::Python) {
         return;
     }
@@ -58,7 +58,7 @@ fn the_nodes_of_a_sweep_with_kills_have_a_folder_for_their_data() {
 }
 
 #[test]
-fn a_simulated_run_that_is_killed_is_undecided() {
+fn slow_a_simulated_run_that_is_killed_is_undecided() {
     let place = Place::new();
     // An hour of simulated time takes far longer than the run's timeout.
     let flags = "--engine simulated --node-count 1 -w echo --time-limit 3600 --batch-timeout 100 --runs 1 --run-timeout 0.3";

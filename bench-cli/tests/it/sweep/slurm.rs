@@ -531,7 +531,7 @@ fn failed_tasks_are_counted_and_their_log_folder_is_named() {
 }
 
 #[test]
-fn a_task_refuses_code_that_has_changed_in_the_queue() {
+fn slow_a_task_refuses_code_that_has_changed_in_the_queue() {
     let place = tempfile::tempdir().unwrap();
     let path = |name: &str| place.path().join(name);
     program(&path("sbatch"), "#!/bin/sh\necho 7\n");

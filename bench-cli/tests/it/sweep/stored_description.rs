@@ -10,7 +10,7 @@ fn stored(place: &Place, folder: &str) -> String {
 }
 
 #[test]
-fn an_extension_and_a_shard_keep_the_limits_and_the_label() {
+fn slow_an_extension_and_a_shard_keep_the_limits_and_the_label() {
     let place = Place::new();
     let first = ["--max-latency", "10ms", "--label", "mine"];
     let shard = ["--shard", "1/1"];
@@ -33,7 +33,7 @@ fn an_extension_and_a_shard_keep_the_limits_and_the_label() {
 }
 
 #[test]
-fn a_resumed_search_keeps_its_limits() {
+fn slow_a_resumed_search_keeps_its_limits() {
     let place = Place::new();
     let tune = "tune --engine simulated --seed 1 --node-count 3 --time-limit 2 --strategy hub --batch-timeout 50 --out out";
     for limits in ["--max-latency 900ms", ""] {
@@ -104,7 +104,7 @@ fn runs_by_timeout(place: &Place) -> Vec<(u64, usize)> {
 }
 
 #[test]
-fn a_resumed_sweep_makes_only_the_runs_that_were_asked_for() {
+fn slow_a_resumed_sweep_makes_only_the_runs_that_were_asked_for() {
     let place = Place::new();
     let first = "--engine simulated --node-count 3 --time-limit 1 --strategy tree --batch-timeout 40,90 --runs 1";
     for (flags, expected) in [

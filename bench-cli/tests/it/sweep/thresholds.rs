@@ -3,7 +3,7 @@
 use crate::common::{Place, small_sweep, stderr, stdout};
 
 #[test]
-fn thresholds_decide_the_exit_status() {
+fn slow_thresholds_decide_the_exit_status() {
     let place = Place::new();
     for (flags, status, said) in [
         (

@@ -98,7 +98,7 @@ fn slow_a_command_that_starts_no_version_refuses_and_one_under_maelstrom_notices
 }
 
 #[test]
-fn a_start_that_fails_ends_the_command_and_moves_nothing() {
+fn slow_a_start_that_fails_ends_the_command_and_moves_nothing() {
     let project = Project::new(r#"write unused ''; script run 'FACTOR=${FACTOR:?}' "$START""#);
     assert_eq!(sweep(&project, "FACTOR=1", "").0, 0);
     let first = records(&project.path("results/mine"));

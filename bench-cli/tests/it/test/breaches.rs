@@ -91,7 +91,7 @@ fn slow_each_command_names_each_breach() {
 }
 
 #[test]
-fn a_search_passes_only_if_each_request_got_a_usable_reply() {
+fn slow_a_search_passes_only_if_each_request_got_a_usable_reply() {
     if !has(Tool::Python) {
         return;
     }

@@ -10,7 +10,7 @@ use crate::common::{copy_program, fixture_node, program, seeded, stdout};
 
 /// Neither root nor any capability is needed.
 #[test]
-fn an_ordinary_user_can_simulate() {
+fn slow_an_ordinary_user_can_simulate() {
     if !has(Tool::Python) || !has(Tool::Root) {
         return;
     }

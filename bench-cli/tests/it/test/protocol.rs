@@ -19,7 +19,7 @@ fn results(folder: &TempDir) -> Value {
 /// Messages to services have the network's latency and count as messages between servers. Partitions do not
 /// affect them.
 #[test]
-fn services_answer_real_nodes_also_through_partitions() {
+fn slow_services_answer_real_nodes_also_through_partitions() {
     if !has(Tool::Python) {
         return;
     }

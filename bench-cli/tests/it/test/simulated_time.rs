@@ -213,7 +213,7 @@ fn slow_a_failed_test_prints_the_command_that_repeats_it() {
 
 /// A node that polls its input never blocks, but the clock must still advance.
 #[test]
-fn a_node_that_polls_runs_in_simulated_time() {
+fn slow_a_node_that_polls_runs_in_simulated_time() {
     if !has(Tool::Python) {
         return;
     }
@@ -388,7 +388,7 @@ fn an_aborted_run_has_its_folder_in_json_and_a_page() {
 }
 
 #[test]
-fn a_crash_point_that_was_never_reached_is_reported() {
+fn slow_a_crash_point_that_was_never_reached_is_reported() {
     if !has(Tool::Python) {
         return;
     }
@@ -457,7 +457,7 @@ fn history_with(folder: &Path, bin: &Path, variables: &[(&str, &str)]) -> String
 }
 
 #[test]
-fn nodes_that_start_ahead_of_the_clock_get_early_messages_on_time() {
+fn slow_nodes_that_start_ahead_of_the_clock_get_early_messages_on_time() {
     if !has(Tool::Python) {
         return;
     }
@@ -604,7 +604,7 @@ fn slow_the_shortcuts_for_go_do_not_change_a_run() {
 }
 
 #[test]
-fn each_run_of_a_sweep_has_its_own_traces() {
+fn slow_each_run_of_a_sweep_has_its_own_traces() {
     let folder = tempfile::tempdir().expect("a folder");
     let traces = folder.path().join("traces");
     let flags =

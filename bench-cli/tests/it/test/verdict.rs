@@ -98,7 +98,7 @@ fn a_failed_challenge_does_not_skip_the_next() {
 }
 
 #[test]
-fn a_pass_is_short_on_a_terminal_and_its_soak_command_runs() {
+fn slow_a_pass_is_short_on_a_terminal_and_its_soak_command_runs() {
     if !has(Tool::Python) {
         return;
     }

@@ -187,7 +187,7 @@ fn a_value_that_is_late_by_chance_is_not_blamed_on_the_timeout() {
 }
 
 #[test]
-fn values_that_a_long_timeout_makes_late_reject_only_that_timeout() {
+fn slow_values_that_a_long_timeout_makes_late_reject_only_that_timeout() {
     let node = |run: RunSpec| {
         let is_slow = run.settings.nemesis.faults.is_empty() && run.batch_timeout_ms() >= Some(500);
         with_delay(run, Duration::from_secs(if is_slow { 12 } else { 0 }))
@@ -289,7 +289,7 @@ fn a_crash_under_partitions_passes_only_if_a_longer_timeout_crashes_without_them
 }
 
 #[test]
-fn a_bug_that_strikes_by_chance_is_not_blamed_on_the_timeout() {
+fn slow_a_bug_that_strikes_by_chance_is_not_blamed_on_the_timeout() {
     assert_chance_is_not_excused(12);
 }
 

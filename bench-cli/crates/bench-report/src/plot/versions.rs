@@ -531,7 +531,7 @@ mod tests {
 
     /// The canvas asserts that no text covers another or leaves the page.
     #[test]
-    fn eight_versions_are_wider_than_high_and_twenty_long_names_fit() {
+    fn slow_eight_versions_are_wider_than_high_and_twenty_long_names_fit() {
         let name =
             "Send each batch through the hub, and acknowledge it with the next one ".repeat(2);
         let versions = vec![with_maxima(&name, 123_456); 20];

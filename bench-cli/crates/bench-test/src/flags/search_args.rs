@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn the_command_of_each_trial_repeats_it() {
+    fn slow_the_command_of_each_trial_repeats_it() {
         for flags in [
             "-w broadcast --nemesis kill,partition --loss 0.1 -- --fast -w",
             "-w lin-kv --nemesis pause --node-args -v --node-env A=b",

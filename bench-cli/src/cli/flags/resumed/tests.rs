@@ -193,7 +193,7 @@ fn name(flag: &str) -> &str {
 const SITUATIONS: [Situation; 5] = [NoChange, Edit, OtherChallenge, OtherEngine, Cloned];
 
 #[test]
-fn the_typed_and_the_printed_flags_describe_the_same_runs_in_an_empty_folder() {
+fn slow_the_typed_and_the_printed_flags_describe_the_same_runs_in_an_empty_folder() {
     let mut valid_commands = 0;
     for first in &FIRST_COMMANDS {
         let variations = first.flags.iter().flat_map(|flag| [flag.0, flag.1]);

@@ -120,7 +120,7 @@ fn slow_the_commands_that_undo_a_cancellation_leave_the_rest_of_the_plan_alone()
 }
 
 #[test]
-fn a_further_series_of_an_unfinished_sample_leaves_nothing_to_its_repetition() {
+fn slow_a_further_series_of_an_unfinished_sample_leaves_nothing_to_its_repetition() {
     let steps = [
         Step::whole(Change::Sample),
         Step::stopped(Change::AddTimeout, 1),

@@ -58,7 +58,7 @@ fn assert_answers_pass(seeds: u64, answer_only: bool) {
 }
 
 #[test]
-fn recommended_values_pass() {
+fn slow_recommended_values_pass() {
     assert_answers_pass(8, false);
 }
 
@@ -80,7 +80,7 @@ fn statistical_first_answers_pass() {
 }
 
 #[test]
-fn the_line_is_followed_beyond_both_ends_of_the_grid_and_into_a_narrow_window() {
+fn slow_the_line_is_followed_beyond_both_ends_of_the_grid_and_into_a_narrow_window() {
     let cases: [(Model, _); 3] = [
         (|ms| (go_node(ms).0, 100.0 + 0.5 * ms), 1500..=1700),
         (|ms| (go_node(ms).0 / 2.0, 800.0 + 5.0 * ms), 20..=30),

@@ -57,7 +57,7 @@ fn shortest_delayed_ms(sweep: &Sweep) -> Option<u64> {
 }
 
 #[test]
-fn a_rare_delay_is_not_taken_for_one_that_a_longer_timeout_cures() {
+fn slow_a_rare_delay_is_not_taken_for_one_that_a_longer_timeout_cures() {
     let mut delayed = 0;
     let mut passed_above = 0;
     for seed in 0..SEEDS {
@@ -81,7 +81,7 @@ fn a_node_whose_own_timer_is_10_ms_gets_a_longer_one() {
 }
 
 #[test]
-fn gossip_with_messages_to_spare_gets_a_timeout_that_is_short_enough() {
+fn slow_gossip_with_messages_to_spare_gets_a_timeout_that_is_short_enough() {
     let without_answer: Vec<u64> = (0..SEEDS)
         .filter(|seed| {
             let sweep = Sweep::with_timer(1000, 1000 * seed).answer_only();
@@ -92,7 +92,7 @@ fn gossip_with_messages_to_spare_gets_a_timeout_that_is_short_enough() {
 }
 
 #[test]
-fn no_patch_needs_more_messages_than_code_that_passes() {
+fn slow_no_patch_needs_more_messages_than_code_that_passes() {
     let mut kept = 0;
     for seed in 0..SEEDS {
         let sweep = Sweep::with_timer(400, 1000 * seed).answer_only();

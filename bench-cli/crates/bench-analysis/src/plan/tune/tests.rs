@@ -179,7 +179,7 @@ fn assert_any_stop_changes_nothing(seeds: u64) {
 }
 
 #[test]
-fn a_search_that_is_stopped_after_any_run_ends_alike() {
+fn slow_a_search_that_is_stopped_after_any_run_ends_alike() {
     assert_any_stop_changes_nothing(1);
 }
 

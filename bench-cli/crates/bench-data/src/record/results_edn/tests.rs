@@ -222,12 +222,12 @@ proptest! {
     #![proptest_config(crate::props::config(2000))]
 
     #[test]
-    fn documents_give_the_values_of_clojure_reader(text in documents()) {
+    fn slow_documents_give_the_values_of_clojure_reader(text in documents()) {
         prop_assert!(matches_oracle(&parse(&text).unwrap(), &read_string(&text).unwrap()));
     }
 
     #[test]
-    fn damaged_documents_give_the_values_and_errors_of_the_history_reader(
+    fn slow_damaged_documents_give_the_values_and_errors_of_the_history_reader(
         text in documents(),
         index in any::<prop::sample::Index>(),
         damage in r#"[-+#:;./_"\\(){}\[\] 019NMEerxu\x{212a}\x{a0}\x{663}]{0,3}"#,

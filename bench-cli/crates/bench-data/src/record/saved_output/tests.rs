@@ -263,7 +263,7 @@ fn output(id: u64, lost: u64) -> String {
 }
 
 #[test]
-fn each_of_several_outputs_keeps_its_figures_and_borrows_no_verdict() {
+fn slow_each_of_several_outputs_keeps_its_figures_and_borrows_no_verdict() {
     const PROSE: [&str; 4] = [
         "And then:\n",
         "```\n\n```\n",

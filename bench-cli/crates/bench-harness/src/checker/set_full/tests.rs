@@ -192,7 +192,7 @@ proptest! {
     #![proptest_config(crate::props::config(1_000))]
 
     #[test]
-    fn the_fast_checker_agrees_with_the_plain_one(
+    fn slow_the_fast_checker_agrees_with_the_plain_one(
         steps in prop::collection::vec((0..5_u8, step()), 0..120)
     ) {
         let history = history_of(&steps);

@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn large_components_get_the_verdict_of_the_exhaustive_search() {
+    fn slow_large_components_get_the_verdict_of_the_exhaustive_search() {
         for has_write_cycle in [false, true] {
             let history = stale_history(MAX_COMPONENT + 100, has_write_cycle);
             for model in [
@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cycle_at_the_end_of_a_large_component_is_found() {
+    fn slow_a_cycle_at_the_end_of_a_large_component_is_found() {
         let history = stale_history(10 * MAX_COMPONENT, true);
         let report = check(
             &history,

@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn large_sweeps_are_truncated_with_a_note() {
+    fn slow_large_sweeps_are_truncated_with_a_note() {
         let timeout = |millis: u64| example(millis, 1);
         let records: Vec<RunRecord> = (1..=3000).map(timeout).collect();
         let svg = format!("<svg width=\"1\">{}</svg>", "x".repeat(MAX_PLOT_BYTES));

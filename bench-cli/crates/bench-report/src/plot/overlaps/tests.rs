@@ -264,7 +264,7 @@ proptest! {
     #![proptest_config(crate::props::config(24))]
 
     #[test]
-    fn no_label_covers_another_or_a_line_or_a_run_for_any_designs_limits_and_levels(
+    fn slow_no_label_covers_another_or_a_line_or_a_run_for_any_designs_limits_and_levels(
         designs in vec(designs(), 2..=8),
         limits in limits(),
         is_on_paper: bool,
@@ -274,7 +274,7 @@ proptest! {
     }
 
     #[test]
-    fn no_label_covers_another_or_a_line_or_a_run_for_any_metrics_axes_and_height(
+    fn slow_no_label_covers_another_or_a_line_or_a_run_for_any_metrics_axes_and_height(
         designs in vec(designs(), 1..=4),
         limits in limits(),
         metrics in proptest::sample::subsequence(vec![Metric::P50, Metric::P95, Metric::P99, Metric::Max, Metric::MsgsPerOp], 1..=3),

@@ -60,7 +60,7 @@ fn quantiles_are_those_of_jepsen() {
 }
 
 #[test]
-fn all_plots_are_written_whatever_the_history() {
+fn slow_all_plots_are_written_whatever_the_history() {
     for history in [
         History::default(),
         recorded("crash"),

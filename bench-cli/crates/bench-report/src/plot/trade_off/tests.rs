@@ -38,7 +38,7 @@ fn one_timeout_is_no_trade_off() {
 }
 
 #[test]
-fn up_to_six_series_share_their_charts_and_every_series_has_its_equations() {
+fn slow_up_to_six_series_share_their_charts_and_every_series_has_its_equations() {
     let pages = [
         Page::SCREEN,
         Page::SCREEN.with_all_quantiles(true).with_log_x(true),

@@ -113,7 +113,7 @@ proptest! {
     #![proptest_config(crate::props::config(256))]
 
     #[test]
-    fn the_printed_commands_end_in_a_verdict(
+    fn slow_the_printed_commands_end_in_a_verdict(
         model in select(&MODELS[..]),
         delays in select(&[0.0, 0.0, 0.5, 1.0][..]),
         seed in 0..1000_u64,

@@ -124,7 +124,7 @@ mod tests {
 
     /// Covers the hardest cases: the hub is killed or paused, or all nodes are killed at once.
     #[test]
-    fn a_dead_hub_and_a_dead_cluster_lose_nothing() {
+    fn slow_a_dead_hub_and_a_dead_cluster_lose_nothing() {
         let counts = |history: &History, function: Function, value: &str| {
             let matches = |event: &&Op| match &event.value {
                 OpValue::Edn(fault) => {

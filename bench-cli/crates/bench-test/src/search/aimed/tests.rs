@@ -35,7 +35,7 @@ fn plans_without(
 }
 
 #[test]
-fn plans_have_all_allowed_faults_and_no_others() {
+fn slow_plans_have_all_allowed_faults_and_no_others() {
     let network = ["cut", "delay", "isolate", "slow"];
     for (fault, expected) in [
         (Fault::Partition, &network[..]),

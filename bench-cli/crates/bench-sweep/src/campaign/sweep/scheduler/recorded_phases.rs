@@ -215,7 +215,7 @@ async fn sweep_jobs(pacing: Pacing, machine: Machine, jobs: &[Job]) -> Swept {
 /// | 18 | 377 s | 147 s | 79 s |
 /// | 60 | 1179 s | 338 s | 113 s |
 #[tokio::test(start_paused = true)]
-async fn groups_grow_with_the_cores() {
+async fn slow_groups_grow_with_the_cores() {
     for (cores, largest_groups) in [
         (1, [1, 1, 1]),
         (2, [2, 2, 2]),
