@@ -27,8 +27,14 @@ fn the_page_of_columns_is_current() {
         | column | unit | meaning |\n|---|---|---|\n"
         .to_owned();
     for column in columns::all() {
-        let (name, unit, meaning) = (column.name, column.unit, column.meaning());
-        writeln!(text, "| `{name}` | {unit} | {meaning} |").unwrap();
+        writeln!(
+            text,
+            "| `{}` | {} | {} |",
+            column.name,
+            column.unit,
+            column.meaning()
+        )
+        .unwrap();
     }
     assert_is_current("columns.md", "bench-data/src/record/columns", &text);
 }
@@ -45,7 +51,8 @@ fn the_page_of_anomalies_is_current() {
     for template in templates.replace(['{', '}'], "*").split("\n\n") {
         let lines = Vec::from_iter(template.lines());
         let (name, happened) = lines[1].split_once(": ").unwrap();
-        let (advice, key) = (lines[2], lines.get(3).unwrap_or(&""));
+        let advice = lines[2];
+        let key = lines.get(3).unwrap_or(&"");
         if listed.insert(name.to_owned()) {
             writeln!(text, "| {name} | {happened} | {advice} | {key} |").unwrap();
         }

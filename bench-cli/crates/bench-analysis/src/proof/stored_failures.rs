@@ -1,5 +1,5 @@
-//! Keeps the failure of a finished sweep whose stored control runs have a doubled timeout or an idle cluster.
-//! Such runs never clear a node.
+//! Keeps a finished sweep failed if its stored control runs only doubled the timeout, or left the cluster idle.
+//! Those runs cannot show that the node is correct.
 
 use std::time::Duration;
 

@@ -154,7 +154,7 @@ pub struct MissingData {
     pub deleted_files: Vec<PathBuf>,
     /// The number of attempts that rows count, but that no file describes.
     pub unknown_attempts: usize,
-    /// Whether runs may have followed the grid, of which a folder without `attempts.csv` has kept nothing.
+    /// Whether runs may have followed the grid, although the folder's format has no record of them.
     pub may_lack_answer: bool,
 
     /// Present if the grid is unfinished.

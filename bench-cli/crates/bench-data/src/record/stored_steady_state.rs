@@ -1,6 +1,6 @@
 //! Whether a stored steady-state median may be used.
 //!
-//! In these rows, the steady state ends anywhere in a batch timeout. Latency is a sawtooth, so the part of a timeout
+//! By its earlier definition, the steady state ended anywhere in a batch timeout. Latency is a sawtooth, so the part of a timeout
 //! added only slow or only fast values. That matters if the steady state is only a few timeouts long.
 
 use std::ops::Range;
@@ -11,7 +11,7 @@ use jiff::Timestamp;
 
 use super::{Quantile, RunRecord};
 
-/// The revision of the bundled node in the last rows that have the earlier definition.
+/// The last revision of the bundled node whose rows have the earlier definition.
 const EARLIER_REVISION: &str = "+node.3f7dd873";
 /// When every build had the earlier definition: from 2027-01-05T11:59:25Z to 2027-01-08T14:19:27Z.
 const EARLIER_PERIOD: Range<Timestamp> =

@@ -48,7 +48,7 @@ pub struct SourceTable {
     /// The constants that are varied.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub vary: Vec<Anchor>,
-    /// Accepted, since stored files have it, and ignored.
+    /// Unused. Some stored `sweep.toml` files have this key, and must still open.
     #[serde(skip_serializing)]
     pub is_retry_timer: bool,
     /// Present if the source has no batch timeout: the timeouts of the batcher, in a forecast.

@@ -104,7 +104,7 @@ impl Entry {
 }
 
 impl AttemptsTable {
-    /// Reads the table of the sweep in `folder`. A folder without `attempts.csv` has none.
+    /// Reads the table of the sweep in `folder`. Returns `None` if its `sweep.toml` has no `[attempts]`.
     pub(crate) fn read(folder: &Path) -> anyhow::Result<Option<AttemptsTable>> {
         Ok(read_toml(&folder.join(SPEC_FILE))?
             .and_then(|file: InSpecFile<AttemptsTable>| file.attempts))

@@ -62,13 +62,19 @@ impl Tuner {
             self.confirmed_before = None;
         }
         // A search that has its answer already makes no runs beyond those that have led to it.
-        let is_reached = |check: &Check| {
-            (1..=self.checks.len()).any(|number| check.folder.ends_with(Check::folder_name(number)))
-        };
-        if !self.confirmed_before.as_ref().is_some_and(is_reached) {
+        if !self.has_reached_confirmed_check() {
             self.race.extend_after_refutation(leader);
         }
         Step::Round { is_first: false }
+    }
+
+    /// Returns whether this search has repeated its steps up to the check that an earlier command confirmed.
+    fn has_reached_confirmed_check(&self) -> bool {
+        let Some(confirmed) = &self.confirmed_before else {
+            return false;
+        };
+        let mut finished = (1..=self.checks.len()).map(Check::folder_name);
+        finished.any(|name| confirmed.folder.ends_with(name))
     }
 
     /// Recommends what was confirmed before, if it is still proven. Halts for the runs that explain the failures.

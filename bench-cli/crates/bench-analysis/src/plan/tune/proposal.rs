@@ -71,7 +71,8 @@ impl Tuner {
         let point = &self.race.candidates[leader].point;
         let mut spec = self.race.space.sweep_of(std::iter::once(point), 1);
         spec.engine = self.tuning.check_engine;
-        let (number, size) = (self.checks.len() + 1, self.check_size(clock));
+        let number = self.checks.len() + 1;
+        let size = self.check_size(clock);
         let check = Check::begin(Searcher::Tune, number, spec, size, &sweep.checks);
         // The stored runs are asked for too, so that those without a result are repeated.
         let wave = check.missing_runs(NodeVariant::ORIGINAL)?;

@@ -69,16 +69,10 @@ impl Column {
     pub fn meaning(&self) -> String {
         match self.access {
             Access::Field { meaning, .. } => meaning.to_owned(),
-            Access::Setting(setting) => {
-                let empty = setting
-                    .left_empty
-                    .map(|value| format!("; empty for `{value}`"));
-                format!(
-                    "`--{}`{}",
-                    setting.name.replace('_', "-"),
-                    empty.unwrap_or_default()
-                )
-            }
+            Access::Setting(setting) => match setting.left_empty {
+                Some(value) => format!("`--{}`; empty for `{value}`", setting.flag()),
+                None => format!("`--{}`", setting.flag()),
+            },
         }
     }
 
