@@ -79,9 +79,6 @@ fn adapted(arg: Arg) -> Arg {
 
 /// Prints the result of each check. Exits with 1 if something must be fixed.
 pub fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()?;
     let (flags, is_quiet) = (&args.description.engine, args.runs.verbosity.quiet);
     let mut description = args
         .description
@@ -109,9 +106,9 @@ pub fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
     let run = spec.first_run()?;
     let workload = has_workload.then_some(run.settings.workload);
     kept.build(std::slice::from_ref(&run))?;
-    let mut findings = runtime.block_on(check_node(run, &kept, workload));
+    let mut findings = check_node(run, &kept, workload)?;
     if let Some(started) = findings.first_mut() {
-        runtime.block_on(node::suggest_format(started, &spec, &flags.programs()?));
+        node::suggest_format(started, &spec, &flags.programs()?)?;
     }
     findings.extend(check_maelstrom(flags, engine)?);
     findings.extend([
@@ -159,38 +156,50 @@ fn resolved(file: &SpecFile, engine: Option<EngineKind>) -> anyhow::Result<Sweep
     }
 }
 
-async fn check_node(run: RunSpec, kept: &KeptNode, workload: Option<WorkloadKind>) -> Vec<Finding> {
+fn check_node(
+    run: RunSpec,
+    kept: &KeptNode,
+    workload: Option<WorkloadKind>,
+) -> anyhow::Result<Vec<Finding>> {
     // The checks need a process, even for the bundled node, which the simulated engine runs in-process.
     let run = RunSpec {
         engine: EngineKind::Embedded,
         ..run
     };
     let command = Programs::of_process().context("cannot find the program bench-cli");
-    match command.and_then(|programs| kept.command(&programs, &run)) {
-        Ok(command) => {
-            let started = node::check(&command, run.settings.node_count).await;
-            let workload = workload.filter(|_| !started.is_fault());
-            let simulates = (!started.is_fault()).then(|| simulated_time(&command, &run.settings));
-            let mut findings = vec![started];
-            findings.extend(simulates.into_iter().flatten());
-            if let Some(workload) = workload {
-                findings.extend(node::check_workload(&command, workload).await);
-            }
-            findings
+    let command = match command.and_then(|programs| kept.command(&programs, &run)) {
+        Ok(command) => command,
+        Err(error) => {
+            return Ok(vec![Finding::fault(
+                "node",
+                format!("{error:#}"),
+                "--bin PATH",
+            )]);
         }
-        Err(error) => vec![Finding::fault("node", format!("{error:#}"), "--bin PATH")],
+    };
+
+    let mut findings = vec![node::check(&command, &run.settings)?];
+    if findings[0].is_fault() {
+        return Ok(findings);
     }
+    findings.extend(simulated_time(&command, &run.settings)?);
+    if let Some(workload) = workload {
+        findings.extend(node::check_workload(&command, &run.settings, workload)?);
+    }
+    Ok(findings)
 }
 
 /// Checks whether the node can run in simulated time, and whether its runs are reproducible there.
-fn simulated_time(node: &NodeCommand, settings: &Settings) -> Vec<Finding> {
+fn simulated_time(node: &NodeCommand, settings: &Settings) -> anyhow::Result<Vec<Finding>> {
     let note = |text: String| Finding {
         severity: Severity::Note,
         ..Finding::fine("clock", text)
     };
-    let machine =
-        probe::can_simulate().map_err(|reason| format!("it cannot be simulated: {reason}"));
-    match machine.and_then(|()| probe::simulates_workload(node, settings).map(drop)) {
+    let simulated = match probe::can_simulate() {
+        Ok(()) => probe::simulates_workload(node, settings)?.map(drop),
+        Err(reason) => Err(format!("it cannot be simulated: {reason}")),
+    };
+    Ok(match simulated {
         Ok(()) => {
             let text = "this node runs in simulated time; test --real-time uses the real one";
             let notice = probe::address_notice().map(|notice| note(notice.to_owned()));
@@ -200,7 +209,7 @@ fn simulated_time(node: &NodeCommand, settings: &Settings) -> Vec<Finding> {
                 .collect()
         }
         Err(reason) => vec![note(format!("this node runs in real time, since {reason}"))],
-    }
+    })
 }
 
 /// Checks Maelstrom and the tools that it needs, unless another engine is selected. If no engine is selected,

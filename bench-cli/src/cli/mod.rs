@@ -46,7 +46,7 @@ use bench_sweep::engine::programs;
 use bench_sweep::engine::programs::NODE_COMMAND;
 use bench_test::flags::test_args::{BAD_ARGUMENTS_STATUS, HELP_WIDTH};
 use bench_test::suite::CRASHED_STATUS;
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
 use self::output::invocation;
 
@@ -117,7 +117,7 @@ pub fn run() -> ExitCode {
     }
     invocation::register();
     usage::warn_of_dashes(manual::flags);
-    let cli = match Cli::try_parse_from(usage::arguments()) {
+    let cli = match parse_arguments() {
         Ok(cli) => cli,
         Err(error) if error.use_stderr() => usage::with_tip(error).exit(),
         Err(help) => {
@@ -161,6 +161,15 @@ pub fn run() -> ExitCode {
             usage::exit_status(&error)
         }
     }
+}
+
+/// Parses the command line, and tells the terminal whether it has `--quiet`.
+fn parse_arguments() -> Result<Cli, clap::Error> {
+    let matches = Cli::command().try_get_matches_from(usage::arguments())?;
+    if let Some((_, flags)) = matches.subcommand() {
+        terminal::set_quiet(matches!(flags.try_get_one("quiet"), Ok(Some(true))));
+    }
+    Cli::from_arg_matches(&matches).map_err(|error| error.format(&mut Cli::command()))
 }
 
 /// Reports output that could not be `written`, and then returns `failure` in place of a successful `status`.

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr as _;
 
 use bench_analysis::plan::PlanningOptions;
+use bench_data::spec::clock_dates::ClockDates;
 use bench_data::spec::defaults::{TypedCommand, includes_default_timeouts};
 use bench_data::spec::description::{Build, Description, SourceTable};
 use bench_data::spec::file::{
@@ -13,11 +14,12 @@ use bench_data::spec::file::{
 use bench_data::spec::names::distinct;
 use bench_data::spec::parameter::{BATCH_TIMEOUT, STRATEGY, strategy};
 use bench_data::spec::template::{ArgsTemplate, EnvTemplate};
-use bench_data::spec::{Parameter, SweepSpec};
+use bench_data::spec::{Node, Parameter, SweepSpec};
 use bench_harness::settings::Settings;
 use bench_runner::challenge::Challenge;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::size_limits::{MAX_RUNS, count};
+use bench_runner::options::start_date::StartDate;
 use bench_runner::options::usage::UsageError;
 use bench_runner::options::value_list::ValueList;
 use bench_runner::outln;
@@ -76,6 +78,9 @@ pub struct DescriptionArgs {
     /// Seed from which each run's seed is derived [default: chosen at random; 1 with --shard]
     #[arg(long, value_name = "N", hide_short_help = true)]
     seed: Option<u64>,
+    /// Date on which the simulated clocks of your node start [default: 2026-01-01; for unique-ids, the next midnight in UTC]
+    #[arg(long, value_name = "DATE", hide_short_help = true)]
+    pub(super) start_date: Option<StartDate>,
 }
 
 /// The flags that select and label the node.
@@ -416,6 +421,12 @@ impl DescriptionArgs {
             .map(|run| run.settings)
             .collect();
         no_effect::of_settings(settings, &runs);
+        if self.start_date.is_some() && spec.node == Node::Bundled {
+            no_effect::warn(
+                "--start-date",
+                "on the bundled node, which never reads the date",
+            );
+        }
         if self.seed.is_some() && !spec.engine.takes_seed() && spec.grid.sample.is_none() {
             no_effect::warn("--seed", "on Maelstrom's runs, which never repeat exactly");
         }
@@ -436,6 +447,7 @@ impl DescriptionArgs {
             axis,
             node,
             seed,
+            start_date,
             spec: _,
             challenge: _,
             engine: _,
@@ -471,6 +483,7 @@ impl DescriptionArgs {
             node: program.node(label.clone())?,
             parameters,
             limits: limits.given(),
+            dates: start_date.map(ClockDates::new),
             ..SpecFile::default()
         };
         let order = distinct(param_flags.iter().map(|(name, _)| name.clone()));

@@ -4,7 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use anyhow::ensure;
+use anyhow::{bail, ensure};
 use bench_data::spec::{Node, SweepSpec};
 use bench_harness::settings::Faults;
 use bench_report::sentences::heading::engine_name;
@@ -13,7 +13,7 @@ use bench_runner::options::engine::{ClockKind, EngineKind};
 use bench_runner::options::usage::UsageError;
 use bench_runner::output::terminal;
 use bench_runner::runner::probe;
-use bench_sweep::campaign::sweep::{KeptNode, ensure_runnable};
+use bench_sweep::campaign::sweep::{KeptNode, Obstacle, ensure_runnable};
 use bench_sweep::engine::Backend;
 use bench_sweep::engine::locate::Places;
 use bench_sweep::engine::programs::Programs;
@@ -172,14 +172,23 @@ impl EngineArgs {
         if spec.backend() != Backend::Runner(ClockKind::Simulated) {
             return Ok(chosen);
         }
-        let probed = match chosen.source {
+        let reason = match chosen.source {
             // Skip the probe, because a resumed sweep cannot switch engines. If the node cannot be simulated,
             // each run falls back to real time on its own.
-            EngineSource::EarlierRuns => Ok(()),
-            _ if is_dry_run => probe::can_simulate(),
-            _ => node.simulates(&self.programs()?, spec, directory)?,
+            EngineSource::EarlierRuns => None,
+            _ if is_dry_run => probe::can_simulate().err(),
+            _ => match node.find_obstacle(&self.programs()?, spec, directory)? {
+                Some(Obstacle {
+                    reason,
+                    is_blocked: true,
+                }) => bail!(
+                    "your node has not read its input within 10 s in real time, and {reason}. If it waits for another \
+                     build, repeat the command when that has ended"
+                ),
+                obstacle => obstacle.map(|obstacle| obstacle.reason),
+            },
         };
-        let Err(reason) = probed else {
+        let Some(reason) = reason else {
             return Ok(chosen);
         };
         if chosen.source == EngineSource::Flag {

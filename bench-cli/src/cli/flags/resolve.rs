@@ -127,6 +127,7 @@ impl Resolver<'_> {
         );
         let mut node = source::prepare(&mut description, source, &given, self.mode)?;
         node.fit_range_to_store = Some(description.fit_range);
+        node.typed_date = flags.start_date;
         let engine_reason = self.choose_engine(&mut description, command, &inheritance)?;
 
         Ok(ResolvedFlags {

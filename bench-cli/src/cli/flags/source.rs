@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{bail, ensure};
 use bench_analysis::plan::varies_only_timeout;
+use bench_data::spec::clock_dates::ClockDates;
 use bench_data::spec::description::{Build, Description, OtherTimer};
 use bench_data::spec::file::{DEFAULT_BATCH_TIMEOUTS, SpecFile};
 use bench_data::spec::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT};
@@ -196,7 +197,7 @@ pub(crate) fn prepare(
         if is_resumed && lacked_timeout {
             found.timer = Timer::None;
         } else {
-            found = find_timeout(&mut source, &spec, &path, effort, mode)?;
+            found = find_timeout(&mut source, &spec, &path, file.dates, effort, mode)?;
             if found.timer == Timer::None {
                 for variable in source.timer_variables() {
                     found.notes.push(offer_variable(&variable, &spec));
@@ -338,6 +339,7 @@ fn find_timeout(
     source: &mut Source,
     spec: &SweepSpec,
     path: &Path,
+    dates: Option<ClockDates>,
     effort: Effort,
     mode: Mode,
 ) -> anyhow::Result<Found> {
@@ -347,6 +349,11 @@ fn find_timeout(
         args: run.args.clone(),
         env: run.env.clone(),
         batcher: run.batcher,
+        start_date: dates.map(|dates| {
+            dates
+                .continued(run.settings.workload, jiff::Timestamp::now())
+                .current
+        }),
         ..NodeCommand::default()
     };
 

@@ -43,6 +43,8 @@ mod saved_folders;
 mod shards;
 mod shared_folder;
 mod short_results;
+#[cfg(simulated)]
+mod short_runs;
 mod shrinking;
 mod simulated_time;
 #[cfg(linux)]

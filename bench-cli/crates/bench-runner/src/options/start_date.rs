@@ -27,12 +27,8 @@ impl StartDate {
 
     /// Returns the date of a run for which none is given.
     pub fn default_for(workload: WorkloadKind) -> StartDate {
-        // All runs of a command get one date, even if midnight passes.
-        static NEXT_MIDNIGHT: LazyLock<StartDate> =
-            LazyLock::new(|| StartDate::midnight_after(Timestamp::now()));
-
         if StartDate::follows_calendar(workload) {
-            *NEXT_MIDNIGHT
+            StartDate::tomorrow()
         } else {
             StartDate::DEFAULT
         }
@@ -44,12 +40,23 @@ impl StartDate {
         workload == WorkloadKind::UniqueIds
     }
 
+    pub(crate) fn today() -> StartDate {
+        StartDate(Offset::UTC.to_datetime(Timestamp::now()).date())
+    }
+
+    pub(crate) fn tomorrow() -> StartDate {
+        // All runs of a command get one date, even if midnight passes.
+        static NEXT_MIDNIGHT: LazyLock<StartDate> =
+            LazyLock::new(|| StartDate::midnight_after(Timestamp::now()));
+        *NEXT_MIDNIGHT
+    }
+
     fn midnight_after(time: Timestamp) -> StartDate {
         let today = Offset::UTC.to_datetime(time).date();
         StartDate(today.tomorrow().unwrap_or(today))
     }
 
-    /// Returns the flag of `test` that selects this date.
+    /// Returns the flag that selects this date.
     pub fn flag(self) -> [String; 2] {
         ["--start-date".to_owned(), self.to_string()]
     }

@@ -8,6 +8,7 @@
 use std::borrow::Cow;
 use std::io::Write;
 use std::os::fd::AsFd;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::{fmt, io};
 
@@ -42,6 +43,17 @@ macro_rules! errln {
             $crate::output::terminal::in_lines(&::std::format!($($text)*), ::std::io::stderr())
         ))
     };
+}
+
+static IS_QUIET: AtomicBool = AtomicBool::new(false);
+
+/// Records whether the command has `--quiet`, for the notes of code that does not see its flags.
+pub fn set_quiet(is_quiet: bool) {
+    IS_QUIET.store(is_quiet, Ordering::Relaxed);
+}
+
+pub fn is_quiet() -> bool {
+    IS_QUIET.load(Ordering::Relaxed)
 }
 
 /// Returns the process-wide set of progress bars on stderr.

@@ -1,12 +1,12 @@
 //! The real or simulated clock of a run.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use node::Time;
 
 use crate::options::engine::ClockKind;
 
-/// The clock of a run, which begins at [`Time::ZERO`].
+/// The clock of a run.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Clock {
     Real(Instant),
@@ -14,11 +14,11 @@ pub(crate) enum Clock {
 }
 
 impl Clock {
-    /// Creates a clock that reads [`Time::ZERO`] now.
-    pub(crate) fn new(kind: ClockKind) -> Clock {
+    /// Creates a clock that reads [`Time::ZERO`] now. A simulated one starts later by `delay`.
+    pub(crate) fn new(kind: ClockKind, delay: Duration) -> Clock {
         match kind {
             ClockKind::Real => Clock::Real(Instant::now()),
-            ClockKind::Simulated => Clock::Simulated(Time::ZERO),
+            ClockKind::Simulated => Clock::Simulated(Time::ZERO + delay),
         }
     }
 

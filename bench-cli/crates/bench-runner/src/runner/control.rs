@@ -3,12 +3,16 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bench_harness::address::NodeId;
 use bench_harness::history::History;
+use bench_harness::network::counts::MessageCounts;
+use bench_harness::network::traffic::Traffic;
 use bench_harness::schedule::{FiredFault, Plan, PlanOption};
 use simtime::{Coverage, StallEvent};
 
+use super::driver::EarlyEnd;
 use crate::store::journal::Journal;
 
 /// The name of the file in a run's directory that holds its plan. `test --replay` reads this file.
@@ -26,6 +30,11 @@ pub struct RunControl {
     pub is_strict: bool,
     /// Whether nobody will read the run's history, results or log, so that writing them would be wasted.
     pub is_disposable: bool,
+    /// Where a short run ends.
+    pub early_end: Option<EarlyEnd>,
+    /// Unless this is 0, simulated nodes get other random numbers, and their clock starts up to a second later. The
+    /// operations stay the same, so the variations of a run show how much a node differs by chance.
+    pub variation: u64,
 }
 
 /// Returns the folders of the dependencies in which a plan has stalls. Only their files have long names.
@@ -43,6 +52,11 @@ pub fn stalled_dependencies(plan: &Plan) -> Vec<String> {
 }
 
 impl RunControl {
+    /// Returns how much later the simulated clock starts. Steps of the golden ratio spread these delays evenly.
+    pub(super) fn clock_delay(&self) -> Duration {
+        Duration::from_nanos(self.variation.wrapping_mul(618_033_989) % 1_000_000_000)
+    }
+
     /// Returns the dependencies whose code has sites in this run.
     pub(super) fn dependencies(&self) -> Vec<String> {
         let planned = || {
@@ -94,6 +108,8 @@ pub(super) struct Recording {
     pub(super) history: History,
     /// The journal of a run that has failed with an error.
     pub(super) journal: Journal,
+    pub(super) counts: MessageCounts,
+    pub(super) traffic: Traffic,
     pub(super) injections: Injections,
     pub(super) power: super::driver::PowerLog,
 }

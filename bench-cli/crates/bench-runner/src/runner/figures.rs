@@ -47,15 +47,7 @@ impl Figures {
         figures
     }
 
-    /// Returns whether no figure differs from that of `other` by more than the share `tolerance`.
-    pub fn is_close_to(self, other: Figures, tolerance: f64) -> bool {
-        let is_close =
-            |(own, other): (u64, u64)| own.abs_diff(other) as f64 <= tolerance * other as f64;
-        self.has_failed == other.has_failed
-            && self.totals().into_iter().zip(other.totals()).all(is_close)
-    }
-
-    fn totals(self) -> [u64; 5] {
+    pub fn totals(self) -> [u64; 5] {
         [
             self.messages,
             self.bytes,

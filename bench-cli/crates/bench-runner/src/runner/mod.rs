@@ -15,7 +15,7 @@
 //!  run ──► files ──► store                     writes history, results and findings
 //! ```
 //!
-//! [`probe`] uses the same loop for short trial runs, such as checking that a node answers `init`.
+//! Any other start of a node is a [`short_run`] in the same loop, such as the checks in [`probe`].
 
 mod attempt;
 pub mod budget;
@@ -38,6 +38,7 @@ mod nodes;
 pub mod probe;
 mod refusal;
 mod repetition;
+pub mod short_run;
 pub mod used_files;
 
 use std::path::PathBuf;
@@ -47,8 +48,6 @@ use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::edn::Value;
 use bench_harness::history::History;
 use bench_harness::results;
-use bench_harness::schedule::Plan;
-use bench_harness::settings::Fault;
 
 use self::attempt::Testbed;
 use self::control::Recording;
@@ -175,6 +174,9 @@ pub fn execute(
     control: &RunControl,
     on_clock: &mut dyn FnMut(Option<&str>),
 ) -> ExecutedRun {
+    if let Err(interrupted) = attempt::start_wrapper_once(spec, control) {
+        return ExecutedRun::aborted(spec, control, interrupted.into());
+    }
     let needs_tracer = spec.output_kill.is_some()
         || control
             .plan
@@ -261,6 +263,11 @@ fn run_once(
             .examine_crash(given, control, &recording.history, &findings)
             .and(outcome);
     }
+    if let Err(error) = &mut outcome
+        && !testbed.is_discarded()
+    {
+        attempt::blame_date(spec, &recording.history, error)?;
+    }
     // A caught signal takes precedence over any other outcome. It may have caused the error, and if it were
     // not reported now, the next run would not see it.
     let outcome = signals
@@ -339,6 +346,7 @@ fn record(
         journal,
         injections,
         power,
+        ..
     }: Recording,
     log: &Log,
     store: &Store,
@@ -447,9 +455,7 @@ fn with_data_folder(
     store: &Store,
 ) -> Result<TestConfig, RunError> {
     let mut spec = spec.clone();
-    let is_killed = spec.settings.nemesis.faults.contains(Fault::Kill)
-        || spec.output_kill.is_some()
-        || control.plan.as_deref().is_some_and(Plan::kills_nodes);
+    let is_killed = short_run::kills_nodes(&spec, control);
     let is_wanted = spec.node.env.contains(&empty_data_folder());
     spec.node
         .env

@@ -12,13 +12,3 @@ pub struct Refusal {
     /// waiting for replies that will never come.
     pub may_await_others: bool,
 }
-
-impl From<RunError> for Box<Refusal> {
-    fn from(error: RunError) -> Box<Refusal> {
-        Box::new(Refusal {
-            error,
-            warning: None,
-            may_await_others: false,
-        })
-    }
-}

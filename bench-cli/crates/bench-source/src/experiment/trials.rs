@@ -4,7 +4,7 @@ use std::fmt;
 use std::time::Duration;
 
 use anyhow::{anyhow, ensure};
-use bench_harness::settings::{Settings, node_names};
+use bench_harness::settings::Settings;
 use bench_runner::error::RunError;
 use bench_runner::options::engine::ClockKind;
 use bench_runner::options::node::NodeCommand;
@@ -132,7 +132,7 @@ impl Source {
 
         self.show_step(&progress, "Measuring your code in a short run".to_owned());
         if clock == ClockKind::Real {
-            probe::warm_up([&node], &node_names(conditions.settings.node_count));
+            probe::warm_up([&node], conditions.settings)?;
         }
         let short = short_settings(conditions.settings);
         let error =
@@ -242,10 +242,7 @@ impl Source {
 
         let mut concurrent_runs = cores().get();
         if clock == ClockKind::Real {
-            probe::warm_up(
-                nodes.iter().flatten(),
-                &node_names(conditions.settings.node_count),
-            );
+            probe::warm_up(nodes.iter().flatten(), conditions.settings)?;
             concurrent_runs *= REAL_RUNS_PER_CORE;
         }
 

@@ -1,7 +1,10 @@
 //! Checks that the node's program starts, answers `init`, and handles the workload's requests.
 
+use std::time::Duration;
+
 use bench_data::spec::SweepSpec;
-use bench_harness::settings::{WorkloadKind, node_names};
+use bench_harness::settings::{Concurrency, Fault, Settings, WorkloadKind, node_names};
+use bench_runner::config::DATA_VARIABLE;
 use bench_runner::error::RunError;
 use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::options::node::NodeCommand;
@@ -10,36 +13,37 @@ use bench_runner::options::usage::node_flags;
 use bench_runner::program::{self, Unrunnable};
 use bench_runner::runner::probe;
 use bench_runner::runner::probe::Refusal;
+use bench_runner::runner::short_run::Interrupted;
 use bench_runner::store::abort::on_one_line;
 
 use super::Finding;
 use crate::engine::programs::Programs;
 
-/// Starts the first of `node_count` nodes and sends it `init`. The finding has
+/// Starts the first node of a run with `settings`, and sends it `init`. The finding has
 /// [`Severity::Fault`](super::Severity::Fault) only if no run could use the node.
-pub async fn check(node: &NodeCommand, node_count: usize) -> Finding {
-    let names = node_names(node_count.max(1));
-    let (probed, all) = (node.clone(), names.clone());
-    let outcome = tokio::task::spawn_blocking(move || probe::probe(&probed, &all)).await;
-    let bin = name_of(node);
-    match outcome {
-        Ok(Ok(took)) => Finding::fine(
-            "node",
-            format!("{bin} answers init within {} ms", took.as_millis()),
-        ),
-        Ok(Err(refusal)) => failed_probe(node, &names, &refusal),
-        Err(error) => {
-            let text = format!("cannot check {bin}: {error}");
-            Finding::fault("node", text, manual_command(node, &names)).softened()
+pub fn check(node: &NodeCommand, settings: &Settings) -> Result<Finding, Interrupted> {
+    Ok(match probe::probe(node, settings)? {
+        Ok(took) => {
+            let text = format!(
+                "{} answers init within {} ms",
+                name_of(node),
+                took.as_millis()
+            );
+            Finding::fine("node", text)
         }
-    }
+        Err(refusal) => failed_probe(node, settings, &refusal),
+    })
 }
 
 /// After a failed [`check`], tries the node with its durations in another format, such as `50ms` instead of
 /// `50`. If the node then starts, changes the finding's advice to suggest that format.
-pub async fn suggest_format(finding: &mut Finding, spec: &SweepSpec, programs: &Programs) {
+pub fn suggest_format(
+    finding: &mut Finding,
+    spec: &SweepSpec,
+    programs: &Programs,
+) -> Result<(), Interrupted> {
     if !finding.is_fault() {
-        return;
+        return Ok(());
     }
     let args = spec.args.to_string();
     for (parameter, _) in &spec.grid.axes {
@@ -59,15 +63,16 @@ pub async fn suggest_format(finding: &mut Finding, spec: &SweepSpec, programs: &
             let Ok(node) = programs.unchecked_node_command(&run) else {
                 continue;
             };
-            if !check(&node, run.settings.node_count).await.is_fault() {
+            if !check(&node, &run.settings)?.is_fault() {
                 let (accepted, changed) = (run.args_shown(), shell::quote(&changed));
                 finding.remedy = Some(format!(
                     "the node accepts {accepted}, so replace its arguments by --node-args {changed}"
                 ));
-                return;
+                return Ok(());
             }
         }
     }
+    Ok(())
 }
 
 /// Says why a node failed, followed by both ends of its stderr if that does not fit the first line.
@@ -121,26 +126,38 @@ fn test_command(node: &NodeCommand, workload: WorkloadKind, node_count: usize) -
 }
 
 /// Sends a workload's requests to a single node, and reports each kind that it never answers correctly.
-pub async fn check_workload(node: &NodeCommand, workload: WorkloadKind) -> Vec<Finding> {
-    let tried = node.clone();
-    let outcome = tokio::task::spawn_blocking(move || probe::try_workload(&tried, workload)).await;
+pub fn check_workload(
+    node: &NodeCommand,
+    run: &Settings,
+    workload: WorkloadKind,
+) -> Result<Vec<Finding>, Interrupted> {
+    // This is the run of `test_command`. Every workload can use its clients.
+    let settings = Settings {
+        workload,
+        node_count: 1,
+        concurrency: Concurrency::PerNode(4),
+        rate: 100.0,
+        time_limit: Duration::from_secs(1),
+        ..run.clone()
+    };
     let fault = |problem: &str, remedy: Option<&str>| {
         let text = format!("{} under {workload}: {problem}", name_of(node));
         let manual = || format!("see how {workload} works in Maelstrom's doc/workloads.md");
         Finding::fault("requests", text, remedy.map_or_else(manual, str::to_owned))
     };
-    match outcome {
-        Ok(Ok(faults)) if faults.is_empty() => {
+    Ok(match probe::try_workload(node, &settings) {
+        Ok(faults) if faults.is_empty() => {
             vec![Finding::fine(
                 "requests",
                 format!("{} answers the requests of {workload}", name_of(node)),
             )]
         }
-        Ok(Ok(faults)) => faults
+        Ok(faults) => faults
             .iter()
             .map(|found| fault(&found.what, found.remedy))
             .collect(),
-        Ok(Err(error)) => {
+        Err(RunError::Interrupted(signal)) => return Err(Interrupted(signal)),
+        Err(error) => {
             let remedy = if let RunError::SetUp { tail, .. } = &error {
                 tail.remedy()
             } else {
@@ -154,12 +171,11 @@ pub async fn check_workload(node: &NodeCommand, workload: WorkloadKind) -> Vec<F
                 Some(&remedy.unwrap_or_else(|| test_command(node, workload, 1))),
             )]
         }
-        Err(error) => vec![fault(&error.to_string(), None).softened()],
-    }
+    })
 }
 
 /// Builds the finding for a node that failed to start or to answer `init`.
-fn failed_probe(node: &NodeCommand, names: &[String], refusal: &Refusal) -> Finding {
+fn failed_probe(node: &NodeCommand, settings: &Settings, refusal: &Refusal) -> Finding {
     let Refusal {
         error,
         warning,
@@ -194,7 +210,7 @@ fn failed_probe(node: &NodeCommand, names: &[String], refusal: &Refusal) -> Find
     let finding = Finding::fault(
         "node",
         text,
-        remedy.unwrap_or_else(|| manual_command(node, names)),
+        remedy.unwrap_or_else(|| manual_command(node, settings)),
     );
     if *may_await_others || error.is_runners() {
         finding.softened()
@@ -205,10 +221,10 @@ fn failed_probe(node: &NodeCommand, names: &[String], refusal: &Refusal) -> Find
 
 /// Returns a shell command that reproduces the probe. Like a real run, it starts the node in another
 /// directory, where relative paths resolve differently than in the user's shell.
-fn manual_command(node: &NodeCommand, names: &[String]) -> String {
+fn manual_command(node: &NodeCommand, settings: &Settings) -> String {
     // The program that `--source` has built is deleted when this command ends.
     if node.source.is_some() {
-        return test_command(node, WorkloadKind::default(), names.len());
+        return test_command(node, WorkloadKind::default(), settings.node_count);
     }
 
     let bin = node.bin.display().to_string();
@@ -221,9 +237,14 @@ fn manual_command(node: &NodeCommand, names: &[String]) -> String {
             r#"cd "$(mktemp -d)" && export TMPDIR="$PWD""#,
         )
     };
+    let data_folder = if settings.nemesis.faults.contains(Fault::Kill) {
+        format!(r#"{DATA_VARIABLE}="$(mktemp -d)" "#)
+    } else {
+        String::new()
+    };
     format!(
-        "run it by hand as a run does, in {place}: ({enter} && printf '%s\\n' {} | {}{})",
-        shell::quote(&probe::init_line(names)),
+        "run it by hand as a run does, in {place}: ({enter} && printf '%s\\n' {} | {data_folder}{}{})",
+        shell::quote(&probe::init_line(&node_names(settings.node_count))),
         shell::assignments(&node.env),
         shell::join(&words)
     )
@@ -254,16 +275,24 @@ mod tests {
         )
     }
 
+    fn check_among(node: &NodeCommand, node_count: usize) -> Finding {
+        let settings = Settings {
+            node_count,
+            ..Settings::default()
+        };
+        check(node, &settings).unwrap()
+    }
+
     /// Checks a node program whose file contains `text`.
-    async fn found(text: &[u8], mode: u32) -> Finding {
+    fn found(text: &[u8], mode: u32) -> Finding {
         let (_folder, node) = node(text, mode);
-        check(&node, 3).await
+        check_among(&node, 3)
     }
 
     const INIT_OK: &str = r#"{"src":"n0","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}"#;
 
-    #[tokio::test]
-    async fn nodes_that_answer_init_are_fine_whatever_else_they_write() {
+    #[test]
+    fn nodes_that_answer_init_are_fine_whatever_else_they_write() {
         let hello = r#"{"src":"n0","dest":"n0","body":{"type":"hello"}}"#;
         for text in [
             format!("#!/bin/sh\nread line\necho '{INIT_OK}'\ncat >/dev/null"),
@@ -271,23 +300,23 @@ mod tests {
             format!("#!/bin/sh\nread line\necho '{hello}'\necho '{INIT_OK},'\ncat >/dev/null"),
             format!("#!/bin/sh\nread line\nsleep 1\necho '{INIT_OK}'\necho log\ncat >/dev/null"),
         ] {
-            let finding = found(text.as_bytes(), 0o755).await;
+            let finding = found(text.as_bytes(), 0o755);
             assert_eq!(finding.severity, Severity::Fine, "{text}: {finding}");
         }
     }
 
-    #[tokio::test]
-    async fn a_node_may_ask_a_service_before_it_answers() {
+    #[test]
+    fn a_node_may_ask_a_service_before_it_answers() {
         let ask = r#"{"src":"n0","dest":"lin-kv","body":{"type":"write","key":"k","value":1,"msg_id":1}}"#;
         let text = format!(
             "#!/bin/sh\nread line\necho '{ask}'\nread line\necho '{INIT_OK}'\ncat >/dev/null"
         );
-        let finding = found(text.as_bytes(), 0o755).await;
+        let finding = found(text.as_bytes(), 0o755);
         assert_eq!(finding.severity, Severity::Fine, "{finding}");
     }
 
-    #[tokio::test]
-    async fn each_startup_failure_is_diagnosed() {
+    #[test]
+    fn each_startup_failure_is_diagnosed() {
         let mut elsewhere = b"\x7fELF\x02\x01\x01\0\0\0\0\0\0\0\0\0\x02\0\x15\0".to_vec();
         elsewhere.resize(100, 0);
         let error = r#"{"src":"n0","dest":"c0","body":{"type":"error","in_reply_to":1,"code":10,"text":"no"}}"#;
@@ -324,13 +353,13 @@ mod tests {
             (b"#!/bin/sh", 0o644, "not an executable file"),
             (&elsewhere, 0o755, "is built for another machine"),
         ] {
-            let finding = found(text, mode).await;
+            let finding = found(text, mode);
             assert!(
                 finding.is_fault() && finding.text.contains(problem),
                 "{problem}: {finding}"
             );
         }
-        let windows = found(b"#!/usr/bin/env sh\r\nexit\r\n", 0o755).await;
+        let windows = found(b"#!/usr/bin/env sh\r\nexit\r\n", 0o755);
         assert!(
             windows.text.ends_with("as files from Windows have"),
             "{windows}"
@@ -340,7 +369,7 @@ mod tests {
             bin: PathBuf::from("/"),
             ..NodeCommand::default()
         };
-        let finding = check(&directory, 1).await;
+        let finding = check_among(&directory, 1);
         assert!(
             finding.is_fault() && finding.text.contains("is a directory"),
             "{finding}"
@@ -348,10 +377,10 @@ mod tests {
         assert!(!finding.remedy.unwrap().contains("chmod"));
     }
 
-    #[tokio::test]
-    async fn a_missing_newline_is_named_with_its_remedy() {
+    #[test]
+    fn a_missing_newline_is_named_with_its_remedy() {
         let text = format!("#!/bin/sh\nread line\nprintf %s '{INIT_OK}'\ncat >/dev/null");
-        let finding = found(text.as_bytes(), 0o755).await;
+        let finding = found(text.as_bytes(), 0o755);
         assert_eq!(
             finding.remedy.as_deref(),
             Some("End each message with a newline."),
@@ -359,11 +388,11 @@ mod tests {
         );
     }
 
-    #[tokio::test]
-    async fn a_node_that_waits_for_others_is_only_noted() {
+    #[test]
+    fn a_node_that_waits_for_others_is_only_noted() {
         let ask = r#"{"src":"n0","dest":"n1","body":{"type":"hello"}}"#;
         let text = format!("#!/bin/sh\nread line\necho '{ask}'\nsleep 0.2\nexit 1");
-        let finding = found(text.as_bytes(), 0o755).await;
+        let finding = found(text.as_bytes(), 0o755);
         assert!(
             finding.severity == Severity::Note && finding.text.contains("wait for other nodes"),
             "{finding}"
@@ -385,14 +414,14 @@ mod tests {
         (output.status.code(), String::from_utf8(text).unwrap())
     }
 
-    #[tokio::test]
-    async fn the_remedy_can_be_pasted_and_repeats_the_run() {
+    #[test]
+    fn the_remedy_can_be_pasted_and_repeats_the_run() {
         let (_folder, mut node) = node(
             b"#!/bin/sh\ncd \"$PWD\"\nread -r line; echo \"$1 $A $line\" >&2; ls -A . \"$TMPDIR\" | grep main >&2; exit 7",
             0o755,
         );
         node.env = vec![("A".to_owned(), "one value".to_owned())];
-        let (status, text) = paste(&check(&node, 2).await);
+        let (status, text) = paste(&check_among(&node, 2));
         assert_eq!(status, Some(7), "{text}");
         let names = ["n0".to_owned(), "n1".to_owned()];
         assert_eq!(
@@ -402,7 +431,7 @@ mod tests {
         // A path relative to the user's directory fails in the pasted command, just as in a run.
         std::fs::write(node.bin.with_file_name("main.sh"), "echo main").unwrap();
         std::fs::write(&node.bin, "#!/bin/sh\nexec sh main.sh\n").unwrap();
-        let finding = check(&node, 2).await;
+        let finding = check_among(&node, 2);
         let (status, text) = paste(&finding);
         assert!(
             finding.is_fault() && status != Some(0) && !text.contains("main\n"),

@@ -10,11 +10,12 @@ use bench_data::spec::{Node, Parameter, RunSpec, SweepSpec};
 use bench_runner::program::on_path;
 use bench_source::{FileChange, NodeFiles, NodeFolder, Source, SourceToml};
 
+use super::behaviour::Behaviour;
 use super::folder::{StoredSweep, build_in, spec_in};
 use super::node_files::{self, StoredList};
 use super::origin::Origin;
 use super::sameness::{ChangedFile, Sameness};
-use super::witness_note::{Testimony, WitnessNote};
+use super::witness_note::WitnessNote;
 
 /// Prefixes of the file names of known interpreters.
 const INTERPRETERS: [&str; 14] = [
@@ -37,11 +38,12 @@ pub(crate) struct TodaysCode<'a> {
     pub(crate) probes: Vec<Probe>,
     /// The digests with which this command has begun.
     pub(crate) files: NodeFiles,
-    /// Repeats the witness of a note. `None` in a command that starts nothing.
-    pub(crate) witness: Option<Witness<'a>>,
+    /// `None` in a command that starts nothing.
+    pub(crate) repeat: Option<Repeat<'a>>,
 }
 
-pub(crate) type Witness<'a> = Box<dyn Fn(&WitnessNote) -> Testimony + 'a>;
+/// Repeats a run of the sweep in a folder, which may have the note of a witness, and compares the figures.
+pub(crate) type Repeat<'a> = Box<dyn Fn(&Path, Option<&WitnessNote>) -> Behaviour + 'a>;
 
 /// What the user has named as the node.
 #[derive(Clone, Debug)]
@@ -71,8 +73,8 @@ impl Program {
     /// considered, since nodes run in another directory.
     pub(crate) fn new(executable: PathBuf, arguments: &[String]) -> Program {
         let name = executable.file_name().unwrap_or_default().to_string_lossy();
-        let is_interpreter = INTERPRETERS.iter().any(|known| name.starts_with(known))
-            && on_path(&name).as_ref() == Some(&executable);
+        let is_interpreter =
+            has_name_of_interpreter(&executable) && on_path(&name).as_ref() == Some(&executable);
         let mut files = arguments.iter().map(PathBuf::from);
         Program {
             script: files.find(|path| is_interpreter && path.is_absolute() && path.is_file()),
@@ -103,7 +105,7 @@ impl<'a> TodaysCode<'a> {
             entry,
             probes: Vec::new(),
             files: NodeFiles::default(),
-            witness: None,
+            repeat: None,
         }
     }
 }
@@ -119,6 +121,11 @@ impl Code {
 
     pub(crate) fn key(&self) -> Option<&str> {
         self.origin.key.as_deref()
+    }
+
+    /// Returns whether one machine has made the runs, and not shards or tasks.
+    pub(crate) fn is_whole(&self) -> bool {
+        self.origin.is_whole
     }
 
     pub(crate) fn list(&self) -> Option<&StoredList> {
@@ -173,18 +180,19 @@ impl Code {
         let changes = self.changed_files(list, today);
         if !changes.is_empty() {
             Sameness::OtherFiles(changes)
-        } else if self.testimony(today) == Testimony::Changed {
+        } else if self.behaviour(today) == Behaviour::Changed {
             Sameness::OtherBehaviour
         } else {
             Sameness::Same
         }
     }
 
-    pub(crate) fn testimony(&self, today: &TodaysCode<'_>) -> Testimony {
+    pub(crate) fn behaviour(&self, today: &TodaysCode<'_>) -> Behaviour {
         let note = self.list.as_ref().and_then(|list| list.witness.as_ref());
-        match (note, &today.witness) {
-            (Some(note), Some(witness)) => witness(note),
-            _ => Testimony::Inconclusive,
+        match &today.repeat {
+            // The parts of a divided sweep run on several machines, and have no witness.
+            Some(repeat) if self.origin.is_whole => repeat(&node_files::holder(&self.folder), note),
+            _ => Behaviour::Unknown,
         }
     }
 
@@ -264,9 +272,37 @@ impl Code {
         }
 
         let known: BTreeSet<PathBuf> = listed.names().map(|name| folder.path_of(name)).collect();
-        used.retain(|name| !known.contains(&folder.path_of(name)));
+        used.retain(|name| {
+            let file = folder.path_of(name);
+            let is_standard = name.is_absolute() && is_of_standard_library(&file, &known);
+            !known.contains(&file) && !is_standard
+        });
         used
     }
+}
+
+/// Returns whether `file` came with an interpreter among the `known` files. Which of its modules an interpreter loads
+/// depends on the locale, for example.
+fn is_of_standard_library(file: &Path, known: &BTreeSet<PathBuf>) -> bool {
+    const PACKAGE_FOLDERS: [&str; 4] = ["site-packages", "dist-packages", "node_modules", "gems"];
+
+    let interpreters = known
+        .iter()
+        .filter(|program| has_name_of_interpreter(program));
+    let folders = interpreters
+        .filter_map(|program| program.parent().filter(|folder| folder.ends_with("bin")));
+    let mut modules =
+        folders.filter_map(|folder| file.strip_prefix(folder.with_file_name("lib")).ok());
+    modules.any(|module| {
+        !module
+            .iter()
+            .any(|part| PACKAGE_FOLDERS.iter().any(|name| part == *name))
+    })
+}
+
+fn has_name_of_interpreter(program: &Path) -> bool {
+    let name = program.file_name().unwrap_or_default().to_string_lossy();
+    INTERPRETERS.iter().any(|known| name.starts_with(known))
 }
 
 /// Returns whether two sweeps in different folders are known to have measured the same build of the user's node, with
@@ -305,6 +341,24 @@ pub fn is_same_node(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_interpreter_comes_with_its_modules_but_not_with_installed_packages() {
+        let known =
+            BTreeSet::from(["/opt/py/bin/python3.14", "/opt/tool/bin/other"].map(PathBuf::from));
+        for (file, is_standard) in [
+            ("/opt/py/lib/python3.14/encodings/ascii.py", true),
+            ("/opt/py/lib/python3.14/site-packages/gossip.py", false),
+            ("/opt/py/settings.json", false),
+            ("/opt/tool/lib/settings.py", false),
+        ] {
+            assert_eq!(
+                is_of_standard_library(Path::new(file), &known),
+                is_standard,
+                "{file}"
+            );
+        }
+    }
 
     #[test]
     fn what_an_interpreter_runs_is_the_node() {

@@ -44,6 +44,7 @@ pub use self::reader::{
 pub use self::sameness::{ChangedFile, Sameness};
 pub use self::todays_code::compare_with_todays_code;
 pub(crate) mod attempts_table;
+pub(crate) mod behaviour;
 pub(crate) mod checks;
 pub(crate) mod code;
 pub(crate) mod copy;

@@ -21,6 +21,7 @@ use bench_runner::options::setting_table::SettingDef;
 use bench_runner::options::size_limits;
 use bench_runner::options::start_date::StartDate;
 use bench_runner::options::usage::{UsageError, random_seed};
+use bench_runner::output::terminal;
 use bench_runner::signals::{self, SIGNAL_EXIT_BASE};
 use bench_runner::text;
 use bench_source::NeedsBuild;
@@ -143,6 +144,7 @@ impl Invocation {
         };
         let matches = matches(&arguments)?;
         let args = TestArgs::from_arg_matches(&matches)?;
+        terminal::set_quiet(args.verbosity.quiet);
         let mut notes = Vec::new();
 
         // Wrong flags are refused before a build, which may take minutes.

@@ -160,6 +160,7 @@ impl Session<'_> {
             // While shrinking, a node need not be stuck for long. The smallest run is executed again.
             is_strict: self.coverage.is_some(),
             is_disposable: true,
+            ..RunControl::default()
         };
         let run = runner::execute(&config, &control, &mut |_| ());
         let case = TestCase {

@@ -86,6 +86,8 @@ pub(crate) struct Start {
     pub(crate) at: Time,
     /// The seed of the program's random numbers and delays.
     pub(crate) seed: u64,
+    /// Changes the program's random numbers, but not its delays.
+    pub(crate) variation: u64,
     /// The background load on the simulated machine, which determines the I/O and timer delays.
     pub(crate) noise: Noise,
     /// Whether to count the program's outputs, as a crash point requires.
@@ -150,6 +152,7 @@ impl TimedProgram {
             competitors,
             at,
             seed,
+            variation,
             noise,
             counts_outputs,
             has_stalls,
@@ -163,7 +166,7 @@ impl TimedProgram {
         let startup_time = Some(startup_time as _);
         let options = Options {
             now,
-            seed,
+            seed: seed ^ variation.rotate_right(16),
             counts_outputs,
             machine,
             index,

@@ -1,9 +1,10 @@
 //! Attempts at a run. A simulated run starts again if it turns out that an optimisation may have changed it.
 //!
-//! Each attempt gets a new [`Testbed`]. [`shortcuts`] decides whether a crash is the simulation's fault, and
+//! Each attempt gets a new [`Testbed`]. [`shortcuts`] decides whether a crash is the simulation's fault, as [`date`] does, and
 //! [`leftovers`] finds the files of earlier attempts that a new working directory does not hide. Before the first
 //! attempt, [`wrapper`] lets a script build its node.
 
+mod date;
 mod leftovers;
 mod shortcuts;
 mod wrapper;
@@ -20,11 +21,14 @@ use simtime::{Machine, Schedule, Shortcut};
 use crate::config::TestConfig;
 use crate::options::engine::ClockKind;
 use crate::options::node::NodeCommand;
+use crate::options::start_date::StartDate;
 use crate::program::directory::WorkingDirectory;
 use crate::store::Store;
 use crate::store::log::Log;
 
-pub(super) use self::wrapper::has_answered;
+pub(super) use self::date::blame as blame_date;
+pub use self::wrapper::FirstStart;
+pub(super) use self::wrapper::{has_ended_in, start_once as start_wrapper_once};
 
 /// The folder in a run's directory with the files that the nodes left in their working directory.
 const FILES_FOLDER: &str = "node-files";
@@ -36,8 +40,9 @@ struct NodeRecord {
     shortcut_crash: OnceLock<Option<String>>,
     /// The paths that the node has both read and written outside the folders of its runs.
     written: Mutex<BTreeSet<PathBuf>>,
-    /// Whether a wrapper has answered `init` in real time. Unset until it has been started there.
-    has_wrapper_answered: OnceLock<bool>,
+    first_starts: wrapper::FirstStarts,
+    /// The date with which the node starts, or `None` if its first crash at a start had another cause.
+    working_date: OnceLock<Option<StartDate>>,
 }
 
 impl NodeRecord {
@@ -77,26 +82,23 @@ pub(super) struct Testbed {
 
 /// Calls `attempt` with a new testbed, until an attempt need not be [discarded](Testbed::is_discarded).
 pub(super) fn until_exact<T>(spec: &TestConfig, attempt: impl FnMut(&Testbed) -> T) -> T {
-    wrapper::start_once(spec);
-    let has_no_shortcuts = matches!(
+    with_shortcuts(spec, None, attempt)
+}
+
+/// Like [`until_exact`]. Unless the caller decides, the nodes get the shortcuts as long as those have caused no crash.
+pub(super) fn with_shortcuts<T>(
+    spec: &TestConfig,
+    has_no_shortcuts: Option<bool>,
+    mut attempt: impl FnMut(&Testbed) -> T,
+) -> T {
+    let has_crashed = matches!(
         NodeRecord::of(&spec.node).shortcut_crash.get(),
         Some(Some(_))
     );
-    repeat(
-        spec,
-        Precautions {
-            has_no_shortcuts,
-            ..Precautions::default()
-        },
-        attempt,
-    )
-}
-
-fn repeat<T>(
-    spec: &TestConfig,
-    mut precautions: Precautions,
-    mut attempt: impl FnMut(&Testbed) -> T,
-) -> T {
+    let mut precautions = Precautions {
+        has_no_shortcuts: has_no_shortcuts.unwrap_or(has_crashed),
+        ..Precautions::default()
+    };
     loop {
         let testbed = Testbed::new(spec, precautions);
         let outcome = attempt(&testbed);

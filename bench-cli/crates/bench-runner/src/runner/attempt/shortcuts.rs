@@ -6,18 +6,13 @@
 use std::time::Duration;
 
 use bench_harness::history::History;
-use bench_harness::settings::{MessageFaults, Nemesis};
 
-use super::{Precautions, Testbed, repeat};
-use crate::config::{TestConfig, Verbosity};
+use super::Testbed;
+use crate::config::TestConfig;
 use crate::error::RunError;
 use crate::judge::{Cause, Findings};
-use crate::process::orphans;
-use crate::program::folder::temporary_folder;
-use crate::runner::control::Recording;
-use crate::runner::{RunControl, driver, with_data_folder};
-use crate::store::Store;
-use crate::store::log::Log;
+use crate::runner::RunControl;
+use crate::runner::short_run::ShortRun;
 
 /// The number of seeds that must agree. A race that crashes half of all runs does so with a chance of 1 in 256.
 const SEEDS: u64 = 4;
@@ -73,8 +68,8 @@ impl Testbed {
 /// Returns whether each of several calm runs crashes with the shortcuts, and gets further without them.
 fn are_to_blame(mut spec: TestConfig, control: &RunControl) -> Result<bool, RunError> {
     for _ in 0..SEEDS {
-        let with = run_calmly(&spec, control, false)?;
-        if with == Progress::Survived || run_calmly(&spec, control, true)? <= with {
+        let with = run_calmly(&spec, control, true)?;
+        if with == Progress::Survived || run_calmly(&spec, control, false)? <= with {
             return Ok(false);
         }
         spec.seed = spec.seed.wrapping_add(1);
@@ -86,60 +81,20 @@ fn are_to_blame(mut spec: TestConfig, control: &RunControl) -> Result<bool, RunE
 fn run_calmly(
     spec: &TestConfig,
     control: &RunControl,
-    has_no_shortcuts: bool,
+    uses_shortcuts: bool,
 ) -> Result<Progress, RunError> {
-    let folder = temporary_folder()?;
-    let verbosity = Verbosity {
-        silent: true,
-        ..Verbosity::default()
-    };
-    let spec = TestConfig {
-        verbosity,
-        directory: folder.path().to_owned(),
-        ..spec.clone()
-    };
-    repeat(
-        &spec,
-        Precautions {
-            has_no_shortcuts,
-            ..Precautions::default()
-        },
-        |testbed| {
-            let store = Store::create_unlinked(&spec.directory, spec.settings.workload)?;
-            // The node may need the DATA_DIR that comes with kills.
-            let mut calm = TestConfig {
-                output_kill: None,
-                ..with_data_folder(&spec, control, &store)?
-            };
-            (calm.settings.nemesis, calm.settings.message_faults) =
-                (Nemesis::default(), MessageFaults::default());
-            let mut log = Log::create(&store.file("jepsen.log"), verbosity)?;
-            let mut recording = Recording::default();
-            let outcome = driver::drive(
-                &calm,
-                &RunControl::default(),
-                &store,
-                &mut log,
-                &mut recording,
-                None,
-                testbed,
-            );
-            orphans::end_run(store.path());
-            match outcome {
-                Err(RunError::Node { .. } | RunError::SetUp { .. }) => {
-                    Ok(if recording.history.events().is_empty() {
-                        Progress::CrashedInSetUp
-                    } else {
-                        Progress::Crashed
-                    })
-                }
-                Err(
-                    error @ (RunError::Interrupted(_) | RunError::Io(_) | RunError::Launch { .. }),
-                ) => Err(error),
-                Ok(_) | Err(RunError::Limit { .. } | RunError::NotSimulated(_)) => {
-                    Ok(Progress::Survived)
-                }
-            }
-        },
-    )
+    let calm = ShortRun::from_run(spec, control).without_faults();
+    let outcome = calm.with_shortcuts(uses_shortcuts).start()?;
+    match outcome.error {
+        None | Some(RunError::Limit { .. } | RunError::NotSimulated(_)) => Ok(Progress::Survived),
+        Some(RunError::Node { .. } | RunError::SetUp { .. })
+            if outcome.history.events().is_empty() =>
+        {
+            Ok(Progress::CrashedInSetUp)
+        }
+        Some(RunError::Node { .. } | RunError::SetUp { .. }) => Ok(Progress::Crashed),
+        Some(error @ (RunError::Interrupted(_) | RunError::Io(_) | RunError::Launch { .. })) => {
+            Err(error)
+        }
+    }
 }

@@ -45,6 +45,7 @@ impl Driver<'_> {
                     competitors,
                     at,
                     seed,
+                    variation: self.control.variation,
                     noise,
                     counts_outputs,
                     has_stalls: self

@@ -33,6 +33,9 @@ pub(in crate::runner) enum Liveness {
 
 impl Driver<'_> {
     pub(super) fn check_liveness(&mut self) -> Result<Liveness, RunError> {
+        if self.control.early_end.is_some() {
+            return Ok(Liveness::Unchecked);
+        }
         if self.run.unanswered().next().is_none() {
             return Ok(Liveness::Checked(Vec::new()));
         }

@@ -3,10 +3,10 @@
 //!
 //! [`lifecycle`] starts and stops processes, [`delivery`] writes to them, [`node_output`] reads from them,
 //! [`lookahead`] lets them run ahead of the clock, and [`injection`] arms crash points, stalls and clock jumps.
-//! After the run, [`liveness`] finds deadlocks, and [`thread_dump`] where they are.
+//! [`early_end`] ends a short run. After a whole one, [`liveness`] finds deadlocks, and [`thread_dump`] where they are.
 
-mod build;
 mod delivery;
+mod early_end;
 mod injection;
 mod lifecycle;
 mod liveness;
@@ -21,7 +21,6 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use bench_harness::address::NodeId;
-use bench_harness::history::History;
 use bench_harness::launch;
 use bench_harness::network::counts::MessageCounts;
 use bench_harness::network::traffic::Traffic;
@@ -33,6 +32,7 @@ use rustix::event::Timespec;
 use rustix::time::{ClockId, clock_gettime};
 use simtime::Schedule;
 
+pub use self::early_end::EarlyEnd;
 pub(super) use self::liveness::Liveness;
 pub(super) use self::power::PowerLog;
 use super::attempt::Testbed;
@@ -47,7 +47,6 @@ use super::hold;
 use super::lateness::Lateness;
 use super::message_storm;
 use super::nodes::Nodes;
-use super::refusal::Refusal;
 use crate::config::TestConfig;
 use crate::error::RunError;
 use crate::explain::silence::{self, Silence};
@@ -60,8 +59,6 @@ use crate::store::log::{Log, OPERATIONS_BEGIN, RECOVERY_BEGINS};
 use crate::wire::breach::Breach;
 use crate::wire::message::Body;
 use crate::wire::names::AddressBook;
-
-pub(super) use self::build::initialise_after_build;
 
 /// Everything that the driver records about a completed run, apart from the history.
 #[derive(Debug)]
@@ -84,7 +81,7 @@ pub(super) struct DriverStats {
     pub(super) breaches: Vec<(NodeId, Breach)>,
 }
 
-/// Drives a whole run, and kills all nodes before returning.
+/// Drives a run, and kills all nodes before returning.
 ///
 /// Fills `recording`, even on failure. Fails if the real time passes `deadline`.
 pub(super) fn drive(
@@ -96,8 +93,8 @@ pub(super) fn drive(
     deadline: Option<Instant>,
     testbed: &Testbed,
 ) -> Result<DriverStats, RunError> {
-    let mut driver = Driver::new(spec, store, log, testbed, Some(CaughtSignals::catch()?))?;
-    (driver.deadline, driver.control) = (deadline, control.clone());
+    let mut driver = Driver::new(spec, control, store, log, testbed)?;
+    driver.deadline = deadline;
     if let Some(plan) = &control.plan {
         driver.run.set_plan(Plan::clone(plan));
     }
@@ -113,9 +110,11 @@ pub(super) fn drive(
             .then_some(simtime::Shortcut::GoStdin),
     );
     let cpu = cpu_time();
-    let outcome = driver
-        .run_until(|_| false)
-        .map_err(|error| testbed.directory.blame_if_missing(error));
+    let outcome = match control.early_end {
+        Some(end) => driver.run_to(end),
+        None => driver.run_until(|_| false),
+    };
+    let outcome = outcome.map_err(|error| testbed.directory.blame_if_missing(error));
     let cpu = cpu_time().saturating_sub(cpu);
     if crate::signals::has_arrived() {
         let messages = driver.run.message_counts().servers.sent;
@@ -138,6 +137,7 @@ pub(super) fn drive(
         driver.run.message_counts(),
         driver.run.traffic(),
     );
+    (recording.counts, recording.traffic) = (counts, traffic);
     let breaches = driver.breaches();
     let (mut journal, lateness) = (
         std::mem::take(&mut driver.journal),
@@ -157,7 +157,7 @@ pub(super) fn drive(
         (Some(history), Ok((_, Liveness::Checked(unanswered)))) => {
             silence::confirmed(history, unanswered)
         }
-        (Some(history), Ok(_)) => silence::silenced(history),
+        (Some(history), Ok(_)) if control.early_end.is_none() => silence::silenced(history),
         _ => Vec::new(),
     };
     driver.dump_threads(&silences, &mut output_tails);
@@ -181,63 +181,6 @@ pub(super) fn drive(
     })
 }
 
-/// Launches only the first node, and returns how long it took to answer `init`. Kills it before returning.
-///
-/// Signals are not caught, so they terminate this process.
-pub(super) fn initialise_first(
-    spec: &TestConfig,
-    store: &Store,
-    log: &mut Log,
-    testbed: &Testbed,
-) -> Result<Duration, Box<Refusal>> {
-    let mut driver = Driver::new(spec, store, log, testbed, None)?;
-    driver.launches = vec![(Duration::ZERO, NodeId(0))];
-    let start = driver.now();
-    let outcome = driver
-        .run_until(|phase| *phase != RunPhase::Init(spec.names.len()))
-        .map_err(|error| testbed.directory.blame_if_missing(error));
-    let took = driver.now().saturating_since(start);
-    driver.kill_all();
-    // The other nodes were never launched, so messages to them are sent but not received.
-    let servers = driver.run.message_counts().servers;
-    outcome.map(|_| took).map_err(|error| {
-        let warning = driver.log.last_warning().map(str::to_owned);
-        Box::new(Refusal {
-            error,
-            warning,
-            may_await_others: servers.sent > servers.received,
-        })
-    })
-}
-
-/// A run up to its recovery, or up to the error that has ended it.
-pub(super) struct MainPhase {
-    pub(super) history: History,
-    pub(super) breaches: Vec<(NodeId, Breach)>,
-    pub(super) traffic: Traffic,
-    pub(super) error: Option<RunError>,
-}
-
-/// Drives a run until recovery begins. Kills all nodes before returning.
-pub(super) fn drive_main_phase(
-    spec: &TestConfig,
-    store: &Store,
-    log: &mut Log,
-    testbed: &Testbed,
-) -> Result<MainPhase, RunError> {
-    let mut driver = Driver::new(spec, store, log, testbed, None)?;
-    let outcome = driver
-        .run_until(|phase| matches!(phase, RunPhase::Recovery(_)))
-        .map_err(|error| testbed.directory.blame_if_missing(error));
-    driver.kill_all();
-    Ok(MainPhase {
-        breaches: driver.breaches(),
-        traffic: driver.run.traffic(),
-        error: outcome.err(),
-        history: driver.run.into_history(),
-    })
-}
-
 struct Driver<'a> {
     spec: &'a TestConfig,
     /// The node's program. The path is absolute, because nodes run in another directory.
@@ -246,8 +189,7 @@ struct Driver<'a> {
     run: Run<Body>,
     clock: Clock,
     testbed: &'a Testbed,
-    /// The guard that catches signals. If it is `None`, signals terminate this process.
-    signals: Option<CaughtSignals>,
+    signals: CaughtSignals,
     /// The real time at which the run is aborted.
     deadline: Option<Instant>,
     names: AddressBook,
@@ -292,10 +234,10 @@ struct Driver<'a> {
 impl<'a> Driver<'a> {
     fn new(
         spec: &'a TestConfig,
+        control: &RunControl,
         store: &Store,
         log: &'a mut Log,
         testbed: &'a Testbed,
-        signals: Option<CaughtSignals>,
     ) -> Result<Driver<'a>, RunError> {
         let count = spec.names.len();
         let bin = std::fs::canonicalize(&spec.node.bin).map_err(|error| RunError::Launch {
@@ -312,9 +254,9 @@ impl<'a> Driver<'a> {
             bin,
             node_logs: store.file("node-logs"),
             run,
-            clock: Clock::new(spec.clock),
+            clock: Clock::new(spec.clock, control.clock_delay()),
             testbed,
-            signals,
+            signals: CaughtSignals::catch()?,
             deadline: None,
             names: AddressBook::new(&spec.names),
             nodes: Nodes::new(count),
@@ -323,7 +265,7 @@ impl<'a> Driver<'a> {
             starts: 0,
             restarts: vec![0; count],
             wall_clock_offsets: vec![None; count],
-            control: RunControl::default(),
+            control: control.clone(),
             stall_log: StallLog::default(),
             power: PowerLog::default(),
             next_head_start: Time::ZERO,
@@ -353,9 +295,12 @@ impl<'a> Driver<'a> {
         self.testbed.machine.schedule() == Schedule::Parallel
     }
 
-    /// Launches the nodes, and runs the event loop until the run ends or `should_stop` returns true for the
-    /// current phase. Returns how long the set-up took.
-    fn run_until(&mut self, should_stop: impl Fn(&RunPhase) -> bool) -> Result<Duration, RunError> {
+    /// Launches the nodes, and runs the event loop until the run ends or `should_stop` returns true.
+    /// Returns how long the set-up took.
+    fn run_until(
+        &mut self,
+        mut should_stop: impl FnMut(&Self) -> bool,
+    ) -> Result<Duration, RunError> {
         let start = self.now();
         if let Clock::Simulated(_) = self.clock {
             // Start all processes now, so that they boot in parallel. Their output stays invisible until
@@ -411,7 +356,7 @@ impl<'a> Driver<'a> {
             self.log_events()?;
             let event = match self.run.phase() {
                 RunPhase::Failed(error) => return Err(self.set_up_error(error.clone())),
-                phase if should_stop(phase) => return Ok(set_up.unwrap_or_default()),
+                _ if should_stop(self) => return Ok(set_up.unwrap_or_default()),
                 RunPhase::Done => break,
                 RunPhase::Recovery(_) => RECOVERY_BEGINS,
                 RunPhase::Final { .. } => "Clients perform their last operations, for up to 10 s",
@@ -523,7 +468,7 @@ impl<'a> Driver<'a> {
 
     /// Fails if SIGINT, SIGTERM or SIGHUP has been caught.
     fn check_signals(&self) -> Result<(), RunError> {
-        let signal = self.signals.as_ref().and_then(CaughtSignals::arrived);
+        let signal = self.signals.arrived();
         signal.map_or(Ok(()), |signal| Err(RunError::Interrupted(signal)))
     }
 

@@ -86,8 +86,10 @@ impl Simulation {
             directory,
             ..
         } = &self.options;
-        let simulated = kept_node.simulates(programs, &self.request.spec, Some(directory))?;
-        Ok(probe::can_simulate().and(simulated).err())
+        let obstacle = kept_node.find_obstacle(programs, &self.request.spec, Some(directory))?;
+        Ok(probe::can_simulate()
+            .err()
+            .or(obstacle.map(|obstacle| obstacle.reason)))
     }
 
     /// Makes the simulated runs, and then those that `request` needs of Maelstrom.

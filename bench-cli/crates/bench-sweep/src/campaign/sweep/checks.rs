@@ -8,6 +8,7 @@ use bench_runner::options::durations::{DefaultUnit, parse_duration};
 use bench_runner::options::engine::ClockKind;
 use bench_runner::options::list::Choice;
 use bench_runner::options::usage::UsageError;
+use bench_runner::runner::probe::{self, FirstStart};
 
 use super::{Existing, Keep, Options};
 use crate::engine::environment::Environment;
@@ -158,8 +159,8 @@ pub(super) async fn check(
     {
         let node = options.node_command(run)?;
         // In real time, the check also measures what a start costs.
-        if !(is_traced && bench_runner::runner::probe::has_answered(&node)) {
-            findings.push(check_start(spec, run, options).await?);
+        if !(is_traced && probe::first_start_was(&node, FirstStart::Answered)) {
+            findings.push(check_start(spec, run, options)?);
         }
     }
     let (faults, mut notes): (Vec<Finding>, Vec<Finding>) =
@@ -169,14 +170,9 @@ pub(super) async fn check(
     Ok(Passed { notes, unfinished })
 }
 
-async fn check_start(
-    spec: &SweepSpec,
-    run: &RunSpec,
-    options: &Options,
-) -> anyhow::Result<Finding> {
-    let mut started =
-        preflight::node::check(&options.node_command(run)?, run.settings.node_count).await;
-    preflight::node::suggest_format(&mut started, spec, &options.programs).await;
+fn check_start(spec: &SweepSpec, run: &RunSpec, options: &Options) -> anyhow::Result<Finding> {
+    let mut started = preflight::node::check(&options.node_command(run)?, &run.settings)?;
+    preflight::node::suggest_format(&mut started, spec, &options.programs)?;
     Ok(started)
 }
 
@@ -187,8 +183,7 @@ async fn check_start(
 pub(super) fn ensure_node_starts(spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
     let run = spec.first_run()?;
     options.kept_node.build(std::slice::from_ref(&run))?;
-    let runtime = tokio::runtime::Builder::new_current_thread().build()?;
-    let started = runtime.block_on(check_start(spec, &run, options))?;
+    let started = check_start(spec, &run, options)?;
     ensure!(
         !started.is_fault(),
         PreflightError {

@@ -8,6 +8,7 @@ use bench_data::spec::description::Build;
 use bench_data::spec::file::DEFAULT_BATCH_TIMEOUTS;
 use bench_data::spec::parameter::BATCH_TIMEOUT;
 use bench_data::spec::{FitRange, Node, RunSpec, SweepSpec};
+use bench_harness::settings::WorkloadKind;
 use bench_runner::options::node::NodeCommand;
 use bench_runner::options::start_date::StartDate;
 use bench_runner::options::value::Value;
@@ -26,6 +27,8 @@ pub struct KeptNode {
     pub(super) build: Option<Build>,
     /// The date on which the simulated clocks of a new sweep start, if it is not the default.
     pub(super) start_date: Option<StartDate>,
+    /// The value of `--start-date`, which also replaces the date of a stored sweep.
+    pub typed_date: Option<StartDate>,
     /// The source code, if each configuration is a build of its own.
     source: Option<Arc<Source>>,
     /// Whether the batch timeout is a batcher's, and the source's own has the parameter [`TIMER`].
@@ -68,6 +71,18 @@ impl KeptNode {
     pub fn with_dates(self, dates: Option<ClockDates>) -> KeptNode {
         let start_date = dates.map(|dates| dates.current);
         KeptNode { start_date, ..self }
+    }
+
+    /// Returns the date of runs in a folder that has none yet.
+    pub(super) fn date_of_new_runs(&self, workload: WorkloadKind) -> StartDate {
+        match self.start_date {
+            Some(given) => {
+                ClockDates::new(given)
+                    .continued(workload, jiff::Timestamp::now())
+                    .current
+            }
+            None => StartDate::default_for(workload),
+        }
     }
 
     /// Returns the state for runs of the same node that are no part of the sweep.

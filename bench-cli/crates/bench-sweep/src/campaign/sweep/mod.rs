@@ -5,6 +5,7 @@
 //!     └── sweep.toml in the folder                                            └──► Observer: progress
 //! ```
 
+mod behaviour;
 mod checks;
 mod file_tracker;
 mod kept_node;
@@ -19,6 +20,7 @@ mod scheduler;
 mod siblings;
 mod space;
 mod stopping;
+mod stored_run;
 pub mod succession;
 mod trial;
 pub(crate) mod wave_folders;
@@ -36,6 +38,7 @@ use bench_runner::options::engine::EngineKind;
 pub use self::checks::ensure_runnable;
 pub(crate) use self::checks::{PreflightError, ensure_maelstrom_works};
 pub use self::kept_node::KeptNode;
+pub use self::observed_node::Obstacle;
 pub use self::options::{Existing, Keep, MeasuredJobs, Options};
 pub use self::pending_runs::pending_runs;
 use self::scheduler::Job;

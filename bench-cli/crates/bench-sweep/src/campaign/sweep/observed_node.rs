@@ -8,26 +8,39 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use anyhow::bail;
 use bench_data::spec::{Node, SweepSpec};
 use bench_runner::options::engine::EngineKind;
-use bench_runner::runner::probe::{self, Observation};
+use bench_runner::options::node::NodeCommand;
+use bench_runner::options::usage::UsageError;
+use bench_runner::runner::probe::{self, FirstStart, Observation, Simulated};
 use bench_runner::runner::used_files::UsedFiles;
-use bench_runner::signals;
+use bench_runner::{errln, signals};
 use bench_source::{NodeFiles, NodeFolder};
 
+use super::behaviour::{Measured, Repetitions};
 use super::pinned_node::{Current, PinnedNode, Start, name_of, runs_with_other_words};
-use super::witness::{Witness, WitnessRuns};
+use super::witness::Witness;
 use super::{Existing, KeptNode, Options, checks};
 use crate::engine::programs::Programs;
+use crate::store::behaviour::Behaviour;
 use crate::store::code::{Code, Entry, Program, TodaysCode};
 use crate::store::folder;
 use crate::store::node_files::{self, StoredList};
 use crate::store::sameness::Sameness;
-use crate::store::witness_note::{Testimony, WitnessNote};
+use crate::store::versions::history::settings_that_differ;
+use crate::store::witness_note::WitnessNote;
 
 /// What one command has seen of its node. Clones share their state.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Observed {
     state: Arc<Mutex<State>>,
-    witness_runs: WitnessRuns,
+    repetitions: Repetitions,
+}
+
+/// Why a node cannot run in simulated time.
+#[derive(Debug)]
+pub struct Obstacle {
+    pub reason: String,
+    /// Whether the node's wrapper was blocked in real time too, so that the reason may be gone in a moment.
+    pub is_blocked: bool,
 }
 
 #[derive(Debug, Default)]
@@ -64,15 +77,22 @@ impl Options {
         };
 
         // The sweep itself reports a value with which the source does not build.
-        let witness = Witness::new(kept, &self.programs, spec, Some(&self.directory)).ok();
-        let first = witness.as_ref().map(|witness| Start {
-            run: witness.run.clone(),
-            node: witness.node.clone(),
-            observation: kept.observed.witness_runs.get(witness, 0).ok(),
-        });
-        let failure = first
-            .as_ref()
-            .and_then(|start| start.observation.clone()?.figures.err());
+        let witness = Witness::new(kept, &self.programs, spec, Some(&self.directory))
+            .inspect_err(|error| log::info!("there is no witness: {error:#}"))
+            .ok();
+        let mut first = None;
+        let mut simulated = Err("it does not build".to_owned());
+        if let Some(witness) = &witness {
+            simulated = kept.observed.repetitions.witnesses.get(witness, 0)?;
+            first = Some(Start {
+                run: witness.run.clone(),
+                node: witness.node.clone(),
+                observation: simulated.clone().ok(),
+            });
+        }
+        if spec.engine == EngineKind::Simulated {
+            ensure_date_works(&simulated)?;
+        }
         let pinned = self.pin(spec, program, first)?;
         *kept.state() = State {
             node: Some(spec.node.clone()),
@@ -81,7 +101,46 @@ impl Options {
             divided: None,
         };
 
-        failure.map_or(Ok(()), |failure| self.refuse_failed_start(spec, &failure))
+        let sweep = node_files::enclosing_sweep(&self.directory).unwrap_or(&self.directory);
+        if self.existing == Existing::Replace || !folder::has_runs(sweep) {
+            return Ok(());
+        }
+        let problem = match simulated.map(|observation| observation.figures) {
+            Ok(Ok(_)) => "this version of bench-cli can repeat none of its stored runs".to_owned(),
+            Ok(Err(failure)) => {
+                self.refuse_failed_start(spec, sweep, &failure)?;
+                "it does not start in simulated time".to_owned()
+            }
+            Err(reason) => reason,
+        };
+        self.compare_behaviour(spec, sweep, &problem)
+    }
+
+    /// Repeats a run of the stored `sweep` if the node's files are the same. If that is impossible, names the `problem`.
+    fn compare_behaviour(
+        &self,
+        spec: &SweepSpec,
+        sweep: &Path,
+        problem: &str,
+    ) -> anyhow::Result<()> {
+        // Other settings start a version, or are refused. Only `confirm` has another folder than its sweep.
+        let is_resumed = sweep != self.directory
+            || matches!(folder::spec_in(sweep), Ok(Some(stored)) if settings_that_differ(&stored, spec).is_empty());
+        let code = Code::read(sweep);
+        if !is_resumed || !code.is_whole() {
+            return Ok(());
+        }
+
+        let today = self.todays_code(spec)?;
+        if code.compare_with_today(&today) == Sameness::Same
+            && code.behaviour(&today) == Behaviour::Unknown
+        {
+            self.kept_node.observed.repetitions.ensure_complete()?;
+            errln!(
+                "note: only the files of your node are compared with the stored runs, and not its behaviour, since {problem}"
+            );
+        }
+        Ok(())
     }
 
     /// Lists the files of the `first` start, and of one for each further word of a `--param`.
@@ -100,12 +159,17 @@ impl Options {
         let mut starts = Vec::from_iter(first);
         if let [first] = &starts[..] {
             let can_simulate = first.observation.is_some();
+            let date = first.node.start_date;
             for run in runs_with_other_words(spec, &first.run.clone())? {
                 if kept.build(std::slice::from_ref(&run)).is_ok() {
-                    let node = kept.command(&self.programs, &run)?;
-                    let observation = can_simulate
-                        .then(|| probe::simulates_workload(&node, &run.settings).ok())
-                        .flatten();
+                    let node = NodeCommand {
+                        start_date: date,
+                        ..kept.command(&self.programs, &run)?
+                    };
+                    let mut observation = None;
+                    if can_simulate {
+                        observation = probe::simulates_workload(&node, &run.settings)?.ok();
+                    }
                     starts.push(Start {
                         run,
                         node,
@@ -133,27 +197,25 @@ impl Options {
 
     /// Ends the command before it counts or moves stored runs, since a start that fails shows nothing about the node. A node
     /// that has never started in simulated time may still run, for example behind the user's script for Maelstrom.
-    fn refuse_failed_start(&self, spec: &SweepSpec, failure: &str) -> anyhow::Result<()> {
-        let sweep = node_files::enclosing_sweep(&self.directory).unwrap_or(&self.directory);
-        if self.existing == Existing::Replace || !folder::has_runs(sweep) {
-            return Ok(());
-        }
+    fn refuse_failed_start(
+        &self,
+        spec: &SweepSpec,
+        sweep: &Path,
+        failure: &str,
+    ) -> anyhow::Result<()> {
         if self.preflight {
             checks::ensure_node_starts(spec, self)?;
         }
 
         let code = Code::read(sweep);
         let noted = code.list().and_then(|list| list.witness.as_ref());
-        if noted.is_some_and(|note| self.repeated_witness(spec, note).is_some())
-            && code.compare_with_today(&self.todays_code(spec)?) == Sameness::Same
+        if noted.is_some_and(|note| {
+            Witness::from_note(&self.kept_node, &self.programs, spec, note).is_some()
+        }) && code.compare_with_today(&self.todays_code(spec)?) == Sameness::Same
         {
             bail!("your node does not start, although its files are the same: {failure}");
         }
         Ok(())
-    }
-
-    fn repeated_witness(&self, spec: &SweepSpec, note: &WitnessNote) -> Option<Witness> {
-        Witness::from_note(&self.kept_node, &self.programs, spec, note)
     }
 
     /// Identifies the user's node as it is now. Comparing it starts the node only if this command has observed it.
@@ -165,12 +227,11 @@ impl Options {
             today.files = pinned.files().clone();
         }
         // Once the runs start a copy, the original is no longer their node.
-        if state.node.is_some() && !state.pinned.as_ref().is_some_and(PinnedNode::is_replaced) {
-            today.witness = Some(Box::new(move |note| {
-                match self.repeated_witness(spec, note) {
-                    Some(witness) => self.kept_node.observed.witness_runs.judge(&witness, note),
-                    None => Testimony::Inconclusive,
-                }
+        let is_replaced = state.pinned.as_ref().is_some_and(PinnedNode::is_replaced);
+        if !is_replaced && let Some(witness) = state.witness.clone() {
+            let repetitions = &self.kept_node.observed.repetitions;
+            today.repeat = Some(Box::new(move |folder, note| {
+                repetitions.compare(Measured { folder, note }, &witness, spec, self)
             }));
         }
         Ok(today)
@@ -191,17 +252,22 @@ impl Options {
         stored: Option<StoredList>,
         has_runs: bool,
     ) -> anyhow::Result<()> {
+        self.kept_node.observed.repetitions.ensure_complete()?;
         let settings = spec.first_run()?.settings;
         let is_simulated = spec.engine == EngineKind::Simulated;
         let traced = stored
             .as_ref()
             .map(StoredList::all)
             .filter(|files| !files.is_of_build());
-        self.kept_node.with_pinned(|pinned, folder| match &traced {
-            Some(traced) => pinned.tracker.add_stored(folder, traced),
-            None if is_simulated => {}
-            None => pinned.add_unseen_files(folder, self.kept_node.source(), &settings),
+        let joined = self.kept_node.with_pinned(|pinned, folder| {
+            match &traced {
+                Some(traced) => pinned.tracker.add_stored(folder, traced),
+                None if is_simulated => {}
+                None => pinned.add_unseen_files(folder, self.kept_node.source(), &settings)?,
+            }
+            anyhow::Ok(())
         });
+        joined.transpose()?;
 
         // A witness beside runs in real time would disturb them.
         self.store_list(stored, has_runs || !is_simulated)
@@ -238,31 +304,48 @@ impl Options {
     }
 }
 
+/// Fails if every simulated run would crash because of its date, which says nothing about the node.
+fn ensure_date_works(simulated: &Simulated) -> Result<(), UsageError> {
+    match simulated {
+        Ok(Observation {
+            working_date: Some(date),
+            figures: Err(crash),
+            ..
+        }) => Err(UsageError::new(format!(
+            "your node needs another date than that of the simulated clock; add --start-date {date}\n{crash}"
+        ))),
+        _ => Ok(()),
+    }
+}
+
 impl KeptNode {
-    /// Makes the first witness of the sweep of `spec` in `directory`. The inner error says why the node cannot be simulated.
+    /// Makes the first witness of the sweep of `spec` in `directory`. Returns why the node cannot be simulated, if it cannot.
     ///
     /// # Errors
-    /// If the node's source does not build, or after a signal.
-    pub fn simulates(
+    /// If the node's source does not build, if the simulated date makes the node crash, or after a signal.
+    pub fn find_obstacle(
         &self,
         programs: &Programs,
         spec: &SweepSpec,
         directory: Option<&Path>,
-    ) -> anyhow::Result<Result<(), String>> {
+    ) -> anyhow::Result<Option<Obstacle>> {
         signals::interruptible(|| {
             let witness = Witness::new(self, programs, spec, directory)?;
-            Ok(self.observed.witness_runs.get(&witness, 0).map(drop))
+            let simulated = self.observed.repetitions.witnesses.get(&witness, 0)?;
+            ensure_date_works(&simulated)?;
+            Ok(simulated.err().map(|reason| Obstacle {
+                reason,
+                is_blocked: probe::first_start_was(&witness.node, FirstStart::Blocked),
+            }))
         })
     }
 
-    /// Adds today's outcomes to the `stored` note. If that is missing or cannot be repeated, makes a second witness for a new one.
+    /// Adds today's witness to the `stored` note. If that is missing or cannot be repeated, a new one also gets a variation.
     fn renewed_note(&self, stored: Option<WitnessNote>) -> Option<WitnessNote> {
-        let runs = &self.observed.witness_runs;
-        let Some(witness) = self
-            .state()
-            .witness
-            .clone()
-            .filter(|witness| !runs.outcomes(witness).is_empty())
+        let runs = &self.observed.repetitions.witnesses;
+        let witness = self.state().witness.clone();
+        let Some((figures, witness)) =
+            witness.and_then(|witness| Some((runs.figures(&witness)?, witness)))
         else {
             return stored;
         };
@@ -271,17 +354,21 @@ impl KeptNode {
         let mut note = stored
             .filter(|stored| stored.set_up == fresh.set_up)
             .unwrap_or(fresh);
+        let is_new = note.outcomes.is_empty();
+        note.add([figures]);
+
         let is_edited = self.with_pinned(|pinned, folder| pinned.has_changed(folder)) == Some(true);
-        if note.outcomes.is_empty()
+        // After a signal, the sweep stops by itself, and keeps its finished runs.
+        if is_new
             && !is_edited
-            && let Ok(second) = runs.get(&witness, 1)
+            && let Ok(Ok(second)) = runs.get(&witness, 1)
         {
             self.with_pinned(|pinned, folder| {
                 pinned.tracker.add_used(folder, &second.files);
                 pinned.has_changed(folder)
             });
+            note.add(second.figures.ok());
         }
-        note.add(runs.outcomes(&witness));
         Some(note)
     }
 

@@ -1,7 +1,7 @@
 //! Options that control how a sweep is executed.
 
 use std::num::NonZeroUsize;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -156,15 +156,24 @@ impl Options {
                 .find_map(|folder| Extras::read(&folder).dates),
         };
 
-        match (stored, self.kept_node.start_date) {
-            // Shards with different dates could not be merged.
-            (Some(stored), _) if self.is_shard_of_unmerged_sweep() => stored,
-            (Some(stored), _) => stored.continued(workload, now),
-            (None, Some(given)) => {
-                ClockDates::new(ClockDates::new(given).continued(workload, now).current)
-            }
-            (None, None) => ClockDates::new(StartDate::default_for(workload)),
+        if let Some(typed) = self.kept_node.typed_date {
+            return stored
+                .filter(|stored| stored.current == typed)
+                .unwrap_or(ClockDates::new(typed));
         }
+        match stored {
+            // Shards with different dates could not be merged.
+            Some(stored) if self.is_shard_of_unmerged_sweep() => stored,
+            Some(stored) => stored.continued(workload, now),
+            None => ClockDates::new(self.kept_node.date_of_new_runs(workload)),
+        }
+    }
+
+    /// Returns the date of the sweep in `folder`, if `--start-date` names another.
+    pub(super) fn other_date_in(&self, folder: &Path) -> Option<StartDate> {
+        let typed = self.kept_node.typed_date?;
+        let stored = Extras::read(folder).dates?.current;
+        (stored != typed).then_some(stored)
     }
 
     fn is_shard_of_unmerged_sweep(&self) -> bool {

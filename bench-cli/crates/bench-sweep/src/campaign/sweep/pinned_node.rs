@@ -125,11 +125,11 @@ impl PinnedNode {
         folder: &NodeFolder<'_>,
         source: Option<&Source>,
         settings: &Settings,
-    ) {
+    ) -> anyhow::Result<()> {
         let Some(node) = self.traced.take() else {
-            return;
+            return Ok(());
         };
-        if let Ok(observation) = probe::simulates_long_run(&node, settings) {
+        if let Ok(observation) = probe::simulates_long_run(&node, settings)? {
             self.tracker.add_used(folder, &observation.files);
         }
 
@@ -146,6 +146,7 @@ impl PinnedNode {
                 self.tracker.add(folder, &name);
             }
         }
+        Ok(())
     }
 
     /// Copies the program into the folder of a `sweep`, if it is a native executable that needs no file beside it.

@@ -68,6 +68,12 @@ pub(super) fn check_node(
         });
     }
 
+    if let Some(stored) = options.other_date_in(&options.directory) {
+        bail!(
+            "the runs in {} have --start-date {stored}; keep that date, or give another --out or --name",
+            options.directory.display()
+        );
+    }
     let code = Code::read(&options.directory);
     let sameness = code.compare_with_today(&today);
     let retries_failed = options.existing == Existing::RetryFailed;

@@ -8,6 +8,7 @@ use std::time::SystemTime;
 use bench_data::spec::{Node, Parameter, SweepSpec};
 
 use super::{CSV_FILE, Options, stopping};
+use crate::store::behaviour::Behaviour;
 use crate::store::code::Code;
 use crate::store::folder::{self, has_runs};
 use crate::store::integrity::entries_that_complete;
@@ -16,7 +17,6 @@ use crate::store::sameness::Sameness;
 use crate::store::versions::history::{is_varied_by_only_one, settings_that_differ};
 use crate::store::versions::relocation::{discard, ensure_movable};
 use crate::store::versions::{Flaw, History, IsReport, Lock, Member, Relocation, Version};
-use crate::store::witness_note::Testimony;
 use crate::store::{attempts_table, read_defaults};
 
 /// The runs that a command wants to make. They decide which version of a sweep it can resume.
@@ -332,7 +332,8 @@ impl WantedRuns<'_> {
         }
 
         // Other parameters come with other code or another launch. By themselves, they would replace measured values.
-        let changes_launch = differing.iter().any(|name| is_about_launch(name));
+        let changes_launch = differing.iter().any(|name| is_about_launch(name))
+            || stored.node != Node::Bundled && self.options.other_date_in(directory).is_some();
         if changes_launch || !is_same_code {
             differing.retain(|name| !is_about_launch(name) && !is_parameter_of_user(name));
         }
@@ -368,6 +369,7 @@ impl WantedRuns<'_> {
     fn can_resume(&self, member: &Member) -> bool {
         let has_seed = !self.has_seed || member.spec.seed == self.spec.seed;
         has_seed
+            && self.options.other_date_in(&member.folder).is_none()
             && self.repeats(member)
             && !has_script_lost_parameter(&member.folder)
             && Flaw::find(&member.folder).is_none()
@@ -397,7 +399,7 @@ impl WantedRuns<'_> {
     fn behaves_like(&self, member: &Member) -> bool {
         let today = self.options.todays_code(self.spec);
         today
-            .is_ok_and(|today| Code::read(&member.folder).testimony(&today) == Testimony::Unchanged)
+            .is_ok_and(|today| Code::read(&member.folder).behaviour(&today) == Behaviour::Unchanged)
     }
 
     /// Compares the node of the `stored` sweep in `directory` with today's. Returns `None` for a sweep that has no versions:

@@ -1,41 +1,39 @@
-//! Makes the witness: one short simulated run with a fixed seed and date, without faults. It shows the node's files, and
-//! its figures show whether the node behaves as it did. [`WitnessNote`] judges them.
+//! Makes the witness: the beginning of a run of the sweep, in simulated time, with a fixed seed and without faults. It shows
+//! the node's files, and its figures show whether the node behaves as it did.
 
 use std::collections::BTreeMap;
 use std::hash::Hasher as _;
 use std::path::Path;
-use std::sync::{Arc, LazyLock, Mutex, PoisonError};
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bench_data::spec::{Parameter, RunSpec, SweepSpec};
-use bench_harness::settings::Settings;
+use bench_runner::options::engine::ClockKind;
 use bench_runner::options::node::NodeCommand;
 use bench_runner::options::start_date::StartDate;
 use bench_runner::runner::figures::Figures;
-use bench_runner::runner::probe::{self, Observation};
+use bench_runner::runner::probe::{MIN_SIMULATED_TIME, Observation, Simulated};
+use bench_runner::runner::short_run::{EarlyEnd, Interrupted, ShortRun};
 use siphasher::sip::SipHasher13;
 
 use super::KeptNode;
 use crate::engine::programs::Programs;
-use crate::store::witness_note::{Testimony, WitnessNote};
+use crate::store::behaviour::Behaviour;
+use crate::store::witness_note::WitnessNote;
 use crate::store::{folder, node_files};
 
-/// The operations of a witness. Starting the nodes costs more than these.
-const OPERATIONS: f64 = 100.0;
-/// For how many batch timeouts a witness lasts.
-const TIMEOUTS: u32 = 4;
-/// Busy-polling is only detected after a second.
-const MIN_LENGTH: Duration = Duration::from_secs(2);
+const MIN_OPERATIONS: u64 = 100;
+const MIN_ROUND_TRIPS: u32 = 2;
+const MIN_BATCH_TIMEOUTS: u32 = 4;
 /// The length for a node whose timers are unknown.
 const LENGTH_WITHOUT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The configuration of a witness.
 #[derive(Clone, Debug)]
 pub(super) struct Witness {
-    /// The run of the sweep whose values the node gets.
+    /// The run of the sweep whose values and settings the node gets.
     pub(super) run: RunSpec,
     pub(super) node: NodeCommand,
-    settings: Settings,
     values: BTreeMap<String, String>,
 }
 
@@ -45,10 +43,10 @@ pub(super) struct WitnessRuns(Arc<Mutex<Vec<MadeWitness>>>);
 
 #[derive(Debug)]
 struct MadeWitness {
+    set_up: String,
     node: NodeCommand,
-    settings: Settings,
-    /// The error says why the node cannot be simulated.
-    result: Result<Observation, String>,
+    variation: u64,
+    result: Simulated,
 }
 
 impl Witness {
@@ -94,14 +92,10 @@ impl Witness {
         spec: &SweepSpec,
         note: &WitnessNote,
     ) -> Option<Witness> {
-        let witness = Witness::with_values(
-            kept,
-            programs,
-            spec,
-            &note.values,
-            note.start_date.parse().ok(),
-        )
-        .ok()?;
+        let date = note.start_date.parse().ok();
+        let witness = Witness::with_values(kept, programs, spec, &note.values, date)
+            .inspect_err(|error| log::info!("cannot repeat the noted witness: {error:#}"))
+            .ok()?;
         (witness.set_up() == note.set_up).then_some(witness)
     }
 
@@ -132,13 +126,13 @@ impl Witness {
 
         let run = single.first_run()?;
         kept.build(std::slice::from_ref(&run))?;
+        let date = kept.typed_date.or(date);
         let node = NodeCommand {
-            start_date: Some(date.unwrap_or_else(|| StartDate::default_for(run.settings.workload))),
+            start_date: Some(date.unwrap_or_else(|| kept.date_of_new_runs(run.settings.workload))),
             ..kept.command(programs, &run)?
         };
         Ok(Witness {
             values: values.collect(),
-            settings: short_settings(&run),
             node,
             run,
         })
@@ -165,7 +159,8 @@ impl Witness {
                 "{:?}",
                 (
                     *BUILD,
-                    &self.settings,
+                    &self.run.settings,
+                    self.end(),
                     args,
                     env,
                     batcher,
@@ -178,15 +173,37 @@ impl Witness {
         format!("{:016x}", hasher.finish())
     }
 
-    /// Returns the node's command for the repetition with this `index`. Each has another meaningless variable, because a
-    /// tool such as `go run` draws other random numbers in another environment. Such a node then shows that it does not
-    /// repeat, instead of seeming to have changed.
-    fn repetition(&self, index: usize) -> NodeCommand {
-        let mut node = self.node.clone();
-        let padding = "-".repeat(100 * index);
-        node.env
-            .push((format!("BENCH_CLI_WITNESS_{index}"), padding));
-        node
+    /// Returns where the witness ends. At the time limit of its run, the operations stop in any case.
+    fn end(&self) -> EarlyEnd {
+        let RunSpec {
+            settings,
+            batch_timeout,
+            batcher,
+            ..
+        } = &self.run;
+        let for_timers = match batch_timeout.or(*batcher) {
+            Some(timeout) => timeout.saturating_mul(MIN_BATCH_TIMEOUTS),
+            None => LENGTH_WITHOUT_TIMEOUT,
+        };
+        let for_network = settings.latency.mean.saturating_mul(2 * MIN_ROUND_TRIPS);
+        EarlyEnd::After {
+            operations: MIN_OPERATIONS,
+            time: for_timers
+                .max(for_network)
+                .min(settings.time_limit)
+                .max(MIN_SIMULATED_TIME),
+        }
+    }
+
+    fn simulate(&self, variation: u64) -> Result<Simulated, Interrupted> {
+        #[cfg(any(test, feature = "test-support"))]
+        if crate::engine::stand_in::is_active() {
+            return Ok(Err("the engine is a stand-in".to_owned()));
+        }
+
+        let run = ShortRun::new(&self.node, &self.run.settings, ClockKind::Simulated);
+        let run = run.without_faults().with_variation(variation);
+        Ok(Observation::from_outcome(run.until(self.end()).execute()?))
     }
 
     /// Returns a note that has no outcome yet.
@@ -204,67 +221,55 @@ impl Witness {
     }
 }
 
-/// Keeps the sweep's number of nodes, so that a fan-out shows.
-fn short_settings(run: &RunSpec) -> Settings {
-    let length = match run.batch_timeout.or(run.batcher) {
-        Some(timeout) => timeout.saturating_mul(TIMEOUTS),
-        None => LENGTH_WITHOUT_TIMEOUT,
-    };
-    let time_limit = length.min(run.settings.time_limit).max(MIN_LENGTH);
-    Settings {
-        workload: run.settings.workload,
-        node_count: run.settings.node_count,
-        topology: run.settings.topology,
-        concurrency: run.settings.concurrency,
-        rate: OPERATIONS / time_limit.as_secs_f64(),
-        time_limit,
-        ..Settings::default()
-    }
-}
-
 impl WitnessRuns {
-    /// Returns this command's run of `witness` with this `index`, and makes it if it is the next one.
-    pub(super) fn get(&self, witness: &Witness, index: usize) -> Result<Observation, String> {
-        #[cfg(any(test, feature = "test-support"))]
-        if crate::engine::stand_in::is_active() {
-            return Err("the engine is a stand-in".to_owned());
+    /// Returns this `variation` of `witness`, and makes it unless this command has done so.
+    pub(super) fn get(&self, witness: &Witness, variation: u64) -> Result<Simulated, Interrupted> {
+        if let Some(known) = self.made(witness, variation) {
+            return Ok(known);
         }
-
-        if let Some(known) = self.made(witness).into_iter().nth(index) {
-            return known;
-        }
-        // The tracer waits for any child of its thread, and this thread may have started runs.
-        let simulate = || probe::simulate(&witness.repetition(index), witness.settings.clone());
-        let result = std::thread::scope(|scope| scope.spawn(simulate).join())
-            .unwrap_or_else(|panic| std::panic::resume_unwind(panic));
-        self.0
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .push(MadeWitness {
-                node: witness.node.clone(),
-                settings: witness.settings.clone(),
-                result: result.clone(),
-            });
-        result
+        let result = witness.simulate(variation)?;
+        self.lock().push(MadeWitness {
+            set_up: witness.set_up(),
+            node: witness.node.clone(),
+            variation,
+            result: result.clone(),
+        });
+        Ok(result)
     }
 
-    pub(super) fn made(&self, witness: &Witness) -> Vec<Result<Observation, String>> {
-        let made = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let alike = made
-            .iter()
-            .filter(|made| made.node == witness.node && made.settings == witness.settings);
-        alike.map(|made| made.result.clone()).collect()
+    /// Returns the figures of `witness` itself, if this command has made it and its nodes have started.
+    pub(super) fn figures(&self, witness: &Witness) -> Option<Figures> {
+        self.made(witness, 0)?.ok()?.figures.ok()
     }
 
-    /// Returns the figures of the runs of `witness` that have been made.
-    pub(super) fn outcomes(&self, witness: &Witness) -> Vec<Figures> {
-        self.made(witness)
-            .into_iter()
-            .filter_map(|result| result.ok()?.figures.ok())
-            .collect()
+    /// Compares `witness` with its `note`, and makes as many variations as that takes.
+    pub(super) fn compare(
+        &self,
+        witness: &Witness,
+        note: &WitnessNote,
+    ) -> Result<Behaviour, Interrupted> {
+        let mut interrupted = None;
+        let today = (0..).map_while(|variation| match self.get(witness, variation) {
+            Ok(simulated) => simulated.ok()?.figures.ok(),
+            Err(signal) => {
+                interrupted = Some(signal);
+                None
+            }
+        });
+        let behaviour = note.compare(today);
+        interrupted.map_or(Ok(behaviour), Err)
     }
 
-    pub(super) fn judge(&self, witness: &Witness, note: &WitnessNote) -> Testimony {
-        note.judge((0..).map_while(|index| self.get(witness, index).ok()?.figures.ok()))
+    fn made(&self, witness: &Witness, variation: u64) -> Option<Simulated> {
+        let set_up = witness.set_up();
+        let made = self.lock();
+        let same = made.iter().find(|made| {
+            made.variation == variation && made.set_up == set_up && made.node == witness.node
+        });
+        Some(same?.result.clone())
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Vec<MadeWitness>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -4,7 +4,6 @@ use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::bail;
-use bench_harness::settings::node_names;
 use bench_runner::challenge::Challenge;
 use bench_runner::error::RunError;
 use bench_runner::options::engine::ClockKind;
@@ -161,7 +160,7 @@ fn build_node(
     )?;
 
     if flags.source.source.is_some() && config.clock == ClockKind::Real {
-        probe::warm_up([&node], &node_names(config.settings.node_count));
+        probe::warm_up([&node], &config.settings)?;
     }
     Ok(node)
 }

@@ -362,7 +362,13 @@ pub(super) fn can_simulate(spec: &SweepSpec, options: &Options, record: &RunReco
         return !record.fell_back();
     }
     let node = options.node_command(&record.run);
-    node.is_ok_and(|node| probe::simulates_workload(&node, &record.run.settings).is_ok())
+    // After a signal, the sweep stops by itself.
+    node.is_ok_and(|node| {
+        matches!(
+            probe::simulates_workload(&node, &record.run.settings),
+            Ok(Ok(_))
+        )
+    })
 }
 
 /// Returns whether runs with similar results prove, without control runs, that the node ignores the batch timeout.

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 
 use bench_data::record::{Outcome, Status};
 use bench_data::spec::backend::Backend;
-use bench_harness::settings::node_names;
 use bench_runner::runner::probe;
 use bench_runner::store::maelstrom_log::SilentExit;
 use jiff::Timestamp;
@@ -108,8 +107,9 @@ impl FirstRun {
 
         let exit = silent_exit_in(&job.directory)?;
         // The preflight checks may have started the node with other values.
-        let names = node_names(job.run.settings.node_count);
-        probe::probe(&job.node, &names).is_ok().then_some(exit)
+        // After a signal, the sweep stops by itself.
+        let starts = probe::probe(&job.node, &job.run.settings).is_ok_and(|start| start.is_ok());
+        starts.then_some(exit)
     }
 
     /// Returns whether a user's script has timed out before launching a node, and has never produced a result.

@@ -3,8 +3,8 @@
 use bench_analysis::grid_plan::PlanChange;
 use bench_analysis::plan::Wave;
 use bench_analysis::runs::PartitionKind;
+use bench_data::spec::backend::Backend;
 use bench_data::spec::{Limits, RunSpec, SweepSpec};
-use bench_harness::settings::node_names;
 use bench_runner::options::engine::ClockKind;
 use bench_runner::runner::probe;
 
@@ -75,6 +75,19 @@ impl Role {
     }
 }
 
+/// Gives a wrapper its first start for each choice of the user's parameters, since each may make it build another program.
+fn start_wrappers(jobs: &[Job]) -> anyhow::Result<()> {
+    let mut started = Vec::new();
+    for Job { run, node, .. } in jobs {
+        let is_traced = run.backend() == Backend::Runner(ClockKind::Simulated);
+        if is_traced && !run.parameters.is_empty() && !started.contains(&&run.parameters) {
+            probe::start_wrapper(node, &run.settings)?;
+            started.push(&run.parameters);
+        }
+    }
+    Ok(())
+}
+
 impl FolderRuns {
     /// Validates the spec, and returns the runs that are asked for.
     fn planned(&self) -> anyhow::Result<Vec<RunSpec>> {
@@ -114,10 +127,7 @@ impl FolderRuns {
                 .iter()
                 .filter_map(|run| self.options.node_command(run).ok())
                 .collect();
-            probe::warm_up(
-                &nodes,
-                &node_names(self.spec.first_run()?.settings.node_count),
-            );
+            probe::warm_up(&nodes, &self.spec.first_run()?.settings)?;
         }
         Ok(())
     }
@@ -145,6 +155,7 @@ impl FolderRuns {
                 job.max_messages = max_messages;
             }
         }
+        start_wrappers(&jobs)?;
         Ok(jobs)
     }
 
