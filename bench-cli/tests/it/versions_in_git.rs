@@ -134,7 +134,7 @@ fn slow_other_line_endings_change_nothing() {
         "sweep.csv",
         "sweep.toml",
         "origin.toml",
-        ".node-files",
+        ".node-files/list.toml",
         "version.toml",
         ".measured",
     ] {

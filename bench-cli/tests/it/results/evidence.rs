@@ -92,7 +92,7 @@ fn slow_the_gate_judges_the_code_beside_the_record() {
     let patched = measured.replace("= 3000 *", &format!("= {best} *"));
     for is_clone in [false, true] {
         if is_clone {
-            fs::remove_file(place.path("swept/.node-files")).unwrap();
+            fs::remove_dir_all(place.path("swept/.node-files")).unwrap();
             fs::remove_file(place.path("swept/origin.toml")).unwrap();
         }
         for (code, expected) in [

@@ -299,7 +299,7 @@ fn slow_a_folder_without_a_list_is_undecided_about_todays_code_and_becomes_a_ver
     assert_eq!(sweep().0, 0);
     let first = records(&project.path("results/mine"));
 
-    project.shell(r"cd results/mine; rm .node-files; sed -i '/^\[node_files/,/^$/d' sweep.toml");
+    project.shell(r"cd results/mine; rm -r .node-files; sed -i '/^\[node_files/,/^$/d' sweep.toml");
     assert_eq!([gate("unmet"), gate("unmet-without-patch")], [0, 4]);
     assert!(sweep().1.contains("no list of its files"));
     assert_eq!(records(&project.path("results/mine.v1")), first);

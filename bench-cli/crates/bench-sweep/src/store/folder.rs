@@ -309,7 +309,7 @@ pub(crate) fn foreign_files_of_part(part: &Path) -> Vec<PathBuf> {
 
 pub fn is_named_like_ours(file: &Path) -> bool {
     const NAMES: [&str; 19] = [
-        super::node_files::LOCAL_FILE,
+        super::local_list::FOLDER,
         ALL_RUNS_FILE,
         SESSION_FILE,
         RECEIPTS_FILE,

@@ -6,6 +6,7 @@ use bench_runner::text;
 use bench_source::TrackedFiles;
 
 use super::folder::{IGNORE_FILE, replace_file};
+use super::local_list;
 
 /// The other contents that the `.gitignore` of a stored sweep may have, unless its user has edited it.
 const EARLIER_IGNORE_FILES: [&str; 5] = [
@@ -65,6 +66,9 @@ pub(crate) fn hide_from_git(folder: &Path) {
 
 /// Brings the file up to date for a command that may measure nothing, and so must leave a committed one alone.
 pub fn renew_ignore_file(folder: &Path) {
+    // The folder may be somebody else's, and a command that only reads must work there too.
+    let _ = local_list::hide(folder);
+
     if !TrackedFiles::in_folder(folder).is_some_and(|files| files.unchanged.contains(IGNORE_FILE)) {
         hide_from_git(folder);
     }

@@ -18,7 +18,7 @@
 //! | `attempts.csv` | `replaced` |
 //! | `extension.toml`, which is only read | `stored_plan` |
 //! | `origin.toml`, `source.toml` | `origin` |
-//! | `[node_files]` in `sweep.toml`, `.node-files` | `node_files` |
+//! | `[node_files]` in `sweep.toml`, `.node-files/` | `node_files`, `local_list` |
 //! | `.measured` | `receipts` |
 //! | `.measuring`, `.leftovers/` | `session`; `.leftovers/removed/` belongs to `removal` |
 //! | `.gitignore` | `ignore` |
@@ -55,6 +55,7 @@ mod gated;
 mod ignore;
 mod index;
 pub(crate) mod integrity;
+mod local_list;
 pub(crate) mod manifest;
 pub(crate) mod node_files;
 pub mod origin;

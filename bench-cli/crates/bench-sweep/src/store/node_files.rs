@@ -4,7 +4,7 @@
 //! |---|---|
 //! | those that may be committed | the table `[node_files]` of `sweep.toml`, which also serves the sweep's subfolders |
 //! | the same, for shards, merged sweeps and a submission to Slurm | `origin.toml` |
-//! | those that are [local](NodeFolder::local_names), and the note of the witness | `.node-files`, which git ignores |
+//! | those that are [local](NodeFolder::local_names), and the note of the witness | [`.node-files`](local_list), which git ignores |
 //!
 //! `.node-files` also has a copy of the committed list, since git may replace `sweep.toml` by that of another branch.
 //!
@@ -18,13 +18,12 @@ use bench_source::{NodeFiles, NodeFolder, SourceToml};
 use serde::{Deserialize, Serialize};
 
 use super::folder::{
-    CONFIRM_FOLDER, SHARDS_FOLDER, SOURCE_FILE, files_in, read_toml, read_toml_cached, replace_file,
+    CONFIRM_FOLDER, SHARDS_FOLDER, SOURCE_FILE, files_in, read_toml, read_toml_cached,
 };
 use super::origin::{Origin, digest_in_spec};
 use super::witness_note::WitnessNote;
-use super::{ANSWER_FOLDER, attempts_table, is_hidden_from_git, receipts};
+use super::{ANSWER_FOLDER, attempts_table, is_hidden_from_git, local_list, receipts};
 
-pub(crate) const LOCAL_FILE: &str = ".node-files";
 pub(super) const TABLE: &str = "node_files";
 
 /// What a folder stores about its node.
@@ -148,7 +147,7 @@ fn in_spec(folder: &Path) -> Option<NodeFiles> {
 }
 
 fn read_local(folder: &Path) -> Option<Tables> {
-    read_toml(&folder.join(LOCAL_FILE)).ok()?
+    read_toml(&local_list::path(folder)).ok()?
 }
 
 /// Reads the `source.toml` of the sweep with this `origin`, unless git has brought that of another. A merged sweep has
@@ -210,7 +209,9 @@ pub(crate) fn write(folder: &Path, list: &StoredList) -> anyhow::Result<()> {
         if !holder.join(super::folder::IGNORE_FILE).exists() {
             super::hide_from_git(&holder);
         }
-        replace_file(&holder.join(LOCAL_FILE), &toml::to_string(&local)?)?;
+        local_list::write(&holder, &toml::to_string(&local)?)?;
+    } else {
+        local_list::hide(&holder)?;
     }
 
     // The committed files go last, so that a crash cannot leave a list that looks like that of a clone.
