@@ -8,6 +8,8 @@ use std::io::{Seek as _, Write as _};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use anyhow::{Context as _, bail};
+
 /// The settings that name a program, or that make git start one, with values that do not.
 const SAFE_SETTINGS: [(&str, &str); 3] = [
     ("core.fsmonitor", "false"),
@@ -102,23 +104,41 @@ pub(crate) fn changed_files(folder: &Path) -> Option<BTreeSet<String>> {
 }
 
 /// Returns those of the absolute `paths` that the repository at `top` ignores. It ignores no file that it tracks.
-pub(crate) fn ignored<'p>(top: &Path, paths: impl Iterator<Item = &'p Path>) -> Vec<PathBuf> {
-    let ask = || -> std::io::Result<Vec<u8>> {
-        // With a pipe, git and this process could wait for each other.
-        let mut list = tempfile::tempfile()?;
-        let names = paths.flat_map(|path| [path.as_os_str().as_encoded_bytes(), b"\0"]);
-        list.write_all(&names.collect::<Vec<_>>().concat())?;
-        list.rewind()?;
-        Ok(command(top, Query::CheckIgnore)
-            .stdin(list)
-            .output()?
-            .stdout)
-    };
-    let output = ask().unwrap_or_default();
-    names_in(&String::from_utf8_lossy(&output))
-        .into_iter()
-        .map(PathBuf::from)
-        .collect()
+///
+/// # Errors
+/// If git gives no answer, for example because it is missing, or the repository belongs to another user.
+pub(crate) fn ignored<'p>(
+    top: &Path,
+    paths: impl Iterator<Item = &'p Path>,
+) -> anyhow::Result<BTreeSet<PathBuf>> {
+    const NOTHING_IS_IGNORED: i32 = 1;
+
+    // With a pipe, git and this process could wait for each other.
+    let mut list = tempfile::tempfile()?;
+    let names = paths.flat_map(|path| [path.as_os_str().as_encoded_bytes(), b"\0"]);
+    list.write_all(&names.collect::<Vec<_>>().concat())?;
+    list.rewind()?;
+
+    let output = command(top, Query::CheckIgnore)
+        .env("LC_ALL", "C")
+        .stdin(list)
+        .output()
+        .context("cannot start git")?;
+    let complaint = String::from_utf8_lossy(&output.stderr);
+    match output.status.code() {
+        Some(0) => {
+            let names = names_in(&String::from_utf8_lossy(&output.stdout));
+            Ok(names.into_iter().map(PathBuf::from).collect())
+        }
+        // A stub that stands in for a missing git, as on macOS, has the same status, but prints an error.
+        Some(NOTHING_IS_IGNORED) if complaint.lines().all(|line| line.starts_with("warning: ")) => {
+            Ok(BTreeSet::new())
+        }
+        _ => match complaint.lines().next() {
+            Some(reason) => bail!("{reason}"),
+            None => bail!("{}", output.status),
+        },
+    }
 }
 
 /// Splits the output of a command with `-z`.

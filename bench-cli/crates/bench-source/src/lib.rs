@@ -63,6 +63,7 @@ pub use self::experiment::{
 };
 pub use self::git_log::GitLog;
 pub use self::loaded::{Loaded, loaded_files};
+pub use self::local_files::LocalNames;
 pub use self::node_files::{FileChange, NodeFiles};
 pub use self::node_folder::NodeFolder;
 use self::other_files::Survey;

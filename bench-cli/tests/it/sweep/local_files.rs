@@ -126,3 +126,59 @@ fn slow_sweeps_of_24d1460f_resume_without_a_run_and_move_ignored_files_to_the_lo
         assert!(sweep().contains("the node has changed (.env)"));
     }
 }
+
+#[test]
+fn slow_the_local_list_stays_out_of_git_beside_a_gitignore_of_the_users() {
+    let sweep =
+        format!("{SWEEP} --engine simulated --bin ./run.sh").replace("--name mine", "--out .");
+    let project = Project::new(FILES);
+    let patterns = fs::read(project.path(".gitignore")).unwrap();
+    let leaks = || {
+        project
+            .shell(r#"git add -A; ! git grep --cached -F '".env"'"#)
+            .0
+            != 0
+    };
+
+    assert_eq!(project.bench(&sweep).0, 0);
+    assert!(!leaks());
+
+    // This is the earlier format.
+    project.shell("mv .node-files/list.toml list; rm -r .node-files; mv list .node-files");
+    assert!(project.bench(&sweep).1.contains("nothing to measure"));
+    assert!(!leaks());
+    assert_eq!(fs::read(project.path(".gitignore")).unwrap(), patterns);
+}
+
+#[test]
+fn slow_without_an_answer_of_git_nothing_leaks_and_a_clone_still_notices_an_edit() {
+    let project = Project::new(&format!(
+        r#"{FILES}; write settings A=1; sed -i '/^export/i . ./settings' run.sh
+           script ../refusing/git 'echo "fatal: detected dubious ownership" >&2' 'exit 128'"#
+    ));
+    let refused = |arguments: &str| {
+        project.shell(&format!(
+            "PATH=$PWD/../refusing:$PATH {} {arguments}",
+            called()
+        ))
+    };
+    let sweep = format!("{SWEEP} --engine simulated --runs 3 --bin ./run.sh");
+
+    let (status, messages) = refused(&sweep);
+    assert_eq!(status, 0);
+    assert_eq!(messages.matches("git does not say").count(), 1);
+    assert_eq!(
+        project
+            .shell(r"git add results; ! git grep --cached '\.env'")
+            .0,
+        0
+    );
+
+    // With an answer, the committed list gets the file that git does not ignore.
+    assert!(project.bench(&sweep).1.contains("nothing to measure"));
+    project.shell("rm -r results/mine/.node-files results/mine/.gitignore");
+    let gate = "plot results/mine --max-latency 800 --fail-if unmet-without-patch -o ../fit.svg";
+    assert_eq!(refused(gate).0, 0);
+    project.shell("write settings A=2");
+    assert_eq!(refused(gate).0, 4);
+}

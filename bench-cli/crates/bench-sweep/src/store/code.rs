@@ -242,7 +242,7 @@ impl Code {
         // git decides anew which files are local, since a list may be older than a line of `.gitignore`, or than the rule.
         let local = folder.local_names(changes.iter().map(FileChange::name), &listed);
         let is_local = |change: &FileChange| local.contains(change.name());
-        changes.retain(|change| list.local.is_some() || !is_local(change));
+        changes.retain(|change| list.local.is_some() || !local.is_certain(change.name()));
         let describe = |change: &FileChange| {
             let is_listed_as_local = list
                 .local
