@@ -250,6 +250,19 @@ fn slow_a_package_that_is_installed_for_editing_is_varied_too() {
 }
 
 #[test]
+fn slow_python_runs_in_the_virtual_environment_of_the_copy() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = lay_out(
+        r#"cd app; python3 -m venv --without-pip .venv
+        printf 'import sys  # init_ok\nWAIT = 100\nopen(sys.prefix + "/new", "w")\nprint("waits", WAIT, file=sys.stderr)\n' >node.py"#,
+    );
+    assert!(sweep(&place, "--source node.py").contains("waits 250"));
+    assert!(!place.path("home/code/app/.venv/new").exists());
+}
+
+#[test]
 fn slow_javascript_finds_installed_packages_and_those_of_its_workspace() {
     if !has(Tool::Node) {
         return;

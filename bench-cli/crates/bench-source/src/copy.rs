@@ -3,13 +3,14 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::os::unix::fs::symlink;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 use std::{fs, io};
 
 use anyhow::Context as _;
 use bench_runner::listing;
 
+use super::borrowed::Borrower;
 use super::cache::within;
 use super::references::is_build_file;
 use super::snapshot::{Entry, Snapshot};
@@ -46,13 +47,14 @@ impl Snapshot {
         let newest = all
             .map(|time| time + Duration::from_millis(1))
             .fold(SystemTime::now(), SystemTime::max);
+        let mut borrower = Borrower::new(self, copy);
         for (path, entry) in &self.entries {
             let own = within(copy, path);
-            let write = || -> io::Result<()> {
+            let mut write = || -> io::Result<()> {
                 fs::create_dir_all(parent(&own))?;
                 match entry {
                     Entry::Folder => fs::create_dir_all(&own),
-                    Entry::Borrowed => link(path, &own),
+                    Entry::Borrowed => borrower.borrow(path),
                     Entry::Link(target) => {
                         if target.is_dir() && !self.is_borrowed(target) {
                             fs::create_dir_all(within(copy, target))?;
@@ -124,28 +126,41 @@ impl Snapshot {
 
     /// Makes the absolute paths of the node's own folders in `text` lead into `copy`.
     pub(crate) fn relocated(&self, text: &str, copy: &Path) -> String {
-        let is_in_name = |letter: char| letter.is_alphanumeric() || "._-".contains(letter);
+        relocated_among(text, self.movable_roots(), copy)
+    }
+
+    /// Iterates over the roots whose paths can be recognised in a text.
+    pub(crate) fn movable_roots(&self) -> impl Iterator<Item = &Path> {
         // A root such as `/src` may be the end of a relative path.
-        let roots = self
-            .roots
+        self.roots
             .iter()
+            .map(PathBuf::as_path)
             .filter(|root| !tree::is_shared(root) && root.iter().count() > 2)
-            .filter_map(|root| root.to_str());
-        let found = roots
-            .flat_map(|root| text.match_indices(root))
-            .filter(|(at, root)| {
-                let before = text[..*at].trim_end_matches("-I").trim_end_matches("-L");
-                !before.ends_with(is_in_name) && !text[at + root.len()..].starts_with(is_in_name)
-            });
-        let mut relocated = text.to_owned();
-        for at in found.collect::<BTreeMap<_, _>>().into_keys().rev() {
-            relocated.insert_str(at, &copy.to_string_lossy());
-        }
-        relocated
     }
 }
 
-fn link(target: &Path, link: &Path) -> io::Result<()> {
+/// Makes the absolute paths of `folders` in `text` lead into `copy`.
+pub(crate) fn relocated_among<'a>(
+    text: &str,
+    folders: impl Iterator<Item = &'a Path>,
+    copy: &Path,
+) -> String {
+    let is_in_name = |letter: char| letter.is_alphanumeric() || "._-".contains(letter);
+    let found = folders
+        .filter_map(Path::to_str)
+        .flat_map(|root| text.match_indices(root))
+        .filter(|(at, root)| {
+            let before = text[..*at].trim_end_matches("-I").trim_end_matches("-L");
+            !before.ends_with(is_in_name) && !text[at + root.len()..].starts_with(is_in_name)
+        });
+    let mut relocated = text.to_owned();
+    for at in found.collect::<BTreeMap<_, _>>().into_keys().rev() {
+        relocated.insert_str(at, &copy.to_string_lossy());
+    }
+    relocated
+}
+
+pub(crate) fn link(target: &Path, link: &Path) -> io::Result<()> {
     symlink(target, link).or_else(|error| {
         if error.kind() == io::ErrorKind::AlreadyExists {
             Ok(())

@@ -69,6 +69,11 @@ fn is_harmless_file(file: &Path) -> bool {
 
 /// Returns whether `folder` belongs to an editor or a CI service, or holds the results of runs.
 pub(crate) fn has_harmless_content(folder: &Path) -> bool {
+    is_among(HARMLESS_FOLDERS, &lowercase_name(folder)) || has_results(folder)
+}
+
+/// Returns whether `folder` is a stored run, or a part of a sweep.
+pub(crate) fn has_results(folder: &Path) -> bool {
     let is_stored_run = ["jepsen.log", "history.edn"]
         .iter()
         .any(|name| folder.join(name).exists());
@@ -76,10 +81,7 @@ pub(crate) fn has_harmless_content(folder: &Path) -> bool {
     let has_shards = listing::paths(&folder.join("shards"))
         .iter()
         .any(|shard| tree::is_generated(shard));
-    is_among(HARMLESS_FOLDERS, &lowercase_name(folder))
-        || is_stored_run
-        || has_shards
-        || is_of_sweep(folder)
+    is_stored_run || has_shards || is_of_sweep(folder)
 }
 
 /// Returns whether a sweep has written the file or folder. Users copy `sweep.csv` to their code, so that file alone does

@@ -12,6 +12,7 @@
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 
 mod blobs;
+mod borrowed;
 mod builds;
 mod cache;
 mod commit;
@@ -43,6 +44,7 @@ mod tree;
 mod trust;
 mod units;
 mod vary;
+mod venv;
 
 use std::ops::Range;
 use std::path::{Path, PathBuf};

@@ -9,9 +9,9 @@ use std::path::{Path, PathBuf};
 
 use bench_runner::listing;
 
-use super::kinds;
 use super::snapshot::{Entry, MAX_FILE_BYTES, Snapshot};
 use super::tree::{self, parent};
+use super::{kinds, venv};
 
 const MAX_COPIED_ENTRIES: usize = 2_000;
 const MAX_COPIED_BYTES: u64 = 32 << 20;
@@ -49,7 +49,7 @@ impl Snapshot {
                 && path.canonicalize().is_ok_and(|target| {
                     on_the_way.contains(&target) || self.entries.contains_key(&target)
                 });
-            let is_output = tree::is_generated(&path) && !path.join("pyvenv.cfg").exists();
+            let is_output = tree::is_generated(&path) && !venv::is_environment(&path);
             if leads_into_snapshot {
                 self.add_link(&path);
             } else if !is_output {
@@ -91,14 +91,6 @@ impl Snapshot {
             bytes_left: MAX_COPIED_BYTES,
         };
         walk.run();
-    }
-
-    /// Returns whether `path` is an entry, or has one below it.
-    fn reaches(&self, path: &Path) -> bool {
-        self.entries
-            .range(path.to_owned()..)
-            .next()
-            .is_some_and(|(entry, _)| entry.starts_with(path))
     }
 }
 

@@ -12,9 +12,9 @@ use bench_runner::listing;
 use bench_runner::options::usage::UsageError;
 
 use super::references::{self, MANIFESTS, is_build_file};
-use super::shown;
 use super::tokens::{Language, searchable};
 use super::tree::{self, MAX_FILES, parent};
+use super::{shown, venv};
 
 /// A larger file in a folder is taken only if something names it.
 pub(crate) const MAX_FILE_BYTES: u64 = 16 << 20;
@@ -30,7 +30,7 @@ pub(crate) enum Entry {
     },
     /// A link to another entry. In a copy, it stays within the copy.
     Link(PathBuf),
-    /// What is only read, such as an installed package. A copy links to the user's.
+    /// What is not read in advance, such as an installed package. A copy [links to the user's files](super::borrowed).
     Borrowed,
 }
 
@@ -138,10 +138,18 @@ impl Snapshot {
         Ok(())
     }
 
-    /// Returns whether a copy has `path` through a link to the user's folder. Nothing may be written there.
+    /// Returns whether `path` is a borrowed entry, or lies in one.
     pub(crate) fn is_borrowed(&self, path: &Path) -> bool {
         path.ancestors()
             .any(|above| matches!(self.entries.get(above), Some(Entry::Borrowed)))
+    }
+
+    /// Returns whether `path` is an entry, or has one below it.
+    pub(crate) fn reaches(&self, path: &Path) -> bool {
+        self.entries
+            .range(path.to_owned()..)
+            .next()
+            .is_some_and(|(entry, _)| entry.starts_with(path))
     }
 
     /// Adds a link alone, and returns its target.
@@ -159,7 +167,7 @@ impl Snapshot {
         if folder.ends_with("node_modules") {
             return self.add_packages(folder);
         }
-        if folder.join("pyvenv.cfg").exists() {
+        if venv::is_environment(&folder) {
             self.entries.insert(folder, Entry::Borrowed);
             return Ok(());
         }

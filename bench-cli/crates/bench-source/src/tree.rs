@@ -122,14 +122,18 @@ pub(crate) fn is_generated(folder: &Path) -> bool {
 
     let name = folder.file_name().unwrap_or_default().to_string_lossy();
     let has = |file: &str| has_entry(folder, file);
-    let is_maelstrom_store = name == "store" && (has("latest") || has("current"));
     let is_cargo_target = name == "target" && folder.with_file_name("Cargo.toml").exists();
 
     FOLDERS_OF_TOOLS.contains(&&*name)
         || FILES_OF_TOOLS.into_iter().any(has)
-        || is_maelstrom_store
         || is_cargo_target
-        || is_folder_of_sweep(folder)
+        || is_store_or_sweep(folder)
+}
+
+pub(crate) fn is_store_or_sweep(folder: &Path) -> bool {
+    let is_maelstrom_store =
+        folder.ends_with("store") && (has_entry(folder, "latest") || has_entry(folder, "current"));
+    is_maelstrom_store || is_folder_of_sweep(folder)
 }
 
 fn is_folder_of_sweep(folder: &Path) -> bool {

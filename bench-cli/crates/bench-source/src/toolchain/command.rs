@@ -83,6 +83,7 @@ impl UserCommand {
         let own = snapshot.files().map(|(file, _)| file.clone()).collect();
         snapshot.add_manifests(&root)?;
         snapshot.add_named(own)?;
+        snapshot.add_active_environment();
         // An old program must not pass for one that the command has failed to write. A script may be the user's wrapper.
         match command {
             Some(_) if !is_script(&bin) => drop(
@@ -163,7 +164,11 @@ impl Toolchain for UserCommand {
         let (root, built) = (within(&copy, &self.root), within(&copy, &self.bin));
         snapshot.write(&copy, &build.edited, Times::Kept)?;
         if let Some(command) = &self.command {
-            let script = format!("{{ {}\n}} >&2", snapshot.relocated(command, &copy));
+            let script = format!(
+                "{}{{ {}\n}} >&2",
+                snapshot.activation(&copy),
+                snapshot.relocated(command, &copy)
+            );
             let mut shell = bench_runner::program::build_shell(&script);
             shell.current_dir(&root).env("PWD", &root);
             let outcome = output(shell.envs(cargo::folders_within(&copy, &root)), Some(&copy));

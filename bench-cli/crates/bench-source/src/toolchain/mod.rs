@@ -92,9 +92,17 @@ impl Build<'_> {
 
     /// Writes the program as a shell script that starts `command`.
     fn write_launcher(&self, prelude: &str, command: &[String]) -> anyhow::Result<()> {
+        let activation = if self.in_place {
+            String::new()
+        } else {
+            self.project.snapshot.activation(&self.copy())
+        };
         fs::write(
             self.program,
-            format!("#!/bin/sh\n{prelude}exec {} \"$@\"\n", shell::join(command)),
+            format!(
+                "#!/bin/sh\n{activation}{prelude}exec {} \"$@\"\n",
+                shell::join(command)
+            ),
         )?;
         Ok(fs::set_permissions(
             self.program,

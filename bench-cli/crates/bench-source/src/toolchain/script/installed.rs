@@ -8,6 +8,7 @@ use serde::Deserialize;
 
 use crate::Trust;
 use crate::cache::within;
+use crate::snapshot::Snapshot;
 use crate::toolchain::output;
 
 /// Most installers add such a package to `sys.path`. setuptools only records its folder.
@@ -57,14 +58,16 @@ impl Installed {
             .unwrap_or_default()
     }
 
-    /// Returns Python's path in its own order, quoted for a shell, with the editable packages in `copy`. Returns
-    /// nothing if there are none.
-    pub(crate) fn search_path(&self, copy: &Path) -> String {
+    /// Returns Python's path in its own order, quoted for a shell, with the editable packages and the virtual
+    /// environment in `copy`. Returns nothing if no package is editable.
+    pub(crate) fn search_path(&self, snapshot: &Snapshot, copy: &Path) -> String {
         let redirected = |entry: &PathBuf| {
             if self.editable.contains(entry) {
                 within(copy, entry)
             } else {
-                entry.clone()
+                snapshot
+                    .in_environment(entry, copy)
+                    .unwrap_or_else(|| entry.clone())
             }
         };
         let entries = self

@@ -161,6 +161,10 @@ impl Script {
         if tree::is_shared(&folder) {
             snapshot.add_namesakes(script);
         }
+        // A wrapper may call an installer.
+        if !language.is_script() {
+            snapshot.add_active_environment();
+        }
         let is_main = ["main", "__main__", "__init__", "index"].contains(&&*stem(script));
         let name = stem(if is_main { &folder } else { script });
         Ok(Project {
@@ -338,7 +342,7 @@ impl Toolchain for Script {
         for folder in &self.search_path {
             search(&within(&copy, folder));
         }
-        let path_of_python = self.installed.search_path(&copy);
+        let path_of_python = self.installed.search_path(&build.project.snapshot, &copy);
         if !build.in_place {
             build
                 .project
@@ -357,11 +361,16 @@ impl Toolchain for Script {
             .as_module
             .clone()
             .unwrap_or_else(|| vec![within(&copy, &self.script).display().to_string()]);
+        let mut interpreter = start::prepared(&self.interpreter, &self.script)?;
+        if let Some(program) = build
+            .project
+            .snapshot
+            .in_environment(Path::new(&interpreter[0]), &copy)
+        {
+            interpreter[0] = program.display().to_string();
+        }
         build
-            .write_launcher(
-                &prelude,
-                &[start::prepared(&self.interpreter, &self.script)?, arguments].concat(),
-            )
+            .write_launcher(&prelude, &[interpreter, arguments].concat())
             .map(|()| None)
     }
 
