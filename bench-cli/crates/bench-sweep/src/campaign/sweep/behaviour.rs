@@ -22,7 +22,7 @@ pub(super) struct Repetitions {
 
 /// The sweep whose node is compared with today's.
 #[derive(Clone, Copy)]
-pub(super) struct Measured<'a> {
+pub(super) struct MeasuredSweep<'a> {
     pub(super) folder: &'a Path,
     pub(super) note: Option<&'a WitnessNote>,
 }
@@ -32,7 +32,7 @@ impl Repetitions {
     /// and [`Repetitions::ensure_complete`] fails.
     pub(super) fn compare(
         &self,
-        measured: Measured<'_>,
+        measured: MeasuredSweep<'_>,
         today: &Witness,
         spec: &SweepSpec,
         options: &Options,

@@ -15,7 +15,7 @@ use bench_runner::runner::used_files::UsedFiles;
 use bench_runner::{errln, signals};
 use bench_source::{NodeFiles, NodeFolder};
 
-use super::behaviour::{Measured, Repetitions};
+use super::behaviour::{MeasuredSweep, Repetitions};
 use super::pinned_node::{Current, PinnedNode, Start, name_of, runs_with_other_words};
 use super::witness::Witness;
 use super::{Existing, KeptNode, Options, checks};
@@ -231,7 +231,7 @@ impl Options {
         if !is_replaced && let Some(witness) = state.witness.clone() {
             let repetitions = &self.kept_node.observed.repetitions;
             today.repeat = Some(Box::new(move |folder, note| {
-                repetitions.compare(Measured { folder, note }, &witness, spec, self)
+                repetitions.compare(MeasuredSweep { folder, note }, &witness, spec, self)
             }));
         }
         Ok(today)
