@@ -64,7 +64,7 @@ pub use self::experiment::{
     Conditions, CorrectTrial, Effort, Found, RepeatedCrash, StoppedTrial, Timer, TimerVariable,
 };
 pub use self::git_log::GitLog;
-pub use self::loaded::{Loaded, loaded_files};
+pub use self::loaded::{Loaded, loaded_files, named_files};
 pub use self::local_files::LocalNames;
 pub use self::node_files::{FileChange, NodeFiles};
 pub use self::node_folder::NodeFolder;

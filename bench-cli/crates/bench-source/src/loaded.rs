@@ -1,6 +1,6 @@
-//! Reads which of the user's files the program of `--bin` imports or starts, where that cannot be observed.
+//! Reads which of the user's files the program of `--bin` imports, starts or names, where that cannot be observed.
 //!
-//! Only code counts. A file that a script merely names may be its log or its state, which every run changes.
+//! Code is kept apart from a file that a script merely names, which may be its settings, but also its state.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -27,6 +27,8 @@ const SYSTEM_FOLDERS: [&str; 11] = [
 pub struct Loaded {
     /// In a stable order, and without the program itself.
     pub files: Vec<PathBuf>,
+    /// Those of `files` and the program that are text in a known language, for [`named_files`].
+    pub scripts: Vec<PathBuf>,
     /// False if a shell script may start code that it does not name.
     pub is_complete: bool,
 }
@@ -37,6 +39,7 @@ pub fn loaded_files(program: &Path, launch: &str, scripts: &[PathBuf]) -> Loaded
     let Ok(program) = program.canonicalize() else {
         return Loaded {
             files: Vec::new(),
+            scripts: Vec::new(),
             is_complete: true,
         };
     };
@@ -64,11 +67,29 @@ pub fn loaded_files(program: &Path, launch: &str, scripts: &[PathBuf]) -> Loaded
         let found = search.reachable_from(&started);
         if search.search_path.len() == known_folders {
             return Loaded {
+                scripts: Vec::from_iter(found.iter().filter(|file| is_script(file)).cloned()),
                 files: found.into_iter().filter(|file| *file != program).collect(),
                 is_complete: search.is_complete,
             };
         }
     }
+}
+
+/// Returns the existing files that `script` names, apart from code, which [`loaded_files`] finds.
+pub fn named_files(script: &Path) -> BTreeSet<PathBuf> {
+    let head = program::head(script).unwrap_or_default();
+    let text = read(script);
+
+    let mut named = BTreeSet::new();
+    if shell::is_shell_script(script, &head) {
+        named.extend(references::in_command(&text, parent(script)));
+        named.extend(shell::Named::in_commands(parent(script), &text).other_files);
+    } else if let Some(language) = Language::of(script, &head) {
+        named.extend(paths_in_strings(script, &text, language));
+    }
+
+    named.retain(|file| file.is_file() && !is_code(file));
+    named
 }
 
 struct Search {
@@ -167,21 +188,29 @@ fn is_built(file: &Path) -> bool {
     has_extension(file, &BUILD_OUTPUTS) || program::is_native(file)
 }
 
+fn is_script(file: &Path) -> bool {
+    Language::of(file, &program::head(file).unwrap_or_default()).is_some()
+}
+
 fn is_code(file: &Path) -> bool {
-    file.is_file()
-        && (is_built(file)
-            || Language::of(file, &program::head(file).unwrap_or_default()).is_some())
+    file.is_file() && (is_built(file) || is_script(file))
+}
+
+/// Returns what the strings in `text` name: from the folder of its `file`, or by an absolute path.
+fn paths_in_strings(file: &Path, text: &str, language: Language) -> BTreeSet<PathBuf> {
+    let mut paths = references::in_code(file, text, language);
+    for token in tokens::tokens(text, language) {
+        let path = Path::new(token.text.trim_matches(['"', '\'', '`']));
+        if token.kind == Kind::Text && path.is_absolute() {
+            paths.insert(path.to_owned());
+        }
+    }
+    paths
 }
 
 /// Returns the code that the strings in `file` name.
 fn named_code(file: &Path, language: Language) -> Vec<PathBuf> {
     let text = without_writes(&read(file));
-    let strings = tokens::tokens(&text, language)
-        .into_iter()
-        .filter(|token| token.kind == Kind::Text);
-    let absolute = strings
-        .map(|token| PathBuf::from(token.text.trim_matches(['"', '\'', '`'])))
-        .filter(|path| path.is_absolute());
 
     let is_imported_json = |path: &Path| {
         let imports_it = |line: &str| {
@@ -192,10 +221,8 @@ fn named_code(file: &Path, language: Language) -> Vec<PathBuf> {
             && has_extension(path, &["json"])
             && text.lines().any(imports_it)
     };
-    let named = references::in_code(file, &text, language)
+    paths_in_strings(file, &text, language)
         .into_iter()
-        .chain(absolute);
-    named
         .filter(|path| is_code(path) || is_imported_json(path))
         .collect()
 }

@@ -14,6 +14,7 @@ use super::{NodeFolder, shown};
 pub(crate) const BUILD_COMMAND: &str = "--build";
 
 const WRITTEN: &str = "written by the node";
+const NAMED: &str = "named ";
 const NEARBY: &str = "nearby ";
 const OPTIONAL: &str = "optional ";
 
@@ -24,6 +25,14 @@ pub struct NodeFiles {
     /// The folder of a source, from the directory of the sweep's command.
     #[serde(rename = "--source", default, skip_serializing_if = "Option::is_none")]
     pub source_folder: Option<PathBuf>,
+    /// Whether the list has every file that the scripts of a `--bin` name, so that a further one is a change. If not, it
+    /// is the list of a simulated sweep, or of a release that did not look for such files.
+    #[serde(
+        rename = "--named-files",
+        default,
+        skip_serializing_if = "std::ops::Not::not"
+    )]
+    pub has_named_files: bool,
     #[serde(flatten)]
     pub(crate) entries: BTreeMap<PathBuf, Entry>,
 }
@@ -34,6 +43,8 @@ pub struct NodeFiles {
 pub(crate) enum Entry {
     /// The node uses the file, or its build names it.
     Used(String),
+    /// A script names the file, but no run is known to have read it. It may be the node's state.
+    Named(String),
     /// The file is in the copy in which the node is built, although nothing names it.
     Nearby(String),
     /// The user's own build may write the file. An edit counts, but not that it comes and goes.
@@ -45,13 +56,16 @@ pub(crate) enum Entry {
 impl Entry {
     pub(crate) fn digest(&self) -> Option<&str> {
         match self {
-            Entry::Used(digest) | Entry::Nearby(digest) | Entry::Optional(digest) => Some(digest),
+            Entry::Used(digest)
+            | Entry::Named(digest)
+            | Entry::Nearby(digest)
+            | Entry::Optional(digest) => Some(digest),
             Entry::Written => None,
         }
     }
 
     fn is_required(&self) -> bool {
-        matches!(self, Entry::Used(_) | Entry::Nearby(_))
+        matches!(self, Entry::Used(_) | Entry::Named(_) | Entry::Nearby(_))
     }
 }
 
@@ -59,6 +73,8 @@ impl From<String> for Entry {
     fn from(text: String) -> Entry {
         if text == WRITTEN {
             Entry::Written
+        } else if let Some(digest) = text.strip_prefix(NAMED) {
+            Entry::Named(digest.to_owned())
         } else if let Some(digest) = text.strip_prefix(NEARBY) {
             Entry::Nearby(digest.to_owned())
         } else if let Some(digest) = text.strip_prefix(OPTIONAL) {
@@ -73,6 +89,7 @@ impl From<Entry> for String {
     fn from(entry: Entry) -> String {
         match entry {
             Entry::Used(digest) => digest,
+            Entry::Named(digest) => format!("{NAMED}{digest}"),
             Entry::Nearby(digest) => format!("{NEARBY}{digest}"),
             Entry::Optional(digest) => format!("{OPTIONAL}{digest}"),
             Entry::Written => WRITTEN.to_owned(),
@@ -132,6 +149,26 @@ impl NodeFiles {
             .insert(name.to_owned(), Entry::Used(digest.to_owned()));
     }
 
+    /// Notes that a file is listed only because a script names it.
+    pub fn mark_as_named(&mut self, name: &Path) {
+        if let Some(Entry::Used(digest)) = self.entries.get(name) {
+            self.entries
+                .insert(name.to_owned(), Entry::Named(digest.clone()));
+        }
+    }
+
+    /// Reverses [`NodeFiles::mark_as_named`].
+    pub fn mark_as_used(&mut self, name: &Path) {
+        if let Some(Entry::Named(digest)) = self.entries.get(name) {
+            self.entries
+                .insert(name.to_owned(), Entry::Used(digest.clone()));
+        }
+    }
+
+    pub fn is_only_named(&self, name: &Path) -> bool {
+        matches!(self.entries.get(name), Some(Entry::Named(_)))
+    }
+
     /// Notes that the node writes the file itself, so that its content does not count.
     pub fn mark_as_written(&mut self, name: &Path) {
         self.entries.insert(name.to_owned(), Entry::Written);
@@ -150,6 +187,7 @@ impl NodeFiles {
     /// Adds the files of `other` that this list lacks.
     pub fn include(&mut self, other: NodeFiles) {
         self.source_folder = self.source_folder.take().or(other.source_folder);
+        self.has_named_files |= other.has_named_files;
         for (name, entry) in other.entries {
             self.entries.entry(name).or_insert(entry);
         }
@@ -160,6 +198,7 @@ impl NodeFiles {
     pub fn split_off(&mut self, is_taken: impl Fn(&Path) -> bool) -> NodeFiles {
         NodeFiles {
             source_folder: None,
+            has_named_files: false,
             entries: self
                 .entries
                 .extract_if(.., |name, _| is_taken(name))
@@ -270,8 +309,8 @@ mod tests {
 
     #[test]
     fn a_list_is_stored_as_a_table_of_texts() {
-        let text = "--source = \"3e\"\na = \"1\"\nb = \"nearby 2\"\nc = \"optional 3\"\nd = \"written by the node\"\n";
-        assert_eq!(list(text).names().count(), 4);
+        let text = "--source = \"3e\"\n--named-files = true\na = \"1\"\nb = \"nearby 2\"\nc = \"optional 3\"\nd = \"written by the node\"\ne = \"named 4\"\n";
+        assert_eq!(list(text).names().count(), 5);
         assert_eq!(toml::to_string(&list(text)).unwrap(), text);
     }
 

@@ -37,7 +37,7 @@ impl SourceToml {
                 Entry::Used(digest) => (&mut files, digest),
                 Entry::Nearby(digest) => (&mut others.inputs, digest),
                 Entry::Optional(digest) => (&mut others.derived, digest),
-                Entry::Written => continue,
+                Entry::Named(_) | Entry::Written => continue,
             };
             table.insert(name.display().to_string(), digest.clone());
         }

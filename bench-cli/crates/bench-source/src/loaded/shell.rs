@@ -33,6 +33,8 @@ pub(super) fn is_shell_script(file: &Path, head: &[u8]) -> bool {
 pub(super) struct Named {
     pub code: Vec<PathBuf>,
     pub folders: Vec<PathBuf>,
+    /// The files that are no code.
+    pub other_files: Vec<PathBuf>,
     /// The programs that the commands start. They are also in `code`.
     pub started: Vec<PathBuf>,
     /// Whether a command may start code that it does not name, as `make`, `npm start` and `python -m app` do.
@@ -66,7 +68,7 @@ impl Named {
         named
     }
 
-    /// Notes the code and the folders whose paths are in `text`.
+    /// Notes the files and the folders whose paths are in `text`.
     fn add_paths(&mut self, home: &Path, text: &str) {
         let parts =
             text.split(|letter: char| letter.is_whitespace() || "\"'`():=*,".contains(letter));
@@ -80,7 +82,8 @@ impl Named {
             match find(home, word) {
                 Some(folder) if folder.is_dir() => self.folders.push(folder),
                 Some(file) if is_code(&file) => self.code.push(file),
-                _ => {}
+                Some(file) => self.other_files.push(file),
+                None => {}
             }
         }
     }

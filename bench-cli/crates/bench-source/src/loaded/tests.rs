@@ -309,3 +309,42 @@ fn a_script_of_a_virtual_environment_counts_with_what_is_installed_for_editing()
     ];
     assert_eq!(loaded(&files), "project/src/p/main.py");
 }
+
+#[test]
+fn a_script_names_its_settings_but_not_its_code_or_the_words_of_its_messages() {
+    let place = tempfile::tempdir().unwrap();
+    let root = place.path().canonicalize().unwrap();
+    for name in ["config.json", "peers", "broadcast", "helper.py"] {
+        fs::write(root.join(name), "").unwrap();
+    }
+
+    for (name, text, expected) in [
+        (
+            "node.py",
+            "open(HERE + '/config.json')",
+            Some("config.json"),
+        ),
+        ("node.py", "load('ROOT/peers')", Some("peers")),
+        (
+            "node.py",
+            "send('broadcast')\nrun('helper.py')\n# config.json",
+            None,
+        ),
+        (
+            "node.js",
+            "read(path.join(__dirname, 'peers'))",
+            Some("peers"),
+        ),
+        (
+            "run",
+            "#!/bin/sh\ncat $DIR/config.json",
+            Some("config.json"),
+        ),
+        ("run", "#!/bin/sh\ncd $DIR\nread list <peers", Some("peers")),
+    ] {
+        let script = root.join(name);
+        fs::write(&script, text.replace("ROOT", root.to_str().unwrap())).unwrap();
+        let expected = BTreeSet::from_iter(expected.map(|name| root.join(name)));
+        assert_eq!(named_files(&script), expected, "{text}");
+    }
+}

@@ -66,6 +66,8 @@ pub(crate) struct Program {
 pub(crate) struct Probe {
     pub(crate) run: RunSpec,
     pub(crate) files: BTreeSet<PathBuf>,
+    /// The files that the scripts of a program name, whether or not the run has used them.
+    pub(crate) named: BTreeSet<PathBuf>,
 }
 
 impl Program {
@@ -172,6 +174,18 @@ impl Code {
         }
     }
 
+    /// Returns whether this list cannot show an edit of a named file that the `later` one has.
+    pub(crate) fn lacks_named_files_of(&self, later: &Code) -> bool {
+        let (Some(before), Some(after)) = (&self.list, &later.list) else {
+            return false;
+        };
+        let (before, after) = (before.all(), after.all());
+        !before.has_named_files
+            && after
+                .names()
+                .any(|name| after.is_only_named(name) && !before.contains(name))
+    }
+
     /// Compares the measured node with that of `today`.
     pub(crate) fn compare_with_today(&self, today: &TodaysCode<'_>) -> Sameness {
         let Some(list) = &self.list else {
@@ -266,7 +280,13 @@ impl Code {
         let spec = spec_in(&node_files::holder(&self.folder)).unwrap_or_default();
         let probes = (today.probes.iter())
             .filter(|probe| spec.as_ref().is_none_or(|spec| probe.repeats(spec)));
-        let mut used: BTreeSet<PathBuf> = probes.flat_map(|probe| probe.files.clone()).collect();
+        let mut used = BTreeSet::new();
+        for probe in probes {
+            used.extend(probe.files.iter().cloned());
+            if listed.has_named_files {
+                used.extend(probe.named.iter().cloned());
+            }
+        }
         if let Entry::Source(source) = today.entry {
             used.extend(source.code_files().filter_map(|file| folder.name_of(file)));
         }

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use bench_runner::runner::used_files::UsedFiles;
-use bench_source::{NodeFiles, NodeFolder};
+use bench_source::{NodeFiles, NodeFolder, named_files};
 
 /// Stands for the digest of a file whose content during a run is unknown. It equals no digest.
 const EDITED_DURING_RUN: &str = "edited during a run";
@@ -24,6 +24,8 @@ pub(super) struct FileTracker {
     rewritten: BTreeSet<PathBuf>,
     /// Present if the whole project counts: the files that are listed only for that reason.
     guessed: Option<BTreeSet<PathBuf>>,
+    /// The scripts whose named files are listed.
+    scripts: BTreeSet<PathBuf>,
     /// How often a watched file was found to be written again, even if with the same content.
     pub(super) touches: u64,
 }
@@ -55,6 +57,7 @@ impl FileTracker {
         if let Some(guessed) = &mut self.guessed {
             guessed.remove(name);
         }
+        self.files.mark_as_used(name);
         self.list(folder, name);
     }
 
@@ -148,6 +151,18 @@ impl FileTracker {
         names
     }
 
+    /// Lists the files that `scripts` name, unless they are listed for another reason.
+    pub(super) fn add_named(&mut self, folder: &NodeFolder<'_>, scripts: &[PathBuf]) {
+        for name in named_by(folder, scripts) {
+            if !self.files.contains(&name) {
+                self.list(folder, &name);
+                self.files.mark_as_named(&name);
+            }
+        }
+        self.scripts.extend(scripts.iter().cloned());
+        self.files.has_named_files |= !scripts.is_empty();
+    }
+
     /// Lists every file of the project, since it is unknown which of them the node uses. Returns their names.
     fn add_whole_project(&mut self, folder: &NodeFolder<'_>) -> BTreeSet<PathBuf> {
         let names = project_names(folder);
@@ -163,13 +178,23 @@ impl FileTracker {
 
     /// Adds the files that an earlier command has `stored` for the same node.
     pub(super) fn add_stored(&mut self, folder: &NodeFolder<'_>, stored: &NodeFiles) {
+        self.files.has_named_files |= stored.has_named_files;
         for name in stored.names() {
-            if stored.digest_of(name).is_some() {
-                if !self.files.contains(name) {
-                    self.list(folder, name);
+            let is_listed = self.files.contains(name);
+            if stored.digest_of(name).is_none() {
+                if !is_listed || self.may_be_written(name) {
+                    self.mark_as_written(name);
                 }
-            } else if !self.files.contains(name) || self.may_be_written(name) {
-                self.mark_as_written(name);
+                continue;
+            }
+
+            if !is_listed {
+                self.list(folder, name);
+            }
+            if !stored.is_only_named(name) {
+                self.files.mark_as_used(name);
+            } else if !is_listed {
+                self.files.mark_as_named(name);
             }
         }
     }
@@ -181,7 +206,9 @@ impl FileTracker {
     }
 
     fn may_be_written(&self, name: &Path) -> bool {
-        self.rewritten.contains(name) || self.is_guessed(name) && !NodeFolder::is_source_code(name)
+        self.rewritten.contains(name)
+            || self.files.is_only_named(name)
+            || self.is_guessed(name) && !NodeFolder::is_source_code(name)
     }
 
     /// Returns the files that the user has changed since they were listed.
@@ -207,12 +234,14 @@ impl FileTracker {
         edited
     }
 
-    /// Takes the files that have appeared in the project during a run for the node's own, if nothing could be observed.
-    pub(super) fn add_new_project_files(&mut self, folder: &NodeFolder<'_>) {
-        if self.guessed.is_none() {
-            return;
+    /// Takes the files that have appeared during a run for the node's own, if they would count without having been observed.
+    pub(super) fn add_created_files(&mut self, folder: &NodeFolder<'_>) {
+        let mut names = named_by(folder, &self.scripts);
+        if self.guessed.is_some() {
+            names.extend(project_names(folder));
         }
-        for name in project_names(folder) {
+
+        for name in names {
             if !self.files.contains(&name) && !NodeFolder::is_source_code(&name) {
                 self.mark_as_written(&name);
             }
@@ -229,6 +258,15 @@ impl FileTracker {
         let mut names = self.files.inputs().map(|(name, _)| name);
         names.any(|name| name.is_relative() && name != program && !self.is_guessed(name))
     }
+}
+
+/// Returns the names of the files that `scripts` name.
+pub(super) fn named_by<'a>(
+    folder: &NodeFolder<'_>,
+    scripts: impl IntoIterator<Item = &'a PathBuf>,
+) -> BTreeSet<PathBuf> {
+    let files = scripts.into_iter().flat_map(|script| named_files(script));
+    files.filter_map(|file| folder.name_of(&file)).collect()
 }
 
 fn project_names(folder: &NodeFolder<'_>) -> BTreeSet<PathBuf> {
@@ -338,6 +376,34 @@ mod tests {
     }
 
     #[test]
+    fn a_named_file_that_changes_or_appears_during_a_run_is_the_nodes_own() {
+        let mut project =
+            Project::with_files(&["a.json", "read.json", "state.json", "unnamed.json"]);
+        project.write(
+            "node.py",
+            "f('a.json')\nf('read.json')\nf('state.json')\nf('new.json')",
+        );
+        let folder = project.folder();
+        let scripts = [folder.path_of(Path::new("node.py"))];
+        project.tracker.add_named(&folder, &scripts);
+        project.run(&["read.json"], &[]);
+
+        // A later command must know which files were only named.
+        let stored = std::mem::take(&mut project.tracker).files;
+        project.tracker.add_stored(&folder, &stored);
+        project.tracker.add_named(&folder, &scripts);
+        assert_eq!(project.tracker.files, stored);
+
+        for name in ["read.json", "state.json", "new.json"] {
+            project.write(name, "the second");
+        }
+        project.tracker.add_created_files(&folder);
+        assert_eq!(project.edited(), [Path::new("read.json")]);
+        assert_eq!(project.inputs(), ["a.json", "read.json"]);
+        assert!(project.tracker.files.contains(Path::new("new.json")));
+    }
+
+    #[test]
     fn in_a_whole_project_no_change_ends_the_sweep_and_only_code_stays_listed() {
         let mut project = Project::with_files(&["main.go", "state", "settings"]);
         let folder = project.folder();
@@ -347,7 +413,7 @@ mod tests {
         }
 
         assert!(project.edited().is_empty());
-        project.tracker.add_new_project_files(&folder);
+        project.tracker.add_created_files(&folder);
         assert_eq!(project.inputs(), ["main.go", "settings"]);
         assert!(project.tracker.files.contains(Path::new("new-state")));
     }

@@ -269,6 +269,14 @@ impl Options {
         });
         joined.transpose()?;
 
+        // A subfolder keeps the kind of list that its sweep has.
+        let is_own_list = node_files::holder(&self.directory) == self.directory;
+        self.kept_node.with_pinned(|pinned, folder| {
+            if pinned.files().has_named_files || is_own_list && !is_simulated {
+                pinned.add_named_files(folder);
+            }
+        });
+
         // A witness beside runs in real time would disturb them.
         self.store_list(stored, has_runs || !is_simulated)
     }

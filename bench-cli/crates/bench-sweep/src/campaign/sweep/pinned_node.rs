@@ -18,7 +18,7 @@ use bench_runner::runner::probe::{self, Observation};
 use bench_runner::runner::used_files::UsedFiles;
 use bench_source::{FileChange, NodeFiles, NodeFolder, Source, loaded_files};
 
-use super::file_tracker::FileTracker;
+use super::file_tracker::{FileTracker, named_by};
 use crate::store::code::{Probe, Program};
 use crate::store::folder::COPY_FOLDER;
 use crate::store::sameness::{ChangedFile, Occasion, Sameness};
@@ -39,6 +39,8 @@ pub(super) struct PinnedNode {
     pub(super) tracker: FileTracker,
     /// The first of the probed commands, until [`PinnedNode::add_unseen_files`] has used it.
     traced: Option<NodeCommand>,
+    /// The scripts of the program, in all probed commands.
+    scripts: Vec<PathBuf>,
     copy: Option<PathBuf>,
     /// Whether the executable has changed, so that runs must start the copy.
     is_replaced: bool,
@@ -75,6 +77,7 @@ impl PinnedNode {
         code.iter().for_each(|name| tracker.add(folder, name));
 
         let (mut probes, mut traced) = (Vec::new(), None);
+        let mut scripts = BTreeSet::new();
         for Start {
             run,
             node,
@@ -84,15 +87,22 @@ impl PinnedNode {
             let used = observation
                 .as_ref()
                 .map(|observation| tracker.add_used(folder, &observation.files));
-            let mut read = BTreeSet::new();
             // A node that has not run here may still run behind the user's script for Maelstrom.
-            if observation.as_ref().is_some_and(Observation::has_run) {
+            let has_run = observation.as_ref().is_some_and(Observation::has_run);
+
+            let (mut read, mut named) = (BTreeSet::new(), BTreeSet::new());
+            if let Some(program) = &program {
+                let seen = source_code_among(folder, used.iter().flatten().map(PathBuf::as_path));
+                let loaded = loaded_files(program.file(), &launch_of(&node), &seen);
+                if !has_run {
+                    read = tracker.add_loaded(folder, &loaded);
+                    tracker.add_named(folder, &loaded.scripts);
+                }
+                named = named_by(folder, &loaded.scripts);
+                scripts.extend(loaded.scripts);
+            }
+            if has_run {
                 traced.get_or_insert(node);
-            } else if let Some(program) = &program {
-                read = tracker.add_loaded(
-                    folder,
-                    &loaded_files(program.file(), &launch_of(&node), &[]),
-                );
             }
 
             let shown = match observation.map(|observation| observation.figures) {
@@ -104,6 +114,7 @@ impl PinnedNode {
             probes.push(Probe {
                 run,
                 files: code | &shown,
+                named,
             });
         }
 
@@ -112,6 +123,7 @@ impl PinnedNode {
             probes,
             tracker,
             traced,
+            scripts: Vec::from_iter(scripts),
             copy: None,
             is_replaced: false,
             has_warned: false,
@@ -136,10 +148,10 @@ impl PinnedNode {
         let mut named = source.map(Source::files_named_in_code).unwrap_or_default();
         if let Some(program) = &self.program {
             let names = self.tracker.files.inputs().map(|(name, _)| name);
-            let scripts =
-                names.filter(|name| name.is_relative() && NodeFolder::is_source_code(name));
-            let scripts: Vec<PathBuf> = scripts.map(|name| folder.path_of(name)).collect();
-            named.extend(loaded_files(program.file(), &launch_of(&node), &scripts).files);
+            let seen = source_code_among(folder, names);
+            let loaded = loaded_files(program.file(), &launch_of(&node), &seen);
+            named.extend(loaded.files);
+            self.scripts.extend(loaded.scripts);
         }
         for name in named.iter().filter_map(|file| folder.name_of(file)) {
             if !self.tracker.files.contains(&name) {
@@ -147,6 +159,15 @@ impl PinnedNode {
             }
         }
         Ok(())
+    }
+
+    /// Lists the files that the program's scripts name, for a sweep whose own runs cannot be observed.
+    pub(super) fn add_named_files(&mut self, folder: &NodeFolder<'_>) {
+        // The preflight checks have started the node, and no run may follow that would find what it has written.
+        self.tracker.add_created_files(folder);
+        self.tracker.edited(folder);
+
+        self.tracker.add_named(folder, &self.scripts);
     }
 
     /// Copies the program into the folder of a `sweep`, if it is a native executable that needs no file beside it.
@@ -241,7 +262,7 @@ impl PinnedNode {
         if let Some(used) = used {
             self.tracker.add_used_since(folder, used, beginning.time);
         }
-        self.tracker.add_new_project_files(folder);
+        self.tracker.add_created_files(folder);
 
         let is_edited =
             !self.edited(folder).is_empty() || self.is_replaced != beginning.starts_copy;
@@ -295,6 +316,17 @@ pub(super) fn runs_with_other_words(
         }
     }
     Ok(runs)
+}
+
+/// Returns the paths of those `names` that are source code of the project.
+fn source_code_among<'a>(
+    folder: &NodeFolder<'_>,
+    names: impl Iterator<Item = &'a Path>,
+) -> Vec<PathBuf> {
+    names
+        .filter(|name| name.is_relative() && NodeFolder::is_source_code(name))
+        .map(|name| folder.path_of(name))
+        .collect()
 }
 
 /// Returns the variables and the arguments of `node`, as a shell would get them.
