@@ -255,12 +255,14 @@ fn slow_a_crash_counts_if_a_node_has_answered_or_runs_have_worked_or_nothing_was
         ),
     ] {
         let place = Place::new();
-        install_counting(&place, &commands);
+        // An edit of the script would start a version.
+        let script = format!("[ -z \"$REPAIRED\" ] || exec \"$M\" \"$@\"\n{commands}");
+        install_counting(&place, &script);
         ends_with(1, sweep(&place, "wrapper").args(flags));
         assert_eq!(statuses(&place), expected, "{commands}");
 
-        install_counting(&place, "exec \"$M\" \"$@\"");
-        ends_with(1, &mut sweep(&place, "wrapper"));
+        install_counting(&place, &script);
+        ends_with(1, sweep(&place, "wrapper").env("REPAIRED", "1"));
         assert_eq!(
             (runs_made(&place), statuses(&place)),
             (0, expected.to_vec())

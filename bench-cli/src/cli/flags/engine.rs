@@ -18,8 +18,7 @@ use bench_sweep::engine::Backend;
 use bench_sweep::engine::locate::Places;
 use bench_sweep::engine::programs::Programs;
 use bench_sweep::preflight::maelstrom;
-use bench_sweep::store::folder;
-use bench_sweep::store::folder::StoredMaelstrom;
+use bench_sweep::store::maelstrom_file::{StoredMaelstrom, maelstrom_in};
 use bench_sweep::store::typed_here;
 use bench_test::flags::shared::ClockArgs;
 use clap::Args;
@@ -268,7 +267,7 @@ impl EngineArgs {
         let Some(StoredMaelstrom {
             path,
             is_typed_here,
-        }) = folder::maelstrom_in(folder)?
+        }) = maelstrom_in(folder)?
         else {
             return Ok(());
         };

@@ -69,6 +69,8 @@ fn slow_rows_without_their_timeout_cannot_pass_and_become_a_version() {
     let place = lossy_place();
     assert_stops(&place, "--batch-timeout 200,1500");
     let useless = place.records();
+    let description = fs::read_to_string(place.path("out/sweep.toml")).unwrap();
+    assert!(description.contains("script = true"), "{description}");
 
     for flags in ["", "--batch-timeout 200,700,1500"] {
         assert_stops(&place, flags);

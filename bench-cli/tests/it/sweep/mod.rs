@@ -54,4 +54,6 @@ mod taken_names;
 mod thresholds;
 mod usage;
 #[cfg(simulated)]
+mod without_witness;
+#[cfg(simulated)]
 mod witness;

@@ -8,9 +8,11 @@ use crate::common::{self, Place, cat, copy_program, fake, stderr, tools};
 
 /// Sweeps `./node` in three sequential runs. The shell command `change` is executed once, during the second.
 fn sweep(place: &Place, change: &str, more: &[&str]) -> std::process::Output {
+    // The script stays the same, since an edit of it would start a version.
+    fs::write(place.path("change"), change).unwrap();
     let maelstrom = format!(
         "#!/bin/sh\nif [ \"${{BATCH_TIMEOUT_MS-}}\" = 100 ] && [ ! -e '{0}/changed' ]; then\n\
-         cd '{0}' && : >changed && {change}; cd \"$OLDPWD\"\nfi\nexec '{1}' \"$@\"\n",
+         cd '{0}' && : >changed && . ./change; cd \"$OLDPWD\"\nfi\nexec '{1}' \"$@\"\n",
         place.0.path().display(),
         fake().display()
     );

@@ -116,17 +116,24 @@ pub struct IgnoredFinding {
     parameter: String,
     /// The size of the grid for which that was shown. A stored grid can only grow.
     configurations: usize,
-    /// The digest of the user's script for Maelstrom, if that has lost the parameter.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub script: Option<String>,
+    /// Whether the user's script for Maelstrom has lost the parameter.
+    #[serde(rename = "script", default, deserialize_with = "is_present")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_lost_in_script: bool,
+}
+
+/// Accepts any value, since some stored sweeps have the script's digest in place of `true`.
+fn is_present<'de, D: serde::Deserializer<'de>>(value: D) -> Result<bool, D::Error> {
+    serde::de::IgnoredAny::deserialize(value)?;
+    Ok(true)
 }
 
 impl IgnoredFinding {
-    pub fn new(parameter: &Parameter, spec: &SweepSpec, script: Option<String>) -> IgnoredFinding {
+    pub fn new(parameter: &Parameter, spec: &SweepSpec, is_lost_in_script: bool) -> IgnoredFinding {
         IgnoredFinding {
             parameter: parameter.name().to_owned(),
             configurations: spec.run_count() / spec.grid.repetitions.max(1) as usize,
-            script,
+            is_lost_in_script,
         }
     }
 
@@ -138,7 +145,7 @@ impl IgnoredFinding {
     /// parameter a script has lost stay wrong in any grid.
     pub fn parameter_in(&self, spec: &SweepSpec) -> Option<Parameter> {
         self.parameter().filter(|parameter| {
-            self.script.is_some() || *self == IgnoredFinding::new(parameter, spec, None)
+            self.is_lost_in_script || *self == IgnoredFinding::new(parameter, spec, false)
         })
     }
 }
@@ -259,7 +266,7 @@ impl SweepRuns {
     pub fn has_script_lost_parameter(&self) -> bool {
         self.ignored
             .as_ref()
-            .is_some_and(|finding| finding.script.is_some())
+            .is_some_and(|finding| finding.is_lost_in_script)
     }
 
     /// Returns the stored range, unless `series` have another horizontal axis than the sweep's own.

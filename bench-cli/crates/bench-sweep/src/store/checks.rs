@@ -25,7 +25,7 @@ pub(crate) fn belongs_to(part: &SweepFolder, rows: &[RunRecord], sweep: &SweepFo
             >= began.map(|at| at.as_second())
         && match Code::read(&sweep.path()).compare(&Code::read(&part.path())) {
             Sameness::Same => true,
-            Sameness::OtherFiles(_) | Sameness::OtherBehaviour => false,
+            Sameness::OtherFiles(_) | Sameness::OtherBehaviour | Sameness::OtherScript => false,
             Sameness::Unknown => first_row.run.source.is_none(),
         }
 }

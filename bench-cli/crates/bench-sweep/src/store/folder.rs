@@ -29,14 +29,12 @@ use bench_runner::options::engine::EngineKind;
 use bench_runner::options::shell;
 use bench_runner::{listing, text};
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
 
 use super::attempts_table::AttemptsTable;
 use super::receipts::RECEIPTS_FILE;
 use super::versions::{IsReport, VERSION_FILE};
-use super::{SESSION_FILE, SweepFolder, add_recorded_figures, removal, series_names, typed_here};
+use super::{SESSION_FILE, SweepFolder, add_recorded_figures, removal, series_names};
 use crate::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER};
-use crate::engine::locate::Places;
 use crate::store::{read_runs_so_far, with_changed_files};
 
 /// The file that records which build and shard produced a folder's runs.
@@ -556,49 +554,6 @@ impl From<Description> for Extras {
             fit_range: description.fit_range,
         }
     }
-}
-
-#[derive(Serialize, Deserialize)]
-struct MaelstromFile {
-    path: PathBuf,
-}
-
-/// The Maelstrom that a sweep's folder names.
-pub struct StoredMaelstrom {
-    pub path: PathBuf,
-    /// Whether the user has typed that path on this machine. Otherwise it must not be started.
-    pub is_typed_here: bool,
-}
-
-/// Returns the Maelstrom that `--maelstrom` named for the sweep in `folder`, if it is on this machine.
-///
-/// # Errors
-/// If the file is damaged.
-pub fn maelstrom_in(folder: &Path) -> anyhow::Result<Option<StoredMaelstrom>> {
-    let stored: Option<MaelstromFile> =
-        read_toml(&folder.join(MAELSTROM_FILE)).map_err(|error| {
-            anyhow::anyhow!("{error:#}\nRestore that file, or give --maelstrom again")
-        })?;
-    let path = stored
-        .map(|stored| stored.path)
-        .filter(|path| path.exists());
-    Ok(path.map(|path| StoredMaelstrom {
-        is_typed_here: typed_here::has_note(folder, &maelstrom_flag(&path)),
-        path,
-    }))
-}
-
-pub(crate) fn write_maelstrom(folder: &Path, given: &Path) -> anyhow::Result<()> {
-    let path = Places::of_process(None).locate(given);
-    typed_here::note(folder, &maelstrom_flag(&path));
-    replace_file(
-        &folder.join(MAELSTROM_FILE),
-        &toml::to_string(&MaelstromFile { path })?,
-    )
-}
-
-fn maelstrom_flag(path: &Path) -> [String; 2] {
-    ["--maelstrom".to_owned(), path.display().to_string()]
 }
 
 /// Reads a spec that a sweep has stored. Returns `None` if the file does not exist.

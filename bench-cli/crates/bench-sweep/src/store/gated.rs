@@ -34,7 +34,7 @@ pub fn gated_sweep<'a>(name: &str, sweep: &'a StoredSweep, runs: &'a SweepRuns) 
         folder: absolute.unwrap_or_else(|| folder.to_owned()),
         start,
         build,
-        maelstrom: super::folder::maelstrom_in(folder)
+        maelstrom: super::maelstrom_file::maelstrom_in(folder)
             .ok()
             .flatten()
             .filter(|stored| stored.is_typed_here)

@@ -26,7 +26,8 @@
 //! | `answer/answer.toml` | `manifest` |
 //! | the rest of `answer/` | `sweep_folder` reads it, and `removal` deletes it |
 //! | `check-N/`, `confirm/` | `checks` |
-//! | `maelstrom.toml`, `runs/`, `shards/`, `node-copy/` | `folder` |
+//! | `maelstrom.toml` | `maelstrom_file` |
+//! | `runs/`, `shards/`, `node-copy/` | `folder` |
 //!
 //! `reader` turns all of them into [`SweepRuns`](bench_analysis::SweepRuns). `integrity` checks that they belong
 //! together, `code`, `witness_note`, `sameness` and `todays_code` tell which code they have measured, `defaults` what the next command may leave out,
@@ -56,6 +57,7 @@ mod ignore;
 mod index;
 pub(crate) mod integrity;
 mod local_list;
+pub mod maelstrom_file;
 pub(crate) mod manifest;
 pub(crate) mod node_files;
 pub mod origin;

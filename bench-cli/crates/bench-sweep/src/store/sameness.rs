@@ -11,6 +11,8 @@ pub enum Sameness {
     OtherFiles(Vec<ChangedFile>),
     /// The files are the same, but the witness has other figures.
     OtherBehaviour,
+    /// The files are the same, but another script for Maelstrom starts the node.
+    OtherScript,
     /// A folder has no list of its node's files.
     Unknown,
 }
@@ -37,7 +39,10 @@ pub(crate) enum Occasion<'a> {
 impl Sameness {
     /// Returns whether the nodes are known to differ.
     pub fn is_other(&self) -> bool {
-        matches!(self, Sameness::OtherFiles(_) | Sameness::OtherBehaviour)
+        matches!(
+            self,
+            Sameness::OtherFiles(_) | Sameness::OtherBehaviour | Sameness::OtherScript
+        )
     }
 
     /// Says what has happened to the node. `since` is empty, or begins with a space.
@@ -54,6 +59,7 @@ impl Sameness {
             Sameness::OtherBehaviour => {
                 format!("the node behaves differently{since}, although its files are the same")
             }
+            Sameness::OtherScript => format!("the script for Maelstrom has changed{since}"),
             Sameness::Unknown => {
                 format!("the node may have changed{since}, because no list of its files is stored")
             }

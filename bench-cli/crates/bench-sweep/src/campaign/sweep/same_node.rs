@@ -8,10 +8,11 @@ use bench_data::spec::shard::Shard;
 use bench_data::spec::{Node, SweepSpec};
 
 use super::siblings::{ensure_siblings_match, siblings};
-use super::{Existing, Options};
+use super::{Existing, Options, Script};
 use crate::campaign::slurm::submitted_code;
 use crate::store::code::{Code, TodaysCode};
 use crate::store::folder::has_runs_of_answer;
+use crate::store::maelstrom_file::has_runs_of_other_script;
 use crate::store::node_files::enclosing_sweep;
 use crate::store::origin::Origin;
 use crate::store::sameness::{Occasion, Sameness};
@@ -37,6 +38,10 @@ pub(super) fn check_node(
     if !is_whole && !is_empty {
         ensure_same_shard(stored.as_ref(), options.shard)?;
     }
+    if !is_empty && options.has_other_script_than(&options.directory, spec) {
+        Sameness::OtherScript.ensure_same(Occasion::Resuming)?;
+    }
+
     let build = options
         .shard
         .and_then(|_| bench_source::checksum(&options.programs.bench_cli).ok());
@@ -89,6 +94,15 @@ pub(super) fn check_node(
             .then(|| origin(Some(key_for_new_runs(&today, options)))),
         is_rebuilt: sameness.is_other(),
     })
+}
+
+impl Options {
+    /// Returns whether `folder` has runs of another script for Maelstrom than the one that would make those of `spec`.
+    pub(crate) fn has_other_script_than(&self, folder: &Path, spec: &SweepSpec) -> bool {
+        let retries_failed = self.existing == Existing::RetryFailed;
+        Script::identify(spec, &self.programs)
+            .is_some_and(|script| has_runs_of_other_script(folder, &script, retries_failed))
+    }
 }
 
 /// Fails if the folder's `records` have measured another source. An edit of a source can change the spec too, so this is

@@ -12,6 +12,7 @@ use crate::store::behaviour::Behaviour;
 use crate::store::code::Code;
 use crate::store::folder::{self, has_runs};
 use crate::store::integrity::entries_that_complete;
+use crate::store::maelstrom_file::script_in;
 use crate::store::origin::Origin;
 use crate::store::sameness::Sameness;
 use crate::store::versions::history::{is_varied_by_only_one, settings_that_differ};
@@ -122,6 +123,7 @@ impl<'h> Succession<'h> {
             has_limits
                 && (!needs_witness || wanted.behaves_like(member))
                 && wanted.can_resume(member)
+                && !wanted.knows_less_of(&member.folder, latest)
                 && (inherits_timeouts || wanted.has_all_timeouts_of(member))
         });
         if has_flaw
@@ -257,7 +259,7 @@ pub fn ignored_parameter(directory: &Path) -> Option<Parameter> {
 
 /// Returns whether the [`ignored_parameter`] never reached the node, because the user's script for Maelstrom has lost it.
 pub fn has_script_lost_parameter(directory: &Path) -> bool {
-    attempts_table::ignored_in(directory).is_some_and(|finding| finding.script.is_some())
+    attempts_table::ignored_in(directory).is_some_and(|finding| finding.is_lost_in_script)
 }
 
 /// Returns whether `name`, one of the [`settings_that_differ`], says how the node is started.
@@ -351,17 +353,19 @@ impl WantedRuns<'_> {
         })
     }
 
-    /// Returns whether a script has lost a parameter of the `stored` sweep, and the script or the command has changed since.
+    /// Returns whether a script has lost a parameter of the `stored` sweep, and the command has changed since, or has no script.
     fn replaces_lossy_script(&self, directory: &Path, stored: &SweepSpec) -> bool {
         let Some(finding) = attempts_table::ignored_in(directory) else {
             return false;
         };
-        let (Some(digest), Some(parameter)) = (&finding.script, finding.parameter()) else {
+        if !finding.is_lost_in_script {
+            return false;
+        }
+        let Some(parameter) = finding.parameter() else {
             return false;
         };
 
-        stopping::Script::find(self.spec, &self.options.programs)
-            .is_none_or(|now| now.digest != *digest)
+        stopping::Script::find(self.spec, &self.options.programs).is_none()
             || !settings_that_differ(stored, self.spec).is_empty()
             || self.spec.grid.values(&parameter).is_empty()
     }
@@ -373,6 +377,15 @@ impl WantedRuns<'_> {
             && self.repeats(member)
             && !has_script_lost_parameter(&member.folder)
             && Flaw::find(&member.folder).is_none()
+    }
+
+    /// Returns whether the `earlier` version lacks a digest that the `latest` has. It would then match any content of that
+    /// file, and so return after the very edit that ends the latest version.
+    fn knows_less_of(&self, earlier: &Path, latest: &Path) -> bool {
+        let lacks_script = script_in(earlier).is_none()
+            && script_in(latest).is_some()
+            && stopping::Script::find(self.spec, &self.options.programs).is_some();
+        lacks_script || Code::read(earlier).lacks_named_files_of(&Code::read(latest))
     }
 
     /// Returns whether the command asks for each timeout of `member`, apart from those that its source has had.
@@ -402,9 +415,22 @@ impl WantedRuns<'_> {
             .is_ok_and(|today| Code::read(&member.folder).behaviour(&today) == Behaviour::Unchanged)
     }
 
-    /// Compares the node of the `stored` sweep in `directory` with today's. Returns `None` for a sweep that has no versions:
-    /// a merged one that has its list, or one of another kind of node.
+    /// Compares the node of the `stored` sweep in `directory`, and its script for Maelstrom, with today's. Returns `None` for
+    /// a sweep that has no versions: a merged one that has its list, or one of another kind of node.
     fn compare(&self, directory: &Path, stored: &SweepSpec) -> anyhow::Result<Option<Sameness>> {
+        Ok(match self.compare_node(directory, stored)? {
+            Some(Sameness::Same) if self.options.has_other_script_than(directory, self.spec) => {
+                Some(Sameness::OtherScript)
+            }
+            sameness => sameness,
+        })
+    }
+
+    fn compare_node(
+        &self,
+        directory: &Path,
+        stored: &SweepSpec,
+    ) -> anyhow::Result<Option<Sameness>> {
         let origin = Origin::claimed(directory)?;
         if stored.node == Node::Bundled || self.spec.node == Node::Bundled {
             return Ok(

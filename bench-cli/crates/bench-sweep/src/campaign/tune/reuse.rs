@@ -90,6 +90,12 @@ impl Search {
     }
 
     fn is_same_build(&self, folder: &Path, records: &[RunRecord]) -> anyhow::Result<bool> {
+        if self
+            .options
+            .has_other_script_than(folder, &self.request().spec)
+        {
+            return Ok(false);
+        }
         if self.request().spec.node == Node::Bundled {
             return Ok(records
                 .iter()

@@ -59,8 +59,7 @@ impl fmt::Display for IgnoredParameter {
 impl IgnoredParameter {
     /// Returns what the sweep of `spec` stores, so that later commands know the cause.
     pub(crate) fn finding(&self, spec: &SweepSpec) -> IgnoredFinding {
-        let script = self.loss.as_ref().map(|loss| loss.digest.clone());
-        IgnoredFinding::new(&self.parameter, spec, script)
+        IgnoredFinding::new(&self.parameter, spec, self.is_lost_in_script())
     }
 
     /// Suspects `script` of losing the batch timeout.
@@ -71,7 +70,7 @@ impl IgnoredParameter {
     ) -> IgnoredParameter {
         let example = &mismatch.example;
         let ignored = IgnoredParameter::new(spec, &Parameter::BatchTimeout, example);
-        let loss = Loss::new(Some(script), &script.digest, &example.run);
+        let loss = Loss::new(Some(script), &example.run);
         ignored.with_loss(loss.with_mismatch(mismatch))
     }
 
@@ -236,7 +235,7 @@ impl Suspect {
                 .examined
                 .find_loss(spec, &self.parameter, options, records);
         is_lost.then(|| {
-            let loss = Loss::new(Some(script), &script.digest, &example.run);
+            let loss = Loss::new(Some(script), &example.run);
             IgnoredParameter::new(spec, &self.parameter, example).with_loss(loss)
         })
     }
@@ -258,12 +257,8 @@ impl Suspect {
             return Ok(None);
         };
 
-        if let Some(digest) = &finding.script {
-            let loss = Loss::new(
-                Script::find(spec, &options.programs).as_ref(),
-                digest,
-                &example.run,
-            );
+        if finding.is_lost_in_script {
+            let loss = Loss::new(Script::find(spec, &options.programs).as_ref(), &example.run);
             let ignored = IgnoredParameter::new(spec, &self.parameter, example);
             return Ok(Some(ignored.with_loss(loss)));
         }

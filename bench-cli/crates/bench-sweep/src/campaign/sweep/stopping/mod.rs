@@ -204,7 +204,7 @@ impl<'a, O: Observer> Watch<'a, O> {
     pub fn ensure_rows_are_usable(&mut self) -> anyhow::Result<()> {
         let options = self.rule.options;
         let finding = attempts_table::ignored_in(&options.directory);
-        let is_lost = finding.is_some_and(|finding| finding.script.is_some());
+        let is_lost = finding.is_some_and(|finding| finding.is_lost_in_script);
         if !is_lost || options.existing == Existing::Replace {
             return Ok(());
         }
@@ -221,7 +221,7 @@ impl<'a, O: Observer> Watch<'a, O> {
         let StoppingRule { spec, options, .. } = self.rule;
         let ignored = error.downcast_ref::<IgnoredParameter>();
         let finding = ignored.map(|ignored| ignored.finding(spec));
-        let Some(finding) = finding.filter(|finding| finding.script.is_some()) else {
+        let Some(finding) = finding.filter(|finding| finding.is_lost_in_script) else {
             return Ok(());
         };
 

@@ -17,6 +17,7 @@ use super::mismatch::Mismatch;
 use crate::campaign::sweep::Options;
 use crate::engine::jvm;
 use crate::engine::programs::Programs;
+use crate::store::maelstrom_file::NO_SCRIPT;
 use crate::store::read_runs_so_far;
 
 /// The number of seeds whose control runs are averaged. The phases of the nodes' timers shift the latencies of a whole run.
@@ -45,8 +46,6 @@ const REPAIRED: f64 = 1.5;
 #[derive(Clone, Debug)]
 pub(crate) struct Script {
     pub(crate) path: PathBuf,
-    /// Identifies the script's text.
-    pub(crate) digest: String,
 }
 
 /// Hashes the content of `file`. The digest is stored, so the hash must be stable across Rust versions.
@@ -66,10 +65,24 @@ impl Script {
         }
 
         let launcher = programs.maelstrom().ok()?;
-        jvm::is_users_script(&launcher).then(|| Script {
-            digest: digest(&launcher.program).unwrap_or_default(),
+        jvm::is_users_script(&launcher).then_some(Script {
             path: launcher.program,
         })
+    }
+
+    /// Returns the digest of the script that makes the runs of `spec`, or [`NO_SCRIPT`] for Maelstrom's own launcher.
+    /// Returns `None` if they have another engine, or Maelstrom is missing.
+    pub(crate) fn identify(spec: &SweepSpec, programs: &Programs) -> Option<String> {
+        if spec.engine != EngineKind::Maelstrom {
+            return None;
+        }
+
+        let launcher = programs.maelstrom().ok()?;
+        if jvm::is_users_script(&launcher) {
+            digest(&launcher.program).ok()
+        } else {
+            Some(NO_SCRIPT.to_owned())
+        }
     }
 }
 
@@ -78,8 +91,6 @@ impl Script {
 pub(super) struct Loss {
     /// The path is unknown if the script is gone.
     path: Option<PathBuf>,
-    /// The digest of the script that has made the runs.
-    pub(crate) digest: String,
     variables: Vec<String>,
     /// Whether the arguments, or the choice of a build, may carry the parameter.
     has_arguments: bool,
@@ -88,7 +99,7 @@ pub(super) struct Loss {
 }
 
 impl Loss {
-    pub(crate) fn new(script: Option<&Script>, digest: &str, run: &RunSpec) -> Loss {
+    pub(crate) fn new(script: Option<&Script>, run: &RunSpec) -> Loss {
         let mut variables = Vec::new();
         for (name, _) in run.environment() {
             if !variables.contains(&name) {
@@ -98,7 +109,6 @@ impl Loss {
 
         Loss {
             path: script.map(|script| script.path.clone()),
-            digest: digest.to_owned(),
             variables,
             has_arguments: !run.args.is_empty() || run.source.is_some(),
             mismatch: None,

@@ -21,9 +21,9 @@ use self::first_run::FirstRun;
 pub(crate) use self::folder_runs::{FolderRuns, Role};
 use self::open::OpenWave;
 use super::checks::Passed;
-use super::{Ended, Event, Observer, Options, checks};
+use super::{Ended, Event, Observer, Options, Script, checks};
 use crate::engine::{Backend, Engine};
-use crate::store::folder;
+use crate::store::maelstrom_file;
 use crate::supervise::process::children_cpu;
 use crate::supervise::stop::Stop;
 
@@ -95,9 +95,7 @@ impl WaveFolders {
         }
 
         let open = OpenWave::open(self, directory)?;
-        if needs_engine || !folder::has_rows(directory) {
-            self.remember_maelstrom()?;
-        }
+        self.remember_maelstrom()?;
 
         // Maelstrom's first run may be in a later wave than the preflight checks.
         let options = &self.main.options;
@@ -187,13 +185,13 @@ impl WaveFolders {
         Ok(passed)
     }
 
-    /// Stores the path of `--maelstrom`, so that later commands on these folders find it.
+    /// Stores the path of `--maelstrom`, so that later commands on these folders find it, and the script that makes the runs.
     fn remember_maelstrom(&self) -> anyhow::Result<()> {
         for FolderRuns { spec, options, .. } in self.iter() {
-            if let Some(maelstrom) = &options.programs.maelstrom
-                && spec.backend() == Backend::Maelstrom
-            {
-                folder::write_maelstrom(&options.directory, maelstrom)?;
+            // A finished sweep does not need Maelstrom, so the flag may name one that is gone.
+            if let Some(script) = Script::identify(spec, &options.programs) {
+                let given = options.programs.maelstrom.as_deref();
+                maelstrom_file::write(&options.directory, given, script)?;
             }
         }
         Ok(())
