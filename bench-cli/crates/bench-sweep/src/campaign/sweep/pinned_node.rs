@@ -92,8 +92,7 @@ impl PinnedNode {
 
             let (mut read, mut named) = (BTreeSet::new(), BTreeSet::new());
             if let Some(program) = &program {
-                let seen = source_code_among(folder, used.iter().flatten().map(PathBuf::as_path));
-                let loaded = loaded_files(program.file(), &launch_of(&node), &seen);
+                let loaded = loaded_files(program.file(), &launch_of(&node), &[]);
                 if !has_run {
                     read = tracker.add_loaded(folder, &loaded);
                     tracker.add_named(folder, &loaded.scripts);
