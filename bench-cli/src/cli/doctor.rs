@@ -67,9 +67,9 @@ fn adapted(arg: Arg) -> Arg {
         }
         "jobs" => "Number of parallel runs of the sweep [default: 1]",
         "out" => "Output folder of the sweep [default: results]",
-        "repetitions" | "sample" | "x" | "label" | "seed" | "run_timeout" | "keep"
-        | "skip_preflight" | "verbose" | "name" | "no_plots" | "limit" | "max_msgs_per_op"
-        | "max_bytes_per_op" | "max_median" | "max_latency" => {
+        "repetitions" | "sample" | "x" | "label" | "seed" | "start_date" | "run_timeout"
+        | "keep" | "skip_preflight" | "verbose" | "name" | "no_plots" | "limit"
+        | "max_msgs_per_op" | "max_bytes_per_op" | "max_median" | "max_latency" => {
             return arg.hide(true);
         }
         _ => return arg,

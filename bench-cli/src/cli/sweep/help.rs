@@ -56,6 +56,7 @@ const GROUPS: [(&str, &[&str]); 4] = [
             "real-time",
             "maelstrom",
             "seed",
+            "start-date",
             "jobs",
             "run-timeout",
             "skip-preflight",
