@@ -251,8 +251,13 @@ pub fn stdout(output: &Output) -> String {
     String::from_utf8(output.stdout.clone()).unwrap()
 }
 
+/// Leaves out the line about a slow start of a node, which depends on the load of the machine.
 pub fn stderr(output: &Output) -> String {
-    String::from_utf8(output.stderr.clone()).unwrap()
+    let text = String::from_utf8_lossy(&output.stderr);
+    let lines = text.split_inclusive('\n');
+    lines
+        .filter(|line| !line.starts_with("waiting for "))
+        .collect()
 }
 
 /// Checks that a process exists and is not a zombie.

@@ -171,7 +171,7 @@ fn slow_each_value_of_a_parameter_is_first_started_in_real_time() {
 fn slow_a_wrapper_may_wait_for_a_lock_and_a_line_says_so() {
     let project = Project::new(r#"script run "flock $PWD/../lock true" FACTOR=1 "$START""#);
     let lock = "flock ../lock sh -c 'touch ../locked; sleep 5' & until [ -e ../locked ]; do sleep 0.1; done;";
-    let (status, messages) = sweep(&project, lock, "--node-count 2");
+    let (status, messages) = sweep(&project, lock, "--node-count 2 2>&1");
     assert!(status == 0 && messages.contains("waiting for the first start of"));
     assert!(records(&project.path("results/mine"))[0].is_simulated());
 }
