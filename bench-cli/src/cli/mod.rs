@@ -275,7 +275,6 @@ mod tests {
     use std::collections::BTreeSet;
 
     use bench_test::flags::refusal::{self, SIBLINGS};
-    use clap::CommandFactory as _;
     use clap::error::ErrorKind;
 
     use super::*;

@@ -253,7 +253,7 @@ pub fn stdout(output: &Output) -> String {
 
 /// Leaves out the line about a slow start of a node, which depends on the load of the machine.
 pub fn stderr(output: &Output) -> String {
-    let text = String::from_utf8_lossy(&output.stderr);
+    let text = str::from_utf8(&output.stderr).unwrap();
     let lines = text.split_inclusive('\n');
     lines
         .filter(|line| !line.starts_with("waiting for "))

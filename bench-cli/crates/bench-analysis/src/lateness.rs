@@ -171,7 +171,7 @@ pub(crate) fn ran_in_parallel(late: &[&RunRecord], all: &[&RunRecord]) -> bool {
     let mut repeated = late.iter().filter(|run| run.measured.attempts > 1);
     repeated.any(|run| {
         all.iter()
-            .any(|other| !std::ptr::eq(*run, *other) && started_together(run, other))
+            .any(|other| !run.is(other) && started_together(run, other))
     })
 }
 

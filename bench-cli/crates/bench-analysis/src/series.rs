@@ -154,7 +154,7 @@ impl<'a> Series<'a> {
         let mut typed_positions = HashMap::new();
         for (position, record) in records.into_iter().enumerate() {
             if !record.run.has_settings() {
-                typed_positions.insert(std::ptr::from_ref(record), position);
+                typed_positions.insert(record.id(), position);
             }
             let new = |name: &String| Series {
                 name: name.clone(),
@@ -182,7 +182,7 @@ impl<'a> Series<'a> {
             let typed_position = series
                 .records
                 .iter()
-                .filter_map(|record| typed_positions.get(&std::ptr::from_ref(*record)))
+                .filter_map(|record| typed_positions.get(&record.id()))
                 .min();
             (
                 typed_position.copied().unwrap_or(usize::MAX),

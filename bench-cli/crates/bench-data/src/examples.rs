@@ -103,6 +103,7 @@ pub fn example(batch_timeout_ms: u64, repetition: u32) -> RunRecord {
             seed: Some(7),
         },
         measured: Measured {
+            id: Default::default(),
             status: Status::Ok,
             reason: String::new(),
             figures: Some(Metrics {

@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 use std::collections::HashSet;
 use std::ops::RangeInclusive;
 
-use bench_data::record::{Metric, RunRecord};
+use bench_data::record::{Metric, RunId, RunRecord};
 use bench_data::spec::{Limits, RunSpec};
 use bench_runner::options::engine::EngineKind;
 
@@ -57,17 +57,13 @@ impl<'a> Candidate<'a> {
         let Evidence {
             sweep, failures, ..
         } = *evidence;
-        let further: HashSet<*const RunRecord> = sweep
-            .further()
-            .into_iter()
-            .map(std::ptr::from_ref)
-            .collect();
+        let further: HashSet<RunId> = sweep.further().into_iter().map(RunRecord::id).collect();
         let judge = Judge::new(failures).with_baseline(sweep);
         let mut candidates = Vec::new();
         for mut assessed in assess(series, limits) {
             let runs: Vec<&RunRecord> = series.at(assessed.x).collect();
             let mut listed = runs.clone();
-            listed.retain(|run| !further.contains(&std::ptr::from_ref(*run)));
+            listed.retain(|run| !further.contains(&run.id()));
             let proof = prover.prove(&runs[0].run, limits);
             let is_beyond_delay = delays.ruling_out(&runs[0].run).is_some();
             let clean_runs = rare_delays.judge(&runs[0].run);
@@ -233,7 +229,7 @@ impl<'a> Candidate<'a> {
 
     /// Returns whether both are the same configuration of one decision.
     pub fn is(&self, other: &Candidate<'_>) -> bool {
-        std::ptr::eq(self.runs[0], other.runs[0])
+        self.runs[0].is(other.runs[0])
     }
 }
 

@@ -162,7 +162,7 @@ impl<'a> Row<'a> {
     fn lacks(&self, failure: &Failure<'_>) -> bool {
         let failed = failure.attempt.record;
         failed.run.configuration() == self.runs[0].run.configuration()
-            && !self.runs.iter().any(|run| std::ptr::eq(*run, failed))
+            && !self.runs.iter().any(|run| run.is(failed))
     }
 }
 
@@ -211,7 +211,7 @@ impl<'a> Curve<'a> {
             })
             .collect();
         for row in &mut self.rows {
-            let known = verdicts.get(&std::ptr::from_ref(row.runs[0]));
+            let known = verdicts.get(&row.runs[0].id());
             row.verdicts = known
                 .cloned()
                 .unwrap_or_else(|| vec![RowVerdict::UNKNOWN; limits]);
@@ -225,7 +225,7 @@ impl<'a> Curve<'a> {
         self.series.axis == series.axis
             && series
                 .x(first)
-                .is_some_and(|x| series.at(x).any(|record| std::ptr::eq(record, first)))
+                .is_some_and(|x| series.at(x).any(|record| record.is(first)))
     }
 
     /// Returns a run of the source as it is written, if this curve has one.

@@ -538,7 +538,7 @@ fn index_of(advice: &Advice, wanted: Option<&Assessed>) -> Option<usize> {
     advice
         .assessed
         .iter()
-        .position(|assessed| std::ptr::eq(assessed, wanted))
+        .position(|assessed| assessed.series == wanted.series && assessed.x == wanted.x)
 }
 
 /// Returns whether the sweep was stopped before each of its timeouts had a run. One of those may pass.

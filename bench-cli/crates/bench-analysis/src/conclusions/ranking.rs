@@ -206,7 +206,7 @@ fn cheapest_entries<'a>(
         // A sweep without any cost, such as a table of latencies, is listed all the same.
         best.extend(entries.iter().min_by_key(|entry| entry.tier()));
     }
-    best.dedup_by(|a, b| std::ptr::eq(*a, *b));
+    best.dedup_by(|a, b| a.runs[0].is(b.runs[0]));
     best.into_iter().cloned().collect()
 }
 

@@ -104,9 +104,9 @@ fn latest_confirmed<'d, 'a>(
     sweep.confirmations.iter().rev().find_map(|confirmation| {
         decision.candidates().iter().find(|candidate| {
             candidate.judgement.is_within_limits()
-                && candidate
-                    .confirmation
-                    .is_some_and(|latest| std::ptr::eq(latest, confirmation))
+                && candidate.confirmation.is_some_and(|latest| {
+                    latest.check == confirmation.check && latest.limits == confirmation.limits
+                })
         })
     })
 }

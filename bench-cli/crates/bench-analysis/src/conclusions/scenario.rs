@@ -3,7 +3,7 @@
 
 use std::collections::HashMap;
 
-use bench_data::record::RunRecord;
+use bench_data::record::{RunId, RunRecord};
 use bench_data::spec::{Limits, Names, RunSpec};
 
 use super::curve::{Curve, RowVerdict};
@@ -18,8 +18,8 @@ pub struct Scenario<'a> {
     pub(super) decisions: Vec<Decision<'a>>,
 }
 
-/// The verdicts on the configuration of each run, one for each set of limits. The key is the run's address.
-pub(super) type Verdicts = HashMap<*const RunRecord, Vec<RowVerdict>>;
+/// The verdicts on the configuration of each run, one for each set of limits.
+pub(super) type Verdicts = HashMap<RunId, Vec<RowVerdict>>;
 
 impl<'a> Scenario<'a> {
     /// Divides the runs of `curves`, and those that followed them, into scenarios. Decides each on `limits`.
@@ -111,7 +111,7 @@ pub(super) fn verdicts(scenarios: &[Scenario<'_>]) -> Verdicts {
             let verdict = RowVerdict::new(candidate, decision);
             for &record in &candidate.runs {
                 verdicts
-                    .entry(std::ptr::from_ref(record))
+                    .entry(record.id())
                     .or_default()
                     .push(verdict.clone());
             }

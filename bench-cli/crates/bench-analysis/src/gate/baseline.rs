@@ -3,6 +3,7 @@
 
 use std::collections::HashSet;
 
+use bench_data::record::RunId;
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::names::first_names;
 use bench_data::spec::{Names, Parameter, RunSpec};
@@ -114,13 +115,13 @@ impl<'a> Sweeps<'a> {
             .iter()
             .for_each(|configuration| self.check_failures(configuration, checks));
         // A row that the baseline has too is held to the baseline's failures.
-        let paired: HashSet<*const RunRecord> = shared
+        let paired: HashSet<RunId> = shared
             .iter()
             .flat_map(|configuration| &configuration.runs[1])
-            .map(|run| std::ptr::from_ref(*run))
+            .map(|run| run.id())
             .collect();
         self.after.check_failures(
-            |row| required == Required::Subset || paired.contains(&std::ptr::from_ref(row)),
+            |row| required == Required::Subset || paired.contains(&row.id()),
             checks,
         );
         shared.retain(|configuration| configuration.counts().iter().all(|counts| counts.ok > 0));

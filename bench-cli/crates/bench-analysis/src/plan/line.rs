@@ -463,11 +463,7 @@ fn best_evidence<'a>(mut samples: Vec<Sample<'a>>, limits: &Limits) -> Vec<Sampl
     }
     let evidence = lateness::evidence(limits, samples.iter().map(|sample| sample.record));
     if !evidence.is_empty() {
-        samples.retain(|sample| {
-            evidence
-                .iter()
-                .any(|record| std::ptr::eq(*record, sample.record))
-        });
+        samples.retain(|sample| evidence.iter().any(|record| record.is(sample.record)));
     }
     samples
 }

@@ -51,13 +51,13 @@ impl SweepRuns {
         let repeats_it = control.run.batch_timeout == crash.run.batch_timeout
             || self.is_replay_as_written(&control.run);
         let extremes = self.extreme_controls(crash);
-        has_its_seed && repeats_it || extremes.iter().any(|other| std::ptr::eq(*other, control))
+        has_its_seed && repeats_it || extremes.iter().any(|other| other.is(control))
     }
 
     /// Gives a control run the length of the other runs in its series, so that it can be compared with them. Returns any
     /// other `record` as it is.
     pub(crate) fn with_usual_length<'r>(&self, record: &'r RunRecord) -> Cow<'r, RunRecord> {
-        if !self.controls().any(|control| std::ptr::eq(control, record)) {
+        if !self.controls().any(|control| control.is(record)) {
             return Cow::Borrowed(record);
         }
 

@@ -454,14 +454,15 @@ impl SweepRuns {
     }
 
     pub(super) fn correct_runs(&self) -> impl Iterator<Item = &RunSpec> {
-        self.attempts()
-            .into_iter()
-            .filter(|attempt| {
-                attempt.record.is_ok()
-                    && attempt.variant == self.variant
-                    && attempt.purpose != Purpose::Control
-            })
-            .map(|attempt| &attempt.record.run)
+        self.correct_attempts().map(|attempt| &attempt.record.run)
+    }
+
+    pub(super) fn correct_attempts(&self) -> impl Iterator<Item = Attempt<'_>> {
+        self.attempts().into_iter().filter(|attempt| {
+            attempt.record.is_ok()
+                && attempt.variant == self.variant
+                && attempt.purpose != Purpose::Control
+        })
     }
 
     pub(super) fn correct_in_series(&self, run: &RunSpec) -> impl Iterator<Item = &RunSpec> {

@@ -210,7 +210,7 @@ fn is_far_miss(record: &RunRecord, limit_ms: f64) -> bool {
 fn is_unexpected(late: &Attempt<'_>, series: &[Attempt<'_>], limit_ms: f64) -> bool {
     let is_full = late.length.is_none();
     let mut others = series.to_vec();
-    others.retain(|other| !std::ptr::eq(other.record, late.record));
+    others.retain(|other| !other.record.is(late.record));
     let scatter = scatter(&others, limit_ms);
 
     let is_repetition = |other: &Attempt<'_>| {

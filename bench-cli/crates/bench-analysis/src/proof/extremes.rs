@@ -14,6 +14,7 @@ use super::controls::{engine_for_control, is_variation_of, lengthen_recovery};
 use super::missing::at_timeout;
 use super::{Blame, Symptom};
 use crate::SweepRuns;
+use crate::runs::Attempt;
 
 const RUNS: usize = 2;
 
@@ -32,14 +33,19 @@ impl SweepRuns {
             _ => return None,
         }
 
-        let mut correct: Vec<&RunSpec> = self.correct_in_series(&failed.run).collect();
-        if let Some(own) = correct.iter().find(|run| self.has_source_values(run)) {
+        let mut attempts: Vec<Attempt<'_>> = self.correct_attempts().collect();
+        attempts.retain(|attempt| attempt.record.run.differs_only_in_timeout(&failed.run));
+        let mut correct = attempts.iter().map(|attempt| &attempt.record.run);
+        if let Some(own) = correct.find(|run| self.has_source_values(run)) {
             return (!is_own).then(|| Some(timeout).cmp(&own.batch_timeout));
         }
         // A short run at a longer timeout has few batches, so only an overload makes its success more than luck.
         if is_own && Symptom::of(failed) == Symptom::Loss {
-            correct.retain(|run| run.batch_timeout < Some(timeout) || !self.is_short_run(run));
+            attempts.retain(|attempt| {
+                attempt.record.run.batch_timeout < Some(timeout) || attempt.length.is_none()
+            });
         }
+        let correct: Vec<&RunSpec> = attempts.iter().map(|attempt| &attempt.record.run).collect();
 
         let sides = correct
             .iter()
@@ -55,11 +61,6 @@ impl SweepRuns {
         let is_crash_of_own_code =
             Symptom::of(failed) == Symptom::Crash && self.has_own_timeout_beyond(&failed.run, side);
         (!is_crash_of_own_code).then_some(side)
-    }
-
-    fn is_short_run(&self, run: &RunSpec) -> bool {
-        let mut attempts = self.attempts().into_iter();
-        attempts.any(|attempt| attempt.length.is_some() && std::ptr::eq(&attempt.record.run, run))
     }
 
     fn has_own_timeout_beyond(&self, run: &RunSpec, side: Ordering) -> bool {

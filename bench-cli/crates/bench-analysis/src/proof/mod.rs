@@ -149,9 +149,9 @@ impl<'a> Prover<'a> {
 
     /// Returns whether `failed` has a breaking timeout, from which `run` does not keep its distance.
     pub(crate) fn is_too_near(&self, run: &RunSpec, failed: &RunRecord) -> bool {
-        self.exclusions.iter().any(|exclusion| {
-            std::ptr::eq(exclusion.failed, failed) && exclusion.is_too_near(run, self.sweep)
-        })
+        self.exclusions
+            .iter()
+            .any(|exclusion| exclusion.failed.is(failed) && exclusion.is_too_near(run, self.sweep))
     }
 }
 

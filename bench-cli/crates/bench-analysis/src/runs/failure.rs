@@ -143,9 +143,7 @@ impl Attempt<'_> {
 
     fn has_failed_or_hung(self, failed_controls: &[&RunRecord]) -> bool {
         match self.purpose {
-            Purpose::Control => {
-                (failed_controls.iter()).any(|control| std::ptr::eq(*control, self.record))
-            }
+            Purpose::Control => (failed_controls.iter()).any(|control| control.is(self.record)),
             // A short run that was stopped for its messages has checked nothing.
             _ if self.length.is_some() && self.record.storm().is_some() => false,
             Purpose::Partitions => !self.record.is_ok(),

@@ -52,7 +52,7 @@ impl Check {
             folder,
             limits: spec.limits.first().cloned().unwrap_or_default(),
             spec,
-            runs,
+            runs: runs.into_iter().map(RunRecord::with_new_id).collect(),
         }
     }
 
@@ -288,18 +288,18 @@ impl SweepRuns {
     /// Wraps rows that are all there is, such as those of a typed table.
     pub fn from_rows(rows: &[RunRecord]) -> SweepRuns {
         SweepRuns {
-            grid: rows.to_vec(),
+            grid: rows.iter().cloned().map(RunRecord::with_new_id).collect(),
             ..SweepRuns::default()
         }
     }
 
     #[cfg(any(test, feature = "test-support"))]
     pub(crate) fn add_row(&mut self, row: RunRecord) {
-        self.grid.push(row);
+        self.grid.push(row.with_new_id());
     }
 
     pub(crate) fn set_rows(&mut self, rows: impl Iterator<Item = RunRecord>) {
-        self.grid = rows.collect();
+        self.grid = rows.map(RunRecord::with_new_id).collect();
     }
 
     /// Adds the last attempts of runs that followed the grid.
@@ -307,7 +307,7 @@ impl SweepRuns {
         let variant = self.variant;
         self.others
             .extend(records.into_iter().map(|record| StoredAttempt {
-                record,
+                record: record.with_new_id(),
                 purpose,
                 variant,
                 retried: None,
@@ -317,7 +317,7 @@ impl SweepRuns {
 
     pub fn add_replaced(&mut self, purpose: Purpose, Replaced { record, reason }: Replaced) {
         self.others.push(StoredAttempt {
-            record,
+            record: record.with_new_id(),
             purpose,
             variant: self.variant,
             retried: Some(reason),
@@ -333,7 +333,10 @@ impl SweepRuns {
             .find(|forecast| forecast.of_variant(attempt.variant).is_some())
         {
             Some(forecast) => forecast.add_attempt(attempt),
-            None => self.others.push(attempt),
+            None => self.others.push(StoredAttempt {
+                record: attempt.record.with_new_id(),
+                ..attempt
+            }),
         }
     }
 
@@ -476,7 +479,7 @@ impl SweepRuns {
         record.run.settings.time_limit = full.operations;
         record.run.settings.recovery = full.recovery;
         self.others.push(StoredAttempt {
-            record,
+            record: record.with_new_id(),
             purpose: Purpose::Probe,
             variant,
             retried,
@@ -520,6 +523,11 @@ impl SweepRuns {
 
     /// Returns the runs that followed the grid with its settings.
     pub fn further(&self) -> Vec<&RunRecord> {
+        let check_as_rows = if self.grid.is_empty() {
+            self.rows()
+        } else {
+            &[]
+        };
         self.last_beside_grid()
             .filter(|attempt| {
                 !matches!(
@@ -528,12 +536,7 @@ impl SweepRuns {
                 )
             })
             .map(|attempt| attempt.record)
-            .filter(|record| {
-                !self
-                    .rows()
-                    .as_ptr_range()
-                    .contains(&std::ptr::from_ref(*record))
-            })
+            .filter(|record| !check_as_rows.iter().any(|row| row.is(record)))
             .collect()
     }
 
@@ -605,7 +608,7 @@ impl SweepRuns {
         let mut run = record.run.clone();
         let attempt = self
             .attempts_beside_grid()
-            .find(|attempt| std::ptr::eq(attempt.record, record));
+            .find(|attempt| attempt.record.is(record));
         if let Some(short) = attempt.and_then(|attempt| attempt.length) {
             run.settings.time_limit = short.operations;
         }

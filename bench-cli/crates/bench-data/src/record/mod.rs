@@ -14,6 +14,7 @@ pub mod csv_file;
 mod cut_short;
 pub mod details;
 mod distribution;
+mod id;
 pub mod lateness;
 mod layout;
 mod limits_label;
@@ -64,6 +65,7 @@ use node::StrategyKind;
 pub use results::Metrics;
 pub use routes::ROUTES_FILE;
 
+pub use self::id::{IdSlot, RunId};
 pub use self::limits_label::stored_label;
 pub use self::load::Load;
 pub use self::metric::{Metric, Shape};
@@ -116,9 +118,27 @@ pub struct Measured {
     pub attempts: u32,
     /// The run's log, relative to the folder of the CSV; empty if none was kept.
     pub log: String,
+    /// See [`RunRecord::id`].
+    pub id: IdSlot,
 }
 
 impl RunRecord {
+    pub fn id(&self) -> RunId {
+        self.measured.id.0
+    }
+
+    /// Returns whether both records are of the same run, and not merely equal.
+    pub fn is(&self, other: &RunRecord) -> bool {
+        self.id() == other.id()
+    }
+
+    /// Makes this record a run of its own, whichever record it was copied from.
+    #[must_use]
+    pub fn with_new_id(mut self) -> RunRecord {
+        self.measured.id = IdSlot::default();
+        self
+    }
+
     /// Returns whether the run passed, so that its metrics may be used.
     pub fn is_ok(&self) -> bool {
         self.measured.status == Status::Ok

@@ -317,7 +317,7 @@ fn rate(runs: &SweepRuns, record: &RunRecord) -> Option<f64> {
     let attempt = runs
         .attempts()
         .into_iter()
-        .find(|attempt| std::ptr::eq(attempt.record, record))?;
+        .find(|attempt| attempt.record.is(record))?;
     let planned = attempt
         .length
         .map_or(record.settings().time_limit, |length| length.operations);

@@ -52,7 +52,7 @@ impl Recommended {
                 let run = one.runs[0];
                 let Some(own) = series
                     .iter()
-                    .find(|own| own.records.iter().any(|other| std::ptr::eq(*other, run)))
+                    .find(|own| own.records.iter().any(|other| other.is(run)))
                 else {
                     continue;
                 };

@@ -118,7 +118,7 @@ impl<'a> Selection<'a> {
     pub fn new(sweep: &Conclusions<'a>, choices: Choices<'_>) -> Result<Selection<'a>, UsageError> {
         let conclusions = sweep.with_lines();
         let mut series = conclusions.series().to_vec();
-        if !std::ptr::eq(conclusions, sweep) {
+        if conclusions.runs().variant != sweep.runs().variant {
             series.extend_from_slice(sweep.series());
         }
         let mut renames = choices.renames.to_vec();
@@ -159,7 +159,7 @@ impl<'a> Selection<'a> {
     /// Chooses the best configurations among the shown series of `sweep`, and returns the conclusions of those series.
     /// Returns `None`, and changes nothing, if all series are shown or they are a forecast.
     pub fn judge_shown_series(&mut self, sweep: &Conclusions<'a>) -> Option<Conclusions<'a>> {
-        if !self.is_partial() || !std::ptr::eq(sweep.with_lines(), sweep) {
+        if !self.is_partial() || sweep.with_lines().runs().variant != sweep.runs().variant {
             return None;
         }
 
@@ -303,7 +303,7 @@ impl<'a> Selection<'a> {
             for series in on_words.iter_mut() {
                 series
                     .records
-                    .retain(|run| records.iter().any(|shown| std::ptr::eq(*shown, *run)));
+                    .retain(|run| records.iter().any(|shown| shown.is(run)));
             }
             on_words.retain(|series| !series.records.is_empty());
         }
@@ -430,9 +430,8 @@ impl<'a> Selection<'a> {
     }
 
     fn series_of(&self, run: &RunRecord) -> Option<&ShownSeries<'a>> {
-        let has_run = |shown: &&ShownSeries<'_>| {
-            (shown.extended().records.iter()).any(|own| std::ptr::eq(*own, run))
-        };
+        let has_run =
+            |shown: &&ShownSeries<'_>| (shown.extended().records.iter()).any(|own| own.is(run));
         self.shown.iter().find(has_run)
     }
 

@@ -48,10 +48,7 @@ impl Search<'_> {
     /// the probes which have been made stay the same.
     pub(super) fn stay_on_correct_side(&self, line: &mut Line, known: &[Sample<'_>]) {
         for failed in self.breaking_runs() {
-            if known
-                .iter()
-                .any(|sample| std::ptr::eq(sample.record, failed))
-            {
+            if known.iter().any(|sample| sample.record.is(failed)) {
                 self.keep_distance(line, failed);
             }
         }

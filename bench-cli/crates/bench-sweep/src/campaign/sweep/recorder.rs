@@ -302,6 +302,7 @@ impl<O: Observer> Recorder<'_, O> {
             duration: Some(completed.duration),
             attempts: completed.attempts,
             log: String::new(),
+            id: Default::default(),
         }
     }
 }
