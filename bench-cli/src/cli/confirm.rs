@@ -90,7 +90,7 @@ fn ensure_typed_here(
 
     // Only a folder that can be resumed takes notes. Mere rows are measured again in a new one.
     let remedy = if recorded.spec.is_some() {
-        let name = if runs.tuned.is_some() {
+        let name = if runs.notes().tuned.is_some() {
             "tune"
         } else {
             "sweep"
@@ -119,10 +119,10 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     let limits = args
         .limits
         .for_runs(&recorded.records, recorded.spec.as_ref());
-    let runs = read_runs(&recorded);
+    let (runs, today) = read_runs(&recorded);
     args.engine.recall(&recorded.csv.with_file_name(""))?;
 
-    let conclusions = conclude(&runs, View::new(&limits));
+    let conclusions = conclude(&runs, View::new(&limits).with_today(&today));
     let job = Job {
         args,
         recorded: &recorded,
@@ -267,11 +267,11 @@ impl Job<'_> {
 
         // The new runs count for the sweep's result, and may have refuted its patch.
         let fresh = read_runs_with_grid(&self.directory, Some(spec), records);
-        let runs = read_runs(self.recorded);
-        if let Err(error) = files::rewrite_all(self.recorded, &runs) {
+        let (runs, today) = read_runs(self.recorded);
+        if let Err(error) = files::rewrite_all(self.recorded, &runs, &today) {
             errln!("warning: {error:#}");
         }
-        let updated = conclude(&runs, View::new(self.limits))
+        let updated = conclude(&runs, View::new(self.limits).with_today(&today))
             .with_foreign_limits(answer_files::are_foreign(self.limits, &runs));
 
         let failure = headline_of_failure(&updated);

@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 use std::path::Path;
 use std::process::ExitCode;
 
+use bench_analysis::Today;
 use bench_analysis::gate::{self, Condition, Doubt, Gate, GatedSweep, Required, Task};
 use bench_analysis::{Conclusions, SweepRuns};
 use bench_data::record::RunRecord;
@@ -13,7 +14,7 @@ use bench_runner::options::command_line::Reader;
 use bench_runner::output::wrap;
 use bench_runner::{out, outln};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep, SweepResult};
-use bench_sweep::store::{compare_with_todays_code, gated_sweep, read_runs};
+use bench_sweep::store::{gated_sweep, read_runs, read_today_for_gate};
 use clap::Args;
 use serde_json::json;
 
@@ -56,15 +57,13 @@ impl FailIfArgs {
     }
 
     /// Reads all runs of `sweep`, and what the conditions need to know about the code beside it.
-    pub fn read_runs(&self, sweep: &StoredSweep) -> SweepRuns {
-        let mut runs = read_runs(sweep);
+    pub fn read_runs(&self, sweep: &StoredSweep) -> (SweepRuns, Today) {
+        let (runs, mut today) = read_runs(sweep);
         if self.judges_unpatched() {
-            compare_with_todays_code(
-                &mut runs,
-                &Path::new(".").join(sweep.csv.with_file_name("")),
-            );
+            let folder = Path::new(".").join(sweep.csv.with_file_name(""));
+            today = read_today_for_gate(&runs, &folder, today);
         }
-        runs
+        (runs, today)
     }
 
     /// Evaluates the conditions, if there are any. `adjust` tells the gate what only the caller knows of the sweep.
@@ -76,7 +75,10 @@ impl FailIfArgs {
     ) -> Option<Gate> {
         self.given().then(|| {
             gate::conditions(
-                &adjust(gated_sweep(&name(sweep), sweep, conclusions.runs())),
+                &adjust(
+                    gated_sweep(&name(sweep), sweep, conclusions.runs())
+                        .with_today(conclusions.today()),
+                ),
                 &self.conditions,
                 conclusions,
             )
@@ -147,7 +149,10 @@ pub(super) fn finish(
 ) -> ExitCode {
     let runs = conclusions.runs();
     let is_gated = gate.is_some();
-    let gate = gate.or_else(|| gate::unexplained_failure(&gated_sweep(&name(sweep), sweep, runs)));
+    let gate = gate.or_else(|| {
+        let gated = gated_sweep(&name(sweep), sweep, runs).with_today(conclusions.today());
+        gate::unexplained_failure(&gated)
+    });
     let status = gate::exit_status(
         Task::Measure {
             gate: gate.as_ref(),

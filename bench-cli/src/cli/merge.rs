@@ -125,9 +125,9 @@ pub fn run(args: &MergeArgs) -> anyhow::Result<ExitCode> {
     }
     let lacks_runs = sweep.stopped;
     let stored = gate::stored(merged.sweep, out);
-    let runs = args.fail_if.read_runs(&stored);
+    let (runs, today) = args.fail_if.read_runs(&stored);
     let limits = args.limits.for_runs(&stored.records, stored.spec.as_ref());
-    let conclusions = conclude(&runs, View::new(&limits));
+    let conclusions = conclude(&runs, View::new(&limits).with_today(&today));
     if let Some(answer) = args.fail_if.evaluate(&stored, &conclusions, |sweep| sweep) {
         gate::print(&answer);
         return Ok(exit_status(Task::Check(&answer), &conclusions).into());

@@ -129,9 +129,10 @@ pub fn run(args: &ParityArgs) -> anyhow::Result<ExitCode> {
         .or_else(|| args.out.as_deref().map(StoredSweep::rows))
         .transpose()?;
     let recorded_runs = SweepRuns::from_rows(&reference.records);
-    let measured_runs = measured
-        .as_ref()
-        .map_or_else(|| SweepRuns::from_rows(&records), read_runs);
+    let measured_runs = measured.as_ref().map_or_else(
+        || SweepRuns::from_rows(&records),
+        |stored| read_runs(stored).0,
+    );
     let answer = bench_analysis::gate::parity(
         &gated(recorded.as_ref(), "the recorded runs", &recorded_runs),
         &gated(measured.as_ref(), "the new sweep", &measured_runs),

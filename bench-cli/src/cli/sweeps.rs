@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
+use bench_analysis::Today;
 use bench_analysis::conclusions::combined::{Combined, Part};
 use bench_analysis::{Conditions, SweepRuns, View};
 use bench_data::record::RunRecord;
@@ -20,6 +21,8 @@ pub(super) struct Sweeps {
     pub stored: Vec<StoredSweep>,
     /// All attempts of each sweep, in the same order.
     pub runs: Vec<SweepRuns>,
+    /// How the node of each sweep has changed since.
+    pub today: Vec<Today>,
     /// A unique label for each sweep, in the same order.
     pub labels: Vec<String>,
     /// The horizontal axis that each has chosen.
@@ -38,8 +41,10 @@ impl Sweeps {
             .collect::<Result<_, _>>()?;
         let first = stored[0].spec.as_ref().filter(|_| !given.is_empty());
         let given = Limits::overlaid(first.map_or(&[], |spec| &spec.limits), &given);
+        let (runs, today) = stored.iter().map(read_runs).unzip();
         Ok(Sweeps {
-            runs: stored.iter().map(read_runs).collect(),
+            runs,
+            today,
             stored,
             labels: labels(&csvs),
             axes,
@@ -106,11 +111,12 @@ impl Sweeps {
 
     pub fn combine(&self, view: View<'_>) -> Combined<'_> {
         let mut parts = Vec::new();
-        for ((runs, label), axis) in self.runs.iter().zip(&self.labels).zip(&self.axes) {
+        for (index, runs) in self.runs.iter().enumerate() {
             parts.push(Part {
-                label,
+                label: &self.labels[index],
                 runs,
-                axis: axis.as_ref(),
+                today: &self.today[index],
+                axis: self.axes[index].as_ref(),
             });
         }
         Combined::new(&parts, view)

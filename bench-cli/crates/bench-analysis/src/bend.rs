@@ -9,7 +9,7 @@ use bench_data::stats::misses::Misses;
 use bench_runner::spacing::evenly_spaced;
 
 use crate::caveat::Caveat;
-use crate::conclusions::Curve;
+use crate::curve::Curve;
 use crate::cut_off::is_cut_off;
 use crate::fit::Fit;
 use crate::round_trips::RoundTrip;

@@ -31,14 +31,13 @@ pub(crate) use self::pairing::{Pair, configurations};
 pub(crate) use self::standing::standings;
 pub use self::standing::{Standing, VerdictChange, standings_of_sweeps};
 use self::t_test::TTest;
+pub use crate::advice::NEGLIGIBLE;
 use crate::lateness::lowest_if_punctual;
 use crate::series::Series;
 
 /// The significance level: the accepted probability of any false positive in a family of tests. It is low
 /// because comparisons may run every night.
 pub const SIGNIFICANCE: f64 = 0.01;
-/// The default threshold: relative differences up to this size are never significant.
-pub const NEGLIGIBLE: f64 = 0.02;
 
 /// Which metrics to test, and how large a difference must be to count.
 #[derive(Clone, Debug, PartialEq)]

@@ -8,7 +8,7 @@ use bench_data::spec::{Limits, Parameter};
 use bench_data::stats::groups::{Group, Groups};
 use bench_runner::options::durations::milliseconds;
 
-use crate::conclusions::Curve;
+use crate::curve::Curve;
 use crate::fit::NEGLIGIBLE;
 use crate::rounding::Rounded;
 use crate::{Fit, Series};

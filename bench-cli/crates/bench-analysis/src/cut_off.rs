@@ -15,8 +15,8 @@ use bench_data::stats::median::Spread;
 use bench_runner::options::durations::milliseconds;
 
 use crate::Series;
-use crate::conclusions::Curve;
-use crate::warning::LateRows;
+use crate::curve::Curve;
+use crate::late_rows::LateRows;
 
 /// A row counts as cut off if its run is shorter than this many times its p95.
 const MIN_RUN_PER_LATENCY: f64 = 5.0;
@@ -39,7 +39,7 @@ pub struct CutOff {
 }
 
 impl CutOff {
-    pub(crate) fn find(curve: &Curve<'_>) -> Option<CutOff> {
+    pub fn find(curve: &Curve<'_>) -> Option<CutOff> {
         let series = curve.series();
         let fit = curve.fit(Quantile::P50).ok()?;
         let mut xs: Vec<f64> = series
@@ -155,7 +155,7 @@ mod tests {
     fn cut_off(records: &[RunRecord], range: &str) -> Option<CutOff> {
         let conclusions =
             Conclusions::from_series(Series::group(records), range.parse().unwrap(), &[]);
-        conclusions.curves()[0].cut_off()
+        CutOff::find(&conclusions.curves()[0])
     }
 
     #[test]

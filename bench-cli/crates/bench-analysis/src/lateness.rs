@@ -118,10 +118,10 @@ pub struct Trouble<'a> {
     pub total: usize,
 }
 
-impl SweepRuns {
+impl<'a> Trouble<'a> {
     /// Finds the first run that the machine has affected, and counts those on its engine that have the same problem.
-    pub(crate) fn trouble(&self, limits: &Limits) -> Option<Trouble<'_>> {
-        let mut runs: Vec<&RunRecord> = (self.attempts().iter())
+    pub(crate) fn find(sweep: &'a SweepRuns, limits: &Limits) -> Option<Trouble<'a>> {
+        let mut runs: Vec<&RunRecord> = (sweep.attempts().iter())
             .filter(|attempt| attempt.retried.is_none())
             .map(|attempt| attempt.record)
             .collect();
@@ -141,21 +141,19 @@ impl SweepRuns {
             total: runs.len(),
         })
     }
+}
 
-    /// Returns the correct runs at the configuration of `proposed`, if each of them has missed a limit on latency by far.
-    pub(crate) fn far_too_slow(
-        &self,
-        proposed: &RunSpec,
-        limits: &Limits,
-    ) -> Option<Vec<&RunRecord>> {
-        let mut runs: Vec<&RunRecord> = self.grid().iter().chain(self.further()).collect();
-        runs.retain(|record| {
-            record.is_ok() && record.run.configuration() == proposed.configuration()
-        });
+/// Returns the correct runs at the configuration of `proposed`, if each of them has missed a limit on latency by far.
+pub(crate) fn far_too_slow<'a>(
+    sweep: &'a SweepRuns,
+    proposed: &RunSpec,
+    limits: &Limits,
+) -> Option<Vec<&'a RunRecord>> {
+    let mut runs: Vec<&RunRecord> = sweep.grid().iter().chain(sweep.further()).collect();
+    runs.retain(|record| record.is_ok() && record.run.configuration() == proposed.configuration());
 
-        let are_all_far = runs.iter().all(|run| misses_latency_by_far(limits, run));
-        (are_all_far && !runs.is_empty()).then_some(runs)
-    }
+    let are_all_far = runs.iter().all(|run| misses_latency_by_far(limits, run));
+    (are_all_far && !runs.is_empty()).then_some(runs)
 }
 
 fn misses_latency_by_far(limits: &Limits, record: &RunRecord) -> bool {

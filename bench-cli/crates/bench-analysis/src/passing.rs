@@ -11,12 +11,41 @@ use std::collections::HashMap;
 use bench_data::record::RunRecord;
 use bench_data::spec::run::ConfigurationId;
 use bench_data::spec::{Limits, RunSpec};
+use bench_harness::named;
 
-use crate::advice::{PROOF, Verdict};
 use crate::proof::Blame;
-use crate::runs::Failure;
+use crate::proof::Failure;
 use crate::service::{Baseline, ServiceChange};
 use crate::{SweepRuns, lateness};
+
+/// Whether a configuration meets limits. Tables, advice, report and summary all show this verdict.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Verdict {
+    /// Another run would meet the limits, with 95 % confidence.
+    Pass,
+    /// The runs so far are inconclusive.
+    Unclear,
+    /// Another run would miss the limits, every run reached a limit, or a run failed.
+    Fail,
+}
+
+named!(Verdict, "verdict", Pass => "pass", Unclear => "unclear", Fail => "fail");
+
+impl Verdict {
+    /// Returns the word used in tables and sentences. Files for programs have the verdict's name.
+    pub const fn label(self) -> &'static str {
+        match self {
+            Verdict::Pass => "passed",
+            Verdict::Unclear => "undecided",
+            Verdict::Fail => "failed",
+        }
+    }
+}
+
+/// The number of runs that must all stay below every limit to show, with 95 % confidence, that the next run
+/// will too. This holds for any distribution: the probability that only the last of 20 runs misses a limit is
+/// at most 1 in 20.
+pub const PROOF: usize = 19;
 
 /// Where the next run of a configuration is expected, relative to the limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -25,9 +54,6 @@ pub enum NextRun {
     Unknown,
     Beyond,
 }
-
-/// A run that exceeds a limit by this factor needs no repetition.
-pub(crate) const CLEAR_MISS: f64 = 1.25;
 
 /// What the runs of a configuration show, best first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

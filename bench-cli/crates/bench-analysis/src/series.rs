@@ -16,7 +16,6 @@ use node::StrategyKind;
 
 use crate::conditions;
 use crate::conditions::Conditions;
-use crate::plan::provisional::wait_in_each_node_ms;
 
 /// Returns what to show in place of the timeout of `runs`, which have none, or one that holds no value back.
 pub fn in_place_of_timeout(runs: &[&RunRecord]) -> &'static str {
@@ -517,6 +516,14 @@ impl Point {
             }),
         }
     }
+}
+
+/// Returns how long values wait in each node, unless faults, a batcher or a busy machine may be the reason.
+pub fn wait_in_each_node_ms(record: &RunRecord) -> Option<u64> {
+    if record.run.has_batcher() || record.is_late() {
+        return None;
+    }
+    record.undisturbed_routes()?.wait_in_each_node_ms()
 }
 
 #[cfg(test)]

@@ -100,7 +100,7 @@ impl Baseline {
         // Faults decide how many operations succeed, and a forecast changes no code.
         runs.retain(|record| has_healthy_network(record.settings()) && !record.run.has_batcher());
         Baseline {
-            source_values: sweep.source_values.clone(),
+            source_values: sweep.notes().source_values.clone(),
             runs: runs.into_iter().cloned().collect(),
         }
     }

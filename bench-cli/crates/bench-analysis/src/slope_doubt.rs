@@ -1,8 +1,9 @@
 //! The reasons for which the slope of a median cannot be quoted.
 
 use crate::bend::Bend;
-use crate::conclusions::Curve;
-use crate::round_trips::ShortGrid;
+use crate::curve::Curve;
+use crate::cut_off::CutOff;
+use crate::short_grid::ShortGrid;
 
 /// In the order in which they are asked about, since mending one may change the later ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -18,7 +19,7 @@ impl SlopeDoubt {
     pub fn find(curve: &Curve<'_>) -> Option<SlopeDoubt> {
         if ShortGrid::find(curve).is_some() {
             Some(SlopeDoubt::ShortGrid)
-        } else if curve.cut_off().is_some() && curve.steady_fit().is_none() {
+        } else if CutOff::find(curve).is_some() && curve.steady_fit().is_none() {
             Some(SlopeDoubt::ShortRuns)
         } else if Bend::find(curve).is_some() {
             Some(SlopeDoubt::Bend)

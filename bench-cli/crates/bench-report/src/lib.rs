@@ -26,7 +26,7 @@ pub mod tables;
 mod testing;
 
 use bench_analysis::View;
-use bench_analysis::runs::Tally;
+use bench_analysis::plan::Tally;
 use bench_data::record::RunRecord;
 use bench_data::spec::{FitRange, Limits, Parameter, SweepSpec};
 
@@ -48,7 +48,7 @@ impl<'a> Sweep<'a> {
         View {
             axis: self.axis,
             fit_range,
-            limits: self.limits,
+            ..View::new(self.limits)
         }
     }
 }

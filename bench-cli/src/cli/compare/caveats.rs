@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+use bench_analysis::Proof;
 use bench_analysis::conclusions::ChallengeOutcome;
 use bench_analysis::conclusions::combined::Combined;
 use bench_analysis::gate::GatedSweep;
@@ -55,10 +56,10 @@ pub(super) fn describe_failures(
     }
     sentences.extend(failed_attempts(all, &limits, are_versions));
     // The overview names a sweep that lacks listed runs.
-    sentences.extend(describe_missing_data(all, &limits, |runs| {
-        runs.missing_data.unfinished_grid.is_none()
-            || !runs.changed_files.is_empty()
-            || runs.ignored_parameter().is_some()
+    sentences.extend(describe_missing_data(all, &limits, |runs, today| {
+        runs.missing_data().unfinished_grid.is_none()
+            || !today.changed_files.is_empty()
+            || Proof::new(runs).ignored_parameter().is_some()
     }));
     sentences
 }
@@ -90,24 +91,21 @@ fn failed_attempts(all: &Sweeps, limits: &[Limits], are_versions: bool) -> Vec<S
 fn describe_missing_data(
     all: &Sweeps,
     limits: &[Limits],
-    is_chosen: fn(&SweepRuns) -> bool,
+    is_chosen: fn(&SweepRuns, &Today) -> bool,
 ) -> Vec<String> {
     let mut sentences = Vec::new();
-    for (label, runs) in all
-        .labels
-        .iter()
-        .zip(&all.runs)
-        .filter(|(_, runs)| is_chosen(runs))
-    {
+    for ((label, runs), today) in all.labels.iter().zip(&all.runs).zip(&all.today) {
+        if !is_chosen(runs, today) {
+            continue;
+        }
         // A sweep owes no answer within the limits of another.
         let own = runs
-            .spec
-            .as_ref()
+            .spec()
             .map(|spec| &spec.limits[..])
             .filter(|own| !own.is_empty());
         sentences.extend(unfinished::sentence(
             label,
-            &conclude(runs, View::new(own.unwrap_or(limits))),
+            &conclude(runs, View::new(own.unwrap_or(limits)).with_today(today)),
         ));
     }
     sentences
@@ -117,7 +115,7 @@ fn describe_missing_data(
 pub(crate) fn caveats(all: &Sweeps, limits: &[Limits], are_versions: bool) -> Vec<String> {
     let mut caveats = [
         failed_attempts(all, limits, are_versions),
-        describe_missing_data(all, limits, |_| true),
+        describe_missing_data(all, limits, |_, _| true),
     ]
     .concat();
     caveats.extend(Warning::mixed_engines(all.records()).map(|warning| warning.to_string()));

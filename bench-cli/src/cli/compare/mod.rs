@@ -142,12 +142,15 @@ fn read_sweeps(args: &CompareArgs) -> anyhow::Result<Sweeps> {
 fn print_latest_result(args: &CompareArgs, sweeps: &Sweeps) {
     let last = sweeps.runs.len() - 1;
     let runs = &sweeps.runs[last];
-    let Some(spec) = &runs.spec else { return };
+    let Some(spec) = runs.spec() else { return };
     if args.format != DifferencesFormat::Text || spec.limits.is_empty() {
         return;
     }
 
-    let conclusions = conclude(runs, View::new(&spec.limits));
+    let conclusions = conclude(
+        runs,
+        View::new(&spec.limits).with_today(&sweeps.today[last]),
+    );
     let ending = Ending {
         closing: Vec::new(),
         ..Ending::new(&conclusions, MAX_BLOCKS)

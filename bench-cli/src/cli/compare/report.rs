@@ -146,8 +146,9 @@ impl<'r, 'a> Report<'r, 'a> {
         let mut series = Vec::new();
         let mut gated = Vec::new();
         let mut unfinished_sweeps = Vec::new();
-        for ((stored, label), runs) in sweeps.stored.iter().zip(&sweeps.labels).zip(&sweeps.runs) {
-            let sweep = gated_sweep(label, stored, runs);
+        for (index, (stored, label)) in sweeps.stored.iter().zip(&sweeps.labels).enumerate() {
+            let sweep =
+                gated_sweep(label, stored, &sweeps.runs[index]).with_today(&sweeps.today[index]);
             series.push(Series::group_named(&names, &stored.records));
             unfinished_sweeps.extend(unfinished(&sweep, label));
             gated.push(sweep);

@@ -92,7 +92,7 @@ fn command(step: &Step, conclusions: &Conclusions<'_>, folder: &Path) -> String 
         return obstacle;
     }
 
-    let (argument, start) = super::as_argument(folder, conclusions.runs().spec.as_ref());
+    let (argument, start) = super::as_argument(folder, conclusions.runs().spec());
     match step {
         Step::Apply(name) => apply_command(name, conclusions, folder),
         _ => step.render(
@@ -122,7 +122,7 @@ fn apply_command(name: &str, conclusions: &Conclusions<'_>, folder: &Path) -> St
             None => return "to get the patch, repeat the sweep beside your code".to_owned(),
         }
     }
-    let Some(base) = &conclusions.runs().patch_base else {
+    let Some(base) = &conclusions.runs().notes().patch_base else {
         return format!("git apply {}", shell::path(&file));
     };
     match PatchState::read(&file, &base.source) {
@@ -139,7 +139,7 @@ fn rejected_patch<'a>(
     conclusions: &Conclusions<'a>,
     folder: &Path,
 ) -> Option<(&'a RunSpec, &'a Path)> {
-    let source = &conclusions.runs().patch_base.as_ref()?.source;
+    let source = &conclusions.runs().notes().patch_base.as_ref()?.source;
     let mut withdrawn = conclusions.withdrawn().into_iter();
     let applied = withdrawn
         .find(|run| PatchState::read(&patch_file(folder, run), source) == PatchState::Applied)?;
@@ -154,7 +154,7 @@ fn add_undo(ending: &mut Ending, conclusions: &Conclusions<'_>, folder: &Path) {
     let Some(block) = ending.blocks.first_mut() else {
         return;
     };
-    if !conclusions.runs().changed_files.is_empty() {
+    if !conclusions.today().changed_files.is_empty() {
         return;
     }
 

@@ -10,7 +10,7 @@ use bench_data::spec::Limits;
 use bench_report::formats::data;
 use bench_runner::errln;
 use bench_sweep::store::folder::replace_file;
-use bench_sweep::store::{SweepFolder, read_runs_so_far, with_changed_files};
+use bench_sweep::store::{SweepFolder, read_runs_so_far, read_today};
 
 use super::artifacts::{self, ANSWER};
 use super::files::Outputs;
@@ -20,11 +20,13 @@ use crate::cli::flags::limits::LimitArgs;
 pub(crate) fn update(conclusions: &Conclusions<'_>, outputs: &Outputs) -> anyhow::Result<()> {
     if conclusions.has_foreign_limits() {
         let runs = conclusions.runs();
-        return update(&conclude(runs, View::new(&own_limits(runs))), outputs);
+        let limits = own_limits(runs);
+        let view = View::new(&limits).with_today(conclusions.today());
+        return update(&conclude(runs, view), outputs);
     }
 
     let mut answers = conclusions.answers();
-    if conclusions.runs().patch_base.is_some() {
+    if conclusions.runs().notes().patch_base.is_some() {
         update_patches(&mut answers, &outputs.folder)?;
     }
 
@@ -41,14 +43,13 @@ pub(crate) fn update(conclusions: &Conclusions<'_>, outputs: &Outputs) -> anyhow
 pub(crate) fn are_foreign(limits: &[Limits], runs: &SweepRuns) -> bool {
     let own_limits = own_limits(runs);
     let was_asked = runs
-        .spec
-        .as_ref()
+        .spec()
         .is_some_and(|spec| !spec.limits.is_empty() || spec.has_source());
     was_asked && !own_limits.is_empty() && Limits::flags(limits) != Limits::flags(&own_limits)
 }
 
 fn own_limits(runs: &SweepRuns) -> Vec<Limits> {
-    LimitArgs::default().for_runs(runs.grid(), runs.spec.as_ref())
+    LimitArgs::default().for_runs(runs.grid(), runs.spec())
 }
 
 /// Removes the `answer.json` in `folder` if the node has changed since. A script must not take it for the result of a
@@ -57,7 +58,7 @@ pub(crate) fn withdraw_if_outdated(folder: &Path) {
     let file = folder.join(ANSWER);
     if artifacts::is_own_answer(&file)
         && read_runs_so_far(folder)
-            .is_ok_and(|runs| !with_changed_files(runs, folder).changed_files.is_empty())
+            .is_ok_and(|runs| !read_today(&runs, folder).changed_files.is_empty())
         && let Err(error) = fs::remove_file(&file)
     {
         errln!(

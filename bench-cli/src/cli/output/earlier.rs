@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use bench_analysis::Proof;
 use bench_analysis::compare::answers::{Basis, DesignAtBest, NoAnswer, Unpaired, changes};
 use bench_analysis::compare::versions::GridChange;
 use bench_analysis::{Conclusions, SweepRuns, View, conclude};
@@ -74,7 +75,7 @@ impl Earlier {
                 continue;
             };
             // Its rows were not measured at the values that they name.
-            if runs.ignored_parameter().is_some() {
+            if Proof::new(&runs).ignored_parameter().is_some() {
                 continue;
             }
             versions.push(Version {
@@ -95,7 +96,7 @@ impl Earlier {
     /// Keeps only what the versions have found in simulated time, since two engines are never compared.
     pub fn in_simulated_time(&self) -> Earlier {
         let simulated = |version: &Version| {
-            let runs = SweepRuns::clone(version.runs.simulated.as_deref()?);
+            let runs = SweepRuns::clone(version.runs.simulated()?);
             Some(Version {
                 name: version.name.clone(),
                 runs,

@@ -7,7 +7,9 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
-use bench_analysis::runs::RunsLeft;
+use bench_analysis::Today;
+use bench_analysis::plan::RunsLeft;
+use bench_analysis::plan::Tally;
 use bench_analysis::{Conclusions, SweepRuns, conclude};
 use bench_data::record::{ALL_RUNS_FILE, LATENCIES_FILE, ROUTES_FILE, RunRecord};
 use bench_data::spec::Node;
@@ -86,7 +88,7 @@ impl Outputs {
     /// Names the file that has all the runs which a report of `conclusions` shows.
     pub(super) fn table_of_runs(&self, conclusions: &Conclusions<'_>) -> String {
         let runs = conclusions.runs();
-        let has_more = runs.simulated.is_some()
+        let has_more = runs.simulated().is_some()
             || runs
                 .attempts()
                 .iter()
@@ -264,8 +266,8 @@ fn history(sweep: Sweep<'_>, outputs: &Outputs) -> Option<History> {
 
 /// Returns what the terminal says of an edit, once the sweep has finished.
 fn change_since_last_version(history: &History, conclusions: &Conclusions<'_>) -> Option<String> {
-    let spec = conclusions.runs().spec.as_ref()?;
-    if history.earlier.is_empty() || conclusions.runs().tally().left != RunsLeft::Exactly(0) {
+    let spec = conclusions.runs().spec()?;
+    if history.earlier.is_empty() || Tally::new(conclusions.runs()).left != RunsLeft::Exactly(0) {
         return None;
     }
     Earlier::of_stored(history, spec).change(conclusions)
@@ -287,11 +289,16 @@ pub(crate) fn rewrite_reports(folder: &Path) -> anyhow::Result<()> {
         return Ok(());
     }
     let stored = StoredSweep::read(folder)?;
-    rewrite_all(&stored, &read_runs(&stored))
+    let (runs, today) = read_runs(&stored);
+    rewrite_all(&stored, &runs, &today)
 }
 
 /// Writes the outputs of a stored sweep again, for its own limits. It gets plots only if it has had some.
-pub(crate) fn rewrite_all(stored: &StoredSweep, runs: &SweepRuns) -> anyhow::Result<()> {
+pub(crate) fn rewrite_all(
+    stored: &StoredSweep,
+    runs: &SweepRuns,
+    today: &Today,
+) -> anyhow::Result<()> {
     let spec = stored.spec.as_ref();
     let limits = LimitArgs::default().for_runs(&stored.records, spec);
     let sweep = Sweep {
@@ -300,7 +307,7 @@ pub(crate) fn rewrite_all(stored: &StoredSweep, runs: &SweepRuns) -> anyhow::Res
         axis: spec.and_then(|spec| spec.axis.as_ref()),
         limits: &limits,
     };
-    let conclusions = conclude(runs, sweep.view(None));
+    let conclusions = conclude(runs, sweep.view(None).with_today(today));
     let outputs = Outputs::next_to(&stored.csv);
     let plots = if artifacts::has_plots(&outputs.folder) {
         Plots::Drawn

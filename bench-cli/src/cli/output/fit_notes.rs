@@ -34,7 +34,7 @@ impl<'c, 'a> InFolder<'c, 'a> {
         &self,
         advise: impl FnOnce(&Conclusions<'_>, Described<'_>) -> Option<CommandLine>,
     ) -> Option<String> {
-        let spec = self.conclusions.runs().spec.as_ref()?;
+        let spec = self.conclusions.runs().spec()?;
         let (folder, start) = as_argument(&self.folder, Some(spec));
         let described = Described {
             spec,
@@ -48,7 +48,7 @@ impl<'c, 'a> InFolder<'c, 'a> {
 /// Says of each stored range that it is used, or why it is not.
 pub(crate) fn note_stored_ranges(sweeps: &[InFolder<'_, '_>]) {
     for sweep in sweeps {
-        let Some(range) = sweep.conclusions.runs().fit_range else {
+        let Some(range) = sweep.conclusions.runs().notes().fit_range else {
             continue;
         };
 

@@ -4,6 +4,8 @@
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use bench_analysis::Today;
+use bench_analysis::plan::Tally;
 use bench_analysis::{SweepRuns, conclude};
 use bench_report::formats::html;
 use bench_report::{Sweep, SweepReport};
@@ -58,6 +60,7 @@ impl LiveReport {
         write(
             &self.directory,
             &read_runs_in_brief(&self.directory)?,
+            Today::UNCHANGED,
             &self.limits,
             true,
         )?;
@@ -73,6 +76,7 @@ impl LiveReport {
 pub(super) fn write(
     directory: &Path,
     runs: &SweepRuns,
+    today: &Today,
     limits: &LimitArgs,
     is_running: bool,
 ) -> anyhow::Result<()> {
@@ -80,7 +84,7 @@ pub(super) fn write(
         return Ok(());
     }
     let outputs = Outputs::in_folder(directory);
-    let (records, spec) = (runs.grid(), runs.spec.as_ref());
+    let (records, spec) = (runs.grid(), runs.spec());
     let limits = match spec {
         Some(spec) if records.is_empty() => limits.for_spec(spec)?,
         _ => limits.for_runs(records, spec),
@@ -91,7 +95,7 @@ pub(super) fn write(
         axis: spec.and_then(|spec| spec.axis.as_ref()),
         limits: &limits,
     };
-    let conclusions = conclude(runs, sweep.view(None));
+    let conclusions = conclude(runs, sweep.view(None).with_today(today));
 
     let report = SweepReport {
         title: &outputs.title,
@@ -105,7 +109,7 @@ pub(super) fn write(
         sweep,
         pictures: &[],
         change: None,
-        progress: is_running.then(|| runs.tally()),
+        progress: is_running.then(|| Tally::new(runs)),
     };
     replace_file(
         &directory.join(REPORT),

@@ -20,6 +20,7 @@ mod ticker;
 
 use std::path::{Component, Path, PathBuf};
 
+use bench_analysis::Today;
 use bench_analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_data::record::RunRecord;
 use bench_data::spec::{FitRange, Limits, SweepSpec};
@@ -32,7 +33,7 @@ use bench_runner::options::shell;
 use bench_runner::output::terminal;
 use bench_runner::{out, outln};
 use bench_sweep::campaign::sweep::{Options, SweepResult, size_note};
-use bench_sweep::store::{read_runs_so_far, read_runs_with_grid, with_changed_files};
+use bench_sweep::store::{read_runs_so_far, read_runs_with_grid, read_today};
 
 use self::files::{Outputs, Written, write_all};
 use self::summary::Summary;
@@ -67,6 +68,7 @@ pub(crate) struct Reports<'a> {
 pub(crate) struct Rows<'a> {
     ended: &'a SweepResult,
     runs: SweepRuns,
+    today: Today,
     limits: Vec<Limits>,
     fit_range: Option<FitRange>,
 }
@@ -74,7 +76,8 @@ pub(crate) struct Rows<'a> {
 impl Rows<'_> {
     /// Fits a line to each series, and judges each configuration by the limits.
     pub fn fit_and_judge(&self) -> Conclusions<'_> {
-        conclude(&self.runs, self.sweep().view(self.fit_range))
+        let view = self.sweep().view(self.fit_range);
+        conclude(&self.runs, view.with_today(&self.today))
     }
 
     fn sweep(&self) -> Sweep<'_> {
@@ -106,13 +109,16 @@ impl Reports<'_> {
     pub fn read_rows<'r>(&self, ended: &'r SweepResult) -> Option<Rows<'r>> {
         signals::mark_runs_finished();
         let SweepResult { records, spec, .. } = ended;
-        (!records.is_empty()).then(|| Rows {
+        if records.is_empty() {
+            return None;
+        }
+
+        let runs = read_runs_with_grid(self.directory, Some(spec), records);
+        Some(Rows {
             ended,
             limits: self.limits.for_runs(records, Some(spec)),
-            runs: with_changed_files(
-                read_runs_with_grid(self.directory, Some(spec), records),
-                self.directory,
-            ),
+            today: read_today(&runs, self.directory),
+            runs,
             fit_range: self.formats.fit_range(),
         })
     }
@@ -166,16 +172,17 @@ impl Reports<'_> {
 
 /// Prints and stores the result of a sweep that gets no plots, because it has no rows or must end at once.
 pub(crate) fn publish_answer(directory: &Path, limit_args: &LimitArgs) -> anyhow::Result<()> {
-    let runs = with_changed_files(read_runs_so_far(directory)?, directory);
-    let Some(spec) = &runs.spec else {
+    let runs = read_runs_so_far(directory)?;
+    let today = read_today(&runs, directory);
+    let Some(spec) = runs.spec() else {
         return Ok(());
     };
     let limits = limit_args.for_spec(spec)?;
-    let conclusions = conclude(&runs, View::new(&limits))
+    let conclusions = conclude(&runs, View::new(&limits).with_today(&today))
         .with_foreign_limits(answer_files::are_foreign(&limits, &runs));
 
     answer_files::update(&conclusions, &Outputs::in_folder(directory))?;
-    live::write(directory, &runs, limit_args, false)?;
+    live::write(directory, &runs, &today, limit_args, false)?;
     print_failures(&conclusions, directory, Extent::Brief);
     let ending = without_resume(Ending::new(&conclusions, MAX_BLOCKS));
     answer::print(ending, &conclusions, directory);

@@ -63,14 +63,14 @@ pub(crate) fn advice(conclusions: &Conclusions<'_>, source: &Source) -> Vec<Part
     let values: Vec<String> = values.iter().map(u64::to_string).collect();
     let flags = ["--param".to_owned(), format!("{name}={}", values.join(","))];
     // The result becomes the next version of the sweep, if that can have versions.
-    let base = conclusions.runs().patch_base.as_ref();
+    let base = conclusions.runs().notes().patch_base.as_ref();
     let keeps_folder = base.is_some_and(|base| base.sweep.file_name().is_some());
     vec![Part::Text(text), try_with(flags, keeps_folder)]
 }
 
 /// Offers to give the batch timeout's values to the other timer that matters most, too.
 fn both_timers(conclusions: &Conclusions<'_>, source: &Source) -> Vec<Part> {
-    let other = conclusions.runs().other_timers.iter().take(1);
+    let other = conclusions.runs().notes().other_timers.iter().take(1);
     let places = source.varied().into_iter().map(|vary| vary.to_string());
     let places = places.chain(other.map(|timer| timer.place.clone()));
     let flags = places.flat_map(|place| ["--vary".to_owned(), place]);
@@ -90,11 +90,11 @@ pub(crate) fn runs_for_plots(conclusions: &Conclusions<'_>, folder: &Path) -> Op
         .answers()
         .iter()
         .any(|answer| answer.outcome.passed().is_some());
-    if !has_pass || !sweep.is_only_answer() || sweep.spec.as_ref()?.grid.users().next().is_none() {
+    if !has_pass || !sweep.is_only_answer() || sweep.spec()?.grid.users().next().is_none() {
         return None;
     }
 
-    let command = command::resume(sweep.spec.as_ref(), folder);
+    let command = command::resume(sweep.spec(), folder);
     Some(Part::Step(Step::Literal(
         "Plots",
         command.render(Reader::User),

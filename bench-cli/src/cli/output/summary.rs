@@ -113,7 +113,7 @@ impl<'c, 'a> Summary<'c, 'a> {
         mut ending: Ending,
         written: Option<&Written>,
     ) {
-        let spec = self.conclusions.runs().spec.as_ref();
+        let spec = self.conclusions.runs().spec();
         let (folder, start) = as_argument(self.folder, spec);
         let start = start.as_deref();
         let described = spec.map(|spec| Described {
@@ -226,15 +226,14 @@ impl<'c, 'a> Summary<'c, 'a> {
 fn was_made_for_result(conclusions: &Conclusions<'_>) -> bool {
     let sweep = conclusions.runs();
     let has_question = sweep
-        .spec
-        .as_ref()
+        .spec()
         .is_some_and(|spec| !spec.limits.is_empty() || spec.has_source());
     let has_batcher = conclusions
         .with_lines()
         .records()
         .iter()
         .any(|record| record.run.has_batcher());
-    has_question || has_batcher || sweep.tuned.is_some()
+    has_question || has_batcher || sweep.notes().tuned.is_some()
 }
 
 /// Returns the command that checks a pass under Maelstrom, if that is installed and has not made the runs.
@@ -246,8 +245,8 @@ fn confirm_command(conclusions: &Conclusions<'_>, folder: &str) -> Option<Comman
             .iter()
             .any(|answer| answer.outcome.passed().is_some());
     if !has_pass
-        || !runs.changed_files.is_empty()
-        || !can_confirm_under_maelstrom(runs.spec.as_ref()?)
+        || !conclusions.today().changed_files.is_empty()
+        || !can_confirm_under_maelstrom(runs.spec()?)
     {
         return None;
     }

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context as _, ensure};
+use bench_analysis::Today;
 use bench_analysis::conclusions::combined::Combined;
 use bench_analysis::gate::{Task, exit_status};
 use bench_analysis::{Conclusions, SweepRuns, View, conclude};
@@ -264,21 +265,21 @@ fn plot_one(args: &PlotArgs, path: &Path, output_file: OutputFile) -> anyhow::Re
     if wants_result && args.fail_if.given() && !stored.records.iter().any(RunRecord::is_ok) {
         output::publish_answer(path, &args.limits)?;
     }
-    let runs = args.fail_if.read_runs(&stored);
+    let (runs, today) = args.fail_if.read_runs(&stored);
     let limits = args.limits.for_runs(&stored.records, stored.spec.as_ref());
     let gated = args
         .fail_if
         .given()
-        .then(|| conclude(&runs, View::new(&limits)));
+        .then(|| conclude(&runs, View::new(&limits).with_today(&today)));
     let answer = gated
         .as_ref()
         .and_then(|gated| args.fail_if.evaluate(&stored, gated, |sweep| sweep));
     let Some((answer, gated)) = answer.zip(gated) else {
-        return redraw(args, &stored, &runs, own_axis, choices, output_file)
+        return redraw(args, &stored, &runs, &today, own_axis, choices, output_file)
             .map(|()| ExitCode::SUCCESS);
     };
     if stored.records.iter().any(RunRecord::is_ok) {
-        redraw(args, &stored, &runs, own_axis, choices, output_file)?;
+        redraw(args, &stored, &runs, &today, own_axis, choices, output_file)?;
     }
     if args.formats.has_markdown() {
         errln!("{}", gate::text(&answer).trim_end());
@@ -295,6 +296,7 @@ fn redraw(
         csv, records, spec, ..
     }: &StoredSweep,
     runs: &SweepRuns,
+    today: &Today,
     own_axis: Option<Parameter>,
     choices: Choices<'_>,
     output_file: OutputFile,
@@ -313,7 +315,7 @@ fn redraw(
         axis: axis.as_ref(),
         limits: &limits,
     };
-    let conclusions = conclude(runs, sweep.view(args.formats.fit_range()))
+    let conclusions = conclude(runs, sweep.view(args.formats.fit_range()).with_today(today))
         .with_foreign_limits(are_foreign(&limits, runs));
     let sweeps = [InFolder::new(&outputs.folder, &conclusions)];
     if args.formats.fit_range().is_none() {
@@ -345,7 +347,7 @@ fn redraw(
     let shown = of_shown_series.as_ref().unwrap_or(&conclusions);
     let summary = Summary::new(shown, &outputs.folder, extent, asks_for_result);
     let is_table = args.formats.has_markdown();
-    if runs.patch_base.is_none()
+    if runs.notes().patch_base.is_none()
         && !args.limits.given().is_empty()
         && outputs.folder.join("best.patch").exists()
     {
@@ -484,6 +486,7 @@ fn compare_all(
         axis: axis.as_ref(),
         fit_range: args.formats.fit_range(),
         limits: &sweeps.limits(),
+        today: Today::UNCHANGED,
     };
     let combined = sweeps.combine(view);
     let in_folders = sweeps.in_folders(&combined);

@@ -97,7 +97,7 @@ impl Versions {
             return Ok(None);
         };
         let named = &self.named;
-        let stored = named.last().and_then(|latest| latest.runs.spec.as_ref());
+        let stored = named.last().and_then(|latest| latest.runs.spec());
         let given = args.limits.given();
         let limits = match stored {
             Some(spec) if !given.is_empty() => Limits::overlaid(&spec.limits, &given),

@@ -89,8 +89,7 @@ pub(super) fn exit_status(
 fn has_result(directory: &Path, args: &SweepArgs) -> bool {
     let runs = read_runs_so_far(directory).unwrap_or_default();
     let limits = runs
-        .spec
-        .as_ref()
+        .spec()
         .and_then(|spec| args.limits.for_spec(spec).ok())
         .unwrap_or_default();
     conclude(&runs, View::new(&limits))
@@ -150,8 +149,8 @@ pub(super) fn finish(
     let has_named_limits = !ended.spec.limits.is_empty();
     let lacks_runs = ended.stopped;
     let stored = gate::stored(ended, directory);
-    let runs = read_runs(&stored);
-    let conclusions = conclude(&runs, View::new(&limits));
+    let (runs, today) = read_runs(&stored);
+    let conclusions = conclude(&runs, View::new(&limits).with_today(&today));
 
     let gate = args
         .fail_if

@@ -1,9 +1,10 @@
 //! What a sweep says while it runs: its progress, each answer as soon as it is known, and any change of an answer.
 
 use bench_analysis::conclusions::{Basis, ChallengeOutcome, ChallengeResult};
-use bench_analysis::plan::provisional::{first_estimate, wait_in_each_node_ms};
+use bench_analysis::plan::provisional::first_estimate;
 use bench_analysis::plan::{NextSteps, SweepRequest, plan};
 use bench_analysis::runs::{Length, NodeVariant, Purpose};
+use bench_analysis::series::wait_in_each_node_ms;
 use bench_analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_data::record::RunRecord;
 use bench_data::spec::{Limits, RunSpec};
@@ -195,8 +196,8 @@ impl<'a> Narration<'a> {
     fn show_result_before_forecast(&self, attempts: &SweepRuns) {
         let mut attempts = attempts.clone();
         // A forecast begins only after the node's own search has ended.
-        attempts.missing_data.unfinished_search = None;
-        attempts.missing_data.unfinished_grid = None;
+        attempts.missing_data_mut().unfinished_search = None;
+        attempts.missing_data_mut().unfinished_grid = None;
         let conclusions = conclude(&attempts, View::new(&self.request.limits));
         let mut answers = conclusions.answers();
         answers.retain(|answer| {

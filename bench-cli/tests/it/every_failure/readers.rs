@@ -145,6 +145,7 @@ impl Folder {
     /// Returns what `compare` and `plot out rival` say, and this sweep's configuration if it is ranked first.
     pub fn beside(&self, rival: &Folder) -> (Reading, Option<Configuration>) {
         let parts = [("out", self), ("rival", rival)].map(|(label, folder)| Part {
+            today: bench_analysis::Today::UNCHANGED,
             label,
             runs: &folder.runs,
             axis: None,

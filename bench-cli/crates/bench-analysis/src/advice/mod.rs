@@ -6,16 +6,19 @@ pub mod describe;
 mod next_sweep;
 mod verdict;
 
+pub use crate::passing::{PROOF, Verdict};
 use bench_data::record::Metric;
 use bench_data::spec::{Limits, Parameter};
 pub use next_sweep::NextSweep;
 use next_sweep::next_sweep;
 pub(crate) use next_sweep::shorter_than;
 pub(crate) use verdict::is_evidence;
-pub use verdict::{Assessed, PROOF, Predicted, Verdict, assess};
+pub use verdict::{Assessed, Predicted, assess};
 
-use crate::compare::NEGLIGIBLE;
 use crate::series::Series;
+
+/// Relative differences up to this size are never significant.
+pub const NEGLIGIBLE: f64 = 0.02;
 
 pub const FEWEST_MESSAGES: &str = "fewest messages";
 

@@ -4,7 +4,7 @@ use bench_data::record::Metric;
 use bench_data::spec::Limits;
 use bench_runner::spacing::round_down;
 
-use super::verdict::{Assessed, Verdict};
+use super::{Assessed, Verdict};
 
 /// A suggested follow-up sweep, to resolve an unclear verdict or find a better timeout.
 #[derive(Clone, Debug, PartialEq, Eq)]

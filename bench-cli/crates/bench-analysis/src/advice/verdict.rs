@@ -25,35 +25,10 @@ use bench_data::spec::Limits;
 use bench_data::stats::distribution::t_quantile;
 use bench_data::stats::groups::Groups;
 use bench_data::stats::least_squares::CONFIDENCE;
-use bench_harness::named;
 
 use crate::lateness;
-use crate::passing::{Judge, NextRun};
+use crate::passing::{Judge, NextRun, Verdict};
 use crate::series::{Point, Series};
-
-/// Whether a configuration meets limits. Tables, advice, report and summary all show this verdict.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Verdict {
-    /// Another run would meet the limits, with 95 % confidence.
-    Pass,
-    /// The runs so far are inconclusive.
-    Unclear,
-    /// Another run would miss the limits, every run reached a limit, or a run failed.
-    Fail,
-}
-
-named!(Verdict, "verdict", Pass => "pass", Unclear => "unclear", Fail => "fail");
-
-impl Verdict {
-    /// Returns the word used in tables and sentences. Files for programs have the verdict's name.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Verdict::Pass => "passed",
-            Verdict::Unclear => "undecided",
-            Verdict::Fail => "failed",
-        }
-    }
-}
 
 /// One timeout of one series, with its verdict.
 #[derive(Clone, Debug, PartialEq)]
@@ -128,11 +103,6 @@ impl Assessed {
 
 /// With at least this many runs, a timeout's variance is estimated without its neighbours.
 const MIN_UNPOOLED_RUNS: usize = 10;
-
-/// The number of runs that must all stay below every limit to show, with 95 % confidence, that the next run
-/// will too. This holds for any distribution: the probability that only the last of 20 runs misses a limit is
-/// at most 1 in 20.
-pub const PROOF: usize = 19;
 
 /// Returns whether a run counts towards a verdict whatever the limits are. A run in which a busy machine delivered
 /// messages late may be left out, unless it failed.

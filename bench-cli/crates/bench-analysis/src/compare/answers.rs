@@ -3,15 +3,16 @@
 //! Two answers to the same question are a pair. Failing that, the runs of one timeout are. Anything else would credit an
 //! edit with the effect of another timeout, engine or challenge.
 
-use std::collections::BTreeSet;
-
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{Limits, RunSpec};
 
 use super::step::Step;
+use crate::Proof;
+pub use crate::conclusions::no_answer::NoAnswer;
+use crate::conclusions::no_answer::{Scope, lack_of_answer, scope};
 use crate::conclusions::{Candidate, Decision, RowVerdict};
-use crate::plan::SkipReason;
 use crate::runs::PartitionKind;
+use crate::runs::SkipReason;
 use crate::series::has_idle_timer;
 use crate::{Conclusions, SweepRuns, View, conclude};
 
@@ -28,17 +29,6 @@ pub struct DesignAtBest<'a> {
     pub(crate) side: Side<'a>,
     /// Its recommended timeout, or else that of its forecast.
     pub timeout_ms: Option<u64>,
-}
-
-/// Why a sweep has no answer within some limits.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub enum NoAnswer {
-    /// It has searched within other limits.
-    NotSearched,
-    Unfinished,
-    /// Its node was stopped after so many messages that a whole run has at least these msgs/op.
-    Storm(f64),
-    SeveralScenarios,
 }
 
 /// Why two sweeps cannot be compared.
@@ -72,15 +62,6 @@ pub struct Change<'a> {
     pub(super) control: Option<[Side<'a>; 2]>,
     /// Whether the later design fails only with partitions that the earlier has not met.
     pub has_harder_check: bool,
-}
-
-/// The timeouts among which a sweep has chosen.
-#[derive(Debug, PartialEq)]
-enum Scope {
-    /// The node has no batch timeout.
-    None,
-    Any,
-    Listed(BTreeSet<u64>),
 }
 
 impl<'a> Side<'a> {
@@ -149,62 +130,6 @@ impl<'a> DesignAtBest<'a> {
     }
 }
 
-/// Says why `decision`, which is that of `sweep` within `limits`, is no answer. Returns `None` if it is one.
-pub(crate) fn lack_of_answer(
-    decision: &Decision<'_>,
-    sweep: &SweepRuns,
-    limits: &Limits,
-) -> Option<NoAnswer> {
-    let is_confirmed = decision
-        .recommendation()
-        .is_some_and(|answer| answer.confirmation.is_some());
-    let asked = sweep
-        .spec
-        .as_ref()
-        .map(|spec| spec.limits.as_slice())
-        .unwrap_or_default();
-    let was_asked = asked.is_empty() || asked.iter().any(|asked| asked.bounds == limits.bounds);
-    match scope(sweep) {
-        _ if is_confirmed => None,
-        Scope::Any if !was_asked => Some(NoAnswer::NotSearched),
-        Scope::Any if sweep.missing_data.unfinished_search.is_some() => Some(NoAnswer::Unfinished),
-        Scope::Listed(_) if sweep.missing_data.unfinished_grid.is_some() => {
-            Some(NoAnswer::Unfinished)
-        }
-        _ => None,
-    }
-}
-
-fn scope(sweep: &SweepRuns) -> Scope {
-    let timeouts: BTreeSet<u64> = sweep
-        .grid()
-        .iter()
-        .filter_map(RunRecord::batch_timeout_ms)
-        .collect();
-    // No timeout is the answer for a node that fails as it is written.
-    let is_moot = matches!(
-        sweep.missing_data.skip_reason,
-        Some(SkipReason::Fails | SkipReason::ClearMiss)
-    );
-    if timeouts.is_empty() || sweep.batches == Some(false) || is_moot {
-        Scope::None
-    } else if has_searched(sweep) {
-        Scope::Any
-    } else {
-        Scope::Listed(timeouts)
-    }
-}
-
-/// Returns whether `sweep` was free to choose any timeout.
-pub fn has_searched(sweep: &SweepRuns) -> bool {
-    let can_search =
-        sweep.patch_base.is_some() || sweep.spec.as_ref().is_some_and(|spec| spec.has_batcher);
-    let is_free = sweep.planning.map_or(!sweep.checks.is_empty(), |planning| {
-        planning.may_choose_timeouts && can_search
-    });
-    is_free || sweep.tuned.is_some()
-}
-
 /// Pairs two sweeps within `limits`.
 pub fn pair<'a>(
     before: &'a SweepRuns,
@@ -230,7 +155,7 @@ pub fn pair<'a>(
     };
     let control = at_equal_timeouts(&old, &new);
     let failed = Vec::from_iter(
-        after
+        Proof::new(after)
             .failed_with_partitions()
             .map(|failed| PartitionKind::of(&failed.record.run)),
     );
@@ -328,12 +253,12 @@ fn at_equal_timeouts<'a>(
 
 /// Returns whether two sweeps are compared by their rows, and not at their answers.
 pub fn are_plain_grids(before: &SweepRuns, after: &SweepRuns) -> bool {
-    !has_searched(before) && !has_searched(after) && have_comparable_rows(before, after)
+    !before.has_searched() && !after.has_searched() && have_comparable_rows(before, after)
 }
 
 /// Returns whether equal timeouts mean the same in both sweeps, and both have made their listed runs.
 pub fn have_comparable_rows(before: &SweepRuns, after: &SweepRuns) -> bool {
-    let [old, new] = [before, after].map(|sweep| sweep.missing_data.skip_reason);
+    let [old, new] = [before, after].map(|sweep| sweep.missing_data().skip_reason);
     old == new
         && old != Some(SkipReason::OnRequest)
         && (scope(before) == Scope::None) == (scope(after) == Scope::None)

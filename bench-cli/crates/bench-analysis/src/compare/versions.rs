@@ -4,6 +4,7 @@ use bench_data::record::RunRecord;
 use bench_data::spec::Limits;
 
 use super::answers::{DesignAtBest, NoAnswer, Side};
+use crate::Proof;
 use crate::SweepRuns;
 
 use super::answers::are_plain_grids;
@@ -38,7 +39,7 @@ impl GridChange {
         let names =
             Names::among_sweeps(before.grid().iter().chain(after.grid()).map(|row| &row.run));
         let [old, new] = [before, after].map(|sweep| Series::group_named(&names, sweep.grid()));
-        let limits = before.spec.as_ref().map_or(&[][..], |spec| &spec.limits);
+        let limits = before.spec().map_or(&[][..], |spec| &spec.limits);
         let question = CompareOptions::of_limits(limits, NEGLIGIBLE);
 
         let failures = new_failures(&old, &new);
@@ -64,7 +65,7 @@ pub struct VersionAnswer<'a> {
 
 impl NamedVersion {
     fn own_limits(&self) -> Option<Limits> {
-        self.runs.spec.as_ref()?.limits.last().cloned()
+        self.runs.spec()?.limits.last().cloned()
     }
 }
 
@@ -94,7 +95,7 @@ impl<'a> VersionAnswer<'a> {
             .filter(|side| side.has_failed())
             .and_then(|side| {
                 let own = side.runs.iter().copied().find(|run| run.has_failed());
-                let mut node_failures = runs.node_failures().into_iter();
+                let mut node_failures = Proof::new(runs).node_failures().into_iter();
                 own.or_else(|| {
                     Some(
                         node_failures

@@ -9,6 +9,7 @@ use bench_runner::options::engine::EngineKind;
 use super::{
     Candidate, ChallengeOutcome, Conclusions, Decision, Doubt, Grade, Miss, Recommendation,
 };
+use crate::Proof;
 use crate::SweepRuns;
 use crate::lateness::Trouble;
 use crate::passing::ConfigurationVerdict;
@@ -65,7 +66,7 @@ impl<'a> Conclusions<'a> {
             }
         }
 
-        match self.runs().patch_base {
+        match self.runs().notes().patch_base {
             Some(_) if self.has_foreign_limits() => answers.iter_mut().for_each(name_stored_patch),
             Some(_) => name_patches(&mut answers),
             None => {}
@@ -75,10 +76,8 @@ impl<'a> Conclusions<'a> {
 
     /// Lists the configurations that were checked, and so may have had a patch, but that no answer recommends.
     pub fn withdrawn(&self) -> Vec<&'a RunSpec> {
-        let sweeps = [self.runs()]
-            .into_iter()
-            .chain(self.runs().simulated.as_deref());
-        let checks = sweeps.flat_map(|sweep| &sweep.checks);
+        let sweeps = [self.runs()].into_iter().chain(self.runs().simulated());
+        let checks = sweeps.flat_map(|sweep| sweep.checks());
         let mut checked: Vec<&RunSpec> = checks
             .filter_map(|check| Some(&check.runs.first()?.run))
             .collect();
@@ -149,11 +148,11 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
         limits: &Limits,
     ) -> Option<ChallengeResult<'c, 'a>> {
         let sweep = conclusions.runs();
-        let scenario = sweep.spec.as_ref()?.first_run().ok()?;
+        let scenario = sweep.spec()?.first_run().ok()?;
         Some(ChallengeResult {
             limits: limits.at([&scenario.settings]),
             scenario,
-            outcome: ChallengeOutcome::without_rows(sweep, limits),
+            outcome: ChallengeOutcome::without_rows(Proof::new(sweep), limits),
             basis: Basis::Measured,
             conclusions,
             decision: None,
@@ -173,7 +172,7 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
         // That Maelstrom's runs did not meet a rare bug does not disprove it.
         if simulated.outcome.grade() == Grade::Failed
             && self.outcome.grade() != Grade::Failed
-            && !simulated.conclusions.runs().node_failures().is_empty()
+            && !simulated.conclusions.proof().node_failures().is_empty()
         {
             *self = simulated;
             return;
@@ -193,13 +192,13 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
         }
 
         if let Some(proposed) = simulated.outcome.passed()
-            && let Some(runs) = sweep.far_too_slow(proposed.run(), &self.limits)
+            && let Some(runs) = crate::lateness::far_too_slow(sweep, proposed.run(), &self.limits)
         {
             self.outcome = ChallengeOutcome::Undecided(Doubt::FarTooSlow(runs));
             return;
         }
 
-        let basis = match (&simulated.outcome, sweep.trouble(&self.limits)) {
+        let basis = match (&simulated.outcome, Trouble::find(sweep, &self.limits)) {
             (
                 ChallengeOutcome::Missed(Miss::Storm(_))
                 | ChallengeOutcome::Undecided(Doubt::Storm(_)),

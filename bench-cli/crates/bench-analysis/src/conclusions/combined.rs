@@ -5,6 +5,7 @@ use bench_data::spec::{Limits, Names, Parameter, RunSpec};
 
 use super::ranking::{self, Ranking};
 use super::{Conclusions, View};
+use crate::Today;
 use crate::{Series, SweepRuns};
 
 /// One of several sweeps.
@@ -13,6 +14,7 @@ pub struct Part<'a> {
     /// A name that no other part has.
     pub label: &'a str,
     pub runs: &'a SweepRuns,
+    pub today: &'a Today,
     /// The axis that is stored with the sweep.
     pub axis: Option<&'a Parameter>,
 }
@@ -80,7 +82,7 @@ impl<'a> Combined<'a> {
         for (part, (_, series)) in parts.iter().zip(&sweeps) {
             conclusions.push((
                 part.label,
-                Conclusions::new(part.runs, series.clone(), view),
+                Conclusions::new(part.runs, series.clone(), view.with_today(part.today)),
             ));
         }
 
@@ -159,6 +161,7 @@ mod tests {
 
     fn parts([a, b]: &[SweepRuns; 2]) -> [Part<'_>; 2] {
         [("a", a), ("b", b)].map(|(label, runs)| Part {
+            today: Today::UNCHANGED,
             label,
             runs,
             axis: None,

@@ -14,20 +14,10 @@
 //! Curves stand beside scenarios, since an axis such as `--x node_count` crosses them.
 
 mod answer;
-mod candidate;
 pub mod combined;
-mod curve;
-mod decision;
-mod hints;
-mod next_runs;
-mod no_line;
-mod outcome;
+pub(crate) mod no_answer;
 pub mod ranking;
 mod reason;
-mod recommendation;
-mod rejection;
-mod remedy;
-mod scenario;
 #[cfg(test)]
 mod tests;
 mod tuning_hint;
@@ -40,28 +30,22 @@ use bench_data::spec::{FitRange, Limits, Parameter};
 use bench_harness::settings::Settings;
 
 pub use self::answer::{Basis, ChallengeResult};
-pub use self::candidate::Candidate;
-pub use self::curve::{Curve, Row, RowVerdict};
-pub(crate) use self::decision::Choice;
-pub use self::decision::{Decision, Obstacle};
-pub use self::hints::OPERATIONS_ON_A_MAC;
-pub use self::no_line::NoLine;
-pub use self::outcome::{ChallengeOutcome, Doubt, Miss, Pass};
-pub use self::reason::{Grade, Reason};
-pub(crate) use self::recommendation::CLEAR_GAIN;
-pub use self::recommendation::{MIN_GAIN, Recommendation, is_tried_with_partitions};
-pub use self::rejection::{Objection, Rejection};
-pub(crate) use self::remedy::could_use_tree;
-pub use self::remedy::{Remedy, Shortfall};
-pub use self::scenario::Scenario;
+pub use self::reason::Reason;
 pub use self::tuning_hint::TuningHint;
 pub use super::lateness::Trouble;
+pub use crate::curve::{Curve, NoLine, Row, RowVerdict};
+use crate::decision::Decisions;
+pub use crate::decision::{
+    Candidate, ChallengeOutcome, Decision, Doubt, Grade, MIN_GAIN, Miss, OPERATIONS_ON_A_MAC,
+    Objection, Obstacle, Pass, Recommendation, Rejection, Remedy, Scenario, Shortfall,
+};
 use crate::effects::Effects;
 use crate::pareto::{self, Standing};
 use crate::plan::Missing;
 use crate::proof::Blame;
-use crate::runs::{Failure, NodeVariant};
-use crate::{Conditions, Series, SweepRuns, Warning};
+use crate::proof::Failure;
+use crate::runs::NodeVariant;
+use crate::{Conditions, Proof, Series, SweepRuns, Today, Warning};
 
 /// What the user asks of the runs.
 #[derive(Clone, Copy, Debug)]
@@ -72,6 +56,7 @@ pub struct View<'a> {
     /// each series.
     pub fit_range: Option<FitRange>,
     pub limits: &'a [Limits],
+    pub today: &'a Today,
 }
 
 impl<'a> View<'a> {
@@ -81,7 +66,13 @@ impl<'a> View<'a> {
             axis: None,
             fit_range: None,
             limits,
+            today: Today::UNCHANGED,
         }
+    }
+
+    #[must_use]
+    pub const fn with_today(self, today: &'a Today) -> View<'a> {
+        View { today, ..self }
     }
 }
 
@@ -90,6 +81,7 @@ impl<'a> View<'a> {
 pub struct Conclusions<'a> {
     runs: &'a SweepRuns,
     limits: Vec<Limits>,
+    today: Today,
     fit_range: Option<FitRange>,
     series: Vec<Series<'a>>,
     by_default_axis: Vec<Series<'a>>,
@@ -103,7 +95,6 @@ pub struct Conclusions<'a> {
     // These two take long for a large grid, and a gate needs neither.
     standings: OnceCell<Vec<Standing<'a>>>,
     effects: OnceCell<Vec<Effects>>,
-    /// The planner concludes too, and must not ask for this.
     missing: OnceCell<Vec<Missing>>,
     simulated: OnceCell<Box<Conclusions<'a>>>,
 }
@@ -120,7 +111,7 @@ pub fn conclude<'a>(runs: &'a SweepRuns, view: View<'_>) -> Conclusions<'a> {
     Conclusions {
         by_default_axis: Series::group(grid),
         forecasts: runs
-            .forecasts
+            .forecasts()
             .iter()
             .filter(|forecast| !forecast.rows().is_empty())
             .map(|forecast| conclude(forecast, of_forecasts))
@@ -158,9 +149,8 @@ impl<'a> Conclusions<'a> {
             &NO_OTHER_RUNS,
             series,
             View {
-                axis: None,
                 fit_range: Some(fit_range),
-                limits,
+                ..View::new(limits)
             },
         )
     }
@@ -179,6 +169,7 @@ impl<'a> Conclusions<'a> {
             axis: None,
             fit_range: self.fit_range,
             limits: &self.limits,
+            today: &self.today,
         };
 
         // The sweep's patch may be that of another series.
@@ -192,22 +183,13 @@ impl<'a> Conclusions<'a> {
         further: &[&'a RunRecord],
         view: View<'_>,
     ) -> Conclusions<'a> {
-        let failures = runs.failures();
         let fit_range = view.fit_range.or_else(|| runs.fit_range_for(&series));
-        let ignored = runs.ignored_parameter();
-        let mut curves: Vec<Curve<'a>> = series
-            .iter()
-            .map(|series| Curve::new(series.clone(), runs, fit_range, ignored.as_ref()))
-            .collect();
-        let scenarios = Scenario::all(
-            &curves,
-            further,
-            runs,
-            &failures,
-            ignored.is_some(),
-            view.limits,
-        );
-        let verdicts = scenario::verdicts(&scenarios);
+        let Decisions {
+            mut curves,
+            scenarios,
+            failures,
+        } = Decisions::among(Proof::new(runs), &series, further, fit_range, view.limits);
+        let verdicts = Scenario::verdicts(&scenarios);
         for curve in &mut curves {
             curve.judge_rows(&verdicts, &failures, view.limits.len());
         }
@@ -222,6 +204,7 @@ impl<'a> Conclusions<'a> {
 
         Conclusions {
             runs,
+            today: view.today.clone(),
             limits: view
                 .limits
                 .iter()
@@ -261,13 +244,23 @@ impl<'a> Conclusions<'a> {
         self.runs
     }
 
+    pub fn proof(&self) -> Proof<'a> {
+        Proof::new(self.runs)
+    }
+
+    pub fn today(&self) -> &Today {
+        &self.today
+    }
+
     /// Returns the conclusions of the part in simulated time that precedes a search under Maelstrom.
     pub fn simulated(&self) -> Option<&Conclusions<'a>> {
-        let runs = self.runs.simulated.as_deref()?;
-        Some(
-            self.simulated
-                .get_or_init(|| Box::new(conclude(runs, View::new(&self.limits)))),
-        )
+        let runs = self.runs.simulated()?;
+        Some(self.simulated.get_or_init(|| {
+            Box::new(conclude(
+                runs,
+                View::new(&self.limits).with_today(&self.today),
+            ))
+        }))
     }
 
     /// Returns the forecast for the same node with a batcher, if one was measured. It decides no gate.
@@ -277,13 +270,13 @@ impl<'a> Conclusions<'a> {
 
     /// Returns the forecast for this node on the topology `tree4`, if one was measured.
     pub fn on_tree(&self) -> Option<&Conclusions<'a>> {
-        self.forecast(self.runs.variant.on_tree())
+        self.forecast(self.runs.variant().on_tree())
     }
 
     fn forecast(&self, variant: NodeVariant) -> Option<&Conclusions<'a>> {
         self.forecasts
             .iter()
-            .find(|forecast| forecast.runs.variant == variant)
+            .find(|forecast| forecast.runs.variant() == variant)
     }
 
     /// Returns the conclusions that have lines to show: the forecast, unless the node itself was measured at several timeouts.

@@ -4,13 +4,13 @@ use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{Limits, Names, RunSpec};
 use bench_harness::settings::Settings;
 
-use super::curve::RowVerdict;
-use super::{Conclusions, Scenario, decision};
+use super::no_answer::{NoAnswer, lack_of_answer};
+use super::{Conclusions, RowVerdict, Scenario};
 use crate::Series;
 use crate::advice::Verdict;
-use crate::compare::answers::{NoAnswer, lack_of_answer};
+use crate::decision;
 use crate::passing::Judge;
-use crate::proof::Proof;
+use crate::proof::ProofResult;
 use crate::series::{has_idle_timer, in_place_of_timeout};
 
 /// The metrics by which a configuration is cheapest.
@@ -164,7 +164,7 @@ fn answer_entry<'a>(
     let recommendation = decision.recommendation();
     let candidate = decision.subject(competitor.conclusions.runs())?;
     let failed = match candidate.proof {
-        Proof::Faulty {
+        ProofResult::Faulty {
             failure,
             partition_kind: Some(_),
         } => Some(failure),

@@ -2,28 +2,8 @@
 
 use bench_data::record::{Metric, RunRecord};
 
-use super::{Candidate, ChallengeOutcome, ChallengeResult, Doubt, Miss, Obstacle};
+use super::{Candidate, ChallengeOutcome, ChallengeResult, Doubt, Grade, Miss, Obstacle};
 use crate::proof::{Delay, Symptom};
-
-/// A verdict without its evidence, best first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Grade {
-    Passed,
-    Undecided,
-    Missed,
-    Failed,
-}
-
-impl Grade {
-    pub fn name(self) -> &'static str {
-        match self {
-            Grade::Passed => "passed",
-            Grade::Undecided => "undecided",
-            Grade::Missed => "missed",
-            Grade::Failed => "failed",
-        }
-    }
-}
 
 /// Why a challenge has its result. Scripts rely on the serialised names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
@@ -127,7 +107,7 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
     pub fn current(&self) -> Option<&'c Candidate<'a>> {
         let sweep = self.conclusions.runs();
         match self.decision?.candidates() {
-            [only] if sweep.source_values.is_empty() => Some(only),
+            [only] if sweep.notes().source_values.is_empty() => Some(only),
             candidates => candidates
                 .iter()
                 .filter(|candidate| sweep.has_source_values(candidate.run()))
@@ -137,7 +117,7 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
 
     /// Like [`ChallengeResult::current`], but follows an edit of the varied constants since the sweep.
     pub fn unpatched(&self) -> Option<&'c Candidate<'a>> {
-        let Some(values) = &self.conclusions.runs().edited_values else {
+        let Some(values) = &self.conclusions.today().edited_values else {
             return self.current();
         };
         let candidates = self.decision?.candidates().iter();
@@ -148,7 +128,7 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
 
     /// Judges the code with the values that it has today.
     pub fn unpatched_grade(&self) -> Grade {
-        match (&self.conclusions.runs().edited_values, &self.outcome) {
+        match (&self.conclusions.today().edited_values, &self.outcome) {
             (None, _) | (_, ChallengeOutcome::Undecided(Doubt::FarTooSlow(_))) => {
                 self.current_grade()
             }

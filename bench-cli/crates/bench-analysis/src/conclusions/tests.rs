@@ -9,6 +9,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::advice::Verdict;
+use crate::decision::Choice;
 use crate::runs::{Confirmation, Purpose};
 
 static LIMITS: LazyLock<[Limits; 1]> = LazyLock::new(|| [Limits::of_3d()]);
@@ -210,13 +211,13 @@ fn passed_beside_single_run(own_msgs_per_op: f64) -> Option<u64> {
     let own = with_max(200, 1, 300)
         .with(|record| record.metrics_mut().msgs_per_op = Some(own_msgs_per_op));
     let mut runs = SweepRuns::from_rows(std::slice::from_ref(&own));
-    runs.source_values = own.run.values();
+    runs.notes_mut().source_values = own.run.values();
 
     let fresh = [1, 2, 3, 4].map(|repetition| {
         with_max(210, repetition, 310).with(|record| record.metrics_mut().msgs_per_op = Some(4.8))
     });
     runs.add(Purpose::Check, fresh.clone());
-    runs.confirmations.push(Confirmation {
+    runs.add_confirmation(Confirmation {
         check: "check-1".into(),
         limits: LIMITS[0].clone(),
         scenario: String::new(),

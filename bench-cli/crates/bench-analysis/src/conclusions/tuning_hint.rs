@@ -2,8 +2,8 @@
 
 use bench_data::record::{Metric, RunRecord};
 
-use super::remedy::follows_topology;
 use super::{ChallengeOutcome, ChallengeResult, Miss};
+use crate::decision::remedy::follows_topology;
 
 /// Through a hub, every value arrives within this many hops.
 const HOPS_OF_A_STAR: u32 = 2;
@@ -32,10 +32,10 @@ impl ChallengeResult<'_, '_> {
         );
         // Another timeout may yet pass, or no constant can help.
         let is_premature = self.decision?.has_open_gap() || self.hopeless_delay().is_some();
-        if !is_correct || is_premature || sweep.source_values.len() != 1 {
+        if !is_correct || is_premature || sweep.notes().source_values.len() != 1 {
             return None;
         }
-        if !sweep.other_timers.is_empty() {
+        if !sweep.notes().other_timers.is_empty() {
             return Some(TuningHint::OtherTimer);
         }
 

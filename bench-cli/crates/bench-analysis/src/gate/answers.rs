@@ -8,7 +8,7 @@ use crate::advice::PROOF;
 use crate::compare::CompareOptions;
 use crate::compare::answers::{Basis, Change, Side, Unpaired, changes};
 use crate::compare::step::{MAX_SEARCH_SPREAD, Significance};
-use crate::plan::SkipReason;
+use crate::runs::SkipReason;
 
 struct Sweeps<'s, 'a> {
     before: &'s GatedSweep<'a>,
@@ -114,9 +114,9 @@ impl Sweeps<'_, '_> {
     /// Returns the commands that give both sweeps repetitions of the same timeouts.
     fn more_runs(&self) -> Vec<Command> {
         let commands = [self.after, self.before].into_iter().filter_map(|sweep| {
-            match sweep.runs.missing_data.skip_reason {
+            match sweep.runs.missing_data().skip_reason {
                 Some(SkipReason::OnRequest) => Some(sweep.resume()),
-                _ if sweep.runs.missing_data.unfinished_search.is_some() => Some(sweep.resume()),
+                _ if sweep.runs.missing_data().unfinished_search.is_some() => Some(sweep.resume()),
                 _ => sweep.with_runs(PROOF as u32),
             }
         });

@@ -15,9 +15,9 @@ use super::results::{UNMET_WITHOUT_PATCH, is_flood};
 use super::{Checks, Gate, GatedSweep, MAX_NAMED};
 use crate::conclusions::{Candidate, ChallengeOutcome, Decision, Doubt, Grade, Obstacle};
 use crate::passing::ConfigurationVerdict;
-use crate::plan::SkipReason;
 use crate::proof::CLEAN_RUNS;
-use crate::proof::Proof;
+use crate::proof::ProofResult;
+use crate::runs::SkipReason;
 use crate::{Conclusions, Threshold};
 
 const UNMET: &str = "unmet";
@@ -71,8 +71,8 @@ pub fn conditions(
     let mut checks = Checks::default();
     sweep.check_progress(&mut checks);
     sweep.doubt_uneven_runs(&mut checks);
-    if sweep.runs.missing_data.skip_reason == Some(SkipReason::OnRequest)
-        && !sweep.runs.missing_data.deleted_files.is_empty()
+    if sweep.runs.missing_data().skip_reason == Some(SkipReason::OnRequest)
+        && !sweep.runs.missing_data().deleted_files.is_empty()
     {
         checks.doubt(
             format!(
@@ -288,11 +288,13 @@ fn doubt_proof(decision: &Decision<'_>, sweep: &GatedSweep<'_>, checks: &mut Che
 
     match subject.map(|subject| subject.proof) {
         Some(
-            Proof::Unexplained(failure) | Proof::Rejected(failure) | Proof::Faulty { failure, .. },
+            ProofResult::Unexplained(failure)
+            | ProofResult::Rejected(failure)
+            | ProofResult::Faulty { failure, .. },
         ) => {
             sweep.doubt_unexplained(failure, checks);
         }
-        Some(Proof::LacksPartitions) => checks.doubt(
+        Some(ProofResult::LacksPartitions) => checks.doubt(
             format!(
                 "{} lacks the runs with partitions that {} requires",
                 sweep.name,
@@ -300,7 +302,7 @@ fn doubt_proof(decision: &Decision<'_>, sweep: &GatedSweep<'_>, checks: &mut Che
             ),
             [sweep.resume()],
         ),
-        Some(Proof::Proven) | None => doubt_evidence(decision, sweep, checks),
+        Some(ProofResult::Proven) | None => doubt_evidence(decision, sweep, checks),
     }
 }
 
@@ -322,6 +324,7 @@ fn doubt_evidence(decision: &Decision<'_>, sweep: &GatedSweep<'_>, checks: &mut 
             &format!(", since that takes {CLEAN_RUNS} runs after a delay at another timeout");
         let is_search = sweep
             .runs
+            .notes()
             .planning
             .is_some_and(|planning| planning.may_choose_timeouts);
         command = if is_search {
@@ -330,7 +333,7 @@ fn doubt_evidence(decision: &Decision<'_>, sweep: &GatedSweep<'_>, checks: &mut 
             sweep.with_runs(CLEAN_RUNS as u32).or(command)
         };
     }
-    if let Some(file) = sweep.runs.missing_data.deleted_files.first() {
+    if let Some(file) = sweep.runs.missing_data().deleted_files.first() {
         missing += &format!("; {} is missing", file.display());
     }
     checks.doubt(missing, command);
@@ -362,11 +365,7 @@ fn missing_metric(decision: &Decision<'_>) -> Option<String> {
 
 /// Returns the condition that would fail because some limits are not met, if there is one.
 pub fn unmet(conclusions: &Conclusions<'_>) -> Option<&'static str> {
-    let has_source = conclusions
-        .runs()
-        .spec
-        .as_ref()
-        .is_some_and(SweepSpec::has_source);
+    let has_source = conclusions.runs().spec().is_some_and(SweepSpec::has_source);
     if has_source
         && conclusions
             .answers()

@@ -9,14 +9,16 @@ use bench_data::spec::{Names, RunSpec};
 use bench_harness::plural::count;
 
 use super::{Checks, Gate, GatedSweep, MAX_NAMED};
+use crate::Proof;
 use crate::SweepRuns;
 use crate::plan::Missing;
 use crate::proof::Blame;
-use crate::runs::{Attempt, Chooser, Failure, NodeVariant, PartitionKind, Purpose};
+use crate::proof::{Chooser, Failure};
+use crate::runs::{Attempt, NodeVariant, PartitionKind, Purpose};
 
 /// Returns whether the node has failed in a way that gives a sweep the exit status 1.
 pub fn has_failed(runs: &SweepRuns) -> bool {
-    runs.failures().iter().any(Failure::fails_sweep)
+    Proof::new(runs).failures().iter().any(Failure::fails_sweep)
 }
 
 /// Returns the doubt of a sweep without a gate, if it has repeated a failed run by itself and that then passed.
@@ -62,7 +64,7 @@ impl<'a> GatedSweep<'a> {
                 .push(format!("your unmodified code failed in {runs}: {reason}"));
         }
         self.doubt_flaky(&self.failures(Failure::is_flaky), checks);
-        if let Some(problem) = self.runs.missing_data.unreadable.first() {
+        if let Some(problem) = self.runs.missing_data().unreadable.first() {
             checks.doubt(
                 format!("some runs of {} may have failed: {problem}", self.name),
                 self.repeated(),
@@ -84,14 +86,14 @@ impl<'a> GatedSweep<'a> {
     }
 
     fn failures(&self, is_wanted: fn(&Failure<'a>) -> bool) -> Vec<Failure<'a>> {
-        let mut failures = self.runs.failures();
+        let mut failures = Proof::new(self.runs).failures();
         failures.retain(is_wanted);
         failures
     }
 
     /// Raises a doubt about every failure that did not repeat, also at a value of the search.
     pub(super) fn doubt_all_flaky(&self, checks: &mut Checks) {
-        let mut flaky = self.runs.failures();
+        let mut flaky = Proof::new(self.runs).failures();
         flaky.retain(|failure| failure.did_not_repeat && failure.blame != Blame::Machine);
         self.doubt_flaky(&flaky, checks);
     }
@@ -131,7 +133,7 @@ impl<'a> GatedSweep<'a> {
     }
 
     fn note_missing_data(&self, checks: &mut Checks) {
-        let missing_data = &self.runs.missing_data;
+        let missing_data = &self.runs.missing_data();
         if missing_data.unfinished_search.is_some() || missing_data.unfinished_confirm.is_some() {
             checks
                 .uncovered
@@ -168,23 +170,26 @@ impl<'a> GatedSweep<'a> {
 
     /// Returns whether the sweep has yet to try its node with the partitions of `run`.
     fn lacks_partitions_of(&self, run: &RunSpec) -> bool {
-        let limits = self.runs.spec.as_ref().map_or(&[][..], |spec| &spec.limits);
-        self.runs.missing_data.may_lack_answer
+        let limits = self.runs.spec().map_or(&[][..], |spec| &spec.limits);
+        self.runs.missing_data().may_lack_answer
             || !self.runs.has_tried(PartitionKind::of(run))
                 && Missing::all(self.runs, limits).contains(&Missing::Partitions)
     }
 
     /// Fails if the node fails with partitions, unless it does in `baseline` too.
     pub(super) fn check_partitions(&self, baseline: &GatedSweep<'_>, checks: &mut Checks) {
-        if let Some(earlier) = baseline.runs.failed_with_partitions().next() {
+        if let Some(earlier) = Proof::new(baseline.runs).failed_with_partitions().next() {
             if baseline.runs.has_lost_reference(earlier.record)
-                && self.runs.failed_with_partitions().next().is_some()
+                && Proof::new(self.runs)
+                    .failed_with_partitions()
+                    .next()
+                    .is_some()
             {
                 checks.doubt(format!("{} fails with partitions, and {} does not tell whether its unmodified code did", self.name, baseline.name), [baseline.resume()]);
             }
             return;
         }
-        let failures = self.runs.failed_with_partitions();
+        let failures = Proof::new(self.runs).failed_with_partitions();
         let Some(failed) =
             failures.min_by_key(|failed| baseline.lacks_partitions_of(&failed.record.run))
         else {

@@ -46,7 +46,7 @@ pub fn regression(
 
         let has_skipped_runs = [sweeps.before, sweeps.after]
             .iter()
-            .any(|sweep| sweep.runs.missing_data.skip_reason.is_some());
+            .any(|sweep| sweep.runs.missing_data().skip_reason.is_some());
         if adds_batching(sweeps)
             || has_skipped_runs && !have_comparable_rows(sweeps.before.runs, sweeps.after.runs)
         {
@@ -92,7 +92,8 @@ fn adds_batching(Sweeps { before, after, .. }: &Sweeps<'_>) -> bool {
     let (Some(old), Some(new)) = (&before.build.source, &after.build.source) else {
         return false;
     };
-    let lacks_timeout = old.batcher_timeouts.is_some() || before.runs.batches == Some(false);
+    let lacks_timeout =
+        old.batcher_timeouts.is_some() || before.runs.notes().batches == Some(false);
     lacks_timeout && old.vary.is_empty() && !new.vary.is_empty()
 }
 

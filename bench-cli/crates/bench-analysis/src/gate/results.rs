@@ -7,6 +7,7 @@ use bench_harness::settings::WorkloadKind;
 use bench_runner::judge::has_healthy_network;
 
 use super::{Checks, GatedSweep};
+use crate::Proof;
 use crate::conclusions::{ChallengeOutcome, ChallengeResult, Decision, Doubt, Grade, Miss};
 use crate::proof::Delay;
 use crate::service::MAX_RISE_OF_FAILURES;
@@ -57,7 +58,7 @@ impl GatedSweep<'_> {
                 .failures
                 .push("the sweep has no limits; add --challenge or --max-latency".to_owned());
         }
-        if let Some(error) = &self.runs.missing_data.unchecked_source {
+        if let Some(error) = &self.today.unchecked_source {
             checks.doubt(
                 format!(
                     "cannot tell whether {} has measured today's code: {error}",
@@ -66,7 +67,7 @@ impl GatedSweep<'_> {
                 [],
             );
         }
-        if !self.runs.changed_files.is_empty() {
+        if !self.today.changed_files.is_empty() {
             checks.doubt(
                 format!("the node has changed since {}; repeat the sweep", self.name),
                 [],
@@ -84,7 +85,7 @@ impl GatedSweep<'_> {
                 Grade::Failed => checks
                     .failures
                     .push(format!("your unmodified code fails {title}")),
-                Grade::Undecided if self.runs.edited_values.is_some() => {
+                Grade::Undecided if self.today.edited_values.is_some() => {
                     checks.doubt(
                         format!(
                             "{} has not proven the values that your code has now; repeat the sweep",
@@ -94,7 +95,7 @@ impl GatedSweep<'_> {
                     );
                 }
                 Grade::Undecided
-                    if result.current().is_none() && self.runs.source_values.is_empty() =>
+                    if result.current().is_none() && self.runs.notes().source_values.is_empty() =>
                 {
                     checks.doubt("it is unknown which of these configurations your code has; vary its constants with --source, or measure only one".to_owned(), []);
                 }
@@ -141,8 +142,8 @@ impl GatedSweep<'_> {
         limits: &[Limits],
         checks: &mut Checks,
     ) {
-        if let Some(fault) = self.runs.faults().first()
-            && baseline.runs.faults().is_empty()
+        if let Some(fault) = Proof::new(self.runs).faults().first()
+            && Proof::new(baseline.runs).faults().is_empty()
             && checks.failures.is_empty()
         {
             checks.failures.push(format!(
@@ -189,7 +190,7 @@ impl GatedSweep<'_> {
 
     fn floods(&self, limits: &[Limits]) -> bool {
         self.runs.storm().is_some()
-            && conclude(self.runs, View::new(limits))
+            && conclude(self.runs, View::new(limits).with_today(self.today))
                 .answers()
                 .iter()
                 .any(is_flood)

@@ -4,6 +4,7 @@ use bench_data::record::RunRecord;
 use bench_runner::runner::budget::Ending;
 
 use super::{Gate, has_failed};
+use crate::Proof;
 use crate::conclusions::{ChallengeOutcome, ChallengeResult, Doubt, Grade, Miss};
 use crate::{Conclusions, SweepRuns};
 
@@ -39,10 +40,7 @@ pub fn exit_status(task: Task<'_>, conclusions: &Conclusions<'_>) -> u8 {
     let has_failed_challenge = results
         .iter()
         .any(|result| result.outcome.grade() == Grade::Failed);
-    let is_requested = runs
-        .spec
-        .as_ref()
-        .is_some_and(|spec| !spec.limits.is_empty());
+    let is_requested = runs.spec().is_some_and(|spec| !spec.limits.is_empty());
 
     match task {
         // `tune` chooses among topologies, so that a failure on another one does not count.
@@ -95,11 +93,12 @@ pub fn exit_status(task: Task<'_>, conclusions: &Conclusions<'_>) -> u8 {
         | Task::Check(gate) => gate.status(),
         Task::Measure { .. } if rows.iter().any(RunRecord::is_undecided) => UNDECIDED,
         Task::Measure { .. }
-            if runs.missing_data.unfinished_search.is_some() && results.iter().any(is_blocked) =>
+            if runs.missing_data().unfinished_search.is_some()
+                && results.iter().any(is_blocked) =>
         {
             UNDECIDED
         }
-        Task::Measure { .. } if runs.ignored_parameter().is_some() => UNDECIDED,
+        Task::Measure { .. } if Proof::new(runs).ignored_parameter().is_some() => UNDECIDED,
         Task::Measure { .. } => SUCCESS,
     }
 }
@@ -110,7 +109,10 @@ fn are_only_killed(runs: &[RunRecord]) -> bool {
 }
 
 fn is_flaky(runs: &SweepRuns) -> bool {
-    runs.failures().iter().any(|failure| failure.is_flaky())
+    Proof::new(runs)
+        .failures()
+        .iter()
+        .any(|failure| failure.is_flaky())
 }
 
 fn is_blocked(result: &ChallengeResult<'_, '_>) -> bool {
@@ -134,9 +136,9 @@ mod tests {
     use bench_data::record::Status;
 
     use super::*;
-    use crate::plan::SkipReason;
     use crate::proof::tests::{LIMITS, proven, row};
     use crate::runs::Purpose;
+    use crate::runs::SkipReason;
     use crate::{View, conclude};
 
     /// A timeout beyond the recovery, which explains a loss by itself.
@@ -183,7 +185,7 @@ mod tests {
     #[test]
     fn with_answer_only_a_rejected_value_does_not_fail_the_sweep() {
         let mut sweep = proven();
-        sweep.missing_data.skip_reason = Some(SkipReason::OnRequest);
+        sweep.missing_data_mut().skip_reason = Some(SkipReason::OnRequest);
         sweep.add_row(row(TOO_LONG_MS, Status::LostValues));
         assert_eq!(statuses(&sweep), [0, 3, 0]);
 

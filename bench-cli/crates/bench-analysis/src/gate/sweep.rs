@@ -15,10 +15,12 @@ use bench_runner::options::engine::ClockKind;
 use bench_runner::options::start_date::StartDate;
 
 use super::{Checks, Command, MAX_NAMED};
+use crate::Proof;
 use crate::SweepRuns;
+use crate::Today;
 use crate::advice::shorter_than;
 use crate::grid_plan::GridPlan;
-use crate::plan::SkipReason;
+use crate::runs::SkipReason;
 use crate::runs::{RunCount, Searcher};
 use crate::series::{Point, Series};
 
@@ -27,6 +29,7 @@ use crate::series::{Point, Series};
 pub struct GatedSweep<'a> {
     pub(super) name: String,
     pub(super) runs: &'a SweepRuns,
+    pub(super) today: &'a Today,
     /// The rows of the grid.
     pub(super) records: &'a [RunRecord],
     spec: Option<&'a SweepSpec>,
@@ -107,15 +110,20 @@ impl<'a> GatedSweep<'a> {
         gated.progress = match shard {
             Some(shard) if shard.count() > 1 => Progress::Shard(shard),
             // By design, `tune` runs only some of the grid.
-            _ if is_search || runs.missing_data.unfinished_search == Some(Searcher::Tune) => {
+            _ if is_search || runs.missing_data().unfinished_search == Some(Searcher::Tune) => {
                 Progress::Finished
             }
-            _ if runs.missing_data.skip_reason.is_some() => Progress::Finished,
+            _ if runs.missing_data().skip_reason.is_some() => Progress::Finished,
             _ => gated
                 .progress_of(spec, plan)
                 .unwrap_or(Progress::Unknown { is_torn: false }),
         };
         gated
+    }
+
+    #[must_use]
+    pub fn with_today(self, today: &'a Today) -> GatedSweep<'a> {
+        GatedSweep { today, ..self }
     }
 
     /// Wraps the rows of a CSV file that has no `sweep.toml` beside it. It `is_torn` if its last row is cut off.
@@ -132,6 +140,7 @@ impl<'a> GatedSweep<'a> {
         GatedSweep {
             name: name.to_owned(),
             runs,
+            today: Today::UNCHANGED,
             records: runs.grid(),
             spec: None,
             folder: PathBuf::new(),
@@ -163,7 +172,7 @@ impl<'a> GatedSweep<'a> {
     }
 
     pub fn has_ignored_parameter(&self) -> bool {
-        self.runs.ignored_parameter().is_some()
+        Proof::new(self.runs).ignored_parameter().is_some()
     }
 
     pub fn unfinished(&self) -> Option<&Unfinished> {
@@ -226,10 +235,11 @@ impl<'a> GatedSweep<'a> {
     /// Returns whether the sweep has chosen to leave out some of its timeouts, without `--answer-only`.
     pub(super) fn has_skipped_timeouts(&self) -> bool {
         matches!(
-            self.runs.missing_data.skip_reason,
+            self.runs.missing_data().skip_reason,
             Some(SkipReason::ClearMiss | SkipReason::NoBatchTimeout)
         ) && !self
             .runs
+            .notes()
             .planning
             .is_some_and(|planning| planning.answer_only)
             && self
@@ -252,11 +262,11 @@ impl<'a> GatedSweep<'a> {
                 ),
                 [],
             ),
-            _ if let Some(parameter) = self.runs.ignored_parameter() => checks.doubt(
+            _ if let Some(parameter) = Proof::new(self.runs).ignored_parameter() => checks.doubt(
                 format!("the {} has no effect in {name}, so its rows are not those of their values", parameter.words()),
                 [],
             ),
-            _ if self.runs.missing_data.unfinished_search == Some(Searcher::Tune) => {
+            _ if self.runs.missing_data().unfinished_search == Some(Searcher::Tune) => {
                 checks.doubt(
                     format!("the search of {name} is unfinished; resume it with tune"),
                     [],
@@ -386,7 +396,7 @@ impl<'a> GatedSweep<'a> {
     pub(super) fn with_shorter_timeouts(&self, run: &RunSpec, limits: &Limits) -> Option<Command> {
         let is_measured_here = |record: &RunRecord| !record.measured.bench_version.is_empty();
         if self.spec.is_none()
-            || self.runs.tuned.is_some()
+            || self.runs.notes().tuned.is_some()
             || !self.records.iter().all(is_measured_here)
         {
             return None;
@@ -460,7 +470,7 @@ impl<'a> GatedSweep<'a> {
     }
 
     fn to_command(&self, line: CommandLine) -> Command {
-        let changed = first_names(&self.runs.changed_files, MAX_NAMED);
+        let changed = first_names(&self.today.changed_files, MAX_NAMED);
         let obstacle = (!changed.is_empty()).then(|| {
             format!(
                 "to add runs to {}, first restore its earlier source, which has changed ({changed})",

@@ -5,15 +5,15 @@ use std::path::Path;
 use bench_data::record::RunRecord;
 use bench_data::spec::{Limits, RunSpec, SweepSpec};
 
-use super::check::{FRESH_RUNS, Room, Ruling, is_inconclusive, rule};
 use super::{Batch, Halt, Wave};
-use crate::SweepRuns;
+use crate::Proof;
+use crate::check::{FRESH_RUNS, Room, Ruling, is_inconclusive, rule};
 use crate::passing::{ConfigurationVerdict, Judge, NextRun};
-use crate::proof::{CLEAN_RUNS, CleanRuns, Delay, Delays, RareDelays};
+use crate::proof::{CLEAN_RUNS, CleanRuns, Delay, Delays};
 use crate::runs::{Check, NodeVariant, Purpose, Searcher};
 
 pub(super) struct Checker<'a> {
-    pub(super) sweep: &'a SweepRuns,
+    pub(super) proof: Proof<'a>,
     pub(super) variant: NodeVariant,
     pub(super) limits: &'a Limits,
     pub(super) judge: &'a Judge,
@@ -43,7 +43,7 @@ pub(super) enum Outcome<'a> {
     Confirmed,
     /// The results are so close to a limit that more runs are needed to decide.
     TooFewRuns,
-    /// The runs would confirm the configuration, but a [rare delay](RareDelays) asks for more.
+    /// The runs would confirm the configuration, but a [rare delay](Delays::clean_runs) asks for more.
     TooFewCleanRuns,
     /// Runs within the limits are luck, since a shorter timeout has had this delay.
     BeyondDelay(Delay<'a>),
@@ -60,7 +60,7 @@ impl<'a> Checker<'a> {
             return Ok(outcome);
         }
         if is_inconclusive(&check.runs, self.limits)
-            && !self.sweep.has_confirmed(self.variant, check)
+            && !self.proof.runs().has_confirmed(self.variant, check)
         {
             return Err(Halt::Inconclusive);
         }
@@ -76,7 +76,7 @@ impl<'a> Checker<'a> {
     /// Judges `check` by the runs that it has.
     pub(super) fn outcome(&self, check: &Check, room: Room) -> anyhow::Result<Outcome<'a>> {
         let run = check.planned()?;
-        if let Some(delay) = Delays::new(self.sweep, self.variant, self.limits).ruling_out(&run) {
+        if let Some(delay) = Delays::new(self.proof, self.variant, self.limits).ruling_out(&run) {
             return Ok(Outcome::BeyondDelay(delay));
         }
         if self.is_contradicted(&run) {
@@ -97,15 +97,14 @@ impl<'a> Checker<'a> {
     }
 
     fn clean_runs(&self, run: &RunSpec) -> CleanRuns {
-        let failures = self.sweep.failures();
-        RareDelays::new(self.sweep, self.variant, self.limits, &failures).judge(run)
+        Delays::new(self.proof, self.variant, self.limits).clean_runs(run)
     }
 
     /// Returns whether a somewhat shorter timeout than that of `run` was too slow. The code's own needs no such margin.
     fn is_contradicted(&self, run: &RunSpec) -> bool {
         let Some(ms) = run
             .batch_timeout_ms()
-            .filter(|_| !self.sweep.has_source_values(run))
+            .filter(|_| !self.proof.runs().has_source_values(run))
         else {
             return false;
         };

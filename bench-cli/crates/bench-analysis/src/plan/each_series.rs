@@ -6,7 +6,8 @@ use super::line::{Aim, Line, Sample};
 use super::search::Search;
 use super::steps::Planner;
 use super::{Halt, Revision, SkipReason, SweepRequest, proposal, varies_only_timeout};
-use crate::conclusions::MIN_GAIN;
+use crate::Proof;
+use crate::decision::MIN_GAIN;
 use crate::runs::{NodeVariant, Purpose};
 
 /// One combination of the other parameters, after its short runs.
@@ -27,7 +28,7 @@ impl<'a> Planner<'a> {
             ..
         } = self.request;
         planning.answer_only && planning.may_choose_timeouts && *can_search && self.has_timeouts()
-            && !varies_only_timeout(spec) && spec.grid.sample.is_none() && self.sweep.tuned.is_none()
+            && !varies_only_timeout(spec) && spec.grid.sample.is_none() && self.sweep.notes().tuned.is_none()
             // A finished grid tells more than short runs would.
             && self.listed_without_rows().is_ok_and(|runs| !runs.is_empty())
             && self.one_run_of_each_line().is_ok_and(|runs| runs.iter().all(|run| self.can_probe(&self.line_of(run))))
@@ -43,9 +44,9 @@ impl<'a> Planner<'a> {
         }
         self.as_written()?;
 
-        for part in [self.sweep]
+        for part in [self.proof]
             .into_iter()
-            .chain(self.sweep.simulated.as_deref())
+            .chain(self.sweep.simulated().map(Proof::new))
         {
             runs.retain(|run| !part.fails_at_every_timeout(run));
         }
@@ -147,7 +148,7 @@ impl<'a> Planner<'a> {
                 .source_timeout_ms()
                 .filter(|_| self.request.has_source_values(run)),
             proposed_ms: proposal::timeout_in_series_ms(self.sweep, run, limits),
-            ..Search::new(self.sweep, NodeVariant::ORIGINAL, self.line_of(run), limits)?
+            ..Search::new(self.proof, NodeVariant::ORIGINAL, self.line_of(run), limits)?
         };
         let row = search
             .samples(&[Purpose::Grid])
@@ -174,7 +175,7 @@ impl<'a> Planner<'a> {
         let bounds = &winner.limits.bounds;
         let mut newest_first = self
             .sweep
-            .confirmations
+            .confirmations()
             .iter()
             .rev()
             .filter(|confirmation| confirmation.limits.bounds == *bounds)

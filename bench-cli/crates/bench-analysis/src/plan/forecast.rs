@@ -6,7 +6,6 @@ use bench_harness::settings::Topology;
 use bench_runner::causes::Defect;
 use bench_runner::runner::message_storm;
 
-use super::check::{FRESH_RUNS, MAX_CHECKS, Ruling, rule};
 use super::line::{Aim, Line, Sample, rounded};
 use super::listed::missing_rows;
 use super::search::Search;
@@ -14,6 +13,7 @@ use super::steps::Planner;
 use super::wave::at_timeouts;
 use super::{Batch, Halt, proposal};
 use crate::SweepRuns;
+use crate::check::{FRESH_RUNS, MAX_CHECKS, Ruling, rule};
 use crate::passing::Judge;
 use crate::runs::{NodeVariant, Purpose};
 
@@ -40,7 +40,7 @@ impl<'a> Planner<'a> {
         let mut is_confirmed = false;
         if self.chooses_batcher_timeouts() && self.can_probe(&spec) {
             for limits in &self.request.limits {
-                let search = Search::new(self.sweep, NodeVariant::BATCHER, spec.clone(), limits)?;
+                let search = Search::new(self.proof, NodeVariant::BATCHER, spec.clone(), limits)?;
                 is_confirmed |= self
                     .search_from_probes(&search, None)?
                     .is_none_or(|found| found.confirmed_ms.is_some());
@@ -121,15 +121,15 @@ impl<'a> Planner<'a> {
         let is_starving = |spec: &SweepSpec| {
             let mut searches =
                 self.request.limits.iter().map(|limits| {
-                    Search::new(self.sweep, NodeVariant::BATCHER, spec.clone(), limits)
+                    Search::new(self.proof, NodeVariant::BATCHER, spec.clone(), limits)
                 });
             searches.all(|search| search.is_ok_and(|search| search.is_starving()))
         };
-        if forecast.confirmations.is_empty() && self.batched.as_ref().is_some_and(is_starving) {
+        if forecast.confirmations().is_empty() && self.batched.as_ref().is_some_and(is_starving) {
             return true;
         }
         let mut fresh = forecast
-            .checks
+            .checks()
             .iter()
             .flat_map(|check| &check.runs)
             .peekable();
@@ -144,10 +144,8 @@ impl<'a> Planner<'a> {
 
     /// Returns whether a node without a timeout misses no limit but that on messages.
     fn lacks_batching(&self) -> bool {
-        match (self.conclude(NodeVariant::ORIGINAL), self.initial_run) {
-            (Some(conclusions), _) => conclusions
-                .decisions()
-                .any(|(_, decision)| decision.needs_batching()),
+        match (self.decide(NodeVariant::ORIGINAL), self.initial_run) {
+            (Some(decided), _) => decided.iter().any(|decision| decision.needs_batching()),
             (None, Some(initial_run)) => self
                 .request
                 .limits
@@ -222,7 +220,7 @@ impl<'a> Planner<'a> {
             .sweep
             .of_variant(NodeVariant::BATCHER)
             .filter(|runs| !runs.grid().is_empty());
-        let stored = stored.and_then(|runs| runs.spec.as_ref());
+        let stored = stored.and_then(|runs| runs.spec());
         let repetitions = match (
             stored.map(|stored| stored.grid.repetitions),
             planning.may_choose_runs,
@@ -249,15 +247,13 @@ impl<'a> Planner<'a> {
 
     /// Returns the forecast's answer within the last of the limits, or else the timeout that came closest.
     fn center_of_line(&self, spec: &SweepSpec) -> anyhow::Result<f64> {
-        let conclusions = self.conclude(NodeVariant::BATCHER);
-        let answers = conclusions
-            .iter()
-            .flat_map(|conclusions| conclusions.decisions());
+        let decided = self.decide(NodeVariant::BATCHER);
+        let answers = decided.iter().flat_map(|decided| decided.iter());
         let answer = answers
-            .filter_map(|(_, decision)| decision.recommendation()?.run().batch_timeout_ms())
+            .filter_map(|decision| decision.recommendation()?.run().batch_timeout_ms())
             .last();
         let limits = &self.request.limits[self.request.limits.len() - 1];
-        let search = Search::new(self.sweep, NodeVariant::BATCHER, spec.clone(), limits)?;
+        let search = Search::new(self.proof, NodeVariant::BATCHER, spec.clone(), limits)?;
         let probes = search.samples(&[Purpose::Probe]);
         let aimed = search.aim(&Line::new(&probes, limits)).timeout_ms();
         let shortest = probes
@@ -301,13 +297,13 @@ impl<'a> Planner<'a> {
         let Some(base) = self.variant_for_tree() else {
             return Ok(());
         };
-        let Some(conclusions) = self
-            .conclude(base)
-            .filter(|conclusions| conclusions.scenarios().len() == 1)
+        let Some(decided) = self
+            .decide(base)
+            .filter(|decided| decided.scenarios.len() == 1)
         else {
             return Ok(());
         };
-        let Some((_, decision)) = conclusions.decisions().last() else {
+        let Some(decision) = decided.iter().next_back() else {
             return Ok(());
         };
         let Some(start) = decision
@@ -321,9 +317,13 @@ impl<'a> Planner<'a> {
         let spec = self.batched.as_ref().unwrap_or(&self.request.spec);
         let mut spec = Batch::like(base, Purpose::Grid, spec, vec![run])?.spec;
         spec.grid.repetitions = FRESH_RUNS;
-        let search = Search::new(self.sweep, base.on_tree(), spec, decision.limits())?;
+        let search = Search::new(self.proof, base.on_tree(), spec, decision.limits())?;
         // An earlier command may have started from another answer.
-        if !conclusions.runs().searched.is_empty() && search.samples(&[Purpose::Grid]).len() > 1 {
+        let has_searched = self
+            .sweep
+            .of_variant(base)
+            .is_some_and(|runs| !runs.notes().searched.is_empty());
+        if has_searched && search.samples(&[Purpose::Grid]).len() > 1 {
             return Ok(());
         }
         let Some(start_ms) = start.batch_timeout_ms() else {

@@ -4,14 +4,14 @@ use bench_data::record::{Metric, RunRecord};
 use bench_runner::causes::Defect;
 use bench_runner::options::engine::EngineKind;
 
-use super::check::{FRESH_RUNS, MAX_FRESH_RUNS};
 use super::line::Sample;
 use super::search::Search;
 use super::short_runs::{FAR_OFF, ShortRun, max_messages, run_from_trial, saves_time};
 use super::steps::Planner;
 use super::{Batch, Halt, SkipReason, SweepRequest};
-use crate::Conclusions;
-use crate::passing::CLEAR_MISS;
+use crate::check::{FRESH_RUNS, MAX_FRESH_RUNS};
+use crate::decision::Decisions;
+use crate::proof::CLEAR_MISS;
 use crate::runs::{NodeVariant, Purpose};
 use crate::series::routes_show_idle_timer;
 
@@ -40,9 +40,9 @@ impl<'a> Planner<'a> {
     /// Returns whether the node as it is written fails in a way that no timeout cures: it hangs or crashes, or it fails
     /// under Maelstrom after simulated time has found no cure.
     pub(super) fn is_incurable(&self) -> bool {
-        let simulated = self.sweep.simulated.as_deref();
-        let fails_in_simulation =
-            simulated.is_some_and(|runs| runs.missing_data.skip_reason == Some(SkipReason::Fails));
+        let simulated = self.sweep.simulated();
+        let fails_in_simulation = simulated
+            .is_some_and(|runs| runs.missing_data().skip_reason == Some(SkipReason::Fails));
 
         let initial_run = self.initial_run.map(|initial_run| initial_run.record);
         initial_run
@@ -74,7 +74,7 @@ impl<'a> Planner<'a> {
             return Ok(None);
         };
         let short = ShortRun::Initial.of(&whole, spec.seed);
-        let search = Search::new(self.sweep, NodeVariant::ORIGINAL, spec.clone(), &limits[0])?;
+        let search = Search::new(self.proof, NodeVariant::ORIGINAL, spec.clone(), &limits[0])?;
         let stored_trial = search
             .samples(&[Purpose::Probe])
             .into_iter()
@@ -89,7 +89,7 @@ impl<'a> Planner<'a> {
             .or(self.row_as_written().map(Sample::whole));
         // The first check then brings the row along.
         let has_proposal = self.has_timeouts() && search.proposed_ms.is_some();
-        if initial_run.is_some() || has_proposal || !self.sweep.searched.is_empty() {
+        if initial_run.is_some() || has_proposal || !self.sweep.notes().searched.is_empty() {
             return Ok(initial_run);
         }
         // Maelstrom takes as long to start and to recover as a short run saves.
@@ -153,10 +153,10 @@ impl<'a> Planner<'a> {
         if self.has_timeouts() || self.skip_reason.is_some() || !may_add_runs {
             return Ok(());
         }
-        let conclusions = self.conclude(NodeVariant::ORIGINAL);
-        let decisions = conclusions.iter().flat_map(Conclusions::decisions);
+        let decided = self.decide(NodeVariant::ORIGINAL);
+        let decisions = decided.iter().flat_map(Decisions::iter);
         let mut too_close =
-            decisions.filter_map(|(_, decision)| decision.as_it_is().and(decision.too_close()));
+            decisions.filter_map(|decision| decision.as_it_is().and(decision.too_close()));
         let Some(node) = too_close.find(|node| node.judgement.is_within_limits()) else {
             return Ok(());
         };

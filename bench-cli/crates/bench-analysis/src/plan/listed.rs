@@ -35,8 +35,7 @@ impl<'a> Planner<'a> {
     pub(super) fn is_storm_as_written(&self) -> bool {
         let simulated = self
             .sweep
-            .simulated
-            .as_deref()
+            .simulated()
             .and_then(|simulated| simulated.storm());
         let is_storm = self
             .initial_run

@@ -34,7 +34,6 @@
 //! | `forecast` | the runs with a batcher and on `tree4` |
 //! | `outlook` | what is expected after the next wave |
 
-pub mod check;
 mod checker;
 mod each_series;
 #[cfg(any(test, feature = "test-support"))]
@@ -46,25 +45,25 @@ mod listed;
 mod loss;
 mod outlook;
 mod partitions;
+pub mod proof_runs;
 mod proposal;
 pub mod provisional;
 mod search;
 mod short_runs;
 mod steps;
+mod tally;
 #[cfg(test)]
 mod tests;
 pub mod tune;
 mod wave;
 
 use std::borrow::Cow;
-use std::path::PathBuf;
 use std::time::Duration;
 
 use bench_data::spec::defaults::are_default_timeouts;
 use bench_data::spec::file::DEFAULT_BATCH_TIMEOUTS;
 use bench_data::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
 use bench_runner::options::value::Value;
-use serde::{Deserialize, Serialize};
 
 pub use self::forecast::TIMER;
 pub use self::line::{AIMED_LOAD, room_for_maelstrom, timeout_step};
@@ -72,10 +71,12 @@ pub use self::outlook::Missing;
 pub(crate) use self::proposal::has_objection;
 
 use self::steps::Planner;
+pub use self::tally::{RunsLeft, Tally};
 pub use self::wave::{Batch, Wave};
-use crate::conclusions::is_tried_with_partitions;
 use crate::grid_plan::PlanChange;
-use crate::runs::{Length, NodeVariant};
+use crate::proof::Proof;
+use crate::runs::{Length, NodeVariant, is_tried_with_partitions};
+pub use crate::runs::{PlanningOptions, Revision, SkipReason};
 use crate::{SweepRuns, Warning};
 
 /// What the user asks of a sweep.
@@ -104,24 +105,6 @@ pub struct SweepRequest {
     /// The length and seed of a correct trial run of the unmodified code, which `--source` made while looking for the
     /// constant that sets the batch timeout. That trial may replace the initial run.
     pub trial: Option<(Length, u64)>,
-}
-
-/// What the planner may choose, because the user has left out the flag that would fix it.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct PlanningOptions {
-    /// `--batch-timeout` was left out, so the search may go beyond the default timeouts.
-    #[serde(rename = "of_timeouts")]
-    pub may_choose_timeouts: bool,
-    /// `--runs`, `--batch-timeout` and `--fail-if` were left out, so the planner may skip listed runs, or add repetitions.
-    #[serde(rename = "of_runs")]
-    pub may_choose_runs: bool,
-    /// `--topology` was left out, so the planner may add a forecast on `tree4`.
-    #[serde(rename = "of_topology")]
-    pub may_choose_topology: bool,
-    /// `--answer-only` was given, so the runs that only the plots need are skipped.
-    #[serde(rename = "skips_rest")]
-    pub answer_only: bool,
 }
 
 /// The planner's decision: the next wave of runs, and what is expected after it.
@@ -163,34 +146,6 @@ impl NextSteps {
     }
 }
 
-/// Why a sweep does not make all its listed runs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum SkipReason {
-    /// The user has given `--answer-only`.
-    OnRequest,
-    /// The node fails as it is written, or in a way that its timeout does not explain.
-    Fails,
-    /// The node as it is written misses a limit by so much that other timeouts would tell nothing.
-    ClearMiss,
-    /// The varied constant is not a batch timeout: it delays no broadcast value, and none of its settings meets the
-    /// limits.
-    NoBatchTimeout,
-    /// The node sends so many messages that its first run was stopped.
-    Storm,
-}
-
-/// An update to the stored list of checks that confirm a timeout, for one node variant and one set of limits.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Revision {
-    pub variant: NodeVariant,
-    pub limits: Limits,
-    /// The folders of the checks that now count as confirmations, with the best one last.
-    pub confirmed: Vec<PathBuf>,
-    /// The folders of the checks that no longer count as confirmations.
-    pub withdrawn: Vec<PathBuf>,
-}
-
 /// Why a step cannot return its result yet.
 #[derive(Debug)]
 enum Halt {
@@ -219,11 +174,13 @@ impl From<anyhow::Error> for Halt {
 ///
 /// # Errors
 /// If the node's arguments cannot be built for a run.
-pub fn plan(request: &SweepRequest, attempts: &SweepRuns) -> anyhow::Result<NextSteps> {
-    let mut attempts = Cow::Borrowed(attempts);
+pub fn plan<'a>(request: &SweepRequest, proof: impl Into<Proof<'a>>) -> anyhow::Result<NextSteps> {
+    let given: Proof<'a> = proof.into();
+    let mut attempts = Cow::Borrowed(given.runs());
     let mut revisions = Vec::new();
     loop {
-        let mut planner = Planner::new(request, &attempts);
+        let proof = Proof::new(&attempts).with_unbuildable(given.unbuildable_ms());
+        let mut planner = Planner::new(request, proof);
         let wave = match planner.walk_until_blocked() {
             Ok(()) | Err(Halt::Inconclusive) => None,
             Err(Halt::Run(mut wave)) => {
@@ -318,7 +275,7 @@ impl SweepRequest {
     /// Returns whether `--answer-only` has an effect: whether the planner can find the answer without the whole grid.
     pub fn supports_answer_only(&self) -> bool {
         let attempts = SweepRuns::default();
-        let planner = Planner::new(self, &attempts);
+        let planner = Planner::new(self, Proof::new(&attempts));
         planner.begins_with_answer()
             || planner.searches_each_series()
             || self.spec_with_batcher.is_some() && !planner.has_timeouts()
@@ -326,34 +283,35 @@ impl SweepRequest {
 
     /// Reconstructs the request of a stored sweep, but with these `limits`. Returns `None` if no spec is stored.
     pub(crate) fn stored(attempts: &SweepRuns, limits: &[Limits]) -> Option<SweepRequest> {
-        let spec = attempts.spec.clone()?;
+        let spec = attempts.notes().spec.clone()?;
         let has_defaults = spec.has_default_timeouts()
             || attempts
+                .notes()
                 .batcher_timeouts
                 .as_ref()
                 .is_some_and(are_default_timeouts);
-        let batched = match &attempts.batcher_timeouts {
+        let batched = match &attempts.notes().batcher_timeouts {
             Some(timeouts) => spec.behind_batcher(timeouts).ok(),
             // Building the spec of this forecast needs the node's source, which is not available here. The spec is
             // therefore known only if the forecast has begun and has stored it.
             None => attempts
                 .of_variant(NodeVariant::BATCHER)
-                .and_then(|forecast| forecast.spec.clone()),
+                .and_then(|forecast| forecast.notes().spec.clone()),
         };
         Some(SweepRequest {
-            wants_whole_grid: attempts.missing_data.unfinished_grid.is_some(),
+            wants_whole_grid: attempts.missing_data().unfinished_grid.is_some(),
             plan_change: None,
             limits: limits.to_vec(),
-            source_values: attempts.source_values.clone(),
-            planning: attempts.planning.unwrap_or(PlanningOptions {
+            source_values: attempts.notes().source_values.clone(),
+            planning: attempts.notes().planning.unwrap_or(PlanningOptions {
                 may_choose_timeouts: has_defaults,
                 ..PlanningOptions::default()
             }),
-            can_search: attempts.tuned.is_none()
-                && (attempts.patch_base.is_some() || spec.has_batcher),
+            can_search: attempts.notes().tuned.is_none()
+                && (attempts.notes().patch_base.is_some() || spec.has_batcher),
             spec_with_batcher: batched,
-            ends_at_failure: attempts.missing_data.skip_reason == Some(SkipReason::Fails),
-            earlier_answer_ms: attempts.earlier_answer_ms,
+            ends_at_failure: attempts.missing_data().skip_reason == Some(SkipReason::Fails),
+            earlier_answer_ms: attempts.notes().earlier_answer_ms,
             trial: None,
             spec,
         })

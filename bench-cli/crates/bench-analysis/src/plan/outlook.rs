@@ -2,12 +2,12 @@
 
 use bench_data::spec::Limits;
 
-use super::check::FRESH_RUNS;
 use super::forecast::{LINE_RUNS, LINE_TIMEOUTS};
 use super::steps::Planner;
 use super::{Batch, NextSteps, SweepRequest, Wave, plan};
 use crate::SweepRuns;
-use crate::conclusions::could_use_tree;
+use crate::check::FRESH_RUNS;
+use crate::decision::could_use_tree;
 use crate::runs::{NodeVariant, PartitionKind, Purpose, RunCount, Searcher};
 
 /// A step that is unfinished.
@@ -29,10 +29,13 @@ pub enum Missing {
 impl Missing {
     /// Lists what `sweep` lacks for an answer within `limits`. Resuming it supplies all but [`Missing::Confirm`].
     pub(crate) fn all(sweep: &SweepRuns, limits: &[Limits]) -> Vec<Missing> {
-        let missing_data = &sweep.missing_data;
+        let missing_data = &sweep.missing_data();
         let request =
             SweepRequest::stored(sweep, limits).filter(|_| missing_data.deleted_files.is_empty());
-        let answer_only = sweep.planning.is_some_and(|planning| planning.answer_only);
+        let answer_only = sweep
+            .notes()
+            .planning
+            .is_some_and(|planning| planning.answer_only);
         let mut missing = match (
             missing_data.unfinished_search,
             request.and_then(|request| plan(&request, sweep).ok()),
@@ -41,7 +44,7 @@ impl Missing {
             (_, Some(plan)) if plan.wave.is_some() => plan.missing,
             (_, Some(plan)) if plan.is_blocked => vec![Missing::Search],
             // Without the source, the forecast for a node with a timer cannot be planned.
-            (Some(Searcher::Sweep), _) if answer_only && !sweep.forecasts.is_empty() => {
+            (Some(Searcher::Sweep), _) if answer_only && !sweep.forecasts().is_empty() => {
                 vec![Missing::Rest]
             }
             _ if missing_data.unfinished_grid.is_some() => {
@@ -111,7 +114,7 @@ impl Planner<'_> {
         let count = if is_skipped || self.skip_reason.is_some() {
             None
         } else {
-            self.sweep.missing_data.unfinished_grid
+            self.sweep.missing_data().unfinished_grid
         };
         (
             Missing::Listed(count.unwrap_or(RunCount {

@@ -5,9 +5,10 @@ use bench_runner::options::engine::EngineKind;
 
 use super::steps::Planner;
 use super::{Batch, Halt, SweepRequest, Wave};
-use crate::Conclusions;
-use crate::proof::missing::{self, batches};
-use crate::proof::{Proof, prove};
+use crate::Proof;
+use crate::decision::Decisions;
+use crate::plan::proof_runs::{self, batches};
+use crate::proof::ProofResult;
 use crate::runs::{NodeVariant, Purpose};
 
 const NOTE: &str = "Testing with network partitions";
@@ -58,10 +59,10 @@ impl<'a> Planner<'a> {
 
         let mut checked = self
             .sweep
-            .checks
+            .checks()
             .iter()
             .flat_map(|earlier| earlier.runs.first());
-        self.sweep.confirmations.is_empty()
+        self.sweep.confirmations().is_empty()
             && checked.any(|record| self.sweep.has_passed_partitions(&record.run))
     }
 
@@ -81,29 +82,32 @@ impl<'a> Planner<'a> {
             return Ok(());
         }
 
-        let is_under_way = self.sweep.planning.is_some() && self.sweep.searched.is_empty();
+        let is_under_way =
+            self.sweep.notes().planning.is_some() && self.sweep.notes().searched.is_empty();
         self.explain_failures(is_under_way)
     }
 
-    /// Makes the control runs and the [references](missing::reference) for the failures so far.
+    /// Makes the control runs and the [references](proof_runs::reference) for the failures so far.
     pub(super) fn explain_failures(&self, doubts_luck: bool) -> Result<(), Halt> {
         let spec = &self.request.spec;
-        halt(missing::control(self.sweep, spec)?)?;
-        if self.has_fault() || !self.request.can_search && !self.sweep.source_values.is_empty() {
+        halt(proof_runs::control(self.proof, spec)?)?;
+        if self.has_fault()
+            || !self.request.can_search && !self.sweep.notes().source_values.is_empty()
+        {
             return Ok(());
         }
-        halt(missing::reference(self.sweep, spec, doubts_luck)?)
+        halt(proof_runs::reference(self.proof, spec, doubts_luck)?)
     }
 
     /// Makes the runs that the proof of one checked configuration lacks, and returns what they prove.
-    pub(super) fn prove(&self, run: &RunSpec, limits: &Limits) -> Result<Proof<'a>, Halt> {
+    pub(super) fn prove(&self, run: &RunSpec, limits: &Limits) -> Result<ProofResult<'a>, Halt> {
         self.explain_failures(true)?;
 
-        let proof = prove(self.sweep, run, limits);
-        if matches!(proof, Proof::Proven | Proof::LacksPartitions) {
+        let proof = self.proof.prove(run, limits);
+        if matches!(proof, ProofResult::Proven | ProofResult::LacksPartitions) {
             let variant = NodeVariant::ORIGINAL;
             let runs = self.missing_partitions(variant, run, limits);
-            halt(missing::wave(NOTE, variant, &self.request.spec, &runs)?)?;
+            halt(proof_runs::wave(NOTE, variant, &self.request.spec, &runs)?)?;
             self.prove_as_written()?;
         }
         Ok(proof)
@@ -111,9 +115,9 @@ impl<'a> Planner<'a> {
 
     /// Returns whether the node has a bug on a healthy network, so that no search can help.
     pub(super) fn has_fault(&self) -> bool {
-        let mut parts = [self.sweep]
+        let mut parts = [self.proof]
             .into_iter()
-            .chain(self.sweep.simulated.as_deref());
+            .chain(self.sweep.simulated().map(Proof::new));
         self.request.is_one_series_of_users_node() && parts.any(|part| !part.faults().is_empty())
     }
 
@@ -126,7 +130,11 @@ impl<'a> Planner<'a> {
             {
                 self.own_search(limits)?.has_clean_runs(ms)?;
             }
-            halt(missing::as_written(self.sweep, &self.request.spec, limits)?)?;
+            halt(proof_runs::as_written(
+                self.proof,
+                &self.request.spec,
+                limits,
+            )?)?;
         }
         Ok(())
     }
@@ -134,11 +142,7 @@ impl<'a> Planner<'a> {
     /// Runs the answers to 3d and 3e with partitions, since both challenges build on 3c.
     pub(super) fn partitions(&self, variant: NodeVariant, spec: &SweepSpec) -> Result<(), Halt> {
         let mut runs = Vec::new();
-        for (_, decision) in self
-            .conclude(variant)
-            .iter()
-            .flat_map(Conclusions::decisions)
-        {
+        for decision in self.decide(variant).iter().flat_map(Decisions::iter) {
             let best = decision
                 .recommendation()
                 .map(|answer| &answer.best)
@@ -155,7 +159,7 @@ impl<'a> Planner<'a> {
                 }
             }
         }
-        halt(missing::wave(NOTE, variant, spec, &runs)?)
+        halt(proof_runs::wave(NOTE, variant, spec, &runs)?)
     }
 
     /// Runs a node that has no timeout to choose with partitions, whatever its figures. A loss is what it must hear first.
@@ -189,7 +193,7 @@ impl<'a> Planner<'a> {
 
     fn fails_with_partitions(&self) -> bool {
         let mut failed = self
-            .sweep
+            .proof
             .failed_with_partitions()
             .map(|attempt| &attempt.record.run);
         self.request.is_one_series_of_users_node()
@@ -208,7 +212,7 @@ impl<'a> Planner<'a> {
             return Vec::new();
         }
 
-        missing::partitions(self.sweep, variant, &self.request.spec, run, limits)
+        proof_runs::partitions(self.sweep, variant, &self.request.spec, run, limits)
     }
 }
 

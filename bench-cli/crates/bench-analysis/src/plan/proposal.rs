@@ -4,11 +4,12 @@ use bench_data::record::RunRecord;
 use bench_data::spec::{Limits, RunSpec};
 
 use super::TIMER;
-use super::check::is_inconclusive;
-use crate::conclusions::Decision;
+use crate::Proof;
+use crate::SweepRuns;
+use crate::check::is_inconclusive;
+use crate::decision::{Decision, Decisions};
 use crate::passing::{Judge, NextRun};
 use crate::runs::NodeVariant;
-use crate::{SweepRuns, View, conclude};
 
 /// Returns whether the runs of `sweep` speak against the `proposed` configuration, or have moved on to another.
 pub(crate) fn has_objection(
@@ -23,7 +24,7 @@ pub(crate) fn has_objection(
 
     let mut measured: Vec<&RunRecord> = runs.rows().iter().chain(runs.further()).collect();
     measured.retain(|record| record.run.configuration() == proposed.configuration());
-    if Judge::new(&sweep.failures())
+    if Judge::new(&Proof::new(sweep).failures())
         .with_baseline(runs)
         .judge(limits, &measured, NextRun::Unknown)
         .is_ruled_out()
@@ -33,7 +34,7 @@ pub(crate) fn has_objection(
 
     let bounds = &limits.bounds;
     let mut checks = runs
-        .checks
+        .checks()
         .iter()
         .filter(|check| check.limits.bounds == *bounds);
     checks.any(|check| {
@@ -45,8 +46,7 @@ pub(crate) fn has_objection(
 
 fn finished(sweep: &SweepRuns) -> Option<&SweepRuns> {
     sweep
-        .simulated
-        .as_deref()
+        .simulated()
         .filter(|simulated| simulated.has_finished_search())
 }
 
@@ -56,11 +56,9 @@ pub(super) fn first_timeout_ms(
     variant: NodeVariant,
     limits: &Limits,
 ) -> Option<u64> {
-    let conclusions = conclude(
-        finished(sweep)?.of_variant(variant)?,
-        View::new(std::slice::from_ref(limits)),
-    );
-    let (_, decision) = conclusions.decisions().next()?;
+    let runs = finished(sweep)?.of_variant(variant)?;
+    let decisions = Decisions::new(Proof::new(runs), std::slice::from_ref(limits));
+    let decision = decisions.iter().next()?;
     best_run(decision)?.batch_timeout_ms()
 }
 
@@ -70,10 +68,8 @@ pub(super) fn timeout_in_series_ms(
     run: &RunSpec,
     limits: &Limits,
 ) -> Option<u64> {
-    let conclusions = conclude(finished(sweep)?, View::new(std::slice::from_ref(limits)));
-    let mut best = conclusions
-        .decisions()
-        .filter_map(|(_, decision)| best_run(decision));
+    let decisions = Decisions::new(Proof::new(finished(sweep)?), std::slice::from_ref(limits));
+    let mut best = decisions.iter().filter_map(best_run);
     best.find(|best| best.differs_only_in_timeout(run))?
         .batch_timeout_ms()
 }

@@ -1,13 +1,13 @@
 //! Judges a sweep's first short run, so that the user need not wait for the full ones. No result depends on this.
 
-use bench_data::record::{Metric, RunRecord};
+use bench_data::record::Metric;
 use bench_data::spec::Limits;
 use bench_runner::runner::estimate::Estimate;
 
 use super::SweepRequest;
 use super::line::Sample;
 use crate::SweepRuns;
-use crate::passing::CLEAR_MISS;
+use crate::proof::CLEAR_MISS;
 use crate::runs::NodeVariant;
 
 /// How the figures of a short run compare with the limits.
@@ -73,14 +73,6 @@ pub fn first_estimate(request: &SweepRequest, sweep: &SweepRuns) -> Option<Estim
         max_ms: Metric::Max.of(record),
         is_valid: record.is_ok() && record.causes().fatal().is_none(),
     })
-}
-
-/// Returns how long values wait in each node, unless faults, a batcher or a busy machine may be the reason.
-pub fn wait_in_each_node_ms(record: &RunRecord) -> Option<u64> {
-    if record.run.has_batcher() || record.is_late() {
-        return None;
-    }
-    record.undisturbed_routes()?.wait_in_each_node_ms()
 }
 
 #[cfg(test)]

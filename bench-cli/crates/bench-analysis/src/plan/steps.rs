@@ -8,15 +8,17 @@ use super::line::{Aim, Line, Sample};
 use super::listed::missing_rows;
 use super::search::{Found, Search};
 use super::{Halt, SkipReason, SweepRequest, varies_only_timeout};
-use crate::conclusions::{self, Candidate, Decision};
+use crate::Proof;
+use crate::SweepRuns;
+use crate::decision::{Candidate, Decision, Decisions};
 use crate::proof::Symptom;
 use crate::runs::{NodeVariant, Purpose};
-use crate::{Conclusions, SweepRuns, View, conclude};
 
 /// One walk through the steps.
 pub(super) struct Planner<'a> {
     pub(crate) request: &'a SweepRequest,
     pub(crate) sweep: &'a SweepRuns,
+    pub(crate) proof: Proof<'a>,
     /// The first run of the node as it is written.
     pub(crate) initial_run: Option<Sample<'a>>,
     /// How the searches along the node's own timeout have ended.
@@ -30,10 +32,11 @@ pub(super) struct Planner<'a> {
 }
 
 impl<'a> Planner<'a> {
-    pub(super) fn new(request: &'a SweepRequest, sweep: &'a SweepRuns) -> Planner<'a> {
+    pub(super) fn new(request: &'a SweepRequest, proof: Proof<'a>) -> Planner<'a> {
         Planner {
             request,
-            sweep,
+            sweep: proof.runs(),
+            proof,
             initial_run: None,
             found: Vec::new(),
             is_answered: false,
@@ -108,7 +111,7 @@ impl<'a> Planner<'a> {
     /// Halts to try a longer timeout, if the node is blamed only for lost values. A queue can outlast even the recovery of
     /// a control run. If the probe shows an overload, the next walk finds no fault, and goes on to the search.
     fn ensure_no_overload(&self) -> Result<(), Halt> {
-        let faults = self.sweep.faults();
+        let faults = self.proof.faults();
         let has_only_losses = faults
             .iter()
             .all(|fault| Symptom::of(fault) == Symptom::Loss);
@@ -159,7 +162,7 @@ impl<'a> Planner<'a> {
         } else {
             batched.is_some() && planning.may_choose_runs
         };
-        is_open && self.sweep.tuned.is_none() && self.can_probe(spec)
+        is_open && self.sweep.notes().tuned.is_none() && self.can_probe(spec)
     }
 
     pub(super) fn can_probe(&self, spec: &SweepSpec) -> bool {
@@ -211,7 +214,7 @@ impl<'a> Planner<'a> {
             source_timeout_ms: self.source_timeout_ms(),
             earlier_ms: self.earlier_answer_ms(limits),
             ..Search::new(
-                self.sweep,
+                self.proof,
                 NodeVariant::ORIGINAL,
                 self.request.spec.clone(),
                 limits,
@@ -289,7 +292,8 @@ impl<'a> Planner<'a> {
     /// Returns whether the timer delays no value, and none of its values reaches the limits.
     fn is_no_batch_timeout(&self) -> bool {
         let has_all_limits = self.found.len() == self.request.limits.len();
-        (has_all_limits || self.sweep.missing_data.skip_reason == Some(SkipReason::NoBatchTimeout))
+        (has_all_limits
+            || self.sweep.missing_data().skip_reason == Some(SkipReason::NoBatchTimeout))
             && self
                 .found
                 .iter()
@@ -317,7 +321,7 @@ impl<'a> Planner<'a> {
         }
         // A part of the grid would make the next step depend on when the sweep was stopped.
         let has_grid = !runs.grid().is_empty()
-            && missing_rows(runs, runs.spec.as_ref().unwrap_or(&search.spec))?.is_empty();
+            && missing_rows(runs, runs.spec().unwrap_or(&search.spec))?.is_empty();
         let mut known = search.samples(&[
             Purpose::Probe,
             Purpose::Search,
@@ -345,6 +349,7 @@ impl<'a> Planner<'a> {
     fn has_ended(&self, search: &Search<'_>, runs: &SweepRuns) -> bool {
         let bounds = &search.limits.bounds;
         if !runs
+            .notes()
             .searched
             .iter()
             .any(|searched| searched.bounds == *bounds)
@@ -353,13 +358,15 @@ impl<'a> Planner<'a> {
         }
         let checks = search.checks();
         let was_confirmed = runs
-            .confirmations
+            .confirmations()
             .iter()
             .any(|old| checks.iter().any(|check| check.folder == old.check));
-        let conclusions = conclude(runs, View::new(std::slice::from_ref(&search.limits)));
-        let mut candidates = conclusions
-            .decisions()
-            .flat_map(|(_, decision)| decision.candidates());
+        let proof = self
+            .proof
+            .of_variant(runs.variant())
+            .unwrap_or(Proof::new(runs));
+        let decisions = Decisions::new(proof, std::slice::from_ref(&search.limits));
+        let mut candidates = decisions.iter().flat_map(Decision::candidates);
         !was_confirmed
             || candidates.any(|candidate| {
                 candidate.confirmation.is_some()
@@ -396,8 +403,10 @@ impl<'a> Planner<'a> {
                 .filter(|row| !runs.grid().contains(row))
                 .cloned(),
         );
-        rows.source_values.clone_from(&runs.source_values);
-        for (_, decision) in conclude(&rows, View::new(limits)).decisions() {
+        rows.notes_mut()
+            .source_values
+            .clone_from(&runs.notes().source_values);
+        for decision in Decisions::new(Proof::new(&rows), limits).iter() {
             if !is_worth_a_search(decision, planning.may_choose_timeouts) {
                 continue;
             }
@@ -439,13 +448,13 @@ impl<'a> Planner<'a> {
                 continue;
             }
             examined.push(run);
-            if self.sweep.fails_at_every_timeout(run) {
+            if self.proof.fails_at_every_timeout(run) {
                 continue;
             }
             let Some(series_spec) = SweepSpec::like(Some(spec), &[run]) else {
                 continue;
             };
-            let mut search = Search::new(self.sweep, variant, series_spec, decision.limits())?;
+            let mut search = Search::new(self.proof, variant, series_spec, decision.limits())?;
             let line = Line::new(
                 &search.samples(&[Purpose::Grid, Purpose::AsWritten]),
                 &search.limits,
@@ -472,12 +481,10 @@ impl<'a> Planner<'a> {
         Ok(best.map(|(_, search)| search))
     }
 
-    pub(super) fn conclude(&self, variant: NodeVariant) -> Option<Conclusions<'a>> {
-        let runs = self
-            .sweep
-            .of_variant(variant)
-            .filter(|runs| !runs.rows().is_empty())?;
-        Some(conclusions::conclude(runs, View::new(&self.request.limits)))
+    pub(super) fn decide(&self, variant: NodeVariant) -> Option<Decisions<'a>> {
+        let proof = self.proof.of_variant(variant)?;
+        let has_rows = !proof.runs().rows().is_empty();
+        has_rows.then(|| Decisions::new(proof, &self.request.limits))
     }
 }
 

@@ -4,14 +4,17 @@ use std::borrow::Cow;
 
 use bench_data::record::attempts::RetryReason;
 use bench_data::record::{RunRecord, Status, Validity};
-use bench_data::spec::{Node, RunSpec};
+use bench_data::spec::{Node, Parameter, RunSpec};
 use bench_runner::causes::Defect;
 use bench_runner::judge::has_healthy_network;
 
+use super::Failure;
+use super::Proof;
 use super::controls::Lacking;
-use crate::SweepRuns;
-use crate::conclusions::is_tried_with_partitions;
-use crate::runs::{Attempt, Failure, NodeVariant, PartitionKind, Purpose};
+use crate::Series;
+use crate::flat::ignores_timeout;
+use crate::runs::is_tried_with_partitions;
+use crate::runs::{Attempt, NodeVariant, PartitionKind, Purpose};
 
 /// What has caused a failure, the most decisive first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -129,14 +132,30 @@ impl Failure<'_> {
     }
 }
 
-impl SweepRuns {
+impl<'a> Proof<'a> {
     /// Blames `attempt`. `last` is the last attempt of the same run, if that has failed too.
-    pub(crate) fn blame(&self, attempt: Attempt<'_>, last: Option<Attempt<'_>>) -> Blame {
+    pub(crate) fn blame(self, attempt: Attempt<'_>, last: Option<Attempt<'_>>) -> Blame {
         self.finding(attempt, last.unwrap_or(attempt)).0
     }
 
+    /// Returns the swept parameter that has no effect: the one that has stopped the sweep, or else the batch timeout if a
+    /// whole grid shows that.
+    pub fn ignored_parameter(self) -> Option<Parameter> {
+        // A search or a forecast has its own answer for a timer that holds no value back.
+        let is_only_grid = self.runs.missing_data().unfinished_grid.is_none()
+            && self.runs.confirmations().is_empty()
+            && self.runs.forecasts().is_empty();
+        let is_of_program = |row: &RunRecord| matches!(row.run.node, Node::Program(_));
+        self.runs.stopping_parameter().or_else(|| {
+            let is_flat = is_only_grid
+                && self.runs.grid().iter().all(is_of_program)
+                && ignores_timeout(&Series::group(self.runs.grid()));
+            is_flat.then_some(Parameter::BatchTimeout)
+        })
+    }
+
     /// Logs the blame for each failure, with its reason.
-    pub fn log_blames(&self) {
+    pub fn log_blames(self) {
         if !log::log_enabled!(log::Level::Debug) {
             return;
         }
@@ -157,7 +176,7 @@ impl SweepRuns {
         }
     }
 
-    fn finding(&self, attempt: Attempt<'_>, deciding: Attempt<'_>) -> Finding {
+    fn finding(self, attempt: Attempt<'_>, deciding: Attempt<'_>) -> Finding {
         const MISSING: Finding = (Blame::Unexplained, "a control run is missing");
 
         let record = self.with_usual_length(deciding.record);
@@ -177,7 +196,7 @@ impl SweepRuns {
 
     /// Returns `None` if the timeout may explain the failure, which only control runs can show.
     pub(super) fn blame_without_controls(
-        &self,
+        self,
         attempt: Attempt<'_>,
         deciding: Attempt<'_>,
     ) -> Option<Finding> {
@@ -185,7 +204,9 @@ impl SweepRuns {
 
         Some(match Symptom::of(record) {
             _ if !attempt.is_result() => (Blame::Machine, "the attempt has no result"),
-            _ if attempt.variant != self.variant => (Blame::Configuration, "it is a forecast"),
+            _ if attempt.variant != self.runs.variant() => {
+                (Blame::Configuration, "it is a forecast")
+            }
             _ if attempt.purpose == Purpose::Partitions => (
                 self.blame_with_partitions(attempt),
                 "of the other runs with the same partitions",
@@ -242,26 +263,26 @@ impl SweepRuns {
     }
 
     /// Returns whether the node has worked at a longer timeout than that of `failed`, but at none that is as short.
-    fn works_only_at_longer_timeouts(&self, failed: &RunRecord) -> bool {
+    fn works_only_at_longer_timeouts(self, failed: &RunRecord) -> bool {
         let correct = self.correct_in_series(&failed.run);
         let shortest = correct.filter_map(|run| run.batch_timeout).min();
         shortest > failed.run.batch_timeout
     }
 
     /// Returns whether the sweep makes the runs that can clear its node.
-    pub(crate) fn has_control_runs(&self) -> bool {
-        self.variant == NodeVariant::ORIGINAL
-            && self.spec.as_ref().is_some_and(is_tried_with_partitions)
+    pub(crate) fn has_control_runs(self) -> bool {
+        self.runs.variant() == NodeVariant::ORIGINAL
+            && self.runs.spec().is_some_and(is_tried_with_partitions)
     }
 
     /// Returns whether `failed` can count against more than its own configuration. That takes the user's node, on a
     /// healthy network. A plain grid has no control runs, and so blames the node only for failures that no
     /// control run could explain.
-    fn can_blame_node(&self, failed: &RunRecord) -> bool {
-        let is_users_node = self.variant == NodeVariant::ORIGINAL
+    fn can_blame_node(self, failed: &RunRecord) -> bool {
+        let is_users_node = self.runs.variant() == NodeVariant::ORIGINAL
             && self
-                .spec
-                .as_ref()
+                .runs
+                .spec()
                 .is_some_and(|spec| spec.node != Node::Bundled)
             && !failed.run.has_batcher();
         let needs_no_control = failed.measured.status == Status::Invalid
@@ -272,7 +293,7 @@ impl SweepRuns {
     }
 
     /// Blames the tried values if a reference has survived the same partitions. A crash also needs its control runs.
-    fn blame_with_partitions(&self, attempt: Attempt<'_>) -> Blame {
+    fn blame_with_partitions(self, attempt: Attempt<'_>) -> Blame {
         let failed = attempt.record;
         let run = &failed.run;
 
@@ -280,7 +301,9 @@ impl SweepRuns {
             return match self.blame_by_extremes(&crash) {
                 Some((blame, _)) => blame,
                 // A stored failure stays a failure.
-                None if self.has_finished_search() && no_survivor_excuses(failed) => Blame::Node,
+                None if self.runs.has_finished_search() && no_survivor_excuses(failed) => {
+                    Blame::Node
+                }
                 None => Blame::Unexplained,
             };
         }
@@ -289,20 +312,20 @@ impl SweepRuns {
         let survivors = if run.seed.is_none() || no_survivor_excuses(failed) {
             Vec::new()
         } else {
-            self.survivors_of(run)
+            self.runs.survivors_of(run)
         };
 
         if survivors.iter().any(|other| self.is_reference(other, run)) {
             // The reference may have been lucky, so a control run has the last word, where there is one.
             self.blame_by_recovery(attempt)
                 .map_or(Blame::Configuration, |(blame, _)| blame)
-        } else if self.source_values.is_empty()
+        } else if self.runs.notes().source_values.is_empty()
             && survivors
                 .iter()
                 .any(|other| other.parameters != run.parameters)
         {
             Blame::Parameters
-        } else if self.has_lost_reference(failed) {
+        } else if self.runs.has_lost_reference(failed) {
             Blame::Unexplained
         } else {
             Blame::Node
@@ -310,21 +333,22 @@ impl SweepRuns {
     }
 
     /// Returns whether `survivor` can show that the values of `failed` matter under its partitions.
-    fn is_reference(&self, survivor: &RunSpec, failed: &RunSpec) -> bool {
+    fn is_reference(self, survivor: &RunSpec, failed: &RunSpec) -> bool {
         let is_shorter = survivor.differs_only_in_timeout(failed)
             && survivor.batch_timeout < failed.batch_timeout;
-        self.has_source_values(survivor) || is_shorter && self.compares_with_shorter_timeout()
+        self.runs.has_source_values(survivor)
+            || is_shorter && self.runs.compares_with_shorter_timeout()
     }
 
     /// Returns `failed`, a run with partitions, with the settings of its series on a healthy network, where its
     /// [control runs](super::extremes) are made. Returns `None` unless it is a crash at a tried timeout, and a reference
     /// has survived the same partitions.
-    pub(super) fn crash_without_partitions(&self, failed: &RunRecord) -> Option<RunRecord> {
+    pub(super) fn crash_without_partitions(self, failed: &RunRecord) -> Option<RunRecord> {
         let run = &failed.run;
         if Symptom::of(failed) != Symptom::Crash || run.seed.is_none() || !self.has_control_runs() {
             return None;
         }
-        let survivors = self.survivors_of(run);
+        let survivors = self.runs.survivors_of(run);
         if !survivors.iter().any(|other| self.is_reference(other, run)) {
             return None;
         }
@@ -334,7 +358,7 @@ impl SweepRuns {
     }
 
     /// Returns `failed` with the settings of its series on a healthy network, if it is a run with partitions.
-    pub(super) fn without_partitions(&self, failed: &RunRecord) -> Option<RunRecord> {
+    pub(super) fn without_partitions(self, failed: &RunRecord) -> Option<RunRecord> {
         let healthy = self
             .correct_runs()
             .find(|correct| PartitionKind::tries_series(&failed.run, correct))?;
@@ -344,7 +368,7 @@ impl SweepRuns {
     }
 
     /// Lists the failures that are blamed on the node: those on a healthy network first, and of these the unmodified code's.
-    pub(crate) fn node_failures(&self) -> Vec<Failure<'_>> {
+    pub(crate) fn node_failures(self) -> Vec<Failure<'a>> {
         let mut node_failures = self.failures_and_hangs();
         node_failures.retain(|failure| failure.blame == Blame::Node);
         node_failures.sort_by_key(|failure| self.precedence(failure));
@@ -352,16 +376,16 @@ impl SweepRuns {
     }
 
     /// Orders failures by how well they stand for the node.
-    pub(super) fn precedence(&self, failure: &Failure<'_>) -> impl Ord + use<> {
+    pub(super) fn precedence(self, failure: &Failure<'_>) -> impl Ord + use<> {
         (
             failure.partition_kind().is_some(),
-            !self.has_source_values(failure.run()),
+            !self.runs.has_source_values(failure.run()),
             failure.attempt.retried.is_some(),
         )
     }
 
     /// Returns whether the series of `run` fails on a healthy network in a way that no timeout cures.
-    pub fn fails_at_every_timeout(&self, run: &RunSpec) -> bool {
+    pub fn fails_at_every_timeout(self, run: &RunSpec) -> bool {
         self.failures_and_hangs().iter().any(|failure| {
             matches!(failure.blame, Blame::Node | Blame::Parameters)
                 && failure.partition_kind().is_none()
@@ -370,7 +394,7 @@ impl SweepRuns {
     }
 
     /// Lists the runs on a healthy network that prove a bug of the node.
-    pub fn faults(&self) -> Vec<&RunRecord> {
+    pub fn faults(self) -> Vec<&'a RunRecord> {
         let healthy = self
             .node_failures()
             .into_iter()
@@ -379,7 +403,7 @@ impl SweepRuns {
     }
 
     /// Iterates over the failures with partitions that no tried value explains.
-    pub(crate) fn failed_with_partitions(&self) -> impl Iterator<Item = Attempt<'_>> {
+    pub(crate) fn failed_with_partitions(self) -> impl Iterator<Item = Attempt<'a>> {
         self.failures()
             .into_iter()
             .filter(|failure| {
@@ -390,13 +414,13 @@ impl SweepRuns {
     }
 
     /// Lists the failures with partitions in the series of `run` that are blamed on their values.
-    pub fn rejected_with_partitions(&self, run: &RunSpec) -> Vec<&RunRecord> {
+    pub fn rejected_with_partitions(self, run: &RunSpec) -> Vec<&'a RunRecord> {
         self.failures()
             .into_iter()
             .filter(|failure| {
                 failure.partition_kind().is_some()
                     && failure.blame.is_value()
-                    && failure.attempt.variant == self.variant
+                    && failure.attempt.variant == self.runs.variant()
             })
             .map(|failure| failure.attempt.record)
             .filter(|failed| PartitionKind::tries_series(&failed.run, run))

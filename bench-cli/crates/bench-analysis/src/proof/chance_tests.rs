@@ -9,6 +9,7 @@ use bench_harness::settings::Settings;
 use bench_runner::causes::{Causes, Defect, Explanation};
 
 use super::Symptom;
+use crate::Proof;
 use crate::plan::examples::models::{go_node, measure, normal, with_lost_values};
 use crate::plan::examples::rows::{Measure, Sweep};
 use crate::runs::Purpose;
@@ -94,8 +95,7 @@ fn sweep_with_timer(own_ms: u64, seed: u64, node: Measure<'_>) -> Sweep {
 }
 
 fn has_passed(sweep: &Sweep) -> bool {
-    let blames_only_values = sweep
-        .attempts
+    let blames_only_values = Proof::new(&sweep.attempts)
         .failures()
         .iter()
         .all(|failure| failure.blame.is_value());
@@ -107,7 +107,7 @@ fn assert_chance_is_not_excused(seeds: u64) {
         for risk in [0.05, 0.1, 0.3] {
             let sweeps = (0..seeds).map(|seed| sweep(seed, symptom, |_| risk));
             let met: Vec<Sweep> = sweeps
-                .filter(|sweep| !sweep.attempts.failures().is_empty())
+                .filter(|sweep| !Proof::new(&sweep.attempts).failures().is_empty())
                 .collect();
             let passed = met.iter().filter(|sweep| has_passed(sweep)).count();
 
@@ -132,7 +132,7 @@ fn assert_timeouts_are_excused(seeds: u64) {
                 let sweep = sweep(seed, symptom, risk);
                 failed += u64::from(!has_passed(&sweep));
 
-                let failures = sweep.attempts.failures();
+                let failures = Proof::new(&sweep.attempts).failures();
                 let shortest = failures
                     .iter()
                     .filter_map(|failure| failure.run().batch_timeout_ms())
@@ -169,7 +169,7 @@ fn sweeps_of_rare_delay(seeds: u64, risk: f64) -> (usize, usize) {
     };
     let met: Vec<Sweep> = (0..seeds)
         .map(|seed| sweep_of(seed, &node))
-        .filter(|sweep| !sweep.attempts.failures().is_empty())
+        .filter(|sweep| !Proof::new(&sweep.attempts).failures().is_empty())
         .collect();
     let passed = met.iter().filter(|sweep| has_passed(sweep)).count();
 
@@ -195,7 +195,7 @@ fn slow_values_that_a_long_timeout_makes_late_reject_only_that_timeout() {
     for seed in 0..4 {
         let sweep = sweep_of(seed, &node);
         assert!(
-            has_passed(&sweep) && !sweep.attempts.failures().is_empty(),
+            has_passed(&sweep) && !Proof::new(&sweep.attempts).failures().is_empty(),
             "{:?}",
             sweep.waves
         );
@@ -217,7 +217,7 @@ fn control_runs_with_a_second_symptom_have_failed_alike() {
     };
     let sweep = sweep_of(1, &node);
     assert!(
-        has_passed(&sweep) && !sweep.attempts.failures().is_empty(),
+        has_passed(&sweep) && !Proof::new(&sweep.attempts).failures().is_empty(),
         "{:?}",
         sweep.waves
     );
@@ -252,8 +252,12 @@ fn an_own_timeout_near_a_failure_passes_only_if_it_survives_the_same_seed() {
             );
 
             // The blame stays if the user then edits the timeout.
-            sweep.attempts.source_values = Sweep::with_timer(OWN_MS, 0).attempts.source_values;
-            let failures = sweep.attempts.failures();
+            sweep.attempts.notes_mut().source_values = Sweep::with_timer(OWN_MS, 0)
+                .attempts
+                .notes()
+                .source_values
+                .clone();
+            let failures = Proof::new(&sweep.attempts).failures();
             let is_excused = failures.iter().all(|failure| failure.blame.is_value());
             assert_eq!(is_excused, !is_chance, "{symptom:?}");
         }
@@ -276,7 +280,7 @@ fn a_crash_under_partitions_passes_only_if_a_longer_timeout_crashes_without_them
         };
 
         let sweep = sweep_of(1, &node);
-        let failures = sweep.attempts.failures();
+        let failures = Proof::new(&sweep.attempts).failures();
         assert!(
             failures
                 .iter()
@@ -307,7 +311,7 @@ fn a_short_timeout_that_floods_the_node_rejects_only_its_side() {
         .filter(|attempt| attempt.purpose == Purpose::Control);
 
     assert!(
-        has_passed(&sweep) && !sweep.attempts.failures().is_empty(),
+        has_passed(&sweep) && !Proof::new(&sweep.attempts).failures().is_empty(),
         "{:?}",
         sweep.waves
     );

@@ -7,15 +7,16 @@ use std::borrow::Cow;
 
 use bench_data::record::RunRecord;
 
+use super::Proof;
 use super::Symptom;
 use super::controls::{is_variation_of, seed_for_control};
-use crate::SweepRuns;
 use crate::runs::{Attempt, Purpose};
 
-impl SweepRuns {
+impl<'a> Proof<'a> {
     /// Lists the control runs that have crashed or hung, except those that have reproduced the crash which they examine.
-    pub(crate) fn failed_controls(&self) -> Vec<&RunRecord> {
+    pub(crate) fn failed_controls(self) -> Vec<&'a RunRecord> {
         let mut candidates = self
+            .runs
             .controls()
             .filter(|control| is_fatal(control))
             .peekable();
@@ -24,7 +25,7 @@ impl SweepRuns {
         }
 
         let mut crashes: Vec<Cow<'_, RunRecord>> = Vec::new();
-        for attempt in self.attempts() {
+        for attempt in self.runs.attempts() {
             let record = attempt.record;
             if attempt.purpose != Purpose::Control && is_crash(record) {
                 crashes.extend(self.without_partitions(record).map(Cow::Owned));
@@ -46,7 +47,7 @@ impl SweepRuns {
     }
 
     /// Returns whether `control` was made because of `crash`.
-    fn examines(&self, control: &RunRecord, crash: &RunRecord) -> bool {
+    fn examines(self, control: &RunRecord, crash: &RunRecord) -> bool {
         let has_its_seed = control.run.seed == Some(seed_for_control(&crash.run));
         let repeats_it = control.run.batch_timeout == crash.run.batch_timeout
             || self.is_replay_as_written(&control.run);
@@ -56,8 +57,8 @@ impl SweepRuns {
 
     /// Gives a control run the length of the other runs in its series, so that it can be compared with them. Returns any
     /// other `record` as it is.
-    pub(crate) fn with_usual_length<'r>(&self, record: &'r RunRecord) -> Cow<'r, RunRecord> {
-        if !self.controls().any(|control| control.is(record)) {
+    pub(crate) fn with_usual_length<'r>(self, record: &'r RunRecord) -> Cow<'r, RunRecord> {
+        if !self.runs.controls().any(|control| control.is(record)) {
             return Cow::Borrowed(record);
         }
 
@@ -65,7 +66,7 @@ impl SweepRuns {
             attempt.purpose != Purpose::Control && is_variation_of(&record.run, &attempt.record.run)
         };
         let mut usual = record.clone();
-        if let Some(other) = self.attempts().into_iter().find(is_in_series) {
+        if let Some(other) = self.runs.attempts().into_iter().find(is_in_series) {
             usual.run.settings = other.record.settings().clone();
         }
         Cow::Owned(usual)

@@ -10,18 +10,19 @@
 use std::cmp::{Ordering, Reverse};
 use std::time::Duration;
 
+use anyhow::Context as _;
 use bench_data::record::{Quantile, RunRecord};
 use bench_data::spec::parameter::BATCH_TIMEOUT;
 use bench_data::spec::{RunSpec, SweepSpec};
 use bench_runner::options::engine::EngineKind;
 
+use super::Failure;
+use super::Proof;
 use super::blame::Finding;
 use super::late_values::OtherRuns;
-use super::missing::at_timeout;
 use super::overload::has_skipped_value;
 use super::{Blame, Symptom};
-use crate::SweepRuns;
-use crate::runs::{Attempt, Failure, Purpose};
+use crate::runs::{Attempt, Purpose};
 
 /// A control run waits for at least this many further timeouts, since a node may repair only on every tenth tick.
 pub(super) const MIN_FURTHER_TICKS: usize = 30;
@@ -43,13 +44,13 @@ pub(super) enum Lacking {
     OwnTimeout,
 }
 
-impl SweepRuns {
+impl<'a> Proof<'a> {
     /// Returns the next control runs, after the run that they examine. The timeout that is nearest to those that work
     /// comes first, since it may explain the others too.
-    pub(super) fn next_controls(
-        &self,
+    pub(crate) fn next_controls(
+        self,
         spec: &SweepSpec,
-    ) -> anyhow::Result<Option<(&RunSpec, Vec<RunSpec>)>> {
+    ) -> anyhow::Result<Option<(&'a RunSpec, Vec<RunSpec>)>> {
         if !self.has_control_runs() {
             return Ok(None);
         }
@@ -95,7 +96,7 @@ impl SweepRuns {
     }
 
     fn missing_controls(
-        &self,
+        self,
         failure: &Failure<'_>,
         failures: &[Failure<'_>],
         spec: &SweepSpec,
@@ -140,26 +141,27 @@ impl SweepRuns {
     }
 
     /// Returns whether the `lacking` runs are the next step for `failure`.
-    fn awaits(&self, failure: &Failure<'_>, lacking: Lacking) -> bool {
+    fn awaits(self, failure: &Failure<'_>, lacking: Lacking) -> bool {
         let record = self.with_usual_length(failure.attempt.record);
         let attempt = Attempt {
             record: &record,
             ..failure.attempt
         };
-        let is_settled =
-            failure.blame == Blame::Node && self.planning.is_some() && self.has_finished_search();
+        let is_settled = failure.blame == Blame::Node
+            && self.runs.notes().planning.is_some()
+            && self.runs.has_finished_search();
         !is_settled
             && self.blame_without_controls(attempt, attempt).is_none()
             && self.blame_by_controls(attempt) == Err(lacking)
     }
 
     /// Finds a crash under partitions that lacks its control runs. Returns its run, and its record without the partitions.
-    fn unexamined_crash_with_partitions(&self) -> Option<(&RunSpec, RunRecord)> {
+    fn unexamined_crash_with_partitions(self) -> Option<(&'a RunSpec, RunRecord)> {
         self.failures()
             .into_iter()
             .filter(|failure| {
                 failure.partition_kind().is_some()
-                    && failure.attempt.variant == self.variant
+                    && failure.attempt.variant == self.runs.variant()
                     && failure.blame != Blame::Machine
             })
             .map(|failure| failure.attempt.record)
@@ -167,16 +169,17 @@ impl SweepRuns {
             .find(|(_, crash)| self.blame_by_extremes(crash).is_none())
     }
 
-    pub(crate) fn next_control_number(&self) -> u32 {
-        let numbers = self.controls().map(|made| made.run.repetition);
+    pub(crate) fn next_control_number(self) -> u32 {
+        let numbers = self.runs.controls().map(|made| made.run.repetition);
         numbers.max().unwrap_or(0) + 1
     }
 
     /// Returns the run that repeats `failed` with a longer recovery.
-    fn recovery_control(&self, failed: Attempt<'_>) -> RunSpec {
+    fn recovery_control(self, failed: Attempt<'_>) -> RunSpec {
         let mut control = repetition_with(failed.record.run.clone(), failed);
         lengthen_recovery(&mut control);
         if self
+            .runs
             .controls()
             .any(|made| made.run.identity() == control.identity())
         {
@@ -186,7 +189,7 @@ impl SweepRuns {
     }
 
     /// Finds a loss under partitions that is blamed on a long timeout, although its values are not known to arrive later.
-    fn unproven_slow_repair(&self) -> Option<Attempt<'_>> {
+    fn unproven_slow_repair(self) -> Option<Attempt<'a>> {
         if !self.node_failures().is_empty() {
             return None;
         }
@@ -195,7 +198,7 @@ impl SweepRuns {
             .filter(|failure| {
                 failure.partition_kind().is_some()
                     && failure.blame == Blame::Configuration
-                    && failure.attempt.variant == self.variant
+                    && failure.attempt.variant == self.runs.variant()
             })
             .map(|failure| failure.attempt)
             .filter(|attempt| {
@@ -210,7 +213,7 @@ impl SweepRuns {
     }
 
     /// Chooses between the node and the timeout, for a failure on a healthy network.
-    pub(super) fn blame_by_controls(&self, attempt: Attempt<'_>) -> Result<Finding, Lacking> {
+    pub(super) fn blame_by_controls(self, attempt: Attempt<'_>) -> Result<Finding, Lacking> {
         let failed = attempt.record;
         if self.is_loss_by_overload(failed) {
             if self.has_skipped_for_good(failed) {
@@ -261,9 +264,9 @@ impl SweepRuns {
     }
 
     /// Chooses between the node and the timeout, for values that are known to arrive after the final reads.
-    fn blame_for_late_values(&self, failed: &RunRecord) -> Result<Finding, Lacking> {
+    fn blame_for_late_values(self, failed: &RunRecord) -> Result<Finding, Lacking> {
         // Without a control run of its own, the failure is explained by that of a shorter timeout.
-        let has_control = self.controls().any(|control| {
+        let has_control = self.runs.controls().any(|control| {
             control.run.batch_timeout == failed.run.batch_timeout
                 && is_variation_of(&control.run, &failed.run)
         });
@@ -278,7 +281,7 @@ impl SweepRuns {
     }
 
     /// Says whether lost values were only slow. Returns `None` if the control run has not been made.
-    pub(super) fn blame_by_recovery(&self, attempt: Attempt<'_>) -> Option<Finding> {
+    pub(super) fn blame_by_recovery(self, attempt: Attempt<'_>) -> Option<Finding> {
         let failed = attempt.record;
         let timeout = failed.run.batch_timeout;
         let controls = self.recovery_controls(failed);
@@ -314,7 +317,7 @@ impl SweepRuns {
     }
 
     /// Finds the correct run that has repeated `failed` with a longer recovery. Only simulated time repeats a run exactly.
-    pub fn delivering_control(&self, failed: &RunRecord) -> Option<&RunRecord> {
+    pub fn delivering_control(self, failed: &RunRecord) -> Option<&'a RunRecord> {
         self.recovery_controls(failed).into_iter().find(|control| {
             let is_replay = failed.is_simulated()
                 && control.is_simulated()
@@ -325,8 +328,9 @@ impl SweepRuns {
     }
 
     /// Lists the runs that have repeated a loss in the series of `failed` with a longer recovery.
-    fn recovery_controls(&self, failed: &RunRecord) -> Vec<&RunRecord> {
-        self.controls()
+    fn recovery_controls(self, failed: &RunRecord) -> Vec<&'a RunRecord> {
+        self.runs
+            .controls()
             .filter(|_| Symptom::of(failed) == Symptom::Loss)
             .filter(|control| control.settings().recovery > failed.settings().recovery)
             .filter(|control| is_variation_of(&control.run, &failed.run))
@@ -337,21 +341,21 @@ impl SweepRuns {
     }
 
     /// The runs that have confirmed a timeout are the control for a later failure.
-    fn follows_confirmation(&self, attempt: Attempt<'_>) -> bool {
+    fn follows_confirmation(self, attempt: Attempt<'_>) -> bool {
         attempt.purpose == Purpose::Confirm
             || attempt.purpose == Purpose::Inherited && self.is_confirmed(&attempt.record.run)
     }
 
     /// Returns whether `control` repeats no other run.
-    pub(super) fn has_new_seed(&self, control: &RunSpec) -> bool {
-        self.attempts().iter().all(|attempt| {
+    pub(super) fn has_new_seed(self, control: &RunSpec) -> bool {
+        self.runs.attempts().iter().all(|attempt| {
             attempt.purpose == Purpose::Control
                 || control.seed != Some(seed_for_control(&attempt.record.run))
         })
     }
 
     /// Moves the blame from the node to the values of `--param`, in each series where these are shown to break it.
-    pub(crate) fn blame_parameters(&self, failures: &mut [Failure<'_>]) {
+    pub(crate) fn blame_parameters(self, failures: &mut [Failure<'_>]) {
         let before = failures.to_vec();
         let mut examined: Vec<&RunSpec> = Vec::new();
         for fault in before
@@ -390,12 +394,12 @@ impl SweepRuns {
     }
 
     /// Finds the run that has repeated a failure in the series of `run` with other parameters.
-    fn parameter_control(&self, run: &RunSpec, failures: &[Failure<'_>]) -> Option<&RunRecord> {
+    fn parameter_control(self, run: &RunSpec, failures: &[Failure<'_>]) -> Option<&'a RunRecord> {
         let in_series = failures
             .iter()
             .map(Failure::run)
             .filter(|failed| failed.differs_only_in_timeout(run));
-        self.controls().find(|control| {
+        self.runs.controls().find(|control| {
             in_series
                 .clone()
                 .any(|failed| has_seed_of_other_line(&control.run, failed))
@@ -403,15 +407,15 @@ impl SweepRuns {
     }
 
     /// Returns whether `control` examines a failure with other parameters, and so says nothing about one with its own.
-    fn has_borrowed_seed(&self, control: &RunSpec) -> bool {
-        self.attempts().iter().any(|attempt| {
+    fn has_borrowed_seed(self, control: &RunSpec) -> bool {
+        self.runs.attempts().iter().any(|attempt| {
             !matches!(attempt.purpose, Purpose::Control | Purpose::Partitions)
                 && has_seed_of_other_line(control, &attempt.record.run)
         })
     }
 
     /// Finds a correct run in a series with other parameters that is not under suspicion, the source's own if possible.
-    fn correct_series(&self, run: &RunSpec, failures: &[Failure<'_>]) -> Option<&RunSpec> {
+    fn correct_series(self, run: &RunSpec, failures: &[Failure<'_>]) -> Option<&'a RunSpec> {
         let suspects: Vec<&Failure<'_>> = failures
             .iter()
             .filter(|failure| self.blame(failure.attempt, Some(failure.attempt)) == Blame::Node)
@@ -426,8 +430,10 @@ impl SweepRuns {
             .min_by_key(|other| !self.has_own_parameters(other))
     }
 
-    fn has_own_parameters(&self, run: &RunSpec) -> bool {
+    fn has_own_parameters(self, run: &RunSpec) -> bool {
         let mut own = self
+            .runs
+            .notes()
             .source_values
             .iter()
             .filter(|(name, _)| name != BATCH_TIMEOUT)
@@ -436,7 +442,7 @@ impl SweepRuns {
     }
 
     /// Returns whether the series of `run` fails so reliably that correct runs with other parameters are no luck.
-    fn fails_systematically(&self, run: &RunSpec, failures: &[Failure<'_>]) -> bool {
+    fn fails_systematically(self, run: &RunSpec, failures: &[Failure<'_>]) -> bool {
         let failed: Vec<&RunRecord> = failures
             .iter()
             .filter(|failure| {
@@ -453,34 +459,48 @@ impl SweepRuns {
             && (loses_much || failed.len() >= MIN_SYSTEMATIC_RUNS)
     }
 
-    pub(super) fn correct_runs(&self) -> impl Iterator<Item = &RunSpec> {
+    pub(super) fn correct_runs(self) -> impl Iterator<Item = &'a RunSpec> {
         self.correct_attempts().map(|attempt| &attempt.record.run)
     }
 
-    pub(super) fn correct_attempts(&self) -> impl Iterator<Item = Attempt<'_>> {
-        self.attempts().into_iter().filter(|attempt| {
+    pub(super) fn correct_attempts(self) -> impl Iterator<Item = Attempt<'a>> {
+        self.runs.attempts().into_iter().filter(|attempt| {
             attempt.record.is_ok()
-                && attempt.variant == self.variant
+                && attempt.variant == self.runs.variant()
                 && attempt.purpose != Purpose::Control
         })
     }
 
-    pub(super) fn correct_in_series(&self, run: &RunSpec) -> impl Iterator<Item = &RunSpec> {
+    pub(super) fn correct_in_series(self, run: &RunSpec) -> impl Iterator<Item = &'a RunSpec> {
         self.correct_runs()
             .filter(|other| other.differs_only_in_timeout(run))
     }
 
-    fn is_confirmed(&self, run: &RunSpec) -> bool {
+    fn is_confirmed(self, run: &RunSpec) -> bool {
         let correct = self
+            .runs
             .grid()
             .iter()
-            .chain(self.further())
+            .chain(self.runs.further())
             .filter(|record| record.is_ok());
         correct
             .filter(|record| record.run.configuration() == run.configuration())
             .count()
             > 1
     }
+}
+
+/// Returns the first run of `spec` in the series of `run`, at `timeout`. The node's arguments may depend on that.
+pub(crate) fn at_timeout(
+    spec: &SweepSpec,
+    run: &RunSpec,
+    timeout: Option<Duration>,
+) -> anyhow::Result<RunSpec> {
+    let mut line = SweepSpec::like(Some(spec), &[run]).context("a sweep has no run")?;
+    if timeout.is_some() {
+        line.grid.set_timeouts(timeout);
+    }
+    line.first_run()
 }
 
 fn may_be_slow_spreading(failed: &RunRecord) -> bool {

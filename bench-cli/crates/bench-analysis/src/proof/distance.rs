@@ -9,10 +9,12 @@ use bench_data::record::RunRecord;
 use bench_data::spec::RunSpec;
 use bench_runner::judge::has_healthy_network;
 
+use super::Failure;
+use super::Proof;
 use super::extremes::lies_on_side;
 use super::{Blame, Symptom};
 use crate::SweepRuns;
-use crate::runs::{Failure, PartitionKind};
+use crate::runs::PartitionKind;
 
 /// No timeout is safe within this factor of one that breaks the node, except the code's own.
 pub const SAFETY_FACTOR: f64 = 2.0;
@@ -37,24 +39,24 @@ pub(super) struct Exclusion<'a> {
 
 impl<'a> Exclusion<'a> {
     /// Returns `None` unless the values of its configuration are to blame for `failure`.
-    pub(super) fn new(failure: &Failure<'a>, sweep: &SweepRuns) -> Option<Exclusion<'a>> {
+    pub(super) fn new(failure: &Failure<'a>, proof: Proof<'_>) -> Option<Exclusion<'a>> {
         if failure.blame != Blame::Configuration {
             return None;
         }
 
         let failed = failure.attempt.record;
         let partition_kind = failure.partition_kind();
-        let crash = partition_kind.and_then(|_| sweep.crash_without_partitions(failed));
-        let usual = sweep.with_usual_length(failed);
+        let crash = partition_kind.and_then(|_| proof.crash_without_partitions(failed));
+        let usual = proof.with_usual_length(failed);
         let healthy = crash.as_ref().unwrap_or(&usual);
-        let certain = sweep
+        let certain = proof
             .is_made_certain(healthy)
-            .then(|| Some((healthy.run.clone(), sweep.side_of(healthy)?)));
+            .then(|| Some((healthy.run.clone(), proof.side_of(healthy)?)));
         Some(Exclusion {
             failed,
             run: usual.run.clone(),
             partition_kind,
-            is_breaking: sweep.is_breaking(failure),
+            is_breaking: proof.is_breaking(failure),
             certain: certain.flatten(),
         })
     }
@@ -82,9 +84,9 @@ impl<'a> Exclusion<'a> {
     }
 }
 
-impl SweepRuns {
+impl<'a> Proof<'a> {
     /// Lists the runs that show their timeout to break the node in the series of `run`, with or without partitions.
-    pub fn breaking_runs(&self, run: &RunSpec) -> Vec<&RunRecord> {
+    pub fn breaking_runs(self, run: &RunSpec) -> Vec<&'a RunRecord> {
         self.failures()
             .into_iter()
             .filter(|failure| {
@@ -98,16 +100,16 @@ impl SweepRuns {
 
     /// Returns on which side of the working timeouts a breaking run lies. Values that spread too slowly need no
     /// correct run to show that their timeout is too long.
-    pub(crate) fn side_of_breaking(&self, failed: &RunRecord) -> Ordering {
+    pub(crate) fn side_of_breaking(self, failed: &RunRecord) -> Ordering {
         self.side_of(failed).unwrap_or(Ordering::Greater)
     }
 
     /// Returns whether `failure` shows that its timeout breaks the node.
-    fn is_breaking(&self, failure: &Failure<'_>) -> bool {
+    fn is_breaking(self, failure: &Failure<'_>) -> bool {
         let failed = failure.attempt.record;
         // Without control runs, a failure is blamed on its configuration only because nothing else is known.
         let is_examined = self.has_control_runs()
-            && failure.attempt.variant == self.variant
+            && failure.attempt.variant == self.runs.variant()
             && failure.attempt.retried.is_none();
         if !is_examined
             || failure.blame != Blame::Configuration

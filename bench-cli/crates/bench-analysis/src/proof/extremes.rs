@@ -9,22 +9,22 @@ use std::time::Duration;
 use bench_data::record::RunRecord;
 use bench_data::spec::{RunSpec, SweepSpec};
 
+use super::Proof;
+use super::at_timeout;
 use super::blame::Finding;
 use super::controls::{engine_for_control, is_variation_of, lengthen_recovery};
-use super::missing::at_timeout;
 use super::{Blame, Symptom};
-use crate::SweepRuns;
 use crate::runs::Attempt;
 
 const RUNS: usize = 2;
 
-impl SweepRuns {
+impl<'a> Proof<'a> {
     /// Returns how the timeout of `failed` compares with those that work, or `None` if it cannot explain the failure.
     /// It is `Equal` if it lies between them.
-    pub(crate) fn side_of(&self, failed: &RunRecord) -> Option<Ordering> {
+    pub(crate) fn side_of(self, failed: &RunRecord) -> Option<Ordering> {
         let failed = &*self.with_usual_length(failed);
         let timeout = failed.run.batch_timeout?;
-        let is_own = self.has_source_values(&failed.run);
+        let is_own = self.runs.has_source_values(&failed.run);
         match Symptom::of(failed) {
             Symptom::Crash if is_own => return None,
             _ if self.is_loss_by_overload(failed) => return Some(Ordering::Less),
@@ -36,7 +36,7 @@ impl SweepRuns {
         let mut attempts: Vec<Attempt<'_>> = self.correct_attempts().collect();
         attempts.retain(|attempt| attempt.record.run.differs_only_in_timeout(&failed.run));
         let mut correct = attempts.iter().map(|attempt| &attempt.record.run);
-        if let Some(own) = correct.find(|run| self.has_source_values(run)) {
+        if let Some(own) = correct.find(|run| self.runs.has_source_values(run)) {
             return (!is_own).then(|| Some(timeout).cmp(&own.batch_timeout));
         }
         // A short run at a longer timeout has few batches, so only an overload makes its success more than luck.
@@ -63,16 +63,17 @@ impl SweepRuns {
         (!is_crash_of_own_code).then_some(side)
     }
 
-    fn has_own_timeout_beyond(&self, run: &RunSpec, side: Ordering) -> bool {
+    fn has_own_timeout_beyond(self, run: &RunSpec, side: Ordering) -> bool {
         let mut runs = self
+            .runs
             .attempts()
             .into_iter()
             .map(|attempt| &attempt.record.run);
-        runs.any(|other| self.has_source_values(other) && lies_on_side(other, run, side))
+        runs.any(|other| self.runs.has_source_values(other) && lies_on_side(other, run, side))
     }
 
     /// Returns the timeout of the control runs for `failed`.
-    fn extreme_timeout(&self, failed: &RunRecord) -> Option<Duration> {
+    fn extreme_timeout(self, failed: &RunRecord) -> Option<Duration> {
         let ms = failed.batch_timeout_ms()?;
         let extreme_ms = match self.side_of(failed)? {
             Ordering::Greater => 2 * ms,
@@ -88,9 +89,10 @@ impl SweepRuns {
     }
 
     /// Lists the control runs that have been made for `failed`.
-    pub(super) fn extreme_controls(&self, failed: &RunRecord) -> Vec<&RunRecord> {
+    pub(super) fn extreme_controls(self, failed: &RunRecord) -> Vec<&'a RunRecord> {
         let at = |timeout: Option<Duration>| -> Vec<&RunRecord> {
-            self.controls()
+            self.runs
+                .controls()
                 .filter(|control| control.run.batch_timeout == timeout)
                 .filter(|control| control.settings().recovery > failed.settings().recovery)
                 .filter(|control| is_variation_of(&control.run, &failed.run))
@@ -111,7 +113,7 @@ impl SweepRuns {
     }
 
     /// Returns what the control runs for `failed` show, or `None` if some are missing.
-    pub(super) fn blame_by_extremes(&self, failed: &RunRecord) -> Option<Finding> {
+    pub(super) fn blame_by_extremes(self, failed: &RunRecord) -> Option<Finding> {
         if self.is_shown_to_follow_timeout(failed) {
             return Some((
                 Blame::Configuration,
@@ -133,8 +135,12 @@ impl SweepRuns {
     }
 
     /// Returns whether control runs have blamed the same symptom on the timeout of `failed`, or on a less extreme one.
-    fn is_shown_to_follow_timeout(&self, failed: &RunRecord) -> bool {
-        let records = self.attempts().into_iter().map(|attempt| attempt.record);
+    fn is_shown_to_follow_timeout(self, failed: &RunRecord) -> bool {
+        let records = self
+            .runs
+            .attempts()
+            .into_iter()
+            .map(|attempt| attempt.record);
         // A crash under partitions is not among the attempts with these settings.
         records
             .chain([failed])
@@ -148,8 +154,8 @@ impl SweepRuns {
     }
 
     /// Returns whether both control runs for `failed` have failed in the same way.
-    pub(crate) fn is_made_certain(&self, failed: &RunRecord) -> bool {
-        if self.controls().next().is_none() || self.side_of(failed).is_none() {
+    pub(crate) fn is_made_certain(self, failed: &RunRecord) -> bool {
+        if self.runs.controls().next().is_none() || self.side_of(failed).is_none() {
             return false;
         }
 
@@ -158,14 +164,14 @@ impl SweepRuns {
     }
 
     /// Returns whether the timeout of `run` is even further from those that work than that of `failed`.
-    fn lies_beyond(&self, run: &RunSpec, failed: &RunRecord) -> bool {
+    fn lies_beyond(self, run: &RunSpec, failed: &RunRecord) -> bool {
         self.side_of(failed)
             .is_some_and(|side| lies_on_side(run, &failed.run, side))
     }
 
     /// Lists the control runs that `failed` still lacks.
     pub(super) fn missing_extremes(
-        &self,
+        self,
         failed: &RunRecord,
         spec: &SweepSpec,
     ) -> anyhow::Result<Vec<RunSpec>> {

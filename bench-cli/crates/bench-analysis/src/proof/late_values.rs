@@ -9,8 +9,8 @@ use std::time::Duration;
 use bench_data::record::{Quantile, RunRecord};
 use bench_data::spec::{RunSpec, SweepSpec};
 
+use super::Proof;
 use super::controls::{engine_for_control, is_variation_of};
-use crate::SweepRuns;
 use crate::runs::{Attempt, Purpose};
 
 /// The timeout does not explain a delay that is this many times the longest of another run.
@@ -26,9 +26,9 @@ pub(super) enum OtherRuns {
     Lacking,
 }
 
-impl SweepRuns {
-    pub(super) fn compare_delay(&self, failed: &RunRecord) -> OtherRuns {
-        let mut others = self.attempts();
+impl<'a> Proof<'a> {
+    pub(super) fn compare_delay(self, failed: &RunRecord) -> OtherRuns {
+        let mut others = self.runs.attempts();
         others.retain(|other| self.is_comparable(other, failed));
 
         // The final reads have missed a value, so it took at least the recovery.
@@ -53,7 +53,7 @@ impl SweepRuns {
     }
 
     /// Returns a run of full length with the values of `failed`, and a new seed.
-    pub(super) fn run_to_compare(&self, failed: &RunRecord, spec: &SweepSpec) -> RunSpec {
+    pub(super) fn run_to_compare(self, failed: &RunRecord, spec: &SweepSpec) -> RunSpec {
         let mut run = failed.run.clone();
         run.engine = engine_for_control(&failed.run);
         run.repetition = self.next_control_number();
@@ -63,7 +63,7 @@ impl SweepRuns {
     }
 
     /// Returns whether `other` is a whole run with another seed than `failed`, and a timeout that is at least as extreme.
-    fn is_comparable(&self, other: &Attempt<'_>, failed: &RunRecord) -> bool {
+    fn is_comparable(self, other: &Attempt<'_>, failed: &RunRecord) -> bool {
         let run = &other.record.run;
         let is_as_extreme = match self.side_of_breaking(failed) {
             // A short timeout makes values late by flooding the network.
@@ -73,7 +73,7 @@ impl SweepRuns {
         let repeats_a_run = other.purpose == Purpose::Control && !self.has_new_seed(run);
         // A short run ends before a backlog has grown, or a slow value has shown its delay.
         other.length.is_none()
-            && other.variant == self.variant
+            && other.variant == self.runs.variant()
             && is_as_extreme
             && is_variation_of(run, &failed.run)
             && !repeats_a_run

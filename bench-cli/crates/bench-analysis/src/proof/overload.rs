@@ -13,10 +13,10 @@ use bench_data::spec::RunSpec;
 use bench_runner::causes::Defect;
 use bench_runner::judge::has_healthy_network;
 
+use super::CLEAR_MISS;
+use super::Proof;
 use super::Symptom;
 use super::controls::is_variation_of;
-use crate::SweepRuns;
-use crate::passing::CLEAR_MISS;
 use crate::runs::{Attempt, NodeVariant, Purpose};
 
 /// How far a node falls behind in each run at a timeout, compared with all correct runs at some longer one.
@@ -31,9 +31,9 @@ pub(crate) enum Overload {
     Partial,
 }
 
-impl SweepRuns {
+impl<'a> Proof<'a> {
     /// Lists the ways in which the timeout of `run` overloads this `variant` of the node, the surest first.
-    pub(crate) fn overloads(&self, variant: NodeVariant, run: &RunSpec) -> Vec<Overload> {
+    pub(crate) fn overloads(self, variant: NodeVariant, run: &RunSpec) -> Vec<Overload> {
         let (here, longer) = self.here_and_longer(variant, run);
 
         let mut overloads = Vec::new();
@@ -53,19 +53,19 @@ impl SweepRuns {
     }
 
     /// Returns whether the timeout of `run` overloads the node so much that this explains lost values.
-    pub fn is_severely_overloaded(&self, run: &RunSpec) -> bool {
-        self.overloads(self.variant, run)
+    pub fn is_severely_overloaded(self, run: &RunSpec) -> bool {
+        self.overloads(self.runs.variant(), run)
             .contains(&Overload::Severe)
     }
 
     /// Returns whether `failed` has lost values at a timeout that overloads the node.
-    pub(super) fn is_loss_by_overload(&self, failed: &RunRecord) -> bool {
+    pub(super) fn is_loss_by_overload(self, failed: &RunRecord) -> bool {
         Symptom::of(failed) == Symptom::Loss && self.is_severely_overloaded(&failed.run)
     }
 
     /// Returns whether `control` lacks only the last values of an overloaded node. The checker overlooks values that few nodes lack,
     /// so its counts cannot show that such a backlog shrinks.
-    pub(super) fn shows_backlog(&self, control: &RunRecord, failed: &RunRecord) -> bool {
+    pub(super) fn shows_backlog(self, control: &RunRecord, failed: &RunRecord) -> bool {
         let is_overlooked =
             |run: &RunRecord| run.is_simulated() && run.measured.status == Status::LostValues;
         is_overlooked(control)
@@ -75,8 +75,8 @@ impl SweepRuns {
     }
 
     /// Returns whether a control run that is at least as overloaded as `failed` has skipped a value, despite its longer recovery.
-    pub(super) fn has_skipped_for_good(&self, failed: &RunRecord) -> bool {
-        self.controls().any(|control| {
+    pub(super) fn has_skipped_for_good(self, failed: &RunRecord) -> bool {
+        self.runs.controls().any(|control| {
             control.run.batch_timeout <= failed.run.batch_timeout
                 && control.settings().recovery > failed.settings().recovery
                 && is_variation_of(&control.run, &failed.run)
@@ -86,11 +86,11 @@ impl SweepRuns {
 
     /// Returns the longest runs in the series of `run` at its timeout, and the correct ones by ascending longer timeout.
     fn here_and_longer(
-        &self,
+        self,
         variant: NodeVariant,
         run: &RunSpec,
-    ) -> (Vec<Attempt<'_>>, Vec<Attempt<'_>>) {
-        let mut attempts = self.attempts();
+    ) -> (Vec<Attempt<'a>>, Vec<Attempt<'a>>) {
+        let mut attempts = self.runs.attempts();
         attempts.retain(|attempt| {
             attempt.variant == variant
                 && run.batch_timeout.is_some()

@@ -7,17 +7,17 @@ use bench_data::record::RunRecord;
 use bench_data::spec::RunSpec;
 
 use super::Blame;
+use super::Proof;
 use super::blame::Finding;
 use super::controls::{Lacking, is_variation_of, repetition_with};
 use super::distance::is_too_near;
 use super::extremes::fails_alike;
-use crate::SweepRuns;
 use crate::runs::{Attempt, Purpose};
 
-impl SweepRuns {
+impl<'a> Proof<'a> {
     /// Returns the `finding` of the runs at a more extreme timeout, unless the code's own timeout refutes it.
     pub(super) fn check_own_timeout(
-        &self,
+        self,
         failed: &RunRecord,
         finding: Finding,
     ) -> Result<Finding, Lacking> {
@@ -26,7 +26,7 @@ impl SweepRuns {
             return Ok(finding);
         }
 
-        let replay = self.controls().find(|control| {
+        let replay = self.runs.controls().find(|control| {
             is_variation_of(&control.run, &failed.run) && self.is_replay_as_written(&control.run)
         });
         match replay {
@@ -40,7 +40,7 @@ impl SweepRuns {
     }
 
     /// Returns the run that repeats `failed` with the code as it is written.
-    pub(super) fn replay_as_written(&self, failed: Attempt<'_>) -> Option<RunSpec> {
+    pub(super) fn replay_as_written(self, failed: Attempt<'_>) -> Option<RunSpec> {
         let as_written = self.own_run_just_below(failed.record)?;
         let mut replay = repetition_with(as_written.clone(), failed);
         replay.repetition = self.next_control_number();
@@ -49,8 +49,8 @@ impl SweepRuns {
 
     /// Returns whether `control` has the seed of a run with a longer timeout. It need not have the code's current
     /// timeout, because editing that constant must not clear the node.
-    pub(super) fn is_replay_as_written(&self, control: &RunSpec) -> bool {
-        self.attempts().iter().any(|attempt| {
+    pub(super) fn is_replay_as_written(self, control: &RunSpec) -> bool {
+        self.runs.attempts().iter().any(|attempt| {
             let run = &attempt.record.run;
             attempt.purpose != Purpose::Control
                 && run.seed == control.seed
@@ -59,7 +59,7 @@ impl SweepRuns {
     }
 
     /// Finds a correct run of the code as it is written, if its timeout is shorter than that of `failed`, and near it.
-    fn own_run_just_below(&self, failed: &RunRecord) -> Option<&RunSpec> {
+    fn own_run_just_below(self, failed: &RunRecord) -> Option<&'a RunSpec> {
         // A seed repeats a run only in simulated time.
         if !failed.is_simulated() {
             return None;
@@ -67,7 +67,7 @@ impl SweepRuns {
 
         let failed_ms = failed.batch_timeout_ms()?;
         self.correct_in_series(&failed.run)
-            .filter(|run| self.has_source_values(run))
+            .filter(|run| self.runs.has_source_values(run))
             .find(|run| {
                 run.batch_timeout_ms()
                     .is_some_and(|ms| ms < failed_ms && is_too_near(ms as f64, failed_ms as f64))

@@ -5,18 +5,18 @@ use std::time::Duration;
 
 use bench_data::record::RunRecord;
 
+use super::Proof;
 use super::Symptom;
 use super::controls::is_variation_of;
-use crate::SweepRuns;
 
 /// The control run for a crash had hardly any operations.
 const IDLE_RATE: f64 = 2.0;
 const IDLE_TIME: Duration = Duration::from_secs(1);
 
-impl SweepRuns {
+impl<'a> Proof<'a> {
     /// Returns whether the sweep has ended by blaming the node for `failed`, which has no runs at a more extreme timeout.
-    pub(super) fn has_blamed_node(&self, failed: &RunRecord) -> bool {
-        let mut controls = self.controls().filter(|control| {
+    pub(super) fn has_blamed_node(self, failed: &RunRecord) -> bool {
+        let mut controls = self.runs.controls().filter(|control| {
             control.is_result() && control.settings().recovery <= failed.settings().recovery
         });
         let is_doubled = |control: &RunRecord| {
@@ -25,7 +25,7 @@ impl SweepRuns {
         };
 
         match Symptom::of(failed) {
-            _ if !self.has_finished_search() => false,
+            _ if !self.runs.has_finished_search() => false,
             // Its control run with a longer recovery has lost values too.
             Symptom::Loss => true,
             Symptom::Crash => controls.any(|control| {

@@ -11,6 +11,7 @@ use bench_runner::options::engine::EngineKind;
 use bench_runner::options::value::Value;
 
 use super::*;
+use crate::Proof;
 use crate::runs::{Purpose, Searcher};
 
 pub(crate) static LIMITS: LazyLock<Limits> = LazyLock::new(Limits::of_3e);
@@ -53,8 +54,8 @@ pub(crate) fn proven() -> SweepRuns {
     let mut sweep = SweepRuns::from_rows(
         &[1, 2, 3].map(|number| own.clone().with(|record| record.run.repetition = number)),
     );
-    sweep.source_values = own.run.values();
-    sweep.spec = Some(SweepSpec {
+    sweep.notes_mut().source_values = own.run.values();
+    sweep.notes_mut().spec = Some(SweepSpec {
         node: Node::Program("node".into()),
         limits: vec![LIMITS.clone()],
         ..SweepSpec::bundled(EngineKind::Simulated, &[], &[Duration::from_millis(OWN_MS)])
@@ -66,21 +67,21 @@ pub(crate) fn proven() -> SweepRuns {
     sweep
 }
 
-fn proof_at<'a>(sweep: &'a SweepRuns, record: &RunRecord) -> Proof<'a> {
-    prove(sweep, &record.run, &LIMITS)
+fn proof_at<'a>(sweep: &'a SweepRuns, record: &RunRecord) -> ProofResult<'a> {
+    Proof::new(sweep).prove(&record.run, &LIMITS)
 }
 
 fn blame(purpose: Purpose, failed: RunRecord, control: Option<RunRecord>) -> Blame {
     let mut sweep = proven();
-    sweep.missing_data.unfinished_search = Some(Searcher::Sweep);
+    sweep.missing_data_mut().unfinished_search = Some(Searcher::Sweep);
     sweep.add(purpose, [failed]);
     sweep.add(Purpose::Control, control);
 
-    let blame = sweep.failures()[0].blame;
+    let blame = Proof::new(&sweep).failures()[0].blame;
     match (blame, proof_at(&sweep, &row(OWN_MS, Status::Ok))) {
-        (Blame::Node, Proof::Faulty { .. })
-        | (Blame::Unexplained, Proof::Unexplained(_))
-        | (Blame::Configuration | Blame::Parameters | Blame::Machine, Proof::Proven) => blame,
+        (Blame::Node, ProofResult::Faulty { .. })
+        | (Blame::Unexplained, ProofResult::Unexplained(_))
+        | (Blame::Configuration | Blame::Parameters | Blame::Machine, ProofResult::Proven) => blame,
         (_, proof) => panic!("{blame:?} gives {proof:?}"),
     }
 }
@@ -90,13 +91,16 @@ fn a_proof_needs_both_kinds_of_partitions() {
     let mut sweep = proven();
     let other = row(500, Status::Ok);
     for partition_kind in PartitionKind::ALL {
-        assert!(matches!(proof_at(&sweep, &other), Proof::LacksPartitions));
+        assert!(matches!(
+            proof_at(&sweep, &other),
+            ProofResult::LacksPartitions
+        ));
         sweep.add(
             Purpose::Partitions,
             [partitioned(partition_kind, other.clone())],
         );
     }
-    assert!(matches!(proof_at(&sweep, &other), Proof::Proven));
+    assert!(matches!(proof_at(&sweep, &other), ProofResult::Proven));
 }
 
 #[test]
@@ -203,11 +207,11 @@ fn late_values_are_blamed_on_the_timeout_only_if_other_runs_are_slow_too() {
             record.stable_mut().max = Some(Duration::from_millis(longest_ms));
         });
         let mut sweep = proven();
-        sweep.missing_data.unfinished_search = Some(Searcher::Sweep);
+        sweep.missing_data_mut().unfinished_search = Some(Searcher::Sweep);
         sweep.add(Purpose::Search, [row(900, Status::LostValues), other]);
         sweep.add(Purpose::Control, [with_long_recovery(row(900, Status::Ok))]);
         assert_eq!(
-            sweep.failures()[0].blame,
+            Proof::new(&sweep).failures()[0].blame,
             expected,
             "{longest_ms} ms at {other_ms} ms"
         );
@@ -222,17 +226,20 @@ fn the_control_runs_of_an_earlier_release_keep_a_failure_but_excuse_none() {
         Purpose::Control,
         [with_long_recovery(row(900, Status::LostValues))],
     );
-    assert_eq!(lossy.failures()[0].blame, Blame::Node);
+    assert_eq!(Proof::new(&lossy).failures()[0].blame, Blame::Node);
 
     let mut by_chance = proven();
     by_chance.add(Purpose::Search, [row(900, Status::Crashed)]);
     by_chance.add(Purpose::Control, [idle(Status::Ok)]);
-    assert_eq!(by_chance.failures()[0].blame, Blame::Node);
+    assert_eq!(Proof::new(&by_chance).failures()[0].blame, Blame::Node);
 
     let mut crashing = proven();
     crashing.add(Purpose::Search, [row(900, Status::Crashed)]);
     crashing.add(Purpose::Control, [idle(Status::Crashed)]);
-    assert_eq!(crashing.failures()[0].blame, Blame::Unexplained);
+    assert_eq!(
+        Proof::new(&crashing).failures()[0].blame,
+        Blame::Unexplained
+    );
 }
 
 #[test]
@@ -255,13 +262,13 @@ fn a_timeout_is_blamed_only_if_both_runs_with_more_of_it_fail_alike() {
             });
             sweep.add(Purpose::Control, controls);
             assert_eq!(
-                sweep.failures()[0].blame,
+                Proof::new(&sweep).failures()[0].blame,
                 expected,
                 "{statuses:?} for {ms} ms"
             );
 
             let lucky = row(if ms > OWN_MS { 1000 } else { 0 }, Ok);
-            let is_rejected = matches!(proof_at(&sweep, &lucky), Proof::Rejected(_));
+            let is_rejected = matches!(proof_at(&sweep, &lucky), ProofResult::Rejected(_));
             assert_eq!(is_rejected, expected == Blame::Configuration);
         }
     }
@@ -300,7 +307,7 @@ fn a_broken_parameter_is_rejected_at_every_timeout_and_a_broken_node_with_every_
     sweep.add(Purpose::Control, [control]);
     assert!(matches!(
         proof_at(&sweep, &with_fanout(1, 900, Status::Ok)),
-        Proof::Rejected(_)
+        ProofResult::Rejected(_)
     ));
 
     let lucky = with_fanout(8, OWN_MS, Status::Ok);
@@ -325,13 +332,13 @@ fn surviving_the_same_partitions_explains_a_loss_but_no_wrong_value() {
     ] {
         let mut sweep = proven();
         if !has_source {
-            sweep.source_values.clear();
+            sweep.notes_mut().source_values.clear();
         }
         sweep.add(
             Purpose::Partitions,
             [partitioned(PartitionKind::Long, failed)],
         );
-        assert_eq!(sweep.failures()[0].blame, expected);
+        assert_eq!(Proof::new(&sweep).failures()[0].blame, expected);
     }
 }
 
@@ -361,7 +368,7 @@ fn with_defect(defect: Defect, ms: u64) -> RunRecord {
 /// Returns an unfinished sweep in which `failed` had partitions, and its control runs at 1800 ms have `statuses`.
 fn failing_with_partitions(failed: RunRecord, statuses: &[Status]) -> SweepRuns {
     let mut sweep = proven();
-    sweep.missing_data.unfinished_search = Some(Searcher::Sweep);
+    sweep.missing_data_mut().unfinished_search = Some(Searcher::Sweep);
     sweep.add(
         Purpose::Partitions,
         [partitioned(PartitionKind::Long, failed)],
@@ -386,15 +393,19 @@ fn a_crash_under_partitions_is_blamed_on_the_timeout_only_if_both_control_runs_c
         (&[], Blame::Unexplained),
     ] {
         let sweep = failing_with_partitions(with_defect(Defect::Crashes, 900), statuses);
-        assert_eq!(sweep.failures()[0].blame, expected, "{statuses:?}");
+        assert_eq!(
+            Proof::new(&sweep).failures()[0].blame,
+            expected,
+            "{statuses:?}"
+        );
 
         let is_excused = expected == Blame::Configuration;
         let as_written = proof_at(&sweep, &row(OWN_MS, Ok));
-        assert_eq!(matches!(as_written, Proof::Proven), is_excused);
+        assert_eq!(matches!(as_written, ProofResult::Proven), is_excused);
         for unsafe_ms in [500, 900, 2000] {
             let proof = proof_at(&sweep, &row(unsafe_ms, Ok));
             assert_eq!(
-                matches!(proof, Proof::Rejected(_)),
+                matches!(proof, ProofResult::Rejected(_)),
                 is_excused,
                 "{unsafe_ms} ms"
             );
@@ -411,14 +422,14 @@ fn control_runs_excuse_no_other_failure_under_partitions() {
         with_defect(Defect::Crashes, OWN_MS),
     ] {
         let sweep = failing_with_partitions(failed, &crashes);
-        assert_eq!(sweep.failures()[0].blame, Blame::Node);
+        assert_eq!(Proof::new(&sweep).failures()[0].blame, Blame::Node);
     }
 
     let mut sweep = failing_with_partitions(with_defect(Defect::Crashes, 900), &crashes);
     let as_written = partitioned(PartitionKind::Long, row(OWN_MS, Status::LostValues));
     sweep.add(Purpose::Partitions, [as_written]);
     assert!(
-        sweep
+        Proof::new(&sweep)
             .failures()
             .iter()
             .all(|failure| failure.blame == Blame::Node)
@@ -428,6 +439,6 @@ fn control_runs_excuse_no_other_failure_under_partitions() {
 #[test]
 fn a_finished_sweep_without_control_runs_keeps_its_crash_under_partitions() {
     let mut sweep = failing_with_partitions(with_defect(Defect::Crashes, 900), &[]);
-    sweep.missing_data.unfinished_search = None;
-    assert_eq!(sweep.failures()[0].blame, Blame::Node);
+    sweep.missing_data_mut().unfinished_search = None;
+    assert_eq!(Proof::new(&sweep).failures()[0].blame, Blame::Node);
 }

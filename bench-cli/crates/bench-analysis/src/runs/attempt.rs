@@ -189,6 +189,12 @@ impl Attempt<'_> {
         }
     }
 
+    /// Returns whether the sweep has added partitions to the run. Only such runs have control runs with faults.
+    pub(crate) fn has_added_partitions(self) -> bool {
+        let has_faults = !self.record.settings().nemesis.faults.is_empty();
+        self.purpose == Purpose::Partitions || self.purpose == Purpose::Control && has_faults
+    }
+
     /// Returns whether the attempt is a row of the `sweep.csv` that the user has asked for.
     pub fn is_row(self) -> bool {
         self.purpose == Purpose::Grid

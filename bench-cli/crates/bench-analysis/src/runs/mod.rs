@@ -2,36 +2,30 @@
 //! [`conclude`](super::conclude).
 
 mod attempt;
-mod failure;
 mod folders;
+mod notes;
 mod partition_kind;
 mod partitions;
-mod tally;
+mod planning;
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use bench_data::record::attempts::{Replaced, RetryReason};
-use bench_data::record::{Metric, RunRecord, Validity};
-use bench_data::spec::clock_dates::ClockDates;
-use bench_data::spec::description::OtherTimer;
+use bench_data::record::{RunRecord, Validity};
 use bench_data::spec::test_command::Repetition;
-use bench_data::spec::{FitRange, Limits, Node, Parameter, RunSpec, SweepSpec};
+use bench_data::spec::{FitRange, Limits, Parameter, RunSpec, SweepSpec};
 use bench_harness::settings::Topology;
 use bench_runner::options::command_line::CommandLine;
-use bench_runner::options::value::Value;
-use bench_runner::options::value_list::ValueList;
-use serde::{Deserialize, Serialize};
 
 pub use self::attempt::{Attempt, Length, NodeVariant, Purpose, StoredAttempt};
-pub use self::failure::{Chooser, Failure};
 pub use self::folders::patch_file;
+pub use self::notes::{IgnoredFinding, MissingData, Notes, PatchBase, RunCount};
 pub use self::partition_kind::PartitionKind;
-pub use self::tally::{RunsLeft, Tally};
+pub use self::planning::{
+    PlanningOptions, Revision, Searcher, SkipReason, is_tried_with_partitions,
+};
 use crate::Series;
-use crate::plan::{PlanningOptions, Revision, SkipReason};
 use crate::series::routes_show_idle_timer;
-use crate::warning::ignores_timeout;
 
 /// The fresh runs of one check.
 #[derive(Clone, Debug)]
@@ -87,198 +81,151 @@ pub struct Confirmation {
     pub runs: Vec<RunRecord>,
 }
 
-/// Where the patches of a sweep apply.
-#[derive(Clone, Debug)]
-pub struct PatchBase {
-    pub source: PathBuf,
-    /// The sweep's folder, as seen from `source`.
-    pub sweep: PathBuf,
-}
-
-/// How many of some planned runs have ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct RunCount {
-    pub done: usize,
-    pub planned: usize,
-}
-
-/// A command that chooses its runs as it goes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Searcher {
-    Sweep,
-    Tune,
-}
-
-/// The finding that the node ignores a swept parameter, or does not get it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct IgnoredFinding {
-    parameter: String,
-    /// The size of the grid for which that was shown. A stored grid can only grow.
-    configurations: usize,
-    /// Whether the user's script for Maelstrom has lost the parameter.
-    #[serde(rename = "script", default, deserialize_with = "is_present")]
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub is_lost_in_script: bool,
-}
-
-/// Accepts any value, since some stored sweeps have the script's digest in place of `true`.
-fn is_present<'de, D: serde::Deserializer<'de>>(value: D) -> Result<bool, D::Error> {
-    serde::de::IgnoredAny::deserialize(value)?;
-    Ok(true)
-}
-
-impl IgnoredFinding {
-    pub fn new(parameter: &Parameter, spec: &SweepSpec, is_lost_in_script: bool) -> IgnoredFinding {
-        IgnoredFinding {
-            parameter: parameter.name().to_owned(),
-            configurations: spec.run_count() / spec.grid.repetitions.max(1) as usize,
-            is_lost_in_script,
-        }
-    }
-
-    pub fn parameter(&self) -> Option<Parameter> {
-        Parameter::named(&self.parameter).ok()
-    }
-
-    /// Returns the parameter, unless `spec` has gained values since. The parameter may matter at those. Rows whose
-    /// parameter a script has lost stay wrong in any grid.
-    pub fn parameter_in(&self, spec: &SweepSpec) -> Option<Parameter> {
-        self.parameter().filter(|parameter| {
-            self.is_lost_in_script || *self == IgnoredFinding::new(parameter, spec, false)
-        })
-    }
-}
-
-/// The runs and files that a sweep's folder lacks, or that cannot be read.
-#[derive(Clone, Debug, Default)]
-pub struct MissingData {
-    /// Why some attempts could not be read. Any of them may have failed.
-    pub unreadable: Vec<String>,
-    /// Why the source beside the sweep could not be compared with the measured one.
-    pub unchecked_source: Option<String>,
-    /// Files that the sweep has written, and that are gone. Their failed attempts are known all the same.
-    pub deleted_files: Vec<PathBuf>,
-    /// The number of attempts that rows count, but that no file describes.
-    pub unknown_attempts: usize,
-    /// Whether runs may have followed the grid, although the folder's format has no record of them.
-    pub may_lack_answer: bool,
-
-    /// Present if the grid is unfinished.
-    pub unfinished_grid: Option<RunCount>,
-    /// Why the sweep has ended without some of its listed runs, if it has.
-    pub skip_reason: Option<SkipReason>,
-    /// Present if `confirm` is unfinished.
-    pub unfinished_confirm: Option<RunCount>,
-    /// The command that has begun a search here, and has not ended it.
-    pub unfinished_search: Option<Searcher>,
-}
-
-/// All attempts of a sweep, and what is stored about them.
+/// All attempts of a sweep, and what is stored about them. It judges nothing; [`Proof`](crate::proof::Proof) does.
+///
+/// Each record that is added gets an ID of its own.
 #[derive(Clone, Debug, Default)]
 pub struct SweepRuns {
+    variant: NodeVariant,
     grid: Vec<RunRecord>,
     /// The attempts that are neither rows of `sweep.csv` nor of a check.
     others: Vec<StoredAttempt>,
-    pub ignored: Option<IgnoredFinding>,
-    pub variant: NodeVariant,
-    /// The sweeps of other variants. Each is judged like this one.
-    pub forecasts: Vec<SweepRuns>,
-    /// The sweep in simulated time from whose answer one under Maelstrom starts. Its runs are no attempts of this one.
-    pub simulated: Option<Box<SweepRuns>>,
-    pub spec: Option<SweepSpec>,
-    /// When the simulated clocks of the runs have started, if that is stored.
-    pub dates: Option<ClockDates>,
-    /// The stored `--fit-range`, which lies on the sweep's own axis.
-    pub fit_range: Option<FitRange>,
-    /// Whether the next command would keep a `--sample`, and so measure only a part of what it lists.
-    pub is_sampled: bool,
-    /// The sweep's folder, as seen from the directory in which its node is.
-    pub folder: PathBuf,
-    pub checks: Vec<Check>,
-    /// Oldest first.
-    pub confirmations: Vec<Confirmation>,
-    /// The values of the varied constants in the node's source.
-    pub source_values: Vec<(String, Value)>,
-    /// The limits of `tune`, if the grid is its search. Only what it has confirmed is recommended for these limits.
-    pub tuned: Option<Limits>,
-    /// What `tune` has minimised, if that is not the number of messages.
-    pub objective: Option<Metric>,
-    /// The sets of limits for which the search after the grid has ended, or was not needed.
-    pub searched: Vec<Limits>,
-    /// Present if the sweep varies constants of a source, and so ends in a patch.
-    pub patch_base: Option<PatchBase>,
-    pub missing_data: MissingData,
-    /// The timeouts for a batcher. Present if `--source` has found no batch timeout, so that the grid is the node as it is
-    /// written.
-    pub batcher_timeouts: Option<ValueList>,
-    /// What the user left for the sweep to choose, if that is stored.
-    pub planning: Option<PlanningOptions>,
-    /// Whether values wait for the varied timer of a source. If not, it is no batch timeout.
-    pub batches: Option<bool>,
-    /// Where the source has that timer, as `--vary` names it.
-    pub timer: Option<String>,
-    /// The other durations of that source that change messages or latency.
-    pub other_timers: Vec<OtherTimer>,
-    /// The answer of the version before, from which the search starts.
-    pub earlier_answer_ms: Option<u64>,
-    /// The timeouts that have rows only because the source had them before a patch.
-    pub former_timeouts_ms: BTreeSet<u64>,
-    /// The node's files that have changed since. No command can then add runs to this sweep, or repeat one.
-    pub changed_files: Vec<String>,
-    /// The values that the source has today, if a gate has looked and they differ from `written`.
-    pub edited_values: Option<Vec<(String, Value)>>,
-    /// The timeouts with which the source has not built during this command. The search avoids them.
-    pub unbuildable_ms: Vec<u64>,
-    /// Whether `sweep.toml` is from a release that stores the runs which clear the node of a failure.
-    pub keeps_controls: bool,
+    checks: Vec<Check>,
+    confirmations: Vec<Confirmation>,
+    forecasts: Vec<SweepRuns>,
+    simulated: Option<Box<SweepRuns>>,
+    notes: Notes,
+    missing_data: MissingData,
 }
 
 impl SweepRuns {
+    /// Creates the sweep of `variant` that has these `rows`, and nothing else yet.
+    pub fn new(variant: NodeVariant, rows: &[RunRecord]) -> SweepRuns {
+        SweepRuns {
+            variant,
+            ..SweepRuns::from_rows(rows)
+        }
+    }
+
+    pub fn variant(&self) -> NodeVariant {
+        self.variant
+    }
+
+    pub fn spec(&self) -> Option<&SweepSpec> {
+        self.notes.spec.as_ref()
+    }
+
+    pub fn notes(&self) -> &Notes {
+        &self.notes
+    }
+
+    pub fn notes_mut(&mut self) -> &mut Notes {
+        &mut self.notes
+    }
+
+    pub fn missing_data(&self) -> &MissingData {
+        &self.missing_data
+    }
+
+    pub fn missing_data_mut(&mut self) -> &mut MissingData {
+        &mut self.missing_data
+    }
+
+    pub fn checks(&self) -> &[Check] {
+        &self.checks
+    }
+
+    pub fn add_check(&mut self, check: Check) {
+        self.checks.push(check);
+    }
+
+    pub(crate) fn remove_check(&mut self, folder: &Path) {
+        self.checks.retain(|check| check.folder != folder);
+    }
+
+    /// Takes out the last check if it is that in `folder`, so that a model can add a run to it.
+    #[cfg(any(test, feature = "test-support"))]
+    pub(crate) fn pop_check_in(&mut self, folder: &Path) -> Option<Check> {
+        self.checks.pop_if(|check| check.folder == folder)
+    }
+
+    #[cfg(any(test, feature = "test-support"))]
+    pub(crate) fn forecast_mut(&mut self, index: usize) -> &mut SweepRuns {
+        &mut self.forecasts[index]
+    }
+
+    /// Returns the confirmations, oldest first.
+    pub fn confirmations(&self) -> &[Confirmation] {
+        &self.confirmations
+    }
+
+    pub fn add_confirmation(&mut self, confirmation: Confirmation) {
+        self.confirmations.push(confirmation);
+    }
+
+    /// Returns the sweeps of other variants. Each is judged like this one.
+    pub fn forecasts(&self) -> &[SweepRuns] {
+        &self.forecasts
+    }
+
+    pub fn add_forecast(&mut self, forecast: SweepRuns) {
+        self.forecasts.push(forecast);
+    }
+
+    /// Returns the sweep in simulated time from whose answer one under Maelstrom starts. Its runs are no attempts of this one.
+    pub fn simulated(&self) -> Option<&SweepRuns> {
+        self.simulated.as_deref()
+    }
+
+    pub fn set_simulated(&mut self, simulated: Option<SweepRuns>) {
+        self.simulated = simulated.map(Box::new);
+    }
+
+    /// Returns whether the sweep was free to choose any timeout.
+    pub fn has_searched(&self) -> bool {
+        let can_search =
+            self.notes.patch_base.is_some() || self.spec().is_some_and(|spec| spec.has_batcher);
+        let is_free = self
+            .notes
+            .planning
+            .map_or(!self.checks.is_empty(), |planning| {
+                planning.may_choose_timeouts && can_search
+            });
+        is_free || self.notes.tuned.is_some()
+    }
+
     /// Returns whether the runs that follow the grid have all been made.
     pub fn has_finished_search(&self) -> bool {
         self.missing_data.unfinished_search.is_none()
     }
 
-    /// Returns the swept parameter that has no effect: the one that has stopped the sweep, or else the batch timeout if a
-    /// whole grid shows that.
-    pub fn ignored_parameter(&self) -> Option<Parameter> {
-        // A search or a forecast has its own answer for a timer that holds no value back.
-        let is_only_grid = self.missing_data.unfinished_grid.is_none()
-            && self.confirmations.is_empty()
-            && self.forecasts.is_empty();
-        let is_of_program = |row: &RunRecord| matches!(row.run.node, Node::Program(_));
-        self.stopping_parameter().or_else(|| {
-            let is_flat = is_only_grid
-                && self.grid.iter().all(is_of_program)
-                && ignores_timeout(&Series::group(&self.grid));
-            is_flat.then_some(Parameter::BatchTimeout)
-        })
-    }
-
-    /// Returns the [ignored parameter](SweepRuns::ignored_parameter) if that has stopped the sweep.
+    /// Returns the ignored parameter if that has stopped the sweep.
     pub fn stopping_parameter(&self) -> Option<Parameter> {
-        self.ignored.as_ref()?.parameter_in(self.spec.as_ref()?)
+        self.notes
+            .ignored
+            .as_ref()?
+            .parameter_in(self.notes.spec.as_ref()?)
     }
 
-    /// Returns whether the [ignored parameter](SweepRuns::ignored_parameter) never reached the node, because the user's
+    /// Returns whether the ignored parameter never reached the node, because the user's
     /// script for Maelstrom has lost it.
     pub fn has_script_lost_parameter(&self) -> bool {
-        self.ignored
+        self.notes
+            .ignored
             .as_ref()
             .is_some_and(|finding| finding.is_lost_in_script)
     }
 
     /// Returns the stored range, unless `series` have another horizontal axis than the sweep's own.
     pub(crate) fn fit_range_for(&self, series: &[Series<'_>]) -> Option<FitRange> {
-        let range = self.fit_range?;
+        let range = self.notes.fit_range?;
         self.has_axis_of(series).then_some(range)
     }
 
     /// Returns whether `series` have the sweep's own horizontal axis, on which it stores a range.
     pub fn has_axis_of(&self, series: &[Series<'_>]) -> bool {
         let runs: Vec<&RunSpec> = self.rows().iter().map(|record| &record.run).collect();
-        let own_axis = match self.spec.as_ref().and_then(|spec| spec.axis.as_ref()) {
+        let own_axis = match self.notes.spec.as_ref().and_then(|spec| spec.axis.as_ref()) {
             Some(axis) if !axis.has_words(&runs) => axis.clone(),
             _ => Parameter::default_axis(runs),
         };
@@ -410,13 +357,12 @@ impl SweepRuns {
             .for_each(|forecast| forecast.prefix_logs(subfolder));
     }
 
-    pub fn set_changed_files(&mut self, files: &[String]) {
-        self.changed_files = files.to_vec();
-        let parts = self
-            .forecasts
-            .iter_mut()
-            .chain(self.simulated.as_deref_mut());
-        parts.for_each(|part| part.set_changed_files(files));
+    /// Sets [`Notes::timer`], which the forecasts share.
+    pub fn set_timer(&mut self, timer: Option<String>) {
+        for forecast in &mut self.forecasts {
+            forecast.notes.timer.clone_from(&timer);
+        }
+        self.notes.timer = timer;
     }
 
     /// Tells from the routes of the runs whether values wait for the varied timer. Returns `None` if there are none.
@@ -428,14 +374,16 @@ impl SweepRuns {
         (!runs.is_empty()).then(|| !routes_show_idle_timer(&runs))
     }
 
-    /// Sets [`SweepRuns::batches`]. Plots see only records, so each gets the fact too.
+    /// Sets [`Notes::batches`]. Plots see only records, so each gets the fact too.
     pub fn set_batching(&mut self, batches: Option<bool>) {
-        self.batches = if self.missing_data.skip_reason == Some(SkipReason::NoBatchTimeout) {
+        self.notes.batches = if self.missing_data.skip_reason == Some(SkipReason::NoBatchTimeout) {
             Some(false)
         } else {
             batches
         };
-        let Some(batches) = self.batches else { return };
+        let Some(batches) = self.notes.batches else {
+            return;
+        };
         let others = self
             .others
             .iter_mut()
@@ -521,6 +469,31 @@ impl SweepRuns {
             .filter(|attempt| attempt.retried.is_none() && attempt.variant == self.variant)
     }
 
+    /// Lists the last attempt of each run, whatever its purpose.
+    pub fn ended(&self) -> Vec<Attempt<'_>> {
+        let mut attempts = self.counted().attempts();
+        attempts
+            .retain(|attempt| attempt.retried.is_none() && attempt.purpose != Purpose::Inherited);
+        attempts
+    }
+
+    /// Counts the [ended](SweepRuns::ended) runs, without those of a part in simulated time.
+    pub(crate) fn ended_on_own_engine(&self) -> usize {
+        if self.attempts().is_empty() {
+            0
+        } else {
+            self.ended().len()
+        }
+    }
+
+    /// Returns this sweep, or its part in simulated time until Maelstrom has ended a run. Engines are counted apart.
+    pub(crate) fn counted(&self) -> &SweepRuns {
+        let simulated = self.simulated.as_deref();
+        simulated
+            .filter(|_| self.attempts().is_empty())
+            .unwrap_or(self)
+    }
+
     /// Returns the runs that followed the grid with its settings.
     pub fn further(&self) -> Vec<&RunRecord> {
         let check_as_rows = if self.grid.is_empty() {
@@ -542,7 +515,7 @@ impl SweepRuns {
 
     /// Returns the limits that the sweep was made for, which by default are those of the challenges.
     pub fn own_limits(&self) -> &[Limits] {
-        match &self.spec {
+        match &self.notes.spec {
             Some(spec) if !spec.limits.is_empty() => &spec.limits,
             _ => Limits::challenges(),
         }
@@ -613,7 +586,7 @@ impl SweepRuns {
             run.settings.time_limit = short.operations;
         }
 
-        let spec = SweepSpec::like(self.spec.as_ref(), &[&run])?;
+        let spec = SweepSpec::like(self.notes.spec.as_ref(), &[&run])?;
         SweepSpec {
             engine: record.run.engine,
             ..spec
@@ -623,6 +596,7 @@ impl SweepRuns {
             Repetition {
                 seed: record.run.seed,
                 start_date: self
+                    .notes
                     .dates
                     .map(|dates| dates.of_run(record.measured.started_at)),
                 is_strict,
@@ -633,12 +607,16 @@ impl SweepRuns {
 
     /// Returns whether `run` has the values that the node's source has.
     pub fn has_source_values(&self, run: &RunSpec) -> bool {
-        !self.source_values.is_empty() && run.has_values(&self.source_values)
+        !self.notes.source_values.is_empty() && run.has_values(&self.notes.source_values)
     }
 
     /// Returns whether the user has asked for the topology `tree4`. Otherwise, runs on that topology are a forecast.
     pub fn lists_tree(&self) -> bool {
-        let outline = self.spec.as_ref().and_then(|spec| spec.outline().ok());
+        let outline = self
+            .notes
+            .spec
+            .as_ref()
+            .and_then(|spec| spec.outline().ok());
         let rows = self.grid.iter().map(|row| &row.run);
         rows.chain(outline.iter().flatten())
             .any(|run| run.settings.topology == Topology::Tree4)
@@ -657,7 +635,7 @@ impl SweepRuns {
 
     /// Returns whether the sweep was to measure the source as it is written, but has no result of that.
     pub(crate) fn lacks_as_written(&self) -> bool {
-        let is_planned = self.patch_base.is_some() && !self.source_values.is_empty();
+        let is_planned = self.notes.patch_base.is_some() && !self.notes.source_values.is_empty();
         is_planned && !self.as_written().iter().any(|record| record.is_result())
     }
 }

@@ -5,14 +5,12 @@ use std::path::PathBuf;
 use bench_data::record::RunRecord;
 use bench_data::spec::parameter::BATCH_TIMEOUT;
 use bench_data::spec::{Limits, RunSpec};
-use bench_runner::causes::Defect;
 use bench_runner::runner::PLAN_FILE;
 
 use super::{Attempt, NodeVariant, PartitionKind, Purpose, SweepRuns};
-use crate::plan::check::FRESH_RUNS;
 
 impl SweepRuns {
-    fn attempts_with_partitions(&self) -> impl Iterator<Item = Attempt<'_>> {
+    pub(crate) fn attempts_with_partitions(&self) -> impl Iterator<Item = Attempt<'_>> {
         self.attempts_beside_grid().filter(|attempt| {
             attempt.purpose == Purpose::Partitions && attempt.variant == self.variant
         })
@@ -50,8 +48,8 @@ impl SweepRuns {
             .attempts_with_partitions()
             .map(|attempt| &attempt.record.run);
         self.has_only_record_of_partitions()
-            && !self.source_values.is_empty()
-            && !self.keeps_controls
+            && !self.notes.source_values.is_empty()
+            && !self.notes.keeps_controls
             && !others.any(|run| self.has_source_values(run))
             && failure.has_lost_values()
     }
@@ -70,7 +68,8 @@ impl SweepRuns {
             .log
             .rsplit_once(NodeVariant::LONG_PARTITION_FOLDER)?;
         Some(
-            self.folder
+            self.notes
+                .folder
                 .join(format!("{}{log}", NodeVariant::LONG_PARTITION_FOLDER))
                 .with_file_name(PLAN_FILE),
         )
@@ -83,28 +82,6 @@ impl SweepRuns {
             run.batch_timeout
                 .is_some_and(|timeout| timeout > run.settings.nemesis.interval)
         })
-    }
-
-    /// Returns the repetition that the configuration of `run`, which has partitions, still needs.
-    ///
-    /// Clients that wait for a peer stop at the first partition, so such a node needs several runs.
-    pub(crate) fn next_with_partitions(&self, run: &RunSpec) -> Option<u32> {
-        let Some(record) = self.partitioned(run) else {
-            return Some(1);
-        };
-        let made = self
-            .attempts_with_partitions()
-            .map(|attempt| &attempt.record.run);
-        let last = made
-            .filter(|made| made.configuration() == run.configuration())
-            .map(|made| made.repetition)
-            .max()?;
-        let clients_wait = self
-            .grid()
-            .iter()
-            .any(|row| row.causes().of(Defect::ClientWaits).is_some());
-        let has_chance = PartitionKind::of(run) == PartitionKind::Short;
-        (record.is_ok() && clients_wait && has_chance && last < FRESH_RUNS).then_some(last + 1)
     }
 
     /// Finds an attempt with partitions at the configuration of `run`: one that has failed, or else the last.
@@ -140,7 +117,7 @@ impl SweepRuns {
 
     /// Returns whether the node has no timeout of its own that could serve as a reference.
     pub(crate) fn compares_with_shorter_timeout(&self) -> bool {
-        self.variant == NodeVariant::ORIGINAL && self.source_values.is_empty()
+        self.variant == NodeVariant::ORIGINAL && self.notes.source_values.is_empty()
             || self.is_too_slow_as_written()
     }
 
@@ -160,7 +137,7 @@ impl SweepRuns {
             })
             .any(|record| {
                 record.has_lost_values()
-                    || self.batches != Some(false)
+                    || self.notes.batches != Some(false)
                         && limits.iter().all(|limits| is_too_slow(record, limits))
             })
     }
@@ -185,6 +162,7 @@ impl SweepRuns {
             return Some(failed_ms / 2.0);
         }
         let (_, source_timeout) = self
+            .notes
             .source_values
             .iter()
             .find(|(name, _)| name == BATCH_TIMEOUT)?;

@@ -1,12 +1,10 @@
 //! Warns of a node whose latency does not depend on its batch timeout.
 
-use bench_data::record::{Quantile, RunRecord};
-use bench_data::spec::{Node, Parameter};
-use bench_data::stats::median::Spread;
 use bench_runner::options::usage::BATCH_TIMEOUT_VARIABLE;
 
 use super::{Subject, Warning};
-use crate::{Fit, FitError, Series};
+use crate::Series;
+use crate::flat::{is_flat, messages_vary, shows_effect};
 
 impl Warning {
     /// Warns about each flat series, unless another series shows that the same program reads its batch timeout.
@@ -54,24 +52,6 @@ impl Warning {
     }
 }
 
-/// Returns whether the latency of a user's node is independent of the batch timeout. The median must be
-/// clearly flat. Higher quantiles are noisier, so they only have to be consistent with a slope of 0.
-pub(super) fn is_flat(series: &Series<'_>) -> bool {
-    let is_program =
-        |record: &&RunRecord| matches!(record.run.node, Node::Program(_)) && record.has_verdict();
-    series.axis == Parameter::BatchTimeout
-        && series.records.iter().all(is_program)
-        && !batches_in_background(series)
-        && Quantile::ALL
-            .into_iter()
-            .all(|quantile| match Fit::of(series, quantile) {
-                Ok(fit) if quantile == Quantile::P50 => fit.is_flat(),
-                // A wide interval around a steep line is no evidence of flatness.
-                Ok(fit) => fit.may_be_flat() && fit.line.slope < 0.5,
-                Err(reason) => reason == FitError::OneY,
-            })
-}
-
 /// Returns the variable or the arguments by which the user's command passes the batch timeout, if it does.
 fn timeout_carrier(series: &Series<'_>) -> Option<String> {
     let first = &series.records.first()?.run;
@@ -87,37 +67,4 @@ fn timeout_carrier(series: &Series<'_>) -> Option<String> {
     variable.or_else(|| {
         (first.args != other.args).then(|| format!("its arguments, such as {}", first.args_shown()))
     })
-}
-
-/// Returns whether neither the latency nor the message count depends on the batch timeout: one series proves that, and
-/// none speaks against it.
-pub(crate) fn ignores_timeout(all: &[Series<'_>]) -> bool {
-    !all.iter().any(messages_vary) && all.iter().any(is_flat) && !all.iter().any(shows_effect)
-}
-
-fn shows_effect(series: &Series<'_>) -> bool {
-    let has_slope = |quantile| Fit::of(series, quantile).is_ok_and(|fit| !fit.may_be_flat());
-    !is_flat(series) && (Quantile::ALL.into_iter().any(has_slope) || messages_vary(series))
-}
-
-/// Returns whether the batch timeout affects the message count in a workload where it need not affect
-/// latency. For example, a counter replies immediately and gossips later.
-fn batches_in_background(series: &Series<'_>) -> bool {
-    !series
-        .records
-        .iter()
-        .any(|record| record.settings().workload.has_stable_latencies())
-        && messages_vary(series)
-}
-
-fn messages_vary(series: &Series<'_>) -> bool {
-    /// Message counts that differ by less than this factor may be noise.
-    const NOISE_FACTOR: f64 = 1.2;
-    let messages = Spread::of(
-        series
-            .by_x()
-            .iter()
-            .filter_map(|point| Some(point.msgs_per_op?.median)),
-    );
-    messages.is_some_and(|messages| messages.max > NOISE_FACTOR * messages.min)
 }

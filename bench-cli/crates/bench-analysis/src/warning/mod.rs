@@ -14,12 +14,11 @@ use std::fmt;
 
 use bench_data::record::Quantile;
 
-pub(crate) use self::ignored_timeout::ignores_timeout;
-use self::ignored_timeout::is_flat;
-pub use self::loss::{LateRows, has_overlong_timeout};
 use crate::caveat::{self, Caveat};
-use crate::conclusions::Curve;
+use crate::curve::Curve;
 use crate::fit::Fit;
+use crate::flat::is_flat;
+pub use crate::late_rows::{LateRows, has_overlong_timeout};
 use crate::series::Series;
 
 /// A warning about a sweep's results. `Display` prints the message.

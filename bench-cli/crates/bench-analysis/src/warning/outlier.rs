@@ -5,7 +5,7 @@ use bench_data::spec::names::first_names;
 use bench_runner::options::durations::milliseconds;
 
 use super::{Subject, Warning};
-use crate::conclusions::Curve;
+use crate::curve::Curve;
 use crate::fit::Fit;
 use crate::series::Series;
 

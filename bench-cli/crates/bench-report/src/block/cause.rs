@@ -145,7 +145,7 @@ fn with_place(
         });
     let is_its_timer = cause.defect == Defect::RepeatsEarly
         && longer.any(|other| other.causes().of(Defect::RepeatsEarly).is_none());
-    match &conclusions.runs().timer {
+    match &conclusions.runs().notes().timer {
         Some(place) if is_its_timer => format!("{} That wait is set at {place}.", cause.text),
         _ => cause.text.clone(),
     }

@@ -1,5 +1,6 @@
 //! The block of a node that loses values, hangs or crashes.
 
+use bench_analysis::Proof;
 use bench_analysis::SweepRuns;
 use bench_analysis::cause::cause_of_miss;
 use bench_analysis::conclusions::ChallengeResult;
@@ -53,7 +54,7 @@ pub(super) fn describe(
     {
         explanation += " Maelstrom would accept this run, since its checker only looks at the reads that were answered.";
     }
-    let is_fault = sweep.faults().contains(&failure);
+    let is_fault = Proof::new(sweep).faults().contains(&failure);
     if is_fault && let Some(comparison) = late::comparison(failure, sweep) {
         explanation = format!("{explanation} {comparison}");
     }

@@ -73,11 +73,13 @@ pub(super) fn table_of_runs(
 fn heading(candidate: &Candidate<'_>, answer: &ChallengeResult<'_, '_>) -> String {
     let run = candidate.run();
     let sweep = answer.conclusions.runs();
-    let has_idle_timer = sweep.batches == Some(false) && sweep.has_source_values(run);
+    let has_idle_timer = sweep.notes().batches == Some(false) && sweep.has_source_values(run);
 
     match run.batch_timeout_ms() {
         Some(ms) if run.has_batcher() => format!("batched every {ms} ms"),
-        Some(ms) if sweep.batches == Some(false) && !has_idle_timer => format!("timer at {ms} ms"),
+        Some(ms) if sweep.notes().batches == Some(false) && !has_idle_timer => {
+            format!("timer at {ms} ms")
+        }
         _ if has_idle_timer || answer.decision.and_then(Decision::as_it_is).is_some() => {
             the_node(answer).to_owned()
         }

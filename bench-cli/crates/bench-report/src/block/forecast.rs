@@ -114,12 +114,12 @@ fn how_to_batch(best: &Candidate<'_>, forecast: &Decision<'_>, sweep: &SweepRuns
 
 /// Says whether the node's own timer must change to the `ms` that it had in the forecast.
 fn existing_timer(ms: f64, sweep: &SweepRuns) -> String {
-    let timer = match &sweep.timer {
+    let timer = match &sweep.notes().timer {
         Some(place) => format!("your existing timer at {place}"),
         None => "your existing timer".to_owned(),
     };
 
-    if matches!(&sweep.source_values[..], [(_, current)] if current.size() == Some(ms)) {
+    if matches!(&sweep.notes().source_values[..], [(_, current)] if current.size() == Some(ms)) {
         format!("Leave {timer} unchanged.")
     } else {
         format!("The forecast also sets {timer} to {ms} ms.")
@@ -171,7 +171,7 @@ fn offer_batcher(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
         return Vec::new();
     };
     if decision.as_it_is().is_none()
-        && sweep.missing_data.skip_reason != Some(SkipReason::NoBatchTimeout)
+        && sweep.missing_data().skip_reason != Some(SkipReason::NoBatchTimeout)
     {
         return Vec::new();
     }
@@ -191,7 +191,10 @@ fn offer_batcher(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
     } else {
         decision.needs_batching() && !has_bug
     };
-    if !could_save || sweep.spec.is_none() || sweep.missing_data.unfinished_search.is_some() {
+    if !could_save
+        || sweep.notes().spec.is_none()
+        || sweep.missing_data().unfinished_search.is_some()
+    {
         return Vec::new();
     }
     vec![
@@ -209,7 +212,7 @@ fn offer_tree(conclusions: &Conclusions<'_>) -> Vec<Part> {
         .decisions()
         .last()
         .and_then(|(_, decision)| decision.start_of_tree());
-    let Some((start, spec)) = start.zip(conclusions.runs().spec.as_ref()) else {
+    let Some((start, spec)) = start.zip(conclusions.runs().spec()) else {
         return Vec::new();
     };
     if start.is_simulated() || conclusions.scenarios().len() > 1 {
@@ -300,8 +303,8 @@ mod tests {
     #[test]
     fn a_timer_is_only_said_to_change_if_it_does() {
         let mut sweep = SweepRuns::default();
-        sweep.timer = Some("main.go:3".to_owned());
-        sweep.source_values = vec![(
+        sweep.notes_mut().timer = Some("main.go:3".to_owned());
+        sweep.notes_mut().source_values = vec![(
             BATCH_TIMEOUT.to_owned(),
             Value::Duration(Duration::from_millis(500)),
         )];

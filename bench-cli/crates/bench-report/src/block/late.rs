@@ -1,5 +1,6 @@
 //! The cause of a loss whose values a control run has delivered.
 
+use bench_analysis::Proof;
 use bench_analysis::SweepRuns;
 use bench_data::record::{Quantile, RunRecord};
 use bench_runner::causes::{Defect, Explanation};
@@ -16,7 +17,7 @@ pub(super) fn refutes(cause: &Explanation) -> bool {
 
 /// Says how late the values were that `failure` has lost. No client reads during the recovery, so only bounds are known.
 pub(super) fn delay(failure: &RunRecord, sweep: &SweepRuns) -> Option<String> {
-    let control = sweep.delivering_control(failure)?;
+    let control = Proof::new(sweep).delivering_control(failure)?;
     Some(format!(
         "The missing values were sent, but arrived too late for the final reads. A control run with the same seed shows \
          that they arrive between {:.1} and {:.1} s after the last operation.",
@@ -28,7 +29,7 @@ pub(super) fn delay(failure: &RunRecord, sweep: &SweepRuns) -> Option<String> {
 /// Describes a long pause in another failed run of the same series. The values that `failure` lacks may be held up by a
 /// pause that has outlasted its own control run, so its messages do not prove that they are never sent.
 pub(super) fn pause_elsewhere(failure: &RunRecord, sweep: &SweepRuns) -> Option<String> {
-    let (paused, control) = sweep
+    let (paused, control) = Proof::new(sweep)
         .failures()
         .into_iter()
         .map(|other| other.attempt.record)
@@ -39,7 +40,7 @@ pub(super) fn pause_elsewhere(failure: &RunRecord, sweep: &SweepRuns) -> Option<
             let timeout = other.run.batch_timeout;
             timeout.is_some_and(|timeout| MIN_TICKS_OF_PAUSE * timeout <= other.settings().recovery)
         })
-        .find_map(|other| Some((other, sweep.delivering_control(other)?)))?;
+        .find_map(|other| Some((other, Proof::new(sweep).delivering_control(other)?)))?;
     Some(format!(
         "The missing values may only be late. Another run, with {}, lacked values too, and its control run shows that \
          those arrive between {:.1} and {:.1} s after the last operation. Look for a rare pause or a slow retry.",
@@ -51,12 +52,12 @@ pub(super) fn pause_elsewhere(failure: &RunRecord, sweep: &SweepRuns) -> Option<
 
 /// Names the quickest whole run with at least the timeout of `failure`, if the values of `failure` were only late.
 pub(super) fn comparison(failure: &RunRecord, sweep: &SweepRuns) -> Option<String> {
-    sweep.delivering_control(failure)?;
+    Proof::new(sweep).delivering_control(failure)?;
 
     let (longest, quickest) = sweep
         .attempts()
         .into_iter()
-        .filter(|attempt| attempt.length.is_none() && attempt.variant == sweep.variant)
+        .filter(|attempt| attempt.length.is_none() && attempt.variant == sweep.variant())
         .map(|attempt| attempt.record)
         .filter(|other| {
             other.is_ok()

@@ -136,7 +136,7 @@ pub(super) fn flood_of_own_value(sweep: &SweepRuns) -> Option<String> {
 
 /// Says whether another batch timeout could help.
 fn on_timeouts(decision: &Decision<'_>, sweep: &SweepRuns) -> Vec<String> {
-    match sweep.missing_data.skip_reason {
+    match sweep.missing_data().skip_reason {
         _ if decision.as_it_is().is_some() => return Vec::new(),
         Some(SkipReason::NoBatchTimeout) => {
             return vec![
@@ -207,7 +207,7 @@ pub(super) fn crossing(crossing: Crossing, series: Option<&str>) -> String {
 /// Lists the timeouts of a search, since no table has its short runs.
 fn timeouts_tried(sweep: &SweepRuns) -> String {
     let mut attempts = sweep.attempts();
-    attempts.retain(|attempt| attempt.variant == sweep.variant);
+    attempts.retain(|attempt| attempt.variant == sweep.variant());
     let timeouts: BTreeSet<u64> = attempts
         .iter()
         .filter_map(|attempt| attempt.record.batch_timeout_ms())

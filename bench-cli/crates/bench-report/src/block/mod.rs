@@ -261,7 +261,7 @@ fn engine(answer: &ChallengeResult<'_, '_>) -> &'static str {
 fn describe_tuning_hint(tuning_hint: TuningHint, answer: &ChallengeResult<'_, '_>) -> String {
     match tuning_hint {
         TuningHint::OtherTimer => {
-            let timers = answer.conclusions.runs().other_timers.iter();
+            let timers = answer.conclusions.runs().notes().other_timers.iter();
             let timers: Vec<String> = timers
                 .map(|timer| format!("`{}` ({})", timer.code, timer.place))
                 .collect();
@@ -312,7 +312,7 @@ fn untested_partitions(conclusions: &Conclusions<'_>) -> Option<&'static str> {
     let is_untested = runs.all(|run| {
         run.node != Node::Bundled && run.has_settings() && PartitionKind::Short.apply(run).is_some()
     });
-    (is_untested && !attempts.is_empty() && sweep.simulated.is_none())
+    (is_untested && !attempts.is_empty() && sweep.simulated().is_none())
         .then_some("Network partitions were not tested; a sweep with --challenge 3e tests them.")
 }
 
@@ -346,13 +346,13 @@ fn closing(answers: &[ChallengeResult<'_, '_>], conclusions: &Conclusions<'_>) -
 fn caveats(answers: &[ChallengeResult<'_, '_>], conclusions: &Conclusions<'_>) -> Vec<Part> {
     let mut parts = Vec::from_iter(disclaimers(conclusions).into_iter().map(Part::Text));
 
-    let changed = first_names(&conclusions.runs().changed_files, 3);
+    let changed = first_names(&conclusions.today().changed_files, 3);
     if !changed.is_empty() {
         parts.push(Part::Text(format!("The node has changed since this sweep began ({changed}). These results are for the earlier code.")));
     }
 
     // More runs cannot help, whether the sweep is finished or not.
-    if let Some(parameter) = conclusions.runs().ignored_parameter() {
+    if let Some(parameter) = conclusions.proof().ignored_parameter() {
         let words = parameter.words();
         parts.push(Part::Text(if conclusions.runs().has_script_lost_parameter() {
             format!("The script for Maelstrom has not passed on the {words}, so no row can pass. Repair the script, and repeat the sweep's command.")

@@ -65,7 +65,7 @@ fn configuration(best: &Recommendation<'_>, answer: &ChallengeResult<'_, '_>) ->
         String::new()
     } else if !is_only_timeout {
         format!(" with {name}")
-    } else if answer.conclusions.runs().batches == Some(false) {
+    } else if answer.conclusions.runs().notes().batches == Some(false) {
         format!(" with {article} timer of {name}")
     } else {
         format!(" with {article} batch timeout of {name}")
@@ -222,7 +222,7 @@ fn fault_of_own_value(
     };
 
     // A value that is still in a queue looks as if it had been omitted.
-    let cause = if answer.conclusions.runs().is_severely_overloaded(own.run()) {
+    let cause = if answer.conclusions.proof().is_severely_overloaded(own.run()) {
         Some("It cannot keep up with so short a timeout: its median latency is far higher than with a longer one.".to_owned())
     } else {
         cause

@@ -1,5 +1,6 @@
 //! Why other values than the best one are not recommended.
 
+use bench_analysis::Proof;
 use bench_analysis::conclusions::{
     Candidate, ChallengeOutcome, ChallengeResult, Decision, Objection, Recommendation, Rejection,
     Shortfall,
@@ -85,7 +86,7 @@ pub(super) fn unsafe_zone(
     let run = too_costly.witness.run();
     let failure = answer
         .conclusions
-        .runs()
+        .proof()
         .breaking_runs(run)
         .into_iter()
         .filter(|failure| failure.run.batch_timeout > run.batch_timeout)
@@ -181,11 +182,11 @@ pub(super) fn failed_elsewhere<'a>(
     answer: &ChallengeResult<'_, 'a>,
 ) -> Vec<&'a RunRecord> {
     let sweep = answer.conclusions.runs();
-    let mut failed = sweep.rejected_with_partitions(best.run());
+    let mut failed = Proof::new(sweep).rejected_with_partitions(best.run());
     for failure in answer.conclusions.failures() {
         let record = failure.attempt.record;
         if failure.is_only_tried()
-            && failure.attempt.variant == sweep.variant
+            && failure.attempt.variant == sweep.variant()
             && *record.settings() == best.run().settings
         {
             failed.push(record);

@@ -28,7 +28,7 @@ impl Step {
     /// Returns the step that supplies what an unfinished sweep lacks.
     pub(super) fn to_finish(conclusions: &Conclusions<'_>) -> Step {
         let flags = Limits::flags(conclusions.limits());
-        let spec = conclusions.runs().spec.as_ref();
+        let spec = conclusions.runs().spec();
         match conclusions.missing() {
             [Missing::Confirm(_)] => Step::ResumeConfirm,
             _ if spec.is_some_and(|spec| Limits::flags(&spec.limits) == flags) => {
@@ -52,7 +52,7 @@ impl Step {
     pub fn obstacle(&self, conclusions: &Conclusions<'_>) -> Option<String> {
         match self {
             Step::Literal(..) => None,
-            _ if conclusions.runs().changed_files.is_empty() => None,
+            _ if conclusions.today().changed_files.is_empty() => None,
             Step::Apply(name) => Some(format!("{name} is for the earlier source")),
             _ => Some("first restore the earlier source".to_owned()),
         }
@@ -83,9 +83,10 @@ impl Step {
     pub(crate) fn in_report(&self, conclusions: &Conclusions<'_>) -> String {
         let runs = conclusions.runs();
         let folder = runs
+            .notes()
             .patch_base
             .as_ref()
-            .map_or(&runs.folder, |base| &base.sweep);
+            .map_or(&runs.notes().folder, |base| &base.sweep);
         self.obstacle(conclusions)
             .unwrap_or_else(|| self.render(conclusions, folder, None, Reader::Anyone))
     }
@@ -94,17 +95,22 @@ impl Step {
 /// Returns the command that resumes the sweep in `folder`.
 fn resume_command(conclusions: &Conclusions<'_>, folder: &Path, flags: &[String]) -> CommandLine {
     let runs = conclusions.runs();
-    let command =
-        if runs.tuned.is_some() || runs.missing_data.unfinished_search == Some(Searcher::Tune) {
-            CommandLine::new("tune")
-                .with_path("--spec", folder)
-                .with_path("--out", folder)
-        } else {
-            command::resume(runs.spec.as_ref(), folder)
-        };
+    let command = if runs.notes().tuned.is_some()
+        || runs.missing_data().unfinished_search == Some(Searcher::Tune)
+    {
+        CommandLine::new("tune")
+            .with_path("--spec", folder)
+            .with_path("--out", folder)
+    } else {
+        command::resume(runs.spec(), folder)
+    };
 
     let command = command.with_flags(flags.to_vec());
-    if runs.planning.is_some_and(|planning| planning.answer_only) {
+    if runs
+        .notes()
+        .planning
+        .is_some_and(|planning| planning.answer_only)
+    {
         return command.with_switch("--answer-only");
     }
     command

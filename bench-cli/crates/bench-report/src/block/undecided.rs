@@ -101,7 +101,7 @@ pub(super) fn describe<'a>(
         }
         Doubt::NoEffect => {
             parts.clear();
-            let parameter = answer.conclusions.runs().ignored_parameter();
+            let parameter = answer.conclusions.proof().ignored_parameter();
             format!(
                 "the {} has no effect",
                 parameter.unwrap_or(Parameter::BatchTimeout).words()

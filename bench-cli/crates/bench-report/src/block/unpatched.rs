@@ -29,9 +29,9 @@ fn headline(
     conclusions: &Conclusions<'_>,
 ) -> Option<(&'static str, String)> {
     let best = values(answer.outcome.passed()?.run());
-    let sweep = conclusions.runs();
+    let (sweep, today) = (conclusions.runs(), conclusions.today());
     let undecided = Grade::Undecided.name();
-    if !sweep.changed_files.is_empty() || sweep.missing_data.unchecked_source.is_some() {
+    if !today.changed_files.is_empty() || today.unchecked_source.is_some() {
         return Some((
             undecided,
             format!(" for today's code; the measured code passed with {best}"),

@@ -68,7 +68,7 @@ impl<'a> ShownSeries<'a> {
             curve: curve.clone(),
             sweep: 0,
             aliases: vec![curve.series().name.clone()],
-            has_idle_timer: sweep.runs().batches == Some(false),
+            has_idle_timer: sweep.runs().notes().batches == Some(false),
         }
     }
 
@@ -118,7 +118,7 @@ impl<'a> Selection<'a> {
     pub fn new(sweep: &Conclusions<'a>, choices: Choices<'_>) -> Result<Selection<'a>, UsageError> {
         let conclusions = sweep.with_lines();
         let mut series = conclusions.series().to_vec();
-        if conclusions.runs().variant != sweep.runs().variant {
+        if conclusions.runs().variant() != sweep.runs().variant() {
             series.extend_from_slice(sweep.series());
         }
         let mut renames = choices.renames.to_vec();
@@ -159,7 +159,7 @@ impl<'a> Selection<'a> {
     /// Chooses the best configurations among the shown series of `sweep`, and returns the conclusions of those series.
     /// Returns `None`, and changes nothing, if all series are shown or they are a forecast.
     pub fn judge_shown_series(&mut self, sweep: &Conclusions<'a>) -> Option<Conclusions<'a>> {
-        if !self.is_partial() || sweep.with_lines().runs().variant != sweep.runs().variant {
+        if !self.is_partial() || sweep.with_lines().runs().variant() != sweep.runs().variant() {
             return None;
         }
 
@@ -493,7 +493,7 @@ fn named_on_words<'a>(
 
 fn has_stored_limits(sweep: &Conclusions<'_>) -> bool {
     let runs = sweep.runs();
-    runs.tuned.is_some() || (runs.spec.as_ref()).is_some_and(|spec| !spec.limits.is_empty())
+    runs.notes().tuned.is_some() || (runs.spec()).is_some_and(|spec| !spec.limits.is_empty())
 }
 
 /// Returns whether someone has asked for the limits of `sweep`. Those of the challenges also apply by default.
@@ -593,6 +593,7 @@ mod tests {
     fn the_table_of_designs_follows_a_rename_of_the_name_in_the_figure() {
         let sweeps = [50, 100].map(|timeout| SweepRuns::from_rows(&[of_program("node", timeout)]));
         let parts = [("old.csv", &sweeps[0]), ("new.csv", &sweeps[1])].map(|(label, runs)| Part {
+            today: bench_analysis::Today::UNCHANGED,
             label,
             runs,
             axis: None,

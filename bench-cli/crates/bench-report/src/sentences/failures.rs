@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use bench_analysis::runs::{Chooser, Failure, NodeVariant, Purpose};
+use bench_analysis::Proof;
+use bench_analysis::proof::{Chooser, Failure};
+use bench_analysis::runs::{NodeVariant, Purpose};
 use bench_analysis::series::Point;
 use bench_analysis::warning::{LateRows, has_overlong_timeout};
 use bench_analysis::{Conclusions, Series, SweepRuns};
@@ -216,7 +218,7 @@ fn are_alike(first: &RunRecord, second: &RunRecord) -> bool {
 /// Returns a warning for each file of attempts that could not be read, and one for those that are gone.
 pub(crate) fn unreadable(conclusions: &Conclusions<'_>) -> Vec<String> {
     const MAX_NAMED: usize = 3;
-    let missing_data = &conclusions.runs().missing_data;
+    let missing_data = &conclusions.runs().missing_data();
     let mut problems = missing_data.unreadable.clone();
     let missing: Vec<String> = missing_data
         .deleted_files
@@ -261,7 +263,7 @@ fn by_reason<'a>(failed: &[&'a RunRecord], names: &Names) -> Vec<FailureGroup<'a
 /// Says of each section how many attempts it has, and why the first has failed. The sweep is in `folder`.
 pub fn in_short(sweep: &str, folder: &Path, runs: &SweepRuns) -> Vec<String> {
     let mut by_topic: BTreeMap<Topic, Vec<&RunRecord>> = BTreeMap::new();
-    for failure in runs.failures() {
+    for failure in Proof::new(runs).failures() {
         by_topic
             .entry(Topic::new(&failure))
             .or_default()

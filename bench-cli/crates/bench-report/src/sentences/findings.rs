@@ -75,7 +75,8 @@ fn findings(
                 ..
             } | ChallengeOutcome::Undecided(Doubt::NoPartitions(_) | Doubt::NoForecast(_))
         )
-        || conclusions.runs().batches == Some(false) && decision.outcome().passed().is_none()
+        || conclusions.runs().notes().batches == Some(false)
+            && decision.outcome().passed().is_none()
     {
         return findings;
     }

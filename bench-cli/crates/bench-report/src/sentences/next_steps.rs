@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
+use bench_analysis::Proof;
 use bench_analysis::advice::{NextSweep, PROOF};
 use bench_analysis::conclusions::{Candidate, ChallengeOutcome, Decision, Doubt, Scenario};
 use bench_analysis::runs::Searcher;
@@ -31,8 +32,8 @@ impl<'a> Described<'a> {
     pub(super) fn in_report(conclusions: &'a Conclusions<'_>) -> Option<Described<'a>> {
         let runs = conclusions.runs();
         Some(Described {
-            spec: runs.spec.as_ref()?,
-            folder: runs.folder.to_str(),
+            spec: runs.spec()?,
+            folder: runs.notes().folder.to_str(),
         })
     }
 }
@@ -54,7 +55,7 @@ pub(super) fn all(
         return steps;
     }
     // The forecast is the next step. Once the node has changed, a new sweep is.
-    if conclusions.with_batcher().is_some() || !conclusions.runs().changed_files.is_empty() {
+    if conclusions.with_batcher().is_some() || !conclusions.today().changed_files.is_empty() {
         return steps;
     }
     if let Some(command) = sweep
@@ -156,12 +157,12 @@ pub fn most_useful(
         )
     });
     let has_other_way = conclusions.with_batcher().is_some()
-        || conclusions.runs().missing_data.skip_reason.is_some() && !needs_runs;
-    let is_outdated = !conclusions.runs().changed_files.is_empty();
+        || conclusions.runs().missing_data().skip_reason.is_some() && !needs_runs;
+    let is_outdated = !conclusions.today().changed_files.is_empty();
     if is_flaky || is_unfit || has_other_way || is_outdated || !conclusions.missing().is_empty() {
         return None;
     }
-    if conclusions.runs().ignored_parameter().is_some() {
+    if conclusions.proof().ignored_parameter().is_some() {
         return None;
     }
     let is_any_met = conclusions
@@ -210,8 +211,8 @@ pub fn longer_timeouts(
 ) -> Option<CommandLine> {
     let runs = conclusions.runs();
     // The missing runs may be those at longer timeouts.
-    let is_unfinished = runs.missing_data.unfinished_grid.is_some();
-    if is_unfinished || runs.is_sampled || runs.ignored_parameter().is_some() {
+    let is_unfinished = runs.missing_data().unfinished_grid.is_some();
+    if is_unfinished || runs.notes().is_sampled || Proof::new(runs).ignored_parameter().is_some() {
         return None;
     }
 
@@ -247,7 +248,7 @@ fn can_store_range(conclusions: &Conclusions<'_>) -> bool {
 pub fn missing_grid(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> Option<CommandLine> {
     let folder = Path::new(sweep.folder?);
     // After an edit, the command would measure the new code, and move this sweep away.
-    let is_current = conclusions.runs().changed_files.is_empty();
+    let is_current = conclusions.today().changed_files.is_empty();
     (has_skipped_lines(conclusions) && is_current)
         .then(|| command::resume(Some(sweep.spec), folder))
 }
@@ -255,7 +256,7 @@ pub fn missing_grid(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> Opti
 /// Returns the command that stores the range of `conclusions`, if that is not the one that the sweep supplies.
 pub fn storing_range(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> Option<CommandLine> {
     let range = conclusions.fit_range()?;
-    let is_stored = Some(range) == conclusions.runs().fit_range;
+    let is_stored = Some(range) == conclusions.runs().notes().fit_range;
     if is_stored || !can_store_range(conclusions) {
         return None;
     }
@@ -296,9 +297,9 @@ fn is_plain_sweep(conclusions: &Conclusions<'_>) -> bool {
     let runs = conclusions.runs();
     // The spec of `tune` is a whole space of values, of which only a few were measured.
     conclusions.scenarios().iter().all(is_repeatable)
-        && runs.changed_files.is_empty()
-        && runs.tuned.is_none()
-        && runs.missing_data.unfinished_search != Some(Searcher::Tune)
+        && conclusions.today().changed_files.is_empty()
+        && runs.notes().tuned.is_none()
+        && runs.missing_data().unfinished_search != Some(Searcher::Tune)
 }
 
 /// Returns whether the rows say how their node takes its parameters, which those of imported runs do not.

@@ -4,7 +4,7 @@
 use bench_analysis::bend::{Bend, median_within, straight_range};
 use bench_analysis::conclusions::Curve;
 use bench_analysis::cut_off::CutOff;
-use bench_analysis::round_trips::{ShortGrid, timeouts_to_add};
+use bench_analysis::short_grid::{ShortGrid, timeouts_to_add};
 use bench_analysis::slope_doubt::SlopeDoubt;
 use bench_analysis::{Conclusions, Series};
 use bench_data::record::Quantile;
@@ -168,7 +168,7 @@ impl SlopeRemark {
 
     fn on_short_runs(short: &[&MedianLine<'_>]) -> SlopeRemark {
         let time_limits =
-            (short.iter()).filter_map(|line| Some(line.curve.cut_off()?.advised_time_limit));
+            (short.iter()).filter_map(|line| Some(CutOff::find(line.curve)?.advised_time_limit));
         let seconds = time_limits.max().unwrap_or_default().as_secs();
         SlopeRemark {
             advice: Some(format!(
@@ -288,7 +288,7 @@ fn describe_short_runs(short: &[&MedianLine<'_>]) -> String {
 fn describe_rows(line: &MedianLine<'_>) -> Option<String> {
     let CutOff {
         rows, reaches_end, ..
-    } = line.curve.cut_off()?;
+    } = CutOff::find(line.curve)?;
     let axis = &line.curve.series().axis;
     let listed = short_list(rows.clone());
 

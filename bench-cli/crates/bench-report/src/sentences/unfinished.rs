@@ -1,6 +1,7 @@
 //! What an unfinished sweep lacks.
 
 use bench_analysis::Conclusions;
+use bench_analysis::Proof;
 use bench_analysis::conclusions::default_limits_at;
 use bench_analysis::plan::Missing;
 use bench_analysis::runs::RunCount;
@@ -11,7 +12,7 @@ use bench_harness::plural::{count, enumeration};
 /// Says in one sentence what the sweep with this `label` lacks, or why more runs cannot help.
 pub fn sentence(label: &str, conclusions: &Conclusions<'_>) -> Option<String> {
     let sweep = conclusions.runs();
-    if let Some(parameter) = sweep.ignored_parameter() {
+    if let Some(parameter) = Proof::new(sweep).ignored_parameter() {
         let cause = if sweep.has_script_lost_parameter() {
             "was made by a script that has not passed on"
         } else {
@@ -23,9 +24,11 @@ pub fn sentence(label: &str, conclusions: &Conclusions<'_>) -> Option<String> {
         ));
     }
 
-    let skips_plots = [sweep, sweep.or_simulated()]
-        .iter()
-        .any(|part| part.planning.is_some_and(|planning| planning.answer_only));
+    let skips_plots = [sweep, sweep.or_simulated()].iter().any(|part| {
+        part.notes()
+            .planning
+            .is_some_and(|planning| planning.answer_only)
+    });
     let mut missing = conclusions.missing().to_vec();
     // The limits may be those of a sweep beside this one. A sweep without a challenge owes only its listed runs.
     if !has_own_limits(conclusions) {
@@ -48,7 +51,7 @@ pub fn sentence(label: &str, conclusions: &Conclusions<'_>) -> Option<String> {
 
 fn has_own_limits(conclusions: &Conclusions<'_>) -> bool {
     let settings = conclusions.records().iter().map(RunRecord::settings);
-    let spec = conclusions.runs().spec.as_ref();
+    let spec = conclusions.runs().spec();
     spec.is_none_or(|spec| !spec.limits.is_empty()) || !default_limits_at(settings).is_empty()
 }
 

@@ -1,7 +1,7 @@
 //! The table of `bench-cli confirm`: predictions for recommended configurations, next to fresh runs of them.
 
 use bench_analysis::advice::{BestConfiguration, Predicted};
-use bench_analysis::plan::check;
+use bench_analysis::check;
 use bench_data::record::{Metric, RunRecord};
 use bench_data::stats::median::Spread;
 use bench_harness::plural::count;

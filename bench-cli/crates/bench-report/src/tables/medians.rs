@@ -34,7 +34,7 @@ pub(crate) fn medians(
     conclusions: &Conclusions<'_>,
     format_metric: fn(Option<Spread>, usize) -> String,
 ) -> Sheet {
-    let has_idle_timer = conclusions.runs().batches == Some(false);
+    let has_idle_timer = conclusions.runs().notes().batches == Some(false);
     let curves = conclusions.curves().iter();
     let rows = curves.map(|curve| (curve.series(), curve, has_idle_timer));
     build(

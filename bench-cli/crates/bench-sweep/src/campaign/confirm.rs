@@ -160,7 +160,7 @@ pub fn keep_failures(sweep: &StoredSweep, directory: &Path) -> anyhow::Result<()
             let mut attempt = StoredAttempt {
                 record: row.clone(),
                 purpose: Purpose::Confirm,
-                variant: runs.variant,
+                variant: runs.variant(),
                 retried: None,
                 length: None,
             };

@@ -1,5 +1,6 @@
 //! Merges the shards of a sweep into one folder, as if a single machine had executed all runs.
 
+use bench_analysis::Proof;
 use std::collections::{HashMap, HashSet};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -215,7 +216,7 @@ pub fn merge(
         // The rows tell whether a short run has only lacked time.
         let rows = super::sweep::folder::records_in(&part.folder).unwrap_or_default();
         let earlier = read_runs_with_grid(&part.folder, Some(&part.spec), &rows);
-        if earlier
+        if Proof::new(&earlier)
             .failures()
             .iter()
             .any(|failure| !failure.attempt.is_row())

@@ -7,11 +7,12 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
+use bench_analysis::Proof;
 use bench_analysis::SweepRuns;
-use bench_analysis::conclusions::is_tried_with_partitions;
 use bench_analysis::grid_plan::GridPlan;
 use bench_analysis::plan::SkipReason;
 use bench_analysis::proof::Blame;
+use bench_analysis::runs::is_tried_with_partitions;
 use bench_analysis::runs::{
     Attempt, IgnoredFinding, NodeVariant, Purpose, Searcher, StoredAttempt,
 };
@@ -146,7 +147,7 @@ impl AttemptsTable {
 
     /// Describes `runs`, which are in `folder`.
     fn new(folder: &Path, runs: &SweepRuns) -> anyhow::Result<AttemptsTable> {
-        let failures = runs.failures();
+        let failures = Proof::new(runs).failures();
         let rows = failures
             .iter()
             .filter(|failure| failure.attempt.is_row() && failure.blame != Blame::Machine);
@@ -176,14 +177,14 @@ impl AttemptsTable {
         let stored = AttemptsTable::read(folder)?.unwrap_or_default();
         Ok(AttemptsTable {
             added_timeouts: stored.added_timeouts,
-            unfinished: runs.missing_data.unfinished_search,
-            skip_reason: runs.missing_data.skip_reason,
-            ignored: runs.ignored.clone(),
-            batches: runs.batches,
-            timer: runs.timer.clone(),
-            former_timeouts_ms: runs.former_timeouts_ms.clone(),
+            unfinished: runs.missing_data().unfinished_search,
+            skip_reason: runs.missing_data().skip_reason,
+            ignored: runs.notes().ignored.clone(),
+            batches: runs.notes().batches,
+            timer: runs.notes().timer.clone(),
+            former_timeouts_ms: runs.notes().former_timeouts_ms.clone(),
             replaced: attempts::replaced_count(runs.grid())
-                .saturating_sub(runs.missing_data.unknown_attempts),
+                .saturating_sub(runs.missing_data().unknown_attempts),
             files: list_files(folder),
             plan: stored.plan,
             record: stored.record,
@@ -210,13 +211,13 @@ pub(crate) fn ignored_in(folder: &Path) -> Option<IgnoredFinding> {
 
 /// Brings the table of the sweep in `folder` up to date with `runs`.
 pub(crate) fn write(folder: &Path, runs: &SweepRuns) -> anyhow::Result<()> {
-    let Some(spec) = &runs.spec else {
+    let Some(spec) = runs.spec() else {
         return Ok(());
     };
     let attempts_table = AttemptsTable::new(folder, runs)?;
     // An empty table says that nothing has failed, which an older folder cannot.
     let is_needed = attempts_table != AttemptsTable::default()
-        || is_tried_with_partitions(spec) && !runs.missing_data.may_lack_answer;
+        || is_tried_with_partitions(spec) && !runs.missing_data().may_lack_answer;
     replace(folder, is_needed.then_some(&attempts_table))
 }
 
@@ -268,7 +269,7 @@ pub(crate) fn update(folder: &Path, change: impl FnOnce(&mut SweepRuns)) -> anyh
 /// Adds the failures of `earlier`, the sweep in `from`, to the sweep in `folder`.
 pub(crate) fn inherit(folder: &Path, earlier: &SweepRuns, from: &Path) -> anyhow::Result<()> {
     update(folder, |runs| {
-        let failures = earlier
+        let failures = Proof::new(earlier)
             .failures()
             .into_iter()
             .filter(|failure| failure.blame != Blame::Machine);

@@ -35,7 +35,7 @@ use super::receipts::RECEIPTS_FILE;
 use super::versions::{IsReport, VERSION_FILE};
 use super::{SESSION_FILE, SweepFolder, add_recorded_figures, removal, series_names};
 use crate::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER};
-use crate::store::{read_runs_so_far, with_changed_files};
+use crate::store::{read_runs_so_far, read_today};
 
 /// The file that records which build and shard produced a folder's runs.
 pub const ORIGIN_FILE: &str = "origin.toml";
@@ -460,8 +460,8 @@ pub fn records_in(folder: &Path) -> anyhow::Result<Vec<RunRecord>> {
 /// Says why the sweep in `folder` has no row, and how to get some.
 fn without_rows(folder: &Path) -> anyhow::Error {
     let name = shell::path(folder);
-    let runs = with_changed_files(read_runs_so_far(folder).unwrap_or_default(), folder);
-    if runs.or_simulated().missing_data.skip_reason == Some(SkipReason::Storm) {
+    let runs = read_runs_so_far(folder).unwrap_or_default();
+    if runs.or_simulated().missing_data().skip_reason == Some(SkipReason::Storm) {
         let at_least = runs
             .or_simulated()
             .storm()
@@ -474,8 +474,7 @@ fn without_rows(folder: &Path) -> anyhow::Error {
         );
     }
     let simulated = runs
-        .simulated
-        .as_ref()
+        .simulated()
         .filter(|simulated| !simulated.grid().is_empty());
     let simulated = simulated.map(|_| {
         let plot = CommandLine::new("plot")
@@ -487,15 +486,20 @@ fn without_rows(folder: &Path) -> anyhow::Error {
         )
     });
     let simulated = simulated.unwrap_or_default();
-    if !runs.changed_files.is_empty() {
-        let files = first_names(&runs.changed_files, 3);
+    let changed_files = read_today(&runs, folder).changed_files;
+    if !changed_files.is_empty() {
+        let files = first_names(&changed_files, 3);
         return anyhow::anyhow!(
             "{name} is unfinished: it stopped before its grid had a run. It cannot be resumed, because the node has changed ({files}){simulated}"
         );
     }
 
     let mut resume = command::resume(spec_in(folder).ok().flatten().as_ref(), folder);
-    if runs.planning.is_some_and(|planning| planning.answer_only) {
+    if runs
+        .notes()
+        .planning
+        .is_some_and(|planning| planning.answer_only)
+    {
         resume = resume.with_switch("--answer-only");
     }
     anyhow::anyhow!(

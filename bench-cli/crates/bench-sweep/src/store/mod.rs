@@ -39,11 +39,9 @@ pub use self::defaults::{compare_program, compare_source, measured_code, read_de
 pub use self::gated::gated_sweep;
 pub use self::manifest::FOLDER as ANSWER_FOLDER;
 pub(crate) use self::reader::{add_unless_known, read_runs_in};
-pub use self::reader::{
-    read_runs, read_runs_in_brief, read_runs_so_far, read_runs_with_grid, with_changed_files,
-};
+pub use self::reader::{read_runs, read_runs_in_brief, read_runs_so_far, read_runs_with_grid};
 pub use self::sameness::{ChangedFile, Sameness};
-pub use self::todays_code::compare_with_todays_code;
+pub use self::todays_code::{read_today, read_today_for_gate};
 pub(crate) mod attempts_table;
 pub(crate) mod behaviour;
 pub(crate) mod checks;

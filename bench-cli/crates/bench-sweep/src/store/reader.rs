@@ -20,10 +20,11 @@ use std::collections::HashSet;
 use std::path::{Component, Path, PathBuf};
 
 use bench_analysis::SweepRuns;
+use bench_analysis::Today;
 use bench_analysis::advice::Verdict;
-use bench_analysis::conclusions::is_tried_with_partitions;
 use bench_analysis::grid_plan::GridPlan;
 use bench_analysis::plan::tune::assess_check;
+use bench_analysis::runs::is_tried_with_partitions;
 use bench_analysis::runs::{
     Check, Confirmation, Length, NodeVariant, PatchBase, Purpose, RunCount, Searcher, StoredAttempt,
 };
@@ -42,31 +43,23 @@ use super::manifest::{self, Confirmed, Manifest};
 use super::origin::Origin;
 use super::{SweepFolder, checks};
 
-/// Reads everything that belongs to the rows of `sweep`. What is damaged is named in [`SweepRuns::missing_data`].
-pub fn read_runs(sweep: &StoredSweep) -> SweepRuns {
+/// Reads everything that belongs to the rows of `sweep`, and how its node has changed since. What is damaged is named in
+/// [`SweepRuns::missing_data`].
+pub fn read_runs(sweep: &StoredSweep) -> (SweepRuns, Today) {
     // The other files of a folder belong only to its `sweep.csv`.
     if !sweep.csv.ends_with(CSV_FILE) {
-        return SweepRuns::from_rows(&sweep.records);
+        return (SweepRuns::from_rows(&sweep.records), Today::default());
     }
     let directory = Path::new(".").join(sweep.csv.with_file_name(""));
     if let Some(flaw) = Flaw::find_replaced(&directory) {
-        return Reader::read_only_rows(&directory, sweep, &flaw);
+        return (
+            Reader::read_only_rows(&directory, sweep, &flaw),
+            Today::default(),
+        );
     }
-    with_changed_files(
-        read_runs_with_grid(&directory, sweep.spec.as_ref(), &sweep.records),
-        &directory,
-    )
-}
-
-/// Sets [`SweepRuns::changed_files`] of the sweep in `directory`, and of its forecasts.
-#[must_use]
-pub fn with_changed_files(mut runs: SweepRuns, directory: &Path) -> SweepRuns {
-    let changed = runs
-        .spec
-        .as_ref()
-        .map(|spec| super::todays_code::changed_files(directory, spec));
-    runs.set_changed_files(&changed.unwrap_or_default());
-    runs
+    let runs = read_runs_with_grid(&directory, sweep.spec.as_ref(), &sweep.records);
+    let today = super::read_today(&runs, &directory);
+    (runs, today)
 }
 
 /// Like [`read_runs`], for a `grid` that has just ended in `directory`.
@@ -140,24 +133,23 @@ impl Reader<'_> {
         let mut reader = Reader {
             folder,
             spec,
-            runs: SweepRuns::from_rows(grid),
+            runs: SweepRuns::new(variant, grid),
         };
-        reader.runs.variant = variant;
-        reader.runs.spec = spec.cloned();
+        reader.runs.notes_mut().spec = spec.cloned();
         let Description {
             build,
             fit_range,
             file,
             ..
         } = reader.or_note(folder.whole_description());
-        reader.runs.dates = file.dates;
-        reader.runs.fit_range = fit_range;
+        reader.runs.notes_mut().dates = file.dates;
+        reader.runs.notes_mut().fit_range = fit_range;
         if variant == NodeVariant::ORIGINAL {
-            reader.runs.source_values = build.source_values();
+            reader.runs.notes_mut().source_values = build.source_values();
         }
         let source = build.source.unwrap_or_default();
-        reader.runs.batcher_timeouts = source.batcher_timeouts;
-        reader.runs.other_timers = source.other_timers;
+        reader.runs.notes_mut().batcher_timeouts = source.batcher_timeouts;
+        reader.runs.notes_mut().other_timers = source.other_timers;
         reader.add_replaced(Path::new(""), grid, Purpose::Grid);
         reader.add_probes();
         reader.add_search();
@@ -175,7 +167,7 @@ impl Reader<'_> {
                 .start(folder.root())
                 .unwrap_or_else(|| PathBuf::from("."));
             if let (Ok(absolute), Ok(start)) = (folder.canonical_path(), start.canonicalize()) {
-                reader.runs.folder = relative(&absolute, &start);
+                reader.runs.notes_mut().folder = relative(&absolute, &start);
             }
             reader.add_manifest(spec);
             reader.add_plan(spec);
@@ -190,12 +182,12 @@ impl Reader<'_> {
             spec: sweep.spec.as_ref(),
             runs: SweepRuns::from_rows(&sweep.records),
         };
-        reader.runs.spec.clone_from(&sweep.spec);
-        reader.runs.fit_range = folder::Extras::read(directory).fit_range;
+        reader.runs.notes_mut().spec.clone_from(&sweep.spec);
+        reader.runs.notes_mut().fit_range = folder::Extras::read(directory).fit_range;
         reader.add_attempts_table();
         reader
             .runs
-            .missing_data
+            .missing_data_mut()
             .unreadable
             .push(format!("{flaw}; repeat the sweep"));
         reader.runs
@@ -225,9 +217,9 @@ impl Reader<'_> {
         {
             let is_on_tree = record.settings().topology == Topology::Tree4 && !lists_tree;
             let variant = if is_on_tree {
-                self.runs.variant.on_tree()
+                self.runs.variant().on_tree()
             } else {
-                self.runs.variant
+                self.runs.variant()
             };
             self.runs
                 .add_probe(record, variant, Length::of(&listed), retried);
@@ -276,7 +268,7 @@ impl Reader<'_> {
     fn add_simulated(&mut self) {
         let part = self.folder.part(NodeVariant::SIMULATED_FOLDER);
         if part.exists() {
-            self.runs.simulated = read_runs_in(&part).ok().map(Box::new);
+            self.runs.set_simulated(read_runs_in(&part).ok());
         }
     }
 
@@ -297,10 +289,10 @@ impl Reader<'_> {
         let mut forecast = Reader::read(&part, spec.as_ref(), &rows, variant);
         forecast.prefix_logs(Path::new(subfolder));
         self.runs
-            .missing_data
+            .missing_data_mut()
             .unreadable
-            .append(&mut forecast.missing_data.unreadable);
-        self.runs.forecasts.push(forecast);
+            .append(&mut forecast.missing_data_mut().unreadable);
+        self.runs.add_forecast(forecast);
     }
 
     /// Adds the runs of `confirm`, unless they are left over from another build or from a sweep that was replaced.
@@ -312,7 +304,7 @@ impl Reader<'_> {
             return;
         }
         let spec = self.or_note(part.spec());
-        self.runs.missing_data.unfinished_confirm =
+        self.runs.missing_data_mut().unfinished_confirm =
             spec.and_then(|spec| checks::unfinished(&spec, &records));
         self.add_replaced(subfolder, &records, Purpose::Confirm);
         records.retain(RunRecord::is_result);
@@ -323,7 +315,7 @@ impl Reader<'_> {
     fn add_attempts_table(&mut self) {
         let attempts = self.runs.attempts();
         let of_grid = attempts.iter().filter(|attempt| {
-            attempt.purpose == Purpose::Grid && attempt.variant == self.runs.variant
+            attempt.purpose == Purpose::Grid && attempt.variant == self.runs.variant()
         });
         let mut known = of_grid.filter(|attempt| attempt.retried.is_some()).count();
         let has_answer = self.folder.part(manifest::FOLDER).exists();
@@ -340,44 +332,43 @@ impl Reader<'_> {
                     && !attempts_table.files.is_empty()
                 {
                     self.runs
-                        .missing_data
+                        .missing_data_mut()
                         .unreadable
                         .push(format!("{damage}; restore it, or repeat the sweep"));
                 }
-                self.runs.missing_data.deleted_files = attempts_table.files;
-                self.runs.keeps_controls = attempts_table.record.is_some();
-                self.runs.missing_data.unfinished_search = attempts_table.unfinished;
-                self.runs.missing_data.skip_reason = attempts_table.skip_reason;
+                self.runs.missing_data_mut().deleted_files = attempts_table.files;
+                self.runs.notes_mut().keeps_controls = attempts_table.record.is_some();
+                self.runs.missing_data_mut().unfinished_search = attempts_table.unfinished;
+                self.runs.missing_data_mut().skip_reason = attempts_table.skip_reason;
                 self.runs.set_batching(attempts_table.batches);
-                self.runs
-                    .forecasts
-                    .iter_mut()
-                    .for_each(|forecast| forecast.timer.clone_from(&attempts_table.timer));
-                self.runs.timer = attempts_table.timer;
-                self.runs.ignored = attempts_table.ignored;
-                self.runs.former_timeouts_ms = attempts_table.former_timeouts_ms;
+                self.runs.set_timer(attempts_table.timer);
+                self.runs.notes_mut().ignored = attempts_table.ignored;
+                self.runs.notes_mut().former_timeouts_ms = attempts_table.former_timeouts_ms;
             }
             None if self.spec.is_none()
                 && (has_answer || self.folder.path().join(folder::ORIGIN_FILE).exists()) =>
             {
-                self.runs.missing_data.deleted_files.push(SPEC_FILE.into());
+                self.runs
+                    .missing_data_mut()
+                    .deleted_files
+                    .push(SPEC_FILE.into());
             }
             None => {
-                self.runs.missing_data.may_lack_answer =
+                self.runs.missing_data_mut().may_lack_answer =
                     !has_answer && self.spec.is_some_and(is_tried_with_partitions)
             }
         }
-        self.runs.missing_data.unknown_attempts =
+        self.runs.missing_data_mut().unknown_attempts =
             attempts::replaced_count(self.runs.grid()).saturating_sub(known);
     }
 
     fn add_plan(&mut self, spec: &SweepSpec) {
         let plan = self.or_note(self.folder.partial_plan(spec));
-        self.runs.is_sampled = match &plan {
+        self.runs.notes_mut().is_sampled = match &plan {
             Some(plan) => plan.is_sampled(),
             None => spec.grid.sample.is_some(),
         };
-        self.runs.missing_data.unfinished_grid = self.unfinished_grid(spec, plan);
+        self.runs.missing_data_mut().unfinished_grid = self.unfinished_grid(spec, plan);
     }
 
     fn unfinished_grid(&self, spec: &SweepSpec, plan: Option<GridPlan>) -> Option<RunCount> {
@@ -387,14 +378,18 @@ impl Reader<'_> {
             .flatten()
             .is_some_and(|origin| origin.shard.is_some());
         // By design, `tune` runs only some of the grid.
-        let is_search = runs.tuned.is_some()
+        let is_search = runs.notes().tuned.is_some()
             || spec.run_count() > bench_data::spec::MAX_RUNS
-            || runs.missing_data.unfinished_search == Some(Searcher::Tune)
+            || runs.missing_data().unfinished_search == Some(Searcher::Tune)
             || runs
                 .grid()
                 .iter()
                 .any(|row| row.run.repetition > spec.grid.repetitions);
-        if is_shard || is_search || runs.variant.tree4 || runs.missing_data.skip_reason.is_some() {
+        if is_shard
+            || is_search
+            || runs.variant().tree4
+            || runs.missing_data().skip_reason.is_some()
+        {
             return None;
         }
         // If the plan cannot be read, all runs of `sweep.toml` are required.
@@ -414,8 +409,7 @@ impl Reader<'_> {
                 continue;
             };
             self.runs
-                .checks
-                .push(Check::new(owner, subfolder, planned, runs));
+                .add_check(Check::new(owner, subfolder, planned, runs));
         }
     }
 
@@ -432,25 +426,25 @@ impl Reader<'_> {
         {
             let stored = self
                 .runs
-                .checks
+                .checks()
                 .iter()
                 .find(|stored| stored.folder == check);
             let runs = stored
                 .map(|stored| stored.runs.clone())
                 .unwrap_or_else(|| self.records_in(&check));
-            self.runs.confirmations.push(Confirmation {
+            self.runs.add_confirmation(Confirmation {
                 check,
                 limits,
                 scenario,
                 runs,
             });
         }
-        self.runs.planning = manifest.planning;
-        self.runs.earlier_answer_ms = manifest.earlier_answer_ms;
-        self.runs.tuned = manifest.tuned.clone();
-        self.runs.objective = manifest.minimized.as_deref().and_then(Metric::from_name);
-        self.runs.searched = manifest.searched.to_vec();
-        self.runs.patch_base = manifest
+        self.runs.notes_mut().planning = manifest.planning;
+        self.runs.notes_mut().earlier_answer_ms = manifest.earlier_answer_ms;
+        self.runs.notes_mut().tuned = manifest.tuned.clone();
+        self.runs.notes_mut().objective = manifest.minimized.as_deref().and_then(Metric::from_name);
+        self.runs.notes_mut().searched = manifest.searched.to_vec();
+        self.runs.notes_mut().patch_base = manifest
             .source
             .map(|source| patch_base(self.folder, &source));
     }
@@ -505,8 +499,8 @@ impl Reader<'_> {
     fn or_note<T: Default>(&mut self, read: anyhow::Result<T>) -> T {
         read.unwrap_or_else(|error| {
             let problem = format!("{error:#}");
-            if !self.runs.missing_data.unreadable.contains(&problem) {
-                self.runs.missing_data.unreadable.push(problem);
+            if !self.runs.missing_data().unreadable.contains(&problem) {
+                self.runs.missing_data_mut().unreadable.push(problem);
             }
             T::default()
         })

@@ -174,7 +174,7 @@ pub(super) fn write(root: &SweepFolder, sweep: &SweepRuns) -> anyhow::Result<()>
     let index = Index::new(root, &parts, checksum(&entries))?;
     own_columns::write_with_notes(&root.root, &mut entries, sweep.grid())?;
     let is_only_grid = entries.len() == sweep.grid().len() && index.paths().next().is_none();
-    let is_needed = !is_only_grid || sweep.spec.as_ref().is_some_and(|spec| spec.has_source());
+    let is_needed = !is_only_grid || sweep.spec().is_some_and(|spec| spec.has_source());
     attempts_table::set_record(&root.root, is_needed.then_some(index))
 }
 

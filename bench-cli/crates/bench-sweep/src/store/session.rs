@@ -74,7 +74,7 @@ impl Session {
         }
         let working = SweepFolder::on_disk(root);
         let sweep = read_runs_in(&working)?;
-        let missing_data = &sweep.missing_data;
+        let missing_data = &sweep.missing_data();
         if !missing_data.unreadable.is_empty()
             || !missing_data.deleted_files.is_empty()
             || missing_data.may_lack_answer

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use bench_analysis::SweepRuns;
+use bench_analysis::Today;
 use bench_data::spec::description::Build;
 use bench_data::spec::{Node, SweepSpec};
 use bench_source::{NodeFiles, NodeFolder, Profile, Purpose, Recipe, Source, Trust};
@@ -13,6 +14,17 @@ use super::folder::build_in;
 use super::integrity::has_files_of_other_sweep;
 use super::sameness::Sameness;
 use super::versions::Version;
+
+/// Finds the files of the node that have changed since it made the `runs` in `folder`.
+pub fn read_today(runs: &SweepRuns, folder: &Path) -> Today {
+    Today {
+        changed_files: runs
+            .spec()
+            .map(|spec| changed_files(folder, spec))
+            .unwrap_or_default(),
+        ..Today::default()
+    }
+}
 
 /// Lists the files of the node that are no longer those which the sweep of `spec` in `folder` has measured. It lists none
 /// if the node is not on this machine.
@@ -74,17 +86,17 @@ pub(super) fn locate_source(
         .or(most_likely)
 }
 
-/// Notes how the node differs from the one that the sweep in `folder` has measured, for a gate that judges today's code.
-/// Unlike a report, this opens a source, and so finds its new files. It builds nothing.
-pub fn compare_with_todays_code(runs: &mut SweepRuns, folder: &Path) {
-    let Some(spec) = runs.spec.clone() else {
-        return;
+/// Adds to `today` what a gate that judges today's code needs to know of the node of the sweep in `folder`. Unlike a
+/// report, this opens a source, and so finds its new files. It builds nothing.
+pub fn read_today_for_gate(runs: &SweepRuns, folder: &Path, mut today: Today) -> Today {
+    let Some(spec) = runs.spec() else {
+        return today;
     };
     let Node::Program(program) = &spec.node else {
-        return;
+        return today;
     };
-    if !runs.changed_files.is_empty() {
-        return;
+    if !today.changed_files.is_empty() {
+        return today;
     }
 
     let (code, build) = (Code::read(folder), build_in(folder));
@@ -93,33 +105,32 @@ pub fn compare_with_todays_code(runs: &mut SweepRuns, folder: &Path) {
         .as_ref()
         .and_then(|files| locate_source(folder, program, files, false));
     let varied = build.source.clone().unwrap_or_default().vary;
-    if let Some(mut source) = open_source(runs, folder, &spec, &build) {
+    if let Some(mut source) = open_source(runs, folder, spec, &build) {
         if source.select(&[], &varied).is_err() {
-            return runs.set_changed_files(&["its source".to_owned()]);
+            today.changed_files = vec!["its source".to_owned()];
+            return today;
         }
         match code.compare_with_today(&TodaysCode::unstarted(Entry::Source(&source))) {
             Sameness::Same => (files, place) = (Some(source.files()), source.folder_from_here()),
-            changed => runs.set_changed_files(&changed.files_for_report()),
+            changed => today.changed_files = changed.files_for_report(),
         }
     }
 
     let Some(files) = files else {
-        runs.missing_data.unchecked_source =
+        today.unchecked_source =
             Some("it has no list of its node's files; repeat the sweep".to_owned());
-        return;
+        return today;
     };
     if let Some(place) = place.filter(|_| build.source.is_some()) {
         // No run has an empty list of values.
         let values = NodeFolder::new(&place, &varied)
-            .values(&files, &runs.source_values)
+            .values(&files, &runs.notes().source_values)
             .unwrap_or_default();
-        if values != runs.source_values {
-            if let Some(simulated) = &mut runs.simulated {
-                simulated.edited_values = Some(values.clone());
-            }
-            runs.edited_values = Some(values);
+        if values != runs.notes().source_values {
+            today.edited_values = Some(values);
         }
     }
+    today
 }
 
 /// Returns `None` if the sweep has no source, or if it cannot be opened here, as without its toolchain.
@@ -131,7 +142,11 @@ fn open_source(runs: &SweepRuns, folder: &Path, spec: &SweepSpec, build: &Build)
         let path = start.join(program);
         path.is_file() || table.vary.iter().any(|anchor| anchor.has_file_in(&path))
     };
-    let patch_base = runs.patch_base.as_ref().map(|base| base.source.clone());
+    let patch_base = runs
+        .notes()
+        .patch_base
+        .as_ref()
+        .map(|base| base.source.clone());
     let with_constants = patch_base
         .into_iter()
         .chain(spec.start(folder))

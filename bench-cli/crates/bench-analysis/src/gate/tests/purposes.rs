@@ -13,11 +13,11 @@ const SOURCE_TIMEOUT_MS: u64 = 250;
 /// Returns the runs of a source that is correct in the grid and as it is written.
 fn correct(sweep: &StoredSweep) -> SweepRuns {
     let mut runs = SweepRuns::from_rows(&sweep.records);
-    runs.source_values = vec![(
+    runs.notes_mut().source_values = vec![(
         "batch_timeout".to_owned(),
         Value::Duration(Duration::from_millis(SOURCE_TIMEOUT_MS)),
     )];
-    runs.patch_base = Some(PatchBase {
+    runs.notes_mut().patch_base = Some(PatchBase {
         source: ".".into(),
         sweep: "new".into(),
     });
@@ -80,7 +80,7 @@ fn with_last(purpose: Purpose, record: RunRecord) -> SweepRuns {
                 .run
                 .as_fixed_sweep()
                 .unwrap_or_else(|| steady("new").spec.unwrap());
-            runs.checks.push(Check::new(
+            runs.add_check(Check::new(
                 crate::runs::Searcher::Tune,
                 "check-1".into(),
                 spec,
@@ -188,15 +188,21 @@ fn an_attempt_that_says_nothing_about_the_node_changes_no_gate() {
 fn runs_that_are_missing_or_unreadable_leave_every_gate_undecided() {
     let mut damaged = correct(&steady("new"));
     let mut unmeasured = SweepRuns::from_rows(damaged.grid());
-    unmeasured.source_values.clone_from(&damaged.source_values);
-    unmeasured.patch_base.clone_from(&damaged.patch_base);
+    unmeasured
+        .notes_mut()
+        .source_values
+        .clone_from(&damaged.notes().source_values);
+    unmeasured
+        .notes_mut()
+        .patch_base
+        .clone_from(&damaged.notes().patch_base);
     assert_all_say(
         &unmeasured,
         "Undecided",
         "has not measured your unmodified code",
     );
     damaged
-        .missing_data
+        .missing_data_mut()
         .unreadable
         .push("cannot read attempts.csv".to_owned());
     assert_all_say(&damaged, "Undecided", "cannot read attempts.csv");
@@ -212,7 +218,7 @@ fn a_fresh_run_that_fails_at_a_listed_value_fails_every_gate() {
 #[test]
 fn an_older_folder_says_what_it_cannot_tell() {
     let mut runs = correct(&steady("new"));
-    runs.missing_data.unknown_attempts = 1;
+    runs.missing_data_mut().unknown_attempts = 1;
     assert_all_say(
         &runs,
         "Pass",

@@ -67,9 +67,9 @@ impl Sweep {
             )
         });
         let mut attempts = SweepRuns::default();
-        attempts.source_values = Vec::from_iter(written);
-        attempts.spec = Some(spec.clone());
-        attempts.patch_base = own_ms.map(|_| PatchBase {
+        attempts.notes_mut().source_values = Vec::from_iter(written);
+        attempts.notes_mut().spec = Some(spec.clone());
+        attempts.notes_mut().patch_base = own_ms.map(|_| PatchBase {
             source: ".".into(),
             sweep: "out".into(),
         });
@@ -89,7 +89,7 @@ impl Sweep {
                 may_choose_topology: false,
                 answer_only: false,
             },
-            source_values: attempts.source_values.clone(),
+            source_values: attempts.notes().source_values.clone(),
             can_search: true,
             spec_with_batcher: Some(batched),
             ends_at_failure: true,
@@ -121,9 +121,9 @@ impl Sweep {
 
     /// Like [`Sweep::finished`], but marks the search as running, since only a running search gets all its control runs.
     pub fn searched(mut self, measure: Measure<'_>) -> Sweep {
-        self.attempts.missing_data.unfinished_search = Some(Searcher::Sweep);
+        self.attempts.missing_data_mut().unfinished_search = Some(Searcher::Sweep);
         let mut sweep = self.finished(measure);
-        sweep.attempts.missing_data.unfinished_search = None;
+        sweep.attempts.missing_data_mut().unfinished_search = None;
         sweep
     }
 
@@ -166,18 +166,18 @@ impl Sweep {
         match batch.purpose {
             Purpose::Probe => runs.add_probe(record, batch.variant, full, None),
             Purpose::Grid => {
-                runs.spec = Some(batch.spec.clone());
+                runs.notes_mut().spec = Some(batch.spec.clone());
                 runs.add_row(record);
             }
             Purpose::Check => {
                 let folder = batch.folder.strip_prefix(batch.variant.folder()).unwrap();
-                let earlier = runs.checks.pop_if(|check| check.folder == folder);
+                let earlier = runs.pop_check_in(folder);
                 let records = earlier
                     .into_iter()
                     .flat_map(|check| check.runs)
                     .chain([record])
                     .collect();
-                runs.checks.push(Check::new(
+                runs.add_check(Check::new(
                     Searcher::Sweep,
                     folder.to_owned(),
                     batch.spec.clone(),
@@ -202,25 +202,23 @@ impl Sweep {
 }
 
 fn of_variant(sweep: &mut SweepRuns, variant: NodeVariant) -> &mut SweepRuns {
-    if sweep.variant == variant {
+    if sweep.variant() == variant {
         return sweep;
     }
-    let child = if variant.batcher && !sweep.variant.batcher {
+    let child = if variant.batcher && !sweep.variant().batcher {
         NodeVariant::BATCHER
     } else {
         variant
     };
     let index = sweep
-        .forecasts
+        .forecasts()
         .iter()
-        .position(|forecast| forecast.variant == child)
+        .position(|forecast| forecast.variant() == child)
         .unwrap_or_else(|| {
-            let mut forecast = SweepRuns::default();
-            forecast.variant = child;
-            sweep.forecasts.push(forecast);
-            sweep.forecasts.len() - 1
+            sweep.add_forecast(SweepRuns::new(child, &[]));
+            sweep.forecasts().len() - 1
         });
-    of_variant(&mut sweep.forecasts[index], variant)
+    of_variant(sweep.forecast_mut(index), variant)
 }
 
 fn in_words(batch: &Batch) -> String {

@@ -4,32 +4,26 @@ use bench_data::spec::SweepSpec;
 use bench_runner::options::engine::EngineKind;
 
 use super::Search;
-use crate::plan::check::FRESH_RUNS;
+use crate::check::FRESH_RUNS;
 use crate::plan::line::{Line, Sample};
 use crate::plan::wave::at_timeouts;
 use crate::plan::{Batch, Halt};
-use crate::proof::{CLEAN_RUNS, CleanRuns, RareDelays};
+use crate::proof::{CLEAN_RUNS, CleanRuns};
 use crate::runs::{NodeVariant, Purpose};
 
 impl Search<'_> {
     /// Returns whether `ms` has enough clean runs. Halts to make the missing ones, a few at a time, since one miss settles it.
     pub(crate) fn has_clean_runs(&self, ms: u64) -> Result<bool, Halt> {
-        let failures = self.sweep.failures();
-        let rare_delays = RareDelays::of(
-            &self.delays,
-            self.sweep,
-            self.variant,
-            &self.limits,
-            &failures,
-        );
-        let state = rare_delays.judge(&at_timeouts(&self.spec, &[ms], 1).first_run()?);
+        let state = self
+            .delays
+            .clean_runs(&at_timeouts(&self.spec, &[ms], 1).first_run()?);
         if state != CleanRuns::TooFew {
             return Ok(state == CleanRuns::Enough);
         }
 
         let note = format!("Adding runs at {ms} ms, because values were late at another timeout");
         let can_simulate =
-            self.spec.engine == EngineKind::Maelstrom && self.sweep.simulated.is_some();
+            self.spec.engine == EngineKind::Maelstrom && self.sweep.simulated().is_some();
         for runs in (FRESH_RUNS..=CLEAN_RUNS as u32).step_by(FRESH_RUNS as usize) {
             let spec = at_timeouts(&self.spec, &[ms], runs);
             if can_simulate && self.variant == NodeVariant::ORIGINAL {
@@ -65,7 +59,7 @@ impl Search<'_> {
             return Ok(());
         }
 
-        for (run, number) in runs.iter_mut().zip(self.sweep.next_control_number()..) {
+        for (run, number) in runs.iter_mut().zip(self.proof.next_control_number()..) {
             run.repetition = number;
         }
         Halt::run(

@@ -6,13 +6,14 @@ use bench_data::record::RunRecord;
 
 use super::next_timeout::last_chance;
 use super::{Found, Search, full_runs_at};
-use crate::passing::{CLEAR_MISS, Judge};
-use crate::plan::check::{FRESH_RUNS, MAX_CHECKS, Room, awaits_repetition, in_order, verdict};
+use crate::check::{FRESH_RUNS, MAX_CHECKS, Room, awaits_repetition, in_order, verdict};
+use crate::passing::Judge;
 use crate::plan::checker::{Checker, Outcome, Size};
 use crate::plan::line::{Aim, Line, Sample, rounded_down};
 use crate::plan::wave::at_timeouts;
 use crate::plan::{Halt, Revision, Wave};
-use crate::proof::{Proof, prove};
+use crate::proof::CLEAR_MISS;
+use crate::proof::ProofResult;
 use crate::runs::{Check, Searcher};
 
 /// After so many failed checks, only the source's own timeout is left to try.
@@ -25,7 +26,7 @@ impl<'a> Search<'a> {
             .sweep
             .of_variant(self.variant)
             .into_iter()
-            .flat_map(|runs| &runs.checks);
+            .flat_map(|runs| runs.checks());
         let bounds = &self.limits.bounds;
         checks
             .filter(|check| {
@@ -40,7 +41,7 @@ impl<'a> Search<'a> {
         for check in &checks {
             known.extend(self.fresh_runs(check)?.into_iter().map(Sample::whole));
         }
-        let failures = self.sweep.failures();
+        let failures = self.proof.failures();
         let failed_checks = checks.iter().filter(|check| {
             in_order(&check.runs)
                 .first()
@@ -182,15 +183,15 @@ impl<'a> Search<'a> {
     ) -> Result<bool, Halt> {
         let ms = check.timeout_ms();
         if matches!(
-            prove(self.sweep, &check.planned()?, &self.limits),
-            Proof::Rejected(_)
+            self.proof.prove(&check.planned()?, &self.limits),
+            ProofResult::Rejected(_)
         ) || verdict(&full_runs_at(known, ms), &self.limits).is_ruled_out()
         {
             return Ok(false);
         }
 
         let checker = Checker {
-            sweep: self.sweep,
+            proof: self.proof,
             variant: self.variant,
             limits: &self.limits,
             judge,
@@ -223,7 +224,7 @@ impl<'a> Search<'a> {
             .sweep
             .of_variant(self.variant)
             .into_iter()
-            .flat_map(|runs| &runs.confirmations);
+            .flat_map(|runs| runs.confirmations());
         let mut stored: Vec<PathBuf> = stored
             .map(|confirmation| confirmation.check.clone())
             .collect();
@@ -244,7 +245,7 @@ impl<'a> Search<'a> {
         let stored = self
             .sweep
             .of_variant(self.variant)
-            .map_or(&[][..], |runs| &runs.checks);
+            .map_or(&[][..], |runs| runs.checks());
         let mut spec = at_timeouts(&self.spec, &[ms], FRESH_RUNS);
         spec.limits = vec![self.limits.clone()];
         Check::begin(Searcher::Sweep, stored.len() + 1, spec, Size::LEAST, stored)

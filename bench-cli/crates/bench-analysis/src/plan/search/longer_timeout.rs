@@ -5,10 +5,11 @@ use bench_runner::options::durations::milliseconds;
 use bench_runner::options::engine::EngineKind;
 
 use super::{Found, Search};
-use crate::passing::CLEAR_MISS;
+use crate::Proof;
 use crate::plan::Halt;
 use crate::plan::line::{Sample, rounded};
 use crate::plan::wave::at_timeouts;
+use crate::proof::CLEAR_MISS;
 use crate::proof::{Cause, Delays, Overload};
 use crate::runs::Purpose;
 
@@ -62,7 +63,7 @@ impl<'a> Search<'a> {
         next_ms: NextLonger<'a>,
     ) -> Result<Option<Sample<'a>>, Halt> {
         // A part in simulated time has had its own probes, and the timeout of a batcher overloads no node.
-        if self.sweep.simulated.is_some() || self.variant.batcher {
+        if self.sweep.simulated().is_some() || self.variant.batcher {
             return Ok(None);
         }
 
@@ -150,13 +151,13 @@ impl<'a> Search<'a> {
     fn is_overloaded(&self, sample: &Sample<'_>) -> bool {
         let run = &sample.record.run;
         if sample.record.has_lost_values() {
-            self.sweep
+            self.proof
                 .overloads(self.variant, run)
                 .contains(&Overload::Severe)
         } else {
             self.misses_latency(sample, 1.0)
                 && !self.delays.has_struck(run)
-                && !self.sweep.overloads(self.variant, run).is_empty()
+                && !self.proof.overloads(self.variant, run).is_empty()
         }
     }
 
@@ -179,17 +180,19 @@ impl<'a> Search<'a> {
     /// Halts to repeat the runs below `ms` that alone show an overload, since one long pause can raise a median too, and
     /// those whose narrow miss may be the machine's.
     pub(super) fn repeat_single_slow_runs(&self, ms: u64) -> Result<(), Halt> {
-        let simulated = self.sweep.simulated.as_deref();
-        let simulated = simulated
-            .map(|sweep| Delays::new(sweep, self.variant, &self.limits))
-            .unwrap_or_default();
+        let simulated = self.sweep.simulated();
+        let simulated =
+            simulated.map(|sweep| Delays::new(Proof::new(sweep), self.variant, &self.limits));
         for slow in self.delays.in_one_run() {
             let (run, slow_ms) = (
                 &slow.record.run,
                 slow.record.batch_timeout_ms().unwrap_or(0),
             );
-            let matters =
-                slow.cause == Cause::Unconfirmed || slow_ms < ms && !simulated.show_overload(run);
+            let matters = slow.cause == Cause::Unconfirmed
+                || slow_ms < ms
+                    && !simulated
+                        .as_ref()
+                        .is_some_and(|delays| delays.show_overload(run));
             if self.has(run) && matters {
                 let note = format!("Checking whether {slow_ms} ms is always too slow");
                 self.whole_runs(

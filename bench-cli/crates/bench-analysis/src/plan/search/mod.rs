@@ -21,6 +21,7 @@ use bench_data::spec::{Limits, RunSpec, SweepSpec};
 
 use super::line::{Aim, Line, Sample};
 use super::{Batch, Halt, proposal};
+use crate::Proof;
 use crate::SweepRuns;
 use crate::proof::Delays;
 use crate::runs::{NodeVariant, Purpose};
@@ -29,6 +30,7 @@ use crate::runs::{NodeVariant, Purpose};
 pub(super) struct Search<'a> {
     /// All attempts, of every variant.
     pub(crate) sweep: &'a SweepRuns,
+    pub(crate) proof: Proof<'a>,
     pub(crate) variant: NodeVariant,
     /// It has one value of each parameter but the timeout.
     pub(crate) spec: SweepSpec,
@@ -56,15 +58,17 @@ pub(super) struct Found {
 
 impl<'a> Search<'a> {
     pub(crate) fn new(
-        sweep: &'a SweepRuns,
+        proof: Proof<'a>,
         variant: NodeVariant,
         spec: SweepSpec,
         limits: &Limits,
     ) -> anyhow::Result<Search<'a>> {
+        let sweep = proof.runs();
         let run = spec.first_run()?;
         let proposed_ms = proposal::first_timeout_ms(sweep, variant, limits);
         Ok(Search {
             sweep,
+            proof,
             variant,
             spec,
             run,
@@ -73,7 +77,7 @@ impl<'a> Search<'a> {
             earlier_ms: None,
             proposed_ms,
             range_ms: None,
-            delays: Delays::new(sweep, variant, limits),
+            delays: Delays::new(proof, variant, limits),
         })
     }
 
@@ -104,7 +108,7 @@ impl<'a> Search<'a> {
         let timeouts: &[u64] = if self.variant.batcher {
             &[]
         } else {
-            &self.sweep.unbuildable_ms
+            self.proof.unbuildable_ms()
         };
         timeouts.iter().copied()
     }

@@ -3,8 +3,8 @@
 use bench_data::record::RunRecord;
 
 use super::{Search, full_runs_at};
-use crate::conclusions::{CLEAR_GAIN, MIN_GAIN};
-use crate::plan::check::MAX_CHECKS;
+use crate::check::MAX_CHECKS;
+use crate::decision::{CLEAR_GAIN, MIN_GAIN};
 use crate::plan::line::{Aim, Line, Sample, rounded};
 use crate::runs::{Check, Purpose};
 

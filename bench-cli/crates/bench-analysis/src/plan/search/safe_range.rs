@@ -9,16 +9,16 @@ use bench_runner::judge::has_healthy_network;
 
 use super::Search;
 use crate::plan::line::{Line, Sample};
+use crate::proof::Failure;
 use crate::proof::distance::is_too_near;
 use crate::proof::{Blame, SAFETY_FACTOR};
-use crate::runs::Failure;
 use crate::service::Baseline;
 
 impl Search<'_> {
     /// Lists the runs that show their timeout to break the node.
     fn breaking_runs(&self) -> Vec<&RunRecord> {
-        if self.variant == self.sweep.variant {
-            self.sweep.breaking_runs(&self.run)
+        if self.variant == self.sweep.variant() {
+            self.proof.breaking_runs(&self.run)
         } else {
             Vec::new()
         }
@@ -62,7 +62,7 @@ impl Search<'_> {
             return;
         }
 
-        match self.sweep.side_of_breaking(failed) {
+        match self.proof.side_of_breaking(failed) {
             Ordering::Greater => line.ceiling_ms = line.ceiling_ms.min(ms / SAFETY_FACTOR),
             Ordering::Less => line.floor_ms = line.floor_ms.max(ms),
             Ordering::Equal => {}
@@ -92,7 +92,7 @@ impl Search<'_> {
         for failed in self.breaking_runs() {
             self.keep_distance(&mut line, failed);
         }
-        for failed in self.sweep.rejected_with_partitions(&self.run) {
+        for failed in self.proof.rejected_with_partitions(&self.run) {
             let ms = failed.batch_timeout_ms().unwrap_or(0) as f64;
             line.failed_ms.push(ms);
             match self.sweep.ceiling_below_ms(&failed.run) {

@@ -131,7 +131,7 @@ fn no_timeout_is_checked_that_has_too_many_messages() {
     let sweep = Sweep::with_timer(120, 1)
         .finished(&|run| measure(run, |ms| (500.0 / ms, 1010.0 + 2.0 * ms), 0.01));
     assert!(
-        sweep.answer_ms().is_none() && sweep.attempts.checks.is_empty(),
+        sweep.answer_ms().is_none() && sweep.attempts.checks().is_empty(),
         "{:?}",
         sweep.waves
     );
@@ -148,7 +148,7 @@ fn no_shorter_timeout_is_checked_after_one_with_too_many_messages() {
     .finished(&|run| measure(run, |ms| (4300.0 / ms, 4.8 * ms), 0.003));
     let checked: Vec<u64> = sweep
         .attempts
-        .checks
+        .checks()
         .iter()
         .map(|check| check.timeout_ms())
         .collect();
@@ -169,7 +169,7 @@ fn the_timeout_of_the_source_is_not_checked_after_a_longer_one_has_too_many_mess
     });
     let checked: Vec<u64> = sweep
         .attempts
-        .checks
+        .checks()
         .iter()
         .map(|check| check.timeout_ms())
         .collect();

@@ -6,8 +6,9 @@ use bench_data::examples::failed;
 use bench_data::record::{Metric, RunRecord, Status};
 use bench_data::spec::RunSpec;
 
+use crate::Proof;
+use crate::check::MAX_CHECKS;
 use crate::conclusions::Grade;
-use crate::plan::check::MAX_CHECKS;
 use crate::plan::examples::models::{go_node, measure, normal, with_lost_values};
 use crate::plan::examples::rows::Sweep;
 use crate::proof::{Blame, CLEAN_RUNS};
@@ -178,7 +179,7 @@ fn checks_that_were_spent_below_an_overload_leave_some_for_a_longer_timeout() {
     };
     let sweep = Sweep::with_timer(100, 1).answer_only().searched(&misleads);
     assert!(
-        sweep.attempts.checks.len() > MAX_CHECKS,
+        sweep.attempts.checks().len() > MAX_CHECKS,
         "{:#?}",
         sweep.waves
     );
@@ -269,7 +270,7 @@ fn a_crash_in_a_control_run_for_a_loss_is_judged_like_any_other() {
 
     // At a tried timeout, the crash gets control runs of its own, and these do not count in turn.
     let sweep = sweep_crashing(&|ms| ms < 50);
-    let failures = sweep.attempts.failures();
+    let failures = Proof::new(&sweep.attempts).failures();
     let mut crashes = failures
         .iter()
         .filter(|failure| failure.attempt.purpose == Purpose::Control);

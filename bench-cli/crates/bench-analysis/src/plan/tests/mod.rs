@@ -11,10 +11,12 @@ use bench_data::spec::RunSpec;
 use bench_runner::causes::{Causes, Defect, Explanation};
 use bench_runner::options::engine::EngineKind;
 
-use super::check::FRESH_RUNS;
 use super::examples::models::{Model, go_node, measure, with_lost_values};
 use super::examples::rows::{Measure, Sweep};
 use super::{Missing, SkipReason, plan};
+use crate::Proof;
+use crate::SweepRuns;
+use crate::check::FRESH_RUNS;
 use crate::runs::{Purpose, RunCount, Searcher};
 
 fn quiet(model: Model) -> impl Fn(RunSpec) -> RunRecord {
@@ -159,9 +161,9 @@ fn a_node_that_fails_every_fresh_run_gets_two_checks() {
         }
     };
     let sweep = Sweep::new(None, 1, EngineKind::Simulated).finished(&fails);
-    assert_eq!(sweep.attempts.forecasts[0].checks.len(), 2);
+    assert_eq!(sweep.attempts.forecasts()[0].checks().len(), 2);
     assert!(
-        sweep.attempts.forecasts[0].grid().is_empty(),
+        sweep.attempts.forecasts()[0].grid().is_empty(),
         "{:?}",
         sweep.waves
     );
@@ -196,9 +198,9 @@ fn starving(run: RunSpec) -> RunRecord {
 #[test]
 fn a_node_that_starves_behind_the_batcher_gets_two_checks_and_nothing_more() {
     let sweep = forecast_with_whole_runs(&starving);
-    let forecast = &sweep.attempts.forecasts[0];
+    let forecast = &sweep.attempts.forecasts()[0];
     assert_eq!(
-        (forecast.checks.len(), sweep.answer_ms()),
+        (forecast.checks().len(), sweep.answer_ms()),
         (2, None),
         "{:?}",
         sweep.waves
@@ -214,7 +216,7 @@ fn a_node_that_starves_behind_the_batcher_gets_two_checks_and_nothing_more() {
 fn a_node_that_is_only_slower_in_whole_runs_still_gets_a_forecast() {
     let sweep = forecast_with_whole_runs(&quiet(|ms| (3000.0 / (ms + 50.0), 550.0 + 2.5 * ms)));
     assert!(
-        sweep.attempts.forecasts[0].checks.len() > 1,
+        sweep.attempts.forecasts()[0].checks().len() > 1,
         "{:?}",
         sweep.waves
     );
@@ -239,7 +241,7 @@ fn after_a_rejected_check_only_the_answer_is_tested_with_partitions() {
     let sweep = Sweep::with_timer(120, 1).answer_only();
     let sweep = sweep.finished(&close_to_the_limit);
 
-    let checks = &sweep.attempts.checks;
+    let checks = sweep.attempts.checks();
     let tested_ms: Vec<u64> = checks
         .iter()
         .filter(|check| sweep.attempts.has_passed_partitions(&check.runs[0].run))
@@ -255,7 +257,7 @@ fn after_a_rejected_check_only_the_answer_is_tested_with_partitions() {
 #[test]
 fn postponed_partitions_count_among_the_remaining_runs() {
     let mut sweep = Sweep::with_timer(120, 1).answer_only();
-    while sweep.attempts.checks.is_empty() {
+    while sweep.attempts.checks().is_empty() {
         assert!(sweep.step(usize::MAX, &close_to_the_limit));
     }
 
@@ -330,8 +332,9 @@ fn a_loss_is_searched_unless_its_cause_is_fatal() {
 #[test]
 fn a_failure_under_both_engines_is_fatal() {
     let mut sweep = Sweep::new(Some(200), 1, EngineKind::Maelstrom);
-    let simulated = sweep.attempts.simulated.get_or_insert_default();
-    simulated.missing_data.skip_reason = Some(SkipReason::Fails);
+    let mut simulated = SweepRuns::default();
+    simulated.missing_data_mut().skip_reason = Some(SkipReason::Fails);
+    sweep.attempts.set_simulated(Some(simulated));
 
     let sweep = sweep.finished(&|run| with_lost_values(quiet(go_node)(run)));
     assert_eq!(sweep.skip_reason, Some(SkipReason::Fails));
@@ -350,8 +353,7 @@ fn a_value_that_only_a_short_run_loses_is_a_failure() {
             record
         }
     });
-    let purposes: Vec<Purpose> = sweep
-        .attempts
+    let purposes: Vec<Purpose> = Proof::new(&sweep.attempts)
         .failures()
         .iter()
         .map(|failure| failure.attempt.purpose)
@@ -388,7 +390,7 @@ fn a_later_run_that_loses_values_withdraws_the_answer() {
     while sweep.first_answer.is_none() {
         sweep.step(usize::MAX, &quiet(go_node));
     }
-    let fresh = sweep.attempts.checks[0].runs[0].clone();
+    let fresh = sweep.attempts.checks()[0].runs[0].clone();
     sweep
         .attempts
         .add(Purpose::Confirm, [with_lost_values(fresh)]);
@@ -407,14 +409,14 @@ fn retries(run: RunSpec) -> RunRecord {
 #[test]
 fn a_sweep_that_was_stopped_in_its_forecast_does_not_lack_the_runs_that_it_skips() {
     let mut sweep = Sweep::with_timer(100, 1).answer_only();
-    while sweep.attempts.forecasts.is_empty() {
+    while sweep.attempts.forecasts().is_empty() {
         assert!(sweep.step(usize::MAX, &retries));
     }
 
     let mut stored = sweep.attempts;
-    stored.planning = Some(sweep.request.planning);
-    stored.missing_data.unfinished_search = Some(Searcher::Sweep);
-    stored.missing_data.unfinished_grid = Some(RunCount {
+    stored.notes_mut().planning = Some(sweep.request.planning);
+    stored.missing_data_mut().unfinished_search = Some(Searcher::Sweep);
+    stored.missing_data_mut().unfinished_grid = Some(RunCount {
         done: 1,
         planned: 18,
     });
@@ -473,7 +475,7 @@ fn a_timer_that_sends_values_one_by_one_gets_a_batcher_also_with_given_timeouts(
         sweep.request.planning.may_choose_timeouts = is_open;
         let sweep = sweep.finished(&one_by_one);
         assert!(
-            sweep.answer_ms().is_some() && sweep.attempts.checks.is_empty(),
+            sweep.answer_ms().is_some() && sweep.attempts.checks().is_empty(),
             "{:?}",
             sweep.waves
         );
@@ -556,9 +558,10 @@ fn three_fanouts_cost_less_than_three_sweeps_and_the_best_one_is_proven() {
             .extend(sweep.request.spec.first_run().unwrap().parameters);
         sweep
             .attempts
+            .notes_mut()
             .source_values
             .clone_from(&sweep.request.source_values);
-        sweep.attempts.spec = Some(sweep.request.spec.clone());
+        sweep.attempts.notes_mut().spec = Some(sweep.request.spec.clone());
 
         let sweep = sweep.finished(&|run| match run.parameters[0].1.to_string().as_str() {
             "2" => quiet(|ms| (900.0 / ms, 600.0 + 3.0 * ms))(run),
@@ -566,7 +569,7 @@ fn three_fanouts_cost_less_than_three_sweeps_and_the_best_one_is_proven() {
             _ if loses_at_24 => with_lost_values(quiet(go_node)(run)),
             _ => quiet(|ms| (900.0 / ms, 200.0 + ms))(run),
         });
-        let proven = &sweep.attempts.confirmations.last().unwrap().runs[0].run;
+        let proven = &sweep.attempts.confirmations().last().unwrap().runs[0].run;
         assert_eq!(
             proven.parameters[0].1.to_string(),
             winner,

@@ -7,11 +7,12 @@ use bench_data::record::RunRecord;
 
 use super::proposal::{Proven, assess_check, checks_of_tune};
 use super::{Ending, Recommendation, Step, Tuner};
+use crate::Proof;
 use crate::SweepRuns;
 use crate::advice::Verdict;
+use crate::check::Room;
 use crate::passing::NextRun;
 use crate::plan::Halt;
-use crate::plan::check::Room;
 use crate::plan::checker::{Outcome, Size};
 use crate::plan::steps::Planner;
 use crate::runs::{Check, NodeVariant};
@@ -32,13 +33,15 @@ impl Tuner {
 
     /// Judges the figures of `check` anew if the stored result is for other limits.
     fn was_confirmed(&self, check: &Check, stored: &SweepRuns) -> bool {
-        let outcome = self.checker(stored, Size::LEAST).outcome(check, Room::Here);
+        let outcome = self
+            .checker(Proof::new(stored), Size::LEAST)
+            .outcome(check, Room::Here);
         if !matches!(outcome, Ok(Outcome::Confirmed)) {
             return false;
         }
 
         let limits = &self.tuning.limits;
-        if stored.tuned.as_ref() == Some(limits) {
+        if stored.notes().tuned.as_ref() == Some(limits) {
             return stored.has_confirmed(NodeVariant::ORIGINAL, check);
         }
         assess_check(&check.runs, std::iter::empty(), limits)
@@ -78,11 +81,11 @@ impl Tuner {
     }
 
     /// Recommends what was confirmed before, if it is still proven. Halts for the runs that explain the failures.
-    pub(super) fn fall_back(&mut self, ending: Ending, sweep: &SweepRuns) -> Result<Step, Halt> {
-        Planner::new(&self.request, sweep).explain_failures(true)?;
+    pub(super) fn fall_back(&mut self, ending: Ending, proof: Proof<'_>) -> Result<Step, Halt> {
+        Planner::new(&self.request, proof).explain_failures(true)?;
 
         if let Some(earlier) = self.still_confirmed() {
-            match self.prove_or_rule_out(earlier.sweep.first_run()?, sweep)? {
+            match self.prove_or_rule_out(earlier.sweep.first_run()?, proof)? {
                 Proven::Yes => self.recommended = Some(earlier),
                 Proven::No => {}
                 Proven::Never => return Ok(Step::Ended(Ending::Settled)),

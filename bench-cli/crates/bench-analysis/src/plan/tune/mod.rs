@@ -42,6 +42,7 @@ use self::race::{Cost, Next, Race};
 pub use self::space::Space;
 use super::steps::Planner;
 use super::{Batch, Halt, NextSteps, PlanningOptions, SweepRequest, varies_only_timeout};
+use crate::Proof;
 use crate::advice::Assessed;
 use crate::advice::describe::describe;
 use crate::passing::Judge;
@@ -163,7 +164,7 @@ impl Tuner {
             warnings: Vec::new(),
         };
         tuner.confirmed_before = tuner.recall(stored);
-        tuner.update_spec(stored);
+        tuner.update_spec(Proof::new(stored));
         tuner
     }
 
@@ -210,11 +211,11 @@ impl Tuner {
     ///
     /// # Errors
     /// If the runs say nothing about the node, or its arguments cannot be built for a run.
-    pub fn plan(&mut self, sweep: &SweepRuns, clock: Clock) -> anyhow::Result<NextSteps> {
-        self.update_spec(sweep);
-        self.update_judge(sweep);
+    pub fn plan(&mut self, proof: Proof<'_>, clock: Clock) -> anyhow::Result<NextSteps> {
+        self.update_spec(proof);
+        self.update_judge(proof);
 
-        let wave = match self.walk(sweep, clock) {
+        let wave = match self.walk(proof, clock) {
             Ok(()) => None,
             Err(Halt::Run(wave)) => Some(wave),
             Err(Halt::Invalid(error)) => return Err(error),
@@ -240,18 +241,18 @@ impl Tuner {
         })
     }
 
-    fn walk(&mut self, sweep: &SweepRuns, clock: Clock) -> Result<(), Halt> {
+    fn walk(&mut self, proof: Proof<'_>, clock: Clock) -> Result<(), Halt> {
         loop {
             self.step = match self.step.clone() {
-                Step::Round { is_first } => self.begin_round(is_first, sweep, clock)?,
+                Step::Round { is_first } => self.begin_round(is_first, proof, clock)?,
                 Step::Results { runs, is_first } => {
-                    self.take_results(&runs, sweep)?;
+                    self.take_results(&runs, proof)?;
                     Step::Blame { is_first }
                 }
-                Step::Blame { is_first } => self.blame(is_first, sweep)?,
-                Step::Check(proposal) => self.check(proposal, sweep, clock)?,
-                Step::Proof(proposal) => self.prove(&proposal, sweep)?,
-                Step::Fallback(ending) => self.fall_back(ending, sweep)?,
+                Step::Blame { is_first } => self.blame(is_first, proof)?,
+                Step::Check(proposal) => self.check(proposal, proof, clock)?,
+                Step::Proof(proposal) => self.prove(&proposal, proof)?,
+                Step::Fallback(ending) => self.fall_back(ending, proof)?,
                 Step::Ended(_) => return Ok(()),
             };
         }
@@ -261,7 +262,7 @@ impl Tuner {
     fn begin_round(
         &mut self,
         is_first: bool,
-        sweep: &SweepRuns,
+        proof: Proof<'_>,
         clock: Clock,
     ) -> Result<Step, Halt> {
         let left = self.runs_left(RESERVED_CHECKS, clock);
@@ -271,18 +272,18 @@ impl Tuner {
             self.race.next(left)
         };
         let (mut runs, note) = self.runs_of(next)?;
-        self.update_spec(sweep);
+        self.update_spec(proof);
 
         if runs.is_empty() && is_first {
             // The runs of an earlier sweep cover the first round.
             return Ok(Step::Round { is_first: false });
         }
         if runs.is_empty() {
-            return self.propose(self.race.leader(), Ending::Settled, sweep, clock);
+            return self.propose(self.race.leader(), Ending::Settled, proof, clock);
         }
         if left == 0 {
             // A small budget may end the race before any candidate has a verdict. The check then gives one.
-            return self.propose(self.race.best_so_far(), Ending::Budget, sweep, clock);
+            return self.propose(self.race.best_so_far(), Ending::Budget, proof, clock);
         }
 
         runs.truncate(left);
@@ -328,8 +329,8 @@ impl Tuner {
     }
 
     /// Fails if the engine has failed in every run of the race. A run that was killed leaves the search undecided instead.
-    fn take_results(&mut self, runs: &[RunSpec], sweep: &SweepRuns) -> anyhow::Result<()> {
-        let rows = sweep.grid().iter();
+    fn take_results(&mut self, runs: &[RunSpec], proof: Proof<'_>) -> anyhow::Result<()> {
+        let rows = proof.runs().grid().iter();
         self.race.take(
             rows.filter(|row| runs.contains(&row.run.identity()))
                 .cloned(),
@@ -343,9 +344,9 @@ impl Tuner {
     }
 
     /// Halts for the runs that explain the failures of a round.
-    fn blame(&mut self, is_first: bool, sweep: &SweepRuns) -> Result<Step, Halt> {
-        Planner::new(&self.request, sweep).explain_failures(true)?;
-        if self.is_incurable(sweep) {
+    fn blame(&mut self, is_first: bool, proof: Proof<'_>) -> Result<Step, Halt> {
+        Planner::new(&self.request, proof).explain_failures(true)?;
+        if self.is_incurable(proof) {
             return Ok(Step::Fallback(Ending::Settled));
         }
 
@@ -360,24 +361,24 @@ impl Tuner {
     }
 
     /// Returns whether the race has only one line, with a bug that no timeout cures.
-    fn is_incurable(&self, sweep: &SweepRuns) -> bool {
+    fn is_incurable(&self, proof: Proof<'_>) -> bool {
         let first = self.race.records().next();
         varies_only_timeout(&self.tuning.spec)
-            && first.is_some_and(|record| sweep.fails_at_every_timeout(&record.run))
+            && first.is_some_and(|record| proof.fails_at_every_timeout(&record.run))
     }
 
     /// Gives the race the failures of `sweep`. It learns those of a check only when it reaches that check, so that a
     /// resumed search takes the same steps.
-    fn update_judge(&mut self, sweep: &SweepRuns) {
-        let mut failures = sweep.failures();
+    fn update_judge(&mut self, proof: Proof<'_>) {
+        let mut failures = proof.failures();
         failures.retain(|failure| {
             failure.attempt.retried.is_some() || failure.attempt.purpose != Purpose::Check
         });
-        self.race.judge = Judge::new(&failures).with_baseline(sweep);
+        self.race.judge = Judge::new(&failures).with_baseline(proof.runs());
     }
 
     /// Gives the request every value that was given or tried, including those of earlier commands.
-    fn update_spec(&mut self, sweep: &SweepRuns) {
+    fn update_spec(&mut self, proof: Proof<'_>) {
         let Tuning { spec, whole, .. } = &self.tuning;
         let candidates = &self.race.candidates;
         let points = candidates.iter().map(|candidate| &candidate.point);
@@ -394,7 +395,7 @@ impl Tuner {
         }
 
         tried.grid.include(whole);
-        if let Some(stored) = &sweep.spec {
+        if let Some(stored) = proof.runs().spec() {
             tried.grid.include(&stored.grid);
         }
         self.request.spec = tried;

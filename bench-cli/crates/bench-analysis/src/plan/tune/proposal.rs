@@ -6,14 +6,15 @@ use bench_data::record::RunRecord;
 use bench_data::spec::{Limits, Names, RunSpec};
 
 use super::{Clock, Ending, Recommendation, Step, Tuner, ensure_results, is_spoiled};
+use crate::Proof;
 use crate::advice::describe::describe;
 use crate::advice::{Assessed, Verdict};
+use crate::check::{MAX_CHECKS, Room};
 use crate::passing::ConfigurationVerdict;
-use crate::plan::check::{MAX_CHECKS, Room};
 use crate::plan::checker::{Checker, Outcome, Size};
 use crate::plan::steps::Planner;
 use crate::plan::{Halt, varies_only_timeout};
-use crate::proof::Proof;
+use crate::proof::ProofResult;
 use crate::runs::{Check, NodeVariant, Searcher};
 use crate::{Advice, Series, SweepRuns, Warning};
 
@@ -48,13 +49,13 @@ impl Tuner {
         &mut self,
         leader: Option<usize>,
         ending: Ending,
-        sweep: &SweepRuns,
+        proof: Proof<'_>,
         clock: Clock,
     ) -> Result<Step, Halt> {
         let Some(leader) = leader.filter(|leader| self.is_worth_a_check(*leader)) else {
             return Ok(Step::Fallback(ending));
         };
-        if self.checks.len() >= MAX_CHECKS || self.is_incurable(sweep) {
+        if self.checks.len() >= MAX_CHECKS || self.is_incurable(proof) {
             return Ok(Step::Fallback(ending));
         }
         if self.runs_left(0, clock) == 0 {
@@ -73,7 +74,7 @@ impl Tuner {
         spec.engine = self.tuning.check_engine;
         let number = self.checks.len() + 1;
         let size = self.check_size(clock);
-        let check = Check::begin(Searcher::Tune, number, spec, size, &sweep.checks);
+        let check = Check::begin(Searcher::Tune, number, spec, size, proof.runs().checks());
         // The stored runs are asked for too, so that those without a result are repeated.
         let wave = check.missing_runs(NodeVariant::ORIGINAL)?;
         self.step = Step::Check(Proposal {
@@ -96,9 +97,9 @@ impl Tuner {
         }
     }
 
-    pub(super) fn checker<'a>(&'a self, sweep: &'a SweepRuns, size: Size) -> Checker<'a> {
+    pub(super) fn checker<'a>(&'a self, proof: Proof<'a>, size: Size) -> Checker<'a> {
         Checker {
-            sweep,
+            proof,
             variant: NodeVariant::ORIGINAL,
             limits: &self.tuning.limits,
             judge: &self.race.judge,
@@ -113,14 +114,14 @@ impl Tuner {
 
     /// Leaves out the rows and checks that come after the `current` check, so that a resumed search judges that check as it
     /// did before. The proof sees all runs.
-    fn reached(&self, sweep: &SweepRuns, current: &Check) -> SweepRuns {
-        let mut reached = sweep.clone();
+    fn reached(&self, proof: Proof<'_>, current: &Check) -> SweepRuns {
+        let mut reached = proof.runs().clone();
         reached.set_rows(self.race.records().cloned());
-        let later = checks_of_tune(sweep)
+        let later = checks_of_tune(proof.runs())
             .skip_while(|check| check.folder != current.folder)
             .skip(1);
         for check in later {
-            reached.checks.retain(|kept| kept.folder != check.folder);
+            reached.remove_check(&check.folder);
         }
         reached
     }
@@ -129,7 +130,7 @@ impl Tuner {
     pub(super) fn check(
         &mut self,
         mut proposal: Proposal,
-        sweep: &SweepRuns,
+        proof: Proof<'_>,
         clock: Clock,
     ) -> Result<Step, Halt> {
         let Proposal {
@@ -138,8 +139,9 @@ impl Tuner {
             room,
             ..
         } = &mut proposal;
-        if let Some(stored) = sweep
-            .checks
+        if let Some(stored) = proof
+            .runs()
+            .checks()
             .iter()
             .find(|stored| stored.folder == check.folder)
         {
@@ -150,9 +152,10 @@ impl Tuner {
             return Ok(Step::Fallback(Ending::Budget));
         }
 
-        let reached = self.reached(sweep, check);
+        let reached = self.reached(proof, check);
+        let reached = Proof::new(&reached).with_unbuildable(proof.unbuildable_ms());
         let completed = self
-            .checker(&reached, self.check_size(clock))
+            .checker(reached, self.check_size(clock))
             .complete(check, *room);
         if matches!(completed, Err(Halt::Inconclusive)) || check.runs.iter().all(is_spoiled) {
             ensure_results("the check", &check.runs)?;
@@ -167,22 +170,22 @@ impl Tuner {
             *room = Room::Here;
         }
 
-        match self.objection(&proposal, &reached)? {
+        match self.objection(&proposal, reached)? {
             Some(step) => Ok(step),
             None => Ok(Step::Proof(proposal)),
         }
     }
 
     /// Halts for the runs that the proof of `proposal` lacks, and recommends it if they pass.
-    pub(super) fn prove(&mut self, proposal: &Proposal, sweep: &SweepRuns) -> Result<Step, Halt> {
+    pub(super) fn prove(&mut self, proposal: &Proposal, proof: Proof<'_>) -> Result<Step, Halt> {
         let check = &proposal.check;
-        match self.prove_or_rule_out(check.planned()?, sweep)? {
+        match self.prove_or_rule_out(check.planned()?, proof)? {
             Proven::Yes => {}
             Proven::No => return Ok(self.after_refutation(proposal.leader)),
             Proven::Never => return Ok(Step::Fallback(Ending::Settled)),
         }
         // A run beside the race may speak against it, such as the first one of the code as it is written.
-        if let Some(step) = self.objection(proposal, sweep)? {
+        if let Some(step) = self.objection(proposal, proof)? {
             return Ok(step);
         }
 
@@ -206,18 +209,14 @@ impl Tuner {
     }
 
     /// Returns the next step if the check of `proposal` does not confirm it.
-    fn objection(
-        &mut self,
-        proposal: &Proposal,
-        sweep: &SweepRuns,
-    ) -> anyhow::Result<Option<Step>> {
+    fn objection(&mut self, proposal: &Proposal, proof: Proof<'_>) -> anyhow::Result<Option<Step>> {
         let Proposal {
             leader,
             check,
             room,
             ..
         } = proposal;
-        let checker = self.checker(sweep, Size::LEAST);
+        let checker = self.checker(proof, Size::LEAST);
         let outcome = checker.outcome(check, *room)?;
         let delayed = match outcome {
             Outcome::Confirmed => return Ok(None),
@@ -259,21 +258,22 @@ impl Tuner {
     pub(super) fn prove_or_rule_out(
         &mut self,
         run: RunSpec,
-        sweep: &SweepRuns,
+        proof: Proof<'_>,
     ) -> Result<Proven, Halt> {
         let ms = timeout_ms(&run);
-        let timeouts_ms =
-            match Planner::new(&self.request, sweep).prove(&run, &self.tuning.limits)? {
-                Proof::Proven => return Ok(Proven::Yes),
-                Proof::Rejected(_) if sweep.fails_at_every_timeout(&run) => 0.0..=f64::INFINITY,
-                Proof::Rejected(_) => match sweep.ceiling_below_ms(&run) {
-                    Some(ceiling) => ceiling..=f64::INFINITY,
-                    None => 0.0..=ms,
-                },
-                Proof::LacksPartitions => ms..=ms,
-                _ if varies_only_timeout(&self.tuning.spec) => return Ok(Proven::Never),
-                Proof::Faulty { .. } | Proof::Unexplained(_) => 0.0..=f64::INFINITY,
-            };
+        let timeouts_ms = match Planner::new(&self.request, proof)
+            .prove(&run, &self.tuning.limits)?
+        {
+            ProofResult::Proven => return Ok(Proven::Yes),
+            ProofResult::Rejected(_) if proof.fails_at_every_timeout(&run) => 0.0..=f64::INFINITY,
+            ProofResult::Rejected(_) => match proof.runs().ceiling_below_ms(&run) {
+                Some(ceiling) => ceiling..=f64::INFINITY,
+                None => 0.0..=ms,
+            },
+            ProofResult::LacksPartitions => ms..=ms,
+            _ if varies_only_timeout(&self.tuning.spec) => return Ok(Proven::Never),
+            ProofResult::Faulty { .. } | ProofResult::Unexplained(_) => 0.0..=f64::INFINITY,
+        };
 
         self.notes
             .push("this configuration is not proven correct, so the search goes on".to_owned());
@@ -305,7 +305,7 @@ fn timeout_ms(run: &RunSpec) -> f64 {
 
 /// Leaves out the checks of a `sweep` in the same folder.
 pub(super) fn checks_of_tune(sweep: &SweepRuns) -> impl DoubleEndedIterator<Item = &Check> {
-    let checks = sweep.checks.iter();
+    let checks = sweep.checks().iter();
     checks.filter(|check| check.owner == Searcher::Tune)
 }
 

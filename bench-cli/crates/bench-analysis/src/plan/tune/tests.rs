@@ -45,7 +45,11 @@ impl Folder {
     /// Runs one command, which is stopped once the folder has `max_runs`. Returns the recommended timeout.
     fn tune(&mut self, max_runs: usize, measure: Measure<'_>) -> Option<u64> {
         let mut tuner = Tuner::new(self.tuning.clone(), &self.attempts);
-        while let Some(wave) = tuner.plan(&self.attempts, Clock::default()).unwrap().wave {
+        while let Some(wave) = tuner
+            .plan(Proof::new(&self.attempts), Clock::default())
+            .unwrap()
+            .wave
+        {
             for (batch, run) in wave.runs() {
                 let entry = (batch.folder.clone(), run.clone());
                 if self.made.contains(&entry) {
@@ -77,11 +81,10 @@ impl Folder {
         match batch.purpose {
             Purpose::Search => self.attempts.add_row(record),
             Purpose::Check => {
-                let checks = &mut self.attempts.checks;
-                let earlier = checks.pop_if(|check| check.folder == batch.folder);
+                let earlier = self.attempts.pop_check_in(&batch.folder);
                 let mut runs = earlier.map(|check| check.runs).unwrap_or_default();
                 runs.push(record);
-                checks.push(Check::new(
+                self.attempts.add_check(Check::new(
                     crate::runs::Searcher::Tune,
                     batch.folder.clone(),
                     batch.spec.clone(),
@@ -217,12 +220,14 @@ fn no_timeout_above_one_with_a_far_too_late_value_is_recommended() {
 fn the_checks_of_a_sweep_in_the_same_folder_take_no_number() {
     let model: Measure<'_> = &|run| measure(run, go_node, 0.01);
     let mut folder = Folder::new(1000);
-    folder.attempts.checks = Sweep::with_timer(120, 7).finished(model).attempts.checks;
-    let of_sweep = folder.attempts.checks.len();
+    for check in Sweep::with_timer(120, 7).finished(model).attempts.checks() {
+        folder.attempts.add_check(check.clone());
+    }
+    let of_sweep = folder.attempts.checks().len();
 
     assert!(of_sweep > 0 && folder.tune(usize::MAX, model).is_some());
     assert_eq!(
-        folder.attempts.checks[of_sweep].folder,
+        folder.attempts.checks()[of_sweep].folder,
         PathBuf::from("check-1")
     );
 }

@@ -44,7 +44,7 @@ impl Current {
         let grade = answer.current_grade();
         if current.is_none()
             && grade == Grade::Undecided
-            && answer.conclusions.runs().source_values.is_empty()
+            && answer.conclusions.runs().notes().source_values.is_empty()
         {
             return None;
         }

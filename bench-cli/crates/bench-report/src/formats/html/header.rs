@@ -2,7 +2,8 @@
 
 use std::borrow::Cow;
 
-use bench_analysis::runs::{NodeVariant, Purpose, RunsLeft, Tally};
+use bench_analysis::plan::{RunsLeft, Tally};
+use bench_analysis::runs::{NodeVariant, Purpose};
 use bench_analysis::{Conclusions, Series, SweepRuns, names};
 use bench_data::record::RunRecord;
 use bench_data::spec::Parameter;
@@ -117,7 +118,7 @@ fn lead(report: &SweepReport<'_>, records: &[RunRecord], conclusions: &Conclusio
     let (tally, runs) = match report.progress {
         Some(tally) => (tally, count(tally.done, "run")),
         None => {
-            let tally = conclusions.runs().tally();
+            let tally = Tally::new(conclusions.runs());
             (tally, runs_done(tally))
         }
     };

@@ -1,7 +1,7 @@
 //! The index pages of `bench-cli serve`: the list of sweeps and tests, and directory listings.
 
 use bench_analysis::SweepRuns;
-use bench_analysis::runs::{RunsLeft, Tally};
+use bench_analysis::plan::{RunsLeft, Tally};
 use bench_harness::plural::count;
 use bench_runner::output::html;
 use bench_runner::store::verdict::{Outcome, StoredVerdict};
@@ -193,7 +193,7 @@ fn entry(listed: &Listed) -> Html {
                     @let ended = runs.ended();
                     @let further = ended.iter().filter(|attempt| !attempt.is_row()).count();
                     @if !ended.is_empty() { p { (heading(runs)) } }
-                    (state(runs.tally(), *is_running))
+                    (state(Tally::new(runs), *is_running))
                     @if further > 0 { p class="note" { "That includes " (count(further, "run")) " beyond the grid." } }
                 }
             }
@@ -240,7 +240,7 @@ mod tests {
         let listed = |folder: &str, records: Vec<_>, planned, is_running| {
             let mut runs = SweepRuns::from_rows(&records);
             let done = records.len();
-            runs.missing_data.unfinished_grid = Some(RunCount { done, planned });
+            runs.missing_data_mut().unfinished_grid = Some(RunCount { done, planned });
             Listed {
                 folder: folder.to_owned(),
                 runs: Ok(runs),

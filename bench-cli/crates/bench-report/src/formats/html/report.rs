@@ -133,7 +133,7 @@ mod tests {
     use std::time::Duration;
 
     use bench_analysis::Series;
-    use bench_analysis::runs::{RunsLeft, Tally};
+    use bench_analysis::plan::{RunsLeft, Tally};
     use bench_data::examples::{example, failed, of_program, with_nodes};
     use bench_data::record::{RunRecord, Status};
     use bench_data::spec::{Limits, SweepSpec};

@@ -46,7 +46,7 @@ pub(crate) fn section(
 
 /// Returns whether the user has asked only for measurements, and no run has failed, which would matter more.
 fn is_plain_grid(conclusions: &Conclusions<'_>) -> bool {
-    let spec = conclusions.runs().spec.as_ref();
+    let spec = conclusions.runs().spec();
     let has_question = has_named_limits(conclusions)
         || spec.is_some_and(|spec| spec.has_source() || spec.has_batcher);
     !has_question && conclusions.failures().is_empty() && !conclusions.records().is_empty()

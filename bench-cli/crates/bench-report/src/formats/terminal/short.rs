@@ -94,7 +94,7 @@ fn table_and_fits(
     paragraphs.retain(|paragraph| !paragraph.is_empty());
 
     let mut text = paragraphs.join("\n");
-    if conclusions.runs().variant.batcher {
+    if conclusions.runs().variant().batcher {
         text.insert_str(0, &wrapped("Forecast, if your node batched:", width));
     }
     // The equations of a single series come with their cause.
@@ -123,6 +123,7 @@ fn needs_table(conclusions: &Conclusions<'_>) -> bool {
             conclusions.limits().is_empty()
                 || !conclusions
                     .runs()
+                    .notes()
                     .planning
                     .is_some_and(|planning| planning.may_choose_timeouts)
         }
@@ -131,11 +132,7 @@ fn needs_table(conclusions: &Conclusions<'_>) -> bool {
 }
 
 fn has_source(conclusions: &Conclusions<'_>) -> bool {
-    conclusions
-        .runs()
-        .spec
-        .as_ref()
-        .is_some_and(SweepSpec::has_source)
+    conclusions.runs().spec().is_some_and(SweepSpec::has_source)
 }
 
 /// Formats the table of medians, and its caption.
@@ -157,7 +154,7 @@ fn table(
     }
     sheet.remove(medians::ABOVE_MODEL);
     if has_source(conclusions) && selection.metrics().chosen().is_none() {
-        columns::keep_essential(&mut sheet, conclusions.runs().variant.batcher);
+        columns::keep_essential(&mut sheet, conclusions.runs().variant().batcher);
     }
     columns::narrow(&mut sheet, selection.metrics(), width);
 
@@ -245,7 +242,7 @@ fn warnings(conclusions: &Conclusions<'_>) -> Vec<String> {
     }
 
     let expects_lines = needs_table(conclusions)
-        && shown.runs().missing_data.skip_reason.is_none()
+        && shown.runs().missing_data().skip_reason.is_none()
         && !shown.runs().grid().is_empty();
     if expects_lines && !fitted_lines::has_lines(shown) {
         others.extend(fits.first());

@@ -175,6 +175,7 @@ fn draw(designs: &[Design], limits: &[Limits], page: Page) -> String {
     let parts: Vec<Part<'_>> = sweeps
         .iter()
         .map(|(label, runs)| Part {
+            today: bench_analysis::Today::UNCHANGED,
             label,
             runs,
             axis: None,

@@ -176,7 +176,7 @@ fn slow_an_undecided_search_has_a_command_that_needs_no_runs_for_plots() {
     {
         let sweep = Sweep::with_timer([50, 300, 1000][seed % 3], 1000 * seed as u64).answer_only();
         let mut sweep = sweep.searched(&|run| node.measure(run));
-        sweep.attempts.missing_data.skip_reason = sweep.skip_reason;
+        sweep.attempts.missing_data_mut().skip_reason = sweep.skip_reason;
         let conclusions = conclude(&sweep.attempts, View::new(&sweep.request.limits));
         if conclusions.answers()[0].outcome.grade() == Grade::Undecided {
             let described = Described {

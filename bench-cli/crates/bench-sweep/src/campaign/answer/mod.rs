@@ -112,7 +112,7 @@ pub fn attempts_so_far(options: &Options) -> SweepRuns {
         // A read error is ignored here, because the first wave reports it when it opens the folder.
         _ => read_runs_so_far(&options.directory).unwrap_or_default(),
     };
-    attempts.source_values = options.kept_node.source_values();
+    attempts.notes_mut().source_values = options.kept_node.source_values();
     attempts
 }
 
@@ -163,13 +163,14 @@ fn store(
     request: &SweepRequest,
     next_steps: &NextSteps,
     attempts: &mut SweepRuns,
+    has_skipped_timeouts: bool,
     options: &Options,
 ) -> anyhow::Result<()> {
     let directory = &options.directory;
     // If nothing is confirmed, a timeout at which the node failed to build may be the one that meets the limits. The
     // search then stays unfinished, so that the next command tries that timeout again.
-    let may_have_skipped_answer = !attempts.unbuildable_ms.is_empty()
-        && attempts.confirmations.is_empty()
+    let may_have_skipped_answer = has_skipped_timeouts
+        && attempts.confirmations().is_empty()
         && next_steps.revisions.is_empty();
     let has_ended = next_steps.wave.is_none() && !next_steps.is_blocked && !may_have_skipped_answer;
 
@@ -181,7 +182,7 @@ fn store(
     }
 
     store_patches(attempts, options)?;
-    attempts.patch_base = Manifest::read(directory)?
+    attempts.notes_mut().patch_base = Manifest::read(directory)?
         .and_then(|manifest| manifest.source)
         .map(|source| reader::patch_base(&SweepFolder::on_disk(directory), &source));
 
@@ -209,14 +210,15 @@ fn store(
     }
 
     let is_unfinished = !has_ended && next_steps.has_runs_beyond_grid;
-    attempts.missing_data.unfinished_search = is_unfinished.then_some(Searcher::Sweep);
-    attempts.missing_data.skip_reason = if has_ended {
+    attempts.missing_data_mut().unfinished_search = is_unfinished.then_some(Searcher::Sweep);
+    attempts.missing_data_mut().skip_reason = if has_ended {
         next_steps.skip_reason
     } else {
         None
     };
-    attempts.missing_data.may_lack_answer = false;
+    attempts.missing_data_mut().may_lack_answer = false;
     attempts
+        .notes_mut()
         .former_timeouts_ms
         .retain(|ms| !request.lists_timeout(*ms));
 
@@ -224,8 +226,8 @@ fn store(
         && let [timer] = &source.varied()[..]
         && request.is_one_series_of_users_node()
     {
-        attempts.timer = Some(timer.to_string());
-        attempts.set_batching(attempts.measure_batching().or(attempts.batches));
+        attempts.notes_mut().timer = Some(timer.to_string());
+        attempts.set_batching(attempts.measure_batching().or(attempts.notes().batches));
     }
 
     attempts_table::write(directory, attempts)
@@ -279,7 +281,7 @@ pub fn store_patches(attempts: &SweepRuns, options: &Options) -> anyhow::Result<
 
     let base = relative(&source.patch_base()?, &directory.canonicalize()?);
     Manifest::update(directory, |manifest| manifest.source = Some(base))?;
-    let sweeps = [attempts].into_iter().chain(attempts.simulated.as_deref());
+    let sweeps = [attempts].into_iter().chain(attempts.simulated());
     patches::write_patches(
         directory,
         source,

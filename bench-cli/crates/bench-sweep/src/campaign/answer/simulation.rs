@@ -4,8 +4,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context as _;
+use bench_analysis::check::FRESH_RUNS;
 use bench_analysis::conclusions::Basis;
-use bench_analysis::plan::check::FRESH_RUNS;
 use bench_analysis::plan::{NextSteps, PlanningOptions, SkipReason, SweepRequest, plan};
 use bench_analysis::runs::{NodeVariant, Purpose};
 use bench_analysis::{SweepRuns, View, conclude};
@@ -156,7 +156,7 @@ fn is_of_use(request: &SweepRequest, options: &Options) -> anyhow::Result<bool> 
     let next_steps = plan(request, &attempts)?;
 
     let is_resumed =
-        attempts.simulated.is_some() && attempts.missing_data.unfinished_search.is_some();
+        attempts.simulated().is_some() && attempts.missing_data().unfinished_search.is_some();
     let next = next_steps
         .wave
         .as_ref()
@@ -181,7 +181,13 @@ fn after_opening(options: &Options) -> Options {
 /// Stores the patches of the simulated part in the sweep's own folder, and returns all that the folder has.
 fn store_progress(request: &SweepRequest, options: &Options) -> anyhow::Result<SweepRuns> {
     let mut attempts = attempts_so_far(options);
-    store(request, &plan(request, &attempts)?, &mut attempts, options)?;
+    store(
+        request,
+        &plan(request, &attempts)?,
+        &mut attempts,
+        false,
+        options,
+    )?;
     Ok(attempts_so_far(options))
 }
 

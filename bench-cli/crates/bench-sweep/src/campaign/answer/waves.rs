@@ -2,6 +2,7 @@
 
 use std::time::Instant;
 
+use bench_analysis::Proof;
 use bench_analysis::SweepRuns;
 use bench_analysis::plan::{NextSteps, SweepRequest, Wave, plan};
 use bench_analysis::runs::Purpose;
@@ -20,12 +21,13 @@ const MAX_UNBUILDABLE: usize = 12;
 pub(crate) trait Planning {
     fn request(&self) -> &SweepRequest;
 
-    fn plan(&mut self, attempts: &SweepRuns) -> anyhow::Result<NextSteps>;
+    fn plan(&mut self, proof: Proof<'_>) -> anyhow::Result<NextSteps>;
 
     fn store(
         &self,
         next_steps: &NextSteps,
         attempts: &mut SweepRuns,
+        has_skipped_timeouts: bool,
         options: &Options,
     ) -> anyhow::Result<()>;
 
@@ -40,17 +42,18 @@ impl Planning for &SweepRequest {
         self
     }
 
-    fn plan(&mut self, attempts: &SweepRuns) -> anyhow::Result<NextSteps> {
-        plan(self, attempts)
+    fn plan(&mut self, proof: Proof<'_>) -> anyhow::Result<NextSteps> {
+        plan(self, proof)
     }
 
     fn store(
         &self,
         next_steps: &NextSteps,
         attempts: &mut SweepRuns,
+        has_skipped_timeouts: bool,
         options: &Options,
     ) -> anyhow::Result<()> {
-        store(self, next_steps, attempts, options)
+        store(self, next_steps, attempts, has_skipped_timeouts, options)
     }
 }
 
@@ -80,20 +83,25 @@ pub(crate) fn run_with(
     let mut progress_before = None;
     loop {
         if has_no_folder(&ended) {
-            return Ok((ended, planning.plan(&attempts_so_far(options))?));
+            return Ok((ended, planning.plan(Proof::new(&attempts_so_far(options)))?));
         }
 
         let mut attempts = read(&ended.sweep, options);
-        attempts.unbuildable_ms.clone_from(&unbuildable_ms);
         if !ended.sweep.stopped
             && let Some(stop) = EarlyStop::at_mismatch(&attempts, options)
         {
             ended.end = End::StoppedEarly(stop);
         }
         update_ignored(&mut attempts, &ended);
-        attempts.log_blames();
-        let next_steps = planning.plan(&attempts)?;
-        planning.store(&next_steps, &mut attempts, options)?;
+        let proof = Proof::new(&attempts).with_unbuildable(&unbuildable_ms);
+        proof.log_blames();
+        let next_steps = planning.plan(proof)?;
+        planning.store(
+            &next_steps,
+            &mut attempts,
+            !unbuildable_ms.is_empty(),
+            options,
+        )?;
 
         // A resumed race passes through its stored rounds without a new attempt, but never asks for the same runs twice.
         let planned = next_steps.wave.iter().flat_map(Wave::runs);
@@ -146,9 +154,11 @@ fn within_budget(options: &Options, next_steps: &NextSteps) -> Options {
 fn update_ignored(attempts: &mut SweepRuns, ended: &Ended) {
     match &ended.end {
         End::StoppedEarly(EarlyStop::Ignored(ignored)) => {
-            attempts.ignored = Some(ignored.finding(&ended.sweep.spec));
+            attempts.notes_mut().ignored = Some(ignored.finding(&ended.sweep.spec));
         }
-        End::Finished if attempts.stopping_parameter().is_none() => attempts.ignored = None,
+        End::Finished if attempts.stopping_parameter().is_none() => {
+            attempts.notes_mut().ignored = None
+        }
         _ => {}
     }
 }
@@ -162,8 +172,7 @@ fn run_first(
 ) -> anyhow::Result<Ended> {
     let mut attempts = attempts_so_far(options);
     loop {
-        attempts.unbuildable_ms.clone_from(unbuildable_ms);
-        let next_steps = planning.plan(&attempts)?;
+        let next_steps = planning.plan(Proof::new(&attempts).with_unbuildable(unbuildable_ms))?;
         narrator.planned(&next_steps, None)?;
 
         let options = &within_budget(options, &next_steps);

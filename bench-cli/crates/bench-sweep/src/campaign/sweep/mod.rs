@@ -330,7 +330,7 @@ pub fn run_chosen(
             .any(|record| record.measured.attempts > 1)
     {
         let mut runs = read_runs_with_grid(&options.directory, Some(&sweep.spec), &sweep.records);
-        runs.missing_data.may_lack_answer = false;
+        runs.missing_data_mut().may_lack_answer = false;
         attempts_table::write(&options.directory, &runs)?;
     }
     Ok(sweep)

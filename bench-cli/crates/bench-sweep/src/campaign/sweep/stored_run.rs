@@ -55,7 +55,8 @@ impl StoredRun {
         kept.build(std::slice::from_ref(&run))?;
         let node = NodeCommand {
             start_date: Some(
-                runs.dates
+                runs.notes()
+                    .dates
                     .unwrap_or_default()
                     .of_run(row.measured.started_at),
             ),

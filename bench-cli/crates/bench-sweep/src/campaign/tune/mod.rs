@@ -21,9 +21,10 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::ensure;
+use bench_analysis::Proof;
 use bench_analysis::SweepRuns;
 use bench_analysis::advice::PROOF;
-use bench_analysis::plan::check::FRESH_RUNS;
+use bench_analysis::check::FRESH_RUNS;
 pub use bench_analysis::plan::tune::{Budget, Ending, Recommendation};
 use bench_analysis::plan::tune::{Clock, Space, Tuner, Tuning};
 use bench_analysis::plan::{NextSteps, SweepRequest};
@@ -267,7 +268,7 @@ impl Planning for Search {
         self.tuner.request()
     }
 
-    fn plan(&mut self, attempts: &SweepRuns) -> anyhow::Result<NextSteps> {
+    fn plan(&mut self, proof: Proof<'_>) -> anyhow::Result<NextSteps> {
         // The planner would take the part of an interrupted wave for all of it.
         if self.is_stopped() {
             return Ok(NextSteps::default());
@@ -280,20 +281,21 @@ impl Planning for Search {
             jobs: jobs.map_or(self.outlook.jobs, NonZeroUsize::get),
             expected: self.outlook.each,
         };
-        self.tuner.plan(attempts, clock)
+        self.tuner.plan(proof, clock)
     }
 
     fn store(
         &self,
         next_steps: &NextSteps,
         attempts: &mut SweepRuns,
+        _has_skipped_timeouts: bool,
         options: &Options,
     ) -> anyhow::Result<()> {
         if next_steps.wave.is_some() {
             return Ok(());
         }
         let is_unfinished = self.tuner.ending().is_none();
-        attempts.missing_data.unfinished_search = is_unfinished.then_some(Searcher::Tune);
+        attempts.missing_data_mut().unfinished_search = is_unfinished.then_some(Searcher::Tune);
         attempts_table::write(&options.directory, attempts)
     }
 

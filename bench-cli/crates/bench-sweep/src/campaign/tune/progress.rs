@@ -47,7 +47,7 @@ pub(super) fn time_spent(
     stored: &SweepRuns,
     reused: &HashSet<RunSpec>,
 ) -> Duration {
-    let fresh = stored.checks.iter().flat_map(|check| &check.runs);
+    let fresh = stored.checks().iter().flat_map(|check| &check.runs);
     let records = stored.grid().iter().chain(fresh);
     busy_time(records.filter(|record| {
         spec.has_scenario_of(&record.run) && !reused.contains(&record.run.identity())

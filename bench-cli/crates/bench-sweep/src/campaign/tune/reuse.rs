@@ -55,7 +55,7 @@ impl Search {
         }
         receipts::add_rows(&self.options.directory, &records)?;
         let records = self.copy(records)?;
-        attempts_table::inherit(&self.options.directory, &read_runs(given), &folder)?;
+        attempts_table::inherit(&self.options.directory, &read_runs(given).0, &folder)?;
 
         let runs = count(records.len(), "run");
         observer.on(Event::Noted(&format!("reusing {runs} of {name}")))?;

@@ -17,7 +17,7 @@ use crate::store::{Session, folder, read_runs_so_far};
 /// If the sweep cannot be read.
 pub fn may_cancel(directory: &Path) -> anyhow::Result<bool> {
     let sweep = read_runs_so_far(directory)?;
-    Ok(sweep.missing_data.unfinished_grid.is_some() && !has_shards(directory)?)
+    Ok(sweep.missing_data().unfinished_grid.is_some() && !has_shards(directory)?)
 }
 
 /// Stores a plan that has lost runs. The caller holds the folder's lock.

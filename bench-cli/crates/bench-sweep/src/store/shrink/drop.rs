@@ -6,11 +6,12 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use anyhow::{bail, ensure};
+use bench_analysis::Proof;
 use bench_analysis::conclusions::ChallengeOutcome;
 use bench_analysis::conclusions::default_limits_at;
 use bench_analysis::grid_plan::GridPlan;
 use bench_analysis::proof::Blame;
-use bench_analysis::proof::{CleanRuns, RareDelays};
+use bench_analysis::proof::{CleanRuns, Delays};
 use bench_analysis::runs::{Attempt, Purpose};
 use bench_analysis::{SweepRuns, View, conclude};
 use bench_data::record::RunRecord;
@@ -142,7 +143,7 @@ impl DroppedTimeouts {
             .iter()
             .filter(|row| found.includes(row))
             .count();
-        found.failures = sweep
+        found.failures = Proof::new(&sweep)
             .failures()
             .iter()
             .filter(|failure| {
@@ -176,8 +177,8 @@ impl DroppedTimeouts {
             )));
         }
 
-        let has_search = sweep.tuned.is_some()
-            || sweep.simulated.is_some()
+        let has_search = sweep.notes().tuned.is_some()
+            || sweep.simulated().is_some()
             || sweep
                 .attempts()
                 .into_iter()
@@ -205,7 +206,7 @@ impl DroppedTimeouts {
 
     /// Names a challenge that the user has asked for, and that the node fails because of a run at one of the timeouts.
     fn failed_challenge(&self, stored: &SweepSpec, sweep: &SweepRuns) -> Option<String> {
-        let is_bug_shown_here = sweep
+        let is_bug_shown_here = Proof::new(sweep)
             .failures()
             .iter()
             .any(|failure| failure.blame == Blame::Node && self.includes(failure.attempt.record));
@@ -223,7 +224,7 @@ impl DroppedTimeouts {
 
     /// Returns whether a timeout that stays still lacks the clean runs which a run at one of the dropped ones asks for.
     fn hides_rare_delay(&self, stored: &SweepSpec, sweep: &SweepRuns) -> bool {
-        let failures = sweep.failures();
+        let failures = Proof::new(sweep).failures();
         let defaults = default_limits_at(sweep.grid().iter().map(RunRecord::settings));
         let limits = if stored.limits.is_empty() {
             defaults
@@ -231,10 +232,10 @@ impl DroppedTimeouts {
             &stored.limits
         };
         limits.iter().any(|limits| {
-            let delays = RareDelays::new(sweep, sweep.variant, limits, &failures);
+            let delays = Delays::new(Proof::new(sweep), sweep.variant(), limits);
             let mut kept = sweep.grid().iter().filter(|row| !self.includes(row));
-            delays.delayed().any(|run| self.includes(run))
-                && kept.any(|row| delays.judge(&row.run) == CleanRuns::TooFew)
+            delays.rarely_late().any(|run| self.includes(run))
+                && kept.any(|row| delays.clean_runs(&row.run) == CleanRuns::TooFew)
         })
     }
 

@@ -89,7 +89,7 @@ fn look_up_subjects<'a>(sweeps: &[(&'a Path, SweepRuns)]) -> BTreeMap<&'a Path, 
 }
 
 fn locate_source(folder: &Path, runs: &SweepRuns) -> Option<(PathBuf, NodeFiles)> {
-    let Node::Program(program) = &runs.spec.as_ref()?.node else {
+    let Node::Program(program) = &runs.spec()?.node else {
         return None;
     };
     let files = crate::store::node_files::read(folder)?.committed;

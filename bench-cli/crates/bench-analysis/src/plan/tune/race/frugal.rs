@@ -7,7 +7,7 @@
 use bench_data::record::Metric;
 
 use super::{Next, Race};
-use crate::conclusions::MIN_GAIN;
+use crate::decision::MIN_GAIN;
 use crate::plan::AIMED_LOAD;
 use crate::plan::tune::space::Configuration;
 

@@ -53,7 +53,7 @@ impl Count {
 impl Mismatch {
     /// Compares the runs of Maelstrom in `sweep` with those of its search in simulated time.
     pub(crate) fn in_sweep(sweep: &SweepRuns) -> Option<Mismatch> {
-        let mut attempts = sweep.simulated.as_deref()?.attempts();
+        let mut attempts = sweep.simulated()?.attempts();
         attempts.extend(sweep.attempts());
         // A short run has other messages per operation.
         attempts.retain(|attempt| attempt.length.is_none());

@@ -46,7 +46,7 @@ impl EarlyStop {
 
     /// Stops a search whose runs behind a user's script have a [`Mismatch`] with the simulated ones.
     pub(crate) fn at_mismatch(sweep: &SweepRuns, options: &Options) -> Option<EarlyStop> {
-        let spec = sweep.spec.as_ref()?;
+        let spec = sweep.spec()?;
         let script = Script::find(spec, &options.programs)?;
         let lost = IgnoredParameter::from_mismatch(spec, &script, Mismatch::in_sweep(sweep)?);
         Some(EarlyStop::Ignored(lost))
@@ -227,7 +227,7 @@ impl<'a, O: Observer> Watch<'a, O> {
 
         super::in_session(options, || {
             let mut runs = read_runs_so_far(&options.directory)?;
-            runs.ignored = Some(finding);
+            runs.notes_mut().ignored = Some(finding);
             attempts_table::write(&options.directory, &runs)
         })
     }

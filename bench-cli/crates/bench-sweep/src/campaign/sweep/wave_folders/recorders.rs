@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::cell::RefCell;
 
-use bench_analysis::plan::check::has_lost;
+use bench_analysis::check::has_lost;
 use bench_data::record::RunRecord;
 use bench_data::record::attempts::RetryReason;
 use bench_runner::options::node::NodeCommand;

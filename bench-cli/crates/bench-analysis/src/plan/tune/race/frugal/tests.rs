@@ -203,7 +203,7 @@ fn agreement(seeds: u64, measure: &dyn Fn(RunSpec) -> RunRecord) -> (u64, u64) {
         let has_rejected_check = if tuned > swept {
             tune.candidates.iter().any(|candidate| candidate.is_refuted)
         } else {
-            sweep.attempts.checks.len() > sweep.attempts.confirmations.len()
+            sweep.attempts.checks().len() > sweep.attempts.confirmations().len()
         };
         if tuned.max(swept) <= 1.15 * tuned.min(swept) {
             close += 1;

@@ -3,13 +3,77 @@
 
 use std::collections::HashMap;
 
-use bench_data::record::{RunId, RunRecord};
-use bench_data::spec::{Limits, Names, RunSpec};
+use bench_data::record::RunRecord;
+use bench_data::spec::{FitRange, Limits, Names, RunSpec};
 
-use super::curve::{Curve, RowVerdict};
-use super::decision::{Decision, Evidence};
-use crate::runs::Failure;
-use crate::{Series, SweepRuns};
+use super::{Decision, Evidence};
+use crate::curve::{Curve, RowVerdict, Verdicts};
+use crate::proof::Failure;
+use crate::{Proof, Series};
+
+/// The decisions of a sweep, with what they rest on. The planner chooses its runs by them, and the conclusions show them.
+pub(crate) struct Decisions<'a> {
+    pub(crate) curves: Vec<Curve<'a>>,
+    pub(crate) scenarios: Vec<Scenario<'a>>,
+    pub(crate) failures: Vec<Failure<'a>>,
+}
+
+impl<'a> Decisions<'a> {
+    /// Decides on all runs, along the default axis.
+    pub(crate) fn new(proof: Proof<'a>, limits: &[Limits]) -> Decisions<'a> {
+        let runs = proof.runs();
+        let series = Series::group(runs.rows());
+        Decisions::among(
+            proof,
+            &series,
+            &runs.further(),
+            runs.fit_range_for(&series),
+            limits,
+        )
+    }
+
+    /// Decides on the rows in `series`, and the `further` runs that followed them.
+    pub(crate) fn among(
+        proof: Proof<'a>,
+        series: &[Series<'a>],
+        further: &[&'a RunRecord],
+        fit_range: Option<FitRange>,
+        limits: &[Limits],
+    ) -> Decisions<'a> {
+        let failures = proof.failures();
+        let ignored = proof.ignored_parameter();
+        let curves: Vec<Curve<'a>> = series
+            .iter()
+            .map(|series| Curve::new(series.clone(), proof.runs(), fit_range, ignored.as_ref()))
+            .collect();
+        let scenarios = Scenario::all(
+            &curves,
+            further,
+            proof,
+            &failures,
+            ignored.is_some(),
+            limits,
+        );
+        Decisions {
+            curves,
+            scenarios,
+            failures,
+        }
+    }
+
+    /// Iterates over all decisions, by limits and then by scenario.
+    pub(crate) fn iter(&self) -> impl DoubleEndedIterator<Item = &Decision<'a>> {
+        let limits = self
+            .scenarios
+            .first()
+            .map_or(0, |scenario| scenario.decisions.len());
+        (0..limits).flat_map(|index| {
+            self.scenarios
+                .iter()
+                .map(move |scenario| &scenario.decisions[index])
+        })
+    }
+}
 
 /// The runs that share one combination of settings.
 #[derive(Clone, Debug)]
@@ -18,15 +82,12 @@ pub struct Scenario<'a> {
     pub(super) decisions: Vec<Decision<'a>>,
 }
 
-/// The verdicts on the configuration of each run, one for each set of limits.
-pub(super) type Verdicts = HashMap<RunId, Vec<RowVerdict>>;
-
 impl<'a> Scenario<'a> {
     /// Divides the runs of `curves`, and those that followed them, into scenarios. Decides each on `limits`.
-    pub(super) fn all(
+    fn all(
         curves: &[Curve<'a>],
         further: &[&'a RunRecord],
-        sweep: &'a SweepRuns,
+        proof: Proof<'a>,
         failures: &[Failure<'a>],
         ignores_parameter: bool,
         limits: &[Limits],
@@ -51,7 +112,7 @@ impl<'a> Scenario<'a> {
                 series: &series,
                 labels: &labels,
                 curves,
-                sweep,
+                proof,
                 failures,
                 ignores_parameter,
             };
@@ -78,6 +139,22 @@ impl<'a> Scenario<'a> {
     pub(crate) fn decisions(&self) -> &[Decision<'a>] {
         &self.decisions
     }
+
+    pub(crate) fn verdicts(scenarios: &[Scenario<'_>]) -> Verdicts {
+        let mut verdicts = Verdicts::new();
+        for decision in scenarios.iter().flat_map(Scenario::decisions) {
+            for candidate in decision.candidates() {
+                let verdict = RowVerdict::new(candidate, decision);
+                for &record in &candidate.runs {
+                    verdicts
+                        .entry(record.id())
+                        .or_default()
+                        .push(verdict.clone());
+                }
+            }
+        }
+        verdicts
+    }
 }
 
 /// Groups runs by engine and settings. A check on another engine than the grid's joins no group.
@@ -102,20 +179,4 @@ fn group_by_settings<'a>(
         }
     }
     groups
-}
-
-pub(super) fn verdicts(scenarios: &[Scenario<'_>]) -> Verdicts {
-    let mut verdicts = Verdicts::new();
-    for decision in scenarios.iter().flat_map(Scenario::decisions) {
-        for candidate in decision.candidates() {
-            let verdict = RowVerdict::new(candidate, decision);
-            for &record in &candidate.runs {
-                verdicts
-                    .entry(record.id())
-                    .or_default()
-                    .push(verdict.clone());
-            }
-        }
-    }
-    verdicts
 }

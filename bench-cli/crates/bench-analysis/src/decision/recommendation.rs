@@ -1,7 +1,7 @@
 //! Chooses the best configuration by its figures. Whether the node passes with it is up to [`super::ChallengeOutcome`].
 
 use bench_data::record::RunRecord;
-use bench_data::spec::{Node, RunSpec, SweepSpec};
+use bench_data::spec::RunSpec;
 use statrs::statistics::Statistics as _;
 
 use super::{Candidate, Choice, Decision, Grade};
@@ -34,6 +34,7 @@ impl<'a> Recommendation<'a> {
     pub(super) fn new(decision: &Decision<'a>, sweep: &'a SweepRuns) -> Option<Recommendation<'a>> {
         let limits = decision.limits();
         let is_tuned = sweep
+            .notes()
             .tuned
             .as_ref()
             .is_some_and(|tuned| tuned.bounds == limits.bounds);
@@ -101,7 +102,7 @@ fn latest_confirmed<'d, 'a>(
     decision: &'d Decision<'a>,
     sweep: &SweepRuns,
 ) -> Option<&'d Candidate<'a>> {
-    sweep.confirmations.iter().rev().find_map(|confirmation| {
+    sweep.confirmations().iter().rev().find_map(|confirmation| {
         decision.candidates().iter().find(|candidate| {
             candidate.judgement.is_within_limits()
                 && candidate.confirmation.is_some_and(|latest| {
@@ -125,12 +126,6 @@ fn unless_as_good<'d, 'a>(
         }
     };
     as_written.filter(is_as_good).unwrap_or(winner)
-}
-
-/// Returns whether the answers of `spec` to 3d and 3e get a run with partitions, since both challenges build on 3c.
-pub fn is_tried_with_partitions(spec: &SweepSpec) -> bool {
-    let names_challenge = spec.limits.iter().any(|limits| limits.challenge.is_some());
-    spec.node != Node::Bundled && (names_challenge || spec.has_source())
 }
 
 fn messages_of(candidate: &Candidate<'_>) -> Vec<f64> {

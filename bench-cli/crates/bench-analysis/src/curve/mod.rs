@@ -1,22 +1,27 @@
 //! One series with what follows from it: a row for each x, the fitted lines, and why they are as they are.
 
+mod no_line;
+
+use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
 
-use bench_data::record::{Metric, Quantile, RunRecord};
+use bench_data::record::{Metric, Quantile, RunId, RunRecord};
 use bench_data::spec::{FitRange, Parameter};
 use bench_data::stats::median::Spread;
 
-use super::scenario::Verdicts;
-use super::{Candidate, ChallengeOutcome, Decision, Doubt, NoLine};
-use crate::advice::Verdict;
+pub use self::no_line::NoLine;
 use crate::breakdown::Breakdown;
-use crate::cut_off::CutOff;
 use crate::passing::ConfigurationVerdict;
-use crate::proof::{Blame, Proof};
+use crate::passing::Verdict;
+use crate::proof::Blame;
+use crate::proof::Failure;
 use crate::round_trips::default_range;
-use crate::runs::{Failure, Purpose};
+use crate::runs::Purpose;
 use crate::series::Point;
 use crate::{Fit, Series, SweepRuns, breakdown};
+
+/// The verdicts on the configuration of each run, one for each set of limits.
+pub(crate) type Verdicts = HashMap<RunId, Vec<RowVerdict>>;
 
 #[derive(Clone, Debug)]
 pub struct Curve<'a> {
@@ -73,60 +78,6 @@ impl RowVerdict {
         is_too_close: false,
     };
 
-    pub(crate) fn new(candidate: &Candidate<'_>, decision: &Decision<'_>) -> RowVerdict {
-        // Where other timeouts of the line have failed with partitions, only such runs can pass this one.
-        let is_in_doubt = matches!(candidate.proof, Proof::LacksPartitions)
-            && decision.candidates().iter().any(|other| {
-                matches!(other.proof, Proof::Rejected(_))
-                    && other.run().differs_only_in_timeout(candidate.run())
-            });
-        let judgement = match decision.outcome() {
-            // These doubts apply to every configuration.
-            ChallengeOutcome::Undecided(
-                Doubt::NoPartitions(_) | Doubt::Unexplained(_) | Doubt::NoForecast(_),
-            ) => candidate.judgement.max(ConfigurationVerdict::WithinSoFar),
-            _ if is_in_doubt => candidate.judgement.max(ConfigurationVerdict::WithinSoFar),
-            _ => candidate.judgement,
-        };
-
-        RowVerdict {
-            judgement,
-            has_unfit_design: candidate.has_unfit_design(),
-            is_rejected: decision.has_only_rejected(candidate),
-            is_too_close: decision.is_near_limit(candidate),
-            missed: candidate.missed(decision.limits()),
-            is_recommended: decision
-                .outcome()
-                .passed()
-                .is_some_and(|answer| answer.best.is(candidate)),
-        }
-    }
-
-    /// Returns the verdict of the row that stands for a whole sweep in a comparison. It is that sweep's result.
-    pub(crate) fn of_subject(subject: &Candidate<'_>, decision: &Decision<'_>) -> RowVerdict {
-        let mut verdict = RowVerdict::new(subject, decision);
-        match decision.outcome() {
-            ChallengeOutcome::Passed(_) => verdict.judgement = ConfigurationVerdict::Passed,
-            ChallengeOutcome::Incorrect {
-                partition_kind: Some(_),
-                ..
-            } => verdict.has_unfit_design = true,
-            ChallengeOutcome::Incorrect {
-                partition_kind: None,
-                ..
-            } => verdict.judgement = ConfigurationVerdict::Failed,
-            ChallengeOutcome::Missed(_) => verdict.judgement = ConfigurationVerdict::Missed,
-            ChallengeOutcome::Undecided(_) => {
-                verdict.judgement = match verdict.judgement {
-                    ConfigurationVerdict::Passed => ConfigurationVerdict::WithinSoFar,
-                    ConfigurationVerdict::Missed => ConfigurationVerdict::Mixed,
-                    open => open,
-                }
-            }
-        }
-        verdict
-    }
-
     pub fn verdict(&self) -> Verdict {
         if self.has_unfit_design {
             Verdict::Fail
@@ -169,7 +120,7 @@ impl<'a> Row<'a> {
 impl<'a> Curve<'a> {
     /// Creates the curve of `series`, which has the runs of the grid. Its lines are fitted to those within the `chosen`
     /// range, or else the default one.
-    pub(super) fn new(
+    pub(crate) fn new(
         series: Series<'a>,
         sweep: &'a SweepRuns,
         chosen: Option<FitRange>,
@@ -197,7 +148,7 @@ impl<'a> Curve<'a> {
     }
 
     /// Gives each row its verdicts on that many `limits`, and counts the failures that its runs do not show.
-    pub(super) fn judge_rows(
+    pub(crate) fn judge_rows(
         &mut self,
         verdicts: &Verdicts,
         failures: &[Failure<'a>],
@@ -220,7 +171,7 @@ impl<'a> Curve<'a> {
     }
 
     /// Returns whether `series`, of a scenario, has this curve's axis and runs.
-    pub(super) fn belongs_to(&self, series: &Series<'_>) -> bool {
+    pub(crate) fn belongs_to(&self, series: &Series<'_>) -> bool {
         let first = self.series.records[0];
         self.series.axis == series.axis
             && series
@@ -328,11 +279,6 @@ impl<'a> Curve<'a> {
     /// Says why `metric` has no line. Returns `None` if it has one.
     pub fn why_no_line(&self, metric: impl Into<Metric>) -> Option<NoLine> {
         self.fit(metric).err().copied()
-    }
-
-    /// Finds the rows in the median's line whose latencies the end of the run cuts off.
-    pub fn cut_off(&self) -> Option<CutOff> {
-        CutOff::find(self)
     }
 
     /// Iterates over the lines of Maelstrom's quantiles that could be fitted.

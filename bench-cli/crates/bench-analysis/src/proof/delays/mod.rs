@@ -6,11 +6,13 @@
 //! | the worst run of a timeout misses the limit on the max | [`Cause`] | what follows |
 //! |---|---|---|
 //! | with values that queue, as [`Overload`] shows | `Overload` | No shorter timeout is proposed, and a longer one may pass. |
-//! | far above what the other runs lead us to expect | `Chance` | No longer timeout passes, and a shorter one needs [clean runs](super::RareDelays). |
+//! | far above what the other runs lead us to expect | `Chance` | No longer timeout passes, and a shorter one needs [clean runs](Delays::clean_runs). |
 //! | the same, but narrowly, in real time, and only once in the series | `Unconfirmed` | The run is repeated, since the machine may have stalled. |
 //! | by a quarter or more, as expected | `Timeout` | No longer timeout passes. |
 //!
 //! A longer timeout cures a queue, so a delay by chance there refutes a partial overload, which frequent pauses resemble.
+
+mod clean_runs;
 
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{Limits, RunSpec};
@@ -19,10 +21,10 @@ use bench_data::stats::groups::Groups;
 use bench_runner::judge::has_healthy_network;
 use bench_runner::options::durations::milliseconds;
 
-use super::Overload;
+pub use self::clean_runs::{CLEAN_RUNS, CleanRuns};
+use super::CLEAR_MISS;
 use super::controls::MIN_FURTHER_TICKS;
-use crate::SweepRuns;
-use crate::passing::CLEAR_MISS;
+use super::{Overload, Proof};
 use crate::runs::{Attempt, NodeVariant};
 
 /// The phases of the timers, or the luck of random gossip, can double the max of a run.
@@ -68,35 +70,51 @@ impl Delay<'_> {
     }
 }
 
-/// The delays of one variant, by ascending timeout within each series.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Delays<'a>(Vec<Delay<'a>>);
+/// The late values of one variant, within one set of limits.
+#[derive(Clone, Debug)]
+pub struct Delays<'a> {
+    proof: Proof<'a>,
+    variant: NodeVariant,
+    limits: Limits,
+    /// By ascending timeout within each series.
+    delays: Vec<Delay<'a>>,
+    /// The runs whose lost values did arrive, but far too late for their timeout.
+    far_too_late: Vec<&'a RunRecord>,
+}
 
 impl<'a> Delays<'a> {
-    pub(crate) fn new(sweep: &'a SweepRuns, variant: NodeVariant, limits: &Limits) -> Delays<'a> {
-        let Some(limit_ms) = limits.bound(Metric::Max) else {
-            return Delays::default();
-        };
-        let mut attempts = sweep.attempts();
-        attempts.retain(|attempt| attempt.variant == variant && is_usable(attempt.record));
-        let series = by_series(attempts);
-        let mut delays = Vec::from_iter(
-            series
-                .iter()
-                .flat_map(|series| judge(sweep, series, limit_ms)),
-        );
-        delays.sort_by_key(|delay| delay.record.batch_timeout_ms());
-        Delays(delays)
+    pub fn new(proof: Proof<'a>, variant: NodeVariant, limits: &Limits) -> Delays<'a> {
+        let mut delays = Vec::new();
+        if let Some(limit_ms) = limits.bound(Metric::Max) {
+            let mut attempts = proof.runs.attempts();
+            attempts.retain(|attempt| attempt.variant == variant && is_usable(attempt.record));
+            for series in by_series(attempts) {
+                delays.extend(judge(proof, &series, limit_ms));
+            }
+            delays.sort_by_key(|delay| delay.record.batch_timeout_ms());
+        }
+
+        let far_too_late = proof.failures().into_iter().filter(|failure| {
+            failure.attempt.variant == variant
+                && clean_runs::has_far_too_late_values(proof, failure)
+        });
+        Delays {
+            proof,
+            variant,
+            limits: limits.clone(),
+            delays,
+            far_too_late: far_too_late.map(|failure| failure.attempt.record).collect(),
+        }
     }
 
     /// Iterates over the delays that no longer timeout cures.
     pub(crate) fn incurable(&self) -> impl Iterator<Item = Delay<'a>> {
-        (self.0.iter().copied())
+        (self.delays.iter().copied())
             .filter(|delay| matches!(delay.cause, Cause::Chance | Cause::Timeout))
     }
 
     pub(crate) fn with_cause(&self, cause: Cause) -> impl Iterator<Item = &'a RunRecord> {
-        self.0
+        self.delays
             .iter()
             .filter(move |delay| delay.cause == cause)
             .map(|delay| delay.record)
@@ -127,19 +145,23 @@ impl<'a> Delays<'a> {
                 && delay.misses == delay.runs
                 && delay.record.run.differs_only_in_timeout(run)
         };
-        self.0.iter().rfind(is_floor)?.record.batch_timeout_ms()
+        self.delays
+            .iter()
+            .rfind(is_floor)?
+            .record
+            .batch_timeout_ms()
     }
 
     /// Iterates over the delays whose cause rests on a single run.
     pub(crate) fn in_one_run(&self) -> impl Iterator<Item = Delay<'a>> {
         let is_doubtful =
             |delay: &Delay<'_>| matches!(delay.cause, Cause::Overload(_) | Cause::Unconfirmed);
-        (self.0.iter().copied()).filter(move |delay| delay.runs == 1 && is_doubtful(delay))
+        (self.delays.iter().copied()).filter(move |delay| delay.runs == 1 && is_doubtful(delay))
     }
 
     /// Returns whether these delays show an overload in the configuration of `run`.
     pub(crate) fn show_overload(&self, run: &RunSpec) -> bool {
-        (self.0.iter()).any(|delay| {
+        (self.delays.iter()).any(|delay| {
             matches!(delay.cause, Cause::Overload(_))
                 && delay.record.run.configuration() == run.configuration()
         })
@@ -147,7 +169,7 @@ impl<'a> Delays<'a> {
 }
 
 /// Finds the delays of one `series`, whose timeouts ascend.
-fn judge<'a>(sweep: &SweepRuns, series: &[Attempt<'a>], limit_ms: f64) -> Vec<Delay<'a>> {
+fn judge<'a>(proof: Proof<'_>, series: &[Attempt<'a>], limit_ms: f64) -> Vec<Delay<'a>> {
     let mut delays: Vec<Delay<'a>> = Vec::new();
     for here in by_timeout(series).rev() {
         let full = full_runs(here);
@@ -166,7 +188,7 @@ fn judge<'a>(sweep: &SweepRuns, series: &[Attempt<'a>], limit_ms: f64) -> Vec<De
                 Overload::Mild => !is_full || misses == full.len(),
                 Overload::Partial => !has_longer_delay,
             };
-            match sweep
+            match proof
                 .overloads(worst.variant, &worst.record.run)
                 .into_iter()
                 .find(stands)
@@ -314,7 +336,7 @@ fn by_series(attempts: Vec<Attempt<'_>>) -> Vec<Vec<Attempt<'_>>> {
     all
 }
 
-pub(super) fn has_longer_timeout(run: &RunSpec, other: &RunSpec) -> bool {
+fn has_longer_timeout(run: &RunSpec, other: &RunSpec) -> bool {
     run.batch_timeout > other.batch_timeout && run.differs_only_in_timeout(other)
 }
 
@@ -331,7 +353,7 @@ mod tests {
 
     use super::*;
     use crate::conclusions::Grade;
-    use crate::{View, conclude};
+    use crate::{SweepRuns, View, conclude};
 
     /// Builds a simulated run from its timeout, median and max.
     fn row((repetition, &(ms, median, max)): (u32, &(u64, u64, u64))) -> RunRecord {
@@ -342,10 +364,14 @@ mod tests {
         })
     }
 
+    fn delays_in(sweep: &SweepRuns) -> Delays<'_> {
+        Delays::new(Proof::new(sweep), sweep.variant(), &Limits::of_3e())
+    }
+
     /// Lists the timeouts with an incurable delay among `rows`, within the limits of 3e.
     fn delayed_ms(rows: &[(u64, u64, u64)]) -> Vec<u64> {
         let sweep = SweepRuns::from_rows(&Vec::from_iter((1..).zip(rows).map(row)));
-        let delays = Delays::new(&sweep, sweep.variant, &Limits::of_3e());
+        let delays = delays_in(&sweep);
         delays
             .incurable()
             .filter_map(|delay| delay.record.batch_timeout_ms())
@@ -405,7 +431,7 @@ mod tests {
                     .with(|record| record.run.engine = EngineKind::Embedded)
             });
             let sweep = SweepRuns::from_rows(&Vec::from_iter(rows));
-            Delays::new(&sweep, sweep.variant, &Limits::of_3e()).0[0].cause
+            delays_in(&sweep).delays[0].cause
         };
         assert_eq!(cause(&[400, 400, 2100]), Cause::Unconfirmed);
         assert_eq!(cause(&[400, 400, 2100, 2200]), Cause::Chance);
@@ -427,7 +453,7 @@ mod tests {
             );
             rows[0].stable_mut().p95 = Some(Duration::from_millis(2500));
             let sweep = SweepRuns::from_rows(&rows);
-            Delays::new(&sweep, sweep.variant, &Limits::of_3e()).0[0].cause
+            delays_in(&sweep).delays[0].cause
         };
         assert_eq!(
             at_short_timeout(100, 1600),
@@ -495,10 +521,7 @@ mod tests {
                     record.stable_mut().p50 = Some(Duration::from_millis(300));
                 })
             }));
-            Delays::new(&sweep, sweep.variant, &Limits::of_3e())
-                .incurable()
-                .count()
-                > 0
+            delays_in(&sweep).incurable().count() > 0
         };
         assert!(!is_incurable(1500));
         assert!(is_incurable(400));

@@ -16,9 +16,9 @@ pub const OPERATIONS_ON_A_MAC: u64 = 1654;
 impl<'a> Decision<'a> {
     /// Says what makes the recommended configuration of `sweep` the best, as in `fewest messages`.
     pub fn aim(&self, sweep: &SweepRuns) -> String {
-        let is_tuned =
-            (sweep.tuned.as_ref()).is_some_and(|tuned| tuned.bounds == self.limits().bounds);
-        match sweep.objective.filter(|_| is_tuned) {
+        let is_tuned = (sweep.notes().tuned.as_ref())
+            .is_some_and(|tuned| tuned.bounds == self.limits().bounds);
+        match sweep.notes().objective.filter(|_| is_tuned) {
             Some(metric) => format!("lowest {}", metric.noun()),
             None => FEWEST_MESSAGES.to_owned(),
         }

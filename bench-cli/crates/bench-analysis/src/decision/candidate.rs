@@ -8,11 +8,12 @@ use bench_data::record::{Metric, RunId, RunRecord};
 use bench_data::spec::{Limits, RunSpec};
 use bench_runner::options::engine::EngineKind;
 
+use super::Evidence;
 use super::Grade;
-use super::decision::Evidence;
 use crate::advice::{Assessed, assess};
-use crate::passing::{CLEAR_MISS, ConfigurationVerdict, Judge, NextRun};
-use crate::proof::{Blame, CleanRuns, Delays, Proof, Prover, RareDelays};
+use crate::passing::{ConfigurationVerdict, Judge, NextRun};
+use crate::proof::CLEAR_MISS;
+use crate::proof::{Blame, CleanRuns, Delays, ProofResult, Prover};
 use crate::runs::Confirmation;
 use crate::service::ServiceChange;
 use crate::{Series, SweepRuns};
@@ -28,7 +29,7 @@ pub struct Candidate<'a> {
     pub(crate) listed: Vec<&'a RunRecord>,
     /// The first of its attempts in which the node failed, wherever that was.
     pub failure: Option<&'a RunRecord>,
-    pub(crate) proof: Proof<'a>,
+    pub(crate) proof: ProofResult<'a>,
     /// Whether its own runs were correct, and its `failure` is that of a nearby timeout which breaks the node.
     pub(crate) is_near_failure: bool,
     /// Whether it is within the limits so far, but a delay at another timeout asks for more runs.
@@ -52,11 +53,9 @@ impl<'a> Candidate<'a> {
         limits: &Limits,
         evidence: &Evidence<'_, 'a>,
         prover: &Prover<'a>,
-        (delays, rare_delays): (&Delays<'a>, &RareDelays<'a>),
+        delays: &Delays<'a>,
     ) -> Vec<Candidate<'a>> {
-        let Evidence {
-            sweep, failures, ..
-        } = *evidence;
+        let (sweep, failures) = (evidence.proof.runs(), evidence.failures);
         let further: HashSet<RunId> = sweep.further().into_iter().map(RunRecord::id).collect();
         let judge = Judge::new(failures).with_baseline(sweep);
         let mut candidates = Vec::new();
@@ -66,7 +65,7 @@ impl<'a> Candidate<'a> {
             listed.retain(|run| !further.contains(&run.id()));
             let proof = prover.prove(&runs[0].run, limits);
             let is_beyond_delay = delays.ruling_out(&runs[0].run).is_some();
-            let clean_runs = rare_delays.judge(&runs[0].run);
+            let clean_runs = delays.clean_runs(&runs[0].run);
             let mut confirmation =
                 if proof.shows_bug() || is_beyond_delay || clean_runs != CleanRuns::Enough {
                     None
@@ -90,7 +89,7 @@ impl<'a> Candidate<'a> {
                     .map(|other| other.attempt.record);
             }
             let mut is_near_failure = false;
-            if let Proof::Rejected(failed) = proof {
+            if let ProofResult::Rejected(failed) = proof {
                 is_near_failure = failure.is_none() && prover.is_too_near(&runs[0].run, failed);
                 judgement = ConfigurationVerdict::Failed;
                 failure.get_or_insert(failed);
@@ -159,7 +158,7 @@ impl<'a> Candidate<'a> {
     pub fn has_unfit_design(&self) -> bool {
         matches!(
             self.proof,
-            Proof::Faulty {
+            ProofResult::Faulty {
                 partition_kind: Some(_),
                 ..
             }
@@ -181,11 +180,12 @@ impl<'a> Candidate<'a> {
     /// Says how the node stands if it keeps this configuration. Unlike a recommendation, that needs only one run.
     pub(crate) fn grade(&self) -> Grade {
         match (self.judgement, self.proof) {
-            (ConfigurationVerdict::Failed, _) | (_, Proof::Faulty { .. }) => Grade::Failed,
+            (ConfigurationVerdict::Failed, _) | (_, ProofResult::Faulty { .. }) => Grade::Failed,
             _ if self.lacks_clean_runs => Grade::Undecided,
-            (ConfigurationVerdict::Passed | ConfigurationVerdict::WithinSoFar, Proof::Proven) => {
-                Grade::Passed
-            }
+            (
+                ConfigurationVerdict::Passed | ConfigurationVerdict::WithinSoFar,
+                ProofResult::Proven,
+            ) => Grade::Passed,
             (ConfigurationVerdict::Missed | ConfigurationVerdict::Mixed, _) => Grade::Missed,
             _ => Grade::Undecided,
         }
@@ -245,7 +245,7 @@ fn find_confirmation<'a>(
     limits: &Limits,
     run: &RunSpec,
 ) -> Option<&'a Confirmation> {
-    sweep.confirmations.iter().rev().find(|confirmation| {
+    sweep.confirmations().iter().rev().find(|confirmation| {
         confirmation.limits.bounds == limits.bounds
             && confirmation
                 .runs

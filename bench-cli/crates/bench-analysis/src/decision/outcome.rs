@@ -4,13 +4,14 @@ use bench_data::record::RunRecord;
 use bench_data::spec::Limits;
 use bench_runner::causes::{Defect, Explanation};
 
-use super::decision::{Choice, lacks_listed_timeouts};
 use super::{Candidate, Decision, Grade, Obstacle, Recommendation};
+use super::{Choice, lacks_listed_timeouts};
+use crate::Proof;
 use crate::SweepRuns;
 use crate::lateness::Trouble;
 use crate::passing::ConfigurationVerdict;
-use crate::plan::SkipReason;
-use crate::proof::{Delay, Proof};
+use crate::proof::{Delay, ProofResult};
+use crate::runs::SkipReason;
 use crate::runs::{NodeVariant, PartitionKind};
 
 #[derive(Clone, Debug)]
@@ -78,7 +79,7 @@ impl<'a> Pass<'a> {
         };
         match (best.best.proof, stalled) {
             (
-                Proof::Faulty {
+                ProofResult::Faulty {
                     failure,
                     partition_kind,
                 },
@@ -89,13 +90,13 @@ impl<'a> Pass<'a> {
                 once_fixed: Some(best.clone()),
             },
             (_, Some(cause)) => ChallengeOutcome::Undecided(Doubt::NoForecast(cause)),
-            (Proof::Unexplained(run) | Proof::Rejected(run), _) => {
+            (ProofResult::Unexplained(run) | ProofResult::Rejected(run), _) => {
                 ChallengeOutcome::Undecided(Doubt::Unexplained(run))
             }
-            (Proof::LacksPartitions, _) => {
+            (ProofResult::LacksPartitions, _) => {
                 ChallengeOutcome::Undecided(Doubt::NoPartitions(Box::new(best.clone())))
             }
-            (Proof::Proven, _) => ChallengeOutcome::Passed(Pass(best.clone())),
+            (ProofResult::Proven, _) => ChallengeOutcome::Passed(Pass(best.clone())),
         }
     }
 
@@ -115,7 +116,7 @@ impl<'a> ChallengeOutcome<'a> {
             return Pass::from_best(best);
         }
         for candidate in decision.candidates() {
-            if let Proof::Faulty {
+            if let ProofResult::Faulty {
                 failure,
                 partition_kind,
             } = candidate.proof
@@ -147,19 +148,20 @@ impl<'a> ChallengeOutcome<'a> {
     }
 
     /// Judges a sweep that has ended before its first row. Short runs can show a failure, but never a pass.
-    pub(super) fn without_rows(sweep: &'a SweepRuns, limits: &Limits) -> ChallengeOutcome<'a> {
+    pub(crate) fn without_rows(proof: Proof<'a>, limits: &Limits) -> ChallengeOutcome<'a> {
+        let sweep = proof.runs();
         if let Some(storm) = ChallengeOutcome::from_storm(sweep, limits) {
             return storm;
         }
 
-        if let Some(fault) = sweep.node_failures().first() {
+        if let Some(fault) = proof.node_failures().first() {
             return ChallengeOutcome::Incorrect {
                 failure: fault.attempt.record,
                 partition_kind: fault.partition_kind(),
                 once_fixed: None,
             };
         }
-        match sweep
+        match proof
             .failures()
             .iter()
             .find(|failure| failure.fails_sweep())
@@ -185,7 +187,7 @@ impl<'a> ChallengeOutcome<'a> {
     fn from_storm(sweep: &'a SweepRuns, limits: &Limits) -> Option<ChallengeOutcome<'a>> {
         let rows = sweep.grid();
         let has_only_storms = !rows.is_empty() && rows.iter().all(|row| row.storm().is_some());
-        if sweep.missing_data.skip_reason != Some(SkipReason::Storm) && !has_only_storms {
+        if sweep.missing_data().skip_reason != Some(SkipReason::Storm) && !has_only_storms {
             return None;
         }
 
@@ -236,11 +238,11 @@ impl<'a> Doubt<'a> {
         let limits = decision.limits();
         // A forecast begins only after the search for the node's own timeout has ended.
         let is_searching =
-            sweep.missing_data.unfinished_search.is_some() && sweep.forecasts.is_empty();
+            sweep.missing_data().unfinished_search.is_some() && sweep.forecasts().is_empty();
         let has_other_values = decision.as_it_is().is_none() && !decision.is_settled();
-        let lacks_rows = sweep.missing_data.unfinished_grid.is_some()
-            && sweep.variant == NodeVariant::ORIGINAL
-            && sweep.forecasts.is_empty();
+        let lacks_rows = sweep.missing_data().unfinished_grid.is_some()
+            && sweep.variant() == NodeVariant::ORIGINAL
+            && sweep.forecasts().is_empty();
 
         match decision.choice() {
             _ if decision.ignores_parameter() => Some(Doubt::NoEffect),
@@ -262,7 +264,7 @@ impl<'a> Doubt<'a> {
         sweep: &'a SweepRuns,
     ) -> Doubt<'a> {
         if candidate.judgement == ConfigurationVerdict::NoEvidence
-            && let Some(trouble) = sweep.trouble(decision.limits())
+            && let Some(trouble) = Trouble::find(sweep, decision.limits())
         {
             Doubt::Machine(trouble)
         } else if let Some(delay) = decision.delay_below(candidate) {
@@ -275,9 +277,7 @@ impl<'a> Doubt<'a> {
     }
 
     fn of_unfinished(sweep: &'a SweepRuns, limits: &Limits) -> Doubt<'a> {
-        sweep
-            .trouble(limits)
-            .map_or(Doubt::Unfinished, Doubt::Machine)
+        Trouble::find(sweep, limits).map_or(Doubt::Unfinished, Doubt::Machine)
     }
 }
 

@@ -10,7 +10,7 @@ use crate::passing::{ConfigurationVerdict, Judge, NextRun};
 
 /// A check begins with this many runs, and grows by as many.
 pub const FRESH_RUNS: u32 = 4;
-pub(super) const MAX_FRESH_RUNS: usize = 12;
+pub(crate) const MAX_FRESH_RUNS: usize = 12;
 pub const MAX_CHECKS: usize = 5;
 
 /// Which value leaves room below the limits, by all runs of a search.
@@ -69,7 +69,7 @@ pub fn has_lost(runs: &[RunRecord], limits: &Limits) -> bool {
 }
 
 /// Returns the repetitions from the first on, up to one that is missing.
-pub(super) fn in_order(runs: &[RunRecord]) -> Vec<&RunRecord> {
+pub(crate) fn in_order(runs: &[RunRecord]) -> Vec<&RunRecord> {
     (1..)
         .map_while(|repetition| {
             runs.iter()
@@ -84,7 +84,7 @@ pub(crate) fn is_inconclusive(fresh: &[RunRecord], limits: &Limits) -> bool {
     is_repeated && !verdict(&Vec::from_iter(fresh), limits).is_ruled_out()
 }
 
-pub(super) fn awaits_repetition(record: &RunRecord, limits: &Limits) -> bool {
+pub(crate) fn awaits_repetition(record: &RunRecord, limits: &Limits) -> bool {
     match machine_effect(limits, record) {
         MachineEffect::None => false,
         MachineEffect::MayExplainMiss => record.awaits_idle_machine(),

@@ -27,7 +27,7 @@ pub enum NoLine {
 
 impl NoLine {
     /// Finds the reason for the `error` with which a fit within `range` has failed.
-    pub(super) fn new(
+    pub(crate) fn new(
         error: FitError,
         (series, metric): (&Series<'_>, Metric),
         range: FitRange,

@@ -1,23 +1,40 @@
 //! Which configuration of one scenario is best within one set of limits.
 
+mod candidate;
+mod grade;
+mod hints;
+mod next_runs;
+mod outcome;
+mod recommendation;
+mod rejection;
+pub(crate) mod remedy;
+mod row_verdict;
+mod scenario;
+
 use std::collections::HashSet;
 
 use bench_data::record::Metric;
 use bench_data::spec::{Limits, Parameter};
 use bench_harness::settings::Settings;
 
-use super::curve::Curve;
-use super::{
-    Candidate, ChallengeOutcome, Doubt, Objection, Recommendation, Rejection, Remedy, Shortfall,
-    next_runs,
-};
+pub use self::candidate::Candidate;
+pub use self::grade::Grade;
+pub use self::hints::OPERATIONS_ON_A_MAC;
+pub use self::outcome::{ChallengeOutcome, Doubt, Miss, Pass};
+pub(crate) use self::recommendation::CLEAR_GAIN;
+pub use self::recommendation::{MIN_GAIN, Recommendation};
+pub use self::rejection::{Objection, Rejection};
+pub(crate) use self::remedy::could_use_tree;
+pub use self::remedy::{Remedy, Shortfall};
+pub(crate) use self::scenario::Decisions;
+pub use self::scenario::Scenario;
 use crate::advice::{Assessed, Verdict, is_evidence};
-use crate::compare::answers::has_searched;
 use crate::crossing::Crossing;
+use crate::curve::Curve;
 use crate::passing::ConfigurationVerdict;
-use crate::plan::SkipReason;
-use crate::proof::{Delay, Delays, Prover, RareDelays};
-use crate::runs::Failure;
+use crate::proof::Failure;
+use crate::proof::{Delay, Delays, Proof, Prover};
+use crate::runs::SkipReason;
 use crate::{Advice, Series, SweepRuns};
 
 /// The answer to "which configuration should I use?".
@@ -47,15 +64,15 @@ pub enum Obstacle {
 }
 
 /// The runs of one scenario, and what is known about their sweep.
-pub(super) struct Evidence<'e, 'a> {
+struct Evidence<'e, 'a> {
     /// They include the runs that followed the grid.
     pub(crate) series: &'e [Series<'a>],
     /// The settings that tell the scenario from the others.
     pub(crate) labels: &'e [String],
     pub(crate) curves: &'e [Curve<'a>],
-    pub(crate) sweep: &'a SweepRuns,
+    pub(crate) proof: Proof<'a>,
     pub(crate) failures: &'e [Failure<'a>],
-    /// Whether the sweep has an [ignored parameter](SweepRuns::ignored_parameter).
+    /// Whether the sweep has an [ignored parameter](Proof::ignored_parameter).
     pub(crate) ignores_parameter: bool,
 }
 
@@ -79,28 +96,25 @@ pub struct Decision<'a> {
 }
 
 impl<'a> Decision<'a> {
-    pub(super) fn new(limits: &Limits, evidence: &Evidence<'_, 'a>) -> Decision<'a> {
+    fn new(limits: &Limits, evidence: &Evidence<'_, 'a>) -> Decision<'a> {
         let Evidence {
             series,
             labels,
-            sweep,
-            failures,
+            proof,
             ..
         } = *evidence;
+        let sweep = proof.runs();
         let settings = series
             .iter()
             .flat_map(|series| &series.records)
             .map(|record| record.settings());
         let (title, other_settings) = title(limits, settings.clone().collect(), labels);
         let limits = limits.at(settings);
-        let delays = Delays::new(sweep, sweep.variant, &limits);
-        let rare_delays = RareDelays::of(&delays, sweep, sweep.variant, &limits, failures);
-        let prover = Prover::new(sweep);
+        let delays = Delays::new(proof, sweep.variant(), &limits);
+        let prover = Prover::new(proof);
         let by_series: Vec<Vec<Candidate<'a>>> = series
             .iter()
-            .map(|series| {
-                Candidate::all(series, &limits, evidence, &prover, (&delays, &rare_delays))
-            })
+            .map(|series| Candidate::all(series, &limits, evidence, &prover, &delays))
             .collect();
         let below_delays = Vec::from_iter(
             by_series
@@ -149,8 +163,8 @@ impl<'a> Decision<'a> {
             .iter()
             .all(|candidate| candidate.proof.shows_bug());
         // A search has already looked between the timeouts that send too much and those that are too slow.
-        let has_searched_gap =
-            decision.has_open_gap() && (has_searched(sweep) || sweep.batches == Some(false));
+        let has_searched_gap = decision.has_open_gap()
+            && (sweep.has_searched() || sweep.notes().batches == Some(false));
         if decision.is_settled() || has_bug || has_searched_gap || decision.ignores_parameter() {
             decision.advice.next.clear();
         }
@@ -197,7 +211,7 @@ impl<'a> Decision<'a> {
 
     /// Finds the first limit of the series that the result is about.
     fn find_crossing(&self, evidence: &Evidence<'_, 'a>) -> Option<(String, Crossing)> {
-        let sweep = evidence.sweep;
+        let sweep = evidence.proof.runs();
         let subject = match &self.outcome {
             ChallengeOutcome::Undecided(Doubt::Unproven(candidate, _)) => candidate.as_ref(),
             _ => self.subject(sweep)?,
@@ -214,7 +228,7 @@ impl<'a> Decision<'a> {
 
         // A line through the first few timeouts can be far off beyond them.
         let has_whole_grid =
-            sweep.missing_data.unfinished_grid.is_none() && !sweep.grid().is_empty();
+            sweep.missing_data().unfinished_grid.is_none() && !sweep.grid().is_empty();
         let denies_subject =
             subject.judgement.is_within_limits() && crossing.timeout_ms <= subject.assessed.x;
         if denies_subject || !(crossing.is_inside || has_whole_grid) {
@@ -334,7 +348,7 @@ impl<'a> Decision<'a> {
     }
 
     /// Returns whether no further runs can pass `candidate`, since the search has rejected it for a missed limit.
-    pub(super) fn is_rejected_for_good(&self, candidate: &Candidate<'_>) -> bool {
+    pub(crate) fn is_rejected_for_good(&self, candidate: &Candidate<'_>) -> bool {
         self.rejections.iter().any(|rejection| {
             rejection.candidate.is(candidate)
                 && matches!(rejection.objection, Objection::Missed { .. })
@@ -343,7 +357,7 @@ impl<'a> Decision<'a> {
 
     /// Returns whether the row of `candidate` is undecided because it is near a limit. A row far within the limits can be
     /// undecided too, since few runs give a wide prediction interval.
-    pub(super) fn is_near_limit(&self, candidate: &Candidate<'_>) -> bool {
+    pub(crate) fn is_near_limit(&self, candidate: &Candidate<'_>) -> bool {
         if self.obstacle(candidate) != Obstacle::TooClose {
             return false;
         }
@@ -510,7 +524,7 @@ impl<'a> Decision<'a> {
 }
 
 /// Names the limits with the scenario's `labels`. Also returns those labels that the name of the limits leaves out.
-pub(super) fn title(
+pub(crate) fn title(
     limits: &Limits,
     settings: Vec<&Settings>,
     labels: &[String],
@@ -542,14 +556,15 @@ fn index_of(advice: &Advice, wanted: Option<&Assessed>) -> Option<usize> {
 }
 
 /// Returns whether the sweep was stopped before each of its timeouts had a run. One of those may pass.
-pub(super) fn lacks_listed_timeouts(sweep: &SweepRuns) -> bool {
+pub(crate) fn lacks_listed_timeouts(sweep: &SweepRuns) -> bool {
     if matches!(
-        sweep.missing_data.skip_reason,
+        sweep.missing_data().skip_reason,
         Some(SkipReason::NoBatchTimeout | SkipReason::OnRequest)
     ) {
         return false;
     }
     let mut planned = sweep
+        .notes()
         .spec
         .iter()
         .flat_map(|spec| spec.runs().unwrap_or_default());
@@ -558,7 +573,7 @@ pub(super) fn lacks_listed_timeouts(sweep: &SweepRuns) -> bool {
         .iter()
         .map(|record| record.run.batch_timeout)
         .collect();
-    sweep.tuned.is_none() && planned.any(|run| !measured.contains(&run.batch_timeout))
+    sweep.notes().tuned.is_none() && planned.any(|run| !measured.contains(&run.batch_timeout))
 }
 
 /// Returns the remedy of the series that is `closest` to the limits, if every series needs one. One that another timeout

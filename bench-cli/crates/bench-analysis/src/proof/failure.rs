@@ -6,8 +6,9 @@ use bench_data::record::RunRecord;
 use bench_data::spec::RunSpec;
 use bench_data::spec::run::ConfigurationId;
 
-use super::{Attempt, PartitionKind, Purpose, SweepRuns};
-use crate::proof::Blame;
+use super::Blame;
+use super::Proof;
+use crate::runs::{Attempt, PartitionKind, Purpose};
 
 /// An attempt that was not correct.
 #[derive(Clone, Copy, Debug)]
@@ -61,17 +62,17 @@ impl Failure<'_> {
     }
 }
 
-impl SweepRuns {
+impl<'a> Proof<'a> {
     /// Lists every attempt that was not correct.
-    pub fn failures(&self) -> Vec<Failure<'_>> {
+    pub fn failures(self) -> Vec<Failure<'a>> {
         let mut failures = self.failures_and_hangs();
         failures.retain(|failure| !failure.attempt.record.is_ok());
         failures
     }
 
     /// Lists the failures, and the runs that have the status `ok` although a node may have hung.
-    pub(crate) fn failures_and_hangs(&self) -> Vec<Failure<'_>> {
-        let mut attempts = self.attempts();
+    pub(crate) fn failures_and_hangs(self) -> Vec<Failure<'a>> {
+        let mut attempts = self.runs.attempts();
         let controls = self.failed_controls();
         attempts.retain(|attempt| attempt.has_failed_or_hung(&controls));
         if attempts.is_empty() {
@@ -79,7 +80,8 @@ impl SweepRuns {
         }
 
         let listed: HashSet<ConfigurationId> = self
-            .grid
+            .runs
+            .grid()
             .iter()
             .map(|row| row.run.configuration())
             .collect();
@@ -102,7 +104,13 @@ impl SweepRuns {
         self.blame_parameters(&mut failures);
 
         // With `--answer-only`, the listed values are only candidates for the search.
-        if self.is_only_answer() || self.planning.is_some_and(|planning| planning.answer_only) {
+        if self.runs.is_only_answer()
+            || self
+                .runs
+                .notes()
+                .planning
+                .is_some_and(|planning| planning.answer_only)
+        {
             for failure in &mut failures {
                 if failure.chooser == Chooser::User
                     && failure.blame.is_value()
@@ -115,15 +123,15 @@ impl SweepRuns {
         failures
     }
 
-    fn chooser(&self, attempt: Attempt<'_>, listed: &HashSet<ConfigurationId>) -> Chooser {
+    fn chooser(self, attempt: Attempt<'_>, listed: &HashSet<ConfigurationId>) -> Chooser {
         let run = &attempt.record.run;
-        if attempt.variant != self.variant || attempt.has_added_partitions() {
+        if attempt.variant != self.runs.variant() || attempt.has_added_partitions() {
             Chooser::Sweep
-        } else if attempt.purpose == Purpose::AsWritten || self.has_source_values(run) {
+        } else if attempt.purpose == Purpose::AsWritten || self.runs.has_source_values(run) {
             Chooser::Source
         } else if run
             .batch_timeout_ms()
-            .is_some_and(|ms| self.former_timeouts_ms.contains(&ms))
+            .is_some_and(|ms| self.runs.notes().former_timeouts_ms.contains(&ms))
         {
             Chooser::Sweep
         } else if attempt.purpose == Purpose::Grid || listed.contains(&run.configuration()) {
@@ -135,12 +143,6 @@ impl SweepRuns {
 }
 
 impl Attempt<'_> {
-    /// Returns whether the sweep has added partitions to the run. Only such runs have control runs with faults.
-    pub(crate) fn has_added_partitions(self) -> bool {
-        let has_faults = !self.record.settings().nemesis.faults.is_empty();
-        self.purpose == Purpose::Partitions || self.purpose == Purpose::Control && has_faults
-    }
-
     fn has_failed_or_hung(self, failed_controls: &[&RunRecord]) -> bool {
         match self.purpose {
             Purpose::Control => (failed_controls.iter()).any(|control| control.is(self.record)),

@@ -203,7 +203,7 @@ fn latency_without_waiting(run: &RunRecord, metric: Metric) -> Option<f64> {
 }
 
 /// Returns whether the slowest value of `run` went only from neighbour to neighbour.
-pub(super) fn follows_topology(run: &RunRecord) -> bool {
+pub(crate) fn follows_topology(run: &RunRecord) -> bool {
     let settings = run.settings();
     let Some(routes) = run.undisturbed_routes() else {
         return false;

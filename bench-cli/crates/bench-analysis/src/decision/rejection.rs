@@ -4,8 +4,8 @@ use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::Limits;
 
 use super::Candidate;
+use crate::check::is_inconclusive;
 use crate::passing::ConfigurationVerdict;
-use crate::plan::check::is_inconclusive;
 use crate::runs::Check;
 use crate::{SweepRuns, lateness};
 
@@ -56,10 +56,10 @@ impl<'a> Rejection<'a> {
         recommended: Option<&Candidate<'a>>,
     ) -> Vec<Rejection<'a>> {
         // `tune` stores only its latest confirmation, which is that of its recommendation.
-        let latest_of_tune = sweep.tuned.as_ref().and(recommended);
+        let latest_of_tune = sweep.notes().tuned.as_ref().and(recommended);
 
         let mut rejections = Vec::new();
-        for check in &sweep.checks {
+        for check in sweep.checks() {
             if check.limits.bounds == limits.bounds
                 && let Some(candidate) = checked_candidate(check, candidates)
                 && let CheckOutcome::Rejected(objection) =

@@ -3,15 +3,16 @@
 
 use std::time::Duration;
 
-use anyhow::Context as _;
 use bench_data::record::RunRecord;
 use bench_data::spec::{Limits, RunSpec, SweepSpec};
+use bench_runner::causes::Defect;
 use bench_runner::options::engine::EngineKind;
 
-use super::{Proof, prove};
 use crate::SweepRuns;
-use crate::conclusions::is_tried_with_partitions;
+use crate::check::FRESH_RUNS;
 use crate::plan::{Batch, Wave};
+use crate::proof::{Proof, ProofResult, at_timeout};
+use crate::runs::is_tried_with_partitions;
 use crate::runs::{NodeVariant, PartitionKind, Purpose};
 
 /// If the node has no timeout of its own to compare with, a failed timeout is compared with one that is shorter by
@@ -19,8 +20,8 @@ use crate::runs::{NodeVariant, PartitionKind, Purpose};
 const MUCH_SHORTER: u64 = 4;
 
 /// Returns the next control runs for a failure.
-pub fn control(sweep: &SweepRuns, spec: &SweepSpec) -> anyhow::Result<Option<Wave>> {
-    let Some((failed, runs)) = sweep.next_controls(spec)? else {
+pub fn control(proof: Proof<'_>, spec: &SweepSpec) -> anyhow::Result<Option<Wave>> {
+    let Some((failed, runs)) = proof.next_controls(spec)? else {
         return Ok(None);
     };
     let run = runs[0].clone();
@@ -47,16 +48,17 @@ pub fn control(sweep: &SweepRuns, spec: &SweepSpec) -> anyhow::Result<Option<Wav
 /// Gives a reference the partitions in which a value has failed. With `doubts_luck`, the unmodified code also gets those
 /// that were too short to hit a batch of that value.
 pub fn reference(
-    sweep: &SweepRuns,
+    proof: Proof<'_>,
     spec: &SweepSpec,
     doubts_luck: bool,
 ) -> anyhow::Result<Option<Wave>> {
-    let lucky = if doubts_luck && !sweep.source_values.is_empty() {
+    let sweep = proof.runs();
+    let lucky = if doubts_luck && !sweep.notes().source_values.is_empty() {
         sweep.slower_than_partitions()
     } else {
         None
     };
-    for doubtful in sweep.failed_with_partitions().chain(lucky) {
+    for doubtful in proof.failed_with_partitions().chain(lucky) {
         let mut has_failed = false;
         for run in references_for(&doubtful.record.run, sweep, spec)? {
             let Some(record) = sweep.partitioned(&run) else {
@@ -87,7 +89,7 @@ fn references_for(
     attempts.retain(|attempt| {
         attempt.variant == NodeVariant::ORIGINAL && attempt.purpose != Purpose::Control
     });
-    if sweep.source_values.is_empty() {
+    if sweep.notes().source_values.is_empty() {
         attempts.retain(|attempt| attempt.record.is_ok() && !attempt.record.run.has_batcher());
     }
     // The parameters with the most messages are the likeliest to survive.
@@ -101,7 +103,7 @@ fn references_for(
         .iter()
         .map(|attempt| attempt.record.run.clone())
         .collect();
-    if sweep.as_written().is_empty() && !sweep.source_values.is_empty() {
+    if sweep.as_written().is_empty() && !sweep.notes().source_values.is_empty() {
         healthy.extend(spec.runs()?);
     }
     let mut known = healthy
@@ -112,7 +114,7 @@ fn references_for(
     // All doubtful runs of a series share one reference, so that a failed reference does not ask for another.
     let shorter_ms = (sweep.longest_with_partitions_ms(doubtful) / MUCH_SHORTER).max(1);
     let mut references = Vec::new();
-    if sweep.source_values.is_empty() {
+    if sweep.notes().source_values.is_empty() {
         let shorter = known.clone().filter(|run| {
             run.differs_only_in_timeout(doubtful) && run.batch_timeout < doubtful.batch_timeout
         });
@@ -138,25 +140,13 @@ fn references_for(
     Ok(references)
 }
 
-/// Returns the first run of `spec` in the series of `run`, at `timeout`. The node's arguments may depend on that.
-pub(super) fn at_timeout(
-    spec: &SweepSpec,
-    run: &RunSpec,
-    timeout: Option<Duration>,
-) -> anyhow::Result<RunSpec> {
-    let mut line = SweepSpec::like(Some(spec), &[run]).context("a sweep has no run")?;
-    if timeout.is_some() {
-        line.grid.set_timeouts(timeout);
-    }
-    line.first_run()
-}
-
 /// Returns the runs with partitions of the unmodified code, if it meets `limits` and the node has not failed yet.
 pub fn as_written(
-    sweep: &SweepRuns,
+    proof: Proof<'_>,
     spec: &SweepSpec,
     limits: &Limits,
 ) -> anyhow::Result<Option<Wave>> {
+    let sweep = proof.runs();
     let mut runs = Vec::new();
     let measured = sweep.as_written();
     for RunRecord { run, .. } in measured.iter().filter(|record| record.run.repetition == 1) {
@@ -165,8 +155,8 @@ pub fn as_written(
             .filter(|record| record.run.configuration() == run.configuration());
         if repetitions.all(|record| limits.are_met_by(record))
             && matches!(
-                prove(sweep, run, limits),
-                Proof::Proven | Proof::LacksPartitions
+                proof.prove(run, limits),
+                ProofResult::Proven | ProofResult::LacksPartitions
             )
         {
             runs.extend(partitions(sweep, NodeVariant::ORIGINAL, spec, run, limits));
@@ -199,7 +189,7 @@ pub fn partitions(
         .iter()
         .filter_map(|partition_kind| partition_kind.apply(run))
     {
-        let Some(repetition) = made.map_or(Some(1), |made| made.next_with_partitions(&run)) else {
+        let Some(repetition) = made.map_or(Some(1), |made| next_with_partitions(made, &run)) else {
             continue;
         };
         // Where simulated time is missing, its runs fall back to real time.
@@ -275,4 +265,26 @@ pub(crate) fn batches(
         });
     }
     Ok(batches)
+}
+
+/// Returns the repetition that the configuration of `run`, which has partitions, still needs.
+///
+/// Clients that wait for a peer stop at the first partition, so such a node needs several runs.
+fn next_with_partitions(sweep: &SweepRuns, run: &RunSpec) -> Option<u32> {
+    let Some(record) = sweep.partitioned(run) else {
+        return Some(1);
+    };
+    let made = sweep
+        .attempts_with_partitions()
+        .map(|attempt| &attempt.record.run);
+    let last = made
+        .filter(|made| made.configuration() == run.configuration())
+        .map(|made| made.repetition)
+        .max()?;
+    let clients_wait = sweep
+        .grid()
+        .iter()
+        .any(|row| row.causes().of(Defect::ClientWaits).is_some());
+    let has_chance = PartitionKind::of(run) == PartitionKind::Short;
+    (record.is_ok() && clients_wait && has_chance && last < FRESH_RUNS).then_some(last + 1)
 }
