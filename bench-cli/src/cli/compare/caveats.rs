@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 
 use bench_analysis::Proof;
+use bench_analysis::Today;
 use bench_analysis::conclusions::ChallengeOutcome;
 use bench_analysis::conclusions::combined::Combined;
 use bench_analysis::gate::GatedSweep;
