@@ -67,7 +67,7 @@ struct Stored {
 impl Stored {
     fn read(place: &Place) -> Stored {
         let runs = read_runs_so_far(&place.path("out")).unwrap();
-        let limits = runs.spec.clone().unwrap().limits;
+        let limits = runs.notes().spec.clone().unwrap().limits;
         let conclusions = conclude(&runs, View::new(&limits));
         let proposed_ms = passing_timeout_ms(conclusions.simulated().unwrap()).unwrap();
         let answer_ms = passing_timeout_ms(&conclusions);
@@ -278,7 +278,7 @@ fn slow_listed_timeouts_are_only_measured_by_maelstrom() {
         .env("BENCH_CLI", called());
     assert!(command.output().unwrap().status.success());
     let runs = read_runs_so_far(&place.path("out")).unwrap();
-    assert!(runs.simulated.is_none() && runs.grid().len() == 2);
+    assert!(runs.simulated().is_none() && runs.grid().len() == 2);
 }
 
 #[test]

@@ -770,7 +770,7 @@ impl Desk {
 
 fn verdict(status: Option<i32>, folder: &Path) -> Verdict {
     let stored = StoredSweep::read(folder).unwrap();
-    let runs = read_runs(&stored);
+    let (runs, _) = read_runs(&stored);
     let conclusions = conclude(&runs, View::new(&stored.spec.as_ref().unwrap().limits));
     let mut decisions = conclusions.decisions();
     let has_answer = decisions.all(|(_, decision)| decision.outcome().passed().is_some());
@@ -779,7 +779,8 @@ fn verdict(status: Option<i32>, folder: &Path) -> Verdict {
 
 /// Returns whether the sweep in `folder` was stopped early, or is of a release that made no run with a long partition.
 fn lacks_runs(folder: &Path) -> bool {
-    let runs = read_runs(&StoredSweep::read(folder).unwrap());
-    let is_unfinished = !runs.has_finished_search() || runs.missing_data.unfinished_grid.is_some();
+    let (runs, _) = read_runs(&StoredSweep::read(folder).unwrap());
+    let is_unfinished =
+        !runs.has_finished_search() || runs.missing_data().unfinished_grid.is_some();
     is_unfinished || !runs.or_simulated().has_tried(PartitionKind::Long)
 }

@@ -301,7 +301,7 @@ impl answer::Narrator for Strict {}
 fn confirm(options: &Options) {
     let session = bench_sweep::store::Session::begin(&options.directory).unwrap();
     let recorded = StoredSweep::read(&options.directory).unwrap();
-    let runs = read_runs(&recorded);
+    let (runs, _) = read_runs(&recorded);
     let conclusions = conclude(&runs, View::new(&*LIMITS));
     let chosen = confirm::recommended(&recorded, &conclusions).unwrap();
     let wanted: Vec<&RunSpec> = chosen.iter().map(|(_, runs)| &runs[0].run).collect();

@@ -40,7 +40,7 @@ impl Folder {
     pub fn read(path: &Path) -> Result<Folder, String> {
         let stored = StoredSweep::read(path).map_err(|error| format!("{error:#}"))?;
         Ok(Folder {
-            runs: read_runs(&stored),
+            runs: read_runs(&stored).0,
             stored,
         })
     }

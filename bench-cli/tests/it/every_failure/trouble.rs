@@ -193,7 +193,7 @@ fn slow_the_last_screen_says_why_maelstrom_could_not_check_the_result() {
         sweep(&project, folder.path(), mishap);
 
         let mut runs = read_runs_so_far(folder.path()).unwrap();
-        runs.patch_base.as_mut().unwrap().sweep = "out".into();
+        runs.notes_mut().patch_base.as_mut().unwrap().sweep = "out".into();
         insta::assert_snapshot!(
             name,
             short::render(&conclude(&runs, View::new(&*LIMITS)), Path::new("out"), 80)

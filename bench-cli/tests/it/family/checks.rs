@@ -1,5 +1,6 @@
 //! What a sweep with shortcuts must have in common with a plain one, and with the truth about its node.
 
+use bench_analysis::Proof;
 use bench_analysis::gate::has_failed;
 use bench_analysis::plan::PlanningOptions;
 use bench_analysis::runs::NodeVariant as Variant;
@@ -99,7 +100,7 @@ impl Examination {
         answer_only: &Swept,
     ) {
         // This is what `--fail-if` does on the sweep's own command line.
-        let unabridged = default.runs.missing_data.skip_reason.map(|_| {
+        let unabridged = default.runs.missing_data().skip_reason.map(|_| {
             subject.planned_sweep(PlanningOptions {
                 may_choose_runs: false,
                 ..DEFAULT
@@ -135,8 +136,8 @@ impl Examination {
             let condition = format!("msgs_per_op > {}", factor * most);
             let status = plain.exit_status(&condition);
             // A grid cannot tell a timer that holds nothing back from one that is not set, but a planned sweep can.
-            let knows_better =
-                plain.runs.ignored_parameter().is_some() && gated.runs.batches == Some(false);
+            let knows_better = Proof::new(&plain.runs).ignored_parameter().is_some()
+                && gated.runs.notes().batches == Some(false);
             let status = match gated.exit_status(&condition) {
                 0 if status == 4 && knows_better => 0,
                 of_gated => {
@@ -209,7 +210,7 @@ impl Examination {
         let Some(answer) = answer else {
             return self.expect(
                 !has_roomy_value(plain, subject)
-                    || self.design.bug.is_some() && !swept.runs.faults().is_empty(),
+                    || self.design.bug.is_some() && !Proof::new(&swept.runs).faults().is_empty(),
                 &format!(
                     "{name} finds no value, though one has room:\n{}",
                     swept.last_screen()

@@ -232,7 +232,7 @@ impl Subject {
             unread_latencies: 0,
         };
         Swept {
-            runs: read_runs(&stored),
+            runs: read_runs(&stored).0,
             stored,
             limits: [self.limits.clone()],
             _folder: folder,

@@ -197,7 +197,7 @@ $valid
 
 fn verdict_at_600_ms(place: &Place) -> Option<ConfigurationVerdict> {
     let runs = read_runs_so_far(&place.path("out")).unwrap();
-    let conclusions = conclude(&runs, View::new(&runs.spec.as_ref()?.limits));
+    let conclusions = conclude(&runs, View::new(&runs.spec()?.limits));
     let mut candidates = conclusions
         .decisions()
         .flat_map(|(_, decision)| decision.candidates());

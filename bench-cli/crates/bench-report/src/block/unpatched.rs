@@ -29,7 +29,7 @@ fn headline(
     conclusions: &Conclusions<'_>,
 ) -> Option<(&'static str, String)> {
     let best = values(answer.outcome.passed()?.run());
-    let (sweep, today) = (conclusions.runs(), conclusions.today());
+    let today = conclusions.today();
     let undecided = Grade::Undecided.name();
     if !today.changed_files.is_empty() || today.unchecked_source.is_some() {
         return Some((

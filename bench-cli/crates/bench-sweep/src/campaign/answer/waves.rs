@@ -170,7 +170,7 @@ fn run_first(
     unbuildable_ms: &mut Vec<u64>,
     narrator: &mut dyn Narrator,
 ) -> anyhow::Result<Ended> {
-    let mut attempts = attempts_so_far(options);
+    let attempts = attempts_so_far(options);
     loop {
         let next_steps = planning.plan(Proof::new(&attempts).with_unbuildable(unbuildable_ms))?;
         narrator.planned(&next_steps, None)?;

@@ -224,7 +224,6 @@ impl DroppedTimeouts {
 
     /// Returns whether a timeout that stays still lacks the clean runs which a run at one of the dropped ones asks for.
     fn hides_rare_delay(&self, stored: &SweepSpec, sweep: &SweepRuns) -> bool {
-        let failures = Proof::new(sweep).failures();
         let defaults = default_limits_at(sweep.grid().iter().map(RunRecord::settings));
         let limits = if stored.limits.is_empty() {
             defaults
