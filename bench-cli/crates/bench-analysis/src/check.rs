@@ -58,6 +58,11 @@ pub fn rule(fresh: &[RunRecord], room: Room, limits: &Limits, judge: &Judge) -> 
     }
 }
 
+/// Returns whether the `fresh` runs of a check predict that the next one is within the limits.
+pub(crate) fn predicts_next_run(fresh: &[RunRecord], limits: &Limits) -> bool {
+    rule(fresh, Room::Nowhere, limits, &Judge::default()) == Ruling::Confirmed
+}
+
 /// Judges `fresh` runs by themselves, and predicts nothing.
 pub fn verdict(fresh: &[&RunRecord], limits: &Limits) -> ConfigurationVerdict {
     Judge::default().judge(limits, fresh, NextRun::Unknown)

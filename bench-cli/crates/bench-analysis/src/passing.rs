@@ -21,7 +21,7 @@ use crate::{SweepRuns, lateness};
 /// Whether a configuration meets limits. Tables, advice, report and summary all show this verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Verdict {
-    /// Another run would meet the limits, with 95 % confidence.
+    /// Every run met the limits, and left room for their noise.
     Pass,
     /// The runs so far are inconclusive.
     Unclear,

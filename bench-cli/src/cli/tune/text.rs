@@ -4,6 +4,7 @@ use std::io::IsTerminal as _;
 use std::path::Path;
 
 use bench_analysis::advice::{Assessed, PROOF};
+use bench_analysis::conclusions::is_near_limit;
 use bench_analysis::{Advice, Conclusions, Series, SweepRuns, View, Warning, conclude};
 use bench_data::record::{ALL_RUNS_FILE, Metric, RunRecord};
 use bench_data::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
@@ -350,8 +351,13 @@ fn print_near_miss(
         return;
     };
     sweep.grid.repetitions = PROOF as u32;
+    let doubt = if is_near_limit(&best.runs(series), &spec.limits) {
+        "too close to a limit"
+    } else {
+        "with too few runs"
+    };
     print_sentence(&format!(
-        "better, but too close to a limit to tell: {}",
+        "better, but {doubt} to tell: {}",
         answer::medians(&best.configuration(), &best.runs(series))
     ));
     outln!(

@@ -6,6 +6,7 @@ pub mod describe;
 mod next_sweep;
 mod verdict;
 
+pub(crate) use self::verdict::next_after_single_run;
 pub use crate::passing::{PROOF, Verdict};
 use bench_data::record::Metric;
 use bench_data::spec::{Limits, Parameter};

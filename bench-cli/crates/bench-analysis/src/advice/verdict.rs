@@ -1,6 +1,6 @@
 //! Predicts the next run of each batch timeout, from which a [`Judge`] decides whether it reliably meets the limits.
 //!
-//! "Reliably" means that one further run at that timeout would stay below every limit with 95 % confidence:
+//! "Reliably" means that one further run at that timeout would stay below every limit, if its noise is ordinary:
 //! its upper prediction bound, mean · (1 + t · s · √(1 + 1/r)), is below the limit.
 //!
 //! - s is the relative standard deviation of the repetitions. With fewer than 10 runs, s is the larger of
@@ -114,19 +114,14 @@ pub(crate) fn is_evidence(record: &RunRecord) -> bool {
 pub fn assess(series: &Series<'_>, limits: &Limits) -> Vec<Assessed> {
     let predictors = predictors(series, limits);
     let samples = Metric::PREDICTED.map(|metric| Sample::new(metric, &predictors));
-    let bounds = &limits.bounds;
-    let limited: Vec<(Sample, f64)> = bounds
-        .iter()
-        .map(|&(metric, limit)| (Sample::new(metric, &predictors), limit))
-        .collect();
-    let tail = (1.0 - CONFIDENCE) / limited.len().max(2) as f64;
+    let limited = LimitedMetrics::new(&predictors, limits);
+
     let mut assessed = Vec::new();
     for Point { x, label, runs, .. } in series.by_x() {
-        let figures = samples.each_ref().map(|sample| sample.predict(x, tail));
-        let by_metric = limited
-            .iter()
-            .map(|(sample, limit)| next_run(sample.predict(x, tail), *limit));
-        let next_run = by_metric.max().unwrap_or(NextRun::Within);
+        let figures = samples
+            .each_ref()
+            .map(|sample| sample.predict(x, limited.tail()));
+        let next_run = limited.next_run(x);
         let verdict = Judge::default()
             .judge(limits, &series.at(x).collect::<Vec<_>>(), next_run)
             .verdict();
@@ -140,6 +135,40 @@ pub fn assess(series: &Series<'_>, limits: &Limits) -> Vec<Assessed> {
         });
     }
     assessed
+}
+
+/// Predicts the next run at `x` from its only one, with the noise of the nearest values that were repeated. Predicts
+/// nothing if `x` has more runs, since those speak for themselves.
+pub(crate) fn next_after_single_run(series: &Series<'_>, x: f64, limits: &Limits) -> NextRun {
+    let mut predictors = predictors(series, limits);
+    let by_x = predictors
+        .records
+        .chunk_by(|a, b| series.x(a) == series.x(b));
+    let kept = by_x.filter(|runs| (series.x(runs[0]) == Some(x)) == (runs.len() == 1));
+    predictors.records = kept.flatten().copied().collect();
+    LimitedMetrics::new(&predictors, limits).next_run(x)
+}
+
+/// The values of each metric that has a limit, with that limit.
+struct LimitedMetrics(Vec<(Sample, f64)>);
+
+impl LimitedMetrics {
+    fn new(predictors: &Series<'_>, limits: &Limits) -> LimitedMetrics {
+        let bounds = limits.bounds.iter();
+        let samples = bounds.map(|&(metric, limit)| (Sample::new(metric, predictors), limit));
+        LimitedMetrics(samples.collect())
+    }
+
+    /// Returns the error probability that each metric gets.
+    fn tail(&self) -> f64 {
+        (1.0 - CONFIDENCE) / self.0.len().max(2) as f64
+    }
+
+    fn next_run(&self, x: f64) -> NextRun {
+        let by_metric =
+            (self.0.iter()).map(|(sample, limit)| next_run(sample.predict(x, self.tail()), *limit));
+        by_metric.max().unwrap_or(NextRun::Within)
+    }
 }
 
 /// Keeps the runs from which the next is predicted. A timeout without evidence still shows what was measured.

@@ -62,7 +62,15 @@ impl Reason {
             Doubt::FarTooSlow(_) => Reason::SlowUnderMaelstrom,
             Doubt::Machine(_) => Reason::MachineTrouble,
             Doubt::Unproven(_, Obstacle::TooFewRuns) => Reason::TooFewRuns,
-            Doubt::Unproven(_, Obstacle::TooClose) => Reason::TooClose,
+            Doubt::Unproven(candidate, Obstacle::TooClose) => {
+                if candidate.is_near_limit {
+                    Reason::TooClose
+                } else if candidate.judgement.is_within_limits() {
+                    Reason::TooFewRuns
+                } else {
+                    Reason::Unconfirmed
+                }
+            }
             Doubt::Unproven(_, Obstacle::Missing(_)) => Reason::MissingMetric,
             Doubt::Unproven(_, Obstacle::ServesLess) => Reason::ServesLess,
             Doubt::Unconfirmed | Doubt::Delay(_) => Reason::Unconfirmed,

@@ -10,7 +10,8 @@ use bench_runner::options::engine::EngineKind;
 
 use super::Evidence;
 use super::Grade;
-use crate::advice::{Assessed, assess};
+use crate::advice::{Assessed, assess, next_after_single_run};
+use crate::check::predicts_next_run;
 use crate::passing::{ConfigurationVerdict, Judge, NextRun};
 use crate::proof::CLEAR_MISS;
 use crate::proof::{Blame, CleanRuns, Delays, ProofResult, Prover};
@@ -34,6 +35,8 @@ pub struct Candidate<'a> {
     pub(crate) is_near_failure: bool,
     /// Whether it is within the limits so far, but a delay at another timeout asks for more runs.
     pub lacks_clean_runs: bool,
+    /// Whether it is the code as it is written, and has met the limits in runs that do not predict the next.
+    pub lacks_prediction: bool,
     /// Whether a reader would call one of its figures close to a limit. This changes no verdict.
     pub is_near_limit: bool,
     /// The runs on another engine that have confirmed it, in a check or by `confirm`.
@@ -134,6 +137,12 @@ impl<'a> Candidate<'a> {
                 confirmation = None;
             }
 
+            let lacks_prediction = judgement == ConfigurationVerdict::WithinSoFar
+                && sweep.is_as_written(&runs[0].run)
+                && !proof.shows_bug()
+                && clean_runs == CleanRuns::Enough
+                && next_after_single_run(series, assessed.x, limits) != NextRun::Within;
+
             assessed.verdict = judgement.verdict();
             candidates.push(Candidate {
                 service: judge.service(&runs),
@@ -147,6 +156,7 @@ impl<'a> Candidate<'a> {
                 proof,
                 is_near_failure,
                 lacks_clean_runs: clean_runs == CleanRuns::TooFew && judgement.is_within_limits(),
+                lacks_prediction,
                 refutation,
                 confirmation,
             });
@@ -177,11 +187,11 @@ impl<'a> Candidate<'a> {
             .collect()
     }
 
-    /// Says how the node stands if it keeps this configuration. Unlike a recommendation, that needs only one run.
+    /// Says how the node stands if it keeps this configuration. Unlike a recommendation, that may rest on one run.
     pub(crate) fn grade(&self) -> Grade {
         match (self.judgement, self.proof) {
             (ConfigurationVerdict::Failed, _) | (_, ProofResult::Faulty { .. }) => Grade::Failed,
-            _ if self.lacks_clean_runs => Grade::Undecided,
+            _ if self.lacks_clean_runs || self.lacks_prediction => Grade::Undecided,
             (
                 ConfigurationVerdict::Passed | ConfigurationVerdict::WithinSoFar,
                 ProofResult::Proven,
@@ -233,7 +243,8 @@ impl<'a> Candidate<'a> {
     }
 }
 
-fn is_near_limit(runs: &[&RunRecord], limits: &Limits) -> bool {
+/// Returns whether a reader would call a figure of `runs` close to its limit.
+pub fn is_near_limit(runs: &[&RunRecord], limits: &Limits) -> bool {
     /// The shares of a limit that count as close to it.
     const NEAR: RangeInclusive<f64> = 0.8..=CLEAR_MISS;
     let mut loads = runs.iter().flat_map(|run| limits.loads(&[run]));
@@ -245,11 +256,12 @@ fn find_confirmation<'a>(
     limits: &Limits,
     run: &RunSpec,
 ) -> Option<&'a Confirmation> {
-    sweep.confirmations().iter().rev().find(|confirmation| {
+    let latest = sweep.confirmations().iter().rev().find(|confirmation| {
         confirmation.limits.bounds == limits.bounds
             && confirmation
                 .runs
                 .iter()
                 .any(|fresh| fresh.run.configuration() == run.configuration())
-    })
+    });
+    latest.filter(|latest| !sweep.is_as_written(run) || predicts_next_run(&latest.runs, limits))
 }

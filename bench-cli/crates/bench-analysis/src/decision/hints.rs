@@ -16,13 +16,18 @@ pub const OPERATIONS_ON_A_MAC: u64 = 1654;
 impl<'a> Decision<'a> {
     /// Says what makes the recommended configuration of `sweep` the best, as in `fewest messages`.
     pub fn aim(&self, sweep: &SweepRuns) -> String {
-        let is_tuned = (sweep.notes().tuned.as_ref())
-            .is_some_and(|tuned| tuned.bounds == self.limits().bounds);
-        match sweep.notes().objective.filter(|_| is_tuned) {
+        match self.objective(sweep) {
             Some(metric) => format!("lowest {}", metric.noun()),
             None => FEWEST_MESSAGES.to_owned(),
         }
     }
+
+    /// Returns what `tune` has minimised within these limits, unless that is the messages.
+    pub fn objective(&self, sweep: &SweepRuns) -> Option<Metric> {
+        let tuned = sweep.notes().tuned.as_ref()?;
+        (sweep.notes().objective).filter(|_| tuned.bounds == self.limits().bounds)
+    }
+
     /// Returns whether the node has no batch timeout, and misses no limit but that on messages.
     pub fn needs_batching(&self) -> bool {
         let limits = self.limits();
@@ -51,9 +56,8 @@ impl<'a> Decision<'a> {
             .then_some(start.runs[0])
     }
 
-    /// Returns a listed configuration that passes with fewer messages than the confirmed one, which the search did not check
-    /// because it leaves no room for another machine or engine.
-    pub fn too_tight(&self) -> Option<&Candidate<'a>> {
+    /// Returns a listed configuration that passes with fewer messages than the confirmed one, and that no check has rejected.
+    pub fn cheaper_than_confirmed(&self) -> Option<&Candidate<'a>> {
         let recommended = &self.recommendation()?.best;
         let cheapest = self.cheapest()?;
         let is_cheaper = cheapest.messages() < recommended.messages() * (1.0 - MIN_GAIN);

@@ -17,7 +17,7 @@ use bench_data::record::Metric;
 use bench_data::spec::{Limits, Parameter};
 use bench_harness::settings::Settings;
 
-pub use self::candidate::Candidate;
+pub use self::candidate::{Candidate, is_near_limit};
 pub use self::grade::Grade;
 pub use self::hints::OPERATIONS_ON_A_MAC;
 pub use self::outcome::{ChallengeOutcome, Doubt, Miss, Pass};
@@ -29,6 +29,7 @@ pub use self::remedy::{Remedy, Shortfall};
 pub(crate) use self::scenario::Decisions;
 pub use self::scenario::Scenario;
 use crate::advice::{Assessed, Verdict, is_evidence};
+use crate::check::FRESH_RUNS;
 use crate::crossing::Crossing;
 use crate::curve::Curve;
 use crate::passing::ConfigurationVerdict;
@@ -345,6 +346,12 @@ impl<'a> Decision<'a> {
     pub fn worth_repeating(&self) -> Option<&Candidate<'a>> {
         self.too_close()
             .filter(|candidate| candidate.judgement.is_within_limits())
+    }
+
+    /// Returns the code as it is written, if a whole check could not show whether it passes.
+    pub fn unproven_as_written(&self) -> Option<&Candidate<'a>> {
+        let mut candidates = self.candidates.iter();
+        candidates.find(|one| one.lacks_prediction && one.runs.len() >= FRESH_RUNS as usize)
     }
 
     /// Returns whether no further runs can pass `candidate`, since the search has rejected it for a missed limit.

@@ -3,6 +3,7 @@
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::Limits;
 use bench_data::stats::median::Spread;
+use bench_harness::plural::count;
 use bench_harness::settings::WorkloadKind;
 use bench_runner::judge::has_healthy_network;
 
@@ -112,6 +113,18 @@ impl GatedSweep<'_> {
         {
             // No run at another timeout can clear this code.
             return checks.doubt(describe_delay(delay), []);
+        }
+
+        if let Some(current) = result.current().filter(|one| one.lacks_prediction) {
+            let deciding = self.with_deciding_runs(current.run(), current.runs.len());
+            return checks.doubt(
+                format!(
+                    "your unmodified code met the limits of {} in {}, but the next may miss them",
+                    result.title(),
+                    count(current.runs.len(), "run")
+                ),
+                deciding.map(|command| command.with("--fail-if", UNMET_WITHOUT_PATCH)),
+            );
         }
 
         let command = self.resume().with("--fail-if", UNMET_WITHOUT_PATCH);

@@ -19,7 +19,9 @@ use crate::Proof;
 use crate::SweepRuns;
 use crate::Today;
 use crate::advice::shorter_than;
+use crate::check::FRESH_RUNS;
 use crate::grid_plan::GridPlan;
+use crate::passing::PROOF;
 use crate::runs::SkipReason;
 use crate::runs::{RunCount, Searcher};
 use crate::series::{Point, Series};
@@ -388,6 +390,13 @@ impl<'a> GatedSweep<'a> {
     pub(super) fn with_runs(&self, runs: u32) -> Option<Command> {
         let mut plan = self.plan().filter(|plan| plan.grid.repetitions < runs)?;
         plan.grid.repetitions = runs;
+        Some(self.command(&plan))
+    }
+
+    /// Returns the command that gives the configuration of `run` enough runs for a verdict. It has `made` so far.
+    pub(super) fn with_deciding_runs(&self, run: &RunSpec, made: usize) -> Option<Command> {
+        let mut plan = SweepSpec::like(self.plan().as_ref(), &[run])?;
+        plan.grid.repetitions = if made < 2 { FRESH_RUNS } else { PROOF as u32 };
         Some(self.command(&plan))
     }
 

@@ -83,6 +83,12 @@ impl<'a> Checker<'a> {
             return Ok(Outcome::Contradicted);
         }
 
+        // The user has chosen this value, often because a run passed with it. So only its own runs speak for it.
+        let room = if self.proof.runs().is_as_written(&run) {
+            Room::Nowhere
+        } else {
+            room
+        };
         match rule(&check.runs, room, self.limits, self.judge) {
             Ruling::Confirmed => {}
             Ruling::NeedsMoreRuns => return Ok(Outcome::TooFewRuns),

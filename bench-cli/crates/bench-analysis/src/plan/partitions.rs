@@ -128,7 +128,9 @@ impl<'a> Planner<'a> {
                 .source_timeout_ms()
                 .filter(|_| self.begins_with_answer())
             {
-                self.own_search(limits)?.has_clean_runs(ms)?;
+                let search = self.own_search(limits)?;
+                search.has_clean_runs(ms)?;
+                search.repeat_until_predicted(ms)?;
             }
             halt(proof_runs::as_written(
                 self.proof,

@@ -610,6 +610,11 @@ impl SweepRuns {
         !self.notes.source_values.is_empty() && run.has_values(&self.notes.source_values)
     }
 
+    /// Returns whether `run` measures the code as it is written: with its own values, and without a batcher.
+    pub(crate) fn is_as_written(&self, run: &RunSpec) -> bool {
+        self.has_source_values(run) && !run.has_batcher()
+    }
+
     /// Returns whether the user has asked for the topology `tree4`. Otherwise, runs on that topology are a forecast.
     pub fn lists_tree(&self) -> bool {
         let outline = self

@@ -45,15 +45,7 @@ pub(super) fn table_of_runs(
         .extend(columns.iter().map(|(heading, _)| heading.clone()));
     sheet.header.push("limit".to_owned());
     for metric in metrics {
-        let measured = columns.iter().map(|(_, runs)| {
-            let median = metric.spread(runs.iter().copied())?.median;
-            let mark = if limits.bound(metric).is_some_and(|limit| median >= limit) {
-                "✗ "
-            } else {
-                ""
-            };
-            Some(format!("{mark}{}", metric.show(median)))
-        });
+        let measured = (columns.iter()).map(|(_, runs)| cell(metric, runs, limits.bound(metric)));
         let limit = limits
             .bound(metric)
             .map(|limit| format!("{limit} {}", metric.unit()).trim_end().to_owned());
@@ -68,6 +60,27 @@ pub(super) fn table_of_runs(
         );
     }
     Some(Part::Figures(sheet))
+}
+
+/// Shows the median of `runs`, and the worst of them, since a limit holds for each run.
+fn cell(metric: Metric, runs: &[&RunRecord], limit: Option<f64>) -> Option<String> {
+    let spread = metric.spread(runs.iter().copied())?;
+    let is_beyond = |figure: f64| limit.is_some_and(|limit| figure >= limit);
+    let mark = |is_marked: bool| if is_marked { "✗ " } else { "" };
+
+    let median = format!(
+        "{}{}",
+        mark(is_beyond(spread.median)),
+        metric.show(spread.median)
+    );
+    if runs.len() == 1 {
+        return Some(median);
+    }
+    Some(format!(
+        "{median} (worst {}{})",
+        mark(is_beyond(spread.max) && !is_beyond(spread.median)),
+        metric.show(spread.max)
+    ))
 }
 
 fn heading(candidate: &Candidate<'_>, answer: &ChallengeResult<'_, '_>) -> String {

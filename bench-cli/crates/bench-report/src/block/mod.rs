@@ -6,7 +6,7 @@
 //!                     245 ms   your 100 ms   limit                    the figures
 //!   msgs/op             4.16          9.70      20
 //!
-//!   Confirmed in 4 runs.                                              the evidence, or the cause
+//!   It met the limits in 4 of 4 runs.                                 the evidence, or the cause
 //!
 //!   Apply:   git apply results/mine/best.patch                        what to do next
 //! ```

@@ -3,7 +3,7 @@
 use bench_analysis::conclusions::{
     ChallengeResult, Decision, Grade, OPERATIONS_ON_A_MAC, Recommendation,
 };
-use bench_data::record::{Metric, RunRecord};
+use bench_data::record::Metric;
 use bench_data::spec::Parameter;
 use bench_harness::plural::count;
 
@@ -26,6 +26,7 @@ pub(super) fn describe<'a>(
     ));
 
     let mut sentences = evidence(best, answer);
+    sentences.extend(objective(answer));
     if best.has_source_values {
         sentences.push("Your code needs no change.".to_owned());
     }
@@ -49,6 +50,7 @@ pub(super) fn describe<'a>(
             .and_then(rejections::near_misses)
             .map(Part::Text),
     );
+    parts.extend(rejections::cheaper_choice(answer).map(Part::Text));
     (configuration(best, answer), parts)
 }
 
@@ -74,46 +76,35 @@ fn configuration(best: &Recommendation<'_>, answer: &ChallengeResult<'_, '_>) ->
 
 fn evidence(best: &Recommendation<'_>, answer: &ChallengeResult<'_, '_>) -> Vec<String> {
     let limits = &answer.limits;
-    let mut sentences = Vec::new();
+    let runs = best.best.deciding_runs();
+    let mut met = runs.to_vec();
+    met.retain(|run| limits.are_met_by(run));
+    let time = if runs.iter().all(|run| run.is_simulated()) {
+        " in simulated time"
+    } else {
+        ""
+    };
+    let mut sentences = vec![format!(
+        "It met the limits in {} of {}{time}.",
+        met.len(),
+        count(runs.len(), "run")
+    )];
+    if met.len() < runs.len() {
+        sentences.push("The machine has spoiled the rest.".to_owned());
+    }
 
-    if let Some(confirmation) = best.confirmation {
-        let passed: Vec<&RunRecord> = confirmation
-            .runs
-            .iter()
-            .filter(|run| limits.are_met_by(run))
-            .collect();
-        let kind = if passed.iter().all(|run| run.is_simulated()) {
-            "simulated run"
-        } else {
-            "run"
-        };
-        // A delay asks for clean runs beyond those of the check.
-        let runs = match answer.decision.and_then(Decision::delay_by_chance) {
-            Some(_) => best.best.deciding_runs().len().max(passed.len()),
-            None => passed.len(),
-        };
-        sentences.push(format!("Confirmed in {}.", count(runs, kind)));
-        if let Some((metric, load)) = limits
-            .loads(&passed)
-            .into_iter()
-            .find(|(_, load)| *load > TIGHT)
-        {
+    if best.confirmation.is_some() {
+        let mut loads = limits.loads(&met).into_iter();
+        if let Some((metric, load)) = loads.find(|(_, load)| *load > TIGHT) {
             sentences.push(format!(
                 "The {} came within {:.0} % of its limit.",
                 metric.noun(),
                 (100.0 * (1.0 - load)).ceil()
             ));
         }
-    } else {
-        sentences.push(format!(
-            "Measured in {}.",
-            count(best.best.runs.len(), "run")
-        ));
-        if grid::has_longest_timeout(&best.best, answer) {
-            sentences.push("That is the longest timeout measured.".to_owned());
-        }
+    } else if grid::has_longest_timeout(&best.best, answer) {
+        sentences.push("That is the longest timeout measured.".to_owned());
     }
-
     if !best.partitioned.is_empty() && best.partitioned.iter().all(|run| run.is_ok()) {
         sentences.push("No value was lost under network partitions.".to_owned());
     }
@@ -124,6 +115,15 @@ fn evidence(best: &Recommendation<'_>, answer: &ChallengeResult<'_, '_>) -> Vec<
         sentences.push("The messages were not measured.".to_owned());
     }
     sentences
+}
+
+/// Names what `tune` has minimised, unless that is the messages.
+fn objective(answer: &ChallengeResult<'_, '_>) -> Option<String> {
+    let metric = answer.decision?.objective(answer.conclusions.runs())?;
+    Some(format!(
+        "The search looked for the lowest {}.",
+        metric.noun()
+    ))
 }
 
 /// Says whether the limits require the patch.

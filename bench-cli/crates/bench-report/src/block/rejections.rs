@@ -36,19 +36,31 @@ pub(super) fn near_misses(decision: &Decision<'_>) -> Option<String> {
                 .map(|tried| format!("{tried}, but {reason}.")),
         );
     }
-    if let Some(tight) = decision.too_tight() {
-        sentences.push(format!(
-            "{} passes with {:.2} msgs/op, but is too close to a limit to recommend.",
-            values(tight.run()),
-            tight.messages()
-        ));
-    }
-
     if sentences.is_empty() {
         None
     } else {
         Some(sentences.join(" "))
     }
+}
+
+/// Says why a listed configuration that passes with fewer messages is not the recommended one.
+pub(super) fn cheaper_choice(answer: &ChallengeResult<'_, '_>) -> Option<String> {
+    let decision = answer.decision?;
+    let cheaper = decision.cheaper_than_confirmed()?;
+    let reason = match decision.objective(answer.conclusions.runs()) {
+        Some(metric) => format!(
+            "its {} is {}",
+            metric.noun(),
+            metric.show(cheaper.median(metric)?)
+        ),
+        None if cheaper.is_near_limit => "is too close to a limit to recommend".to_owned(),
+        None => "no fresh runs have confirmed it".to_owned(),
+    };
+    Some(format!(
+        "{} passes with {:.2} msgs/op, but {reason}.",
+        values(cheaper.run()),
+        cheaper.messages()
+    ))
 }
 
 /// Names the timeout that would have been the best, if it were not near one that breaks the node.

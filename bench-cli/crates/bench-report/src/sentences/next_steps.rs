@@ -79,7 +79,8 @@ pub(super) fn all(
         } else {
             None
         };
-        if let Some(contender) = decision.contender().or(too_close)
+        let undecided = decision.contender().or(too_close);
+        if let Some(contender) = decision.unproven_as_written().or(undecided)
             && let Some(command) = deciding_command(contender, sweep, limits)
         {
             steps.push((
@@ -142,6 +143,7 @@ pub fn most_useful(
         .any(|failure| failure.is_flaky());
     let needs_runs = conclusions.decisions().any(|(_, decision)| {
         decision.too_close().is_some()
+            || decision.unproven_as_written().is_some()
             || matches!(
                 decision.outcome(),
                 ChallengeOutcome::Undecided(Doubt::Delay(_))
@@ -172,6 +174,7 @@ pub fn most_useful(
     let by_limits = (0..conclusions.limits().len()).rev();
     for (scenario, decision) in by_limits.flat_map(|index| conclusions.decisions_on(index)) {
         let is_open = decision.contender().is_some()
+            || decision.unproven_as_written().is_some()
             || matches!(
                 decision.outcome(),
                 ChallengeOutcome::Undecided(Doubt::Unproven(..) | Doubt::Delay(_))

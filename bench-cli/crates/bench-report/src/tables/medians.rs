@@ -286,7 +286,7 @@ pub(super) fn legend(conclusions: &Conclusions<'_>) -> String {
     }
     if !limits.is_empty() {
         legend.push_str(
-            " passed: the next run would meet the limits (95 % confidence); too close or too few runs: \
+            " passed: every run met the limits, with room for their noise; too close or too few runs: \
              the next run may miss them; missed: the next run would miss \
              this limit, or every run did; failed: a run was not correct. Limits:",
         );

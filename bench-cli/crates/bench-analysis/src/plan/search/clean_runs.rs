@@ -1,10 +1,11 @@
-//! Makes the runs that a timeout needs below a [rare delay](crate::proof::RareDelays).
+//! Makes the runs that a timeout needs beside its check: below a [rare delay](crate::proof::Delays), or to predict the next.
 
 use bench_data::spec::SweepSpec;
 use bench_runner::options::engine::EngineKind;
 
 use super::Search;
-use crate::check::FRESH_RUNS;
+use crate::check::{FRESH_RUNS, MAX_FRESH_RUNS};
+use crate::decision::{Decision, Decisions};
 use crate::plan::line::{Line, Sample};
 use crate::plan::wave::at_timeouts;
 use crate::plan::{Batch, Halt};
@@ -33,6 +34,22 @@ impl Search<'_> {
             }
         }
         Ok(false)
+    }
+
+    /// Halts to repeat the source's own timeout `ms` while its runs meet the limits, but do not predict the next.
+    pub(crate) fn repeat_until_predicted(&self, ms: u64) -> Result<(), Halt> {
+        let decisions = Decisions::new(self.proof, std::slice::from_ref(&self.limits));
+        let mut candidates = decisions.iter().flat_map(Decision::candidates);
+        if !candidates.any(|one| one.lacks_prediction && one.runs.len() < MAX_FRESH_RUNS) {
+            return Ok(());
+        }
+
+        let note = format!("Adding runs at your {ms} ms, because the next one may miss a limit");
+        for runs in (FRESH_RUNS..=MAX_FRESH_RUNS as u32).step_by(FRESH_RUNS as usize) {
+            let spec = at_timeouts(&self.spec, &[ms], runs);
+            self.whole_runs(&spec, Purpose::Search, &note)?;
+        }
+        Ok(())
     }
 
     /// Halts to make the clean runs of each checked timeout that is only too close to a limit. A gate waits for them.

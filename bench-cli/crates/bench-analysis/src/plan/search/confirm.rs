@@ -207,11 +207,10 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Returns where a safety margin below the limits can be had. The source's own timeout needs no margin: it is
-    /// rejected only if a run misses a limit, or if another timeout is better.
+    /// Returns where a safety margin below the limits can be had.
     pub(crate) fn room(&self, ms: u64, line: &Line) -> Room {
         match self.aim(line) {
-            _ if self.source_timeout_ms == Some(ms) || line.load_at(ms) < 1.0 => Room::Here,
+            _ if line.load_at(ms) < 1.0 => Room::Here,
             Aim::Roomy(_) => Room::Elsewhere,
             _ => Room::Nowhere,
         }

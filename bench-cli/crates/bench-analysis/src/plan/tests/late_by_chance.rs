@@ -80,9 +80,14 @@ fn a_growing_tail_and_a_plain_overload_get_their_patch() {
 #[ignore = "slow: make statistical"]
 fn error_rates_for_nodes_that_are_late_by_chance() {
     const SEARCHES: u64 = 72;
+    // False passes, as results/statistics.md has them.
+    const MOST_FALSE_PASSES: [usize; LateNode::ALL.len()] = [0, 13, 2, 17, 1, 17, 0, 2, 0];
     let tallies = LateNode::ALL.map(|node| tally(node, SEARCHES));
     for (node, tally) in LateNode::ALL.iter().zip(&tallies) {
         println!("{node:?}: {tally:?}");
     }
-    assert!(tallies.iter().all(|tally| tally.false_failures == 0));
+    for (tally, most) in tallies.iter().zip(MOST_FALSE_PASSES) {
+        assert!(tally.false_passes <= most, "{tally:?}");
+        assert_eq!(tally.false_failures, 0, "{tally:?}");
+    }
 }

@@ -4,6 +4,7 @@ mod answers;
 mod delays;
 mod late_by_chance;
 mod overload;
+mod own_timeout;
 mod service;
 
 use bench_data::record::RunRecord;
