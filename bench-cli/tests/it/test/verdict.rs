@@ -81,6 +81,35 @@ fn slow_every_view_leads_with_the_missed_limits() {
 }
 
 #[test]
+fn slow_a_shortened_run_that_cuts_off_most_latencies_is_too_short_to_tell() {
+    let place = with_bundled_node();
+    for (flags, status, expected) in [
+        // In a whole run, the median of this node is over 1600 ms.
+        (
+            "3e -- --strategy tree --batch-timeout 400ms",
+            2,
+            "undecided – the run is too short to tell",
+        ),
+        (
+            "3d -- --strategy tree --batch-timeout 400ms",
+            1,
+            "missed with median",
+        ),
+        (
+            "3e -- --strategy hub --batch-timeout 200ms",
+            0,
+            "within the limits",
+        ),
+    ] {
+        let test = "test --bin ./node --time-limit 2 --seed 1 -q --challenge";
+        let output = run(&place, &format!("{test} {flags}"));
+        let said = stdout(&output);
+        assert!(said.contains(expected), "{flags}: {said}");
+        assert_eq!(output.status.code(), Some(status), "{flags}: {said}");
+    }
+}
+
+#[test]
 fn a_failed_challenge_does_not_skip_the_next() {
     let Some(place) = with_python_node() else {
         return;

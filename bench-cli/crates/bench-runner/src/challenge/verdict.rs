@@ -12,6 +12,8 @@ use crate::judge::{Cause, Finding};
 use crate::options::durations;
 use crate::runner::{Measurements, TestResult};
 
+const TOO_SHORT: &str = "the run is too short to tell, since its end has cut off most latencies; leave out --time-limit";
+
 /// The verdict on a valid run of one stage. Displays as a sentence.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ChallengeVerdict {
@@ -26,6 +28,8 @@ pub enum ChallengeOutcome {
     PassedWithoutMessages,
     /// The run overrode these flags of the challenge, so it proves nothing about the challenge.
     Deviates(String),
+    /// A shortened run has met the limits, but its end has cut off most latencies.
+    TooShort,
     /// The measured message count and latencies of a broadcast run, whether or not they meet the limits.
     Efficiency {
         limits: EfficiencyLimits,
@@ -69,8 +73,15 @@ impl ChallengeVerdict {
                 .trim_start()
                 .to_owned();
         }
+        let is_shortened = config.settings.time_limit < stage.settings().time_limit;
         let outcome = match outcome {
+            // A latency that is cut off can only be longer, so a miss stands.
             failed if !failed.is_passed() => failed,
+            ChallengeOutcome::Efficiency { .. }
+                if is_shortened && measured.are_latencies_cut_off =>
+            {
+                ChallengeOutcome::TooShort
+            }
             _ if !deviations.is_empty() => ChallengeOutcome::Deviates(deviations),
             _ if measured.never_communicated(&config.settings) => {
                 ChallengeOutcome::PassedWithoutMessages
@@ -84,8 +95,11 @@ impl ChallengeVerdict {
         self.outcome.is_passed()
     }
 
-    /// Returns the finding of a run that misses a limit.
+    /// Returns the finding of a run that misses a limit, or cannot tell.
     pub fn finding(&self) -> Option<Finding> {
+        if self.outcome == ChallengeOutcome::TooShort {
+            return Some(Finding::new(Cause::Undecided, TOO_SHORT));
+        }
         (!self.is_passed()).then(|| Finding::new(Cause::Limits, self.outcome.shown_metrics()))
     }
 }
@@ -100,7 +114,8 @@ fn loosened(limits: EfficiencyLimits, own: RunLimits) -> EfficiencyLimits {
 
 impl ChallengeOutcome {
     fn is_passed(&self) -> bool {
-        self.limited_metrics().iter().all(Metric::is_within_limit)
+        *self != ChallengeOutcome::TooShort
+            && self.limited_metrics().iter().all(Metric::is_within_limit)
     }
 
     /// Words the figures that the challenge asks about, if it has any.
@@ -326,6 +341,7 @@ impl fmt::Display for ChallengeVerdict {
                     "Challenge {name} is passed, although no node sent a message to another one."
                 )
             }
+            ChallengeOutcome::TooShort => write!(f, "Challenge {name} is undecided: {TOO_SHORT}"),
             ChallengeOutcome::Deviates(flags) => {
                 write!(
                     f,
@@ -372,6 +388,7 @@ mod tests {
             operations: 10,
             server_messages,
             stable_latencies,
+            ..Measurements::default()
         };
         ChallengeVerdict {
             challenge,

@@ -7,7 +7,7 @@ use bench_harness::checker::Validity;
 use bench_harness::checker::counterexample::WitnessOp;
 use bench_harness::history::History;
 use bench_runner::causes::{CAUSES_FILE, Causes, Miss};
-use bench_runner::challenge::ChallengeVerdict;
+use bench_runner::challenge::{ChallengeOutcome, ChallengeVerdict};
 use bench_runner::error::RunError;
 use bench_runner::explain;
 use bench_runner::judge::{Cause, Finding, Judgement, judge};
@@ -178,8 +178,12 @@ impl RunReport {
         } else {
             lead.headline()
         };
-        self.challenge
-            .take_if(|own| lead.cause != Cause::Limits || own.is_passed() || lead.doubt.is_some());
+        self.challenge.take_if(|own| {
+            lead.cause != Cause::Limits
+                || own.is_passed()
+                || own.outcome == ChallengeOutcome::TooShort
+                || lead.doubt.is_some()
+        });
         if self.verdict == Verdict::Stale {
             self.explanation = format!("{}.\n{}", self.headline, self.case.search_advice());
         } else if self.explanation.is_empty() && self.verdict != Verdict::ChallengeFailed {
