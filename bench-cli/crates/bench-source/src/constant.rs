@@ -23,6 +23,8 @@ pub(crate) struct Constant {
     pub(crate) form: Form,
     /// Whether it is an argument of an annotation, a decorator or an attribute.
     pub(crate) is_in_annotation: bool,
+    /// Whether it is an index, a count of arguments or a radix. Such a number has no name, and is no duration.
+    pub(crate) is_structural: bool,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -62,25 +64,80 @@ pub(crate) fn scan(files: &[File]) -> Vec<Constant> {
     for (file, code) in program.files.iter().enumerate() {
         let mut index = 0;
         while index < code.tokens.len() {
+            if let Some(default) = default_of_argument(&program, file, index) {
+                constants.push(default);
+                index += 1;
+                continue;
+            }
+
             let (end, form) = read(&program, file, index);
             if let Some(form) = form {
-                let (first, name) = (
-                    &code.tokens[index],
-                    code.owner(index).map(|at| code.text(at).to_owned()),
-                );
+                let first = &code.tokens[index];
+                let is_structural =
+                    matches!(form, Form::Number { .. }) && code.is_structural(index);
+                let owner = if is_structural {
+                    None
+                } else {
+                    code.owner(index)
+                };
                 constants.push(Constant {
                     file,
                     span: first.span.start..code.tokens[end - 1].span.end,
                     line: first.line,
-                    name,
+                    name: owner.map(|at| code.text(at).to_owned()),
                     form,
                     is_in_annotation: code.is_in_annotation(index),
+                    is_structural,
                 });
             }
             index = end;
         }
     }
     constants
+}
+
+/// Reads the token `index` as the default of one of the program's arguments, if it is a plain number, in quotes or not.
+fn default_of_argument(program: &Program<'_>, file: usize, index: usize) -> Option<Constant> {
+    let code = &program.files[file];
+    let token = &code.tokens[index];
+    let digits = token.text.trim_matches(['"', '\'', '`']);
+    let is_plain = digits
+        .chars()
+        .all(|letter| letter.is_ascii_digit() || letter == '.');
+    if !is_plain || is_among("* /", code.text(index + 1)) {
+        return None;
+    }
+    let value = digits.parse().ok()?;
+    let argument = program.argument_with_default(file, index)?;
+
+    let quotes = (token.text.len() - digits.len()) / 2;
+    let name = code.owner(argument).map(|at| code.text(at));
+    let is_float = digits.contains('.');
+    let unit = program
+        .unit_of_input(file, argument)
+        .or_else(|| implied_seconds(code.language, name?, value));
+    Some(Constant {
+        file,
+        span: token.span.start + quotes..token.span.end - quotes,
+        line: token.line,
+        name: name.map(str::to_owned),
+        form: Form::Number {
+            value,
+            // The argument itself keeps its unit, so the default must too.
+            unit: unit.map(|unit| Unit::fixed(unit.ms)),
+            may_be_fraction: is_float || quotes == 0 && code.language.is_script(),
+            needs_point: is_float,
+            suffix: String::new(),
+        },
+        is_in_annotation: false,
+        is_structural: false,
+    })
+}
+
+/// Takes a fraction for seconds in Python, which counts in seconds. Nobody waits for a fraction of a millisecond.
+fn implied_seconds(language: Language, name: &str, value: f64) -> Option<Unit> {
+    (language == Language::Python && is_time_name(name) && value < 1.0 && value > 0.0)
+        .then_some(Unit::fixed(1e3))
 }
 
 /// Reads the constant that begins at the token `start`, if there is one. Returns the index after it.
@@ -158,22 +215,15 @@ fn read(program: &Program<'_>, file: usize, start: usize) -> (usize, Option<Form
         .product(&mut (start..end))
         .iter()
         .any(|(at, _)| matches!(code.kind(*at), Kind::Unit(_)));
-    let may_be_duration = !is_factor || has_go_unit && value >= 10.0;
+    let may_be_duration =
+        (!is_factor || has_go_unit && value >= 10.0) && !code.is_structural(start);
     let (digits, suffix) = split_suffix(text);
     let is_float = digits.contains(['.', 'e', 'E']) || suffix.starts_with('f');
-    let is_named_time = code
-        .owner(start)
-        .is_some_and(|at| is_time_name(code.text(at)));
-    // Python counts in seconds, and nobody waits for a fraction of a millisecond.
-    let seconds = || {
-        (code.language == Language::Python && is_named_time && value < 1.0 && value > 0.0)
-            .then_some(Unit::fixed(1e3))
-    };
     let unit = may_be_duration
         .then(|| {
             program
                 .unit(file, start..end, &mut Vec::new())
-                .or_else(seconds)
+                .or_else(|| implied_seconds(code.language, code.text(code.owner(start)?), value))
         })
         .flatten();
     let is_untyped = code.language.is_script() || code.language == Language::Other(true, "#");
@@ -212,7 +262,7 @@ impl Constant {
         match self.form {
             Form::Number {
                 value, unit: None, ..
-            } if value > 0.0 => Some(value),
+            } if value > 0.0 && !self.is_structural => Some(value),
             _ => None,
         }
     }
@@ -583,6 +633,70 @@ mod tests {
 
         let unknown_delay = "scheduleAtFixedRate(f, jitter(), 1, TimeUnit.SECONDS)";
         assert!(rewritten("A.java", unknown_delay)[0].contains("would be rounded"));
+    }
+
+    #[test]
+    fn the_default_of_an_argument_is_a_candidate_and_its_index_is_none() {
+        for (name, code) in [
+            (
+                "a.js",
+                "const interval = parseInt(process.argv[2] ?? '300', 10);\nsetInterval(f, interval)",
+            ),
+            (
+                "a.js",
+                "setInterval(f, Number(process.argv.slice(2)[0] || `300`))",
+            ),
+            (
+                "a.js",
+                "const delay = argv.length > 2 ? Number(argv[2]) : 300\nsetTimeout(f, delay)",
+            ),
+            (
+                "a.py",
+                "DELAY = int(sys.argv[1] if len(sys.argv) > 1 else '300')\nsleep(DELAY / 1000)",
+            ),
+            (
+                "a.py",
+                "DELAY = int(sys.argv[1]) if len(sys.argv) > 1 else 300\nsleep(DELAY / 1000)",
+            ),
+            (
+                "a.rs",
+                "let delay: u64 = env::args()\n.nth(1)\n.unwrap_or(\"300\".into())\n.parse()?;\nfrom_millis(delay)",
+            ),
+            (
+                "a.rs",
+                "let delay = args.get(1).map_or(\"300\", |a| a).parse()?;\nfrom_millis(delay)",
+            ),
+            (
+                "a.rs",
+                "from_millis(args().nth(1).unwrap_or_else(|| \"300\".into()).parse().unwrap())",
+            ),
+            (
+                "a.go",
+                "waitMs := \"300\"\nif len(os.Args) > 1 {\nwaitMs = os.Args[1]\n}",
+            ),
+            (
+                "A.java",
+                "int delay = Integer.parseInt(args.length > 1 ? args[1] : \"300\");\nThread.sleep(delay);",
+            ),
+            ("a.js", "start(args, { delayMs: 300 })"),
+            ("a.c", "int delay_ms = argc > 1 ? atoi(argv[1]) : 300;"),
+        ] {
+            assert_eq!(
+                rewritten(name, code),
+                [code.replace("300", "250")],
+                "{code}"
+            );
+        }
+
+        for (name, code) in [
+            ("a.go", "interval, _ := time.ParseDuration(os.Args[1])"),
+            ("a.go", "interval := parse(flag.Arg(1))"),
+            ("a.rs", "let interval = env::args().skip(1).next();"),
+            ("a.py", "interval = settings[2]"),
+            ("a.ex", "interval = Enum.at(args, 1)"),
+        ] {
+            assert_eq!(rewritten(name, code), [""; 0], "{code}");
+        }
     }
 
     #[test]

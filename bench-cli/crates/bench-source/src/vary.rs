@@ -266,6 +266,9 @@ impl Source {
             }
         };
         found.dedup();
+        if vary.parameter == BATCH_TIMEOUT || found.iter().any(|constant| !constant.is_structural) {
+            found.retain(|constant| !constant.is_structural);
+        }
         if vary.parameter == BATCH_TIMEOUT {
             found.retain(|one| !matches!(one.form, Form::Word(_)));
             if found.iter().any(|one| one.ms().is_some()) {

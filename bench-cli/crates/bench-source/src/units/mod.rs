@@ -1,5 +1,6 @@
 //! Finds the unit of a number by following it to where it becomes a duration: through casts, names and parameters.
 
+mod arguments;
 mod library;
 
 use std::collections::HashMap;
