@@ -15,8 +15,11 @@ use super::invocation;
 
 const MAX_CANDIDATES: usize = 5;
 
-const FAN_OUT_WORDS: &str = "fan branch child degree arity neighb peer tree group";
-const BATCH_SIZE_WORDS: &str = "batch flush threshold pending size max limit";
+/// A constant is offered only if a word of its name begins like one of these, since its command costs a whole sweep.
+const FAN_OUT_WORDS: &[&str] = &[
+    "fan", "branch", "child", "degree", "arity", "neighb", "peer", "tree", "group",
+];
+const BATCH_SIZE_WORDS: &[&str] = &["batch", "flush", "threshold", "pending"];
 
 /// Returns nothing unless the runs have shown a [`TuningHint`].
 pub(crate) fn advice(conclusions: &Conclusions<'_>, source: &Source) -> Vec<Part> {
@@ -34,9 +37,8 @@ pub(crate) fn advice(conclusions: &Conclusions<'_>, source: &Source) -> Vec<Part
         TuningHint::ManyHops(_) => ("fan-out", ("fanout", 2), FAN_OUT_WORDS),
         TuningHint::EarlyBatches => ("batch size", ("batch_size", 10), BATCH_SIZE_WORDS),
     };
-    let mut candidates = source.named_counts();
+    let mut candidates = source.counts_named_after(words);
     candidates.retain(|(name, _)| matches!(Parameter::named(name), Ok(Parameter::User(_))));
-    candidates.sort_by_key(|(name, _)| rank(name, words));
     candidates.truncate(MAX_CANDIDATES);
 
     let (name, own) = candidates.first().copied().unwrap_or(example);
@@ -101,17 +103,11 @@ pub(crate) fn runs_for_plots(conclusions: &Conclusions<'_>, folder: &Path) -> Op
     )))
 }
 
-/// Orders the candidates by the `words` in their names. That is a guess, so it excludes none of them.
-fn rank(name: &str, words: &str) -> usize {
-    let name = name.to_lowercase();
-    let position = words.split(' ').position(|word| name.contains(word));
-    position.unwrap_or(usize::MAX)
-}
-
 /// Adds `flags` to the user's command.
 fn try_with(flags: impl IntoIterator<Item = String>, keeps_folder: bool) -> Part {
     let mut command = invocation::typed().without(&[
         "--batch-timeout",
+        "--drop-timeout",
         "--answer-only",
         "--force",
         "--retry-failed",

@@ -7,6 +7,7 @@ use bench_runner::options::template::BATCH_TIMEOUT;
 
 use crate::Source;
 use crate::constant::Constant;
+use crate::units::words;
 
 /// A timer's period, as a multiple of the time that values wait for it. A value waits for a whole period at most, for
 /// half of one on average, and for less if it takes the fastest of several routes.
@@ -48,22 +49,24 @@ impl Source {
         })
     }
 
-    /// Lists the names and values of the whole numbers that `--param NAME=…` can vary, and that are not durations.
-    pub fn named_counts(&self) -> Vec<(&str, u64)> {
+    /// Lists the names and values of the whole numbers that `--param NAME=…` can vary, and that are not durations. A word
+    /// of each name begins with one of `stems`, whose order is that of the list.
+    pub fn counts_named_after(&self, stems: &[&str]) -> Vec<(&str, u64)> {
         let mut counts = Vec::new();
         for constant in self.free_constants() {
             if let Some(name) = constant.name.as_deref()
+                && first_stem(name, stems).is_some()
                 && let Some(number) = constant.bare_number()
                 && number >= 2.0
                 && number.fract() == 0.0
                 && !constant.is_candidate()
-                && !is_error_code(name, number as u64)
                 && is_definition(&self.code(constant, Some("{}")), name)
                 && self.namesakes(name).len() == 1
             {
                 counts.push((name, number as u64));
             }
         }
+        counts.sort_by_key(|(name, _)| first_stem(name, stems));
         counts
     }
 
@@ -99,20 +102,12 @@ fn is_definition(line: &str, name: &str) -> bool {
             && !before.contains("==")
 }
 
-/// Returns whether this is one of the error codes of Maelstrom's protocol, which most nodes define.
-fn is_error_code(name: &str, value: u64) -> bool {
-    let word = match value {
-        10 => "support",
-        11 => "unavailable",
-        12 => "malformed",
-        13 => "crash",
-        14 => "abort",
-        20 | 21 => "exist",
-        22 => "precondition",
-        30 => "conflict",
-        _ => return false,
-    };
-    name.to_lowercase().contains(word)
+/// Returns the index of the first of `stems` with which a word of `name` begins.
+fn first_stem(name: &str, stems: &[&str]) -> Option<usize> {
+    let words = words(name);
+    stems
+        .iter()
+        .position(|stem| words.iter().any(|word| word.starts_with(stem)))
 }
 
 fn mentions_time(line: &str) -> bool {
@@ -153,6 +148,18 @@ mod tests {
     use super::*;
     use crate::File;
     use crate::constant::scan;
+
+    #[test]
+    fn only_a_word_of_its_name_makes_a_count_a_fan_out() {
+        for (name, expected) in [
+            ("FANOUT", Some(0)),
+            ("treeArity", Some(1)),
+            ("ID_BITS", None),
+            ("PARITY_BITS", None),
+        ] {
+            assert_eq!(first_stem(name, &["fan", "arity"]), expected, "{name}");
+        }
+    }
 
     #[test]
     fn the_measured_wait_gives_an_annotation_its_unit() {
