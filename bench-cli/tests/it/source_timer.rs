@@ -170,3 +170,20 @@ fn slow_a_timer_that_has_moved_into_a_variable_is_not_called_no_batching() {
         "node: --source . there, --bin node.py now",
     );
 }
+
+#[test]
+#[cfg(simulated)]
+fn slow_a_constant_whose_values_change_nothing_does_not_pass_as_the_timeout() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = with_tuning("WINDOW = 0.1\nUNUSED = 300");
+    let search = "sweep --source . --vary UNUSED:ms --challenge 3e --answer-only --engine simulated --seed 1 \
+                  --node-count 3 --rate 30 --time-limit 6 --no-plots --out out";
+    // The second command resumes.
+    for _ in 0..2 {
+        let printed = says(&place, search, 4, "the node ignores the batch timeout");
+        assert!(!printed.contains(": passed"), "{printed}");
+        assert!(!place.path("out/best.patch").exists());
+    }
+}

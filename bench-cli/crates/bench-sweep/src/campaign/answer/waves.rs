@@ -95,7 +95,20 @@ pub(crate) fn run_with(
         update_ignored(&mut attempts, &ended);
         let proof = Proof::new(&attempts).with_unbuildable(&unbuildable_ms);
         proof.log_blames();
-        let next_steps = planning.plan(proof)?;
+        let mut next_steps = planning.plan(proof)?;
+
+        // Otherwise the runs of the grid show whether the timeout has an effect.
+        let ends_without_grid =
+            planning.request().planning.answer_only && next_steps.wave.is_none();
+        if ends_without_grid
+            && matches!(ended.end, End::Finished)
+            && let Some(stop) =
+                EarlyStop::after_search(&ended.sweep.spec, &attempts, options, narrator)?
+        {
+            ended.end = End::StoppedEarly(stop);
+            update_ignored(&mut attempts, &ended);
+            next_steps = planning.plan(Proof::new(&attempts).with_unbuildable(&unbuildable_ms))?;
+        }
         planning.store(
             &next_steps,
             &mut attempts,

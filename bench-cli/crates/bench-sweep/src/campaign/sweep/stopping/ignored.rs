@@ -8,6 +8,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::time::Duration;
 
 use bench_analysis::runs::IgnoredFinding;
 use bench_data::record::{Metric, RunRecord};
@@ -153,6 +154,8 @@ impl IgnoredParameter {
 
 /// For each metric, the largest ratio between two runs' results that may be due to noise alone.
 const NOISE: [(Metric, f64); 2] = [(Metric::MsgsPerOp, 1.03), (Metric::P50, 1.2)];
+/// A latency that follows the timeout rises by at least this share of it.
+const MIN_SLOPE: f64 = 0.2;
 /// The number of runs after which comparing stops, since it takes quadratic time.
 const MAX_WATCHED_RUNS: usize = 200;
 
@@ -286,6 +289,48 @@ pub(crate) fn has_gained_effect(
     Ok(measure_effect(spec, parameter, options, example, &mut ())? == Effect::Present)
 }
 
+/// Returns the batch timeout if the node has ignored it in the `records` of a search, which has no grid to show that.
+pub(super) fn timeout_ignored_in_search(
+    spec: &SweepSpec,
+    options: &Options,
+    records: &[&RunRecord],
+    observer: &mut dyn Observer,
+) -> anyhow::Result<Option<IgnoredParameter>> {
+    // A failure is the result, whatever the timeout does.
+    if records.iter().any(|record| !record.is_ok()) {
+        return Ok(None);
+    }
+
+    let mut by_timeout: BTreeMap<u64, Vec<&RunRecord>> = BTreeMap::new();
+    for &record in records {
+        if let Some(ms) = record.batch_timeout_ms()
+            && record.settings().nemesis.faults.is_empty()
+            && !record.run.has_batcher()
+        {
+            by_timeout.entry(ms).or_default().push(record);
+        }
+    }
+    let (Some((short_ms, shortest)), Some((long_ms, longest))) =
+        (by_timeout.pop_first(), by_timeout.pop_last())
+    else {
+        return Ok(None);
+    };
+
+    // Close timeouts always look alike. The runs differ in length, so their messages cannot be compared.
+    let least_change_ms = MIN_SLOPE * (long_ms - short_ms) as f64;
+    if long_ms < 2 * short_ms || has_max_risen(&shortest, &longest, least_change_ms) {
+        return Ok(None);
+    }
+
+    let mut control = spec.clone();
+    control
+        .grid
+        .set_timeouts([short_ms, long_ms].map(Duration::from_millis));
+    let timeout = Parameter::BatchTimeout;
+    let effect = measure_effect(&control, &timeout, options, shortest[0], observer)?;
+    Ok((effect == Effect::Absent).then(|| IgnoredParameter::new(&control, &timeout, shortest[0])))
+}
+
 /// Makes control runs, if the node that has made `example` can be simulated.
 fn measure_effect(
     spec: &SweepSpec,
@@ -398,8 +443,6 @@ pub(super) fn is_flat(spec: &SweepSpec, records: &[RunRecord]) -> bool {
 
 /// Returns whether the correct runs with the shortest timeout and those with the longest are similar on average.
 pub(super) fn are_extreme_timeouts_similar(records: &[RunRecord]) -> bool {
-    const MIN_SLOPE: f64 = 0.2;
-
     let mut by_timeout: BTreeMap<u64, Vec<&RunRecord>> = BTreeMap::new();
     for record in records.iter().filter(|record| record.is_ok()) {
         if let Some(ms) = record.batch_timeout_ms() {
@@ -414,13 +457,17 @@ pub(super) fn are_extreme_timeouts_similar(records: &[RunRecord]) -> bool {
     };
     // A median near 0 differs by any factor, so a latency must also move by a part of the timeouts' span.
     let least_change_ms = MIN_SLOPE * (long_ms - short_ms) as f64;
-    let maxima = mean(Metric::Max, &shortest).zip(mean(Metric::Max, &longest));
-    let has_max_risen = maxima.is_some_and(|(short, long)| long - short > least_change_ms);
+    let has_max_risen = has_max_risen(&shortest, &longest, least_change_ms);
     are_similar(
         &shortest,
         &longest,
         if has_max_risen { 0.0 } else { least_change_ms },
     )
+}
+
+fn has_max_risen(before: &[&RunRecord], after: &[&RunRecord], by_ms: f64) -> bool {
+    let maxima = mean(Metric::Max, before).zip(mean(Metric::Max, after));
+    maxima.is_some_and(|(before, after)| after - before > by_ms)
 }
 
 /// Compares the means of two groups of runs, neither of which is empty. Their latencies may be `slack_ms` further apart.

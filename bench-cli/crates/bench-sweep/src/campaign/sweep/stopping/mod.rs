@@ -51,6 +51,26 @@ impl EarlyStop {
         let lost = IgnoredParameter::from_mismatch(spec, &script, Mismatch::in_sweep(sweep)?);
         Some(EarlyStop::Ignored(lost))
     }
+
+    /// Withholds the result of a finished search if no value of the varied constant has changed anything.
+    pub(crate) fn after_search(
+        spec: &SweepSpec,
+        sweep: &SweepRuns,
+        options: &Options,
+        observer: &mut dyn Observer,
+    ) -> anyhow::Result<Option<EarlyStop>> {
+        // A constant that the trials have chosen has shown its effect there.
+        let is_untried =
+            (options.kept_node.source()).is_some_and(|source| source.correct_trial().is_none());
+        if !options.preflight || !is_untried || spec.grid.users().next().is_some() {
+            return Ok(None);
+        }
+
+        let attempts = sweep.attempts();
+        let records: Vec<&RunRecord> = attempts.iter().map(|attempt| attempt.record).collect();
+        let ignored = ignored::timeout_ignored_in_search(spec, options, &records, observer)?;
+        Ok(ignored.map(EarlyStop::Ignored))
+    }
 }
 
 impl fmt::Display for EarlyStop {
