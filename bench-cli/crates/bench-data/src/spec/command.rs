@@ -26,6 +26,14 @@ pub fn parameter_flag(parameter: &Parameter, list: &str) -> [String; 2] {
     }
 }
 
+/// Adds `--answer-only` if `command` is a sweep that leaves the choice of its timeouts to the search.
+pub fn without_runs_for_plots(command: CommandLine) -> CommandLine {
+    if command.subcommand() == "sweep" && !command.has("--batch-timeout") {
+        return command.with_switch("--answer-only");
+    }
+    command
+}
+
 fn list(values: &[Choice]) -> String {
     let texts: Vec<&str> = values.iter().map(|value| value.text.as_str()).collect();
     texts.join(",")

@@ -111,7 +111,7 @@ fn resume_command(conclusions: &Conclusions<'_>, folder: &Path, flags: &[String]
         .planning
         .is_some_and(|planning| planning.answer_only)
     {
-        return command.with_switch("--answer-only");
+        return command::without_runs_for_plots(command);
     }
     command
 }

@@ -69,7 +69,7 @@ pub(super) fn all(
         // Without the flag, a command would leave such a sweep short of the runs for its plots.
         let as_before = |command: CommandLine| {
             if conclusions.runs().is_only_answer() {
-                command.with_switch("--answer-only")
+                command::without_runs_for_plots(command)
             } else {
                 command
             }

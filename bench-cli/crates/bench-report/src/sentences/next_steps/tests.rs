@@ -185,10 +185,12 @@ fn slow_an_undecided_search_has_a_command_that_needs_no_runs_for_plots() {
             };
             let step = most_useful(&conclusions, Some(described));
             let command = step.map(|step| step.command.render(Reader::Anyone));
+            // Either flag leaves out the default grid, and the parser refuses both together.
             assert!(
                 command
                     .as_ref()
-                    .is_some_and(|command| command.contains("--answer-only")),
+                    .is_some_and(|command| command.contains("--answer-only")
+                        != command.contains("--batch-timeout")),
                 "{node:?}, seed {seed}: {command:?}"
             );
             undecided += 1;
