@@ -107,7 +107,7 @@ fn described(name: Option<&str>) -> anyhow::Result<clap::Command> {
 
 /// Returns the full command-line definition. It includes the hidden subcommands, and the flags of `test` and
 /// `node`, which have separate parsers.
-fn program() -> clap::Command {
+pub(super) fn program() -> clap::Command {
     let own_parser = |command: &clap::Command| match command.get_name() {
         "test" => Some(bench_test::flags::test_args::TestArgs::command().name("test")),
         "node" => Some(node::command::command().name("node")),

@@ -172,6 +172,13 @@ fn parse_arguments() -> Result<Cli, clap::Error> {
     Cli::from_arg_matches(&matches).map_err(|error| error.format(&mut Cli::command()))
 }
 
+/// Parses a command line, which begins with the program, and runs nothing.
+#[doc(hidden)]
+pub fn try_parse(words: &[String]) -> Result<(), clap::Error> {
+    let words = usage::with_source_flag(words.iter().map(Into::into).collect());
+    manual::program().try_get_matches_from(words).map(drop)
+}
+
 /// Reports output that could not be `written`, and then returns `failure` in place of a successful `status`.
 fn with_output(written: io::Result<()>, status: ExitCode, failure: ExitCode) -> ExitCode {
     let Err(error) = written else { return status };

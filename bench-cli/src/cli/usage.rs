@@ -25,7 +25,10 @@ pub(super) const WRONG_USAGE: u8 = 2;
 
 /// Returns the command line, on which `sweep PATH` and `test PATH` stand for `--source PATH`.
 pub(super) fn arguments() -> Vec<OsString> {
-    let mut words: Vec<OsString> = std::env::args_os().collect();
+    with_source_flag(std::env::args_os().collect())
+}
+
+pub(super) fn with_source_flag(mut words: Vec<OsString>) -> Vec<OsString> {
     if let Some(index) = bare_source(&words) {
         words.insert(index, "--source".into());
     }

@@ -4,6 +4,7 @@ pub mod browser;
 pub mod built;
 pub mod disk;
 mod once;
+pub mod printed;
 pub mod scripts;
 mod skip;
 pub mod tool;
@@ -248,16 +249,23 @@ impl Place {
 }
 
 pub fn stdout(output: &Output) -> String {
-    String::from_utf8(output.stdout.clone()).unwrap()
+    screen_text(&output.stdout)
 }
 
 /// Leaves out the line about a slow start of a node, which depends on the load of the machine.
 pub fn stderr(output: &Output) -> String {
-    let text = str::from_utf8(&output.stderr).unwrap();
+    let text = screen_text(&output.stderr);
     let lines = text.split_inclusive('\n');
     lines
         .filter(|line| !line.starts_with("waiting for "))
         .collect()
+}
+
+/// Decodes what a program has printed, and asserts that bench-cli accepts each of its commands in there.
+fn screen_text(bytes: &[u8]) -> String {
+    let text = String::from_utf8(bytes.to_vec()).unwrap();
+    printed::assert_commands_parse(&text);
+    text
 }
 
 /// Checks that a process exists and is not a zombie.

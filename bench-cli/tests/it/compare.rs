@@ -16,14 +16,10 @@ fn each_sweep_is_compared_with_the_first() {
     for (seed, (name, strategy)) in (1..).zip([("a", "hub"), ("b", "hub"), ("c", "direct")]) {
         let flags = format!("--strategy {strategy} --seed {seed} --out {name}");
         let output = bench(place.path(), &format!("sweep {args} {flags}"));
-        assert!(
-            output.status.success(),
-            "{}",
-            String::from_utf8_lossy(&output.stderr)
-        );
+        assert!(output.status.success(), "{}", stderr(&output));
     }
     let output = bench(place.path(), "compare a/sweep.csv b c -o all.png");
-    let said = String::from_utf8(output.stdout).unwrap();
+    let said = stdout(&output);
     assert!(output.status.success(), "{said}");
     for words in [
         "hub (a) → hub (b) (medians; times in ms):\n",
@@ -48,13 +44,9 @@ fn each_sweep_is_compared_with_the_first() {
         &format!("sweep {args} --strategy hub --latency 50ms --batch-timeout 200 --out d")
             .replacen("--batch-timeout 50,100 ", "", 1),
     );
-    assert!(
-        other.status.success(),
-        "{}",
-        String::from_utf8_lossy(&other.stderr)
-    );
+    assert!(other.status.success(), "{}", stderr(&other));
     let apart = bench(place.path(), "compare a d");
-    let said = String::from_utf8_lossy(&apart.stderr).into_owned();
+    let said = stderr(&apart);
     assert_eq!(apart.status.code(), Some(1), "{said}");
     assert!(
         said.contains("\n  a: latency 100 ms; d: latency 50 ms\n  a: 50 ms, 100 ms; d: 200 ms"),

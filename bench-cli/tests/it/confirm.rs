@@ -11,11 +11,7 @@ fn slow_recommended_configurations_are_run_again() {
     let confirm = "confirm out/sweep.csv --max-latency 300ms --runs 4";
     let output = bench(place.path(), confirm);
     let said = stdout(&output);
-    assert!(
-        output.status.success(),
-        "{said}{}",
-        String::from_utf8_lossy(&output.stderr)
-    );
+    assert!(output.status.success(), "{said}{}", stderr(&output));
     let rows: Vec<&str> = said.lines().skip(2).take(3).map(str::trim_start).collect();
     for (row, start) in rows.iter().zip([
         "max < 300 ms, fewest messages:",
@@ -45,7 +41,7 @@ fn slow_recommended_configurations_are_run_again() {
         "to measure next:\n  {} plot out/sweep.csv --max-latency 1ms",
         common::called()
     );
-    assert!(String::from_utf8_lossy(&none.stderr).contains(&plot));
+    assert!(stderr(&none).contains(&plot));
     let advice = stdout(&bench(place.path(), "plot out -v --max-latency 200ms"));
     let next = format!("\n    {} sweep --out out ", common::called());
     assert!(advice.contains(&next), "{advice}");
@@ -91,10 +87,7 @@ fn a_sweep_is_confirmed_by_newer_runs_alone() {
             place.path(),
             &format!("confirm out --max-latency 300ms --runs 2 {args}"),
         );
-        (
-            output.status.success(),
-            String::from_utf8_lossy(&output.stderr).into_owned(),
-        )
+        (output.status.success(), stderr(&output))
     };
     for same in ["out", "./out", "out/../out"] {
         let (success, refused) = said(&format!("--out {same}"));

@@ -3,9 +3,10 @@
 #![cfg(linux)]
 
 use std::fs;
+use std::path::Path;
 use std::process::{Command, Output};
 
-use crate::common::{self, Place, stderr, stdout};
+use crate::common::{self, Place, printed, stderr, stdout};
 
 /// Settings under which a run takes a fraction of a second.
 const SMALL: &str = "--engine simulated --node-count 2 --rate 20 --time-limit 2s --recovery 1s --latency 10ms --seed 1 --no-plots";
@@ -147,4 +148,61 @@ fn slow_the_commands_of_the_other_subcommands_run_as_printed() {
             assert_eq!(timeouts_in(&place, &command, 1), [900_000], "{command}");
         }
     }
+}
+
+#[test]
+fn a_refused_command_is_found_wherever_it_is_printed() {
+    for start in [
+        "bench-cli",
+        "$ bench-cli",
+        "  Next:    /opt/bench-cli",
+        "to resume it:\n  cd 'my node' && WAIT='1 s' target/bench-cli",
+    ] {
+        let text =
+            format!("{start} sweep --vary WAIT --batch-timeout 100 \\\n --answer-only  # why");
+        assert_eq!(printed::refusals(&text).len(), 1, "{text}");
+    }
+    assert_eq!(printed::refusals("bench-cli test --bin a --wrong").len(), 1);
+}
+
+#[test]
+fn prose_and_templates_are_no_commands() {
+    for text in [
+        "tip: bench-cli sweep measures a grid of timeouts, and bench-cli test makes one run",
+        "bench-cli plot draws any sweeps together, without a test of significance",
+        "To fit that range, add --fit-range 1..2 to\n  bench-cli plot.",
+        "  bench-cli compare compares\n  two sweeps",
+        "bench-cli plot -o FILE draws a figure",
+        "Usage: bench-cli sweep [OPTIONS]",
+        "bench-cli sweep --runs N …",
+        "bench-cli sweep --runs # --seed #",
+        "maelstrom test --bin /opt/bench-cli test --wrong",
+    ] {
+        assert!(printed::commands(text).is_empty(), "{text}");
+    }
+}
+
+/// Appends the snapshots and the Markdown files below `folder` to `text`.
+fn read_screens(folder: &Path, text: &mut String) {
+    for entry in fs::read_dir(folder).unwrap() {
+        let path = entry.unwrap().path();
+        let is_screen = path
+            .extension()
+            .is_some_and(|end| end == "snap" || end == "md");
+        if path.is_dir() && !path.ends_with("target") && !path.ends_with("fixtures") {
+            read_screens(&path, text);
+        } else if is_screen && !path.ends_with("CHANGELOG.md") {
+            *text += &fs::read_to_string(path).unwrap();
+        }
+    }
+}
+
+/// The snapshots include those of the libraries, whose own tests cannot reach the parser.
+#[test]
+fn the_commands_in_the_snapshots_and_in_the_manual_are_accepted() {
+    let mut text = fs::read_to_string(common::repository().join("README.md")).unwrap();
+    read_screens(&common::repository().join("bench-cli"), &mut text);
+
+    assert!(printed::commands(&text).len() > 100);
+    printed::assert_commands_parse(&text);
 }

@@ -9,7 +9,7 @@ use bench_sweep::engine::in_process;
 use node::StrategyKind;
 use predicates::prelude::*;
 
-use crate::common::{assert_cli, bench};
+use crate::common::{assert_cli, bench, stdout};
 
 fn simulate(seed: u64, out: &Path) -> String {
     let seed = seed.to_string();
@@ -120,7 +120,7 @@ fn check_agrees_with_simulate() {
         .output()
         .unwrap();
     assert!(checked.status.success());
-    let checked = String::from_utf8(checked.stdout).unwrap();
+    let checked = stdout(&checked);
     let read = |text: &str| bench_harness::edn::parse(text).unwrap();
     for section in [":workload", ":stats", ":availability"] {
         assert_eq!(

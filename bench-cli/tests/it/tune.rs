@@ -8,7 +8,7 @@ use std::time::Duration;
 use bench_data::record::Quantile;
 use node::StrategyKind;
 
-use crate::common::{self, bench, bench_cli, stdout};
+use crate::common::{self, bench, bench_cli, stderr, stdout};
 
 fn tune(directory: &Path, args: &[&str]) -> Output {
     bench_cli()
@@ -53,13 +53,9 @@ fn recommended_ms(said: &str) -> u64 {
 fn slow_tune_recommends_a_configuration_whose_runs_met_the_limits() {
     let place = tempfile::tempdir().unwrap();
     let output = tune(place.path(), &["--max-latency", "500ms", "--quiet"]);
-    assert_eq!(String::from_utf8_lossy(&output.stderr), "");
+    assert_eq!(stderr(&output), "");
     let said = stdout(&output);
-    assert!(
-        output.status.success(),
-        "{said}{}",
-        String::from_utf8_lossy(&output.stderr)
-    );
+    assert!(output.status.success(), "{said}{}", stderr(&output));
     assert!(
         said.contains("recommended: --strategy hub --batch-timeout "),
         "{said}"
@@ -91,11 +87,7 @@ fn slow_the_latency_limit_sets_the_range_of_batch_timeouts() {
     let place = tempfile::tempdir().unwrap();
     let output = tune(place.path(), &["--max-latency", "2s"]);
     let said = stdout(&output);
-    assert!(
-        output.status.success(),
-        "{said}{}",
-        String::from_utf8_lossy(&output.stderr)
-    );
+    assert!(output.status.success(), "{said}{}", stderr(&output));
     assert!(recommended_ms(&said) > 1600, "{said}");
 }
 
@@ -109,11 +101,7 @@ fn slow_the_search_ends_when_no_run_could_improve_the_result() {
         "tune --engine simulated --limit 3d --strategy hub,direct --time-limit 5s --seed 1 --out out",
     );
     let said = stdout(&output);
-    assert!(
-        output.status.success(),
-        "{said}{}",
-        String::from_utf8_lossy(&output.stderr)
-    );
+    assert!(output.status.success(), "{said}{}", stderr(&output));
     assert!((430..=500).contains(&recommended_ms(&said)), "{said}");
     assert!(said.contains("ended: further runs are unlikely"), "{said}");
     let rows = common::records(&place.path().join("out"));
@@ -296,7 +284,7 @@ fn a_dry_run_prints_its_plan_and_does_nothing() {
     assert_ne!(grid(&["--challenge", "3d"]), grid(&["--challenge", "3e"]));
     let refused = tune(place.path(), &["--budget", "0"]);
     assert_eq!(refused.status.code(), Some(2));
-    assert!(String::from_utf8_lossy(&refused.stderr).contains("at least 1 and"));
+    assert!(stderr(&refused).contains("at least 1 and"));
     let time = tune(place.path(), &["--budget", "30m"]);
     assert_eq!(time.status.code(), Some(2));
     assert!(common::stderr(&time).contains("for a time, use --for"));
@@ -307,7 +295,7 @@ fn invalid_flags_and_a_missing_maelstrom_fail_before_the_search() {
     let place = tempfile::tempdir().unwrap();
     let refused = |args: &str, code: i32, why: &str| {
         let output = bench(place.path(), args);
-        let said = String::from_utf8_lossy(&output.stderr).into_owned();
+        let said = stderr(&output);
         assert_eq!(output.status.code(), Some(code), "{said}");
         assert!(
             said.contains(why) && !said.contains("error: error"),
@@ -349,7 +337,7 @@ fn limits_that_cannot_be_met_are_reported() {
         stdout(&output)
     );
     let two = tune(place.path(), &["--limit", "3d,3e"]);
-    assert!(String::from_utf8_lossy(&two.stderr).contains("the limits of one challenge"));
+    assert!(stderr(&two).contains("the limits of one challenge"));
 }
 
 /// The grid has 10¹² configurations.

@@ -8,7 +8,7 @@ use std::time::Duration;
 use bench_data::record::RunRecord;
 
 use crate::common::tool::{Tool, has};
-use crate::common::{self, bench_cli, stdout, tune_relay};
+use crate::common::{self, bench_cli, stderr, stdout, tune_relay};
 
 #[test]
 fn slow_a_node_is_tuned_over_two_parameters_of_its_own() {
@@ -25,11 +25,7 @@ fn slow_a_node_is_tuned_over_two_parameters_of_its_own() {
     .unwrap();
 
     let said = stdout(&output);
-    assert!(
-        output.status.success(),
-        "{said}{}",
-        String::from_utf8_lossy(&output.stderr)
-    );
+    assert!(output.status.success(), "{said}{}", stderr(&output));
     let rows = common::records(&place.path().join("out"));
     let checked = common::records(&place.path().join("out/check-1"));
     assert!(
@@ -77,7 +73,7 @@ fn slow_an_interrupted_search_is_resumed_by_the_same_command() {
     let output = interrupted.wait_with_output().unwrap();
     assert!(killed.success(), "{}", common::stderr(&output));
     assert_eq!(output.status.code(), Some(130));
-    assert!(String::from_utf8_lossy(&output.stderr).contains("to resume:\n  "));
+    assert!(stderr(&output).contains("to resume:\n  "));
     let before = common::records(&place.path().join("out"));
     assert!(!place.path().join("out/check-1").exists());
     let output = tune_relay(place.path(), "simulated", &args)
@@ -87,7 +83,7 @@ fn slow_an_interrupted_search_is_resumed_by_the_same_command() {
         output.status.success(),
         "{}{}",
         stdout(&output),
-        String::from_utf8_lossy(&output.stderr)
+        stderr(&output)
     );
     let after = common::records(&place.path().join("out"));
     assert!(before.len() >= 2 && before.len() < after.len() && after.starts_with(&before));
@@ -144,11 +140,7 @@ fn slow_a_batch_timeout_of_any_node_is_tuned() {
         .output()
         .unwrap();
     let said = stdout(&output);
-    assert!(
-        output.status.success(),
-        "{said}{}",
-        String::from_utf8_lossy(&output.stderr)
-    );
+    assert!(output.status.success(), "{said}{}", stderr(&output));
     assert!(
         said.contains(&format!(
             "recommended: {} with a batch timeout of ",

@@ -51,8 +51,8 @@ fn printed_and_recorded(run: &Path) -> (String, String) {
         check.args(["--availability", "0.9"]);
     }
     let output = check.output().expect("a run of bench-cli check");
-    let stderr = String::from_utf8_lossy(&output.stderr);
-    let printed = String::from_utf8(output.stdout).expect("UTF-8");
+    let stderr = crate::common::stderr(&output);
+    let printed = crate::common::stdout(&output);
     let valid = edn::parse(&printed)
         .expect("results")
         .get(":valid?")

@@ -26,11 +26,7 @@ fn completions_and_manual_pages_are_valid() {
             .current_dir(place.path())
             .output()
             .unwrap();
-        assert!(
-            output.status.success(),
-            "{shell}: {}",
-            String::from_utf8_lossy(&output.stderr)
-        );
+        assert!(output.status.success(), "{shell}: {}", stderr(&output));
     }
     for (typed, offered) in [
         ("bench-cli test --no-p", "--no-plots"),
@@ -189,11 +185,7 @@ fn slow_examples_in_help_are_valid_commands() {
             // A trailing --help makes clap parse the flags without running the command.
             let words: Vec<&str> = words.iter().map(String::as_str).collect();
             let output = cli_with(&words).arg("--help").output().unwrap();
-            assert!(
-                output.status.success(),
-                "{line}: {}",
-                String::from_utf8_lossy(&output.stderr)
-            );
+            assert!(output.status.success(), "{line}: {}", stderr(&output));
             examples += 1;
         }
     }
@@ -381,7 +373,7 @@ fn slow_no_home_and_no_terminal_are_needed() {
         .current_dir(&folder)
         .output()
         .unwrap();
-    let said = String::from_utf8_lossy(&output.stderr);
+    let said = stderr(&output);
     assert!(output.status.success(), "{said}");
     assert!(!said.contains('\u{1b}') && !stdout(&output).contains('\u{1b}'));
     assert!(folder.join("out put/sweep.csv").is_file());
@@ -423,7 +415,7 @@ fn wrong_flags_exit_with_status_2_in_every_command() {
     ] {
         let words: Vec<&str> = args.split_whitespace().collect();
         let output = cli_with(&words).current_dir(place.path()).output().unwrap();
-        let said = String::from_utf8_lossy(&output.stderr).into_owned();
+        let said = stderr(&output);
         assert_eq!(output.status.code(), Some(2), "{args}: {said}");
     }
 }
@@ -438,11 +430,7 @@ fn repeated_lists_add_up_and_the_last_single_value_counts() {
             .current_dir(place.path())
             .output()
             .unwrap();
-        assert!(
-            output.status.success(),
-            "{args}: {}",
-            String::from_utf8_lossy(&output.stderr)
-        );
+        assert!(output.status.success(), "{args}: {}", stderr(&output));
         stdout(&output)
     };
     let plain =
@@ -496,13 +484,13 @@ fn repeated_lists_add_up_and_the_last_single_value_counts() {
     let spaced = cli_with(&["sweep", "--batch-timeout", "5", "min"])
         .output()
         .unwrap();
-    let said = String::from_utf8_lossy(&spaced.stderr).into_owned();
+    let said = stderr(&spaced);
     assert!(
         said.contains("tip: lists and durations have no spaces, such as 50,100 or 5min"),
         "{said}"
     );
     let bare_challenge = cli_with(&["sweep", ".", "3e"]).output().unwrap();
-    let said = String::from_utf8_lossy(&bare_challenge.stderr).into_owned();
+    let said = stderr(&bare_challenge);
     assert!(
         said.contains("tip: to name a challenge, write --challenge 3e"),
         "{said}"
@@ -510,7 +498,7 @@ fn repeated_lists_add_up_and_the_last_single_value_counts() {
     let ranged = cli_with(&["sweep", "--batch-timeout", "50-200"])
         .output()
         .unwrap();
-    let said = String::from_utf8_lossy(&ranged.stderr).into_owned();
+    let said = stderr(&ranged);
     assert!(
         said.contains("the range \"50-200\" should be written as 50..=200:STEP, such as :50"),
         "{said}"
@@ -540,11 +528,7 @@ fn a_closed_pipe_ends_any_command_quietly() {
         } else {
             ""
         };
-        assert_eq!(
-            String::from_utf8_lossy(&output.stderr),
-            figures,
-            "{command}"
-        );
+        assert_eq!(stderr(&output), figures, "{command}");
     }
 }
 
@@ -555,7 +539,7 @@ fn a_sweep_in_place_of_a_source_gets_the_command_that_extends_it() {
     std::fs::write(folder.path().join("quick/sweep.toml"), "").unwrap();
 
     let refused = crate::common::bench(folder.path(), "sweep quick --runs 5");
-    let error = crate::common::stderr(&refused);
+    let error = stderr(&refused);
     assert_eq!(refused.status.code(), Some(2), "{error}");
     assert!(error.contains(" --out quick --runs 5"), "{error}");
 }

@@ -16,7 +16,9 @@ use bench_sweep::store::versions::{Flaw, History, read_named_with_paths};
 use super::grid::Grid;
 use super::screen::{Advice, Screen, claims_change};
 use super::steps::{Engine, Git, Step, Sweep};
-use crate::common::{Place, built_node, called, copy_folder, fixtures, kill, program, seeded};
+use crate::common::{
+    Place, built_node, called, copy_folder, fixtures, kill, program, seeded, stdout,
+};
 use crate::versions::git;
 
 /// The settings of the fixtures `sweeps/day-…` too.
@@ -356,7 +358,7 @@ impl Desk {
         let output = self.shell(place, command).output().unwrap();
         let screen = Screen {
             status: output.status.code(),
-            text: String::from_utf8(output.stdout).unwrap(),
+            text: stdout(&output),
         };
         Desk::check_screen(command, screen)
     }

@@ -10,15 +10,11 @@ use bench_data::spec::{Parameter, names};
 use resvg::tiny_skia::Pixmap;
 
 use crate::common::browser::{chromium, opened, opened_with};
-use crate::common::{self, bench_cli};
+use crate::common::{self, bench_cli, stderr};
 
 fn bench(args: &[&str], folder: &Path) -> Output {
     let output = bench_cli().args(args).current_dir(folder).output().unwrap();
-    assert!(
-        output.status.success(),
-        "{args:?}: {}",
-        String::from_utf8_lossy(&output.stderr)
-    );
+    assert!(output.status.success(), "{args:?}: {}", stderr(&output));
     output
 }
 

@@ -10,7 +10,7 @@ use bench_data::record::RunRecord;
 use bench_data::spec::Limits;
 use bench_runner::challenge::RunLimits;
 
-use crate::common::{self, bench};
+use crate::common::{self, bench, stderr};
 
 /// The batch timeouts and the network latency of the baseline, in ms.
 const TIMEOUTS: [u64; 4] = [100, 200, 400, 800];
@@ -29,11 +29,7 @@ fn measure(folder: &Path, name: &str, seed: u32, percent: u64) -> Vec<RunRecord>
          --node-count 10 --time-limit 10s --runs {repetitions} --seed {seed} --out {name} -q"
     );
     let output = bench(folder, &args);
-    assert!(
-        output.status.success(),
-        "{}",
-        String::from_utf8_lossy(&output.stderr)
-    );
+    assert!(output.status.success(), "{}", stderr(&output));
     common::records(&folder.join(name))
 }
 

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use bench_analysis::Series;
 
-use crate::common::{bench, bench_with_plots, timeless};
+use crate::common::{bench, bench_with_plots, stderr, stdout, timeless};
 
 const GRID: &str = "sweep --engine simulated --strategy hub --batch-timeout 50,100,200 --runs 2 \
                     --node-count 5,3 --latency 20ms,10ms --loss 0,0.01 --time-limit 2s -q";
@@ -16,12 +16,8 @@ const RUNS: usize = SERIES * 3 * 2;
 
 fn done(folder: &Path, args: &str) -> String {
     let output = bench(folder, args);
-    assert!(
-        output.status.success(),
-        "{args}: {}",
-        String::from_utf8_lossy(&output.stderr)
-    );
-    String::from_utf8(output.stdout).unwrap()
+    assert!(output.status.success(), "{args}: {}", stderr(&output));
+    stdout(&output)
 }
 
 #[test]
@@ -55,7 +51,7 @@ fn slow_a_grid_is_named_resumed_and_repeated() {
     done(place, &with_latency("20ms"));
     assert_eq!(timeless(&place.join("stopped")), whole);
     let other = bench(place, &with_latency("30ms"));
-    let said = String::from_utf8_lossy(&other.stderr).into_owned();
+    let said = stderr(&other);
     assert!(
         !other.status.success() && said.contains("latency: 10ms, 20ms there, 30ms now"),
         "{said}"
@@ -96,7 +92,7 @@ fn slow_a_sample_of_a_grid_names_its_size_and_can_be_resumed_and_enlarged() {
         place,
         &format!("{GRID} --seed 40 --sample 10 --dry-run --out none"),
     );
-    let said = String::from_utf8_lossy(&planned.stderr).into_owned();
+    let said = stderr(&planned);
     assert!(
         said.contains("sample: 10 of 24 configurations, spread evenly; 14 are left out\n20 runs, "),
         "{said}"
@@ -169,7 +165,7 @@ fn a_preset_sets_the_settings_and_limits_of_a_challenge_and_flags_override_it() 
         assert!(spec.contains(line), "{line}\n{spec}");
     }
     let output = bench(place, &format!("{sweep} --challenge 3f --out none"));
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
+    let said = stderr(&output);
     assert!(
         output.status.code() == Some(2) && said.contains("there is no challenge"),
         "{said}"

@@ -55,8 +55,8 @@ fn a_dry_run_lists_the_first_of_many_runs() {
     let run = |args: &str| sweep(place.path(), args).arg("--dry-run").output().unwrap();
     let output = run("--batch-timeout 1..=1000:1 --latency 1..=1000:1 --out out");
     let (listed, said) = (
-        String::from_utf8(output.stdout).unwrap(),
-        String::from_utf8(output.stderr).unwrap(),
+        crate::common::stdout(&output),
+        crate::common::stderr(&output),
     );
     assert_eq!(listed.lines().count(), 1000, "{said}");
     assert!(
@@ -106,7 +106,7 @@ fn a_page_of_20000_runs_stays_small() {
     assert!(
         output.status.success(),
         "{}",
-        String::from_utf8_lossy(&output.stderr)
+        crate::common::stderr(&output)
     );
     assert!(
         fs::read_to_string(place.path().join("out/summary.md"))

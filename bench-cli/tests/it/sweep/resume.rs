@@ -335,11 +335,7 @@ fn slow_a_suggested_sweep_extends_the_folder_that_is_there() {
         "{command}"
     );
     let again = bench(place.path(), command);
-    assert!(
-        again.status.success(),
-        "{}",
-        String::from_utf8_lossy(&again.stderr)
-    );
+    assert!(again.status.success(), "{}", stderr(&again));
     let rows = common::records(&place.path().join("out"));
     assert!(
         rows.len() > 12 && rows[..12].iter().all(|row| row.run.repetition <= 3),

@@ -135,7 +135,7 @@ fn slow_recorded_misbehaviour_is_repeated() {
             .status
             .code()
             .map_or("signal".to_owned(), |code| code.to_string());
-        let stdout = String::from_utf8_lossy(&output.stdout);
+        let stdout = crate::common::stdout(&output);
         let (theirs, ours) = (
             class_of(&recorded),
             class_of(&directory.path().join("store/latest")),
@@ -167,7 +167,7 @@ fn bad_command_lines_have_maelstroms_status_and_name_the_flag() {
             .current_dir(directory.path())
             .output()
             .expect("a run");
-        let said = String::from_utf8_lossy(&output.stdout);
+        let said = crate::common::stdout(&output);
         assert!(said.contains(flag), "{name}: {said}");
         assert_eq!(
             output.status.code(),
