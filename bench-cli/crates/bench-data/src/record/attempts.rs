@@ -65,7 +65,7 @@ pub fn read(folder: &Path) -> anyhow::Result<Vec<Replaced>> {
     };
     attempts.with_context(|| {
         format!(
-            "cannot read {}; restore it, or give another --out or --name",
+            "cannot read {}; restore it, or give another --out",
             path.display()
         )
     })

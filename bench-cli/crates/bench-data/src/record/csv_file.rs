@@ -158,7 +158,7 @@ fn lock(file: &File, path: &Path) -> anyhow::Result<()> {
         std::thread::sleep(RETRY_DELAY);
     }
     bail!(
-        "another sweep is writing to {}; wait for it, or give another --out or --name",
+        "another sweep is writing to {}; wait for it, or give another --out",
         path.display()
     )
 }
@@ -225,7 +225,7 @@ fn parse_for_append(text: &str, path: &Path) -> anyhow::Result<Rows> {
     {
         bail!(
             "{} has a column {name:?}, added by you or another version of bench-cli, that would be lost; give \
-             another --out or --name, or remove the column",
+             another --out, or remove the column",
             path.display()
         );
     }

@@ -282,7 +282,7 @@ pub(crate) fn ensure_owned_with_reports(
         .collect();
     ensure!(
         others.is_empty(),
-        "{} in the way that no sweep wrote:{}\nMove {}, or give another --out or --name",
+        "{} in the way that no sweep wrote:{}\nMove {}, or give another --out",
         if others.len() == 1 {
             "a file is".to_owned()
         } else {

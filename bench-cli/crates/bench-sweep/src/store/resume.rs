@@ -12,7 +12,7 @@ use bench_data::spec::{Node, RunSpec, SweepSpec};
 
 /// The advice for a folder that holds an incompatible sweep.
 const INCOMPATIBLE_ADVICE: &str =
-    "Give the same settings to resume it, or another --out or --name for a sweep of its own";
+    "Give the same settings to resume it, or another --out for a sweep of its own";
 
 /// The error of a command whose settings differ from those of the stored runs. It has a line for each difference.
 #[derive(Debug, thiserror::Error)]

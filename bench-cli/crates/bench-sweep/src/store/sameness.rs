@@ -96,15 +96,15 @@ impl Sameness {
             Occasion::Merging(..) => {
                 "Merge only the parts of one node, or repeat the others with it"
             }
-            _ if *self == Sameness::Unknown => "Give another --out or --name",
+            _ if *self == Sameness::Unknown => "Give another --out",
             Occasion::Running => {
-                "Finished runs are saved. Undo the change to resume, or give another --out or --name"
+                "Finished runs are saved. Undo the change to resume, or give another --out"
             }
             Occasion::Task(_) => {
-                "This task measures nothing. Undo the change and submit the sweep again, or give another --out or --name"
+                "This task measures nothing. Undo the change and submit the sweep again, or give another --out"
             }
             Occasion::Resuming | Occasion::Shard(_) => {
-                "Undo the change to resume, or give another --out or --name"
+                "Undo the change to resume, or give another --out"
             }
         };
         anyhow::bail!(

@@ -292,7 +292,7 @@ pub(super) fn ensure_usable_folder(options: &Options) -> anyhow::Result<()> {
     }
     if runs.exists() {
         bail!(
-            "{} holds runs of an earlier sweep; give another --out or --name",
+            "{} holds runs of an earlier sweep; give another --out",
             runs.display()
         );
     }
@@ -323,7 +323,7 @@ fn ensure_no_name_collisions(options: &Options) -> anyhow::Result<()> {
         let file = directory.join(name);
         ensure!(
             !(is_needed && file.exists()),
-            "{} is in the way, and no sweep wrote it; move it, or give another --out or --name",
+            "{} is in the way, and no sweep wrote it; move it, or give another --out",
             file.display()
         );
     }

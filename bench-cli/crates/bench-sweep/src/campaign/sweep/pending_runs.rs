@@ -128,7 +128,7 @@ fn spec_to_resume(options: &Options) -> anyhow::Result<Option<SweepSpec>> {
     }
 
     if let Some(flaw) = Flaw::find_replaced(&options.directory) {
-        bail!("{flaw}, so its runs may be those of other code\nGive another --out or --name");
+        bail!("{flaw}, so its runs may be those of other code\nGive another --out");
     }
     Ok(stored)
 }

@@ -75,7 +75,7 @@ pub(super) fn check_node(
 
     if let Some(stored) = options.other_date_in(&options.directory) {
         bail!(
-            "the runs in {} have --start-date {stored}; keep that date, or give another --out or --name",
+            "the runs in {} have --start-date {stored}; keep that date, or give another --out",
             options.directory.display()
         );
     }

@@ -32,7 +32,7 @@ impl Lock {
             // Otherwise a reader was asking just then.
             if Lock::is_held(directory) {
                 bail!(
-                    "another sweep is writing to {}; wait for it, or give another --out or --name",
+                    "another sweep is writing to {}; wait for it, or give another --out",
                     directory.display()
                 );
             }
