@@ -6,16 +6,17 @@ use std::process::ExitCode;
 use bench_analysis::SweepRuns;
 use bench_analysis::advice::BestConfiguration;
 use bench_analysis::conclusions::Grade;
+use bench_analysis::conclusions::rerun::{Rerun, RerunOutcome};
 use bench_analysis::gate::{Task, exit_status};
 use bench_analysis::{Conclusions, Series, View, Warning, conclude};
 use bench_data::record::RunRecord;
 use bench_data::spec::command;
 use bench_data::spec::description::Build;
 use bench_data::spec::{Limits, RunSpec, SweepSpec};
-use bench_report::block::{Block, Ending};
+use bench_report::block::{Block, Ending, Part, Step};
 use bench_report::formats::markdown;
 use bench_report::sentences;
-use bench_report::tables::confirmation::{self, Confirmation, LEGEND};
+use bench_report::tables::confirmation::{self, LEGEND};
 use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::options::size_limits::{MAX_RUNS, count};
 use bench_runner::options::usage::{UsageError, random_seed};
@@ -38,7 +39,7 @@ use super::output;
 use super::output::artifacts::CONFIRMATION;
 use super::output::{answer, answer_files, artifacts, files, invocation};
 use super::signals::INTERRUPTED;
-use super::sweep::derived::{ensure_separate_folder, measure_derived};
+use super::sweep::derived::{derived_options, ensure_separate_folder, execute_derived};
 use super::sweep::read;
 
 /// Repeat the configurations that a sweep recommends, and check its predictions
@@ -138,7 +139,7 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
 
     let spec = job.prepare(&runs)?;
     match job.measure(&spec, session)? {
-        Some(records) => job.report(&spec, &records).map(ExitCode::from),
+        Some(measured) => job.report(&spec, &measured).map(ExitCode::from),
         None => Ok(ExitCode::from(INTERRUPTED)),
     }
 }
@@ -167,6 +168,13 @@ struct Job<'a> {
     directory: PathBuf,
 }
 
+/// The runs that a `confirm` command has made.
+struct Measured {
+    records: Vec<RunRecord>,
+    /// Whether the node is another than that of the sweep, whose runs then say nothing about it.
+    has_node_changed: bool,
+}
+
 impl Job<'_> {
     fn sweep_folder(&self) -> PathBuf {
         self.recorded.csv.with_file_name("")
@@ -188,8 +196,8 @@ impl Job<'_> {
             directory,
             ..
         } = self;
-        if !args.force && directory.join(CSV_FILE).exists() {
-            confirm::ensure_no_older_runs(recorded, &read(directory)?)?;
+        if !args.force {
+            confirm::ensure_no_older_runs(recorded, directory)?;
         }
 
         let mut spec = confirm::sweep_of(recorded, &self.configurations())?;
@@ -222,7 +230,7 @@ impl Job<'_> {
         &self,
         spec: &SweepSpec,
         session: anyhow::Result<Session>,
-    ) -> anyhow::Result<Option<Vec<RunRecord>>> {
+    ) -> anyhow::Result<Option<Measured>> {
         // The grid of `spec` also has combinations of values that are not recommended.
         let configurations = self.configurations();
         let mut chosen = spec.runs()?;
@@ -233,85 +241,108 @@ impl Job<'_> {
         });
         let is_part_of_grid = chosen.len() < spec.run_count();
 
-        let records = measure_derived(
+        let options = derived_options(
             spec,
             folder::Extras::read(&self.sweep_folder()),
-            is_part_of_grid.then_some(chosen),
-            Some(&self.directory),
-            self.args.force,
+            &self.directory,
+            self.args.force || confirm::is_abandoned(&self.directory, spec),
             &self.args.runs,
             &self.args.engine,
         )?;
+        let behaves_differently = confirm::behaves_differently(self.recorded, spec, &options)?;
+        let chosen = is_part_of_grid.then_some(chosen);
+        let records = execute_derived(spec, chosen, &options, true, &self.args.runs)?;
 
-        let saved = confirm::keep_failures(self.recorded, &self.directory)
-            .and(session)
-            .and_then(Session::save);
+        let kept = if behaves_differently {
+            Ok(())
+        } else {
+            confirm::keep_failures(self.recorded, &self.directory)
+        };
+        let saved = kept.and(session).and_then(Session::save);
         if let Err(error) = saved {
             errln!(
                 "warning: {} will not know of these runs: {error:#}",
                 self.recorded.csv.display()
             );
         }
-        Ok(records)
+
+        let Some(records) = records else {
+            return Ok(None);
+        };
+        Ok(Some(Measured {
+            records,
+            has_node_changed: behaves_differently
+                || confirm::is_another_build(self.recorded, &self.directory)?,
+        }))
     }
 
-    /// Prints and writes what the new `records` show, and returns the exit status.
-    fn report(&self, spec: &SweepSpec, records: &[RunRecord]) -> anyhow::Result<u8> {
-        let confirmations: Vec<Confirmation<'_>> = self
+    /// Prints and writes what the new runs show, and returns the exit status.
+    fn report(&self, spec: &SweepSpec, measured: &Measured) -> anyhow::Result<u8> {
+        let records = &measured.records;
+        let reruns: Vec<Rerun<'_>> = self
             .recommended
             .iter()
-            .map(|(best, earlier)| Confirmation::from_runs(best, earlier, records))
+            .map(|(best, earlier)| Rerun::new(best, earlier, records))
             .collect();
-        let warnings = self.warnings(records)?;
-        print_table(&confirmations, &warnings);
+        let warnings = self.warnings(measured);
+        print_table(&reruns, &warnings);
 
-        // The new runs count for the sweep's result, and may have refuted its patch.
+        // The new runs may have refuted the sweep's patch.
         let fresh = read_runs_with_grid(&self.directory, Some(spec), records);
-        let (runs, today) = read_runs(self.recorded);
+        let (mut runs, today) = read_runs(self.recorded);
         if let Err(error) = files::rewrite_all(self.recorded, &runs, &today) {
             errln!("warning: {error:#}");
         }
-        let updated = conclude(&runs, View::new(self.limits).with_today(&today))
-            .with_foreign_limits(answer_files::are_foreign(self.limits, &runs));
 
-        let failure = headline_of_failure(&updated);
-        let programs = self.args.engine.programs()?;
-        let suspicion = confirm::suspicion_of_script(&runs, spec, records, &programs);
+        let mut suspicion = None;
+        let conclusions = if measured.has_node_changed {
+            conclude(&fresh, View::new(self.limits)).with_foreign_limits(true)
+        } else {
+            let programs = self.args.engine.programs()?;
+            suspicion = confirm::suspicion_of_script(&runs, spec, records, &programs);
+            let folder = self.recorded.csv.with_file_name(".");
+            confirm::add_fresh_runs(&mut runs, &folder, &fresh, &self.directory);
+            conclude(&runs, View::new(self.limits).with_today(&today))
+                .with_foreign_limits(answer_files::are_foreign(self.limits, &runs))
+        };
+
+        let failure = headline_of_failure(&conclusions);
         let mut problems = sentences::failures::in_short("these runs", Path::new(""), &fresh);
         problems.extend(failure.clone());
         problems.extend(suspicion.clone());
-        self.write_markdown(&confirmations, &warnings, &problems)?;
+        self.write_markdown(&reruns, &warnings, &problems)?;
 
-        if failure.is_none()
-            && let Some(doubt) = suspicion.or_else(|| doubt_of_busy_machine(&confirmations))
-        {
-            outln!();
-            print_wrapped(&format!("undecided: {doubt}"));
-            return Ok(UNDECIDED);
-        }
-        Ok(self.print_verdict(&confirmations, &fresh, &updated))
+        let outcome = RerunOutcome::worst_of(&reruns);
+        let doubt = match (failure, suspicion, outcome) {
+            (None, Some(suspicion), _) => format!("undecided: {suspicion}"),
+            (None, None, RerunOutcome::Spoiled) => confirmation::verdict(outcome).to_owned(),
+            _ => return Ok(self.print_verdict(outcome, measured, &fresh, &conclusions)),
+        };
+        outln!();
+        print_wrapped(&doubt);
+        Ok(UNDECIDED)
     }
 
-    fn warnings(&self, records: &[RunRecord]) -> anyhow::Result<Vec<Warning>> {
-        let mut warnings = Warning::timing(&Series::group(records));
-        if confirm::is_another_build(self.recorded, &self.directory)? {
+    fn warnings(&self, measured: &Measured) -> Vec<Warning> {
+        let mut warnings = Warning::timing(&Series::group(&measured.records));
+        if measured.has_node_changed {
             warnings.push(Warning::another_build());
         }
         warnings.extend(Warning::several_revisions(
-            self.recorded.records.iter().chain(records),
+            self.recorded.records.iter().chain(&measured.records),
         ));
-        Ok(warnings)
+        warnings
     }
 
     fn write_markdown(
         &self,
-        confirmations: &[Confirmation<'_>],
+        reruns: &[Rerun<'_>],
         warnings: &[Warning],
         problems: &[String],
     ) -> anyhow::Result<()> {
         let command =
             invocation::resume(invocation::typed(), &self.directory).render(Reader::Anyone);
-        let text = markdown::confirmation::markdown(confirmations, warnings, problems, &command);
+        let text = markdown::confirmation::markdown(reruns, warnings, problems, &command);
         artifacts::write(&self.directory, [(CONFIRMATION, text)])?;
 
         outln!(
@@ -321,19 +352,21 @@ impl Job<'_> {
         Ok(())
     }
 
-    /// Prints the failures of the `fresh` runs, the `updated` result of the sweep and the verdict. Returns the exit status.
+    /// Prints the failures of the `fresh` runs, the result for the node that has made them, and the verdict. Returns the
+    /// exit status.
     fn print_verdict(
         &self,
-        confirmations: &[Confirmation<'_>],
+        outcome: RerunOutcome,
+        measured: &Measured,
         fresh: &SweepRuns,
-        updated: &Conclusions<'_>,
+        conclusions: &Conclusions<'_>,
     ) -> u8 {
-        let are_within_limits = confirmations.iter().all(Confirmation::is_confirmed);
+        let are_within_limits = outcome == RerunOutcome::Confirmed;
         let task = Task::Confirm {
             fresh,
             are_within_limits,
         };
-        let status = exit_status(task, updated);
+        let status = exit_status(task, conclusions);
         if status == UNDECIDED && fresh.grid().iter().any(RunRecord::is_undecided) {
             print_killed(fresh.grid());
             return status;
@@ -344,23 +377,27 @@ impl Job<'_> {
             &self.directory,
             self.args.runs.extent(),
         );
-        let ending = Ending::from_answers(&updated.answers());
-        answer::print(ending, updated, &self.sweep_folder());
+        let ending = Ending::from_answers(&conclusions.answers());
+        if measured.has_node_changed {
+            answer::print(without_advice(ending), conclusions, &self.directory);
+        } else {
+            answer::print(ending, conclusions, &self.sweep_folder());
+        }
 
         let verdict = if status == UNDECIDED {
             "undecided: a run failed, but not when repeated"
-        } else if are_within_limits && headline_of_failure(updated).is_some() {
+        } else if are_within_limits && headline_of_failure(conclusions).is_some() {
             "not confirmed: the node has failed, whatever its figures"
         } else {
-            confirmation::verdict(confirmations)
+            confirmation::verdict(outcome)
         };
         outln!("\n{verdict}");
         status
     }
 }
 
-fn print_table(confirmations: &[Confirmation<'_>], warnings: &[Warning]) {
-    let table = confirmation::sheet(confirmations).text(0, output::width());
+fn print_table(reruns: &[Rerun<'_>], warnings: &[Warning]) {
+    let table = confirmation::sheet(reruns).text(0, output::width());
     outln!("{table}\n");
 
     print_wrapped(LEGEND);
@@ -382,14 +419,15 @@ fn headline_of_failure(conclusions: &Conclusions<'_>) -> Option<String> {
         .map(|result| Block::new(result).headline())
 }
 
-/// Returns why the runs confirm nothing, if only a busy machine keeps them from doing so.
-fn doubt_of_busy_machine(confirmations: &[Confirmation<'_>]) -> Option<String> {
-    let mut open = confirmations
-        .iter()
-        .filter(|confirmation| !confirmation.is_confirmed())
-        .peekable();
-    (open.peek().is_some() && open.all(Confirmation::awaits_idle_machine)).then(|| {
-        "the machine was too busy for these runs to count. Repeat the command when it is idle"
-            .to_owned()
-    })
+/// Keeps the figures and the causes. Advice would treat the confirmation's folder as a sweep to extend.
+fn without_advice(mut ending: Ending) -> Ending {
+    for block in &mut ending.blocks {
+        block.parts.retain(|part| {
+            matches!(
+                part,
+                Part::Figures(_) | Part::Cause(_) | Part::Step(Step::Replay(_))
+            )
+        });
+    }
+    ending
 }

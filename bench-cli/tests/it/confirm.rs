@@ -149,3 +149,84 @@ fn slow_confirm_needs_the_directory_of_the_node_and_warns_if_the_node_changed() 
     common::program(&place.path("node"), &format!("{script}# changed\n"));
     assert!(warns());
 }
+
+#[test]
+fn a_confirmation_that_was_killed_before_its_first_row_is_resumed() {
+    let place = Place::new();
+    let run = |command: &str| bench(place.0.path(), command);
+    let sweep = "sweep --engine simulated --node-count 3 --time-limit 2s --batch-timeout 100 --max-latency 5s --out out -q";
+    assert!(run(sweep).status.success());
+    assert!(run("confirm out --runs 2 --out model").status.success());
+    let spec = std::fs::read_to_string(place.path("model/sweep.toml")).unwrap();
+    let csv = std::fs::read_to_string(place.path("model/sweep.csv")).unwrap();
+    // The user may have stopped the command because of a wrong flag.
+    let in_real_time = spec.replace("\"simulated\"", "\"embedded\"");
+    assert_ne!(in_real_time, spec);
+
+    for (index, (csv, spec)) in [
+        ("", None),
+        ("", Some(&spec)),
+        (&csv[..9], Some(&spec)),
+        ("", Some(&in_real_time)),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let folder = place.path(&format!("killed-{index}"));
+        std::fs::create_dir(&folder).unwrap();
+        std::fs::write(folder.join("sweep.csv"), csv).unwrap();
+        if let Some(spec) = spec {
+            std::fs::write(folder.join("sweep.toml"), spec).unwrap();
+        }
+
+        let output = run(&format!("confirm out --runs 2 --out killed-{index}"));
+        assert!(output.status.success(), "{index}: {}", stderr(&output));
+        assert_eq!(common::records(&folder).len(), 2);
+    }
+}
+
+/// The node inherits a variable, so that only its behaviour changes.
+#[test]
+#[cfg(simulated)]
+fn slow_the_result_is_that_of_the_node_that_has_run() {
+    let place = Place::new();
+    let run = |command: &str| bench(place.0.path(), command);
+    let script = format!(
+        "#!/bin/sh\nexec '{}' node --batch-timeout $((BATCH_TIMEOUT_MS + ${{HOLD_MS:-0}}))ms\n",
+        common::called()
+    );
+    common::program(&place.path("node"), &script);
+    let sweep = "sweep --engine simulated --bin ./node --node-count 2 --rate 20 --time-limit 4s --batch-timeout 900,100 --runs 4 \
+                 --max-latency 600 --out out";
+    // The sweep notes its witness at 900 ms, which no confirmation has.
+    run(&sweep.replace("900,100", "900"));
+    assert!(run(sweep).status.success());
+    let answer = || std::fs::read_to_string(place.path("out/answer.json")).unwrap();
+    let passed = answer();
+
+    for out in ["elsewhere", "out/confirm"] {
+        let mut command = place.bench(&["confirm", "out", "--runs", "2", "--out", out]);
+        let output = command.env("HOLD_MS", "900").output().unwrap();
+        let said = stdout(&output);
+        assert_eq!(output.status.code(), Some(1), "{said}");
+        assert!(
+            said.contains("the node has changed") && said.contains("): missed"),
+            "{said}"
+        );
+        assert_eq!(answer(), passed, "{out}");
+    }
+
+    // Later commands leave those runs out, even if the two folders' witnesses cannot be compared.
+    let upgrade = r#"sed -i 's/^set_up = .*/set_up = "0"/' $(grep -rl '^set_up' out/confirm)"#;
+    let mut shell = std::process::Command::new("sh");
+    shell.args(["-c", upgrade]).current_dir(place.0.path());
+    assert!(shell.status().unwrap().success());
+    assert!(run(sweep).status.success());
+    assert_eq!(answer(), passed);
+
+    let refusal = stderr(&run("confirm out --runs 2 --out elsewhere"));
+    assert!(
+        refusal.contains("--out") && !refusal.contains("--name"),
+        "{refusal}"
+    );
+}

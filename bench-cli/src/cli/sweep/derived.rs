@@ -9,7 +9,7 @@ use bench_runner::errln;
 use bench_runner::options::command_line::Reader;
 use bench_runner::options::usage::UsageError;
 use bench_source::Trust;
-use bench_sweep::campaign::sweep::{self, CSV_FILE, Existing, KeptNode};
+use bench_sweep::campaign::sweep::{self, CSV_FILE, Existing, KeptNode, Options};
 use bench_sweep::store::folder::Extras;
 
 use super::measure;
@@ -33,37 +33,64 @@ pub(crate) fn measure_derived(
     engine: &EngineArgs,
 ) -> anyhow::Result<Option<Vec<RunRecord>>> {
     let temporary = tempfile::tempdir().context("cannot make a temporary folder")?;
-    let directory = out.unwrap_or(temporary.path());
+    let options = derived_options(
+        spec,
+        extras,
+        out.unwrap_or(temporary.path()),
+        force,
+        runs,
+        engine,
+    )?;
+    execute_derived(spec, chosen, &options, out.is_some(), runs)
+}
+
+pub(crate) fn derived_options(
+    spec: &SweepSpec,
+    extras: Extras,
+    directory: &Path,
+    force: bool,
+    runs: &RunArgs,
+    engine: &EngineArgs,
+) -> anyhow::Result<Options> {
     let existing = if force {
         Existing::Replace
     } else {
         Existing::Resume
     };
-    let options = runs.options(
+    runs.options(
         directory,
         existing,
         engine,
         KeptNode::from_stored(extras.build, &spec.node, Trust::Trusted)?.with_dates(extras.dates),
         signals::STOPPING,
-    )?;
+    )
+}
+
+/// Like [`measure_derived`], with given `options`. Only a folder that `is_kept` can be resumed.
+pub(crate) fn execute_derived(
+    spec: &SweepSpec,
+    chosen: Option<Vec<RunSpec>>,
+    options: &Options,
+    is_kept: bool,
+    runs: &RunArgs,
+) -> anyhow::Result<Option<Vec<RunRecord>>> {
     runs.warn_if_in_process(spec);
-    let commands = Commands::new(directory, Vec::new());
+    let commands = Commands::new(&options.directory, Vec::new());
     let ended = measure(
         spec,
-        &options,
+        options,
         &mut Screen::new(runs.detail()),
         &commands,
-        |screen| sweep::run_chosen(spec, chosen, &options, screen),
+        |screen| sweep::run_chosen(spec, chosen, options, screen),
     )?;
     if ended.stopped {
-        match out {
-            Some(_) => errln!(
+        if is_kept {
+            errln!(
                 "interrupted; to resume:\n  {}",
                 commands.resume.render(Reader::User)
-            ),
-            None => {
-                errln!("interrupted; with --out DIR finished runs are saved, and can be resumed")
-            }
+            );
+        } else {
+            errln!("interrupted; with --out DIR finished runs are saved, and can be resumed");
         }
         return Ok(None);
     }

@@ -18,6 +18,7 @@ pub mod combined;
 pub(crate) mod no_answer;
 pub mod ranking;
 mod reason;
+pub mod rerun;
 #[cfg(test)]
 mod tests;
 mod tuning_hint;

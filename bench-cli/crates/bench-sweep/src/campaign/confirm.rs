@@ -4,23 +4,24 @@ use std::path::Path;
 
 use anyhow::{Context as _, ensure};
 use bench_analysis::advice::{AIMS, BestConfiguration};
-use bench_analysis::runs::{Purpose, StoredAttempt};
+use bench_analysis::runs::{NodeVariant, Purpose, StoredAttempt};
 use bench_analysis::{Conclusions, SweepRuns};
-use bench_data::record::{Metric, RunRecord};
-use bench_data::spec::{Limits, RunSpec, SweepSpec};
+use bench_data::record::{Metric, RunRecord, csv_file};
+use bench_data::spec::{Limits, Node, RunSpec, SweepSpec};
 use bench_harness::plural::{are, count};
 use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::options::shell;
 use bench_runner::options::usage::UsageError;
 
 use super::sweep::StoredSweep;
-use crate::campaign::sweep::{Mismatch, Script};
+use crate::campaign::sweep::{CSV_FILE, Mismatch, Options, Script};
 use crate::engine::programs::Programs;
+use crate::store::behaviour::Behaviour;
 use crate::store::code::Code;
 pub use crate::store::folder::CONFIRM_FOLDER;
 use crate::store::folder::relocate_log;
 use crate::store::origin::Origin;
-use crate::store::{add_unless_known, attempts_table, read_runs_so_far};
+use crate::store::{add_unless_known, attempts_table, folder, read_runs_so_far, resume};
 
 /// Returns, for each set of limits, the passing configurations with the fewest messages and the lowest latency, each with
 /// its runs.
@@ -101,9 +102,35 @@ pub fn is_another_build(sweep: &StoredSweep, directory: &Path) -> anyhow::Result
         .is_other())
 }
 
-/// Fails if any run in `confirming` is older than the newest run of `sweep`. Such a run is left over from
+/// Repeats a run of `sweep` with the node that is about to make the runs of `spec`, and returns whether the figures differ.
+/// The folders alone cannot tell, since each may have noted a witness at another timeout.
+///
+/// # Errors
+/// If the node does not start, or after a signal.
+pub fn behaves_differently(
+    sweep: &StoredSweep,
+    spec: &SweepSpec,
+    options: &Options,
+) -> anyhow::Result<bool> {
+    if spec.node == Node::Bundled || sweep.spec.is_none() {
+        return Ok(false);
+    }
+
+    options.observe_node(spec)?;
+    let measured = Code::read(&sweep.csv.with_file_name(""));
+    Ok(measured.behaviour(&options.todays_code(spec)?) == Behaviour::Changed)
+}
+
+/// Fails if any run in `directory` is older than the newest run of `sweep`. Such a run is left over from
 /// confirming an earlier sweep, and says nothing about this one.
-pub fn ensure_no_older_runs(sweep: &StoredSweep, confirming: &StoredSweep) -> anyhow::Result<()> {
+pub fn ensure_no_older_runs(sweep: &StoredSweep, directory: &Path) -> anyhow::Result<()> {
+    let csv = directory.join(CSV_FILE);
+    if !csv.exists() {
+        return Ok(());
+    }
+
+    // An interrupted command may have left the file empty, or its last line cut off.
+    let confirming = csv_file::read_to_extend(&csv)?;
     let newest = sweep
         .records
         .iter()
@@ -118,11 +145,23 @@ pub fn ensure_no_older_runs(sweep: &StoredSweep, confirming: &StoredSweep) -> an
         older == 0,
         "{} in {} {} older than the newest run in {}, and cannot confirm that sweep; give another folder with --out",
         count(older, "run"),
-        confirming.csv.display(),
+        csv.display(),
         are(older),
         sweep.csv.display()
     );
     Ok(())
+}
+
+/// Returns whether `directory` has only the beginning of a confirmation with other settings than those of `spec`. The user
+/// has stopped that before its first row, and has corrected the command.
+pub fn is_abandoned(directory: &Path, spec: &SweepSpec) -> bool {
+    let Ok(Some(stored)) = folder::spec_in(directory) else {
+        return false;
+    };
+    directory.join(CSV_FILE).exists()
+        && !directory.join(folder::SHARDS_FOLDER).exists()
+        && !folder::has_runs(directory)
+        && resume::extended(&stored, spec).is_err()
 }
 
 /// Says why the `fresh` runs of `spec` confirm nothing, if a user's script has made them, and their messages are far from
@@ -156,18 +195,41 @@ pub fn keep_failures(sweep: &StoredSweep, directory: &Path) -> anyhow::Result<()
     let fresh = read_runs_so_far(directory)?;
     attempts_table::inherit(&folder, &fresh, directory)?;
     attempts_table::update(&folder, |runs| {
-        for row in fresh.grid() {
-            let mut attempt = StoredAttempt {
-                record: row.clone(),
-                purpose: Purpose::Confirm,
-                variant: runs.variant(),
-                retried: None,
-                length: None,
-            };
-            relocate_log(&mut attempt.record, directory, &folder);
+        for attempt in as_attempts(&fresh, directory, runs.variant(), &folder) {
             if runs.is_refuted_by(attempt.borrowed()) {
                 add_unless_known(runs, attempt);
             }
         }
     })
+}
+
+/// Adds the `fresh` runs in `directory` to the `runs` of the sweep in `folder`, which by itself reads only its own `confirm`.
+pub fn add_fresh_runs(runs: &mut SweepRuns, folder: &Path, fresh: &SweepRuns, directory: &Path) {
+    for attempt in as_attempts(fresh, directory, runs.variant(), folder) {
+        if attempt.record.is_result() {
+            add_unless_known(runs, attempt);
+        }
+    }
+}
+
+/// Converts the rows in `directory` to attempts of the sweep in `folder`.
+fn as_attempts(
+    fresh: &SweepRuns,
+    directory: &Path,
+    variant: NodeVariant,
+    folder: &Path,
+) -> Vec<StoredAttempt> {
+    let mut attempts = Vec::new();
+    for row in fresh.grid() {
+        let mut record = row.clone();
+        relocate_log(&mut record, directory, folder);
+        attempts.push(StoredAttempt {
+            record,
+            purpose: Purpose::Confirm,
+            variant,
+            retried: None,
+            length: None,
+        });
+    }
+    attempts
 }

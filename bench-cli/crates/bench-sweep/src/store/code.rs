@@ -168,7 +168,11 @@ impl Code {
             };
             return Sameness::OtherFiles(changes.iter().map(describe).collect());
         }
+        // A subfolder gets a key of its own only if its command has found another node than that of the sweep.
+        let is_set_apart = has_same_key == Some(false)
+            && node_files::enclosing_sweep(&later.folder) == Some(&self.folder);
         match (&before.witness, &after.witness) {
+            (_, Some(_)) if is_set_apart => Sameness::OtherBehaviour,
             (Some(before), Some(after)) if before.contradicts(after) => Sameness::OtherBehaviour,
             _ => Sameness::Same,
         }

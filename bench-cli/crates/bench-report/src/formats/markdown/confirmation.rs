@@ -3,26 +3,27 @@
 use std::fmt::Write as _;
 
 use bench_analysis::Warning;
+use bench_analysis::conclusions::rerun::Rerun;
 use bench_data::spec::names::distinct;
 
 use crate::sentences;
-use crate::tables::confirmation::{Confirmation, LEGEND, sheet};
+use crate::tables::confirmation::{LEGEND, sheet};
 
 /// Formats the table as Markdown, followed by the limits, a sentence for each kind of `failed` run, the warnings and the
 /// `command` that produced it.
 pub fn markdown(
-    confirmations: &[Confirmation<'_>],
+    reruns: &[Rerun<'_>],
     warnings: &[Warning],
     failed: &[String],
     command: &str,
 ) -> String {
-    let mut text = super::table(&sheet(confirmations));
+    let mut text = super::table(&sheet(reruns));
     let _ = writeln!(text, "\n{LEGEND}\n");
     // Several configurations may be recommended for the same limits.
     let limits = distinct(
-        confirmations
+        reruns
             .iter()
-            .map(|one| one.recommended.limits.to_string()),
+            .map(|rerun| rerun.recommended.limits.to_string()),
     );
     let remarks = [
         limits,
