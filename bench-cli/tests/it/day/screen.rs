@@ -62,7 +62,14 @@ impl Screen {
 
 /// Returns whether a line of change calls a version better or worse. An earlier version that lacks runs may be undecided.
 pub fn claims_change(line: &str, earlier_lacks_runs: bool) -> bool {
-    let (figures, verdicts) = line.split_once("; ").unwrap_or((line, ""));
+    // Earlier releases put the changed results last.
+    let mut clauses: Vec<&str> = line.split("; ").collect();
+    clauses.sort_by_key(|clause| {
+        ["3d: ", "3e: ", "limits: "]
+            .iter()
+            .any(|name| clause.starts_with(name))
+    });
+    let (figures, verdicts) = (clauses[0], clauses[1..].join("; "));
     let (figures, reservations) = figures.split_once(" (").unwrap_or((figures, ""));
     let is_reserved = |metric| {
         ["both", "single runs", "too few runs", metric]

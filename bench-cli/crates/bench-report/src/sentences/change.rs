@@ -1,9 +1,9 @@
 //! How a design has changed.
 
 use bench_analysis::advice::Verdict;
-use bench_analysis::compare::NEGLIGIBLE;
 use bench_analysis::compare::answers::{Basis, Change, Side};
 use bench_analysis::compare::step::{Significance, Step};
+use bench_analysis::compare::{Difference, NEGLIGIBLE};
 use bench_analysis::series::in_place_of_timeout;
 use bench_data::record::Metric;
 
@@ -16,24 +16,30 @@ use crate::tables::medians;
 
 const METRICS: [Metric; 2] = [Metric::MsgsPerOp, Metric::P50];
 
-/// Words the figures within the last of the limits, and each verdict that has changed:
-/// `timeout 200 → 640 ms, 4.65 → 0.84 msgs/op, median 878 → 861 ms (median within the noise); 3d: missed → passed`.
+/// Words each verdict that has changed, and the figures within the last of the limits:
+/// `3d: missed → passed; timeout 200 → 640 ms, 4.65 → 0.84 msgs/op, median 878 → 861 ms (median within the noise)`.
 pub fn line(changes: &[Change<'_>]) -> Option<String> {
-    let last = changes.last()?;
-    let steps = last.steps(&METRICS, NEGLIGIBLE);
-    let mut clauses = Vec::new();
-    if !steps.is_empty() {
-        let figures: Vec<String> = timeouts(last)
-            .into_iter()
-            .chain(steps.iter().map(figure))
-            .collect();
-        clauses.push(subject(last, changes) + &figures.join(", ") + &reservation(last, &steps));
-    }
-    clauses.extend(verdicts(changes, !steps.is_empty()));
+    let figures = figures(changes);
+    let mut clauses = verdicts(changes, figures.is_some());
+    clauses.extend(figures);
     (!clauses.is_empty()).then(|| clauses.join("; "))
 }
 
-/// Words the verdict of `compare` on two grids, its figures, the slopes, and each verdict on limits among `changes`:
+fn figures(changes: &[Change<'_>]) -> Option<String> {
+    let last = changes.last()?;
+    let steps = last.steps(&METRICS, NEGLIGIBLE);
+    if steps.is_empty() {
+        return None;
+    }
+
+    let figures: Vec<String> = timeouts(last)
+        .into_iter()
+        .chain(steps.iter().map(figure))
+        .collect();
+    Some(subject(last, changes) + &figures.join(", ") + &reservation(last, &steps))
+}
+
+/// Words each verdict on limits that `changes` have, the verdict of `compare` on two grids, its figures, and the slopes:
 /// `this version is worse than before in msgs/op: +12.0 % msgs/op, …; slope of the median 0.50 ± 0.02 → 0.44 ± 0.02`.
 pub fn of_grids(
     tests: &GridChange,
@@ -48,17 +54,29 @@ pub fn of_grids(
         failures: &tests.failures,
         axis: "",
     };
-    let mut clauses = vec![comparison.verdict(true)];
+    let mut clauses = verdicts(changes, true);
+
+    // After a changed result, "too few runs to tell whether this version differs" would contradict it.
+    let mut finding = Vec::new();
+    let has_finding =
+        !tests.failures.is_empty() || tests.differences.iter().any(Difference::is_significant);
+    if clauses.is_empty() || has_finding {
+        finding.push(comparison.verdict(true));
+    }
 
     // The figures of several series are too many for a line.
-    if let ([before], [after]) = (before.curves(), after.curves()) {
-        if let Some((_, ratios)) = comparison
-            .ratios()
-            .first()
-            .and_then(|line| line.rsplit_once(": "))
-        {
-            clauses[0] += &format!(": {ratios}");
-        }
+    let curves = (before.curves(), after.curves());
+    if let ([_], [_]) = curves
+        && let Some(line) = comparison.ratios().first()
+        && let Some((_, ratios)) = line.rsplit_once(": ")
+    {
+        finding.push(ratios.to_owned());
+    }
+    if !finding.is_empty() {
+        clauses.push(finding.join(": "));
+    }
+
+    if let ([before], [after]) = curves {
         let has_steady_slope = before
             .shown_steady_fit()
             .or(after.shown_steady_fit())
@@ -75,7 +93,6 @@ pub fn of_grids(
             ));
         }
     }
-    clauses.extend(verdicts(changes, true));
     clauses.join("; ")
 }
 
@@ -123,7 +140,14 @@ pub fn sentence([first, other]: [&str; 2], changes: &[Change<'_>]) -> Option<Str
         Basis::Answers => "With each at its best timeout",
         Basis::EqualTimeouts => "At the same timeout",
     };
-    Some(format!("{basis}, {finding}: {}.", line(changes)?))
+    let Some(figures) = figures(changes) else {
+        return Some(format!("{basis}, {finding}: {}.", line(changes)?));
+    };
+    let comparison = format!("{basis}, {finding}: {figures}.");
+    match verdicts(changes, true).join("; ") {
+        results if results.is_empty() => Some(comparison),
+        results => Some(format!("Result for {results}. {comparison}")),
+    }
 }
 
 /// Names the limits of the figures that are `shown`, unless all `changes` have the same figures.
@@ -232,9 +256,11 @@ fn verdict(side: &Side<'_>) -> &'static str {
 
 #[cfg(test)]
 mod tests {
-    use bench_analysis::SweepRuns;
     use bench_analysis::compare::answers::changes;
-    use bench_data::examples::example;
+    use bench_analysis::{SweepRuns, View, conclude};
+    use bench_data::examples::{example, failed};
+    use bench_data::record::Status;
+    use bench_data::spec::Limits;
 
     use super::*;
 
@@ -249,12 +275,35 @@ mod tests {
     fn figures_name_their_challenge_if_another_has_different_ones() {
         let sweeps = [200, 800].map(|ms| SweepRuns::from_rows(&[example(ms, 1)]));
         let mut both = Vec::new();
-        for (sweep, limits) in sweeps.iter().zip(bench_data::spec::Limits::challenges()) {
+        for (sweep, limits) in sweeps.iter().zip(Limits::challenges()) {
             both.extend(changes(sweep, sweep, std::slice::from_ref(limits)).unwrap());
         }
 
         assert!(line(&both).unwrap().starts_with("for 3e, at 800 ms"));
         assert!(line(&both[1..]).unwrap().starts_with("at 800 ms"));
+    }
+
+    #[test]
+    fn a_changed_result_comes_first() {
+        let [before, after] = [25.0, 5.0].map(|messages| with_messages(&[messages]));
+        let failed = SweepRuns::from_rows(&[example(200, 1), failed(200, 2, Status::LostValues)]);
+        let limits = [Limits::of_3e()];
+
+        let improved = changes(&before, &after, &limits).unwrap();
+        assert!(line(&improved).unwrap().starts_with("3e: missed → "));
+        let said = sentence(["a", "b"], &improved).unwrap();
+        assert!(said.starts_with("Result for 3e: missed → "), "{said}");
+
+        let [old, new] = [&failed, &before].map(|runs| conclude(runs, View::new(&limits)));
+        let said = of_grids(
+            &GridChange::new(&failed, &before).unwrap(),
+            (&old, &new),
+            &changes(&failed, &before, &limits).unwrap(),
+        );
+        assert!(
+            said.starts_with("3e: failed → missed; +") && !said.contains("undecided"),
+            "{said}"
+        );
     }
 
     #[test]
