@@ -27,9 +27,8 @@ use bench_data::stats::groups::Group;
 
 pub use self::bytes::{BytesChange, compare_bytes};
 pub use self::pairing::{Configuration, name, pairs};
-pub(crate) use self::pairing::{Pair, configurations};
-pub(crate) use self::standing::standings;
-pub use self::standing::{Standing, VerdictChange, standings_of_sweeps};
+pub(crate) use self::pairing::{Pair, by_settings, configurations};
+pub use self::standing::{Standing, VerdictChange, standings};
 use self::t_test::TTest;
 pub use crate::advice::NEGLIGIBLE;
 use crate::lateness::lowest_if_punctual;

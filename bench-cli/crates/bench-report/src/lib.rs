@@ -13,6 +13,8 @@
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 #![cfg_attr(test, allow(clippy::disallowed_methods))]
 
+#[cfg(test)]
+mod agreement_tests;
 pub mod block;
 pub mod formats;
 mod further;

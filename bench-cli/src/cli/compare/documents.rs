@@ -32,7 +32,7 @@ pub(super) fn markdown(report: &Report<'_, '_>) -> String {
         standings: &report.listed_standings(),
         unfinished: report.listed_unfinished(),
     };
-    let designs = if report.draws {
+    let designs = if report.shows_designs() {
         comparison::rankings(report.combined)
     } else {
         String::new()

@@ -5,15 +5,15 @@ use std::process::ExitCode;
 
 use anyhow::bail;
 use bench_analysis::Series;
-use bench_analysis::compare::answers::{are_plain_grids, changes, have_comparable_rows};
+use bench_analysis::compare::answers::{Basis, have_comparable_rows, side_by_side};
 use bench_analysis::compare::{
     BytesChange, CompareOptions, Difference, NEGLIGIBLE, NewFailure, Standing, compare,
-    compare_bytes, new_failures, standings_of_sweeps,
+    compare_bytes, new_failures, standings,
 };
 use bench_analysis::conclusions::combined::Combined;
 use bench_analysis::gate::{Gate, regression};
 use bench_data::record::Metric;
-use bench_data::spec::{Limits, Names};
+use bench_data::spec::Names;
 use bench_report::plot::Selection;
 use bench_report::sentences::standings::{Overview, Unfinished};
 use bench_report::sentences::{bytes, change};
@@ -110,6 +110,8 @@ pub(super) struct LaterSweep<'r> {
     pub sizes: Vec<BytesChange>,
     /// The sentence that compares the two sweeps at their answers.
     change_at_answers: Option<String>,
+    /// Whether each of the two sweeps has an answer to stand beside that of the other.
+    has_answers: bool,
     differences: Vec<Difference>,
     failures: Vec<NewFailure>,
     standings: Vec<Standing>,
@@ -199,7 +201,10 @@ impl<'r, 'a> Report<'r, 'a> {
     fn ensure_pairs(&self) -> anyhow::Result<()> {
         let Sweeps { labels, stored, .. } = self.sweeps;
         for later in &self.later {
-            if !later.differences.is_empty() || later.change_at_answers.is_some() {
+            if !later.differences.is_empty()
+                || later.has_answers
+                || later.change_at_answers.is_some()
+            {
                 continue;
             }
 
@@ -227,6 +232,11 @@ impl<'r, 'a> Report<'r, 'a> {
                 || self.args.fail_on_regression && later.change_at_answers.is_none()
                 || self.args.format == DifferencesFormat::Json
         })
+    }
+
+    /// Returns whether there is a table of each sweep at its best configuration.
+    pub fn shows_designs(&self) -> bool {
+        self.draws || self.later.iter().any(|later| later.has_answers)
     }
 
     pub fn comparisons(&self) -> Vec<Comparison<'_>> {
@@ -346,10 +356,11 @@ fn test_later_sweeps<'r>(
         let [first, other] = [&series[baseline][..], &series[index]];
         let runs = [&sweeps.runs[baseline], &sweeps.runs[index]];
 
+        let changes = side_by_side(runs, &limits, !differences.is_empty());
         // JSON has no such sentence, and keeps the differences of the rows instead.
         let change_at_answers = match format {
             DifferencesFormat::Json => None,
-            _ => change_at_answers(sweeps, [baseline, index], &limits),
+            _ => change::sentence([&sweeps.labels[baseline], &sweeps.labels[index]], &changes),
         };
         let has_comparable_rows =
             change_at_answers.is_none() || have_comparable_rows(runs[0], runs[1]);
@@ -364,26 +375,11 @@ fn test_later_sweeps<'r>(
             has_comparable_rows,
             sizes: compare_bytes(question.threshold, first, other),
             change_at_answers,
+            has_answers: changes.iter().any(|change| change.basis == Basis::Answers),
             differences,
             failures: new_failures(first, other),
-            standings: standings_of_sweeps(&limits, [first, other], runs),
+            standings: standings(&limits, [first, other], runs),
         });
     }
     later
-}
-
-/// Compares the sweep at `index` with its `baseline`, if either has searched for its answer, or does not batch.
-fn change_at_answers(
-    Sweeps { labels, runs, .. }: &Sweeps,
-    [baseline, index]: [usize; 2],
-    limits: &[Limits],
-) -> Option<String> {
-    let [before, after] = [&runs[baseline], &runs[index]];
-    if are_plain_grids(before, after) {
-        return None;
-    }
-    change::sentence(
-        [&labels[baseline], &labels[index]],
-        &changes(before, after, limits).ok()?,
-    )
 }

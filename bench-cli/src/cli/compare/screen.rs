@@ -106,7 +106,7 @@ fn tests(report: &Report<'_, '_>, overview: Overview<'_>) -> String {
 
 /// Formats each sweep at its best configuration, unless the table of differences and the overview say as much.
 fn rankings(report: &Report<'_, '_>, overview: Overview<'_>, has_table: bool) -> String {
-    let mut rankings = if report.draws {
+    let mut rankings = if report.shows_designs() {
         report.combined.rankings()
     } else {
         Vec::new()

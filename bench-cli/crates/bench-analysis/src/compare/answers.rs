@@ -51,6 +51,15 @@ pub enum Basis {
     EqualTimeouts,
 }
 
+/// Which answers are a pair.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Pairing {
+    /// Those that were chosen among the same timeouts, so that only the code can make them differ.
+    LikeScopes,
+    /// Any two that have passed.
+    Passes,
+}
+
 /// How a design has changed within one set of limits.
 #[derive(Clone, Debug)]
 pub struct Change<'a> {
@@ -122,7 +131,11 @@ impl<'a> DesignAtBest<'a> {
         Ok(DesignAtBest {
             side: Side {
                 runs: candidate.runs.clone(),
-                verdict: RowVerdict::of_subject(candidate, decision),
+                verdict: RowVerdict::of_subject(
+                    candidate,
+                    decision,
+                    &conclusions.result_of(decision),
+                ),
             },
             timeout_ms: decisions
                 .find_map(|(_, decision)| decision.recommendation()?.run().batch_timeout_ms()),
@@ -132,6 +145,15 @@ impl<'a> DesignAtBest<'a> {
 
 /// Pairs two sweeps within `limits`.
 pub fn pair<'a>(
+    before: &'a SweepRuns,
+    after: &'a SweepRuns,
+    limits: &Limits,
+) -> Result<Change<'a>, Unpaired> {
+    pair_by(Pairing::LikeScopes, before, after, limits)
+}
+
+fn pair_by<'a>(
+    pairing: Pairing,
     before: &'a SweepRuns,
     after: &'a SweepRuns,
     limits: &Limits,
@@ -165,7 +187,14 @@ pub fn pair<'a>(
             .any(|partition_kind| before.has_tried(*partition_kind));
     let unpaired =
         match [&old, &new].map(|conclusions| DesignAtBest::from_conclusions(conclusions, limits)) {
-            [Ok(old), Ok(new)] if have_like_scopes => {
+            [Ok(old), Ok(new)]
+                if match pairing {
+                    Pairing::LikeScopes => have_like_scopes,
+                    Pairing::Passes => {
+                        old.side.verdict.is_recommended && new.side.verdict.is_recommended
+                    }
+                } =>
+            {
                 return Ok(Change {
                     limits: limits.clone(),
                     basis: Basis::Answers,
@@ -220,6 +249,31 @@ pub fn changes<'a>(
     }
 }
 
+/// Pairs the sweeps of `compare`, which may have different nodes and timeouts: at their answers, or else wherever both
+/// have a best timeout, or else at an equal timeout. Two plain grids that `have_paired_rows` need no such pair.
+pub fn side_by_side<'a>(
+    [before, after]: [&'a SweepRuns; 2],
+    limits: &[Limits],
+    have_paired_rows: bool,
+) -> Vec<Change<'a>> {
+    let mut paired = Vec::new();
+    if !are_plain_grids(before, after) {
+        paired = changes(before, after, limits).unwrap_or_default();
+    } else if have_paired_rows {
+        return paired;
+    }
+    if paired.iter().any(|change| change.basis == Basis::Answers) {
+        return paired;
+    }
+
+    let at_best: Vec<Change<'a>> = limits
+        .iter()
+        .filter_map(|limits| pair_by(Pairing::Passes, before, after, limits).ok())
+        .filter(|change| change.basis == Basis::Answers)
+        .collect();
+    if at_best.is_empty() { paired } else { at_best }
+}
+
 /// Finds the shared configuration with the most runs. Among equals, the later sweep's answer or own value comes first.
 fn at_equal_timeouts<'a>(
     before: &Conclusions<'a>,
@@ -228,13 +282,15 @@ fn at_equal_timeouts<'a>(
     let ([old], [new]) = (before.scenarios(), after.scenarios()) else {
         return None;
     };
+    // Two different nodes share no configuration, but may share its values.
+    let is_one_pair = old.series().len() == 1 && new.series().len() == 1;
     let [old, new] = [old, new].map(|scenario| &scenario.decisions()[0]);
     let mut pairs = Vec::new();
     for later in new.candidates() {
-        let twin = old
-            .candidates()
-            .iter()
-            .find(|earlier| earlier.run().configuration() == later.run().configuration());
+        let twin = old.candidates().iter().find(|earlier| {
+            earlier.run().configuration() == later.run().configuration()
+                || is_one_pair && earlier.run().values() == later.run().values()
+        });
         pairs.extend(twin.map(|earlier| [Side::new(earlier, old), Side::new(later, new)]));
     }
     pairs.retain(|pair| {
@@ -252,7 +308,7 @@ fn at_equal_timeouts<'a>(
 }
 
 /// Returns whether two sweeps are compared by their rows, and not at their answers.
-pub fn are_plain_grids(before: &SweepRuns, after: &SweepRuns) -> bool {
+pub(crate) fn are_plain_grids(before: &SweepRuns, after: &SweepRuns) -> bool {
     !before.has_searched() && !after.has_searched() && have_comparable_rows(before, after)
 }
 

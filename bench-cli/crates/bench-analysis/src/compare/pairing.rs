@@ -115,6 +115,24 @@ pub fn pairs<'a, 'r>(
     pairs
 }
 
+/// Groups the series of two sweeps by the settings that both have, since results under different settings do not compete.
+/// If each sweep has only one combination of settings, there is one group, without a name.
+pub(crate) fn by_settings<'r>(series: [&[Series<'r>]; 2]) -> Vec<(String, [Vec<Series<'r>>; 2])> {
+    let [before, after] = series.map(Series::by_settings);
+    if before.len() <= 1 && after.len() <= 1 {
+        return vec![(String::new(), series.map(<[_]>::to_vec))];
+    }
+
+    let mut groups = Vec::new();
+    for before in before {
+        let settings = before[0].settings.clone();
+        if let Some(after) = after.iter().find(|after| after[0].settings == settings) {
+            groups.push((settings, [before, after.clone()]));
+        }
+    }
+    groups
+}
+
 /// A batcher's timeout is not the node's, so such runs are no counterparts of others.
 fn has_batcher(series: &Series<'_>) -> bool {
     series.records.iter().any(|record| record.run.has_batcher())

@@ -3,13 +3,12 @@
 
 use std::collections::HashMap;
 
-use bench_data::record::Metric;
-use bench_data::spec::Limits;
+use bench_data::spec::{Limits, RunSpec};
 
-use super::{name, pairs};
-use crate::advice::{Assessed, Verdict, assess};
-use crate::conclusions::Decision;
-use crate::{Advice, Conclusions, Series, SweepRuns, View, conclude};
+use super::{by_settings, name, pairs};
+use crate::advice::{Assessed, Verdict};
+use crate::conclusions::{Candidate, Decision, Grade, RowVerdict};
+use crate::{Conclusions, Series, SweepRuns, View, conclude};
 
 /// The results of two sweeps against one set of limits, for one combination of settings.
 #[derive(Clone, Debug, PartialEq)]
@@ -32,127 +31,99 @@ pub struct VerdictChange {
     pub after: Verdict,
 }
 
-/// Returns a standing for each of `limits`. Results under different settings do not compete, so a sweep with
-/// several combinations of settings gets a standing for each.
-pub(crate) fn standings(
-    limits: &[Limits],
-    baseline: &[Series<'_>],
-    other: &[Series<'_>],
-) -> Vec<Standing> {
-    all(limits, [baseline, other], [None, None])
-}
-
-/// Like [`standings`], for series of these `sweeps`. Their results overrule what the rows alone suggest.
-pub fn standings_of_sweeps(
+/// Returns a standing for each of `limits` and each combination of settings. The `series` only say which rows are
+/// counterparts; every result is the one that its sweep shows.
+pub fn standings(
     limits: &[Limits],
     series: [&[Series<'_>]; 2],
     sweeps: [&SweepRuns; 2],
 ) -> Vec<Standing> {
     let conclusions = sweeps.map(|sweep| conclude(sweep, View::new(limits)));
-    all(limits, series, conclusions.each_ref().map(Some))
-}
+    let groups = by_settings(series);
 
-fn all(
-    limits: &[Limits],
-    series: [&[Series<'_>]; 2],
-    conclusions: [Option<&Conclusions<'_>>; 2],
-) -> Vec<Standing> {
-    let [before, after] = series.map(Series::by_settings);
     let mut standings = Vec::new();
     for (index, limits) in limits.iter().enumerate() {
-        let mut add = |settings: &str, series: [&[Series<'_>]; 2]| {
-            let sides = [0, 1].map(|side| Side::new(series[side], conclusions[side], index));
-            standings.push(Standing::new(limits.clone(), settings, &sides));
-        };
-
-        if before.len() <= 1 && after.len() <= 1 {
-            add("", series);
-            continue;
-        }
-        for before in &before {
-            let settings = &before[0].settings;
-            if let Some(after) = after.iter().find(|after| after[0].settings == *settings) {
-                add(settings, [before, after]);
-            }
+        let verdicts = conclusions.each_ref().map(|sweep| verdicts(sweep, index));
+        for (settings, series) in &groups {
+            standings.push(Standing {
+                limits: limits.clone(),
+                settings: settings.clone(),
+                best: [0, 1].map(|side| best(&conclusions[side], index, &series[side])),
+                changes: changes(series, &verdicts),
+            });
         }
     }
     standings
 }
 
-/// The series of one sweep at one combination of settings, and the sweep's decision on them.
-struct Side<'s, 'a> {
-    series: &'s [Series<'s>],
-    decision: Option<&'s Decision<'a>>,
-}
+/// The verdict on the configuration of each run.
+type Verdicts<'a> = HashMap<&'a RunSpec, Verdict>;
 
-impl<'s, 'a> Side<'s, 'a> {
-    /// Finds the decision on the limits at `index`. There is none for series that cross settings, as with `--x node_count`.
-    fn new(
-        series: &'s [Series<'s>],
-        conclusions: Option<&'s Conclusions<'a>>,
-        index: usize,
-    ) -> Side<'s, 'a> {
-        let mut decisions = conclusions
-            .into_iter()
-            .flat_map(|conclusions| conclusions.decisions_on(index));
-        let decision = decisions.find_map(|(scenario, decision)| {
-            let mut runs = series.iter().flat_map(|series| &series.records);
-            runs.all(|record| record.run.settings == scenario.run().settings)
-                .then_some(decision)
-        });
-        Side { series, decision }
-    }
-
-    fn best(&self, limits: &Limits) -> Option<Assessed> {
-        match self.decision {
-            Some(decision) => Some(decision.outcome().passed()?.best.assessed.clone()),
-            None => Advice::on(self.series, limits)
-                .best(Metric::MsgsPerOp)
-                .cloned(),
+/// Collects the verdicts within the limits at `index`.
+fn verdicts<'a>(conclusions: &Conclusions<'a>, index: usize) -> Verdicts<'a> {
+    let mut verdicts = Verdicts::new();
+    for (_, decision) in conclusions.decisions_on(index) {
+        for candidate in decision.candidates() {
+            let verdict = verdict(candidate, decision, conclusions);
+            verdicts.extend(candidate.runs.iter().map(|record| (&record.run, verdict)));
         }
     }
+    verdicts
+}
 
-    /// Assesses the rows of `series`. None passes unless its configuration does.
-    fn assess(&self, series: &Series<'_>, limits: &Limits) -> Vec<Assessed> {
-        let candidates = self.decision.into_iter().flat_map(Decision::candidates);
-        let verdicts: HashMap<_, _> = candidates
-            .map(|candidate| (candidate.run().configuration(), candidate.assessed.verdict))
-            .collect();
+/// Returns what the sweep's result says of `candidate`, or else what its table says.
+fn verdict<'a>(
+    candidate: &Candidate<'a>,
+    decision: &Decision<'a>,
+    conclusions: &Conclusions<'a>,
+) -> Verdict {
+    let row = RowVerdict::new(candidate, decision);
+    let is_as_written = conclusions.runs().has_source_values(candidate.run());
+    if row.is_recommended {
+        RowVerdict::of_subject(candidate, decision, &conclusions.result_of(decision)).verdict()
+    } else if is_as_written && candidate.grade() == Grade::Passed {
+        Verdict::Pass
+    } else {
+        row.verdict()
+    }
+}
 
-        let mut rows = assess(series, limits);
-        for row in rows.iter_mut().filter(|row| row.verdict == Verdict::Pass) {
-            let run = series.at(row.x).next();
-            if let Some(verdict) = run.and_then(|record| verdicts.get(&record.run.configuration()))
+/// Finds the sweep's answer at the settings of `series`. If they cross settings, as with `--x node_count`, finds the cheapest.
+fn best(conclusions: &Conclusions<'_>, index: usize, series: &[Series<'_>]) -> Option<Assessed> {
+    let mut answers = Vec::new();
+    for (scenario, decision) in conclusions.decisions_on(index) {
+        let mut rows = series.iter().flat_map(|series| &series.records);
+        if rows.any(|row| row.run.settings == scenario.run().settings)
+            && let Some(answer) = conclusions.result_of(decision).passed()
+        {
+            answers.push(answer.best.clone());
+        }
+    }
+    let cheapest = answers
+        .into_iter()
+        .min_by(|a, b| a.messages().total_cmp(&b.messages()))?;
+    Some(cheapest.assessed)
+}
+
+fn changes(
+    [baseline, other]: &[Vec<Series<'_>>; 2],
+    [earlier, later]: &[Verdicts<'_>; 2],
+) -> Vec<VerdictChange> {
+    let mut changes = Vec::new();
+    for (old, new) in pairs(baseline, other) {
+        for point in new.by_x() {
+            let before = old.at(point.x).find_map(|row| earlier.get(&row.run));
+            let after = new.at(point.x).find_map(|row| later.get(&row.run));
+            if let Some((&before, &after)) = before.zip(after)
+                && before != after
             {
-                row.verdict = *verdict;
+                changes.push(VerdictChange {
+                    configuration: format!("{} at {}", name(old, new), point.label),
+                    before,
+                    after,
+                });
             }
         }
-        rows
     }
-}
-
-impl Standing {
-    fn new(limits: Limits, settings: &str, [baseline, other]: &[Side<'_, '_>; 2]) -> Standing {
-        let mut changes = Vec::new();
-        for (before, after) in pairs(baseline.series, other.series) {
-            let later = other.assess(after, &limits);
-            for earlier in baseline.assess(before, &limits) {
-                let changed = later
-                    .iter()
-                    .find(|later| later.x == earlier.x && later.verdict != earlier.verdict);
-                changes.extend(changed.map(|later| VerdictChange {
-                    configuration: format!("{} at {}", name(before, after), later.label),
-                    before: earlier.verdict,
-                    after: later.verdict,
-                }));
-            }
-        }
-        let best = [baseline, other].map(|side| side.best(&limits));
-        Standing {
-            limits,
-            settings: settings.to_owned(),
-            best,
-            changes,
-        }
-    }
+    changes
 }

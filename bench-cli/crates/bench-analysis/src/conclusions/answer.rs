@@ -74,6 +74,26 @@ impl<'a> Conclusions<'a> {
         answers
     }
 
+    /// Returns the outcome of `decision`, unless the sweep's result is worse because of what simulated time has found.
+    pub(crate) fn result_of(&self, decision: &Decision<'a>) -> ChallengeOutcome<'a> {
+        let own = decision.outcome();
+        let Some(run) = decision.candidates().first().map(Candidate::run) else {
+            return own.clone();
+        };
+        if self.runs().simulated().is_none() || run.has_batcher() {
+            return own.clone();
+        }
+
+        let answer = self.answers().into_iter().find(|answer| {
+            answer.limits.bounds == decision.limits().bounds
+                && answer.scenario.settings == run.settings
+        });
+        match answer {
+            Some(answer) if answer.outcome.grade() > own.grade() => answer.outcome,
+            _ => own.clone(),
+        }
+    }
+
     /// Lists the configurations that were checked, and so may have had a patch, but that no answer recommends.
     pub fn withdrawn(&self) -> Vec<&'a RunSpec> {
         let sweeps = [self.runs()].into_iter().chain(self.runs().simulated());

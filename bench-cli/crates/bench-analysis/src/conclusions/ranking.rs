@@ -6,12 +6,13 @@ use bench_harness::settings::Settings;
 
 use super::no_answer::{NoAnswer, lack_of_answer};
 use super::{Conclusions, RowVerdict, Scenario};
-use crate::Series;
 use crate::advice::Verdict;
 use crate::decision;
 use crate::passing::Judge;
 use crate::proof::ProofResult;
+use crate::runs::PartitionKind;
 use crate::series::{has_idle_timer, in_place_of_timeout};
+use crate::{Series, SweepRuns};
 
 /// The metrics by which a configuration is cheapest.
 pub const COSTS: &[Metric] = &[Metric::MsgsPerOp, Metric::BytesPerOp];
@@ -161,8 +162,9 @@ fn answer_entry<'a>(
     field: &[Competitor<'_, 'a>],
 ) -> Option<Entry<'a>> {
     let decision = &competitor.scenario.decisions()[index];
-    let recommendation = decision.recommendation();
-    let candidate = decision.subject(competitor.conclusions.runs())?;
+    let sweep = competitor.conclusions.runs();
+    let candidate = decision.subject(sweep)?;
+    let result = competitor.conclusions.result_of(decision);
     let failed = match candidate.proof {
         ProofResult::Faulty {
             failure,
@@ -180,11 +182,19 @@ fn answer_entry<'a>(
         sweep: competitor.sweep,
         name: competitor.name(configuration, field),
         runs: candidate.runs.clone(),
-        verdict: Some(RowVerdict::of_subject(candidate, decision)),
-        partitioned: failed.or_else(|| recommendation?.partitioned.first().copied()),
+        verdict: Some(RowVerdict::of_subject(candidate, decision, &result)),
+        partitioned: failed.or_else(|| run_with_partitions(sweep, candidate.run())),
         has_failed_elsewhere: candidate.has_unfit_design(),
-        lack: lack_of_answer(decision, competitor.conclusions.runs(), limits),
+        lack: lack_of_answer(decision, sweep, limits),
     })
+}
+
+/// Finds a run with partitions at the configuration of `run`, preferably one that has not passed.
+fn run_with_partitions<'a>(sweep: &'a SweepRuns, run: &RunSpec) -> Option<&'a RunRecord> {
+    PartitionKind::ALL
+        .iter()
+        .filter_map(|partition_kind| sweep.partitioned(&partition_kind.apply(run)?))
+        .min_by_key(|record| record.is_ok())
 }
 
 /// Returns the competitor's cheapest configuration by each cost, without duplicates.

@@ -35,10 +35,15 @@ impl RowVerdict {
         }
     }
 
-    /// Returns the verdict of the row that stands for a whole sweep in a comparison. It is that sweep's result.
-    pub(crate) fn of_subject(subject: &Candidate<'_>, decision: &Decision<'_>) -> RowVerdict {
+    /// Returns the verdict of the row that stands for a whole sweep in a comparison. It is that sweep's `result`.
+    pub(crate) fn of_subject(
+        subject: &Candidate<'_>,
+        decision: &Decision<'_>,
+        result: &ChallengeOutcome<'_>,
+    ) -> RowVerdict {
         let mut verdict = RowVerdict::new(subject, decision);
-        match decision.outcome() {
+        verdict.is_recommended &= result.passed().is_some();
+        match result {
             ChallengeOutcome::Passed(_) => verdict.judgement = ConfigurationVerdict::Passed,
             ChallengeOutcome::Incorrect {
                 partition_kind: Some(_),

@@ -14,10 +14,10 @@ use bench_harness::plural::count;
 
 use super::baseline::Sweeps;
 use super::{Checks, Gate, GatedSweep, Required, answers};
-use crate::advice::{PROOF, Verdict};
+use crate::advice::{PROOF, Verdict, assess};
 use crate::compare::answers::have_comparable_rows;
 use crate::compare::{
-    CompareOptions, Conclusion, Difference, Tested, compare_bytes, pairs, standings, tests,
+    CompareOptions, Conclusion, Difference, Tested, by_settings, compare_bytes, name, pairs, tests,
 };
 use crate::conclusions::{ChallengeResult, Grade};
 use crate::{Series, SweepRuns, View, conclude};
@@ -241,15 +241,26 @@ fn check_limits(sweeps: &Sweeps<'_>, limits: &[Limits], checks: &mut Checks) {
         .series
         .each_ref()
         .map(|series| series.iter().map(only_ok).collect::<Vec<_>>());
-    for standing in standings(limits, &before, &after) {
-        let broken = standing
-            .changes
+    let groups = by_settings([&before, &after]);
+    for limits in limits {
+        for (before, after) in groups
             .iter()
-            .filter(|change| (change.before, change.after) == (Verdict::Pass, Verdict::Fail));
-        let limits = standing.limits;
-        checks.failures.extend(
-            broken.map(|change| format!("{} no longer meets {limits}", change.configuration)),
-        );
+            .flat_map(|(_, [before, after])| pairs(before, after))
+        {
+            let earlier = assess(before, limits);
+            for row in assess(after, limits) {
+                let has_passed = earlier
+                    .iter()
+                    .any(|old| old.x == row.x && old.verdict == Verdict::Pass);
+                if has_passed && row.verdict == Verdict::Fail {
+                    let series = name(before, after);
+                    checks.failures.push(format!(
+                        "{series} at {} no longer meets {limits}",
+                        row.label
+                    ));
+                }
+            }
+        }
     }
 }
 

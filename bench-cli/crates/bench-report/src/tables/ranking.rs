@@ -101,11 +101,12 @@ pub(crate) fn joined(rankings: &[Ranking<'_>]) -> Sheet {
             figures = figures.start - 1..figures.end - 1;
         }
     }
-    if entries
-        .iter()
-        .filter_map(|entry| entry.partitioned)
-        .all(RunRecord::is_ok)
-    {
+    // A pass implies correct runs with partitions. Any other verdict says nothing about them.
+    if entries.iter().all(|entry| {
+        entry
+            .partitioned
+            .is_none_or(|run| run.is_ok() && entry.is_eligible())
+    }) {
         sheet.remove(PARTITIONS);
     }
     sheet.numbers = figures;
