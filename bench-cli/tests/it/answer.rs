@@ -102,8 +102,8 @@ fn slow_a_default_sweep_ends_with_an_answer_that_resumes_and_that_every_command_
     let (answer, figures) = block.split_once(" (simulated)").unwrap();
     for part in [
         " ms your 120 ms limit ",
-        " ms 1000 ms max latency ",
-        " ms 2000 ms Confirmed in 4 simulated runs. No value was lost under network partitions.",
+        " 1000 ms max latency ",
+        " 2000 ms It met the limits in 4 of 4 runs in simulated time. No value was lost under network partitions.",
     ] {
         assert!(figures.contains(part), "{said}");
     }

@@ -64,7 +64,7 @@ pub(crate) fn predicts_next_run(fresh: &[RunRecord], limits: &Limits) -> bool {
 }
 
 /// Judges `fresh` runs by themselves, and predicts nothing.
-pub fn verdict(fresh: &[&RunRecord], limits: &Limits) -> ConfigurationVerdict {
+pub(crate) fn verdict(fresh: &[&RunRecord], limits: &Limits) -> ConfigurationVerdict {
     Judge::default().judge(limits, fresh, NextRun::Unknown)
 }
 

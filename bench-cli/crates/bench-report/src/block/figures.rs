@@ -62,7 +62,7 @@ pub(super) fn table_of_runs(
     Some(Part::Figures(sheet))
 }
 
-/// Shows the median of `runs`, and the worst of them, since a limit holds for each run.
+/// Shows the median of `runs`, and the worst of them if that differs, since a limit holds for each run.
 fn cell(metric: Metric, runs: &[&RunRecord], limit: Option<f64>) -> Option<String> {
     let spread = metric.spread(runs.iter().copied())?;
     let is_beyond = |figure: f64| limit.is_some_and(|limit| figure >= limit);
@@ -73,7 +73,7 @@ fn cell(metric: Metric, runs: &[&RunRecord], limit: Option<f64>) -> Option<Strin
         mark(is_beyond(spread.median)),
         metric.show(spread.median)
     );
-    if runs.len() == 1 {
+    if metric.show(spread.max) == metric.show(spread.median) {
         return Some(median);
     }
     Some(format!(
@@ -109,5 +109,24 @@ pub(super) fn name(candidate: &Candidate<'_>, answer: &ChallengeResult<'_, '_>) 
         candidate.assessed.configuration()
     } else {
         values(run)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_data::examples::with_max;
+
+    use super::*;
+
+    #[test]
+    fn a_run_beyond_the_limit_shows_beside_a_median_within_it() {
+        let shown = |maxima: &[u64]| {
+            let runs = Vec::from_iter(maxima.iter().map(|ms| with_max(100, 1, *ms)));
+            cell(Metric::Max, &Vec::from_iter(&runs), Some(2000.0)).unwrap()
+        };
+        assert_eq!(shown(&[990, 992, 4810]), "992 ms (worst ✗ 4810 ms)");
+        assert_eq!(shown(&[990, 992, 1010]), "992 ms (worst 1010 ms)");
+        assert_eq!(shown(&[2100, 2200, 2300]), "✗ 2200 ms (worst 2300 ms)");
+        assert_eq!(shown(&[992]), "992 ms");
     }
 }

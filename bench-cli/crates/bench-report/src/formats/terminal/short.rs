@@ -346,7 +346,7 @@ mod tests {
         ));
         assert!(
             text.contains("3d with 5 nodes: passed with hub at 300 ms")
-                && text.contains("  msgs/op                   1.05 "),
+                && text.contains("  msgs/op          1.05 (worst 1.08) "),
             "{text}"
         );
         assert!(
