@@ -26,7 +26,7 @@ use bench_sweep::campaign::confirm;
 use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::store::typed_here;
-use bench_sweep::store::{Session, SweepFolder, folder, read_runs, read_runs_with_grid};
+use bench_sweep::store::{Session, Snapshot};
 use clap::Args;
 
 use super::flags::cargo_workspace::ensure_no_member;
@@ -120,7 +120,7 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     let limits = args
         .limits
         .for_runs(&recorded.records, recorded.spec.as_ref());
-    let (runs, today) = read_runs(&recorded);
+    let (runs, today) = recorded.runs();
     args.engine.recall(&recorded.csv.with_file_name(""))?;
 
     let conclusions = conclude(&runs, View::new(&limits).with_today(&today));
@@ -133,9 +133,9 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     };
 
     let root = recorded.csv.with_file_name(".");
-    let _lock = SweepFolder::lock(&root)?;
+    let (_lock, stored) = Snapshot::lock(&root)?;
     // An error waits until the end, since a sweep that cannot be written can still be confirmed into another folder.
-    let session = Session::begin(&root);
+    let session = Session::begin(stored).map(|(session, _)| session);
 
     let spec = job.prepare(&runs)?;
     match job.measure(&spec, session)? {
@@ -170,6 +170,8 @@ struct Job<'a> {
 
 /// The runs that a `confirm` command has made.
 struct Measured {
+    /// The folder of the new runs.
+    output: Snapshot,
     records: Vec<RunRecord>,
     /// Whether the node is another than that of the sweep, whose runs then say nothing about it.
     has_node_changed: bool,
@@ -202,8 +204,7 @@ impl Job<'_> {
 
         let mut spec = confirm::sweep_of(recorded, &self.configurations())?;
         ensure_same_working_directory(&spec, &recorded.csv)?;
-        let extras = folder::Extras::read(&self.sweep_folder());
-        ensure_typed_here(&spec, &extras.build, recorded, runs)?;
+        ensure_typed_here(&spec, recorded.folder.build(), recorded, runs)?;
 
         (spec.engine, _) = args.engine.choose(Some(spec.engine), |engine| {
             Some(SweepSpec {
@@ -221,7 +222,9 @@ impl Job<'_> {
         );
 
         // It differs from the sweep's seed even if `random_seed` repeats itself.
-        spec.seed = seed_in(directory, !args.force, || spec.seed ^ random_seed())?;
+        spec.seed = seed_in(&Snapshot::read(directory)?, !args.force, || {
+            spec.seed ^ random_seed()
+        })?;
         Ok(spec)
     }
 
@@ -241,25 +244,24 @@ impl Job<'_> {
         });
         let is_part_of_grid = chosen.len() < spec.run_count();
 
+        let output = Snapshot::read(&self.directory)?;
         let options = derived_options(
             spec,
-            folder::Extras::read(&self.sweep_folder()),
+            self.recorded.folder.intact_description().into(),
             &self.directory,
-            self.args.force || confirm::is_abandoned(&self.directory, spec),
+            self.args.force || confirm::is_abandoned(&output, spec),
             &self.args.runs,
             &self.args.engine,
         )?;
-        let behaves_differently = confirm::behaves_differently(self.recorded, spec, &options)?;
+        let behaves_differently =
+            confirm::behaves_differently(self.recorded, &output, spec, &options)?;
         let chosen = is_part_of_grid.then_some(chosen);
         let records = execute_derived(spec, chosen, &options, true, &self.args.runs)?;
 
-        let kept = if behaves_differently {
-            Ok(())
-        } else {
-            confirm::keep_failures(self.recorded, &self.directory)
-        };
-        let saved = kept.and(session).and_then(Session::save);
-        if let Err(error) = saved {
+        let output = output.read_again()?;
+        let has_node_changed =
+            behaves_differently || confirm::is_another_build(self.recorded, &output)?;
+        if let Err(error) = self.save(&output, has_node_changed, session) {
             errln!(
                 "warning: {} will not know of these runs: {error:#}",
                 self.recorded.csv.display()
@@ -271,9 +273,23 @@ impl Job<'_> {
         };
         Ok(Some(Measured {
             records,
-            has_node_changed: behaves_differently
-                || confirm::is_another_build(self.recorded, &self.directory)?,
+            has_node_changed,
+            output,
         }))
+    }
+
+    /// Adds the runs in `output` to the sweep, unless they are those of another node.
+    fn save(
+        &self,
+        output: &Snapshot,
+        has_node_changed: bool,
+        session: anyhow::Result<Session>,
+    ) -> anyhow::Result<()> {
+        let mut stored = Snapshot::read(&self.sweep_folder())?;
+        if self.recorded.spec.is_some() && !has_node_changed {
+            stored = confirm::keep_failures(stored, output)?;
+        }
+        session?.save(stored).map(drop)
     }
 
     /// Prints and writes what the new runs show, and returns the exit status.
@@ -288,9 +304,13 @@ impl Job<'_> {
         print_table(&reruns, &warnings);
 
         // The new runs may have refuted the sweep's patch.
-        let fresh = read_runs_with_grid(&self.directory, Some(spec), records);
-        let (mut runs, today) = read_runs(self.recorded);
-        if let Err(error) = files::rewrite_all(self.recorded, &runs, &today) {
+        let fresh = measured.output.runs_with_grid(Some(spec), records);
+        let sweep = StoredSweep {
+            folder: Snapshot::read(self.recorded.folder.path())?.into(),
+            ..self.recorded.clone()
+        };
+        let (mut runs, today) = sweep.runs();
+        if let Err(error) = files::rewrite_all(&sweep, &runs, &today) {
             errln!("warning: {error:#}");
         }
 

@@ -14,7 +14,8 @@ use bench_runner::options::command_line::Reader;
 use bench_runner::output::wrap;
 use bench_runner::{out, outln};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep, SweepResult};
-use bench_sweep::store::{gated_sweep, read_runs, read_today_for_gate};
+use bench_sweep::store::Snapshot;
+use bench_sweep::store::{gated_sweep, read_today_for_gate};
 use clap::Args;
 use serde_json::json;
 
@@ -56,12 +57,11 @@ impl FailIfArgs {
             .any(|condition| matches!(condition, Condition::UnmetWithoutPatch))
     }
 
-    /// Reads all runs of `sweep`, and what the conditions need to know about the code beside it.
-    pub fn read_runs(&self, sweep: &StoredSweep) -> (SweepRuns, Today) {
-        let (runs, mut today) = read_runs(sweep);
+    /// Returns all runs of `sweep`, and what the conditions need to know about the code beside it.
+    pub fn runs_to_judge(&self, sweep: &StoredSweep) -> (SweepRuns, Today) {
+        let (runs, mut today) = sweep.runs();
         if self.judges_unpatched() {
-            let folder = Path::new(".").join(sweep.csv.with_file_name(""));
-            today = read_today_for_gate(&runs, &folder, today);
+            today = read_today_for_gate(&runs, &sweep.folder, today);
         }
         (runs, today)
     }
@@ -116,10 +116,11 @@ pub(super) fn name(sweep: &StoredSweep) -> String {
 /// Returns a sweep that has just ended in `directory` as it would be read from there.
 pub(super) fn stored(
     SweepResult { spec, records, .. }: SweepResult,
-    directory: &Path,
+    folder: &Snapshot,
 ) -> StoredSweep {
     StoredSweep {
-        csv: directory.join(CSV_FILE),
+        folder: folder.share(),
+        csv: folder.path().join(CSV_FILE),
         records,
         spec: Some(spec),
         torn_line: None,

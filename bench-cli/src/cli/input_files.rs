@@ -13,6 +13,7 @@ use bench_runner::output::wrap::wrapped;
 use bench_runner::{errln, text};
 use bench_sweep::campaign::import::StoredRun;
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
+use bench_sweep::store::Snapshot;
 use bench_sweep::store::folder::csv_of;
 
 use super::import::suggested_command;
@@ -150,6 +151,7 @@ pub(super) fn read_table(path: &Path) -> anyhow::Result<Option<(StoredSweep, Opt
     }
     Ok(Some((
         StoredSweep {
+            folder: Snapshot::without_sweep(&csv.with_file_name("")).into(),
             csv,
             records,
             spec: None,

@@ -12,6 +12,7 @@ use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::{errln, outln};
 use bench_sweep::campaign::merge;
 use bench_sweep::campaign::merge::Missing;
+use bench_sweep::store::Snapshot;
 use bench_sweep::store::{Session, folder};
 use clap::Args;
 
@@ -67,17 +68,19 @@ pub fn run(args: &MergeArgs) -> anyhow::Result<ExitCode> {
     } else {
         args.shards.clone()
     };
+    // The folder of a later release must stay untouched, even with `--force`.
+    let stored = Snapshot::read(out)?;
     ensure_no_member(out)?;
     artifacts::ensure_no_foreign_files(out)?;
     if args.force {
         folder::ensure_owned_by_sweep(out, &[])?;
         artifacts::remove(out)?;
     }
-    let session = Session::begin(out)?;
+    let (session, stored) = Session::begin(stored)?;
     let merged = merge::merge(out, &shards, args.force, |warning| {
         errln!("warning: {warning}")
     })?;
-    session.save()?;
+    let stored = session.save(stored.read_again()?)?;
     for (csv, line) in &merged.torn {
         errln!(
             "warning: line {line} of {} is cut off and left out",
@@ -124,8 +127,8 @@ pub fn run(args: &MergeArgs) -> anyhow::Result<ExitCode> {
         );
     }
     let lacks_runs = sweep.stopped;
-    let stored = gate::stored(merged.sweep, out);
-    let (runs, today) = args.fail_if.read_runs(&stored);
+    let stored = gate::stored(merged.sweep, &stored);
+    let (runs, today) = args.fail_if.runs_to_judge(&stored);
     let limits = args.limits.for_runs(&stored.records, stored.spec.as_ref());
     let conclusions = conclude(&runs, View::new(&limits).with_today(&today));
     if let Some(answer) = args.fail_if.evaluate(&stored, &conclusions, |sweep| sweep) {

@@ -14,8 +14,10 @@ use bench_runner::options::size_limits::{MAX_RUNS, count};
 use bench_runner::out;
 use bench_sweep::campaign::parity::{RecordedNodes, Reference};
 use bench_sweep::campaign::sweep::StoredSweep;
-use bench_sweep::store::folder::{Extras, csv_of};
-use bench_sweep::store::{gated_sweep, read_runs};
+use bench_sweep::store::Extras;
+use bench_sweep::store::Snapshot;
+use bench_sweep::store::folder::csv_of;
+use bench_sweep::store::gated_sweep;
 use clap::Args;
 
 use super::flags::cargo_workspace::ensure_no_member;
@@ -129,10 +131,9 @@ pub fn run(args: &ParityArgs) -> anyhow::Result<ExitCode> {
         .or_else(|| args.out.as_deref().map(StoredSweep::rows))
         .transpose()?;
     let recorded_runs = SweepRuns::from_rows(&reference.records);
-    let measured_runs = measured.as_ref().map_or_else(
-        || SweepRuns::from_rows(&records),
-        |stored| read_runs(stored).0,
-    );
+    let measured_runs = measured
+        .as_ref()
+        .map_or_else(|| SweepRuns::from_rows(&records), |stored| stored.runs().0);
     let answer = bench_analysis::gate::parity(
         &gated(recorded.as_ref(), "the recorded runs", &recorded_runs),
         &gated(measured.as_ref(), "the new sweep", &measured_runs),
@@ -195,7 +196,7 @@ impl ParityArgs {
         }
         spec.seed = match (self.seed, &self.out) {
             (Some(seed), _) => seed,
-            (None, Some(out)) => seed_in(out, !self.force, || spec.seed)?,
+            (None, Some(out)) => seed_in(&Snapshot::read(out)?, !self.force, || spec.seed)?,
             (None, None) => spec.seed,
         };
         measure_derived(

@@ -11,7 +11,6 @@ use bench_data::spec::{Limits, Parameter};
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::store::folder::csv_of;
 use bench_sweep::store::is_same_node;
-use bench_sweep::store::read_runs;
 use bench_sweep::store::versions::differ_only_in_length;
 
 use super::output::files::Outputs;
@@ -41,7 +40,7 @@ impl Sweeps {
             .collect::<Result<_, _>>()?;
         let first = stored[0].spec.as_ref().filter(|_| !given.is_empty());
         let given = Limits::overlaid(first.map_or(&[], |spec| &spec.limits), &given);
-        let (runs, today) = stored.iter().map(read_runs).unzip();
+        let (runs, today) = stored.iter().map(StoredSweep::runs).unzip();
         Ok(Sweeps {
             runs,
             today,
@@ -126,7 +125,7 @@ impl Sweeps {
     pub fn has_other_length(&self, indices: [usize; 2]) -> bool {
         let [first, other] = indices.map(|index| {
             let sweep = &self.stored[index];
-            Some((sweep.csv.parent()?, sweep.spec.as_ref()?))
+            Some((&*sweep.folder, sweep.spec.as_ref()?))
         });
         first.zip(other).is_some_and(|(first, other)| {
             differ_only_in_length(first.1, other.1) && is_same_node(first, other)

@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 use bench_analysis::runs::{Attempt, Purpose};
 use bench_analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_runner::options::engine::EngineKind;
-use bench_sweep::store::read_runs_so_far;
+use bench_sweep::store::Snapshot;
 
 use crate::common::scripts::write_shell_node;
 use crate::common::tool::{Tool, has};
@@ -66,7 +66,9 @@ struct Stored {
 
 impl Stored {
     fn read(place: &Place) -> Stored {
-        let runs = read_runs_so_far(&place.path("out")).unwrap();
+        let runs = Snapshot::read(&place.path("out"))
+            .and_then(|stored| stored.runs())
+            .unwrap();
         let limits = runs.notes().spec.clone().unwrap().limits;
         let conclusions = conclude(&runs, View::new(&limits));
         let proposed_ms = passing_timeout_ms(conclusions.simulated().unwrap()).unwrap();
@@ -277,7 +279,9 @@ fn slow_listed_timeouts_are_only_measured_by_maelstrom() {
         .env("MAELSTROM", fixtures().join("simulating-maelstrom"))
         .env("BENCH_CLI", called());
     assert!(command.output().unwrap().status.success());
-    let runs = read_runs_so_far(&place.path("out")).unwrap();
+    let runs = Snapshot::read(&place.path("out"))
+        .and_then(|stored| stored.runs())
+        .unwrap();
     assert!(runs.simulated().is_none() && runs.grid().len() == 2);
 }
 

@@ -1,6 +1,6 @@
 //! Warnings about what runs that are ok do not show.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use bench_data::record::RunRecord;
 use bench_data::spec::Node;
@@ -71,28 +71,26 @@ impl Warning {
 
     /// Warns if several engines or versions of one made these runs.
     pub fn mixed_engines<'a>(records: impl IntoIterator<Item = &'a RunRecord>) -> Option<Warning> {
-        let (bundled, programs): (Vec<&RunRecord>, Vec<&RunRecord>) = records
-            .into_iter()
-            .filter(|record| record.run.has_engine())
-            .partition(|record| record.run.node == Node::Bundled);
-        let mut engines: BTreeSet<_> = programs
-            .iter()
-            .map(|record| (record.run.engine, record.measured.version_of_engine()))
-            .collect();
-        // A suffix such as `+sim1` is the revision of the simulated kernel, which the bundled node does not need.
-        for record in bundled {
-            let (engine, version) = (record.run.engine, record.measured.version_of_engine());
-            let is_known = engines.iter().any(|(known_engine, known_version)| {
-                *known_engine == engine && known_version.split('+').next() == Some(version)
-            });
-            if !is_known {
-                engines.insert((engine, version));
+        let mut engines: BTreeMap<_, &str> = BTreeMap::new();
+        let mut made = Vec::from_iter(records.into_iter().filter(|record| record.run.has_engine()));
+        made.sort_by_key(|record| record.run.node == Node::Bundled);
+        for record in made {
+            let (kind, version) = (record.run.engine, record.measured.version_of_engine());
+            // Our own engines change with the revision of the simulated kernel, as in `+sim1`, and not with each release.
+            let revision = match kind {
+                EngineKind::Maelstrom => version,
+                _ => version.split_once('+').map_or("", |(_, revision)| revision),
+            };
+            // The bundled node does not need that kernel.
+            let needs_no_kernel = record.run.node == Node::Bundled && kind != EngineKind::Maelstrom;
+            if !needs_no_kernel || engines.keys().all(|(known, _)| *known != kind) {
+                engines.entry((kind, revision)).or_insert(version);
             }
         }
 
         let names: Vec<String> = engines
             .iter()
-            .map(|(kind, version)| format!("{kind} {version}").trim_end().to_owned())
+            .map(|((kind, _), version)| format!("{kind} {version}").trim_end().to_owned())
             .collect();
         (names.len() > 1).then(|| {
             let text = format!(
@@ -157,9 +155,39 @@ mod tests {
     }
 
     #[test]
+    fn a_new_release_alone_is_no_other_engine() {
+        let are_mixed = |engine, node: &Node, versions: [&str; 2]| {
+            let records = versions.map(|version| {
+                example(100, 1).with(|record| {
+                    (record.run.engine, record.run.node) = (engine, node.clone());
+                    record.measured.engine_version = version.to_owned();
+                })
+            });
+            Warning::mixed_engines(&records).is_some()
+        };
+        let program = Node::Program("node".into());
+        for node in [&Node::Bundled, &program] {
+            assert!(!are_mixed(EngineKind::Embedded, node, ["0.2.0", "0.3.0"]));
+            assert!(!are_mixed(
+                EngineKind::Simulated,
+                node,
+                ["0.2.0+sim1", "0.3.0+sim1"]
+            ));
+        }
+        assert!(are_mixed(
+            EngineKind::Simulated,
+            &program,
+            ["0.3.0+sim1", "0.3.0+sim2"]
+        ));
+    }
+
+    #[test]
     fn two_versions_of_an_engine_are_named() {
         let of = |version: &str| {
-            example(100, 1).with(|record| record.measured.engine_version = version.to_owned())
+            example(100, 1).with(|record| {
+                record.run.engine = EngineKind::Maelstrom;
+                record.measured.engine_version = version.to_owned();
+            })
         };
         assert_eq!(Warning::mixed_engines(&[of("1"), of("1")]), None);
         assert!(

@@ -386,18 +386,4 @@ mod tests {
                 .all(|text| text.parse::<FitRange>().is_err())
         );
     }
-
-    #[test]
-    fn a_stored_steady_state_counts_only_if_its_run_had_room_for_three_timeouts() {
-        let has_line = |seconds| {
-            let records = [1000, 2000, 3000].map(|ms| {
-                bench_data::examples::with_latencies(ms, ms, seconds).with(|record| {
-                    record.metrics_mut().steady_p50 = Some(std::time::Duration::from_millis(ms / 2))
-                })
-            });
-            let series = &Series::group(&records)[0];
-            Fit::of(series, Metric::SteadyP50).is_ok()
-        };
-        assert!(has_line(13) && !has_line(11));
-    }
 }

@@ -12,7 +12,6 @@
 #[cfg(any(test, feature = "test-support"))]
 pub mod examples;
 pub mod model;
-pub mod recent;
 pub mod record;
 pub mod spec;
 pub mod stats;

@@ -24,7 +24,7 @@ use bench_runner::options::usage::UsageError;
 use bench_runner::options::value_list::ValueList;
 use bench_runner::outln;
 use bench_sweep::campaign::sweep::KeptNode;
-use bench_sweep::store::folder;
+use bench_sweep::store::{Snapshot, read_description};
 use bench_test::flags::settings_args::SettingsArgs;
 use bench_test::flags::shared::environment_variable;
 use bench_test::flags::shared::{BatcherArgs, BuildArgs, LaunchArgs, SourceArgs};
@@ -280,8 +280,8 @@ impl DescriptionArgs {
 
     fn described(&self) -> anyhow::Result<Description> {
         match &self.spec {
-            Some(path) if path.is_dir() => Description::read(&path.join(SPEC_FILE)),
-            Some(path) => Description::read(path),
+            Some(path) if path.is_dir() => read_description(&path.join(SPEC_FILE)),
+            Some(path) => read_description(path),
             None => Ok(Description::default()),
         }
     }
@@ -538,14 +538,14 @@ pub(crate) fn ensure_same_working_directory(
     anyhow::bail!("the sweep's node {node} is in {start}; run this command there")
 }
 
-/// Returns the seed of the sweep in `directory` if one is being resumed, and `default()` otherwise.
+/// Returns the seed of the `stored` sweep if one is being resumed, and `default()` otherwise.
 pub(crate) fn seed_in(
-    directory: &Path,
+    stored: &Snapshot,
     resumes: bool,
     default: impl FnOnce() -> u64,
 ) -> anyhow::Result<u64> {
-    if resumes && let Some(stored) = folder::spec_in(directory)? {
-        return Ok(stored.seed);
+    if resumes && let Some(spec) = stored.spec()? {
+        return Ok(spec.seed);
     }
     Ok(default())
 }

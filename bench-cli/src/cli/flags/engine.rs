@@ -18,6 +18,7 @@ use bench_sweep::engine::Backend;
 use bench_sweep::engine::locate::Places;
 use bench_sweep::engine::programs::Programs;
 use bench_sweep::preflight::maelstrom;
+use bench_sweep::store::Snapshot;
 use bench_sweep::store::maelstrom_file::{StoredMaelstrom, maelstrom_in};
 use bench_sweep::store::typed_here;
 use bench_test::flags::shared::ClockArgs;
@@ -164,7 +165,7 @@ impl EngineArgs {
         &self,
         spec: &mut SweepSpec,
         node: &KeptNode,
-        directory: Option<&Path>,
+        stored: Option<&Snapshot>,
         chosen: EngineReason,
         is_dry_run: bool,
     ) -> anyhow::Result<EngineReason> {
@@ -176,7 +177,7 @@ impl EngineArgs {
             // each run falls back to real time on its own.
             EngineSource::EarlierRuns => None,
             _ if is_dry_run => probe::can_simulate().err(),
-            _ => match node.find_obstacle(&self.programs()?, spec, directory)? {
+            _ => match node.find_obstacle(&self.programs()?, spec, stored)? {
                 Some(Obstacle {
                     reason,
                     is_blocked: true,

@@ -1,6 +1,7 @@
 //! The sweep that a command finds in its output folder.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use anyhow::anyhow;
 use bench_data::spec::defaults::{CodeChange, Inheritance, StoredDefaults, TypedCommand};
@@ -12,7 +13,7 @@ use bench_source::Source;
 use bench_sweep::campaign::sweep::{CSV_FILE, CannotResume, Existing};
 use bench_sweep::store::versions::{History, Version};
 use bench_sweep::store::{
-    compare_program, compare_source, folder, measured_code, read_defaults, typed_here,
+    Snapshot, compare_program, compare_source, measured_code, read_defaults, typed_here,
 };
 
 use crate::cli::output::invocation;
@@ -22,7 +23,7 @@ use crate::cli::output::invocation;
 pub(crate) struct Resumed {
     pub defaults: Option<StoredDefaults>,
     /// The folder of `defaults`.
-    folder: PathBuf,
+    stored: Option<Arc<Snapshot>>,
     /// The engine of its recorded runs.
     pub engine: Option<EngineKind>,
     /// Present if an edit of the node starts a new version of the sweep.
@@ -38,7 +39,7 @@ pub(crate) struct Resumed {
 impl Resumed {
     /// Reads the first of `folders` that holds a sweep, unless that is to be replaced.
     pub(crate) fn read(
-        folders: &[&Path],
+        folders: &[&Snapshot],
         existing: Existing,
         history: Option<History>,
     ) -> anyhow::Result<Resumed> {
@@ -49,12 +50,12 @@ impl Resumed {
 
         let mut folders = folders.to_vec();
         folders.extend(history.as_ref().and_then(History::version_being_replaced));
-        resumed.engine = folders.iter().find_map(|folder| folder::engine_in(folder));
+        resumed.engine = folders.iter().find_map(|folder| folder.engine());
         for folder in folders {
             if let Some(defaults) = read_defaults(folder)? {
                 resumed.defaults = Some(defaults);
                 resumed.challenge = Version::challenge_in(folder);
-                resumed.folder = folder.to_path_buf();
+                resumed.stored = Some(folder.share());
                 break;
             }
         }
@@ -67,7 +68,7 @@ impl Resumed {
     }
 
     pub(super) fn folder(&self) -> Option<&Path> {
-        self.defaults.as_ref().map(|_| self.folder.as_path())
+        self.stored.as_deref().map(Snapshot::path)
     }
 
     /// Gives the paths in `description` the stored spelling, if they name the stored node.
@@ -90,7 +91,7 @@ impl Resumed {
             .description()
             .filter(|stored| stored.build.source.is_some())?;
         let path = stored.file.node.bin.as_deref()?;
-        Some((path, measured_code(&self.folder, path)))
+        Some((path, measured_code(self.stored.as_ref()?, path)))
     }
 
     pub(super) fn has_other_challenge(&self, named: Option<&str>) -> bool {
@@ -104,7 +105,7 @@ impl Resumed {
         command: &TypedCommand,
         change: &CodeChange,
     ) -> anyhow::Result<(Description, Inheritance)> {
-        let Some(defaults) = &self.defaults else {
+        let (Some(defaults), Some(folder)) = (&self.defaults, self.folder()) else {
             return Ok((command.description.clone(), Inheritance::default()));
         };
         defaults.complete(command, change).map_err(|refusal| {
@@ -117,19 +118,21 @@ impl Resumed {
                 typed_here::advice_on_cache()
             };
             anyhow!("{refusal}. If that is what you want to run:\n  {command}{advice}")
-                .context(CannotResume(self.folder.join(CSV_FILE)))
+                .context(CannotResume(folder.join(CSV_FILE)))
         })
     }
 
     /// Compares the node's `source`, or else its program, with what the sweep has measured. A command that cannot start
     /// a new version treats the code as unchanged, and is refused later if it is not.
     pub(super) fn compare_code(&self, source: Option<&mut Source>) -> anyhow::Result<CodeChange> {
-        let (Some(defaults), Some(history)) = (&self.defaults, &self.history) else {
+        let (Some(defaults), Some(stored), Some(history)) =
+            (&self.defaults, &self.stored, &self.history)
+        else {
             return Ok(CodeChange::default());
         };
         match source {
-            Some(source) => Ok(compare_source(defaults, &self.folder, history, source)),
-            None => compare_program(&self.folder),
+            Some(source) => Ok(compare_source(defaults, stored, history, source)),
+            None => compare_program(stored),
         }
     }
 
@@ -148,8 +151,10 @@ impl Resumed {
     }
 
     fn print(&self, inheritance: &Inheritance) {
-        if self.is_announced {
-            for line in inheritance.lines(&self.folder) {
+        if self.is_announced
+            && let Some(folder) = self.folder()
+        {
+            for line in inheritance.lines(folder) {
                 errln!("{line}");
             }
         }

@@ -349,11 +349,7 @@ fn find_timeout(
         args: run.args.clone(),
         env: run.env.clone(),
         batcher: run.batcher,
-        start_date: dates.map(|dates| {
-            dates
-                .continued(run.settings.workload, jiff::Timestamp::now())
-                .current
-        }),
+        start_date: dates.map(|dates| dates.current),
         ..NodeCommand::default()
     };
 

@@ -11,8 +11,8 @@ use bench_report::sentences::answer::values;
 use bench_runner::options::command_line::Reader;
 use bench_runner::options::shell;
 use bench_runner::output::terminal;
-use bench_sweep::campaign::answer::{PatchState, patch_file};
-use bench_sweep::store::SweepFolder;
+use bench_sweep::campaign::waves::{PatchState, patch_file};
+use bench_sweep::store::Snapshot;
 use console::Color;
 
 use super::prose_width;
@@ -112,7 +112,8 @@ fn apply_command(name: &str, conclusions: &Conclusions<'_>, folder: &Path) -> St
         .find(|answer| answer.patches.iter().any(|patch| patch == name));
     if let Some(best) = owner.and_then(|answer| answer.outcome.passed()) {
         // A command that writes no report leaves `best.patch` as it is, and git may have left the patches of other code.
-        let patch = SweepFolder::open(folder).patch(best.run());
+        let stored = Snapshot::read(folder).ok();
+        let patch = stored.and_then(|stored| stored.folder().patch(best.run()));
         let places = [file, patch_file(folder, best.run())];
         match places
             .into_iter()

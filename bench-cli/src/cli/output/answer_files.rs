@@ -10,7 +10,7 @@ use bench_data::spec::Limits;
 use bench_report::formats::data;
 use bench_runner::errln;
 use bench_sweep::store::folder::replace_file;
-use bench_sweep::store::{SweepFolder, read_runs_so_far, read_today};
+use bench_sweep::store::{Snapshot, read_today};
 
 use super::artifacts::{self, ANSWER};
 use super::files::Outputs;
@@ -27,7 +27,7 @@ pub(crate) fn update(conclusions: &Conclusions<'_>, outputs: &Outputs) -> anyhow
 
     let mut answers = conclusions.answers();
     if conclusions.runs().notes().patch_base.is_some() {
-        update_patches(&mut answers, &outputs.folder)?;
+        update_patches(&mut answers, &outputs.stored)?;
     }
 
     let file = outputs.file(ANSWER);
@@ -57,8 +57,10 @@ fn own_limits(runs: &SweepRuns) -> Vec<Limits> {
 pub(crate) fn withdraw_if_outdated(folder: &Path) {
     let file = folder.join(ANSWER);
     if artifacts::is_own_answer(&file)
-        && read_runs_so_far(folder)
-            .is_ok_and(|runs| !read_today(&runs, folder).changed_files.is_empty())
+        && let Ok(stored) = Snapshot::read(folder)
+        && stored
+            .runs()
+            .is_ok_and(|runs| !read_today(&runs, &stored).changed_files.is_empty())
         && let Err(error) = fs::remove_file(&file)
     {
         errln!(
@@ -69,8 +71,11 @@ pub(crate) fn withdraw_if_outdated(folder: &Path) {
 }
 
 /// Writes the patches of `answers`. An answer whose patch the folder lacks then names none.
-fn update_patches(answers: &mut [ChallengeResult<'_, '_>], folder: &Path) -> anyhow::Result<()> {
-    let sweep = SweepFolder::open(folder);
+fn update_patches(
+    answers: &mut [ChallengeResult<'_, '_>],
+    stored: &Snapshot,
+) -> anyhow::Result<()> {
+    let (folder, sweep) = (stored.path(), stored.folder());
     let mut files = Vec::new();
     for answer in answers {
         match answer

@@ -11,7 +11,6 @@ use bench_report::block::{Ending, Part, Step};
 use bench_report::sentences::{answer, change};
 use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_sweep::campaign::sweep::succession::WantedRuns;
-use bench_sweep::store::read_runs_so_far;
 use bench_sweep::store::versions::{Flaw, History, Member};
 
 use super::progress::Screen;
@@ -68,10 +67,10 @@ impl Earlier {
             let is_last = !has_later_version;
             has_later_version |= !is_repeated;
 
-            if Flaw::find_replaced(&member.folder).is_some() {
+            if Flaw::find_replaced(&member.stored).is_some() {
                 continue;
             }
-            let Ok(runs) = read_runs_so_far(&member.folder) else {
+            let Ok(runs) = member.stored.runs() else {
                 continue;
             };
             // Its rows were not measured at the values that they name.

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use anyhow::{Context as _, ensure};
 use bench_analysis::Today;
@@ -21,9 +22,10 @@ use bench_report::{Picture, Sweep, SweepReport, plot};
 use bench_runner::output::wrap;
 use bench_runner::{errln, out, text};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
+use bench_sweep::store::Snapshot;
 use bench_sweep::store::folder::replace_file;
 use bench_sweep::store::versions::{History, read_named};
-use bench_sweep::store::{SweepFolder, is_hidden_from_git, read_runs, renew_ignore_file};
+use bench_sweep::store::{is_hidden_from_git, renew_ignore_file};
 
 use super::artifacts::{
     BENCHMARK, FIGURE_FORMATS, FIGURES, FITS_CSV, JSON, PICTURE_FORMATS, REPORT, SUMMARY,
@@ -41,6 +43,7 @@ use crate::cli::flags::limits::LimitArgs;
 /// so that several CSVs can share a folder.
 #[derive(Clone, Debug)]
 pub struct Outputs {
+    pub(super) stored: Arc<Snapshot>,
     /// The folder that holds the CSV.
     pub folder: PathBuf,
     /// The CSV's file name.
@@ -52,6 +55,7 @@ pub struct Outputs {
 }
 
 impl Outputs {
+    /// For a table that belongs to no sweep.
     pub fn next_to(csv: &Path) -> Outputs {
         let folder = csv
             .parent()
@@ -70,6 +74,7 @@ impl Outputs {
             .to_string_lossy()
             .into_owned();
         Outputs {
+            stored: Snapshot::without_sweep(folder).into(),
             folder: folder.to_owned(),
             csv,
             title,
@@ -77,8 +82,18 @@ impl Outputs {
         }
     }
 
-    pub(crate) fn in_folder(sweep: &Path) -> Outputs {
-        Outputs::next_to(&sweep.join(CSV_FILE))
+    pub(crate) fn in_folder(stored: &Snapshot) -> Outputs {
+        Outputs {
+            stored: stored.share(),
+            ..Outputs::next_to(&stored.path().join(CSV_FILE))
+        }
+    }
+
+    pub(crate) fn of(sweep: &StoredSweep) -> Outputs {
+        Outputs {
+            stored: Arc::clone(&sweep.folder),
+            ..Outputs::next_to(&sweep.csv)
+        }
     }
 
     pub(crate) fn absolute_folder(&self) -> String {
@@ -93,7 +108,7 @@ impl Outputs {
                 .attempts()
                 .iter()
                 .any(|attempt| attempt.retried.is_none() && !attempt.is_row());
-        if has_more && SweepFolder::open(&self.folder).has_record() {
+        if has_more && self.stored.folder().has_record() {
             ALL_RUNS_FILE.to_owned()
         } else {
             self.csv.clone()
@@ -135,7 +150,7 @@ pub fn write_all(
     plots: Plots,
 ) -> anyhow::Result<Written> {
     // A clone lacks the file, which hides itself.
-    if SweepFolder::open(&outputs.folder).has_record() || is_hidden_from_git(&outputs.folder) {
+    if outputs.stored.folder().has_record() || is_hidden_from_git(&outputs.folder) {
         renew_ignore_file(&outputs.folder);
     }
     answer_files::update(conclusions, outputs)?;
@@ -261,7 +276,7 @@ fn draw(
 /// Finds the earlier versions of a sweep of the user's node.
 fn history(sweep: Sweep<'_>, outputs: &Outputs) -> Option<History> {
     let has_versions = sweep.spec?.node != Node::Bundled && outputs.prefix.is_empty();
-    has_versions.then(|| History::read(&outputs.folder, true, None))
+    has_versions.then(|| History::read(&outputs.stored, true, None))
 }
 
 /// Returns what the terminal says of an edit, once the sweep has finished.
@@ -289,7 +304,7 @@ pub(crate) fn rewrite_reports(folder: &Path) -> anyhow::Result<()> {
         return Ok(());
     }
     let stored = StoredSweep::read(folder)?;
-    let (runs, today) = read_runs(&stored);
+    let (runs, today) = stored.runs();
     rewrite_all(&stored, &runs, &today)
 }
 
@@ -308,7 +323,7 @@ pub(crate) fn rewrite_all(
         limits: &limits,
     };
     let conclusions = conclude(runs, sweep.view(None).with_today(today));
-    let outputs = Outputs::next_to(&stored.csv);
+    let outputs = Outputs::of(stored);
     let plots = if artifacts::has_plots(&outputs.folder) {
         Plots::Drawn
     } else {

@@ -12,6 +12,7 @@ use bench_runner::listing::free_folder_beside;
 use bench_runner::options::command_line::{self, CommandLine, User};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::usage::PROGRAM;
+use bench_sweep::store::Snapshot;
 use bench_sweep::store::read_defaults;
 
 use crate::cli::usage;
@@ -106,7 +107,9 @@ fn untyped_code(command: &CommandLine) -> Option<Vec<String>> {
         &spec
     };
 
-    let mut flags = read_defaults(folder).ok()??.unseen_flags();
+    let mut flags = read_defaults(&Snapshot::read(folder).ok()?)
+        .ok()??
+        .unseen_flags();
     flags.retain(|flag| !is_replaced_in(command, flag));
     Some(flags.concat())
 }

@@ -10,8 +10,8 @@ use bench_analysis::{SweepRuns, conclude};
 use bench_report::formats::html;
 use bench_report::{Sweep, SweepReport};
 use bench_sweep::campaign::sweep::CSV_FILE;
+use bench_sweep::store::Snapshot;
 use bench_sweep::store::folder::replace_file;
-use bench_sweep::store::read_runs_in_brief;
 
 use super::artifacts::{self, REPORT};
 use super::files::Outputs;
@@ -57,9 +57,10 @@ impl LiveReport {
             artifacts::remove_reports(&self.directory)?;
         }
 
+        let stored = Snapshot::read(&self.directory)?;
         write(
-            &self.directory,
-            &read_runs_in_brief(&self.directory)?,
+            &stored,
+            &stored.runs_in_brief()?,
             Today::UNCHANGED,
             &self.limits,
             true,
@@ -72,9 +73,9 @@ impl LiveReport {
     }
 }
 
-/// Writes the report of the sweep in `directory` without plots, if it has ended any of its `runs`.
+/// Writes the report of the `stored` sweep without plots, if it has ended any of its `runs`.
 pub(super) fn write(
-    directory: &Path,
+    stored: &Snapshot,
     runs: &SweepRuns,
     today: &Today,
     limits: &LimitArgs,
@@ -83,7 +84,7 @@ pub(super) fn write(
     if runs.ended().is_empty() {
         return Ok(());
     }
-    let outputs = Outputs::in_folder(directory);
+    let outputs = Outputs::in_folder(stored);
     let (records, spec) = (runs.grid(), runs.spec());
     let limits = match spec {
         Some(spec) if records.is_empty() => limits.for_spec(spec)?,
@@ -112,7 +113,7 @@ pub(super) fn write(
         progress: is_running.then(|| Tally::new(runs)),
     };
     replace_file(
-        &directory.join(REPORT),
+        &stored.path().join(REPORT),
         &html::report::render(&report, &conclusions),
     )
 }

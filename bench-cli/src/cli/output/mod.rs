@@ -19,6 +19,7 @@ pub(crate) mod summary;
 mod ticker;
 
 use std::path::{Component, Path, PathBuf};
+use std::sync::Arc;
 
 use bench_analysis::Today;
 use bench_analysis::{Conclusions, SweepRuns, View, conclude};
@@ -33,7 +34,7 @@ use bench_runner::options::shell;
 use bench_runner::output::terminal;
 use bench_runner::{out, outln};
 use bench_sweep::campaign::sweep::{Options, SweepResult, size_note};
-use bench_sweep::store::{read_runs_so_far, read_runs_with_grid, read_today};
+use bench_sweep::store::{Snapshot, read_today};
 
 use self::files::{Outputs, Written, write_all};
 use self::summary::Summary;
@@ -67,6 +68,7 @@ pub(crate) struct Reports<'a> {
 /// The runs of a sweep with the limits that apply to them. [`Conclusions`] borrow from this.
 pub(crate) struct Rows<'a> {
     ended: &'a SweepResult,
+    stored: Arc<Snapshot>,
     runs: SweepRuns,
     today: Today,
     limits: Vec<Limits>,
@@ -94,7 +96,7 @@ impl Rows<'_> {
 impl Reports<'_> {
     /// Prints the tables and the result of a sweep that other processes have measured, and writes its files.
     pub fn publish(&self, ended: &SweepResult) -> anyhow::Result<()> {
-        let Some(rows) = self.read_rows(ended) else {
+        let Some(rows) = self.read_rows(ended, &Snapshot::read(self.directory)?) else {
             return Ok(());
         };
         let conclusions = rows.fit_and_judge();
@@ -106,18 +108,19 @@ impl Reports<'_> {
     }
 
     /// Reads all runs of a sweep that has made its last one. Returns `None` if it has no rows.
-    pub fn read_rows<'r>(&self, ended: &'r SweepResult) -> Option<Rows<'r>> {
+    pub fn read_rows<'r>(&self, ended: &'r SweepResult, stored: &Snapshot) -> Option<Rows<'r>> {
         signals::mark_runs_finished();
         let SweepResult { records, spec, .. } = ended;
         if records.is_empty() {
             return None;
         }
 
-        let runs = read_runs_with_grid(self.directory, Some(spec), records);
+        let runs = stored.runs_with_grid(Some(spec), records);
         Some(Rows {
             ended,
             limits: self.limits.for_runs(records, Some(spec)),
-            today: read_today(&runs, self.directory),
+            today: read_today(&runs, stored),
+            stored: stored.share(),
             runs,
             fit_range: self.formats.fit_range(),
         })
@@ -134,7 +137,7 @@ impl Reports<'_> {
         rows: &Rows<'_>,
         conclusions: &Conclusions<'_>,
     ) -> anyhow::Result<Written> {
-        let outputs = Outputs::in_folder(self.directory);
+        let outputs = Outputs::in_folder(&rows.stored);
         write_all(
             rows.sweep(),
             conclusions,
@@ -171,9 +174,9 @@ impl Reports<'_> {
 }
 
 /// Prints and stores the result of a sweep that gets no plots, because it has no rows or must end at once.
-pub(crate) fn publish_answer(directory: &Path, limit_args: &LimitArgs) -> anyhow::Result<()> {
-    let runs = read_runs_so_far(directory)?;
-    let today = read_today(&runs, directory);
+pub(crate) fn publish_answer(stored: &Snapshot, limit_args: &LimitArgs) -> anyhow::Result<()> {
+    let (directory, runs) = (stored.path(), stored.runs()?);
+    let today = read_today(&runs, stored);
     let Some(spec) = runs.spec() else {
         return Ok(());
     };
@@ -181,8 +184,8 @@ pub(crate) fn publish_answer(directory: &Path, limit_args: &LimitArgs) -> anyhow
     let conclusions = conclude(&runs, View::new(&limits).with_today(&today))
         .with_foreign_limits(answer_files::are_foreign(&limits, &runs));
 
-    answer_files::update(&conclusions, &Outputs::in_folder(directory))?;
-    live::write(directory, &runs, &today, limit_args, false)?;
+    answer_files::update(&conclusions, &Outputs::in_folder(stored))?;
+    live::write(stored, &runs, &today, limit_args, false)?;
     print_failures(&conclusions, directory, Extent::Brief);
     let ending = without_resume(Ending::new(&conclusions, MAX_BLOCKS));
     answer::print(ending, &conclusions, directory);
@@ -198,8 +201,8 @@ pub(crate) fn without_resume(mut ending: Ending) -> Ending {
 }
 
 /// Prints how much disk space a large sweep takes.
-pub(super) fn print_size(records: &[RunRecord], options: &Options) {
-    size_note(records, options)
+pub(super) fn print_size(stored: &Snapshot, records: &[RunRecord], options: &Options) {
+    size_note(stored, records, options)
         .iter()
         .for_each(|note| outln!("{note}"));
 }

@@ -22,6 +22,7 @@ use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::options::usage::UsageError;
 use bench_runner::{errln, out, outln};
 use bench_sweep::campaign::sweep::StoredSweep;
+use bench_sweep::store::Snapshot;
 use bench_sweep::store::folder::{csv_of, has_rows};
 use clap::Args;
 use clap::builder::PossibleValuesParser;
@@ -181,7 +182,7 @@ pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
     args.warn_of_idle_flags();
     let named = args.named_sweeps()?;
     let versions = if args.versions {
-        Versions::read(&named)
+        Versions::read(&named)?
     } else {
         Versions::default()
     };
@@ -258,14 +259,14 @@ fn plot_one(args: &PlotArgs, path: &Path, output_file: OutputFile) -> anyhow::Re
     let wants_result = path.is_dir() && args.output.is_none() && !args.formats.has_markdown();
     if wants_result && !has_rows(path) {
         // There is nothing to draw, but a storm or the simulated runs may have given a result.
-        output::publish_answer(path, &args.limits)?;
+        output::publish_answer(&Snapshot::read(path)?, &args.limits)?;
     }
 
     let (stored, own_axis) = super::sweep::read_with_axis(path)?;
     if wants_result && args.fail_if.given() && !stored.records.iter().any(RunRecord::is_ok) {
-        output::publish_answer(path, &args.limits)?;
+        output::publish_answer(&stored.folder, &args.limits)?;
     }
-    let (runs, today) = args.fail_if.read_runs(&stored);
+    let (runs, today) = args.fail_if.runs_to_judge(&stored);
     let limits = args.limits.for_runs(&stored.records, stored.spec.as_ref());
     let gated = args
         .fail_if
@@ -292,16 +293,17 @@ fn plot_one(args: &PlotArgs, path: &Path, output_file: OutputFile) -> anyhow::Re
 /// Prints the tables of one sweep, and writes its plots.
 fn redraw(
     args: &PlotArgs,
-    StoredSweep {
-        csv, records, spec, ..
-    }: &StoredSweep,
+    stored: &StoredSweep,
     runs: &SweepRuns,
     today: &Today,
     own_axis: Option<Parameter>,
     choices: Choices<'_>,
     output_file: OutputFile,
 ) -> anyhow::Result<()> {
-    let outputs = Outputs::next_to(csv);
+    let StoredSweep {
+        csv, records, spec, ..
+    } = stored;
+    let outputs = Outputs::of(stored);
     let mut axis = args
         .axis
         .resolve(records.iter().map(|record| &record.run))?;

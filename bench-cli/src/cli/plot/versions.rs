@@ -1,6 +1,7 @@
 //! The folders that `plot --versions` stands for, and their figure.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use bench_analysis::compare::versions::NamedVersion;
 use bench_analysis::runs::NodeVariant;
@@ -11,6 +12,7 @@ use bench_report::plot;
 use bench_runner::errln;
 use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_sweep::campaign::sweep::StoredSweep;
+use bench_sweep::store::Snapshot;
 use bench_sweep::store::folder::{csv_of, has_rows};
 use bench_sweep::store::versions::{Flaw, History, read_named_with_paths};
 
@@ -36,13 +38,14 @@ pub(super) struct Figure {
 }
 
 impl Versions {
-    pub fn read(sweeps: &[PathBuf]) -> Versions {
+    pub fn read(sweeps: &[PathBuf]) -> anyhow::Result<Versions> {
         let mut versions = Versions::default();
+        let mut all = Vec::new();
         for sweep in sweeps {
-            versions.add(sweep);
+            all.extend(versions.add(sweep)?);
         }
-        (versions.all, versions.named) = read_named_with_paths(&versions.all).into_iter().unzip();
-        versions
+        (versions.all, versions.named) = read_named_with_paths(&all).into_iter().unzip();
+        Ok(versions)
     }
 
     /// Gives `sweeps`, which were read from `folders`, the names that they have in the figure.
@@ -66,9 +69,11 @@ impl Versions {
     }
 
     /// Adds the versions of `sweep`, and says what those without rows lack.
-    fn add(&mut self, sweep: &Path) {
-        let history = History::read(&csv_of(sweep).with_file_name(""), true, None);
-        let folders = history.distinct();
+    fn add(&mut self, sweep: &Path) -> anyhow::Result<Vec<Arc<Snapshot>>> {
+        let latest = Snapshot::read(&csv_of(sweep).with_file_name(""))?;
+        let history = History::read(&latest, true, None);
+        let distinct = history.distinct();
+        let folders = Vec::from_iter(distinct.iter().map(|stored| stored.path().to_owned()));
         note_omissions(&history, &folders, sweep);
 
         if folders.iter().all(|folder| *folder == history.latest) {
@@ -88,7 +93,7 @@ impl Versions {
                 }
             }
         }
-        self.all.extend(folders);
+        Ok(distinct)
     }
 
     /// Draws the figure, unless there is only one version, or `--plot` names another figure.
@@ -144,11 +149,12 @@ impl Versions {
 
 /// Says which versions of `sweep` are not `shown`, and why.
 fn note_omissions(history: &History, shown: &[PathBuf], sweep: &Path) {
-    let earlier = history.earlier.iter().map(|member| &member.folder);
+    let earlier = history.earlier.iter().map(|member| &member.stored);
     let mixed: Vec<String> = earlier
-        .chain([&history.latest])
-        .filter(|folder| !shown.contains(folder) && Flaw::find_replaced(folder).is_some())
-        .map(|folder| folder.display().to_string())
+        .chain([&history.stored])
+        .filter(|stored| !shown.iter().any(|folder| folder == stored.path()))
+        .filter(|stored| Flaw::find_replaced(stored).is_some())
+        .map(|stored| stored.path().display().to_string())
         .collect();
     if !mixed.is_empty() {
         errln!(

@@ -7,9 +7,10 @@ use bench_data::record::{LATENCIES_FILE, csv_file};
 use bench_data::spec::file::SPEC_FILE;
 use bench_report::formats::html::index::Listed;
 use bench_sweep::campaign::sweep::{CSV_FILE, RUNS_FOLDER};
+use bench_sweep::store::Snapshot;
 use bench_sweep::store::folder::check_folders;
 use bench_sweep::store::versions::Lock;
-use bench_sweep::store::{ANSWER_FOLDER, LEFTOVERS_FOLDER, read_runs_in_brief};
+use bench_sweep::store::{ANSWER_FOLDER, LEFTOVERS_FOLDER};
 
 use crate::cli::output::artifacts::{FITS_CSV, REPORT, SUMMARY};
 
@@ -44,7 +45,9 @@ fn search(root: &Path, relative: &Path, depth: usize, entries: &mut Vec<Listed>)
         ];
         entries.push(Listed {
             folder: relative.display().to_string(),
-            runs: read_runs_in_brief(&folder).map_err(|error| format!("{error:#}")),
+            runs: Snapshot::read(&folder)
+                .and_then(|stored| stored.runs_in_brief())
+                .map_err(|error| format!("{error:#}")),
             is_running,
             files: files
                 .into_iter()

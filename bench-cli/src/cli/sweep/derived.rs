@@ -10,7 +10,7 @@ use bench_runner::options::command_line::Reader;
 use bench_runner::options::usage::UsageError;
 use bench_source::Trust;
 use bench_sweep::campaign::sweep::{self, CSV_FILE, Existing, KeptNode, Options};
-use bench_sweep::store::folder::Extras;
+use bench_sweep::store::Extras;
 
 use super::measure;
 use crate::cli::flags::engine::EngineArgs;

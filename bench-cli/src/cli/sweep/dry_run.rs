@@ -11,10 +11,11 @@ use bench_runner::options::engine::ClockKind;
 use bench_runner::parallel::cores;
 use bench_runner::runner::probe;
 use bench_runner::{errln, outln};
-use bench_sweep::campaign::answer::simulation::Simulation;
-use bench_sweep::campaign::sweep::{Existing, Jobs, Options, StoredSweep};
-use bench_sweep::campaign::{answer, sweep};
+use bench_sweep::campaign::sweep::{Existing, Jobs, Options};
+use bench_sweep::campaign::waves::simulation::Simulation;
+use bench_sweep::campaign::{sweep, waves};
 use bench_sweep::engine::{Backend, Engine};
+use bench_sweep::store::Snapshot;
 
 use super::local::LocalSweep;
 use super::{SweepArgs, shrink, with_restart};
@@ -35,13 +36,21 @@ struct RemainingRuns {
 }
 
 /// Prints what the sweep would execute, and fails where the sweep would refuse to start.
-pub(super) fn run(sweep: &LocalSweep, args: &SweepArgs) -> anyhow::Result<ExitCode> {
-    print_remaining_runs(sweep, args)?;
-    shrink::offer_to_drop(args, &sweep.spec, &sweep.options)?;
+pub(super) fn run(
+    sweep: &LocalSweep,
+    stored: &Snapshot,
+    args: &SweepArgs,
+) -> anyhow::Result<ExitCode> {
+    print_remaining_runs(sweep, stored, args)?;
+    shrink::offer_to_drop(stored, args, &sweep.spec, &sweep.options)?;
     Ok(ExitCode::SUCCESS)
 }
 
-fn print_remaining_runs(sweep: &LocalSweep, args: &SweepArgs) -> anyhow::Result<()> {
+fn print_remaining_runs(
+    sweep: &LocalSweep,
+    stored: &Snapshot,
+    args: &SweepArgs,
+) -> anyhow::Result<()> {
     let LocalSweep {
         spec,
         options,
@@ -50,14 +59,14 @@ fn print_remaining_runs(sweep: &LocalSweep, args: &SweepArgs) -> anyhow::Result<
     } = sweep;
     sweep::validate_without_engine(spec, options)?;
     artifacts::ensure_no_foreign_files(&options.directory)?;
-    let left = sweep::pending_runs(spec, sweep.plan_change.as_ref(), options)
+    let left = sweep::pending_runs(stored, spec, sweep.plan_change.as_ref(), options)
         .map_err(|error| with_restart(error, commands))?;
-    let request = sweep.request(args)?;
+    let request = sweep.request(stored, args)?;
     if options.shard.is_some() || !request.has_runs_beyond_grid() {
-        return print_plan(spec, left, None, options);
+        return print_plan(stored, spec, left, None, options);
     }
-    let plan = plan(&request, &answer::attempts_so_far(options))?;
-    if Simulation::before(&request, options)?.is_some() && probe::can_simulate().is_ok() {
+    let plan = plan(&request, &waves::attempts_so_far(stored, options))?;
+    if Simulation::before(stored, &request, options)?.is_some() && probe::can_simulate().is_ok() {
         errln!(
             "if the node can run in simulated time, the search happens there first, and Maelstrom skips the short runs"
         );
@@ -65,6 +74,7 @@ fn print_remaining_runs(sweep: &LocalSweep, args: &SweepArgs) -> anyhow::Result<
     let skips_listed =
         plan.skip_reason.is_some() || args.answer_only && request.supports_answer_only();
     print_plan(
+        stored,
         spec,
         if skips_listed { Some(Vec::new()) } else { left },
         Some(&plan),
@@ -75,6 +85,7 @@ fn print_remaining_runs(sweep: &LocalSweep, args: &SweepArgs) -> anyhow::Result<
 /// Prints the command for each run in `left`, the runs that remain to be done. If `left` is `None`, prints
 /// the commands of all runs. A `plan` also counts the runs whose values depend on the results.
 fn print_plan(
+    stored: &Snapshot,
     spec: &SweepSpec,
     left: Option<Vec<RunSpec>>,
     plan: Option<&NextSteps>,
@@ -91,8 +102,8 @@ fn print_plan(
     for run in &remaining.listed {
         ensure_valid_settings(&run.settings)?;
     }
-    let commands = sweep::commands(spec, &remaining.listed, options)?;
-    let cost = describe_cost(spec, &remaining, options)?;
+    let commands = sweep::commands(stored, spec, &remaining.listed, options)?;
+    let cost = describe_cost(stored, spec, &remaining, options)?;
 
     print_summary(spec, &remaining, &cost, options);
     for ((name, command), run) in commands.iter().zip(&remaining.listed) {
@@ -127,6 +138,7 @@ fn remaining_runs(
 
 /// Says how many runs would be made at a time, and how long they would take.
 fn describe_cost(
+    stored: &Snapshot,
     spec: &SweepSpec,
     remaining: &RemainingRuns,
     options: &Options,
@@ -134,15 +146,15 @@ fn describe_cost(
     let RemainingRuns { listed, total, .. } = remaining;
     let engine = Engine::new(spec.engine, &options.programs)?;
     let jobs = options.jobs_of(&engine, &spec.node);
-    let records = stored_records(options);
+    let records = kept_rows(stored, options);
 
     let one_run = if listed.len() < *total {
         // The first runs cover only the first parameter values, so estimate from an even sample instead.
         let mut sample = spec.clone();
         sample.grid.sample = Some(MAX_LISTED_RUNS as u32);
-        sweep::measured_duration(&engine, &sample.first_runs(MAX_LISTED_RUNS)?, &records)
+        sweep::measured_duration(&engine, &sample.first_runs(MAX_LISTED_RUNS)?, records)
     } else {
-        sweep::measured_duration(&engine, listed, &records)
+        sweep::measured_duration(&engine, listed, records)
     };
     // Until a run has been measured, assume that a core takes two.
     let most = jobs
@@ -164,12 +176,12 @@ fn describe_cost(
     })
 }
 
-/// Reads the rows that the sweep would keep.
-fn stored_records(options: &Options) -> Vec<RunRecord> {
+/// Returns the rows that the sweep would keep.
+fn kept_rows<'s>(stored: &'s Snapshot, options: &Options) -> &'s [RunRecord] {
     if options.existing == Existing::Replace {
-        return Vec::new();
+        return &[];
     }
-    StoredSweep::read(&options.directory).map_or_else(|_| Vec::new(), |sweep| sweep.records)
+    stored.rows().unwrap_or_default()
 }
 
 fn print_summary(spec: &SweepSpec, remaining: &RemainingRuns, cost: &str, options: &Options) {

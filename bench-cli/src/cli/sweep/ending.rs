@@ -1,6 +1,5 @@
 //! How a sweep ends: what it says about an interruption or an early stop, and its exit status.
 
-use std::path::Path;
 use std::process::ExitCode;
 
 use bench_analysis::conclusions::ChallengeOutcome;
@@ -14,7 +13,7 @@ use bench_runner::error::RunError;
 use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::options::usage::UsageError;
 use bench_sweep::campaign::sweep::{CSV_FILE, End, Ended, SweepResult};
-use bench_sweep::store::{read_runs, read_runs_in_brief, read_runs_so_far};
+use bench_sweep::store::Snapshot;
 
 use super::local::LocalSweep;
 use super::{SweepArgs, shrink};
@@ -40,23 +39,24 @@ pub(super) fn before_runs(error: &anyhow::Error, args: &SweepArgs) {
 /// Says how to go on with a sweep that is unfinished, and returns the command's exit status.
 pub(super) fn exit_status(
     sweep: &LocalSweep,
+    stored: &Snapshot,
     args: &SweepArgs,
     ended: Ended,
     next_steps: &NextSteps,
 ) -> anyhow::Result<ExitCode> {
     let directory = &sweep.options.directory;
     let commands = &sweep.commands;
-    shrink::offer_to_drop(args, &sweep.spec, &sweep.options)?;
+    shrink::offer_to_drop(stored, args, &sweep.spec, &sweep.options)?;
 
     match ended.end {
-        End::Finished => finish(args, ended.sweep, directory, None),
+        End::Finished => finish(args, ended.sweep, stored, None),
         End::Interrupted => {
-            if !next_steps.is_answered && !has_result(directory, args) {
+            if !next_steps.is_answered && !has_result(stored, args) {
                 provisional::repeat();
             }
             errln!(
                 "{}; to resume:\n  {}",
-                interruption(&ended.sweep, next_steps, directory),
+                interruption(&ended.sweep, next_steps, stored),
                 commands.resume.render(Reader::User)
             );
             Ok(ExitCode::from(INTERRUPTED))
@@ -67,7 +67,7 @@ pub(super) fn exit_status(
                 "No run behind this script can pass. Repair the script, and repeat the command:\n  {}",
                 commands.resume.render(Reader::User)
             );
-            finish(args, ended.sweep, directory, None)
+            finish(args, ended.sweep, stored, None)
         }
         End::StoppedEarly(why) => {
             let anyway = invocation::resume(
@@ -80,14 +80,14 @@ pub(super) fn exit_status(
                 "stopped after {runs}, with no recommendation; to measure all runs anyway:\n  {}",
                 anyway.render(Reader::User)
             );
-            finish(args, ended.sweep, directory, Some(anyway))
+            finish(args, ended.sweep, stored, Some(anyway))
         }
     }
 }
 
-/// Returns whether the runs in `directory` have decided any challenge.
-fn has_result(directory: &Path, args: &SweepArgs) -> bool {
-    let runs = read_runs_so_far(directory).unwrap_or_default();
+/// Returns whether the `stored` runs have decided any challenge.
+fn has_result(stored: &Snapshot, args: &SweepArgs) -> bool {
+    let runs = stored.runs().unwrap_or_default();
     let limits = runs
         .spec()
         .and_then(|spec| args.limits.for_spec(spec).ok())
@@ -100,13 +100,10 @@ fn has_result(directory: &Path, args: &SweepArgs) -> bool {
 
 /// Describes the progress of an interrupted sweep. The rows of `sweep.csv` measure progress only if the sweep has no
 /// runs outside its grid.
-fn interruption(sweep: &SweepResult, next_steps: &NextSteps, directory: &Path) -> String {
+fn interruption(sweep: &SweepResult, next_steps: &NextSteps, stored: &Snapshot) -> String {
     let left = next_steps.runs_left();
     if next_steps.has_runs_beyond_grid && left > 0 {
-        let done = read_runs_in_brief(directory)
-            .unwrap_or_default()
-            .ended()
-            .len();
+        let done = stored.runs_in_brief().unwrap_or_default().ended().len();
         format!(
             "interrupted after {}, with about {} left",
             count(done, "run"),
@@ -118,7 +115,7 @@ fn interruption(sweep: &SweepResult, next_steps: &NextSteps, directory: &Path) -
         format!(
             "interrupted: {} in {}",
             done(sweep),
-            directory.join(CSV_FILE).display()
+            stored.path().join(CSV_FILE).display()
         )
     }
 }
@@ -142,14 +139,14 @@ pub(super) fn done(
 pub(super) fn finish(
     args: &SweepArgs,
     ended: SweepResult,
-    directory: &Path,
+    stored: &Snapshot,
     resume: Option<CommandLine>,
 ) -> anyhow::Result<ExitCode> {
     let limits = args.limits.for_spec(&ended.spec)?;
     let has_named_limits = !ended.spec.limits.is_empty();
     let lacks_runs = ended.stopped;
-    let stored = gate::stored(ended, directory);
-    let (runs, today) = read_runs(&stored);
+    let stored = gate::stored(ended, stored);
+    let (runs, today) = stored.runs();
     let conclusions = conclude(&runs, View::new(&limits).with_today(&today));
 
     let gate = args

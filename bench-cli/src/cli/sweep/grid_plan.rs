@@ -1,10 +1,9 @@
 //! Enters a command in the plan of a stored sweep, and says which runs that cancels.
 
 use std::collections::HashSet;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use bench_analysis::grid_plan::{GridCommand, GridPlan, PlanChange};
-use bench_data::record::RunRecord;
 use bench_data::spec::file::SPEC_FILE;
 use bench_data::spec::{Grid, MAX_RUNS, Parameter, RunSpec, SweepSpec, command};
 use bench_harness::plural::count;
@@ -15,7 +14,7 @@ use bench_sweep::campaign::sweep::{self, Existing, Options};
 use bench_sweep::store::shrink::{
     DroppedTimeouts, is_selection, may_cancel, note_list, store_smaller_plan,
 };
-use bench_sweep::store::{SweepFolder, extended, folder, read_defaults};
+use bench_sweep::store::{Snapshot, extended, read_defaults};
 
 use super::{SweepArgs, shrink};
 
@@ -29,11 +28,11 @@ pub(super) struct Addition {
 }
 
 impl Addition {
-    /// Reads the sweep in `directory`. Call this before that becomes an earlier version.
+    /// Examines the sweep in `folder`. Call this before that becomes an earlier version.
     pub(super) fn find(
         args: &SweepArgs,
         spec: &SweepSpec,
-        directory: &Path,
+        folder: &Snapshot,
     ) -> anyhow::Result<Option<Addition>> {
         let typed = spec.grid.values(&Parameter::BatchTimeout);
         let has_list =
@@ -41,12 +40,10 @@ impl Addition {
         if !has_list || args.existing() == Existing::Replace || args.shard.is_some() {
             return Ok(None);
         }
-        let (Some(sweep), Some(defaults)) =
-            (folder::spec_in(directory)?, read_defaults(directory)?)
-        else {
+        let (Some(sweep), Some(defaults)) = (folder.spec()?, read_defaults(folder)?) else {
             return Ok(None);
         };
-        if is_selection(directory, spec)? {
+        if is_selection(folder, spec)? {
             return Ok(None);
         }
 
@@ -54,7 +51,7 @@ impl Addition {
         let is_repeated = typed.iter().any(|timeout| stored.contains(timeout));
         stored.retain(|timeout| !typed.contains(timeout) && !defaults.is_from_source(timeout));
         Ok((!stored.is_empty()).then(|| Addition {
-            directory: directory.to_owned(),
+            directory: folder.path().to_owned(),
             stored,
             is_repeated,
         }))
@@ -91,42 +88,41 @@ impl Addition {
     }
 }
 
-/// Drops the `dropped` timeouts, cancels what the command no longer asks for, and returns the new plan. Returns `None`
+/// Drops the `dropped` timeouts, cancels what the command no longer asks for, and returns the new plan. That is `None`
 /// if no stored plan is resumed.
 pub(super) fn update(
+    mut folder: Snapshot,
     args: &SweepArgs,
     dropped: Option<&DroppedTimeouts>,
     spec: &SweepSpec,
     options: &Options,
-) -> anyhow::Result<Option<PlanChange>> {
-    let directory = &options.directory;
-    let Some(stored) = resumed_spec(spec, options)? else {
-        return Ok(None);
+) -> anyhow::Result<(Option<PlanChange>, Snapshot)> {
+    let Some(stored) = resumed_spec(&folder, spec, options)? else {
+        return Ok((None, folder));
     };
 
     let plan = match dropped {
         Some(dropped) => {
-            let remaining = dropped.remaining_plan(directory)?;
-            shrink::drop_timeouts(args, dropped, directory)?;
+            let remaining = dropped.remaining_plan(&folder)?;
+            folder = shrink::drop_timeouts(args, dropped, folder)?;
             remaining
         }
-        None => SweepFolder::open(directory).plan(&stored)?,
+        None => folder.folder().plan(&stored)?,
     };
+    let command = grid_command(args, extended(&stored, spec)?, &folder)?;
+    let change = plan.after(&command, folder.rows()?)?;
 
-    let command = grid_command(args, extended(&stored, spec)?, directory)?;
-    let rows = folder::records_in(directory)?;
-    let change = plan.after(&command, &rows)?;
     if args.description.has_timeouts() && !args.dry_run {
-        note_list(directory, spec)?;
+        folder = note_list(folder, spec)?;
     }
     if !change.cancelled.is_empty() {
-        cancel(args, &plan, &change, &rows, directory)?;
+        folder = cancel(args, &plan, &change, folder)?;
     }
-    Ok(Some(change))
+    Ok((Some(change), folder))
 }
 
-/// Returns whether the plan in `directory` gives the typed lists fewer runs than the stored `--runs`.
-pub(super) fn withholds_runs(args: &SweepArgs, directory: &Path) -> anyhow::Result<bool> {
+/// Returns whether the plan in `folder` gives the typed lists fewer runs than the stored `--runs`.
+pub(super) fn withholds_runs(args: &SweepArgs, folder: &Snapshot) -> anyhow::Result<bool> {
     let typed = args
         .description
         .flags(&args.settings, &args.limits, &args.build)?
@@ -135,32 +131,36 @@ pub(super) fn withholds_runs(args: &SweepArgs, directory: &Path) -> anyhow::Resu
         return Ok(false);
     }
 
-    let Some(stored) = folder::spec_in(directory)? else {
+    let Some(stored) = folder.spec()? else {
         return Ok(false);
     };
-    let plan = SweepFolder::open(directory).partial_plan(&stored)?;
+    let plan = folder.folder().partial_plan(stored)?;
     Ok(plan.is_some_and(|plan| plan.withholds_default_runs(&typed.parameters)))
 }
 
-/// Reads the sweep whose plan the command changes. Shards share a fixed plan, and `tune` may have left a huge grid.
-fn resumed_spec(spec: &SweepSpec, options: &Options) -> anyhow::Result<Option<SweepSpec>> {
+/// Returns the sweep whose plan the command changes. Shards share a fixed plan, and `tune` may have left a huge grid.
+fn resumed_spec(
+    folder: &Snapshot,
+    spec: &SweepSpec,
+    options: &Options,
+) -> anyhow::Result<Option<SweepSpec>> {
     if options.shard.is_some() || options.existing == Existing::Replace {
         return Ok(None);
     }
-    let stored = folder::spec_in(&options.directory)?;
+    let stored = folder.spec()?.cloned();
 
     // A command that is about to be refused changes nothing.
     Ok(stored.filter(|stored| {
         stored.run_count() <= MAX_RUNS
             && sweep::validate_without_engine(spec, options).is_ok()
-            && sweep::pending_runs(spec, None, options).is_ok()
+            && sweep::pending_runs(folder, spec, None, options).is_ok()
     }))
 }
 
 fn grid_command(
     args: &SweepArgs,
     spec: SweepSpec,
-    directory: &Path,
+    folder: &Snapshot,
 ) -> anyhow::Result<GridCommand> {
     let description = &args.description;
     let flags = description
@@ -169,17 +169,17 @@ fn grid_command(
     // A sweep's own `sweep.toml` only names its node.
     let is_own_spec = description
         .spec_folder()
-        .is_some_and(|named| named.canonicalize().ok() == directory.canonicalize().ok());
+        .is_some_and(|named| named.canonicalize().ok() == folder.path().canonicalize().ok());
     let brings_grid =
         args.answer_only || flags.sample.is_some() || description.has_spec() && !is_own_spec;
 
     let has_typed_runs = description.repetitions.is_some();
-    let selects_timeouts = description.has_timeouts() && is_selection(directory, &spec)?;
+    let selects_timeouts = description.has_timeouts() && is_selection(folder, &spec)?;
     Ok(GridCommand {
         listed: (!brings_grid).then(|| flags.parameters.into_keys().collect()),
         has_typed_runs,
         selects_timeouts,
-        may_cancel: (has_typed_runs || selects_timeouts) && may_cancel(directory)?,
+        may_cancel: (has_typed_runs || selects_timeouts) && may_cancel(folder)?,
         spec,
     })
 }
@@ -188,13 +188,13 @@ fn cancel(
     args: &SweepArgs,
     earlier: &GridPlan,
     change: &PlanChange,
-    rows: &[RunRecord],
-    directory: &Path,
-) -> anyhow::Result<()> {
+    folder: Snapshot,
+) -> anyhow::Result<Snapshot> {
+    let (directory, rows) = (folder.path(), folder.rows()?);
     let runs = count(change.cancelled.len(), "planned run");
     if args.dry_run {
         errln!("{runs} would be cancelled");
-        return Ok(());
+        return Ok(folder);
     }
 
     let whole = change.plan.whole();
@@ -211,11 +211,11 @@ fn cancel(
         .map(|command| format!("\n  {}", command.render(Reader::User)))
         .collect();
 
-    store_smaller_plan(directory, &change.plan)?;
+    let folder = store_smaller_plan(folder, &change.plan)?;
     errln!(
         "Cancelled {runs} that this command no longer asks for. The finished runs stay. To make the others after all:{commands}"
     );
-    Ok(())
+    Ok(folder)
 }
 
 /// Returns the requests of the `earlier` plan that have lost runs.

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use bench_analysis::grid_plan::PlanChange;
-use bench_analysis::plan::{NextSteps, SkipReason, SweepRequest};
+use bench_analysis::plan::{SkipReason, SweepRequest};
 use bench_data::spec::defaults::{Inheritance, includes_default_timeouts};
 use bench_data::spec::description::Description;
 use bench_data::spec::names::distinct;
@@ -16,12 +16,12 @@ use bench_runner::options::engine::EngineKind;
 use bench_runner::options::shell;
 use bench_runner::options::usage::random_seed;
 use bench_runner::output::terminal;
-use bench_sweep::campaign::answer;
 use bench_sweep::campaign::sweep::succession::ignored_parameter;
-use bench_sweep::campaign::sweep::{self, Ended, Existing, Options, SweepResult};
+use bench_sweep::campaign::sweep::{self, Existing, Options, SweepResult};
+use bench_sweep::campaign::waves::{self, LastWave};
 use bench_sweep::store::shrink::{DroppedTimeouts, note_addition};
 use bench_sweep::store::versions::{History, Lock, Version};
-use bench_sweep::store::{SweepFolder, folder};
+use bench_sweep::store::{Snapshot, folder};
 use bench_sweep::supervise::stop::Stop;
 
 use super::narration::Narration;
@@ -68,13 +68,15 @@ struct OutputFolder {
     whole: PathBuf,
     /// The same folder, or the subfolder of the shard.
     directory: PathBuf,
+    /// What `whole` holds, if that is another folder than `directory`.
+    around_shard: Option<Snapshot>,
     lock: Option<Lock>,
 }
 
 impl OutputFolder {
-    /// Finds the output folder and locks it. A dry run takes no lock, and neither does a shard, because all shards
+    /// Finds the output folder, locks it and reads it. A dry run takes no lock, and neither does a shard, because all shards
     /// share the folder.
-    fn lock(args: &SweepArgs) -> anyhow::Result<OutputFolder> {
+    fn open(args: &SweepArgs) -> anyhow::Result<(OutputFolder, Snapshot)> {
         let shard = args.shard.map(ShardChoice::resolve).transpose()?;
         let whole = args.directory()?;
         let directory = match shard {
@@ -83,49 +85,58 @@ impl OutputFolder {
         };
 
         let needs_lock = shard.is_none() && !args.dry_run;
-        let lock = needs_lock.then(|| SweepFolder::lock(&whole)).transpose()?;
-        Ok(OutputFolder {
+        let around_shard = shard.map(|_| Snapshot::read(&whole)).transpose()?;
+        let (lock, stored) = super::open_folder(&directory, needs_lock)?;
+        let output = OutputFolder {
             shard,
             whole,
             directory,
+            around_shard,
             lock,
-        })
+        };
+        Ok((output, stored))
     }
 
     /// Reads the stored versions of the sweep (`NAME`, `NAME.v1` and so on). Returns `None` unless this command may
     /// archive the current version or restore an earlier one.
-    fn movable_versions(&self, args: &SweepArgs) -> Option<History> {
+    fn movable_versions(&self, stored: &Snapshot, args: &SweepArgs) -> Option<History> {
         let existing = args.existing();
         let resumes = existing == Existing::Resume && !args.description.has_spec();
         // If the stored sweep found that the node ignores a parameter, the user is probably correcting the command.
-        // That sweep may then be archived even with `--spec` or `--retry-failed`, and so may one that has no list of its
-        // node's files.
+        // That sweep may then be archived even with `--spec` or `--retry-failed`, and so may one that cannot go on.
         if self.shard.is_some() || existing == Existing::Replace {
             return None;
         }
-        let history = History::read(&self.whole, args.place.given(), None);
-        (resumes || ignored_parameter(&self.whole).is_some() || history.lacks_list())
+        let history = History::read(stored, args.place.given(), None);
+        (resumes || ignored_parameter(stored).is_some() || history.needs_new_version())
             .then_some(history)
     }
 
     /// Reads what the stored sweep supplies to the command, apart from the `dropped` timeouts.
     fn read_resumed(
         &self,
+        stored: &Snapshot,
         args: &SweepArgs,
         dropped: Option<&DroppedTimeouts>,
     ) -> anyhow::Result<Resumed> {
-        let folders = [self.directory.as_path(), &self.whole];
-        let mut resumed = args.read_resumed(&folders, self.movable_versions(args))?;
+        let folders = Vec::from_iter([stored].into_iter().chain(&self.around_shard));
+        let mut resumed = args.read_resumed(&folders, self.movable_versions(stored, args))?;
         if let (Some(dropped), Some(defaults)) = (dropped, &mut resumed.defaults) {
             dropped.remove_from_defaults(defaults);
         }
         resumed.withholds_runs =
-            resumed.defaults.is_some() && grid_plan::withholds_runs(args, &self.directory)?;
+            resumed.defaults.is_some() && grid_plan::withholds_runs(args, stored)?;
         Ok(resumed)
     }
 
     /// Returns the commands to suggest if the sweep of `spec` ends early, or is refused.
-    fn commands(&self, args: &SweepArgs, spec: &SweepSpec, inheritance: &Inheritance) -> Commands {
+    fn commands(
+        &self,
+        stored: &Snapshot,
+        args: &SweepArgs,
+        spec: &SweepSpec,
+        inheritance: &Inheritance,
+    ) -> Commands {
         let mut inherited = inheritance.taken_words();
         if let Some(path) = args
             .description
@@ -137,10 +148,8 @@ impl OutputFolder {
         }
 
         let commands = Commands::new(&self.whole, inherited);
-        match folder::spec_in(&self.whole) {
-            Ok(Some(stored)) if self.shard.is_none() => {
-                commands.with_series(spec, &stored, &self.whole)
-            }
+        match stored.intact_spec() {
+            Some(stored) if self.shard.is_none() => commands.with_series(spec, stored, &self.whole),
             _ => commands,
         }
     }
@@ -171,13 +180,14 @@ fn ignored_topology(spec: &SweepSpec) -> Option<String> {
 }
 
 impl LocalSweep {
-    /// Resolves the flags, and builds the node unless this is a dry run.
-    pub fn new(args: &SweepArgs) -> anyhow::Result<LocalSweep> {
-        // The lock comes first, so that no other command moves or changes the stored sweep after it has been read.
-        let output = OutputFolder::lock(args)?;
-        let mut dropped = shrink::find_dropped(args, &output.whole)?;
-        let resumed = output.read_resumed(args, dropped.as_ref())?;
+    /// Takes the steps before the first run. Returns the sweep, and the folder that is ready for its runs.
+    pub fn new(args: &SweepArgs) -> anyhow::Result<(LocalSweep, Snapshot)> {
+        let (output, stored) = OutputFolder::open(args)?;
 
+        // Resolve the flags.
+        let whole = output.around_shard.as_ref().unwrap_or(&stored);
+        let dropped = shrink::find_dropped(args, whole)?;
+        let resumed = output.read_resumed(&stored, args, dropped.as_ref())?;
         let flags = resolve_flags(args, &resumed)?;
         let inheritance = flags.inheritance.clone();
         let mut spec = complete_spec(args, &flags, dropped.as_ref(), &output)?;
@@ -185,32 +195,29 @@ impl LocalSweep {
             // The first runs of a search are short, and would fit.
             sweep::ensure_room(&spec, &output.directory)?;
         }
-        let (mut options, engine_reason) = prepare_node(args, flags, &mut spec, &output)?;
 
-        if !args.dry_run {
-            options.observe_node(&spec)?;
-        }
-        let addition = grid_plan::Addition::find(args, &spec, &output.directory)?;
+        let (mut options, engine_reason) = prepare_node(&stored, args, flags, &mut spec, &output)?;
+        let addition = grid_plan::Addition::find(args, &spec, &stored)?;
 
-        // Folders change last, so that a command that fails before this point leaves the stored sweep as it is.
-        if let Some(history) = &resumed.history
-            && versions::make_way(history, args, &mut spec, &mut options)?
-        {
-            dropped = shrink::find_dropped_in_restored(args, &options.directory)?;
-        }
-        let mut added_timeouts = None;
-        if let Some(addition) = addition {
-            added_timeouts = addition.apply(&mut spec, &options, resumed.is_announced);
-        }
-        let commands = output.commands(args, &spec, &inheritance);
+        // Folders move last, so that a command that fails before this point leaves the stored sweep as it is.
+        let (stored, dropped) = make_way(stored, args, &resumed, dropped, &mut spec, &mut options)?;
+
+        // Enter the command in the plan.
+        let added_timeouts =
+            addition.and_then(|addition| addition.apply(&mut spec, &options, resumed.is_announced));
+        let commands = output.commands(&stored, args, &spec, &inheritance);
         options.shard = output.shard;
-        let plan_change = grid_plan::update(args, dropped.as_ref(), &spec, &options)?;
+        let (plan_change, stored) =
+            grid_plan::update(stored, args, dropped.as_ref(), &spec, &options)?;
         if plan_change.is_none() {
             resumed.announce_withheld_runs(inheritance);
         }
 
-        let (version, earlier) = read_versions(args, &spec, &options, &output).unzip();
-        Ok(LocalSweep {
+        // A dry run only pretends that an earlier version has come back.
+        let latest = resumed.history.as_ref().filter(|_| args.dry_run);
+        let latest = latest.map_or(&stored, |history| &history.stored);
+        let (version, earlier) = read_versions(latest, args, &spec, &options, &output).unzip();
+        let sweep = LocalSweep {
             commands,
             spec,
             plan_change,
@@ -222,7 +229,8 @@ impl LocalSweep {
             version,
             earlier,
             _lock: output.lock,
-        })
+        };
+        Ok((sweep, stored))
     }
 
     /// Prints the engine and the sample, and returns the screen for the sweep's progress.
@@ -275,7 +283,7 @@ impl LocalSweep {
         }
     }
 
-    pub fn request(&self, args: &SweepArgs) -> anyhow::Result<SweepRequest> {
+    pub fn request(&self, stored: &Snapshot, args: &SweepArgs) -> anyhow::Result<SweepRequest> {
         let LocalSweep { spec, options, .. } = self;
         let mut planning = args.description.planning_options(
             spec,
@@ -289,7 +297,8 @@ impl LocalSweep {
             planning.may_choose_runs = false;
         }
 
-        let mut request = answer::request(spec, args.limits.for_spec(spec)?, planning, options)?;
+        let mut request =
+            waves::request(stored, spec, args.limits.for_spec(spec)?, planning, options)?;
         request.plan_change.clone_from(&self.plan_change);
         if let Some(earlier) = &self.earlier
             && !folder::has_rows(&options.directory)
@@ -302,29 +311,35 @@ impl LocalSweep {
         Ok(request)
     }
 
-    /// Makes the runs. Also returns the planner's last decision.
+    /// Makes the runs, and adds them to the `stored` sweep.
     pub fn measure_grid(
         &self,
+        stored: Snapshot,
         args: &SweepArgs,
         screen: &mut Screen,
-    ) -> anyhow::Result<(Ended, NextSteps)> {
-        let (ended, next_steps) = measure(
+    ) -> anyhow::Result<(LastWave, Snapshot)> {
+        let (last_wave, stored) = measure(
             &self.spec,
             &self.options,
             screen,
             &self.commands,
-            |screen| self.execute(args, screen),
+            |screen| self.execute(stored, args, screen),
         )?;
-        if next_steps.skip_reason == Some(SkipReason::Fails) {
+        if last_wave.next_steps.skip_reason == Some(SkipReason::Fails) {
             screen.note("The sweep has stopped, because your node fails. To make all runs anyway, add --skip-preflight.");
         }
-        Ok((ended, next_steps))
+        Ok((last_wave, stored))
     }
 
-    fn execute(&self, args: &SweepArgs, screen: &mut Screen) -> anyhow::Result<(Ended, NextSteps)> {
+    fn execute(
+        &self,
+        stored: Snapshot,
+        args: &SweepArgs,
+        screen: &mut Screen,
+    ) -> anyhow::Result<(LastWave, Snapshot)> {
         let LocalSweep { spec, options, .. } = self;
         sweep::validate_without_engine(spec, options)?;
-        let request = self.request(args)?;
+        let request = self.request(&stored, args)?;
         if args.answer_only && !request.supports_answer_only() {
             no_effect::warn(
                 "--answer-only",
@@ -333,24 +348,28 @@ impl LocalSweep {
         }
 
         let mut narration = Narration::new(screen, &request, self, args);
-        let result = answer::run(&request, options, &mut narration);
-        let has_begun = narration.finish();
-        if has_begun && let Some(typed) = &self.added_timeouts {
-            note_addition(&options.directory, typed)?;
+        let result = waves::run(stored, &request, options, &mut narration);
+        if !narration.finish() {
+            return result;
+        }
+
+        let (last_wave, mut stored) = match result {
+            Ok((last_wave, stored)) => (Ok(last_wave), stored),
+            Err(error) => (Err(error), Snapshot::read(&options.directory)?),
+        };
+        if let Some(typed) = &self.added_timeouts {
+            stored = note_addition(stored, typed)?;
         }
 
         // If the sweep ends without a full report, still publish the answer as far as it is known.
-        let has_report = result
-            .as_ref()
-            .is_ok_and(|(ended, _)| self.gets_report(&ended.sweep));
-        if has_begun
-            && !has_report
+        let has_report = (last_wave.as_ref()).is_ok_and(|last| self.gets_report(&last.ended.sweep));
+        if !has_report
             && request.has_runs_beyond_grid()
-            && let Err(error) = output::publish_answer(&options.directory, &args.limits)
+            && let Err(error) = output::publish_answer(&stored, &args.limits)
         {
             errln!("warning: {error:#}");
         }
-        result
+        Ok((last_wave?, stored))
     }
 
     pub fn gets_report(&self, sweep: &SweepResult) -> bool {
@@ -398,6 +417,7 @@ fn complete_spec(
 /// Runs the build command of `--spec`, and checks whether the node can be simulated, which may change the engine of
 /// `spec`. Returns the options of the runs, and the reason for the engine.
 fn prepare_node(
+    stored: &Snapshot,
     args: &SweepArgs,
     flags: ResolvedFlags,
     spec: &mut SweepSpec,
@@ -413,7 +433,7 @@ fn prepare_node(
     let engine_reason = engine.probe_node(
         spec,
         &flags.node,
-        Some(&output.directory),
+        Some(stored),
         flags.engine_reason,
         args.dry_run,
     )?;
@@ -429,11 +449,35 @@ fn prepare_node(
     if is_shard && args.formats.given() {
         no_effect::warn("--format", "on a shard; pass it to bench-cli merge");
     }
+    if !args.dry_run {
+        options.observe_node(stored, spec)?;
+    }
     Ok((options, engine_reason))
+}
+
+/// Gives the folder to the node as it is now, which may move the `stored` sweep aside and bring back an earlier one.
+/// Returns what the folder then holds, and those of its timeouts that are to be `dropped`.
+fn make_way(
+    stored: Snapshot,
+    args: &SweepArgs,
+    resumed: &Resumed,
+    dropped: Option<DroppedTimeouts>,
+    spec: &mut SweepSpec,
+    options: &mut Options,
+) -> anyhow::Result<(Snapshot, Option<DroppedTimeouts>)> {
+    match &resumed.history {
+        Some(history) if versions::make_way(history, args, spec, options)? => {
+            let stored = Snapshot::read(&options.directory)?;
+            let dropped = shrink::find_dropped_in_restored(args, &stored)?;
+            Ok((stored, dropped))
+        }
+        _ => Ok((stored, dropped)),
+    }
 }
 
 /// Describes this version of the user's node, and reads the earlier ones. Shards and the bundled node have no versions.
 fn read_versions(
+    stored: &Snapshot,
     args: &SweepArgs,
     spec: &SweepSpec,
     options: &Options,
@@ -443,7 +487,7 @@ fn read_versions(
         return None;
     }
 
-    let history = History::read(&output.whole, args.place.given(), Some(spec));
+    let history = History::read(stored, args.place.given(), Some(spec));
     let version = versions::version(&history, args, options);
     let wanted = versions::wanted_runs(args, spec, options);
     let earlier = Earlier::read(&history, wanted, args.existing() == Existing::Replace);

@@ -24,10 +24,12 @@ use bench_runner::errln;
 use bench_runner::options::command_line::Reader;
 use bench_runner::options::engine::ClockKind;
 use bench_sweep::campaign::sweep::{CannotResume, Existing, Options, StoredSweep};
+use bench_sweep::campaign::waves::LastWave;
 use bench_sweep::engine::Backend;
 use bench_sweep::store::OtherSettings;
+use bench_sweep::store::Snapshot;
 use bench_sweep::store::shrink::TimeoutSelection;
-use bench_sweep::store::versions::History;
+use bench_sweep::store::versions::{History, Lock};
 use bench_test::flags::settings_args;
 use bench_test::flags::settings_args::SettingsArgs;
 use bench_test::flags::shared::BuildArgs;
@@ -157,25 +159,30 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
         return slurm::run(args, shards);
     }
     let _status_area = args.has_status_area().then(status_area::open);
-    let sweep = LocalSweep::new(args).inspect_err(|error| ending::before_runs(error, args))?;
+    let (sweep, stored) =
+        LocalSweep::new(args).inspect_err(|error| ending::before_runs(error, args))?;
 
     if args.dry_run {
-        dry_run::run(&sweep, args)
+        dry_run::run(&sweep, &stored, args)
     } else if let Some(shard) = sweep.options.shard {
         shard::run(&sweep, shard, args)
     } else {
-        measure_fit_and_plot(&sweep, args)
+        measure_fit_and_plot(&sweep, stored, args)
     }
 }
 
 /// The main job of bench-cli, which every sweep on this machine does.
-fn measure_fit_and_plot(sweep: &LocalSweep, args: &SweepArgs) -> anyhow::Result<ExitCode> {
+fn measure_fit_and_plot(
+    sweep: &LocalSweep,
+    stored: Snapshot,
+    args: &SweepArgs,
+) -> anyhow::Result<ExitCode> {
     let mut screen = sweep.announce(args);
     // The runs are parallel. Each spawns Maelstrom (`spawn_maelstrom.rs`), and as soon as it ends, its `results.edn`
     // (`results::read`) becomes a row of `sweep.csv` (`Recorder::completed`), so that an interruption loses none.
-    let (ended, next_steps) = sweep.measure_grid(args, &mut screen)?;
+    let (LastWave { ended, next_steps }, stored) = sweep.measure_grid(stored, args, &mut screen)?;
 
-    let report = SweepReport::new(sweep, args, &ended);
+    let report = SweepReport::new(sweep, args, &ended, &stored);
     if let Some(rows) = report.read_rows() {
         let conclusions = rows.fit_and_judge();
         report.print_tables(&conclusions);
@@ -185,7 +192,17 @@ fn measure_fit_and_plot(sweep: &LocalSweep, args: &SweepArgs) -> anyhow::Result<
         written?;
     }
 
-    ending::exit_status(sweep, args, ended, &next_steps)
+    ending::exit_status(sweep, &stored, args, ended, &next_steps)
+}
+
+/// Reads the folder of a sweep. If the command `writes` it, the lock comes first, so that no other command moves or changes
+/// the sweep after it has been read.
+pub(super) fn open_folder(path: &Path, writes: bool) -> anyhow::Result<(Option<Lock>, Snapshot)> {
+    if !writes {
+        return Ok((None, Snapshot::read(path)?));
+    }
+    let (lock, stored) = Snapshot::lock(path)?;
+    Ok((Some(lock), stored))
 }
 
 /// Executes a sweep into `options.directory`. Errors include the command that resumes or restarts it.
@@ -254,7 +271,11 @@ pub(super) fn read_with_axis(path: &Path) -> anyhow::Result<(StoredSweep, Option
 }
 
 impl SweepArgs {
-    fn read_resumed(&self, folders: &[&Path], history: Option<History>) -> anyhow::Result<Resumed> {
+    fn read_resumed(
+        &self,
+        folders: &[&Snapshot],
+        history: Option<History>,
+    ) -> anyhow::Result<Resumed> {
         let mut resumed = Resumed::read(folders, self.existing(), history)?;
         resumed.is_announced = !self.runs.verbosity.quiet;
         Ok(resumed)

@@ -12,9 +12,10 @@ use bench_harness::plural::count;
 use bench_report::block::{self, Block, Ending};
 use bench_report::sentences;
 use bench_runner::options::engine::EngineKind;
-use bench_sweep::campaign::answer::{Narrator, Stage, patch_file};
 use bench_sweep::campaign::sweep::{Event, Existing, Observer};
-use bench_sweep::store::{folder, read_runs_so_far};
+use bench_sweep::campaign::waves::{Narrator, Stage, patch_file};
+use bench_sweep::store::Snapshot;
+use bench_sweep::store::folder;
 
 use super::SweepArgs;
 use super::local::LocalSweep;
@@ -120,7 +121,7 @@ impl<'a> Narration<'a> {
     fn update_files(&self, conclusions: &Conclusions<'_>) -> anyhow::Result<()> {
         answer_files::update(
             conclusions,
-            &Outputs::in_folder(&self.sweep.options.directory),
+            &Outputs::in_folder(&Snapshot::read(&self.sweep.options.directory)?),
         )
     }
 
@@ -347,7 +348,7 @@ impl<'a> Narration<'a> {
 
     /// Names a faster engine, before Maelstrom spends minutes on a new sweep.
     fn suggest_faster_engine(&self, may_simulate: bool) -> anyhow::Result<()> {
-        if folder::engine_in(&self.sweep.options.directory).is_none() {
+        if !folder::has_rows(&self.sweep.options.directory) {
             let runs = plan(self.request, &SweepRuns::default())?.runs_left();
             let engine = &self.args.description.engine;
             if let Some(hint) = engine.faster_than_maelstrom(&self.sweep.spec, runs, may_simulate) {
@@ -374,7 +375,7 @@ impl<'a> Narration<'a> {
             return Ok(());
         }
 
-        let runs = read_runs_so_far(directory)?;
+        let runs = Snapshot::read(directory)?.runs()?;
         let conclusions = conclude(&runs, View::new(limits));
         self.update_files(&conclusions)?;
         self.unpin_withdrawn(&conclusions);

@@ -2,6 +2,7 @@
 
 use bench_analysis::Conclusions;
 use bench_sweep::campaign::sweep::{EarlyStop, End, Ended};
+use bench_sweep::store::Snapshot;
 
 use super::SweepArgs;
 use super::local::LocalSweep;
@@ -12,11 +13,17 @@ use crate::cli::output::{self, Reports, Rows, second_constant};
 pub(super) struct SweepReport<'a> {
     sweep: &'a LocalSweep,
     ended: &'a Ended,
+    stored: &'a Snapshot,
     reports: Reports<'a>,
 }
 
 impl<'a> SweepReport<'a> {
-    pub fn new(sweep: &'a LocalSweep, args: &'a SweepArgs, ended: &'a Ended) -> SweepReport<'a> {
+    pub fn new(
+        sweep: &'a LocalSweep,
+        args: &'a SweepArgs,
+        ended: &'a Ended,
+        stored: &'a Snapshot,
+    ) -> SweepReport<'a> {
         let reports = Reports {
             fallback: sweep.engine_reason.fallback(sweep.spec.engine),
             ..args.reports(&sweep.options.directory)
@@ -24,6 +31,7 @@ impl<'a> SweepReport<'a> {
         SweepReport {
             sweep,
             ended,
+            stored,
             reports,
         }
     }
@@ -40,9 +48,9 @@ impl<'a> SweepReport<'a> {
                 limits: &LimitArgs::none(),
                 ..self.reports
             };
-            return without_limits.read_rows(sweep);
+            return without_limits.read_rows(sweep, self.stored);
         }
-        self.reports.read_rows(sweep)
+        self.reports.read_rows(sweep, self.stored)
     }
 
     pub fn print_tables(&self, conclusions: &Conclusions<'_>) {
@@ -70,7 +78,7 @@ impl<'a> SweepReport<'a> {
             options, earlier, ..
         } = self.sweep;
         let result = &self.ended.sweep;
-        output::print_size(&result.records, options);
+        output::print_size(self.stored, &result.records, options);
 
         let mut ending = self.reports.ending(conclusions, result);
         if result.stopped {

@@ -16,6 +16,7 @@ use bench_runner::errln;
 use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_sweep::campaign;
 use bench_sweep::campaign::sweep::{CSV_FILE, End, Ended};
+use bench_sweep::store::Snapshot;
 use bench_sweep::supervise::stop::{Stop, StopSignal};
 
 use super::local::LocalSweep;
@@ -143,7 +144,8 @@ pub(super) fn run(sweep: &LocalSweep, shard: Shard, args: &SweepArgs) -> anyhow:
         End::Finished
     };
     let ended = Ended { sweep: result, end };
-    ending::exit_status(sweep, args, ended, &NextSteps::default())
+    let stored = Snapshot::read(&options.directory)?;
+    ending::exit_status(sweep, &stored, args, ended, &NextSteps::default())
 }
 
 /// In a Slurm job, waits while another process is writing this shard's CSV. Returns false if `stop` ended the

@@ -1,7 +1,5 @@
 //! Carries out `--drop-timeout`, and offers it if a list leaves out measured timeouts.
 
-use std::path::Path;
-
 use anyhow::ensure;
 use bench_data::spec::{SweepSpec, command};
 use bench_harness::plural::count;
@@ -9,7 +7,7 @@ use bench_runner::errln;
 use bench_runner::options::command_line::Reader;
 use bench_runner::options::usage::UsageError;
 use bench_sweep::campaign::sweep::{Existing, Options};
-use bench_sweep::store::folder;
+use bench_sweep::store::Snapshot;
 use bench_sweep::store::shrink::{
     DroppedTimeouts, TimeoutSelection, is_selection, left_out_timeouts,
 };
@@ -18,10 +16,10 @@ use bench_sweep::store::versions::History;
 use super::{SweepArgs, versions};
 use crate::cli::output::artifacts;
 
-/// Finds the timeouts of `--drop-timeout` in the sweep in `directory`.
+/// Finds the timeouts of `--drop-timeout` in the `stored` sweep.
 pub(super) fn find_dropped(
     args: &SweepArgs,
-    directory: &Path,
+    stored: &Snapshot,
 ) -> anyhow::Result<Option<DroppedTimeouts>> {
     let Some(selection) = &args
         .drop_timeout
@@ -33,8 +31,8 @@ pub(super) fn find_dropped(
     };
 
     // The command can be repeated, as after Ctrl-C.
-    if folder::spec_in(directory)?.is_some_and(|stored| !selection.overlaps(&stored)) {
-        let history = History::read(directory, args.place.given(), None);
+    if stored.spec()?.is_some_and(|spec| !selection.overlaps(spec)) {
+        let history = History::read(&stored, args.place.given(), None);
         if let Some(version) = history
             .earlier
             .iter()
@@ -48,19 +46,19 @@ pub(super) fn find_dropped(
             return Ok(None);
         }
     }
-    DroppedTimeouts::find(directory, selection).map(Some)
+    DroppedTimeouts::find(stored, selection).map(Some)
 }
 
-/// Like [`find_dropped`], after the sweep in `directory` has moved aside. A version that has come back in its place may
+/// Like [`find_dropped`], after the `stored` sweep has moved aside. A version that has come back in its place may
 /// have the timeouts too.
 pub(super) fn find_dropped_in_restored(
     args: &SweepArgs,
-    directory: &Path,
+    stored: &Snapshot,
 ) -> anyhow::Result<Option<DroppedTimeouts>> {
-    if args.dry_run || folder::spec_in(directory)?.is_none() {
+    if args.dry_run || stored.spec()?.is_none() {
         return Ok(None);
     }
-    find_dropped(args, directory)
+    find_dropped(args, stored)
 }
 
 /// Removes the `dropped` timeouts from the `spec` of the command, which may have got them from `--spec`.
@@ -81,13 +79,13 @@ pub(super) fn leave_out(
     Ok(())
 }
 
-/// Takes the `dropped` timeouts out of the sweep in `directory`, and says so.
+/// Takes the `dropped` timeouts out of the `stored` sweep, and says so.
 pub(super) fn drop_timeouts(
     args: &SweepArgs,
     dropped: &DroppedTimeouts,
-    directory: &Path,
-) -> anyhow::Result<()> {
-    let history = History::read(directory, args.place.given(), None);
+    mut stored: Snapshot,
+) -> anyhow::Result<Snapshot> {
+    let history = History::read(&stored, args.place.given(), None);
     let what = format!("{} ms ({})", dropped.list(), count(dropped.rows, "run"));
     if args.dry_run {
         errln!(
@@ -95,12 +93,13 @@ pub(super) fn drop_timeouts(
             history.next_folder().display()
         );
     } else {
-        let copy = dropped.execute(&history, artifacts::is_own)?;
+        let copy;
+        (stored, copy) = dropped.execute(stored, &history, artifacts::is_own)?;
         errln!(
             "Dropped {what}. The sweep as it was before is now {}",
             copy.display()
         );
-        versions::rewrite_reports(&copy, directory);
+        versions::rewrite_reports(&copy, stored.path());
     }
 
     if dropped.failures > 0 {
@@ -110,11 +109,12 @@ pub(super) fn drop_timeouts(
             dropped.list()
         );
     }
-    Ok(())
+    Ok(stored)
 }
 
 /// Prints the command that drops the measured timeouts which the user's list leaves out.
 pub(super) fn offer_to_drop(
+    stored: &Snapshot,
     args: &SweepArgs,
     spec: &SweepSpec,
     options: &Options,
@@ -125,14 +125,14 @@ pub(super) fn offer_to_drop(
         && !args.runs.verbosity.quiet
         && options.existing != Existing::Replace
         && options.shard.is_none();
-    if !is_wanted || !is_selection(directory, spec)? {
+    if !is_wanted || !is_selection(stored, spec)? {
         return Ok(());
     }
 
     // A command that would be refused is no offer.
-    let left_out = left_out_timeouts(directory, spec)?;
+    let left_out = left_out_timeouts(stored, spec)?;
     if !left_out.is_empty()
-        && let Ok(dropped) = DroppedTimeouts::find(directory, &left_out.into())
+        && let Ok(dropped) = DroppedTimeouts::find(stored, &left_out.into())
     {
         let list = dropped.list();
         let resume = command::resume(Some(spec), directory);

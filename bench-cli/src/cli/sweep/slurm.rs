@@ -16,7 +16,8 @@ use bench_runner::{errln, out, outln};
 use bench_sweep::campaign::slurm::script::Scripts;
 use bench_sweep::campaign::slurm::{ClusterSweep, SlurmPaths, active_jobs, client, script};
 use bench_sweep::campaign::sweep::{CSV_FILE, Existing, Options, SHARDS_FOLDER, SweepResult};
-use bench_sweep::campaign::{answer, merge, sweep};
+use bench_sweep::campaign::{merge, sweep, waves};
+use bench_sweep::store::Snapshot;
 use bench_sweep::store::folder::{self, ORIGIN_FILE};
 use bench_sweep::store::{Session, remove_entry};
 use clap::Args;
@@ -58,7 +59,8 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
     let directory = std::path::absolute(args.directory()?).context("--out")?;
     let (commands, existing) = (Commands::new(&directory, Vec::new()), args.existing());
     let replaces = existing == Existing::Replace;
-    let resumed = args.read_resumed(&[&directory], None)?;
+    let stored = Snapshot::read(&directory)?;
+    let resumed = args.read_resumed(&[&stored], None)?;
     let command = args.typed_command(&resumed)?;
     let ResolvedFlags {
         description,
@@ -75,13 +77,7 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
     if !args.dry_run {
         rebuild.run(false)?;
     }
-    let why = engine.probe_node(
-        &mut spec,
-        &node,
-        Some(&directory),
-        engine_reason,
-        args.dry_run,
-    )?;
+    let why = engine.probe_node(&mut spec, &node, Some(&stored), engine_reason, args.dry_run)?;
     let options = args
         .runs
         .options(&directory, existing, engine, node, DETACHING)?;
@@ -94,7 +90,7 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
         )?;
         spec
     } else {
-        sweep::extended(&spec, &directory)?
+        sweep::extended(&spec, &stored)?
     };
     let mut sweep = ClusterSweep::open(&directory, &spec, shards.get(), existing)?
         .with_description(description);
@@ -158,9 +154,9 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
         let warn = |warning: &str| errln!("warning: {warning}");
         merge::merge(&directory, &merge::shards_in(&directory)?, false, warn)?.sweep
     };
-    let session = Session::begin(&directory)?;
-    answer::store_patches(&SweepRuns::from_rows(&ended.records), &options)?;
-    session.save()?;
+    let (session, stored) = Session::begin(Snapshot::read(&directory)?)?;
+    waves::store_patches(&SweepRuns::from_rows(&ended.records), &options)?;
+    let stored = session.save(stored.read_again()?)?;
     args.reports(&directory).publish(&ended)?;
     if ended.stopped {
         errln!(
@@ -170,7 +166,7 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
             commands.resume.render(Reader::User)
         );
     }
-    finish(args, ended, &directory, Some(commands.resume))
+    finish(args, ended, &stored, Some(commands.resume))
 }
 
 /// Prints the scripts that would be submitted.

@@ -61,13 +61,13 @@ pub(super) fn make_way(
     let description = &args.description;
     let wanted = wanted_runs(args, spec, options);
     let mut succession = Succession::new(history, wanted)?;
-    let is_lost = has_script_lost_parameter(&history.latest);
+    let is_lost = has_script_lost_parameter(&history.stored);
     // Every change of a source is noticed without a run.
     if succession.is_empty()
         && !args.dry_run
         && (is_lost || !spec.has_source())
         && spec.node != Node::Bundled
-        && let Some(parameter) = ignored_parameter(&history.latest)
+        && let Some(parameter) = ignored_parameter(&history.stored)
     {
         let doubt = if is_lost {
             "the script still loses"

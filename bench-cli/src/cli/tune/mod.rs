@@ -16,11 +16,10 @@ use bench_runner::options::durations::DefaultUnit;
 use bench_runner::options::engine::{ClockKind, EngineKind};
 use bench_runner::options::size_limits::{MAX_RUNS, count};
 use bench_runner::{errln, outln};
-use bench_sweep::campaign::answer;
 use bench_sweep::campaign::sweep::{CSV_FILE, Existing, Watch};
 use bench_sweep::campaign::tune::{self, Searches};
+use bench_sweep::campaign::waves;
 use bench_sweep::engine::Backend;
-use bench_sweep::store::{SweepFolder, read_runs_with_grid};
 use bench_sweep::supervise::stop::Stop;
 use bench_test::flags::settings_args::{self, SettingsArgs};
 use bench_test::flags::shared::BuildArgs;
@@ -163,9 +162,7 @@ const MINIMIZE: [(&str, Metric); 6] = [
 /// Searches for the best configuration, and prints it. Exits with 1 if none is confirmed.
 pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
     let directory = args.place.directory("tune", args.description.source())?;
-    let _lock = (!args.dry_run)
-        .then(|| SweepFolder::lock(&directory))
-        .transpose()?;
+    let (_lock, stored) = super::sweep::open_folder(&directory, !args.dry_run)?;
     description::build(
         &args.description.in_place_build_args(&args.build),
         args.dry_run,
@@ -176,7 +173,7 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
     } else {
         Existing::Resume
     };
-    let (spec, node) = args.spec(&directory, existing)?;
+    let (spec, node) = args.spec(&stored, existing)?;
     let commands = Commands::new(&directory, Vec::new());
     artifacts::ensure_no_foreign_files(&directory)?;
     let options = args.runs.options(
@@ -212,15 +209,15 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         screen.await_measurement();
     }
     let mut watch = Watch::new(&spec.sweep, &options, &mut screen);
-    watch.ensure_rows_are_usable()?;
-    let searches = tune::run_each(&spec, given.as_ref(), &options, &mut watch);
+    watch.ensure_rows_are_usable(&stored)?;
+    let searches = tune::run_each(stored, &spec, given.as_ref(), &options, &mut watch);
     if let Err(error) = &searches {
         watch.store_loss(error)?;
     }
-    let searches = searches?;
+    let (searches, mut stored) = searches?;
     let Searches { found, searched } = &searches;
     if !searched.stopped {
-        answer::adopt(&searches, &spec, &options)?;
+        stored = waves::adopt(stored, &searches, &spec, &options)?;
     }
     drop(screen);
     if args.force && given.is_some() {
@@ -244,12 +241,12 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         gate: None,
         fallback: None,
     };
-    if let Some(rows) = reports.read_rows(searched) {
+    if let Some(rows) = reports.read_rows(searched, &stored) {
         let conclusions = &rows.fit_and_judge();
         reports
             .write_plots_and_files(&rows, conclusions)?
             .print_all();
-        output::print_size(&searched.records, &options);
+        output::print_size(&stored, &searched.records, &options);
         output::print_failures(conclusions, &directory, args.runs.extent());
         for (scenario, found) in found {
             print_heading(scenario);
@@ -267,7 +264,7 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         }
     }
 
-    let runs = read_runs_with_grid(&directory, Some(&searched.spec), &searched.records);
+    let runs = stored.runs_with_grid(Some(&searched.spec), &searched.records);
     let task = Task::Tune {
         has_recommendation: found.iter().all(|(_, found)| found.recommended.is_some()),
     };

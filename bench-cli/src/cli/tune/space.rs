@@ -11,6 +11,7 @@ use bench_runner::options::usage::{self, UsageError};
 use bench_runner::options::value_list::ValueList;
 use bench_sweep::campaign::sweep::{CSV_FILE, Existing, KeptNode, StoredSweep};
 use bench_sweep::campaign::tune::{self, Budget, TuneSpec};
+use bench_sweep::store::Snapshot;
 
 use super::{DEFAULT_LIMIT, STRATEGIES, TuneArgs};
 use crate::cli::flags::description;
@@ -30,10 +31,10 @@ impl TuneArgs {
 
     pub(super) fn spec(
         &self,
-        directory: &Path,
+        stored: &Snapshot,
         existing: Existing,
     ) -> anyhow::Result<(TuneSpec, KeptNode)> {
-        let mut resumed = Resumed::read(&[directory], existing, None)?;
+        let mut resumed = Resumed::read(&[stored], existing, None)?;
         // A search has one set of limits, so it cannot keep several of a sweep in its folder.
         if let Some(stored) = &mut resumed.defaults
             && stored.description.file.limits.len() > 1

@@ -10,7 +10,7 @@ use std::process::Command;
 use bench_analysis::runs::PartitionKind;
 use bench_analysis::{View, conclude};
 use bench_sweep::campaign::sweep::StoredSweep;
-use bench_sweep::store::read_runs;
+use bench_sweep::store::Snapshot;
 use bench_sweep::store::versions::{Flaw, History, read_named_with_paths};
 
 use super::grid::Grid;
@@ -433,7 +433,11 @@ impl Desk {
             "an empty folder has another verdict"
         );
         if let Some((version, line)) = self.screen.change() {
-            let history = History::read(&self.place.0.path().join(&self.latest), true, None);
+            let history = History::read(
+                &Snapshot::read(&self.place.0.path().join(&self.latest)).unwrap(),
+                true,
+                None,
+            );
             let earlier = match version {
                 "the last version" => {
                     let mut folders = history.earlier.iter().map(|member| member.folder.clone());
@@ -654,7 +658,11 @@ impl Desk {
         let cells: Vec<Vec<&str>> = rows
             .map(|row| row.split('|').map(str::trim).collect())
             .collect();
-        let history = History::read(&self.place.0.path().join(&self.latest), true, None);
+        let history = History::read(
+            &Snapshot::read(&self.place.0.path().join(&self.latest)).unwrap(),
+            true,
+            None,
+        );
         let versions = read_named_with_paths(&history.distinct());
         let mut folders = Vec::new();
         for row in &cells {
@@ -704,7 +712,11 @@ impl Desk {
     }
 
     fn compare(&mut self) {
-        let history = History::read(&self.place.0.path().join(&self.latest), true, None);
+        let history = History::read(
+            &Snapshot::read(&self.place.0.path().join(&self.latest)).unwrap(),
+            true,
+            None,
+        );
         let Some(earlier) = history.earlier.last().map(|member| member.folder.clone()) else {
             return;
         };
@@ -717,7 +729,7 @@ impl Desk {
             name.display(),
             self.latest.display()
         ));
-        if Flaw::find_replaced(&earlier).is_some() {
+        if Flaw::find_replaced(&Snapshot::read(&earlier).unwrap()).is_some() {
             return assert_ne!(
                 self.screen.status,
                 Some(0),
@@ -772,7 +784,7 @@ impl Desk {
 
 fn verdict(status: Option<i32>, folder: &Path) -> Verdict {
     let stored = StoredSweep::read(folder).unwrap();
-    let (runs, _) = read_runs(&stored);
+    let (runs, _) = stored.runs();
     let conclusions = conclude(&runs, View::new(&stored.spec.as_ref().unwrap().limits));
     let mut decisions = conclusions.decisions();
     let has_answer = decisions.all(|(_, decision)| decision.outcome().passed().is_some());
@@ -781,7 +793,7 @@ fn verdict(status: Option<i32>, folder: &Path) -> Verdict {
 
 /// Returns whether the sweep in `folder` was stopped early, or is of a release that made no run with a long partition.
 fn lacks_runs(folder: &Path) -> bool {
-    let (runs, _) = read_runs(&StoredSweep::read(folder).unwrap());
+    let (runs, _) = StoredSweep::read(folder).unwrap().runs();
     let is_unfinished =
         !runs.has_finished_search() || runs.missing_data().unfinished_grid.is_some();
     is_unfinished || !runs.or_simulated().has_tried(PartitionKind::Long)

@@ -3,7 +3,7 @@
 use bench_analysis::conclusions::Grade;
 use bench_analysis::gate::{Task, exit_status};
 use bench_analysis::{View, conclude};
-use bench_sweep::store::read_runs_so_far;
+use bench_sweep::store::Snapshot;
 
 use super::cluster::{Bug, Cluster, Mishap, Node};
 use super::commands::{LIMITS, Project};
@@ -21,7 +21,9 @@ fn sweep(project: &Project, mishap: Mishap) -> ((Grade, u8), usize) {
     );
     project.find_answer(folder.path(), &cluster).unwrap();
 
-    let runs = read_runs_so_far(folder.path()).unwrap();
+    let runs = Snapshot::read(folder.path())
+        .and_then(|stored| stored.runs())
+        .unwrap();
     let conclusions = conclude(&runs, View::new(&*LIMITS));
     let status = exit_status(
         Task::Measure {

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use bench_analysis::SweepRuns;
 use bench_analysis::plan::NextSteps;
-use bench_sweep::campaign::answer::Narrator;
 use bench_sweep::campaign::sweep::{Event, Observer};
+use bench_sweep::campaign::waves::Narrator;
 use bench_sweep::engine::RunRequest;
 use tempfile::TempDir;
 

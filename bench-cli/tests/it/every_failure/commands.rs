@@ -18,8 +18,8 @@ use bench_sweep::campaign::sweep::{
     self, Event, Existing, KeptNode, Observer, Options, StoredSweep,
 };
 use bench_sweep::campaign::tune::TuneSpec;
-use bench_sweep::campaign::{answer, confirm, tune};
-use bench_sweep::store::read_runs;
+use bench_sweep::campaign::{confirm, tune, waves};
+use bench_sweep::store::Snapshot;
 use tempfile::TempDir;
 
 use super::cluster::Cluster;
@@ -157,8 +157,9 @@ impl Project {
                 may_choose_topology: true,
                 answer_only: true,
             };
-            let request = answer::request(&self.spec, LIMITS.to_vec(), planning, &options)?;
-            answer::run(&request, &options, &mut ()).map(drop)
+            let stored = Snapshot::read(&options.directory)?;
+            let request = waves::request(&stored, &self.spec, LIMITS.to_vec(), planning, &options)?;
+            waves::run(stored, &request, &options, &mut ()).map(drop)
         })
     }
 
@@ -219,7 +220,7 @@ impl Project {
         &self,
         folder: &Path,
         cluster: &Cluster,
-        narrator: &mut dyn answer::Narrator,
+        narrator: &mut dyn waves::Narrator,
     ) {
         cluster.serve(|stop| {
             self.sweep(
@@ -257,16 +258,18 @@ impl Project {
         }
     }
 
-    fn sweep(&self, options: &Options, narrator: &mut dyn answer::Narrator) {
+    fn sweep(&self, options: &Options, narrator: &mut dyn waves::Narrator) {
         let planning = PlanningOptions {
             may_choose_timeouts: true,
             may_choose_runs: true,
             may_choose_topology: true,
             answer_only: false,
         };
-        let request = answer::request(&self.spec, LIMITS.to_vec(), planning, options).unwrap();
+        let stored = Snapshot::read(&options.directory).unwrap();
+        let request =
+            waves::request(&stored, &self.spec, LIMITS.to_vec(), planning, options).unwrap();
 
-        answer::run(&request, options, narrator).unwrap();
+        waves::run(stored, &request, options, narrator).unwrap();
     }
 
     fn tune(&self, given: Option<&StoredSweep>, options: &Options) {
@@ -276,9 +279,10 @@ impl Project {
             minimize: Metric::MsgsPerOp,
             budget: None,
         };
-        let searches = tune::run_each(&spec, given, options, &mut ()).unwrap();
+        let stored = Snapshot::read(&options.directory).unwrap();
+        let (searches, stored) = tune::run_each(stored, &spec, given, options, &mut ()).unwrap();
         if !searches.searched.stopped {
-            answer::adopt(&searches, &spec, options).unwrap();
+            waves::adopt(stored, &searches, &spec, options).unwrap();
         }
     }
 }
@@ -295,13 +299,14 @@ impl Observer for Strict {
     }
 }
 
-impl answer::Narrator for Strict {}
+impl waves::Narrator for Strict {}
 
 /// Repeats the recommended configurations in the subfolder `confirm`.
 fn confirm(options: &Options) {
-    let session = bench_sweep::store::Session::begin(&options.directory).unwrap();
+    let root = options.directory.clone();
+    let (session, _) = bench_sweep::store::Session::begin(Snapshot::read(&root).unwrap()).unwrap();
     let recorded = StoredSweep::read(&options.directory).unwrap();
-    let (runs, _) = read_runs(&recorded);
+    let (runs, _) = recorded.runs();
     let conclusions = conclude(&runs, View::new(&*LIMITS));
     let chosen = confirm::recommended(&recorded, &conclusions).unwrap();
     let wanted: Vec<&RunSpec> = chosen.iter().map(|(_, runs)| &runs[0].run).collect();
@@ -314,6 +319,10 @@ fn confirm(options: &Options) {
         ..options.clone()
     };
     sweep::run(&spec, &options, &mut ()).unwrap();
-    confirm::keep_failures(&recorded, &options.directory).unwrap();
-    session.save().unwrap();
+    let (stored, output) = (
+        Snapshot::read(&root).unwrap(),
+        Snapshot::read(&options.directory).unwrap(),
+    );
+    let stored = confirm::keep_failures(stored, &output).unwrap();
+    session.save(stored).unwrap();
 }

@@ -15,7 +15,7 @@ use bench_report::{Sweep, SweepReport};
 use bench_runner::options::command_line::Reader;
 use bench_sweep::campaign::confirm;
 use bench_sweep::campaign::sweep::StoredSweep;
-use bench_sweep::store::{gated_sweep, read_runs};
+use bench_sweep::store::gated_sweep;
 
 use super::cluster::Configuration;
 use super::commands::LIMITS;
@@ -40,7 +40,7 @@ impl Folder {
     pub fn read(path: &Path) -> Result<Folder, String> {
         let stored = StoredSweep::read(path).map_err(|error| format!("{error:#}"))?;
         Ok(Folder {
-            runs: read_runs(&stored).0,
+            runs: stored.runs().0,
             stored,
         })
     }

@@ -8,7 +8,7 @@ use bench_analysis::{View, conclude};
 use bench_data::spec::RunSpec;
 use bench_report::formats::terminal::short;
 use bench_runner::options::engine::EngineKind;
-use bench_sweep::store::read_runs_so_far;
+use bench_sweep::store::Snapshot;
 
 use super::cluster::{Cluster, Mishap, Node};
 use super::commands::{LIMITS, Project};
@@ -32,7 +32,9 @@ struct Found {
 
 impl Found {
     fn read(folder: &Path) -> Found {
-        let runs = read_runs_so_far(folder).unwrap();
+        let runs = Snapshot::read(folder)
+            .and_then(|stored| stored.runs())
+            .unwrap();
         let conclusions = conclude(&runs, View::new(&*LIMITS));
         let answer = conclusions.answers().remove(0);
         if let Basis::Unchecked(_) = answer.basis {
@@ -192,7 +194,9 @@ fn slow_the_last_screen_says_why_maelstrom_could_not_check_the_result() {
         let folder = folder_in_memory();
         sweep(&project, folder.path(), mishap);
 
-        let mut runs = read_runs_so_far(folder.path()).unwrap();
+        let mut runs = Snapshot::read(folder.path())
+            .and_then(|stored| stored.runs())
+            .unwrap();
         runs.notes_mut().patch_base.as_mut().unwrap().sweep = "out".into();
         insta::assert_snapshot!(
             name,

@@ -16,10 +16,11 @@ use bench_data::spec::{Limits, RunSpec};
 use bench_report::formats::terminal::short;
 use bench_runner::options::value_list::ValueList;
 use bench_runner::runner::{PLAN_FILE, budget};
-use bench_sweep::campaign::answer;
 use bench_sweep::campaign::sweep::{self, CSV_FILE, Options, StoredSweep};
+use bench_sweep::campaign::waves;
 use bench_sweep::engine::{EngineResult, RunRequest, stand_in};
-use bench_sweep::store::{gated_sweep, read_runs};
+use bench_sweep::store::Snapshot;
+use bench_sweep::store::gated_sweep;
 use tempfile::TempDir;
 use test_family::{Design, Files, Recording, Timers};
 
@@ -204,7 +205,9 @@ impl Subject {
 
     pub fn planned_sweep(&self, planning: PlanningOptions) -> Swept {
         self.in_new_folder(|options| {
-            let mut request = answer::request(
+            let stored = Snapshot::read(&options.directory).unwrap();
+            let mut request = waves::request(
+                &stored,
                 &self.project.spec,
                 vec![self.limits.clone()],
                 planning,
@@ -212,7 +215,11 @@ impl Subject {
             )
             .unwrap();
             request.ends_at_failure = true;
-            answer::run(&request, options, &mut Strict).unwrap().0.sweep
+            waves::run(stored, &request, options, &mut Strict)
+                .unwrap()
+                .0
+                .ended
+                .sweep
         })
     }
 
@@ -225,6 +232,7 @@ impl Subject {
         );
         let csv = folder.path().join(CSV_FILE);
         let stored = StoredSweep {
+            folder: Snapshot::read(folder.path()).unwrap().into(),
             csv,
             records: ended.records,
             spec: Some(ended.spec),
@@ -232,7 +240,7 @@ impl Subject {
             unread_latencies: 0,
         };
         Swept {
-            runs: read_runs(&stored).0,
+            runs: stored.runs().0,
             stored,
             limits: [self.limits.clone()],
             _folder: folder,

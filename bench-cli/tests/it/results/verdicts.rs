@@ -4,7 +4,7 @@ use std::fs;
 
 use bench_analysis::passing::ConfigurationVerdict;
 use bench_analysis::{View, conclude};
-use bench_sweep::store::read_runs_so_far;
+use bench_sweep::store::Snapshot;
 use serde_json::Value;
 
 use super::truth::answer;
@@ -196,7 +196,9 @@ $valid
 }
 
 fn verdict_at_600_ms(place: &Place) -> Option<ConfigurationVerdict> {
-    let runs = read_runs_so_far(&place.path("out")).unwrap();
+    let runs = Snapshot::read(&place.path("out"))
+        .and_then(|stored| stored.runs())
+        .unwrap();
     let conclusions = conclude(&runs, View::new(&runs.spec()?.limits));
     let mut candidates = conclusions
         .decisions()

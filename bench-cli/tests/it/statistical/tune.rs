@@ -12,6 +12,7 @@ use bench_runner::options::engine::EngineKind;
 use bench_sweep::campaign::sweep::Options;
 use bench_sweep::campaign::tune::{Budget, TuneSpec};
 use bench_sweep::campaign::{sweep, tune};
+use bench_sweep::store::Snapshot;
 use node::StrategyKind;
 
 /// The number of fresh runs that evaluate a configuration.
@@ -72,7 +73,8 @@ fn tuned(grid: &SweepSpec, limits: &Limits, runs: usize, seed: u64) -> (SweepSpe
         budget,
     };
     let options = Options::new(place.path()).unwrap();
-    let mut searches = tune::run_each(&spec, None, &options, &mut ()).unwrap();
+    let stored = Snapshot::read(&options.directory).unwrap();
+    let (mut searches, _) = tune::run_each(stored, &spec, None, &options, &mut ()).unwrap();
     let (_, found) = searches.found.remove(0);
     (
         found.recommended.unwrap().sweep,

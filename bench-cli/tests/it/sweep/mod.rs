@@ -10,6 +10,7 @@ mod disk;
 mod engines;
 #[cfg(linux)]
 mod file_faults;
+mod format;
 mod grid;
 #[cfg(simulated)]
 mod ignored_timeout;

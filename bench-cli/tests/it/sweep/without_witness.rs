@@ -189,6 +189,15 @@ fn slow_sweeps_of_0167e019_resume_without_a_run_and_take_up_named_files_and_the_
         assert!(messages_of(&project, &command).contains("nothing to measure"));
         assert_eq!(records(&folder), rows);
 
+        // The new rows have another version of bench-cli.
+        let more_runs = format!("{command} --runs {}", rows.len() + 1);
+        let said = messages_of(&project, &more_runs);
+        assert!(records(&folder).len() > rows.len(), "{said}");
+        assert!(
+            !said.contains("earlier sweep") && !said.contains("engines made"),
+            "{said}"
+        );
+
         project.shell(edit);
         let messages = messages_of(&project, &command);
         assert!(messages.contains(change) && !messages.contains("measured before"));

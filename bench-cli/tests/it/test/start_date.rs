@@ -132,7 +132,9 @@ fn slow_a_sweep_leaves_the_former_default_and_its_old_rows_replay_with_it() {
         "year 2026 []\n".repeat(4)
     );
 
-    let runs = bench_sweep::store::read_runs_so_far(&place.path("old")).unwrap();
+    let runs = bench_sweep::store::Snapshot::read(&place.path("old"))
+        .and_then(|stored| stored.runs())
+        .unwrap();
     let names_2035 = |row| {
         let command = runs.test_command(row).unwrap();
         command

@@ -198,14 +198,11 @@ impl<'a> GatedSweep<'a> {
             .then(|| format!("the source went from {} to {}", list(&before), list(&after)))
     }
 
-    /// Says that the simulated clocks of `later` start on another date, and how to avoid that. No new sweep can have the
-    /// former default.
+    /// Says that the simulated clocks of `later` start on another date, and how to avoid that.
     pub fn other_date_in(&self, later: &GatedSweep<'_>) -> Option<String> {
         let date = |sweep: &GatedSweep<'_>| {
             let is_simulated = sweep.spec?.backend() == Backend::Runner(ClockKind::Simulated);
-            sweep
-                .start_date
-                .filter(|date| is_simulated && *date != StartDate::FORMER_DEFAULT)
+            if is_simulated { sweep.start_date } else { None }
         };
         let (before, after) = date(self)
             .zip(date(later))
@@ -318,7 +315,7 @@ impl<'a> GatedSweep<'a> {
                     && !self
                         .records
                         .iter()
-                        .any(|run| run.storm().is_some() && !run.was_cut_short())
+                        .any(|run| run.storm().is_some())
                 {
                     Some(self.resume())
                 } else {

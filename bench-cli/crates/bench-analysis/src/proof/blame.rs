@@ -187,7 +187,7 @@ impl<'a> Proof<'a> {
         self.blame_without_controls(attempt, deciding)
             .unwrap_or_else(|| match self.blame_by_controls(deciding) {
                 Ok(finding) => finding,
-                Err(Lacking::Extremes) if self.has_blamed_node(deciding.record) => {
+                Err(Lacking::Extremes) if self.runs.is_settled_failure(deciding.record) => {
                     (Blame::Node, "the sweep has ended with this failure")
                 }
                 Err(_) => MISSING,

@@ -57,7 +57,7 @@ impl<'a> Proof<'a> {
 
     /// Gives a control run the length of the other runs in its series, so that it can be compared with them. Returns any
     /// other `record` as it is.
-    pub(crate) fn with_usual_length<'r>(self, record: &'r RunRecord) -> Cow<'r, RunRecord> {
+    pub fn with_usual_length<'r>(self, record: &'r RunRecord) -> Cow<'r, RunRecord> {
         if !self.runs.controls().any(|control| control.is(record)) {
             return Cow::Borrowed(record);
         }

@@ -542,7 +542,7 @@ fn has_seed_of_other_line(control: &RunSpec, failed: &RunSpec) -> bool {
 }
 
 /// Returns whether `control` differs from `run` at most in its timeout and its length.
-pub(super) fn is_variation_of(control: &RunSpec, run: &RunSpec) -> bool {
+pub fn is_variation_of(control: &RunSpec, run: &RunSpec) -> bool {
     let mut of_full_length = control.clone();
     of_full_length.settings.time_limit = run.settings.time_limit;
     of_full_length.settings.recovery = run.settings.recovery;

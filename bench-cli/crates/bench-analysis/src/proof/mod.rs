@@ -17,7 +17,6 @@
 //! | `overload` | whether a timeout is too short for the node to keep up |
 //! | `distance` | which timeouts are too near to one that breaks the node |
 //! | `delays` | which runs are late by chance, what follows for each timeout, and which need clean runs |
-//! | `stored_failures` | which failures of a finished sweep stay the node's without further control runs |
 //!
 //! Whether the figures of a configuration meet the limits is up to [`Judge`](super::passing::Judge).
 
@@ -33,7 +32,6 @@ mod failure;
 mod late_values;
 mod overload;
 mod own_timeout;
-mod stored_failures;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -42,6 +40,7 @@ use bench_data::spec::{Limits, RunSpec};
 
 pub use self::blame::{Blame, Symptom};
 pub(crate) use self::controls::at_timeout;
+pub use self::controls::is_variation_of;
 pub(crate) use self::delays::Cause;
 pub use self::delays::{CLEAN_RUNS, CleanRuns, Delay, Delays};
 use self::distance::Exclusion;

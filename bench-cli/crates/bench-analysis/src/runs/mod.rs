@@ -537,7 +537,7 @@ impl SweepRuns {
         })
     }
 
-    pub(crate) fn controls(&self) -> impl Iterator<Item = &RunRecord> {
+    pub fn controls(&self) -> impl Iterator<Item = &RunRecord> {
         self.last_beside_grid()
             .filter(|attempt| attempt.purpose == Purpose::Control)
             .map(|attempt| attempt.record)
@@ -608,6 +608,11 @@ impl SweepRuns {
     /// Returns whether `run` has the values that the node's source has.
     pub fn has_source_values(&self, run: &RunSpec) -> bool {
         !self.notes.source_values.is_empty() && run.has_values(&self.notes.source_values)
+    }
+
+    /// Returns whether `failed` stays the node's failure without further control runs.
+    pub(crate) fn is_settled_failure(&self, failed: &RunRecord) -> bool {
+        self.notes.settled_failures.contains(&failed.id())
     }
 
     /// Returns whether `run` measures the code as it is written: with its own values, and without a batcher.

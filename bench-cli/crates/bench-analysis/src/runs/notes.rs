@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use bench_data::record::Metric;
+use bench_data::record::RunId;
 use bench_data::spec::clock_dates::ClockDates;
 use bench_data::spec::description::OtherTimer;
 use bench_data::spec::{FitRange, Limits, Parameter, SweepSpec};
@@ -51,8 +52,8 @@ pub struct Notes {
     pub earlier_answer_ms: Option<u64>,
     /// The timeouts that have rows only because the source had them before a patch.
     pub former_timeouts_ms: BTreeSet<u64>,
-    /// Whether `sweep.toml` is from a release that stores the runs which clear the node of a failure.
-    pub keeps_controls: bool,
+    /// The failures that stay the node's, although their control runs are incomplete.
+    pub settled_failures: Vec<RunId>,
 }
 
 /// Where the patches of a sweep apply.
@@ -114,6 +115,8 @@ pub struct MissingData {
     pub unknown_attempts: usize,
     /// Whether runs may have followed the grid, although the folder's format has no record of them.
     pub may_lack_answer: bool,
+    /// Whether the runs that explain a failure may have been in the deleted files.
+    pub may_lack_controls: bool,
 
     /// Present if the grid is unfinished.
     pub unfinished_grid: Option<RunCount>,

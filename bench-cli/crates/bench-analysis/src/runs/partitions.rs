@@ -49,7 +49,7 @@ impl SweepRuns {
             .map(|attempt| &attempt.record.run);
         self.has_only_record_of_partitions()
             && !self.notes.source_values.is_empty()
-            && !self.notes.keeps_controls
+            && self.missing_data.may_lack_controls
             && !others.any(|run| self.has_source_values(run))
             && failure.has_lost_values()
     }

@@ -16,7 +16,6 @@ use super::parameter_columns::ParameterColumns;
 use super::side_table::SideRow;
 use super::table::Table;
 use super::{Distribution, RunRecord, columns, layout};
-use crate::recent;
 
 /// The name of the file in the folder of a sweep.
 pub const ALL_RUNS_FILE: &str = "all-runs.csv";
@@ -132,7 +131,7 @@ pub fn read(folder: &Path) -> anyhow::Result<Option<Vec<Entry>>> {
     let entries = match text::read(&path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         Err(error) => Err(error.into()),
-        Ok(text) => recent::parsed(&text, parse).map_err(anyhow::Error::msg),
+        Ok(text) => parse(&text).map_err(anyhow::Error::msg),
     };
     entries
         .map(Some)

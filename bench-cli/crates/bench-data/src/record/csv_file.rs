@@ -12,7 +12,6 @@ use super::parameter_columns::ParameterColumns;
 use super::table::Table;
 use super::table_file::TableFile;
 use super::{RunRecord, columns, layout};
-use crate::recent;
 
 /// The file that holds a sweep's records.
 pub const CSV_FILE: &str = "sweep.csv";
@@ -193,7 +192,7 @@ impl Rows {
 /// If the file cannot be read, is not a `sweep.csv`, or has a line that is not a row; the message names the
 /// line.
 pub fn read(path: &Path) -> anyhow::Result<Rows> {
-    recent::parsed(&read_text(path)?, parse).with_context(|| unreadable(path))
+    parse(&read_text(path)?).with_context(|| unreadable(path))
 }
 
 /// Reads and validates a `sweep.csv` like [`CsvFile::open`], without locking or modifying it.
@@ -212,7 +211,7 @@ fn parse_for_append(text: &str, path: &Path) -> anyhow::Result<Rows> {
         });
     }
 
-    let rows = recent::parsed(text, parse).with_context(|| unreadable(path))?;
+    let rows = parse(text).with_context(|| unreadable(path))?;
     let parameters = rows.parameters();
     let unknown_column = rows
         .more

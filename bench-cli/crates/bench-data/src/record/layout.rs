@@ -163,7 +163,6 @@ impl ColumnLayout {
             .run
             .parameters
             .sort_by(|(one, _), (other, _)| one.cmp(other));
-        record.void_if_cut_short();
         Ok(record)
     }
 }

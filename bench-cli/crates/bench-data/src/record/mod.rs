@@ -11,7 +11,6 @@ mod causes;
 mod cell;
 pub mod columns;
 pub mod csv_file;
-mod cut_short;
 pub mod details;
 mod distribution;
 mod id;
@@ -30,7 +29,6 @@ mod revision;
 mod routes;
 pub mod saved_output;
 mod side_table;
-mod stored_steady_state;
 pub(crate) mod stored_variables;
 pub mod table;
 mod table_file;
@@ -266,10 +264,9 @@ impl RunRecord {
         quantile.of(self.latencies()?).filter(|_| self.is_ok())
     }
 
-    /// Returns the [steady-state median](Metrics::steady_p50), even if the run failed. One that an earlier
-    /// release has stored counts only if it is close to today's.
+    /// Returns the [steady-state median](Metrics::steady_p50), even if the run failed.
     pub fn steady_median(&self) -> Option<Duration> {
-        (self.metrics()?.steady_p50).filter(|median| stored_steady_state::holds(self, *median))
+        self.metrics()?.steady_p50
     }
 
     /// Returns the median latency of the values that have reached all nodes, even if others are lost.
@@ -335,8 +332,7 @@ impl RunRecord {
     /// Returns whether resuming skips this run. A run in which the node failed is repeated only if `retry_failed`
     /// is set. A run that failed for another reason is always repeated.
     pub fn is_final(&self, retry_failed: bool) -> bool {
-        let is_storm = self.storm().is_some() && !self.was_cut_short();
-        self.is_ok() || (self.is_result() || is_storm) && !retry_failed
+        self.is_ok() || (self.is_result() || self.storm().is_some()) && !retry_failed
     }
 
     /// Says why the run failed, and where its log is if its sweep is in `folder`.

@@ -18,7 +18,6 @@ use super::parameter_columns::ParameterColumns;
 use super::table::Table;
 use super::table_file::TableFile;
 use super::{RunRecord, columns};
-use crate::recent;
 use crate::spec::RunSpec;
 
 /// The columns without which a row cannot be matched with its run.
@@ -303,10 +302,6 @@ fn find<R: SideRow>(text: &str) -> Result<Option<Table<'_>>, String> {
 }
 
 fn parse<R: SideRow>(text: &str) -> Result<Lines<R>, String> {
-    recent::parsed(text, parse_lines::<R>)
-}
-
-fn parse_lines<R: SideRow>(text: &str) -> Result<Lines<R>, String> {
     let Some(table) = find::<R>(text)? else {
         return Ok(Lines::default());
     };

@@ -1,6 +1,5 @@
 //! The dates on which the simulated clocks of a sweep's runs have started.
 
-use bench_harness::settings::WorkloadKind;
 use bench_runner::options::start_date::StartDate;
 use jiff::Timestamp;
 
@@ -24,19 +23,6 @@ impl ClockDates {
         ClockDates {
             current,
             changed_at: None,
-        }
-    }
-
-    /// Returns the dates of a sweep that goes on `now`. It leaves the former default, which lies in the future.
-    #[must_use]
-    pub fn continued(self, workload: WorkloadKind, now: Timestamp) -> ClockDates {
-        if self.current != StartDate::FORMER_DEFAULT {
-            return self;
-        }
-        ClockDates {
-            current: StartDate::default_for(workload),
-            // A row has its time in whole seconds.
-            changed_at: Timestamp::from_second(now.as_second()).ok(),
         }
     }
 
@@ -71,31 +57,19 @@ mod tests {
     }
 
     #[test]
-    fn a_sweep_leaves_the_former_default_and_its_rows_keep_it() {
-        let time = |text: &str| format!("2027-01-09T{text}Z").parse::<Timestamp>().unwrap();
-        let stored = read("start_date = \"2035-01-01\"");
-        let dates = read(
-            &stored
-                .continued(WorkloadKind::Broadcast, time("12:00:00.7"))
-                .to_toml(),
-        );
+    fn rows_before_a_change_keep_the_former_default() {
+        let time = |text: &str| format!("2027-01-09T{text}Z").parse::<Timestamp>().ok();
+        let dates = read("start_date_changed_at = \"2027-01-09T12:00:00Z\"");
 
-        assert_eq!(
-            dates.of_run(Some(time("11:59:59"))),
-            StartDate::FORMER_DEFAULT
-        );
-        assert_eq!(dates.of_run(Some(time("12:00:00"))), StartDate::DEFAULT);
-        assert_eq!(
-            dates.continued(WorkloadKind::Broadcast, time("13:00:00")),
-            dates
-        );
+        assert_eq!(dates.of_run(time("11:59:59")), StartDate::FORMER_DEFAULT);
+        assert_eq!(dates.of_run(time("12:00:00")), StartDate::DEFAULT);
+        assert_eq!(read(&dates.to_toml()), dates);
     }
 
     #[test]
     fn any_other_date_stays() {
         for text in ["", "start_date = \"2031-05-06\"\n"] {
-            let dates = read(text).continued(WorkloadKind::UniqueIds, Timestamp::now());
-            assert_eq!(dates.to_toml(), text);
+            assert_eq!(read(text).to_toml(), text);
         }
     }
 }

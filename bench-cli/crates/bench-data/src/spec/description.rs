@@ -10,11 +10,9 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use anyhow::Context as _;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::value::Value;
 use bench_runner::options::value_list::ValueList;
-use bench_runner::text;
 use bench_source::{Anchor, Recipe};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
@@ -22,7 +20,6 @@ use toml::Spanned;
 
 use super::file::SpecFile;
 use super::{Parameter, RunSpec, SweepSpec};
-use crate::recent;
 use crate::spec::FitRange;
 
 /// The `[build]` table of `sweep.toml`: how the node's program is made.
@@ -48,9 +45,6 @@ pub struct SourceTable {
     /// The constants that are varied.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub vary: Vec<Anchor>,
-    /// Unused. Some stored `sweep.toml` files have this key, and must still open.
-    #[serde(skip_serializing)]
-    pub is_retry_timer: bool,
     /// Present if the source has no batch timeout: the timeouts of the batcher, in a forecast.
     pub batcher_timeouts: Option<ValueList>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -79,13 +73,11 @@ impl Build {
                 Some(SourceTable {
                     bin,
                     vary,
-                    is_retry_timer,
                     batcher_timeouts,
                     other_timers,
                 }),
             ) => Some(SourceTable {
                 bin: bin.or(old.bin),
-                is_retry_timer,
                 batcher_timeouts: batcher_timeouts.or(old.batcher_timeouts),
                 other_timers: if vary.is_empty() {
                     old.other_timers
@@ -183,35 +175,7 @@ impl From<SpecFile> for Description {
     }
 }
 
-/// Returns whether the first entry of `text` is the header of a table, or has a key. Its value may go on for lines.
-fn begins_as_toml(text: &str) -> bool {
-    text::first_entry(text).is_some_and(|line| {
-        let entry = match line.split_once('=') {
-            Some((key, _)) => format!("{key}= 0"),
-            None => line.to_owned(),
-        };
-        toml::from_str::<toml::Table>(&entry).is_ok()
-    })
-}
-
 impl Description {
-    /// Reads a `sweep.toml`.
-    ///
-    /// # Errors
-    /// If the file is unreadable or invalid; a parse error names the line.
-    pub fn read(path: &Path) -> anyhow::Result<Description> {
-        if text::beginning_if_large(path).is_some_and(|beginning| !begins_as_toml(&beginning)) {
-            anyhow::bail!(
-                "{} does not describe a sweep, since it does not begin as TOML; name a sweep's folder or its sweep.toml",
-                path.display()
-            );
-        }
-
-        let text = text::read(path).with_context(|| format!("cannot read {}", path.display()))?;
-        recent::parsed(&text, Description::from_toml)
-            .with_context(|| format!("{} does not describe a sweep", path.display()))
-    }
-
     pub fn from_toml(text: &str) -> Result<Description, toml::de::Error> {
         #[derive(Default, Deserialize)]
         #[serde(default)]
@@ -220,7 +184,7 @@ impl Description {
             fit_range: Option<FitRange>,
             parameters: BTreeMap<Spanned<String>, IgnoredAny>,
         }
-        let mut file = SpecFile::from_toml(text)?;
+        let mut file = toml::from_str::<SpecFile>(text)?;
         file.dates.get_or_insert_default();
         let Rest {
             build,
@@ -310,9 +274,7 @@ mod tests {
                           [[limits]]\nmax_ms = 150\n[build]\ncommand = 'make n'";
 
     fn try_read(text: &str) -> anyhow::Result<Description> {
-        let file = tempfile::NamedTempFile::new().unwrap();
-        std::fs::write(&file, text).unwrap();
-        Description::read(file.path())
+        Ok(Description::from_toml(text)?)
     }
 
     fn read(text: &str) -> Description {

@@ -5,7 +5,7 @@
 //! it.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use anyhow::{Context as _, bail, ensure};
 use bench_harness::settings::Settings;
@@ -22,7 +22,6 @@ use serde::de::{Error as _, IgnoredAny};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::clock_dates::ClockDates;
-use super::description::Description;
 use super::limits::Limits;
 use super::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT, Parameter, STRATEGY};
 use super::sweep::{Grid, SweepSpec};
@@ -77,9 +76,10 @@ struct Keys {
     node: NodeTable,
     parameters: BTreeMap<String, ValueList>,
     limits: Vec<Limits>,
-    /// Earlier versions listed the grids that a sweep had extended here.
-    #[serde(rename = "extends", alias = "build")]
-    _extends: IgnoredAny,
+    #[serde(rename = "format")]
+    _format: IgnoredAny,
+    #[serde(rename = "build")]
+    _build: IgnoredAny,
     start_date: Option<StartDate>,
     #[serde(deserialize_with = "timestamp")]
     start_date_changed_at: Option<jiff::Timestamp>,
@@ -210,26 +210,8 @@ fn engine<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<EngineKin
 }
 
 impl SpecFile {
-    /// Reads and parses a `sweep.toml`.
-    ///
-    /// # Errors
-    /// If the file is unreadable or invalid; a parse error names the line.
-    pub fn read(path: &Path) -> anyhow::Result<SpecFile> {
-        Description::read(path).map(|description| description.file)
-    }
-
-    pub(super) fn from_toml(text: &str) -> Result<SpecFile, toml::de::Error> {
-        let mut file: SpecFile = toml::from_str(text)?;
-        // Older versions omitted `batch_timeout = "none"` when they stored a sweep, so restore it.
-        if file.is_stored() && file.node.bin.is_some() {
-            let timeouts = file.parameters.entry(BATCH_TIMEOUT.to_owned());
-            timeouts.or_insert_with(|| ValueList(NO_BATCH_TIMEOUT.to_owned()));
-        }
-        Ok(file)
-    }
-
     /// Returns whether the file has every key that all versions store, which one written by hand does not.
-    fn is_stored(&self) -> bool {
+    pub fn is_stored(&self) -> bool {
         const SETTINGS: &str = "availability concurrency duplication latency latency_dist loss nemesis \
                                 nemesis_interval node_count rate time_limit topology";
         self.engine.is_some()

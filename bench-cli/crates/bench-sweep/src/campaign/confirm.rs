@@ -20,8 +20,7 @@ use crate::store::behaviour::Behaviour;
 use crate::store::code::Code;
 pub use crate::store::folder::CONFIRM_FOLDER;
 use crate::store::folder::relocate_log;
-use crate::store::origin::Origin;
-use crate::store::{add_unless_known, attempts_table, folder, read_runs_so_far, resume};
+use crate::store::{Snapshot, add_unless_known, attempts_table, folder, resume};
 
 /// Returns, for each set of limits, the passing configurations with the fewest messages and the lowest latency, each with
 /// its runs.
@@ -89,16 +88,15 @@ pub fn sweep_of(sweep: &StoredSweep, runs: &[&RunSpec]) -> anyhow::Result<SweepS
     })
 }
 
-/// Returns whether the runs in `directory` are known to use a different build of the user's node than
+/// Returns whether the `fresh` runs are known to use a different build of the user's node than
 /// `sweep`.
 ///
 /// # Errors
 /// If an `origin.toml` cannot be read.
-pub fn is_another_build(sweep: &StoredSweep, directory: &Path) -> anyhow::Result<bool> {
-    let folder = sweep.csv.with_file_name("");
-    Origin::read(&folder).and(Origin::read(directory))?;
-    Ok(Code::read(&folder)
-        .compare(&Code::read(directory))
+pub fn is_another_build(sweep: &StoredSweep, fresh: &Snapshot) -> anyhow::Result<bool> {
+    sweep.folder.origin().and(fresh.origin())?;
+    Ok(Code::read(&sweep.folder)
+        .compare(&Code::read(fresh))
         .is_other())
 }
 
@@ -109,6 +107,7 @@ pub fn is_another_build(sweep: &StoredSweep, directory: &Path) -> anyhow::Result
 /// If the node does not start, or after a signal.
 pub fn behaves_differently(
     sweep: &StoredSweep,
+    output: &Snapshot,
     spec: &SweepSpec,
     options: &Options,
 ) -> anyhow::Result<bool> {
@@ -116,8 +115,8 @@ pub fn behaves_differently(
         return Ok(false);
     }
 
-    options.observe_node(spec)?;
-    let measured = Code::read(&sweep.csv.with_file_name(""));
+    options.observe_node(output, spec)?;
+    let measured = Code::read(&sweep.folder);
     Ok(measured.behaviour(&options.todays_code(spec)?) == Behaviour::Changed)
 }
 
@@ -152,16 +151,17 @@ pub fn ensure_no_older_runs(sweep: &StoredSweep, directory: &Path) -> anyhow::Re
     Ok(())
 }
 
-/// Returns whether `directory` has only the beginning of a confirmation with other settings than those of `spec`. The user
+/// Returns whether `output` has only the beginning of a confirmation with other settings than those of `spec`. The user
 /// has stopped that before its first row, and has corrected the command.
-pub fn is_abandoned(directory: &Path, spec: &SweepSpec) -> bool {
-    let Ok(Some(stored)) = folder::spec_in(directory) else {
+pub fn is_abandoned(output: &Snapshot, spec: &SweepSpec) -> bool {
+    let directory = output.path();
+    let Some(stored) = output.intact_spec() else {
         return false;
     };
     directory.join(CSV_FILE).exists()
         && !directory.join(folder::SHARDS_FOLDER).exists()
-        && !folder::has_runs(directory)
-        && resume::extended(&stored, spec).is_err()
+        && !output.has_runs()
+        && resume::extended(stored, spec).is_err()
 }
 
 /// Says why the `fresh` runs of `spec` confirm nothing, if a user's script has made them, and their messages are far from
@@ -183,24 +183,21 @@ pub fn suspicion_of_script(
     ))
 }
 
-/// Stores the failures and the misses of the fresh runs in `directory` with `sweep`, where later commands count them.
+/// Stores the failures and the misses of the runs in `output` with the `stored` sweep, where later commands count them.
 ///
 /// # Errors
 /// If a file cannot be read or written.
-pub fn keep_failures(sweep: &StoredSweep, directory: &Path) -> anyhow::Result<()> {
-    if sweep.spec.is_none() || is_another_build(sweep, directory)? {
-        return Ok(());
-    }
-    let folder = sweep.csv.with_file_name(".");
-    let fresh = read_runs_so_far(directory)?;
-    attempts_table::inherit(&folder, &fresh, directory)?;
-    attempts_table::update(&folder, |runs| {
-        for attempt in as_attempts(&fresh, directory, runs.variant(), &folder) {
-            if runs.is_refuted_by(attempt.borrowed()) {
-                add_unless_known(runs, attempt);
-            }
+pub fn keep_failures(stored: Snapshot, output: &Snapshot) -> anyhow::Result<Snapshot> {
+    let fresh = output.runs()?;
+    let stored = attempts_table::inherit(stored, &fresh, output.path())?;
+
+    let mut runs = stored.runs()?;
+    for attempt in as_attempts(&fresh, output.path(), runs.variant(), stored.path()) {
+        if runs.is_refuted_by(attempt.borrowed()) {
+            add_unless_known(&mut runs, attempt);
         }
-    })
+    }
+    attempts_table::write(stored, &runs)
 }
 
 /// Adds the `fresh` runs in `directory` to the `runs` of the sweep in `folder`, which by itself reads only its own `confirm`.

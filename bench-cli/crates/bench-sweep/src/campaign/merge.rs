@@ -1,12 +1,13 @@
 //! Merges the shards of a sweep into one folder, as if a single machine had executed all runs.
 
-use bench_analysis::Proof;
 use std::collections::{HashMap, HashSet};
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use anyhow::{Context as _, bail, ensure};
-use bench_data::record::attempts::{self, Replaced, RetryReason, is_same_attempt};
+use bench_analysis::Proof;
+use bench_data::record::attempts::{Replaced, RetryReason, is_same_attempt};
 use bench_data::record::csv_file::{CsvFile, Rows};
 use bench_data::record::details::{self, SideTables};
 use bench_data::record::parameter_columns::ParameterColumns;
@@ -22,12 +23,14 @@ use bench_runner::text;
 use super::sweep::{CSV_FILE, SHARDS_FOLDER, SweepResult};
 use crate::store::attempts_table::{self, AttemptsTable};
 use crate::store::code::Code;
-use crate::store::folder::{Extras, add_details, files_in, relocate_log, spec_in, write_spec};
+use crate::store::folder::{add_details, files_in, relocate_log};
 use crate::store::node_files;
 use crate::store::origin::Origin;
-use crate::store::resume::{ensure_records_match, recorded};
+use crate::store::resume::recorded;
 use crate::store::sameness::Occasion;
-use crate::store::{read_runs_with_grid, replaced, series_names};
+use crate::store::spec_file::SpecToStore;
+use crate::store::upgrade::{self, shards::infer_spec};
+use crate::store::{Snapshot, replaced, series_names};
 
 /// The result of merging shards.
 #[derive(Clone, Debug)]
@@ -92,6 +95,7 @@ pub fn merge(
     replace: bool,
     mut warn: impl FnMut(&str),
 ) -> anyhow::Result<Merged> {
+    let stored = Snapshot::read(out)?;
     let inferred = infer_spec(
         shards
             .iter()
@@ -108,11 +112,11 @@ pub fn merge(
     let mut widest = widest.context("none of the shards has started")?.clone();
     // If the sweep was extended after an earlier merge, only `out` may have the current spec.
     if !replace
-        && let Some(stored) = spec_in(out)?
-        && stored.run_count() > widest.spec.run_count()
-        && differences(&widest.spec, &stored, true).is_empty()
+        && let Some(merged) = stored.spec()?
+        && merged.run_count() > widest.spec.run_count()
+        && differences(&widest.spec, merged, true).is_empty()
     {
-        widest.spec = stored;
+        widest.spec = merged.clone();
     }
     parts
         .iter()
@@ -122,22 +126,25 @@ pub fn merge(
 
     fs::create_dir_all(out).with_context(|| format!("cannot make the folder {}", out.display()))?;
     let parameters = ParameterColumns::of(&grid);
-    let (mut csv, Rows { records, .. }) =
+    let (mut csv, Rows { mut records, .. }) =
         CsvFile::open(&out.join(CSV_FILE), parameters.clone(), replace, true)?;
+    // Other merges may have run until the CSV was locked.
+    let stored = stored.read_again()?;
+    upgrade::store(&stored, &mut csv, &mut records)?;
     let shard_records: Vec<RunRecord> =
         parts.iter().flat_map(|part| part.records.clone()).collect();
     let doubled = shard_records.len() - recorded(&shard_records).len();
     let mut earlier = Vec::new();
     if !records.is_empty() {
-        let stored = SweepPart::from_records(out, records, inferred.as_ref())?;
+        let merged = SweepPart::from_records(&stored, records, inferred.as_ref())?;
         widest
-            .ensure_compatible(&stored)
+            .ensure_compatible(&merged)
             .context("cannot merge into the existing rows ; give another --out")?;
-        earlier = stored.records;
+        earlier = merged.records;
     }
     let mut replaced = Vec::new();
     for part in &parts {
-        for mut attempt in attempts::read(&part.folder)? {
+        for mut attempt in part.stored.working_material().replaced()? {
             relocate_log(&mut attempt.record, &part.folder, out);
             replaced.push(attempt);
         }
@@ -169,20 +176,25 @@ pub fn merge(
         .iter()
         .chain(latencies.warnings())
         .for_each(|warning| warn(warning));
-    let extras = Extras::read(&widest.folder);
+    let extras = widest.stored.intact_description().into();
     let earlier_attempts_table = if replace {
         None
     } else {
-        AttemptsTable::with_plan(AttemptsTable::read(out)?, None)?
+        AttemptsTable::with_plan(stored.attempts_table()?.cloned(), None)?
     };
-    write_spec(
-        out,
-        &spec,
-        &extras,
-        true,
-        Some(&earlier_attempts_table.unwrap_or_default()),
-        None,
-    )?;
+    // The output folder may be one of the parts, so the lists are read first.
+    let lists: Option<Vec<_>> = (parts.iter())
+        .map(|part| part.stored.node_files().cloned())
+        .collect();
+    let content = SpecToStore {
+        spec: &spec,
+        extras: &extras,
+        is_whole_grid: true,
+        attempts_table: Some(&earlier_attempts_table.unwrap_or_default()),
+        node_digest: None,
+        has_converted_rows: true,
+    };
+    let mut stored = content.write(stored)?;
     let origins: Vec<&Origin> = parts
         .iter()
         .filter_map(|part| part.origin.as_ref())
@@ -192,39 +204,38 @@ pub fn merge(
         .find(|origin| origin.key.is_some())
         .or(origins.first())
     {
-        // The output folder may be one of the parts, so the lists are read first.
-        let lists: Option<Vec<_>> = parts
-            .iter()
-            .map(|part| node_files::read(&part.folder))
-            .collect();
         let list = lists.into_iter().flatten().reduce(|mut all, more| {
             all.include(more);
             all
         });
-        Origin {
+        stored = Origin {
             shard: None,
             is_whole: false,
             files: None,
             ..(*origin).clone()
         }
-        .write(out)?;
-        list.map_or(Ok(()), |list| node_files::write(out, &list))?;
+        .write(stored)?;
+        if let Some(list) = list {
+            stored = node_files::write(stored, &list)?;
+        }
     }
     latencies.rewrite(&records)?;
     csv.rewrite(&records)?;
+    stored = stored.with_other_files_changed();
     for part in &parts {
         // The rows tell whether a short run has only lacked time.
-        let rows = super::sweep::folder::records_in(&part.folder).unwrap_or_default();
-        let earlier = read_runs_with_grid(&part.folder, Some(&part.spec), &rows);
+        let rows = part.stored.rows().unwrap_or_default();
+        let earlier = part.stored.runs_with_grid(Some(&part.spec), rows);
         if Proof::new(&earlier)
             .failures()
             .iter()
             .any(|failure| !failure.attempt.is_row())
         {
-            attempts_table::inherit(out, &earlier, &part.folder)?;
+            stored = attempts_table::inherit(stored, &earlier, &part.folder)?;
         }
     }
-    attempts_table::write(out, &read_runs_with_grid(out, Some(&spec), &records))?;
+    let runs = stored.runs_with_grid(Some(&spec), &records);
+    attempts_table::write(stored, &runs)?;
     let missing = missing(&spec, &grid, &records, shard_count(&parts))?;
     let builds = origins
         .iter()
@@ -250,31 +261,6 @@ pub fn merge(
     })
 }
 
-/// Infers the sweep's spec from the records in `folders`. This is needed for folders from early versions of
-/// bench-cli, which did not write `sweep.toml`.
-fn infer_spec<'a>(folders: impl Iterator<Item = &'a Path>) -> anyhow::Result<Option<SweepSpec>> {
-    let mut records = Vec::new();
-    for folder in folders {
-        let csv = folder.join(CSV_FILE);
-        if spec_in(folder)?.is_none() && text::read_lossy(&csv).is_ok_and(|text| has_header(&text))
-        {
-            records.extend(csv_file::read(&csv)?.records);
-        }
-    }
-    let runs: Vec<&RunSpec> = records.iter().map(|record| &record.run).collect();
-    let Some(mut spec) = SweepSpec::like(None, &runs) else {
-        return Ok(None);
-    };
-    spec.grid.repetitions = runs.iter().map(|run| run.repetition).max().unwrap_or(1);
-    spec.seed = runs
-        .iter()
-        .filter_map(|run| run.seed)
-        .min()
-        .unwrap_or(spec.seed);
-    ensure_records_match(&records, &spec)?;
-    Ok(Some(spec))
-}
-
 /// Returns whether a `sweep.csv` has a complete header line. The header is written with the first record.
 fn has_header(csv: &str) -> bool {
     csv.contains('\n')
@@ -284,6 +270,7 @@ fn has_header(csv: &str) -> bool {
 #[derive(Clone)]
 struct SweepPart {
     folder: PathBuf,
+    stored: Arc<Snapshot>,
     spec: SweepSpec,
     /// `None` if the folder has no `origin.toml`.
     origin: Option<Origin>,
@@ -301,6 +288,7 @@ impl SweepPart {
         out: &Path,
         inferred: Option<&SweepSpec>,
     ) -> anyhow::Result<Option<SweepPart>> {
+        let stored = Snapshot::read(folder)?;
         let csv = folder.join(CSV_FILE);
         let text = text::read_appended(&csv).with_context(|| {
             format!(
@@ -314,7 +302,7 @@ impl SweepPart {
             ..
         } = match has_header(&text) {
             true => csv_file::read(&csv)?,
-            false if spec_in(folder)?.is_none() => return Ok(None),
+            false if stored.spec()?.is_none() => return Ok(None),
             false => Rows {
                 torn_line: (!text.is_empty()).then_some(1),
                 ..Rows::default()
@@ -325,29 +313,30 @@ impl SweepPart {
             .for_each(|record| relocate_log(record, folder, out));
         Ok(Some(SweepPart {
             torn_line,
-            ..SweepPart::from_records(folder, records, inferred)?
+            ..SweepPart::from_records(&stored, records, inferred)?
         }))
     }
 
-    /// Creates a part from records that have already been read from `folder`.
+    /// Creates a part from records that have already been read from the `stored` folder.
     fn from_records(
-        folder: &Path,
+        stored: &Snapshot,
         mut records: Vec<RunRecord>,
         inferred: Option<&SweepSpec>,
     ) -> anyhow::Result<SweepPart> {
-        let spec = spec_in(folder)?
-            .or_else(|| inferred.cloned())
-            .with_context(|| {
-                format!(
-                    "{} has no {SPEC_FILE}, and the sweep cannot be inferred from its runs",
-                    folder.display()
-                )
-            })?;
-        let origin = Origin::read(folder)?;
+        let folder = stored.path();
+        let spec = stored.spec()?.or(inferred).cloned().with_context(|| {
+            format!(
+                "{} has no {SPEC_FILE}, and the sweep cannot be inferred from its runs",
+                folder.display()
+            )
+        })?;
+        let origin = stored.origin()?.cloned();
+        upgrade::rows(stored.format(), &mut records);
         series_names::apply(&mut records, &spec);
-        let has_unread_lines = add_details(&mut records, folder) > 0;
+        let has_unread_lines = add_details(&mut records, stored) > 0;
         Ok(SweepPart {
             folder: folder.to_owned(),
+            stored: stored.share(),
             spec,
             origin,
             records,
@@ -357,7 +346,7 @@ impl SweepPart {
     }
 
     fn start_date(&self) -> StartDate {
-        Extras::read(&self.folder).dates.unwrap_or_default().current
+        self.stored.dates().unwrap_or_default().current
     }
 
     /// Fails if `other` belongs to a different sweep or build. A smaller sweep is accepted if `self` extends
@@ -390,7 +379,7 @@ impl SweepPart {
             return Ok(());
         }
         // If that is unknown, the merged sweep has no list either, and so vouches for no code.
-        let sameness = Code::read(&self.folder).compare(&Code::read(&other.folder));
+        let sameness = Code::read(&self.stored).compare(&Code::read(&other.stored));
         sameness.ensure_not_other(Occasion::Merging(&self.folder, &other.folder))
     }
 }

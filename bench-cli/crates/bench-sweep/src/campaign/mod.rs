@@ -3,7 +3,7 @@
 //! | module | what it does |
 //! |---|---|
 //! | [`sweep`] | executes every run of a [`SweepSpec`](bench_data::spec::SweepSpec), and saves the records |
-//! | `answer` | goes on from a sweep's grid to the value to use, and stores its evidence and its patch |
+//! | [`waves`] | makes the runs that the planner asks for, from a plain grid to a search, and stores the patch |
 //! | [`tune`] | races configurations until the best within limits is known, and checks it |
 //! | [`confirm`] | runs the configurations that a sweep recommends again |
 //! | [`parity`] | compares an engine with recorded runs, or with another engine |
@@ -12,7 +12,6 @@
 //! | [`slurm`] | executes the shards of a sweep on a Slurm cluster |
 //! | [`bundled_soak`] | searches random simulated runs for failures of the bundled node |
 
-pub mod answer;
 pub mod bundled_soak;
 pub mod confirm;
 pub mod import;
@@ -21,3 +20,4 @@ pub mod parity;
 pub mod slurm;
 pub mod sweep;
 pub mod tune;
+pub mod waves;

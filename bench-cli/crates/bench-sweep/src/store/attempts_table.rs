@@ -18,18 +18,17 @@ use bench_analysis::runs::{
 };
 use bench_data::record::attempts::{self, ATTEMPTS_FILE, RetryReason};
 use bench_data::spec::file::SPEC_FILE;
-use bench_runner::text;
 use serde::{Deserialize, Serialize};
 
-use super::folder::{CSV_FILE, read_toml, relocate_log, replace_file};
+use super::folder::{CSV_FILE, relocate_log};
 use super::stored_plan::StoredPlan;
-use super::{Index, SweepFolder, manifest};
-use crate::store::{add_unless_known, read_runs_so_far};
+use super::sweep_folder::parts_on_disk;
+use super::{Index, Snapshot, add_unless_known, manifest};
 
 const TABLE: &str = "attempts";
 const HEADING: &str = "# What sweep.csv does not show. Gates need it, and --spec ignores it.\n";
 
-#[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct AttemptsTable {
     pub(crate) unfinished: Option<Searcher>,
@@ -63,7 +62,7 @@ pub(crate) struct AttemptsTable {
     pub(crate) record: Option<Index>,
 }
 
-#[derive(Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Entry {
     purpose: Purpose,
     #[serde(flatten)]
@@ -105,12 +104,6 @@ impl Entry {
 }
 
 impl AttemptsTable {
-    /// Reads the table of the sweep in `folder`. Returns `None` if its `sweep.toml` has no `[attempts]`.
-    pub(crate) fn read(folder: &Path) -> anyhow::Result<Option<AttemptsTable>> {
-        Ok(read_toml(&folder.join(SPEC_FILE))?
-            .and_then(|file: InSpecFile<AttemptsTable>| file.attempts))
-    }
-
     /// Returns `table` with `plan` in place of its own. `None` stands for the whole grid.
     pub(crate) fn with_plan(
         table: Option<AttemptsTable>,
@@ -145,8 +138,8 @@ impl AttemptsTable {
         ))
     }
 
-    /// Describes `runs`, which are in `folder`.
-    fn new(folder: &Path, runs: &SweepRuns) -> anyhow::Result<AttemptsTable> {
+    /// Describes `runs`, which are those of the `sweep`.
+    fn new(sweep: &Snapshot, runs: &SweepRuns) -> anyhow::Result<AttemptsTable> {
         let failures = Proof::new(runs).failures();
         let rows = failures
             .iter()
@@ -174,7 +167,7 @@ impl AttemptsTable {
             }
         }
 
-        let stored = AttemptsTable::read(folder)?.unwrap_or_default();
+        let stored = sweep.attempts_table()?.cloned().unwrap_or_default();
         Ok(AttemptsTable {
             added_timeouts: stored.added_timeouts,
             unfinished: runs.missing_data().unfinished_search,
@@ -185,7 +178,7 @@ impl AttemptsTable {
             former_timeouts_ms: runs.notes().former_timeouts_ms.clone(),
             replaced: attempts::replaced_count(runs.grid())
                 .saturating_sub(runs.missing_data().unknown_attempts),
-            files: list_files(folder),
+            files: list_files(sweep.path()),
             plan: stored.plan,
             record: stored.record,
             failed,
@@ -204,114 +197,115 @@ impl AttemptsTable {
     }
 }
 
-/// Reads the finding that the node of the sweep in `folder` ignores a parameter. Other readers report a damaged table.
-pub(crate) fn ignored_in(folder: &Path) -> Option<IgnoredFinding> {
-    AttemptsTable::read(folder).ok()??.ignored
+/// Returns the finding that the node of the `stored` sweep ignores a parameter. Other readers report a damaged table.
+pub(crate) fn ignored_in(stored: &Snapshot) -> Option<&IgnoredFinding> {
+    stored.attempts_table().ok()??.ignored.as_ref()
 }
 
-/// Brings the table of the sweep in `folder` up to date with `runs`.
-pub(crate) fn write(folder: &Path, runs: &SweepRuns) -> anyhow::Result<()> {
+/// Brings the table of the `stored` sweep up to date with `runs`.
+pub(crate) fn write(stored: Snapshot, runs: &SweepRuns) -> anyhow::Result<Snapshot> {
     let Some(spec) = runs.spec() else {
-        return Ok(());
+        return Ok(stored.with_other_files_changed());
     };
-    let attempts_table = AttemptsTable::new(folder, runs)?;
-    // An empty table says that nothing has failed, which an older folder cannot.
+    let attempts_table = AttemptsTable::new(&stored, runs)?;
+    // An empty table says that nothing has failed, which a missing one cannot.
     let is_needed = attempts_table != AttemptsTable::default()
         || is_tried_with_partitions(spec) && !runs.missing_data().may_lack_answer;
-    replace(folder, is_needed.then_some(&attempts_table))
+    replace(stored, is_needed.then_some(&attempts_table))
 }
 
 /// Stores the index of the sweep's record.
-pub(crate) fn set_record(folder: &Path, record: Option<Index>) -> anyhow::Result<()> {
-    match AttemptsTable::read(folder)? {
-        None if record.is_none() => Ok(()),
-        stored => replace(
-            folder,
-            Some(&AttemptsTable {
-                record,
-                ..stored.unwrap_or_default()
-            }),
-        ),
-    }
+pub(crate) fn set_record(stored: Snapshot, record: Option<Index>) -> anyhow::Result<Snapshot> {
+    let table = match stored.attempts_table()? {
+        None if record.is_none() => None,
+        table => Some(AttemptsTable {
+            record,
+            ..table.cloned().unwrap_or_default()
+        }),
+    };
+    replace(stored, table.as_ref())
 }
 
-pub(super) fn set_added_timeouts(folder: &Path, timeouts: Vec<String>) -> anyhow::Result<()> {
-    let mut table = AttemptsTable::read(folder)?.unwrap_or_default();
+pub(super) fn set_added_timeouts(
+    stored: Snapshot,
+    timeouts: Vec<String>,
+) -> anyhow::Result<Snapshot> {
+    let mut table = stored.attempts_table()?.cloned().unwrap_or_default();
     if table.added_timeouts == timeouts {
-        return Ok(());
+        return Ok(stored);
     }
     table.added_timeouts = timeouts;
-    replace(folder, Some(&table))
+    replace(stored, Some(&table))
 }
 
 /// Removes the attempts for which `is_forgotten` holds from the table, after their files have been removed.
 pub(super) fn forget(
-    folder: &Path,
+    stored: Snapshot,
     is_forgotten: impl Fn(&StoredAttempt) -> bool,
-) -> anyhow::Result<()> {
-    let Some(mut table) = AttemptsTable::read(folder)? else {
-        return Ok(());
-    };
-    for entries in [&mut table.failed, &mut table.controls, &mut table.missed] {
-        entries.retain(|entry| !entry.attempt().is_ok_and(|attempt| is_forgotten(&attempt)));
-    }
-    table.files.retain(|file| folder.join(file).exists());
-    replace(folder, Some(&table))
-}
-
-/// Reads the sweep in `folder`, lets `change` amend it, and writes its table.
-pub(crate) fn update(folder: &Path, change: impl FnOnce(&mut SweepRuns)) -> anyhow::Result<()> {
-    let mut runs = read_runs_so_far(folder)?;
-    change(&mut runs);
-    write(folder, &runs)
-}
-
-/// Adds the failures of `earlier`, the sweep in `from`, to the sweep in `folder`.
-pub(crate) fn inherit(folder: &Path, earlier: &SweepRuns, from: &Path) -> anyhow::Result<()> {
-    update(folder, |runs| {
-        let failures = Proof::new(earlier)
-            .failures()
-            .into_iter()
-            .filter(|failure| failure.blame != Blame::Machine);
-        for attempt in failures
-            .map(|failure| failure.attempt)
-            .chain(earlier.control_evidence())
-        {
-            let mut attempt = attempt.stored();
-            relocate_log(&mut attempt.record, from, folder);
-            if !matches!(attempt.purpose, Purpose::Partitions | Purpose::Control) {
-                attempt.purpose = Purpose::Inherited;
-                attempt.length = None;
-            }
-            add_unless_known(runs, attempt);
+) -> anyhow::Result<Snapshot> {
+    let mut table = stored.attempts_table()?.cloned();
+    if let Some(table) = &mut table {
+        for entries in [&mut table.failed, &mut table.controls, &mut table.missed] {
+            entries.retain(|entry| !entry.attempt().is_ok_and(|attempt| is_forgotten(&attempt)));
         }
-    })
+        table.files.retain(|file| stored.path().join(file).exists());
+    }
+    replace(stored, table.as_ref())
+}
+
+/// Adds the failures of `earlier`, the sweep in `from`, to the `stored` sweep.
+pub(crate) fn inherit(
+    stored: Snapshot,
+    earlier: &SweepRuns,
+    from: &Path,
+) -> anyhow::Result<Snapshot> {
+    let mut runs = stored.runs()?;
+    let failures = Proof::new(earlier)
+        .failures()
+        .into_iter()
+        .filter(|failure| failure.blame != Blame::Machine);
+    for attempt in failures
+        .map(|failure| failure.attempt)
+        .chain(earlier.control_evidence())
+    {
+        let mut attempt = attempt.stored();
+        relocate_log(&mut attempt.record, from, stored.path());
+        if !matches!(attempt.purpose, Purpose::Partitions | Purpose::Control) {
+            attempt.purpose = Purpose::Inherited;
+            attempt.length = None;
+        }
+        add_unless_known(&mut runs, attempt);
+    }
+    write(stored, &runs)
 }
 
 /// Replaces or removes the table, and keeps the rest of `sweep.toml` as it is.
-fn replace(folder: &Path, attempts_table: Option<&AttemptsTable>) -> anyhow::Result<()> {
-    if AttemptsTable::read(folder)?.as_ref() == attempts_table {
-        return Ok(());
+fn replace(stored: Snapshot, attempts_table: Option<&AttemptsTable>) -> anyhow::Result<Snapshot> {
+    if stored.attempts_table()? == attempts_table {
+        return Ok(stored.with_other_files_changed());
     }
-    let path = folder.join(SPEC_FILE);
-    let old = text::read(&path).with_context(|| format!("cannot read {}", path.display()))?;
-    let table = attempts_table
-        .map(AttemptsTable::to_toml)
-        .transpose()?
-        .unwrap_or_default();
-    replace_file(&path, &(without_tables(&old, &[TABLE]) + &table))
+    let table = attempts_table.map(AttemptsTable::to_toml).transpose()?;
+    let text = without_tables(text_of(&stored)?, &[TABLE]) + &table.unwrap_or_default();
+    stored.write_sweep_file(text)
 }
 
-/// Replaces the table `name` of the `sweep.toml` in `folder` by `table`, which then stands before that of the attempts.
-pub(super) fn replace_table_before(folder: &Path, name: &str, table: &str) -> anyhow::Result<()> {
-    let path = folder.join(SPEC_FILE);
-    let old = text::read(&path).with_context(|| format!("cannot read {}", path.display()))?;
-    let attempts = AttemptsTable::read(folder)?;
-    let attempts = attempts.as_ref().map(AttemptsTable::to_toml).transpose()?;
-    replace_file(
-        &path,
-        &(without_tables(&old, &[name, TABLE]) + table + &attempts.unwrap_or_default()),
-    )
+/// Replaces the table `name` of `sweep.toml` by `table`, which then stands before that of the attempts.
+pub(super) fn replace_table_before(
+    stored: Snapshot,
+    name: &str,
+    table: &str,
+) -> anyhow::Result<Snapshot> {
+    let attempts = stored.attempts_table()?.map(AttemptsTable::to_toml);
+    let attempts = attempts.transpose()?.unwrap_or_default();
+    let text = without_tables(text_of(&stored)?, &[name, TABLE]) + table + &attempts;
+    stored.write_sweep_file(text)
+}
+
+/// Returns the text of `sweep.toml`, which a table alone must not replace.
+fn text_of(stored: &Snapshot) -> anyhow::Result<&str> {
+    let path = stored.path().join(SPEC_FILE);
+    anyhow::ensure!(stored.file().exists(), "cannot read {}", path.display());
+    stored.file().text()
 }
 
 /// Removes the tables with these `names` from the text of a `sweep.toml`, wherever the user has moved them.
@@ -334,11 +328,10 @@ fn without_tables(spec_file: &str, names: &[&str]) -> String {
 /// Lists the files from which the attempts of the sweep in `folder` are read if it lacks `all-runs.csv`.
 fn list_files(folder: &Path) -> Vec<PathBuf> {
     let mut files = vec![PathBuf::from(ATTEMPTS_FILE), PathBuf::from(manifest::FILE)];
-    for part in SweepFolder::on_disk(folder).parts() {
-        if !part.subfolder().starts_with(NodeVariant::SIMULATED_FOLDER) {
+    for part in parts_on_disk(folder) {
+        if !part.starts_with(NodeVariant::SIMULATED_FOLDER) {
             files.extend(
-                [ATTEMPTS_FILE, manifest::FILE, CSV_FILE, SPEC_FILE]
-                    .map(|name| part.subfolder().join(name)),
+                [ATTEMPTS_FILE, manifest::FILE, CSV_FILE, SPEC_FILE].map(|name| part.join(name)),
             );
         }
     }

@@ -11,7 +11,11 @@ use super::code::Code;
 use super::sameness::Sameness;
 
 /// Returns whether the runs in `part` have measured the same node as the `rows` of `sweep`.
-pub(crate) fn belongs_to(part: &SweepFolder, rows: &[RunRecord], sweep: &SweepFolder) -> bool {
+pub(crate) fn belongs_to(
+    part: &SweepFolder<'_>,
+    rows: &[RunRecord],
+    sweep: &SweepFolder<'_>,
+) -> bool {
     if !part.reads_working_material() {
         return part.has_rows();
     }
@@ -20,10 +24,13 @@ pub(crate) fn belongs_to(part: &SweepFolder, rows: &[RunRecord], sweep: &SweepFo
         return false;
     };
     let began = rows.iter().filter_map(|row| row.measured.started_at).min();
+    let (Ok(own), Ok(checked)) = (sweep.on_disk(), part.on_disk()) else {
+        return false;
+    };
     first_fresh.run.node == first_row.run.node
         && first_fresh.measured.started_at.map(|at| at.as_second())
             >= began.map(|at| at.as_second())
-        && match Code::read(&sweep.path()).compare(&Code::read(&part.path())) {
+        && match Code::read(&own).compare(&Code::read(&checked)) {
             Sameness::Same => true,
             Sameness::OtherFiles(_) | Sameness::OtherBehaviour | Sameness::OtherScript => false,
             Sameness::Unknown => first_row.run.source.is_none(),

@@ -5,17 +5,18 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use bench_data::spec::{Node, Parameter, RunSpec, SweepSpec};
 use bench_runner::program::on_path;
 use bench_source::{FileChange, NodeFiles, NodeFolder, Source, SourceToml};
 
 use super::behaviour::Behaviour;
-use super::folder::{StoredSweep, build_in, spec_in};
 use super::node_files::{self, StoredList};
 use super::origin::Origin;
 use super::sameness::{ChangedFile, Sameness};
 use super::witness_note::WitnessNote;
+use super::{Snapshot, StoredSweep};
 
 /// Prefixes of the file names of known interpreters.
 const INTERPRETERS: [&str; 14] = [
@@ -25,7 +26,7 @@ const INTERPRETERS: [&str; 14] = [
 
 /// What a folder says about the node that it has measured.
 pub(crate) struct Code {
-    folder: PathBuf,
+    stored: Arc<Snapshot>,
     /// The default also if `origin.toml` is damaged.
     origin: Origin,
     list: Option<StoredList>,
@@ -43,7 +44,7 @@ pub(crate) struct TodaysCode<'a> {
 }
 
 /// Repeats a run of the sweep in a folder, which may have the note of a witness, and compares the figures.
-pub(crate) type Repeat<'a> = Box<dyn Fn(&Path, Option<&WitnessNote>) -> Behaviour + 'a>;
+pub(crate) type Repeat<'a> = Box<dyn Fn(&Snapshot, Option<&WitnessNote>) -> Behaviour + 'a>;
 
 /// What the user has named as the node.
 #[derive(Clone, Debug)]
@@ -113,11 +114,11 @@ impl<'a> TodaysCode<'a> {
 }
 
 impl Code {
-    pub(crate) fn read(folder: &Path) -> Code {
+    pub(crate) fn read(stored: &Snapshot) -> Code {
         Code {
-            folder: folder.to_owned(),
-            origin: Origin::claimed(folder).ok().flatten().unwrap_or_default(),
-            list: node_files::read(folder),
+            stored: stored.share(),
+            origin: stored.claimed_origin().ok().flatten().unwrap_or_default(),
+            list: stored.node_files().cloned(),
         }
     }
 
@@ -170,7 +171,7 @@ impl Code {
         }
         // A subfolder gets a key of its own only if its command has found another node than that of the sweep.
         let is_set_apart = has_same_key == Some(false)
-            && node_files::enclosing_sweep(&later.folder) == Some(&self.folder);
+            && node_files::enclosing_sweep(later.stored.path()) == Some(self.stored.path());
         match (&before.witness, &after.witness) {
             (_, Some(_)) if is_set_apart => Sameness::OtherBehaviour,
             (Some(before), Some(after)) if before.contradicts(after) => Sameness::OtherBehaviour,
@@ -209,7 +210,7 @@ impl Code {
         let note = self.list.as_ref().and_then(|list| list.witness.as_ref());
         match &today.repeat {
             // The parts of a divided sweep run on several machines, and have no witness.
-            Some(repeat) if self.origin.is_whole => repeat(&node_files::holder(&self.folder), note),
+            Some(repeat) if self.origin.is_whole => repeat(self.stored.holder_of_list(), note),
             _ => Behaviour::Unknown,
         }
     }
@@ -227,7 +228,7 @@ impl Code {
     }
 
     fn changed_files(&self, list: &StoredList, today: &TodaysCode<'_>) -> Vec<ChangedFile> {
-        let varied = || build_in(&self.folder).source.map(|table| table.vary);
+        let varied = || Some(self.stored.build().source.as_ref()?.vary.clone());
         let (folder, known) = match &today.entry {
             Entry::Program(program) => (NodeFolder::of_program(program.file()), &today.files),
             Entry::SourceFolder(path) => (
@@ -281,9 +282,9 @@ impl Code {
         folder: &NodeFolder<'_>,
         today: &TodaysCode<'_>,
     ) -> BTreeSet<PathBuf> {
-        let spec = spec_in(&node_files::holder(&self.folder)).unwrap_or_default();
-        let probes = (today.probes.iter())
-            .filter(|probe| spec.as_ref().is_none_or(|spec| probe.repeats(spec)));
+        let spec = self.stored.holder_of_list().intact_spec();
+        let probes =
+            (today.probes.iter()).filter(|probe| spec.is_none_or(|spec| probe.repeats(spec)));
         let mut used = BTreeSet::new();
         for probe in probes {
             used.extend(probe.files.iter().cloned());
@@ -337,17 +338,14 @@ pub fn have_same_code_and_launch(a: &StoredSweep, b: &StoredSweep) -> bool {
     };
     first.node != Node::Bundled
         && a.csv.canonicalize().ok() != b.csv.canonicalize().ok()
-        && is_same_node(
-            (&a.csv.with_file_name(""), first),
-            (&b.csv.with_file_name(""), second),
-        )
+        && is_same_node((&a.folder, first), (&b.folder, second))
 }
 
 /// Like [`have_same_code_and_launch`], for the folders and specs of two sweeps. The bundled node counts as one node,
 /// since its revision is in the rows.
 pub fn is_same_node(
-    (first_folder, first): (&Path, &SweepSpec),
-    (second_folder, second): (&Path, &SweepSpec),
+    (first_folder, first): (&Snapshot, &SweepSpec),
+    (second_folder, second): (&Snapshot, &SweepSpec),
 ) -> bool {
     let is_same_code = if first.node == Node::Bundled || second.node == Node::Bundled {
         first.node == second.node
@@ -359,7 +357,7 @@ pub fn is_same_node(
         && first.env == second.env
         && first.source == second.source
         && first.has_batcher == second.has_batcher
-        && build_in(first_folder).source == build_in(second_folder).source
+        && first_folder.build().source == second_folder.build().source
 }
 
 #[cfg(test)]

@@ -1,46 +1,31 @@
-//! The layout of a sweep's folder: its spec, its records, and a directory for each run.
+//! The layout of a sweep's folder: its files, and a directory for each run.
 
-use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 use std::{fs, io};
 
 use anyhow::{Context as _, ensure};
-use bench_analysis::grid_plan::GridPlan;
-use bench_analysis::plan::SkipReason;
-use bench_analysis::runs::{Check, NodeVariant};
+use bench_analysis::runs::Check;
 use bench_data::record::attempts::ATTEMPTS_FILE;
 pub use bench_data::record::csv_file::CSV_FILE;
-use bench_data::record::csv_file::Rows;
 use bench_data::record::{
     ALL_RUNS_FILE, CAUSES_FILE, LATENCIES_FILE, ROUTES_FILE, RunRecord, TALLIES_FILE, all_runs,
     csv_file, details,
 };
-use bench_data::spec::clock_dates::ClockDates;
-use bench_data::spec::description::{Build, Description};
-use bench_data::spec::file::{SPEC_FILE, SpecFile};
-use bench_data::spec::names::first_names;
+use bench_data::spec::file::SPEC_FILE;
 pub use bench_data::spec::shard::SHARDS_FOLDER;
 use bench_data::spec::shard::Shard;
-use bench_data::spec::{FitRange, SweepSpec, command};
-use bench_harness::plural::count;
-use bench_runner::options::command_line::{CommandLine, Reader};
-use bench_runner::options::engine::EngineKind;
-use bench_runner::options::shell;
 use bench_runner::{listing, text};
 use serde::de::DeserializeOwned;
 
-use super::attempts_table::AttemptsTable;
 use super::receipts::RECEIPTS_FILE;
+use super::upgrade::extension::EXTENSION_FILE;
 use super::versions::{IsReport, VERSION_FILE};
-use super::{SESSION_FILE, SweepFolder, add_recorded_figures, removal, series_names};
+use super::{SESSION_FILE, Snapshot, add_recorded_figures, removal};
 use crate::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER};
-use crate::store::{read_runs_so_far, read_today};
 
 /// The file that records which build and shard produced a folder's runs.
 pub const ORIGIN_FILE: &str = "origin.toml";
-/// The last request of an extended sweep, in folders without a stored plan. It is only read.
-pub(crate) const EXTENSION_FILE: &str = "extension.toml";
 /// The file that has a digest of each file of the node's source.
 pub(crate) const SOURCE_FILE: &str = "source.toml";
 
@@ -70,7 +55,7 @@ pub fn csv_of(path: &Path) -> PathBuf {
     }
 }
 
-fn is_table_of_all_runs(path: &Path) -> bool {
+pub(super) fn is_table_of_all_runs(path: &Path) -> bool {
     path.ends_with(ALL_RUNS_FILE)
         && path.is_file()
         && !all_runs::is_foreign(&path.with_file_name(""))
@@ -91,158 +76,6 @@ pub fn check_folders(directory: &Path) -> Vec<PathBuf> {
 /// Returns the folder for one shard of the sweep in `folder`.
 pub fn shard_folder(folder: &Path, shard: Shard) -> PathBuf {
     folder.join(SHARDS_FOLDER).join(shard.folder_name())
-}
-
-/// A sweep that was read from disk.
-#[derive(Clone, Debug)]
-pub struct StoredSweep {
-    /// The path of the CSV.
-    pub csv: PathBuf,
-    /// The records, in the order in which the runs ended.
-    pub records: Vec<RunRecord>,
-    /// The contents of `sweep.toml`; `None` for a standalone CSV, or a folder written by an early version.
-    pub spec: Option<SweepSpec>,
-    /// The number of the CSV's last line, if that line is truncated and was ignored.
-    pub torn_line: Option<usize>,
-    /// How many lines of `latencies.csv` and `routes.csv` cannot be read, or be matched with their runs.
-    pub unread_latencies: usize,
-}
-
-impl StoredSweep {
-    /// Reads a sweep, including its latency distributions. `path` is the sweep's folder or its CSV.
-    pub fn read(path: &Path) -> anyhow::Result<StoredSweep> {
-        let mut recorded = StoredSweep::rows(path)?;
-        let folder = recorded.csv.parent().unwrap_or(Path::new("."));
-        recorded.unread_latencies = add_details(&mut recorded.records, folder);
-        Ok(recorded)
-    }
-
-    /// Like [`StoredSweep::read`], but skips the latency distributions, which are twice the size of the CSV.
-    pub fn rows(path: &Path) -> anyhow::Result<StoredSweep> {
-        let (csv, named) = (csv_of(path), Path::new("results").join(path));
-        ensure!(
-            path.exists() || !named.exists(),
-            "{} does not exist; did you mean {}?",
-            path.display(),
-            named.display()
-        );
-        ensure!(
-            path.exists(),
-            "{} does not exist; name the folder of a sweep or its {CSV_FILE}",
-            path.display()
-        );
-        ensure!(
-            csv.exists(),
-            "{} has no {CSV_FILE}; name the folder of a sweep",
-            path.display()
-        );
-        if csv.with_file_name(SPEC_FILE).exists()
-            && !csv.metadata().is_ok_and(|file| file.len() > 0)
-        {
-            return Err(without_rows(
-                &Path::new(".")
-                    .join(&csv)
-                    .with_file_name("")
-                    .components()
-                    .collect::<PathBuf>(),
-            ));
-        }
-        let Rows {
-            mut records,
-            torn_line,
-            ..
-        } = csv_file::read(&csv)?;
-        // `sweep.toml` describes only `sweep.csv`, not other CSVs in the same folder.
-        let spec = match csv.file_name() {
-            Some(name) if name == CSV_FILE => spec_in(csv.parent().unwrap_or(Path::new(".")))?,
-            _ => None,
-        };
-        if let Some(spec) = &spec {
-            series_names::apply(&mut records, spec);
-        }
-        Ok(StoredSweep {
-            csv,
-            records,
-            spec,
-            torn_line,
-            unread_latencies: 0,
-        })
-    }
-
-    /// Returns warnings about a truncated last line, duplicate rows, unreadable latencies or routes, an edited name of a
-    /// series, and a damaged record.
-    pub fn warnings(&self) -> Vec<String> {
-        let csv = self.csv.display();
-        let torn = self.torn_line.map(|line| {
-            format!(
-                "line {line} of {csv} is cut off and left out; if it is complete, end it with a line break"
-            )
-        });
-        let mut seen = HashSet::new();
-        // Real Maelstrom takes no seed, so only the start time tells its runs apart.
-        let key = |record: &'_ RunRecord| {
-            (
-                record.run.clone(),
-                record
-                    .measured
-                    .started_at
-                    .filter(|_| record.run.seed.is_none()),
-            )
-        };
-        let repeated = self
-            .records
-            .iter()
-            .filter(|record| !seen.insert(key(record)))
-            .count();
-        let repeated = (repeated > 0).then(|| {
-            format!(
-                "{} of {csv} {} the settings and the seed of an earlier one, and count twice; remove them",
-                count(repeated, "row"),
-                if repeated == 1 { "has" } else { "have" }
-            )
-        });
-        let unread = (self.unread_latencies > 0)
-            .then(|| details::warnings(&self.csv.with_file_name(""), &self.records));
-        torn.into_iter()
-            .chain(repeated)
-            .chain(unread.into_iter().flatten())
-            .chain(self.warning_about_series())
-            .chain(self.warning_about_record())
-            .collect()
-    }
-
-    fn warning_about_series(&self) -> Option<String> {
-        let spec = self.spec.as_ref()?;
-        // `self.records` have the names of the spec by now.
-        let mut rows = csv_file::read(&self.csv).ok()?.records;
-        let replaced = series_names::apply(&mut rows, spec)?;
-        Some(replaced.warning(&self.csv))
-    }
-
-    fn warning_about_record(&self) -> Option<String> {
-        if is_table_of_all_runs(&self.csv) {
-            return Some(format!(
-                "{} is read as a plain table, whatever the purpose of each run; for the sweep's result, put its {CSV_FILE} and {SPEC_FILE} beside it",
-                self.csv.display()
-            ));
-        }
-        if !self.csv.ends_with(CSV_FILE) {
-            return None;
-        }
-        let folder = SweepFolder::open(&self.csv.with_file_name(""));
-        let damage = match folder.damage() {
-            Some(damage) => damage.to_owned(),
-            None => format!(
-                "{:#}",
-                super::node_files::ensure_readable(folder.root()).err()?
-            )
-            .trim_end()
-            .to_owned(),
-        };
-        Some(format!(
-            "{damage}; the file is left out. Restore it, or repeat the sweep"
-        ))
-    }
 }
 
 /// Checks that replacing the sweep in `folder` would destroy only files that a sweep wrote. `parts` are
@@ -391,8 +224,9 @@ fn is_added(file: &Path, ended: SystemTime) -> bool {
             .is_ok_and(|at| at > ended + SLACK)
 }
 
-/// Reads the side tables in `folder`, and attaches their rows to `records`. Returns the number of unreadable lines.
-pub(crate) fn add_details(records: &mut [RunRecord], folder: &Path) -> usize {
+/// Reads the side tables of the `sweep`, and attaches their rows to `records`. Returns the number of unreadable lines.
+pub(crate) fn add_details(records: &mut [RunRecord], sweep: &Snapshot) -> usize {
+    let folder = sweep.path();
     let (mut stored, unread) = details::read_for(folder, records);
     for record in records.iter_mut() {
         let found = stored.remove(&record.run.identity()).unwrap_or_default();
@@ -411,18 +245,6 @@ pub fn has_rows(folder: &Path) -> bool {
         .join(CSV_FILE)
         .metadata()
         .is_ok_and(|csv| csv.len() > 0)
-}
-
-/// Returns whether anything has been measured in `directory`. The runs for the answer may precede the first row.
-pub(crate) fn has_runs(directory: &Path) -> bool {
-    has_rows(directory) || has_runs_of_answer(directory)
-}
-
-pub(crate) fn has_runs_of_answer(directory: &Path) -> bool {
-    SweepFolder::open(directory)
-        .parts_of_answer()
-        .iter()
-        .any(SweepFolder::has_rows)
 }
 
 /// Makes the path of a record's log relative to `out` instead of `folder`. An absolute path would leak the user's folders.
@@ -448,188 +270,6 @@ fn resolved(folder: &Path) -> PathBuf {
         .unwrap_or(path)
 }
 
-/// Reads the records in `folder`. A sweep that was stopped before its first run ended has none.
-pub fn records_in(folder: &Path) -> anyhow::Result<Vec<RunRecord>> {
-    Ok(if has_rows(folder) {
-        StoredSweep::read(folder)?.records
-    } else {
-        Vec::new()
-    })
-}
-
-/// Says why the sweep in `folder` has no row, and how to get some.
-fn without_rows(folder: &Path) -> anyhow::Error {
-    let name = shell::path(folder);
-    let runs = read_runs_so_far(folder).unwrap_or_default();
-    if runs.or_simulated().missing_data().skip_reason == Some(SkipReason::Storm) {
-        let at_least = runs
-            .or_simulated()
-            .storm()
-            .and_then(RunRecord::min_msgs_per_op);
-        let figure = at_least
-            .map(|at_least| format!(": at least {} msgs/op", at_least.floor()))
-            .unwrap_or_default();
-        return anyhow::anyhow!(
-            "{name} has no complete run, because the node sent far too many messages{figure}"
-        );
-    }
-    let simulated = runs
-        .simulated()
-        .filter(|simulated| !simulated.grid().is_empty());
-    let simulated = simulated.map(|_| {
-        let plot = CommandLine::new("plot")
-            .with_operand(folder.join(NodeVariant::SIMULATED_FOLDER))
-            .with("-o", "simulated.svg");
-        format!(
-            "\nTo plot its simulated runs:\n    {}",
-            plot.render(Reader::User)
-        )
-    });
-    let simulated = simulated.unwrap_or_default();
-    let changed_files = read_today(&runs, folder).changed_files;
-    if !changed_files.is_empty() {
-        let files = first_names(&changed_files, 3);
-        return anyhow::anyhow!(
-            "{name} is unfinished: it stopped before its grid had a run. It cannot be resumed, because the node has changed ({files}){simulated}"
-        );
-    }
-
-    let mut resume = command::resume(spec_in(folder).ok().flatten().as_ref(), folder);
-    if runs
-        .notes()
-        .planning
-        .is_some_and(|planning| planning.answer_only)
-    {
-        resume = resume.with_switch("--answer-only");
-    }
-    anyhow::anyhow!(
-        "{name} is unfinished: it stopped before its grid had a run; to resume it:\n    {}{simulated}",
-        resume.render(Reader::User)
-    )
-}
-
-/// Returns the engine of the runs already recorded in `folder`, if there are any.
-pub fn engine_in(folder: &Path) -> Option<EngineKind> {
-    let rows = csv_file::read(&folder.join(CSV_FILE)).ok()?;
-    rows.records.first().map(|record| record.run.engine)
-}
-
-/// Reads the `sweep.toml` in `folder`. Returns `None` if the file does not exist.
-pub fn spec_in(folder: &Path) -> anyhow::Result<Option<SweepSpec>> {
-    read_spec(&folder.join(SPEC_FILE))
-}
-
-/// Like [`spec_in`], but returns all that the file stores, to be laid under a command's flags.
-pub(crate) fn description_in(folder: &Path) -> anyhow::Result<Option<Description>> {
-    let path = folder.join(SPEC_FILE);
-    path.exists().then(|| Description::read(&path)).transpose()
-}
-
-/// Returns how the node of the sweep in `folder` was built, as far as that is stored.
-pub(crate) fn build_in(folder: &Path) -> Build {
-    Extras::read(folder).build
-}
-
-/// What `sweep.toml` stores about a sweep beside its [`SweepSpec`].
-#[derive(Clone, Debug, Default)]
-pub struct Extras {
-    pub build: Build,
-    /// `None` if no file has decided it.
-    pub dates: Option<ClockDates>,
-    pub(crate) fit_range: Option<FitRange>,
-}
-
-impl Extras {
-    /// Reads what the sweep in `folder` has stored, if anything.
-    pub fn read(folder: &Path) -> Extras {
-        description_in(folder)
-            .ok()
-            .flatten()
-            .unwrap_or_default()
-            .into()
-    }
-}
-
-impl From<Description> for Extras {
-    fn from(description: Description) -> Extras {
-        Extras {
-            build: description.build,
-            dates: description.file.dates,
-            fit_range: description.fit_range,
-        }
-    }
-}
-
-/// Reads a spec that a sweep has stored. Returns `None` if the file does not exist.
-pub(crate) fn read_spec(path: &Path) -> anyhow::Result<Option<SweepSpec>> {
-    if !path.exists() {
-        return Ok(None);
-    }
-    // A stored spec is complete, so the default engine and seed are never used.
-    let spec = SpecFile::read(path)?.resolve(EngineKind::Embedded, 0);
-    spec.map(Some)
-        .with_context(|| format!("{} does not describe a sweep", path.display()))
-}
-
-/// Writes `sweep.toml` atomically. `is_whole` selects the header comment: true if the sweep runs the whole
-/// grid, false if `tune` chooses runs from it.
-pub(crate) fn write_spec(
-    folder: &Path,
-    spec: &SweepSpec,
-    extras: &Extras,
-    is_whole: bool,
-    attempts_table: Option<&AttemptsTable>,
-    node_digest: Option<&str>,
-) -> anyhow::Result<()> {
-    let path = folder.join(SPEC_FILE);
-    let heading = if is_whole {
-        format!(
-            "# The values of this sweep. To repeat its runs: bench-cli sweep --spec {SPEC_FILE} --out ANOTHER-FOLDER"
-        )
-    } else {
-        "# The values among which bench-cli tune or confirm chose the configurations to run; sweep.csv has the runs."
-            .to_owned()
-    };
-    let date = extras.dates.unwrap_or_default().to_toml();
-    let range = match extras.fit_range {
-        None => String::new(),
-        Some(range) => format!("fit_range = \"{range}\"\n"),
-    };
-    let node = node_digest
-        .map(|digest| format!("node_digest = {}\n", toml::Value::from(digest)))
-        .unwrap_or_default();
-    let node_files = super::node_files::table_to_keep(folder, node_digest)?;
-    let attempts_table = attempts_table
-        .map(AttemptsTable::to_toml)
-        .transpose()?
-        .unwrap_or_default();
-    let text = format!(
-        "{heading}\n{date}{range}{node}{}{}{node_files}{attempts_table}",
-        SpecFile::from(spec).to_toml()?,
-        extras.build.to_toml()?
-    );
-    replace_file(&path, &text)?;
-
-    // `sweep.toml` has the plan now.
-    removal::remove_entry(&folder.join(EXTENSION_FILE))
-}
-
-/// Replaces the grid and the plan in `sweep.toml`, and keeps all else that the file stores.
-pub(crate) fn replace_plan(folder: &Path, plan: &GridPlan) -> anyhow::Result<()> {
-    let extras = description_in(folder)?.unwrap_or_default().into();
-    let attempts_table = AttemptsTable::with_plan(AttemptsTable::read(folder)?, Some(plan))?;
-    let node_digest = super::origin::digest_in_spec(folder);
-
-    write_spec(
-        folder,
-        plan.whole(),
-        &extras,
-        true,
-        attempts_table.as_ref(),
-        node_digest.as_deref(),
-    )
-}
-
 /// Removes the temporary files that a killed command has left in the folder of a sweep.
 pub(super) fn remove_temporary_files(folder: &Path) {
     removal::empty_trash(folder);
@@ -648,27 +288,11 @@ pub(super) fn remove_temporary_files(folder: &Path) {
 
 /// Reads a TOML file. Returns `None` if the file does not exist.
 pub(crate) fn read_toml<T: DeserializeOwned>(path: &Path) -> anyhow::Result<Option<T>> {
-    read_parsed(path, |text| toml::from_str(text))
-}
-
-/// Like [`read_toml`], for a file that is read again and again.
-pub(crate) fn read_toml_cached<T: DeserializeOwned + Clone + 'static>(
-    path: &Path,
-) -> anyhow::Result<Option<T>> {
-    read_parsed(path, |text| {
-        bench_data::recent::parsed(text, |text| toml::from_str(text))
-    })
-}
-
-fn read_parsed<T>(
-    path: &Path,
-    parse: fn(&str) -> Result<T, toml::de::Error>,
-) -> anyhow::Result<Option<T>> {
     let text = match text::read(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         text => text.map_err(anyhow::Error::from),
     };
-    let read = text.and_then(|text| Ok(parse(&text)?));
+    let read = text.and_then(|text| Ok(toml::from_str(&text)?));
     read.map(Some)
         .with_context(|| format!("{} cannot be read", path.display()))
 }
@@ -679,7 +303,10 @@ pub fn replace_file(path: &Path, text: &str) -> anyhow::Result<()> {
     if fs::read_to_string(path).is_ok_and(|stored| stored == text) {
         return Ok(());
     }
+    write_atomically(path, text)
+}
 
+pub(super) fn write_atomically(path: &Path, text: &str) -> anyhow::Result<()> {
     let mut fresh = path.as_os_str().to_owned();
     fresh.push(".new");
     let written: io::Result<()> = fs::write(&fresh, text).and_then(|()| fs::rename(&fresh, path));

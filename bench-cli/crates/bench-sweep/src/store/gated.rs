@@ -5,9 +5,7 @@ use std::path::Path;
 use bench_analysis::SweepRuns;
 use bench_analysis::gate::{GatedSweep, Planned};
 
-use super::SweepFolder;
-use super::folder::{Extras, StoredSweep};
-use super::origin::Origin;
+use super::StoredSweep;
 
 /// Reads what was planned from the folder of `sweep`, whose attempts are `runs`. Messages call the sweep `name`.
 pub fn gated_sweep<'a>(name: &str, sweep: &'a StoredSweep, runs: &'a SweepRuns) -> GatedSweep<'a> {
@@ -27,25 +25,26 @@ pub fn gated_sweep<'a>(name: &str, sweep: &'a StoredSweep, runs: &'a SweepRuns) 
     let absolute = start
         .as_ref()
         .and_then(|_| std::path::absolute(folder).ok());
-    let Extras { build, dates, .. } = Extras::read(folder);
+    let stored = &sweep.folder;
 
     let planned = Planned {
         spec,
         folder: absolute.unwrap_or_else(|| folder.to_owned()),
         start,
-        build,
+        build: stored.build().clone(),
         maelstrom: super::maelstrom_file::maelstrom_in(folder)
             .ok()
             .flatten()
             .filter(|stored| stored.is_typed_here)
             .map(|stored| stored.path),
-        start_date: dates.map(|dates| dates.current),
-        shard: Origin::read(folder)
+        start_date: stored.dates().map(|dates| dates.current),
+        shard: stored
+            .origin()
             .ok()
             .flatten()
             .and_then(|origin| origin.shard),
         is_search: is_search(sweep),
-        plan: SweepFolder::open(folder).plan(spec).ok(),
+        plan: stored.folder().plan(spec).ok(),
     };
     GatedSweep::new(name, runs, planned)
 }
@@ -57,9 +56,7 @@ pub(crate) fn is_search(sweep: &StoredSweep) -> bool {
         .spec
         .as_ref()
         .map_or(u32::MAX, |spec| spec.grid.repetitions);
-    !SweepFolder::open(&sweep.csv.with_file_name(""))
-        .checks()
-        .is_empty()
+    !sweep.folder.folder().checks().is_empty()
         || sweep
             .records
             .iter()

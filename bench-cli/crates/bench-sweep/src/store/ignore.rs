@@ -7,26 +7,12 @@ use bench_source::TrackedFiles;
 
 use super::folder::{IGNORE_FILE, replace_file};
 use super::local_list;
-
-/// The other contents that the `.gitignore` of a stored sweep may have, unless its user has edited it.
-const EARLIER_IGNORE_FILES: [&str; 5] = [
-    "/runs/\n/answer/*\n/check-[0-9]*/*\n/confirm/*\n/node-copy/\n/maelstrom.toml\n/.measuring\n/.written\n",
-    "# The working material of a sweep of bench-cli.\n\
-     /runs/\n/answer/*\n/check-[0-9]*/*\n/confirm/*\n/node-copy/\n/maelstrom.toml\n/.measuring\n/.written\n/.gitignore\n",
-    "/runs/\n",
-    "/runs/\n/answer/\n/check-[0-9]*/\n/confirm/\n/.measuring\n",
-    "# The working material and the reports of a sweep of bench-cli.\n\
-     /runs/\n/answer/\n/check-[0-9]*/\n/confirm/\n/.measuring\n\
-     /.gitignore\n/.written\n/report.html\n/summary.md\n/summary.csv\n/fits.csv\n/*.svg\n/*.png\n",
-];
+use super::upgrade::ignore::{EARLIER_IGNORE_FILES, MEASURED_HERE};
 
 const HEADING: &str = "# The working material of a sweep of bench-cli.";
 
 /// `git add answer` would fail if the folder itself were ignored.
 const PATTERNS: &str = "/runs/\n/answer/*\n/check-[0-9]*/*\n/confirm/*\n/node-copy/\n/maelstrom.toml\n/.node-files\n/.measuring\n/.written\n";
-
-/// A comment with which a stored file may end.
-const MEASURED_HERE: &str = "# The sweep has run in this folder.\n";
 
 /// The file hides itself too, so that it stays with what it hides when git switches to another branch.
 fn content() -> String {

@@ -8,9 +8,10 @@ use bench_analysis::runs::NodeVariant;
 use bench_data::spec::file::SPEC_FILE;
 use serde::{Deserialize, Serialize};
 
-use super::attempts_table::InSpecFile;
 use super::document::{Table, Value, quote_seed, unquote_seed};
-use super::folder::{EXTENSION_FILE, files_in, read_toml_cached};
+use super::folder::files_in;
+use super::sweep_file::SweepFile;
+use super::upgrade::extension::EXTENSION_FILE;
 use super::{SweepFolder, manifest};
 
 /// The files that describe a part.
@@ -35,34 +36,28 @@ pub(crate) struct Index {
 }
 
 impl Index {
-    /// Returns `None` if the sweep has none. Whoever reads the rest of `sweep.toml` reports any damage.
-    pub(super) fn read(root: &Path) -> Option<Index> {
-        #[derive(Clone, Deserialize)]
-        struct Attempts {
-            record: Option<Index>,
-        }
-
-        let file: InSpecFile<Attempts> = read_toml_cached(&root.join(SPEC_FILE)).ok()??;
-        let index = file.attempts?.record?;
-        // A record may come from anywhere, and its files get written.
-        let is_inside = index.paths().all(|file| {
+    /// A record may come from anywhere, and its files get written.
+    pub(super) fn stays_inside_folder(&self) -> bool {
+        self.paths().all(|file| {
             file.components()
                 .all(|part| matches!(part, Component::Normal(_)))
                 && DESCRIPTIONS.iter().any(|name| file.ends_with(name))
-        });
-        is_inside.then_some(index)
+        })
     }
 
     /// Describes `root` and its `parts`, whose runs have this `checksum`.
     pub(super) fn new(
-        root: &SweepFolder,
-        parts: &[SweepFolder],
+        root: &SweepFolder<'_>,
+        parts: &[SweepFolder<'_>],
         checksum: String,
     ) -> anyhow::Result<Index> {
-        let spec = spec_table(&root.root)?;
+        let spec = spec_table(&*root.file()?)?;
         let mut files = BTreeMap::new();
         for part in parts.iter().chain([root]) {
             for name in DESCRIPTIONS {
+                if part.is_root() && name == SPEC_FILE {
+                    continue;
+                }
                 if let Some(table) = part.toml::<Table>(name)? {
                     let stored = if name == manifest::FILE {
                         table
@@ -73,9 +68,8 @@ impl Index {
                 }
             }
         }
-        files.remove(Path::new(SPEC_FILE));
 
-        let stored_patches = files_in(&root.root.join(NodeVariant::PATCHES_FOLDER));
+        let stored_patches = files_in(&root.root().join(NodeVariant::PATCHES_FOLDER));
         let patches = stored_patches
             .iter()
             .filter_map(|file| Some((file_name(file), crc32fast::hash(&fs::read(file).ok()?))))
@@ -121,9 +115,9 @@ fn file_name(file: &Path) -> String {
         .into_owned()
 }
 
-/// Reads the `sweep.toml` in `root`, without its tables of attempts and of the node's files.
-pub(super) fn spec_table(root: &Path) -> anyhow::Result<Table> {
-    let mut table: Table = read_toml_cached(&root.join(SPEC_FILE))?.unwrap_or_default();
+/// Returns the content of `file`, without its tables of attempts and of the node's files.
+pub(super) fn spec_table(file: &SweepFile) -> anyhow::Result<Table> {
+    let mut table: Table = file.parse()?;
     table.remove("attempts");
     table.remove(super::node_files::TABLE);
     Ok(table)
@@ -208,7 +202,8 @@ mod tests {
                 format!("[attempts.record.files.{path:?}]"),
             )
             .unwrap();
-            assert_eq!(Index::read(folder.path()).is_some(), is_read, "{path}");
+            let stored = crate::store::Snapshot::read(folder.path()).unwrap();
+            assert_eq!(stored.file().index().is_some(), is_read, "{path}");
         }
     }
 }

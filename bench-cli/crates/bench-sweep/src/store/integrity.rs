@@ -7,10 +7,10 @@ use bench_data::record::csv_file;
 use bench_data::spec::file::SPEC_FILE;
 
 use super::code::Code;
-use super::folder::{self, CSV_FILE, ORIGIN_FILE, RUNS_FOLDER, SHARDS_FOLDER, files_in, has_runs};
-use super::origin::{Origin, digest_in_spec};
+use super::folder::{CSV_FILE, ORIGIN_FILE, RUNS_FOLDER, SHARDS_FOLDER, files_in};
 use super::receipts::{self, RECEIPTS_FILE};
-use super::{SweepFolder, manifest};
+use super::sweep_folder::parts_on_disk;
+use super::{Snapshot, manifest, upgrade};
 use crate::engine::child::LOG_FILE;
 
 /// Why the runs in a folder cannot be credited to any code.
@@ -18,11 +18,13 @@ use crate::engine::child::LOG_FILE;
 pub enum Flaw {
     Replaced(PathBuf),
     Missing(PathBuf),
+    /// The file has runs that cannot be resumed.
+    CutShort(PathBuf),
 }
 
 impl std::fmt::Display for Flaw {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let (Flaw::Replaced(file) | Flaw::Missing(file)) = self;
+        let (Flaw::Replaced(file) | Flaw::Missing(file) | Flaw::CutShort(file)) = self;
         let file = file.strip_prefix(".").unwrap_or(file).display();
         match self {
             Flaw::Replaced(_) => write!(
@@ -30,14 +32,18 @@ impl std::fmt::Display for Flaw {
                 "{file} does not match the rest of its sweep (git may have replaced it)"
             ),
             Flaw::Missing(_) => write!(formatter, "{file} is missing"),
+            Flaw::CutShort(_) => write!(formatter, "{file} has runs that were cut short"),
         }
     }
 }
 
 impl Flaw {
-    /// Examines the folder `sweep` before its runs are reused.
-    pub(crate) fn find(sweep: &Path) -> Option<Flaw> {
-        if SweepFolder::open(sweep).is_self_contained() {
+    /// Examines the `sweep` before its runs are reused.
+    pub(crate) fn find(sweep: &Snapshot) -> Option<Flaw> {
+        if let Some(flaw) = Flaw::find_cut_short(sweep) {
+            return Some(flaw);
+        }
+        if sweep.folder().is_self_contained() {
             return None;
         }
         missing_file(sweep)
@@ -45,13 +51,18 @@ impl Flaw {
             .or_else(|| Flaw::find_replaced(sweep))
     }
 
-    /// Examines the folder `sweep` before it is shown or gated, for which `sweep.toml` and `sweep.csv` are enough.
-    pub fn find_replaced(sweep: &Path) -> Option<Flaw> {
-        let folder = SweepFolder::open(sweep);
-        if !has_runs(sweep) || folder.is_self_contained() {
+    pub(crate) fn find_cut_short(sweep: &Snapshot) -> Option<Flaw> {
+        upgrade::has_cut_short_runs(sweep).then(|| Flaw::CutShort(sweep.path().to_owned()))
+    }
+
+    /// Examines the `sweep` before it is shown or gated, for which `sweep.toml` and `sweep.csv` are enough.
+    pub fn find_replaced(sweep: &Snapshot) -> Option<Flaw> {
+        let folder = sweep.folder();
+        if !sweep.has_runs() || folder.is_self_contained() {
             return None;
         }
-        let replaced = replaced_file(sweep, sweep).map(|name| sweep.join(name));
+
+        let replaced = replaced_file(sweep, sweep).map(|name| sweep.path().join(name));
         if !folder.reads_working_material() {
             return replaced.map(Flaw::Replaced);
         }
@@ -61,25 +72,22 @@ impl Flaw {
     }
 }
 
-/// Lists the entries of `committed` that make the sweep in `rest` whole again, after git has taken them from it.
+/// Lists the entries of `committed` that make the sweep `rest` whole again, after git has taken them from it.
 /// Returns `None` unless the receipts in `rest` vouch for them.
-pub(crate) fn entries_that_complete(rest: &Path, committed: &Path) -> Option<Vec<PathBuf>> {
-    let is_vouched_for = rest.join(RECEIPTS_FILE).exists()
-        && digest_in_spec(committed).is_some()
-        && folder::has_rows(committed)
+pub(crate) fn entries_that_complete(rest: &Snapshot, committed: &Snapshot) -> Option<Vec<PathBuf>> {
+    let is_vouched_for = rest.path().join(RECEIPTS_FILE).exists()
+        && committed.digest_in_spec().is_some()
+        && committed.has_rows()
         && replaced_file(rest, committed).is_none();
-    if !is_vouched_for
-        || missing_file(rest)
-            .or_else(|| missing_file(committed))
-            .is_some()
-    {
+    if !is_vouched_for || missing_file(rest).is_some() || missing_file(committed).is_some() {
         return None;
     }
 
     let mut entries = vec![SPEC_FILE.into(), CSV_FILE.into()];
     let code = Code::read(rest);
     if replaced_in_answer(rest, &code).is_some() {
-        if replaced_in_answer(committed, &code).is_some() || !manifest::is_claimed(committed) {
+        if replaced_in_answer(committed, &code).is_some() || !manifest::is_claimed(committed.path())
+        {
             return None;
         }
         entries.push(manifest::FOLDER.into());
@@ -88,38 +96,37 @@ pub(crate) fn entries_that_complete(rest: &Path, committed: &Path) -> Option<Vec
 }
 
 /// Returns whether the files that identify the code in `folder` are not those of its `sweep.toml` and its rows.
-pub(crate) fn has_files_of_other_sweep(folder: &Path) -> bool {
+pub(crate) fn has_files_of_other_sweep(folder: &Snapshot) -> bool {
     replaced_file(folder, folder).is_some()
 }
 
 /// Returns whether git has left only `sweep.toml` to identify the code, and the parts are of other code.
-pub(crate) fn has_foreign_parts(sweep: &Path) -> bool {
-    let own = digest_in_spec(sweep).filter(|_| !sweep.join(ORIGIN_FILE).exists());
-    own.is_some_and(|own| {
-        parts(sweep)
-            .iter()
-            .filter_map(|part| Origin::claimed(part).ok()??.node_digest())
-            .any(|digest| digest != own)
-    })
+pub(crate) fn has_foreign_parts(sweep: &Snapshot) -> bool {
+    let Some(own) = sweep.digest_in_spec() else {
+        return false;
+    };
+    let mut digests =
+        read_parts(sweep).filter_map(|part| part.claimed_origin().ok()??.node_digest());
+    !sweep.path().join(ORIGIN_FILE).exists() && digests.any(|digest| digest != own)
 }
 
 /// Finds a file in the folder `answer` of `sweep` that is not from `code`.
-fn replaced_in_answer(sweep: &Path, code: &Code) -> Option<PathBuf> {
-    for part in parts(sweep).iter().filter(|part| folder::has_rows(part)) {
-        if let Some(name) = replaced_file(part, part) {
-            return Some(part.join(name));
+fn replaced_in_answer(sweep: &Snapshot, code: &Code) -> Option<PathBuf> {
+    for part in read_parts(sweep).filter(Snapshot::has_rows) {
+        if let Some(name) = replaced_file(&part, &part) {
+            return Some(part.path().join(name));
         }
-        if code.compare(&Code::read(part)).is_other() {
-            return Some(part.join(CSV_FILE));
+        if code.compare(&Code::read(&part)).is_other() {
+            return Some(part.path().join(CSV_FILE));
         }
     }
     None
 }
 
 /// Names a file that is not from the node which `folder` claims. `sweep.toml` and `sweep.csv` are read in `committed`.
-fn replaced_file(folder: &Path, committed: &Path) -> Option<&'static str> {
-    let in_spec = digest_in_spec(committed);
-    let Ok(origin) = Origin::claimed(folder) else {
+fn replaced_file(folder: &Snapshot, committed: &Snapshot) -> Option<&'static str> {
+    let in_spec = committed.digest_in_spec();
+    let Ok(origin) = folder.claimed_origin() else {
         return in_spec.and(Some(ORIGIN_FILE));
     };
     let claimed = origin?.node_digest()?;
@@ -127,20 +134,23 @@ fn replaced_file(folder: &Path, committed: &Path) -> Option<&'static str> {
         return Some(SPEC_FILE);
     }
 
-    // Receipts are optional: not every format has them, and users need not commit them.
-    let known = receipts::read(folder, &claimed)?;
-    let rows = csv_file::read(&committed.join(CSV_FILE)).ok()?.records;
+    // Receipts are optional, since users need not commit them.
+    let known = receipts::read(folder.path(), &claimed)?;
+    let rows = csv_file::read(&committed.path().join(CSV_FILE))
+        .ok()?
+        .records;
     rows.iter()
         .any(|row| !known.contains(&receipts::fingerprint(row)))
         .then_some(CSV_FILE)
 }
 
-fn missing_file(sweep: &Path) -> Option<PathBuf> {
+fn missing_file(stored: &Snapshot) -> Option<PathBuf> {
+    let sweep = stored.path();
     if sweep.join(SHARDS_FOLDER).exists() {
         return None;
     }
 
-    let has_origin = matches!(Origin::read(sweep), Ok(Some(origin)) if origin.is_whole);
+    let has_origin = matches!(stored.origin(), Ok(Some(origin)) if origin.is_whole);
     let has_receipts = sweep.join(RECEIPTS_FILE).exists();
     let mut required = Vec::new();
     if has_origin || has_receipts || has_run_logs(sweep) {
@@ -152,10 +162,7 @@ fn missing_file(sweep: &Path) -> Option<PathBuf> {
     for part in parts(sweep).iter().filter(|part| has_run_logs(part)) {
         required.push(part.join(CSV_FILE));
     }
-    if folder::build_in(sweep).source.is_some()
-        && has_runs(sweep)
-        && digest_in_spec(sweep).is_none()
-    {
+    if stored.build().source.is_some() && stored.has_runs() && stored.digest_in_spec().is_none() {
         required.push(sweep.join(ORIGIN_FILE));
     }
     required.into_iter().find(|file| !file.exists())
@@ -172,10 +179,16 @@ fn has_run_logs(folder: &Path) -> bool {
         .any(|run| run.join(LOG_FILE).exists())
 }
 
+/// Lists the parts in the folder `answer` of `sweep`.
 fn parts(sweep: &Path) -> Vec<PathBuf> {
-    SweepFolder::on_disk(sweep)
-        .parts_of_answer()
-        .iter()
-        .map(SweepFolder::path)
+    let all = parts_on_disk(sweep).into_iter();
+    all.filter(|part| part.starts_with(manifest::FOLDER))
+        .map(|part| sweep.join(part))
         .collect()
+}
+
+/// Leaves out a part that cannot be read, which the reader of the runs reports.
+fn read_parts(sweep: &Snapshot) -> impl Iterator<Item = Snapshot> {
+    let parts = parts(sweep.path()).into_iter();
+    parts.filter_map(|part| sweep.read_part(&part).ok())
 }

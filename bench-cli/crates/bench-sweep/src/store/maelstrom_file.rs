@@ -8,7 +8,7 @@ use bench_data::spec::backend::Backend;
 use serde::{Deserialize, Serialize};
 
 use super::folder::{MAELSTROM_FILE, read_toml, replace_file};
-use super::{read_runs_so_far, typed_here};
+use super::{Snapshot, typed_here};
 use crate::engine::locate::Places;
 
 /// Stands for the digest of Maelstrom's own launcher, which gives the nodes nothing, wherever it is installed.
@@ -42,19 +42,23 @@ pub fn maelstrom_in(folder: &Path) -> anyhow::Result<Option<StoredMaelstrom>> {
     }))
 }
 
-/// Returns the script that has made the runs in `folder`. It is unknown in a clone, and in a folder of an earlier release.
+/// Returns the script that has made the runs in `folder`. It is unknown in a clone, for example.
 pub(crate) fn script_in(folder: &Path) -> Option<String> {
     read(folder).ok()?.script
 }
 
 /// Returns whether `folder` has runs of Maelstrom that a command would keep, and that another than today's `script` has
 /// made. Runs without a result are repeated anyway, so a script that has never worked may be repaired.
-pub(crate) fn has_runs_of_other_script(folder: &Path, script: &str, retries_failed: bool) -> bool {
-    if script_in(folder).is_none_or(|noted| noted == script) {
+pub(crate) fn has_runs_of_other_script(
+    folder: &Snapshot,
+    script: &str,
+    retries_failed: bool,
+) -> bool {
+    if script_in(folder.path()).is_none_or(|noted| noted == script) {
         return false;
     }
 
-    let runs = read_runs_so_far(folder).unwrap_or_default();
+    let runs = folder.runs().unwrap_or_default();
     let attempts = runs.attempts();
     attempts.iter().any(|attempt| {
         attempt.record.run.backend() == Backend::Maelstrom

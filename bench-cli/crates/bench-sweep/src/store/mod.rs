@@ -1,5 +1,7 @@
 //! Reads and writes the folder of a sweep. Nothing here executes a run.
 //!
+//! A command reads the folder into a [`Snapshot`], and passes that along. Only `upgrade` knows the earlier formats.
+//!
 //! Three files are the sweep's *record*: `sweep.toml`, `sweep.csv` and `all-runs.csv`. The runs beyond the grid are made
 //! in subfolders, the *parts*, each of which is a small sweep. The parts are working material:
 //!
@@ -12,12 +14,11 @@
 //!
 //! | on disk | owner |
 //! |---|---|
-//! | `sweep.toml` | `folder`; its table `[attempts]` belongs to `attempts_table`, `[attempts.plan]` to `stored_plan`, and `[attempts.record]` to `index` |
-//! | `sweep.csv`, `latencies.csv`, `routes.csv`, `causes.csv`, `tallies.csv` | `folder`, in the formats of `bench_data::record` |
+//! | `sweep.toml` | `sweep_file` reads it, and `spec_file` writes it; its table `[attempts]` belongs to `attempts_table`, `[attempts.plan]` to `stored_plan`, and `[attempts.record]` to `index` |
+//! | `sweep.csv`, `latencies.csv`, `routes.csv`, `causes.csv`, `tallies.csv` | `stored_sweep`, in the formats of `bench_data::record` |
 //! | `all-runs.csv` | `record`; `own_columns` keeps what the user has added |
 //! | `attempts.csv` | `replaced` |
-//! | `extension.toml`, which is only read | `stored_plan` |
-//! | `origin.toml`, `source.toml` | `origin` |
+//! | `origin.toml` | `origin` |
 //! | `[node_files]` in `sweep.toml`, `.node-files/` | `node_files`, `local_list` |
 //! | `.measured` | `receipts` |
 //! | `.measuring`, `.leftovers/` | `session`; `.leftovers/removed/` belongs to `removal` |
@@ -38,8 +39,7 @@ pub use self::code::{have_same_code_and_launch, is_same_node};
 pub use self::defaults::{compare_program, compare_source, measured_code, read_defaults};
 pub use self::gated::gated_sweep;
 pub use self::manifest::FOLDER as ANSWER_FOLDER;
-pub(crate) use self::reader::{add_unless_known, read_runs_in};
-pub use self::reader::{read_runs, read_runs_in_brief, read_runs_so_far, read_runs_with_grid};
+pub(crate) use self::reader::add_unless_known;
 pub use self::sameness::{ChangedFile, Sameness};
 pub use self::todays_code::{read_today, read_today_for_gate};
 pub(crate) mod attempts_table;
@@ -70,10 +70,15 @@ pub(crate) mod sameness;
 pub(crate) mod series_names;
 mod session;
 pub mod shrink;
+mod snapshot;
+pub(crate) mod spec_file;
 pub(crate) mod stored_plan;
+mod stored_sweep;
+mod sweep_file;
 mod sweep_folder;
 mod todays_code;
 pub mod typed_here;
+pub(crate) mod upgrade;
 pub mod versions;
 pub(crate) mod witness_note;
 
@@ -84,6 +89,10 @@ pub(crate) use self::record::add_recorded_figures;
 pub use self::removal::remove_entry;
 pub use self::resume::{OtherSettings, extended};
 pub use self::session::Session;
+pub use self::snapshot::Snapshot;
+pub use self::spec_file::Extras;
+pub use self::stored_sweep::StoredSweep;
+pub use self::sweep_file::read_description;
 pub use self::sweep_folder::SweepFolder;
 
 /// The version of bench-cli, recorded in each row of `sweep.csv`.

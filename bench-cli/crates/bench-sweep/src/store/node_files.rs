@@ -7,22 +7,17 @@
 //! | those that are [local](NodeFolder::local_names), and the note of the witness | [`.node-files`](local_list), which git ignores |
 //!
 //! `.node-files` also has a copy of the committed list, since git may replace `sweep.toml` by that of another branch.
-//!
-//! A complete `source.toml` is read as a list, and is removed once that list is stored.
 
-use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use bench_data::spec::file::SPEC_FILE;
 use bench_source::{NodeFiles, NodeFolder, SourceToml};
 use serde::{Deserialize, Serialize};
 
-use super::folder::{
-    CONFIRM_FOLDER, SHARDS_FOLDER, SOURCE_FILE, files_in, read_toml, read_toml_cached,
-};
-use super::origin::{Origin, digest_in_spec};
+use super::folder::{CONFIRM_FOLDER, SOURCE_FILE, read_toml};
+use super::origin::Origin;
 use super::witness_note::WitnessNote;
-use super::{ANSWER_FOLDER, attempts_table, is_hidden_from_git, local_list, receipts};
+use super::{ANSWER_FOLDER, Snapshot, attempts_table, is_hidden_from_git, local_list, upgrade};
 
 pub(super) const TABLE: &str = "node_files";
 
@@ -83,41 +78,44 @@ pub(crate) fn enclosing_sweep(folder: &Path) -> Option<&Path> {
     sweeps.filter(|sweep| sweep.join(SPEC_FILE).exists()).last()
 }
 
-/// Returns the folder that has the list for the runs in `folder`.
-pub(crate) fn holder(folder: &Path) -> PathBuf {
-    let key = |folder: &Path| Origin::claimed(folder).ok()??.key;
-    // A forecast gets its key with its first row, but the runs of its search may come before that.
-    let is_unclaimed = key(folder).is_none() && !super::folder::has_rows(folder);
-    let sweep = enclosing_sweep(folder).filter(|sweep| is_unclaimed || key(sweep) == key(folder));
-    sweep.unwrap_or(folder).to_owned()
+impl Snapshot {
+    /// Returns the sweep around this folder, if that has the list for the runs here.
+    pub(crate) fn lender_of_list(&self) -> Option<&Snapshot> {
+        let key = key_of(self);
+        // A forecast gets its key with its first row, but the runs of its search may come before that.
+        let is_unclaimed = key.is_none() && !self.has_rows();
+        self.enclosing()
+            .filter(|sweep| is_unclaimed || key_of(sweep) == key)
+    }
+
+    /// Returns the folder that has the list for the runs here.
+    pub(crate) fn holder_of_list(&self) -> &Snapshot {
+        self.lender_of_list().unwrap_or(self)
+    }
 }
 
-/// Reads the list for the runs in `folder`. Returns `None` if it has none, or one of another node than it claims.
-pub(crate) fn read(folder: &Path) -> Option<StoredList> {
-    let holder = holder(folder);
-    let origin = Origin::claimed(&holder).ok()??;
-    let local = read_local(&holder).filter(|tables| tables.node_digest == origin.key);
-    let mut committed = if origin.is_whole {
-        if digest_in_spec(&holder) == origin.key {
-            in_spec(&holder)
-        } else {
-            local.as_ref().and_then(|tables| tables.committed.clone())
-        }
-    } else {
+fn key_of(stored: &Snapshot) -> Option<String> {
+    stored.claimed_origin().ok()??.key
+}
+
+/// See [`Snapshot::node_files`].
+pub(super) fn read(stored: &Snapshot) -> Option<StoredList> {
+    let holder = stored.holder_of_list();
+    let origin = holder.claimed_origin().ok()??;
+    let local = read_local(holder.path()).filter(|tables| tables.node_digest == origin.key);
+    let committed = if !origin.is_whole {
         origin.files.clone()
+    } else if holder.digest_in_spec() == origin.key.as_deref() {
+        holder.file().node_files().cloned()
+    } else {
+        local.as_ref().and_then(|tables| tables.committed.clone())
     };
 
     // In these two formats, the committed list had all files. Only a clone lacks the sweep's `.gitignore`.
     let had_no_local_file = committed.is_none() || !origin.is_whole;
     let no_local_files =
-        (had_no_local_file && is_hidden_from_git(&holder)).then(NodeFiles::default);
-    match (&mut committed, source_toml(&holder, &origin)) {
-        (Some(list), Some(source)) => {
-            list.source_folder = list.source_folder.take().or(source.folder)
-        }
-        (None, Some(source)) => committed = source.into_list(),
-        (_, None) => {}
-    }
+        (had_no_local_file && is_hidden_from_git(holder.path())).then(NodeFiles::default);
+    let committed = upgrade::node::complete_list(committed, holder.path(), &origin);
 
     let Tables {
         node_files,
@@ -131,51 +129,24 @@ pub(crate) fn read(folder: &Path) -> Option<StoredList> {
     })
 }
 
-/// Fails if a file that says which node has made the runs in `folder` is damaged.
-pub(crate) fn ensure_readable(folder: &Path) -> anyhow::Result<()> {
-    Origin::read(folder)?;
-    read_toml::<SourceToml>(&folder.join(SOURCE_FILE))?;
+/// Fails if a file that says which node has made the `stored` runs is damaged.
+pub(crate) fn ensure_readable(stored: &Snapshot) -> anyhow::Result<()> {
+    stored.origin()?;
+    read_toml::<SourceToml>(&stored.path().join(SOURCE_FILE))?;
     Ok(())
-}
-
-fn in_spec(folder: &Path) -> Option<NodeFiles> {
-    let tables: Tables = read_toml_cached(&folder.join(SPEC_FILE)).ok()??;
-    let mut files = tables.node_files?;
-    // A sweep stores no absolute name here, so one must not make it read a file of this machine.
-    let _ = files.split_off(Path::is_absolute);
-    Some(files)
 }
 
 fn read_local(folder: &Path) -> Option<Tables> {
     read_toml(&local_list::path(folder)).ok()?
 }
 
-/// Reads the `source.toml` of the sweep with this `origin`, unless git has brought that of another. A merged sweep has
-/// that of its shards.
-fn source_toml(folder: &Path, origin: &Origin) -> Option<SourceToml> {
-    let read = |folder: &Path| read_toml::<SourceToml>(&folder.join(SOURCE_FILE)).ok()?;
-    let is_own_shard =
-        |shard: &&PathBuf| matches!(Origin::read(shard), Ok(Some(own)) if own.key == origin.key);
-    let of_shards = || {
-        files_in(&folder.join(SHARDS_FOLDER))
-            .iter()
-            .filter(is_own_shard)
-            .find_map(|shard| read(shard))
-    };
-
-    let source = read(folder).or_else(of_shards)?;
-    let receipts = origin
-        .node_digest()
-        .and_then(|key| receipts::read(folder, &key));
-    receipts
-        .is_none_or(|known| known.contains(&source.key()))
-        .then_some(source)
-}
-
-/// Returns the table to keep when the `sweep.toml` in `folder` is written again, for the node with `node_digest`.
-pub(super) fn table_to_keep(folder: &Path, node_digest: Option<&str>) -> anyhow::Result<String> {
-    match in_spec(folder) {
-        Some(files) if digest_in_spec(folder).as_deref() == node_digest => as_table(files),
+/// Returns the table to keep when `sweep.toml` is written again, for the node with `node_digest`.
+pub(super) fn table_to_keep(
+    stored: &Snapshot,
+    node_digest: Option<&str>,
+) -> anyhow::Result<String> {
+    match stored.file().node_files() {
+        Some(files) if stored.digest_in_spec() == node_digest => as_table(files.clone()),
         _ => Ok(String::new()),
     }
 }
@@ -188,11 +159,20 @@ fn as_table(files: NodeFiles) -> anyhow::Result<String> {
     Ok(format!("\n{}", toml::to_string(&tables)?))
 }
 
-/// Stores `list` for the runs in `folder`, whose origin is written already. It writes only what has changed.
-pub(crate) fn write(folder: &Path, list: &StoredList) -> anyhow::Result<()> {
-    let holder = holder(folder);
-    let Some(origin) = Origin::claimed(&holder)? else {
-        return Ok(());
+/// Stores `list` for the `stored` runs, whose origin is written already. It writes only what has changed.
+pub(crate) fn write(stored: Snapshot, list: &StoredList) -> anyhow::Result<Snapshot> {
+    let Some(sweep) = stored.lender_of_list() else {
+        return write_own(stored, list);
+    };
+    write_own(Snapshot::read(sweep.path())?, list)?;
+    upgrade::node::remove_source_toml(stored.path())?;
+    Ok(stored.with_other_files_changed())
+}
+
+fn write_own(mut stored: Snapshot, list: &StoredList) -> anyhow::Result<Snapshot> {
+    let holder = stored.path().to_owned();
+    let Some(origin) = stored.claimed_origin()? else {
+        return Ok(stored);
     };
 
     let mut local = Tables {
@@ -216,20 +196,20 @@ pub(crate) fn write(folder: &Path, list: &StoredList) -> anyhow::Result<()> {
 
     // The committed files go last, so that a crash cannot leave a list that looks like that of a clone.
     let committed = Some(list.committed.clone());
-    if origin.is_whole && in_spec(&holder) != committed {
-        attempts_table::replace_table_before(&holder, TABLE, &as_table(list.committed.clone())?)?;
+    if origin.is_whole && stored.file().node_files() != committed.as_ref() {
+        stored = attempts_table::replace_table_before(
+            stored,
+            TABLE,
+            &as_table(list.committed.clone())?,
+        )?;
     } else if !origin.is_whole && origin.files != committed {
-        Origin {
+        stored = Origin {
             files: committed,
             ..origin
         }
-        .write(&holder)?;
+        .write(stored)?;
     }
 
-    for converted in [folder, &holder].map(|folder| folder.join(SOURCE_FILE)) {
-        if let Ok(Some(_)) = read_toml::<SourceToml>(&converted) {
-            fs::remove_file(converted)?;
-        }
-    }
-    Ok(())
+    upgrade::node::remove_source_toml(&holder)?;
+    Ok(stored.with_other_files_changed())
 }

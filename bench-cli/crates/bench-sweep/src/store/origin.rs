@@ -3,12 +3,13 @@
 
 use std::path::Path;
 
-use bench_data::spec::file::SPEC_FILE;
 use bench_data::spec::shard::Shard;
 use bench_source::NodeFiles;
 use serde::{Deserialize, Serialize};
 
-use super::folder::{ORIGIN_FILE, read_toml, read_toml_cached, replace_file};
+use super::Snapshot;
+use super::folder::{ORIGIN_FILE, read_toml, replace_file};
+use super::upgrade::node::StoredOrigin;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "StoredOrigin")]
@@ -30,69 +31,10 @@ pub(crate) struct Origin {
     pub(crate) files: Option<NodeFiles>,
 }
 
-/// All forms of the file. In some, the key is in up to four parts, which `sweep.toml` has as one word.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct StoredOrigin {
-    build: Option<String>,
-    node: Option<String>,
-    script: Option<String>,
-    loaded: Option<String>,
-    used: Option<String>,
-    shard: Option<Shard>,
-    is_whole: Option<bool>,
-    files: Option<NodeFiles>,
-}
-
-impl TryFrom<StoredOrigin> for Origin {
-    type Error = &'static str;
-
-    fn try_from(stored: StoredOrigin) -> Result<Origin, &'static str> {
-        let is_whole = match (stored.is_whole, &stored.build) {
-            (Some(is_whole), _) => is_whole,
-            (None, Some(_)) => false,
-            (None, None) => return Err("missing field `is_whole`"),
-        };
-        let (mut key, build) = if is_whole {
-            (stored.node.or(stored.build), None)
-        } else {
-            (stored.node, stored.build)
-        };
-        for (separator, part) in [
-            ('+', stored.script),
-            ('/', stored.loaded),
-            ('~', stored.used),
-        ] {
-            if let (Some(key), Some(part)) = (&mut key, part) {
-                *key += &format!("{separator}{part}");
-            }
-        }
-        Ok(Origin {
-            key,
-            build,
-            shard: stored.shard,
-            is_whole,
-            files: stored.files,
-        })
-    }
-}
-
 impl Origin {
     /// Reads the `origin.toml` in `folder`. Returns `None` if the file does not exist.
     pub(crate) fn read(folder: &Path) -> anyhow::Result<Option<Origin>> {
         read_toml(&folder.join(ORIGIN_FILE))
-    }
-
-    /// Like [`Origin::read`], but falls back on `sweep.toml`, which users commit without `origin.toml`.
-    pub(crate) fn claimed(folder: &Path) -> anyhow::Result<Option<Origin>> {
-        let from_spec = || {
-            Some(Origin {
-                key: Some(digest_in_spec(folder)?),
-                is_whole: true,
-                ..Origin::default()
-            })
-        };
-        Ok(Origin::read(folder)?.or_else(from_spec))
     }
 
     /// Returns the key that `sweep.toml` repeats. Shards and merged sweeps have none there.
@@ -104,21 +46,11 @@ impl Origin {
         }
     }
 
-    /// Writes `origin.toml` in `folder`, atomically.
-    pub(crate) fn write(&self, folder: &Path) -> anyhow::Result<()> {
-        replace_file(&folder.join(ORIGIN_FILE), &toml::to_string(self)?)
+    /// Writes the `origin.toml` of the `stored` sweep, atomically.
+    pub(crate) fn write(&self, stored: Snapshot) -> anyhow::Result<Snapshot> {
+        replace_file(&stored.path().join(ORIGIN_FILE), &toml::to_string(self)?)?;
+        Ok(stored.with_other_files_changed())
     }
-}
-
-/// Reads the [`Origin::node_digest`] in the `sweep.toml` of `folder`, if it has one.
-pub(crate) fn digest_in_spec(folder: &Path) -> Option<String> {
-    #[derive(Clone, Deserialize)]
-    struct Keys {
-        node_digest: Option<String>,
-    }
-    read_toml_cached::<Keys>(&folder.join(SPEC_FILE))
-        .ok()??
-        .node_digest
 }
 
 #[cfg(test)]

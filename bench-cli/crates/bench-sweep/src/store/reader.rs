@@ -18,9 +18,9 @@
 
 use std::collections::HashSet;
 use std::path::{Component, Path, PathBuf};
+use std::sync::Arc;
 
 use bench_analysis::SweepRuns;
-use bench_analysis::Today;
 use bench_analysis::advice::Verdict;
 use bench_analysis::grid_plan::GridPlan;
 use bench_analysis::plan::tune::assess_check;
@@ -37,73 +37,71 @@ use bench_harness::settings::Topology;
 use bench_runner::options::value_list::ValueList;
 use bench_source::relative;
 
-use super::folder::{self, CONFIRM_FOLDER, CSV_FILE, StoredSweep};
+use super::folder::{self, CONFIRM_FOLDER, CSV_FILE};
 use super::integrity::Flaw;
 use super::manifest::{self, Confirmed, Manifest};
 use super::origin::Origin;
-use super::{SweepFolder, checks};
+use super::stored_sweep::read_rows;
+use super::sweep_file::SweepFile;
+use super::{Snapshot, StoredSweep, SweepFolder, checks, upgrade};
 
-/// Reads everything that belongs to the rows of `sweep`, and how its node has changed since. What is damaged is named in
-/// [`SweepRuns::missing_data`].
-pub fn read_runs(sweep: &StoredSweep) -> (SweepRuns, Today) {
-    // The other files of a folder belong only to its `sweep.csv`.
-    if !sweep.csv.ends_with(CSV_FILE) {
-        return (SweepRuns::from_rows(&sweep.records), Today::default());
+impl Snapshot {
+    /// Returns all runs of the sweep, which may have no rows yet.
+    ///
+    /// # Errors
+    /// If `sweep.toml` or `sweep.csv` is damaged. Any other damage is named in [`SweepRuns::missing_data`].
+    pub fn runs(&self) -> anyhow::Result<SweepRuns> {
+        Ok(self.runs_with_grid(self.spec()?, self.rows()?))
     }
-    let directory = Path::new(".").join(sweep.csv.with_file_name(""));
-    if let Some(flaw) = Flaw::find_replaced(&directory) {
-        return (
-            Reader::read_only_rows(&directory, sweep, &flaw),
-            Today::default(),
-        );
+
+    /// Like [`Snapshot::runs`], without the latency distributions of the grid, for a page that is renewed often.
+    ///
+    /// # Errors
+    /// As [`Snapshot::runs`], and if the folder holds no sweep.
+    pub fn runs_in_brief(&self) -> anyhow::Result<SweepRuns> {
+        // The CSV stays empty until the first run of the grid has ended.
+        let has_begun =
+            self.file().exists() || csv_file::is_being_written(&self.path().join(CSV_FILE));
+        let rows = if has_begun && !self.has_rows() {
+            Vec::new()
+        } else {
+            read_rows(self)?.records
+        };
+        Ok(self.runs_with_grid(self.spec()?, &rows))
     }
-    let runs = read_runs_with_grid(&directory, sweep.spec.as_ref(), &sweep.records);
-    let today = super::read_today(&runs, &directory);
-    (runs, today)
-}
 
-/// Like [`read_runs`], for a `grid` that has just ended in `directory`.
-pub fn read_runs_with_grid(
-    directory: &Path,
-    spec: Option<&SweepSpec>,
-    grid: &[RunRecord],
-) -> SweepRuns {
-    Reader::read(
-        &SweepFolder::open(directory),
-        spec,
-        grid,
-        NodeVariant::ORIGINAL,
-    )
-}
-
-/// Like [`read_runs`], for a sweep that may have no rows yet.
-pub fn read_runs_so_far(directory: &Path) -> anyhow::Result<SweepRuns> {
-    read_runs_in(&SweepFolder::open(directory))
-}
-
-/// Like [`read_runs_so_far`], without the latency distributions of the grid, for a page that is renewed often.
-pub fn read_runs_in_brief(directory: &Path) -> anyhow::Result<SweepRuns> {
-    let csv = directory.join(CSV_FILE);
-    // The CSV stays empty until the first run of the grid has ended.
-    let has_begun = directory.join(SPEC_FILE).exists() || csv_file::is_being_written(&csv);
-    if has_begun && !csv.metadata().is_ok_and(|file| file.len() > 0) {
-        return Ok(read_runs_with_grid(
-            directory,
-            folder::spec_in(directory)?.as_ref(),
-            &[],
-        ));
+    /// Like [`Snapshot::runs`], for a caller that has the `grid` already.
+    pub fn runs_with_grid(&self, spec: Option<&SweepSpec>, grid: &[RunRecord]) -> SweepRuns {
+        Reader::read(&self.folder(), spec, grid, NodeVariant::ORIGINAL)
     }
-    let StoredSweep { records, spec, .. } = StoredSweep::rows(&csv)?;
-    Ok(read_runs_with_grid(directory, spec.as_ref(), &records))
 }
 
-pub(crate) fn read_runs_in(folder: &SweepFolder) -> anyhow::Result<SweepRuns> {
-    Ok(Reader::read(
-        folder,
-        folder.spec()?.as_ref(),
-        &folder.rows()?,
-        NodeVariant::ORIGINAL,
-    ))
+impl SweepFolder<'_> {
+    pub(super) fn runs(&self) -> anyhow::Result<SweepRuns> {
+        let (spec, rows) = (self.spec()?, self.rows()?);
+        Ok(Reader::read(
+            self,
+            spec.as_ref(),
+            &rows,
+            NodeVariant::ORIGINAL,
+        ))
+    }
+}
+
+/// Leaves out the runs that may be those of other code than the rows, and notes why.
+pub(super) fn read_only_rows(sweep: &StoredSweep, flaw: &Flaw) -> SweepRuns {
+    let mut reader = Reader {
+        folder: &sweep.folder.working_material(),
+        file: Arc::clone(sweep.folder.file()),
+        spec: sweep.spec.as_ref(),
+        runs: SweepRuns::from_rows(&sweep.records),
+    };
+    reader.runs.notes_mut().spec.clone_from(&sweep.spec);
+    reader.runs.notes_mut().fit_range = sweep.folder.intact_description().fit_range;
+    reader.add_attempts_table();
+    let unreadable = &mut reader.runs.missing_data_mut().unreadable;
+    unreadable.push(format!("{flaw}; repeat the sweep"));
+    reader.finish()
 }
 
 /// Adds an attempt that another file or folder has kept, unless this one has it too.
@@ -118,30 +116,33 @@ pub(crate) fn add_unless_known(runs: &mut SweepRuns, attempt: StoredAttempt) {
 }
 
 struct Reader<'a> {
-    folder: &'a SweepFolder,
+    folder: &'a SweepFolder<'a>,
+    file: Arc<SweepFile>,
     spec: Option<&'a SweepSpec>,
     runs: SweepRuns,
 }
 
 impl Reader<'_> {
     fn read(
-        folder: &SweepFolder,
+        folder: &SweepFolder<'_>,
         spec: Option<&SweepSpec>,
         grid: &[RunRecord],
         variant: NodeVariant,
     ) -> SweepRuns {
         let mut reader = Reader {
             folder,
+            file: Arc::default(),
             spec,
             runs: SweepRuns::new(variant, grid),
         };
+        reader.file = reader.or_note(folder.file());
         reader.runs.notes_mut().spec = spec.cloned();
         let Description {
             build,
             fit_range,
             file,
             ..
-        } = reader.or_note(folder.whole_description());
+        } = reader.description();
         reader.runs.notes_mut().dates = file.dates;
         reader.runs.notes_mut().fit_range = fit_range;
         if variant == NodeVariant::ORIGINAL {
@@ -172,25 +173,19 @@ impl Reader<'_> {
             reader.add_manifest(spec);
             reader.add_plan(spec);
         }
-        reader.runs
+        reader.finish()
     }
 
-    /// Leaves out the runs that may be those of other code than the rows, and notes why.
-    fn read_only_rows(directory: &Path, sweep: &StoredSweep, flaw: &Flaw) -> SweepRuns {
-        let mut reader = Reader {
-            folder: &SweepFolder::on_disk(directory),
-            spec: sweep.spec.as_ref(),
-            runs: SweepRuns::from_rows(&sweep.records),
-        };
-        reader.runs.notes_mut().spec.clone_from(&sweep.spec);
-        reader.runs.notes_mut().fit_range = folder::Extras::read(directory).fit_range;
-        reader.add_attempts_table();
-        reader
-            .runs
-            .missing_data_mut()
-            .unreadable
-            .push(format!("{flaw}; repeat the sweep"));
-        reader.runs
+    fn description(&mut self) -> Description {
+        let description = self.file.description().map(Option::<&_>::cloned);
+        self.or_note(description).unwrap_or_default()
+    }
+
+    fn finish(mut self) -> SweepRuns {
+        if self.file.format().is_none() {
+            upgrade::failures::convert(&mut self.runs, self.file.index().is_some());
+        }
+        self.runs
     }
 
     fn add_probes(&mut self) {
@@ -268,7 +263,7 @@ impl Reader<'_> {
     fn add_simulated(&mut self) {
         let part = self.folder.part(NodeVariant::SIMULATED_FOLDER);
         if part.exists() {
-            self.runs.set_simulated(read_runs_in(&part).ok());
+            self.runs.set_simulated(part.runs().ok());
         }
     }
 
@@ -319,9 +314,11 @@ impl Reader<'_> {
         });
         let mut known = of_grid.filter(|attempt| attempt.retried.is_some()).count();
         let has_answer = self.folder.part(manifest::FOLDER).exists();
-        match self.or_note(self.folder.attempts_table()) {
+        let stored = self.file.attempts_table().map(Option::<&_>::cloned);
+        match self.or_note(stored) {
             Some(mut attempts_table) => {
-                for attempt in self.or_note(attempts_table.attempts()) {
+                for mut attempt in self.or_note(attempts_table.attempts()) {
+                    upgrade::rows(self.file.format(), [&mut attempt.record]);
                     add_unless_known(&mut self.runs, attempt);
                 }
                 known = known.max(attempts_table.replaced);
@@ -337,7 +334,6 @@ impl Reader<'_> {
                         .push(format!("{damage}; restore it, or repeat the sweep"));
                 }
                 self.runs.missing_data_mut().deleted_files = attempts_table.files;
-                self.runs.notes_mut().keeps_controls = attempts_table.record.is_some();
                 self.runs.missing_data_mut().unfinished_search = attempts_table.unfinished;
                 self.runs.missing_data_mut().skip_reason = attempts_table.skip_reason;
                 self.runs.set_batching(attempts_table.batches);
@@ -508,7 +504,7 @@ impl Reader<'_> {
 }
 
 /// Completes the manifest of a `tune` that has stored no result, from the verdicts of its checks.
-fn derive_from_checks(manifest: &mut Manifest, sweep: &SweepFolder, spec: &SweepSpec) {
+fn derive_from_checks(manifest: &mut Manifest, sweep: &SweepFolder<'_>, spec: &SweepSpec) {
     let Some(limits) = spec.limits.first() else {
         return;
     };
@@ -530,7 +526,7 @@ fn derive_from_checks(manifest: &mut Manifest, sweep: &SweepFolder, spec: &Sweep
 }
 
 /// Resolves `source`, which is relative to `folder`. If the source has moved, patches apply in the sweep's folder.
-pub(crate) fn patch_base(folder: &SweepFolder, source: &Path) -> PatchBase {
+pub(crate) fn patch_base(folder: &SweepFolder<'_>, source: &Path) -> PatchBase {
     let sweep = folder.canonical_path().unwrap_or_default();
     // A part of the record need not exist on the disk, so the way up is not left to the file system.
     let mut resolved = sweep.clone();

@@ -14,8 +14,6 @@ use bench_data::record::{RunRecord, attempts};
 use bench_runner::text;
 use siphasher::sip::SipHasher13;
 
-use super::origin::Origin;
-
 pub(crate) const RECEIPTS_FILE: &str = ".measured";
 
 /// Returns the fingerprints that `folder` has for `node_digest`, or `None` if it has no receipts at all.
@@ -27,18 +25,18 @@ pub(crate) fn read(folder: &Path, node_digest: &str) -> Option<HashSet<String>> 
     Some(fingerprints.map(|rest| rest.trim().to_owned()).collect())
 }
 
-/// Records that the node of the sweep in `folder` has made `rows`. Call this before the rows are written.
-pub(crate) fn add_rows(folder: &Path, rows: &[RunRecord]) -> anyhow::Result<()> {
-    add(folder, rows.iter().map(fingerprint))
-}
-
-/// Appends the receipts that are missing. Shards and sweeps of the bundled node get none.
-pub(crate) fn add(folder: &Path, fingerprints: impl Iterator<Item = String>) -> anyhow::Result<()> {
-    let Some(node_digest) = Origin::claimed(folder)?.and_then(|origin| origin.node_digest()) else {
+/// Records that the node with `node_digest` has made `rows` in `folder`. Call this before the rows are written. Shards and
+/// sweeps of the bundled node have no digest, and get no receipts.
+pub(crate) fn add_rows(
+    folder: &Path,
+    node_digest: Option<&str>,
+    rows: &[RunRecord],
+) -> anyhow::Result<()> {
+    let Some(node_digest) = node_digest else {
         return Ok(());
     };
-
-    let known = read(folder, &node_digest).unwrap_or_default();
+    let fingerprints = rows.iter().map(fingerprint);
+    let known = read(folder, node_digest).unwrap_or_default();
     let mut lines = String::new();
     for fingerprint in fingerprints.filter(|fingerprint| !known.contains(fingerprint)) {
         // The line break comes first, in case a full disk has cut off the last line.

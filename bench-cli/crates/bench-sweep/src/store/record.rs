@@ -16,7 +16,7 @@ use bench_harness::settings::Topology;
 use super::document::Table;
 use super::folder::{CONFIRM_FOLDER, CSV_FILE};
 use super::index::spec_table;
-use super::{Index, SweepFolder, attempts_table, checks, own_columns, receipts};
+use super::{Index, Snapshot, SweepFolder, attempts_table, checks, own_columns, receipts, upgrade};
 
 /// An `all-runs.csv` that belongs to the `sweep.toml` beside it. The default has no parts.
 #[derive(Debug, Default)]
@@ -29,18 +29,21 @@ pub(super) struct Record {
 
 impl Record {
     /// Returns `None` if `all-runs.csv` is absent.
-    pub(crate) fn read(root: &Path, index: Index) -> anyhow::Result<Option<Record>> {
-        let Some(entries) = all_runs::read(root)? else {
+    pub(crate) fn read(sweep: &Snapshot, index: &Index) -> anyhow::Result<Option<Record>> {
+        let root = sweep.path();
+        let Some(mut entries) = all_runs::read(root)? else {
             return Ok(None);
         };
+        let records = entries.iter_mut().map(|entry| &mut entry.record);
+        upgrade::rows(sweep.format(), records);
         ensure!(
             checksum(&entries) == index.checksum,
             "{} does not have the runs that its {SPEC_FILE} expects",
             root.join(ALL_RUNS_FILE).display()
         );
         Ok(Some(Record {
-            index,
-            spec: spec_table(root)?,
+            index: index.clone(),
+            spec: spec_table(sweep.file())?,
             entries,
         }))
     }
@@ -51,15 +54,16 @@ impl Record {
             .filter(move |entry| entry.stored_in.iter().any(|folder| folder == part))
     }
 
-    /// Returns whether the `sweep.csv` in `root` has only rows of this record.
-    pub(crate) fn has_all_rows(&self, root: &Path) -> bool {
+    /// Returns whether the `sweep.csv` of `sweep` has only rows of this record.
+    pub(crate) fn has_all_rows(&self, sweep: &Snapshot) -> bool {
         let known: HashSet<String> = self
             .entries_of(Path::new(""))
             .map(|entry| fingerprint(&entry.record))
             .collect();
-        let csv = root.join(CSV_FILE);
+        let csv = sweep.path().join(CSV_FILE);
         csv.exists()
-            && csv_file::read_to_extend(&csv).is_ok_and(|rows| {
+            && csv_file::read_to_extend(&csv).is_ok_and(|mut rows| {
+                upgrade::rows(sweep.format(), &mut rows.records);
                 rows.records
                     .iter()
                     .all(|row| known.contains(&fingerprint(row)))
@@ -132,8 +136,9 @@ pub(crate) fn add_recorded_figures(rows: &mut [RunRecord], root: &Path) {
     }
 }
 
-/// Writes the record of `sweep`, whose working material is in `root`. `sweep.toml` comes last, and makes it valid.
-pub(super) fn write(root: &SweepFolder, sweep: &SweepRuns) -> anyhow::Result<()> {
+/// Writes the record of `sweep`, whose working material is `stored`. `sweep.toml` comes last, and makes it valid.
+pub(super) fn write(stored: Snapshot, sweep: &SweepRuns) -> anyhow::Result<Snapshot> {
+    let root = &stored.working_material();
     let mut parts = root.parts();
     parts.retain(|part| {
         part.part != Path::new(CONFIRM_FOLDER) || checks::belongs_to(part, sweep.grid(), root)
@@ -154,7 +159,12 @@ pub(super) fn write(root: &SweepFolder, sweep: &SweepRuns) -> anyhow::Result<()>
         }
     }
     // `sweep.toml` has attempts that were made in other folders.
-    for attempt in root.attempts_table()?.unwrap_or_default().attempts()? {
+    for attempt in stored
+        .attempts_table()?
+        .cloned()
+        .unwrap_or_default()
+        .attempts()?
+    {
         let is_known = entries.iter().any(|known| {
             known.record.run.seed == attempt.record.run.seed
                 && is_same_attempt(&known.record, &attempt.record)
@@ -172,14 +182,14 @@ pub(super) fn write(root: &SweepFolder, sweep: &SweepRuns) -> anyhow::Result<()>
     }
 
     let index = Index::new(root, &parts, checksum(&entries))?;
-    own_columns::write_with_notes(&root.root, &mut entries, sweep.grid())?;
+    own_columns::write_with_notes(root.root(), &mut entries, sweep.grid())?;
     let is_only_grid = entries.len() == sweep.grid().len() && index.paths().next().is_none();
     let is_needed = !is_only_grid || sweep.spec().is_some_and(|spec| spec.has_source());
-    attempts_table::set_record(&root.root, is_needed.then_some(index))
+    attempts_table::set_record(stored, is_needed.then_some(index))
 }
 
 fn entries_of(
-    part: &SweepFolder,
+    part: &SweepFolder<'_>,
     rows: Vec<RunRecord>,
     sweep: &SweepRuns,
 ) -> anyhow::Result<Vec<Entry>> {

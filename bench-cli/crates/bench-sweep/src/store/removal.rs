@@ -6,12 +6,13 @@ use std::sync::Once;
 
 use anyhow::Context as _;
 use bench_analysis::runs::NodeVariant;
+use bench_data::spec::SweepSpec;
 use bench_runner::errln;
 use bench_runner::listing::free_folder_beside;
 
-use super::LEFTOVERS_FOLDER;
 use super::folder::{self, IGNORE_FILE, files_in};
 use super::manifest::{FILE, FOLDER, is_claimed};
+use super::{LEFTOVERS_FOLDER, Snapshot};
 
 /// The subfolder of [`LEFTOVERS_FOLDER`] in which folders are deleted.
 const TRASH_FOLDER: &str = "removed";
@@ -52,10 +53,12 @@ pub(crate) fn foreign_files(sweep: &Path) -> Vec<PathBuf> {
                     .flat_map(|check| folder::foreign_files_of_part(check)),
             );
         } else if entry == sweep.join(NodeVariant::PATCHES_FOLDER) {
+            let stored = Snapshot::read(sweep).ok();
+            let spec = stored.as_ref().and_then(Snapshot::intact_spec);
             foreign.extend(
                 files_in(&entry)
                     .into_iter()
-                    .filter(|file| !is_stored_patch(file, sweep)),
+                    .filter(|file| !is_stored_patch(file, spec)),
             );
         } else if entry != sweep.join(FILE) && entry != sweep.join(format!("{FILE}.new")) {
             foreign.push(entry);
@@ -65,7 +68,7 @@ pub(crate) fn foreign_files(sweep: &Path) -> Vec<PathBuf> {
 }
 
 /// Returns whether `file` is named like the patch of a configuration: it begins with a parameter of the sweep.
-fn is_stored_patch(file: &Path, sweep: &Path) -> bool {
+fn is_stored_patch(file: &Path, spec: Option<&SweepSpec>) -> bool {
     let Some(stem) = file
         .file_name()
         .and_then(|name| name.to_str()?.strip_suffix(".patch"))
@@ -73,7 +76,7 @@ fn is_stored_patch(file: &Path, sweep: &Path) -> bool {
         return false;
     };
     // A sweep is often replaced because its description is damaged.
-    let Ok(Some(spec)) = folder::spec_in(sweep) else {
+    let Some(spec) = spec else {
         return true;
     };
     spec.grid.axes.iter().any(|(parameter, _)| {

@@ -21,13 +21,12 @@ use super::document::Table;
 use super::folder::{self, CONFIRM_FOLDER, CSV_FILE, IGNORE_FILE, files_in, replace_file};
 use super::index::DESCRIPTIONS;
 use super::integrity::{Flaw, has_files_of_other_sweep};
-use super::origin::{Origin, digest_in_spec};
 use super::record::{self, Record, fingerprint};
+use super::sweep_folder::parts_on_disk;
 use super::{
-    Index, LEFTOVERS_FOLDER, SESSION_FILE, SweepFolder, is_hidden_from_git, manifest,
+    Index, LEFTOVERS_FOLDER, SESSION_FILE, Snapshot, SweepFolder, is_hidden_from_git, manifest,
     renew_ignore_file, replaced,
 };
-use crate::store::read_runs_in;
 
 /// The period in which a command adds runs to a sweep. During a session, the parts can hold runs that the record does
 /// not have yet. A session that is not saved, for example because the command was killed, stays open until a later
@@ -39,21 +38,21 @@ pub struct Session {
 }
 
 impl Session {
-    /// Begins a session, and restores the parts in `root` so that they match the record. The caller must hold the
-    /// folder's lock.
+    /// Begins a session, and restores the parts of the `stored` sweep so that they match its record. The caller must hold
+    /// the folder's lock.
     ///
     /// # Errors
     /// If a file cannot be written.
-    pub fn begin(root: &Path) -> anyhow::Result<Session> {
-        let folder = SweepFolder::open(root);
+    pub fn begin(stored: Snapshot) -> anyhow::Result<(Session, Snapshot)> {
+        let (root, folder) = (stored.path().to_owned(), stored.folder());
         restore_side_tables(&folder)?;
         if let Some(record) = folder.record() {
-            renew_ignore_file(root);
-            restore_parts(&folder, record)
+            renew_ignore_file(&root);
+            restore_parts(&stored, record)
                 .with_context(|| format!("cannot prepare {}", root.display()))?;
-            replace_file(&root.join(SESSION_FILE), &token(root, &record.index))?;
+            replace_file(&root.join(SESSION_FILE), &token(&stored, &record.index))?;
         }
-        Ok(Session { root: folder.root })
+        Ok((Session { root }, stored.with_other_files_changed()))
     }
 
     /// Keeps a copy of `all-runs.csv` if the user has added columns, before its runs are replaced.
@@ -61,50 +60,50 @@ impl Session {
         super::own_columns::back_up(&self.root)
     }
 
-    /// Writes the record, unless the folder is damaged or holds no sweep.
+    /// Writes the record of the `stored` sweep, unless the folder is damaged or holds no sweep.
     ///
     /// # Errors
     /// If a file cannot be written. The session then stays open.
-    pub fn save(self) -> anyhow::Result<()> {
+    pub fn save(self, stored: Snapshot) -> anyhow::Result<Snapshot> {
         let root = &self.root;
-        let stored = SweepFolder::open(root);
-        let is_users_file = Index::read(root).is_none() && all_runs::is_foreign(root);
-        if !root.join(SPEC_FILE).exists() || is_users_file || Flaw::find_replaced(root).is_some() {
-            return Ok(());
+        let is_users_file = stored.file().index().is_none() && all_runs::is_foreign(root);
+        if !stored.file().exists() || is_users_file || Flaw::find_replaced(&stored).is_some() {
+            return Ok(stored);
         }
-        let working = SweepFolder::on_disk(root);
-        let sweep = read_runs_in(&working)?;
+
+        let sweep = stored.working_material().runs()?;
         let missing_data = &sweep.missing_data();
         if !missing_data.unreadable.is_empty()
             || !missing_data.deleted_files.is_empty()
             || missing_data.may_lack_answer
         {
-            return Ok(());
+            return Ok(stored);
         }
-
-        if stored.damage().is_some() {
+        if stored.folder().damage().is_some() {
             self.back_up_own_columns()?;
             Leftovers::new(root).take(&root.join(ALL_RUNS_FILE))?;
         }
-        record::write(&working, &sweep)?;
+
+        let stored = record::write(stored, &sweep)?;
         // Ignore errors, since a new sweep has no session file.
         let _ = fs::remove_file(root.join(SESSION_FILE));
-        Ok(())
+        Ok(stored)
     }
 }
 
-fn token(root: &Path, index: &Index) -> String {
+fn token(stored: &Snapshot, index: &Index) -> String {
     format!(
         "{} {}\n",
         index.checksum,
-        digest_in_spec(root).unwrap_or_default()
+        stored.digest_in_spec().unwrap_or_default()
     )
 }
 
 /// Returns whether a session began from the record with this `index` and was never saved, and all parts that the
 /// index lists still exist on disk.
-pub(super) fn is_open(root: &Path, index: &Index) -> bool {
-    fs::read_to_string(root.join(SESSION_FILE)).is_ok_and(|stored| stored == token(root, index))
+pub(super) fn is_open(sweep: &Snapshot, index: &Index) -> bool {
+    let root = sweep.path();
+    fs::read_to_string(root.join(SESSION_FILE)).is_ok_and(|stored| stored == token(sweep, index))
         && index
             .parts()
             .all(|part| root.join(part).join(CSV_FILE).exists())
@@ -112,21 +111,21 @@ pub(super) fn is_open(root: &Path, index: &Index) -> bool {
 
 /// Moves the files of another sweep to the leftovers folder, and keeps the record. Such files remain if git has
 /// checked out this record into a folder in which another sweep was run.
-pub(super) fn set_aside_other_sweep(folder: &SweepFolder) -> anyhow::Result<()> {
-    if !folder.is_self_contained() || !has_files_of_other_sweep(&folder.root) {
-        return Ok(());
+pub(super) fn set_aside_other_sweep(stored: Snapshot) -> anyhow::Result<Snapshot> {
+    if !stored.folder().is_self_contained() || !has_files_of_other_sweep(&stored) {
+        return Ok(stored);
     }
 
-    let leftovers = Leftovers::new(&folder.root);
-    if Origin::read(&folder.root).is_err() {
+    let leftovers = Leftovers::new(stored.path());
+    if stored.origin().is_err() {
         errln!(
             "warning: {} is damaged, so the sweep resumes from {SPEC_FILE}, {CSV_FILE} and {ALL_RUNS_FILE} alone; its \
              other files move to {}",
-            folder.root.join(folder::ORIGIN_FILE).display(),
+            stored.path().join(folder::ORIGIN_FILE).display(),
             leftovers.folder.display()
         );
     }
-    for file in files_in(&folder.root) {
+    for file in files_in(stored.path()) {
         let stays = [SPEC_FILE, CSV_FILE, ALL_RUNS_FILE, IGNORE_FILE]
             .iter()
             .any(|name| file.ends_with(name));
@@ -134,7 +133,7 @@ pub(super) fn set_aside_other_sweep(folder: &SweepFolder) -> anyhow::Result<()> 
             leftovers.take(&file)?;
         }
     }
-    Ok(())
+    Ok(stored.with_other_files_changed())
 }
 
 /// Moves the parts and the run directories to the leftovers folder if git has removed the sweep's record, for example
@@ -149,16 +148,16 @@ pub(super) fn set_aside_orphans(root: &Path) -> anyhow::Result<()> {
 
     let leftovers = Leftovers::new(root);
     leftovers.take_answer()?;
-    for part in SweepFolder::on_disk(root).parts().iter().rev() {
-        leftovers.take_part(&part.path())?;
+    for part in parts_on_disk(root).iter().rev() {
+        leftovers.take_part(&root.join(part))?;
     }
     leftovers.take(&root.join(folder::RUNS_FOLDER))
 }
 
 /// Recreates the side tables, such as `attempts.csv` and `latencies.csv`, from the record. They are missing if only
 /// the record was copied or committed.
-fn restore_side_tables(folder: &SweepFolder) -> anyhow::Result<()> {
-    let root = &folder.root;
+fn restore_side_tables(folder: &SweepFolder<'_>) -> anyhow::Result<()> {
+    let root = folder.root();
     if folder.has_record() {
         replaced::store(root, folder.replaced()?)?;
     }
@@ -183,9 +182,8 @@ fn side_tables_lack_runs(root: &Path, rows: &[RunRecord]) -> bool {
     unread == 0 && with_latencies.any(|row| !stored.contains_key(&row.run.identity()))
 }
 
-fn restore_parts(folder: &SweepFolder, record: &Record) -> anyhow::Result<()> {
-    let root = &folder.root;
-    let working = SweepFolder::on_disk(root);
+fn restore_parts(stored: &Snapshot, record: &Record) -> anyhow::Result<()> {
+    let (root, folder, working) = (stored.path(), stored.folder(), stored.working_material());
     let leftovers = Leftovers::new(root);
     if !folder.part(manifest::FOLDER).exists() {
         leftovers.take_answer()?;
@@ -224,7 +222,7 @@ fn restore_parts(folder: &SweepFolder, record: &Record) -> anyhow::Result<()> {
 }
 
 /// Returns whether the `working` part on disk has the same TOML files and the same runs as the `recorded` part.
-fn is_copy(working: &SweepFolder, recorded: &SweepFolder) -> bool {
+fn is_copy(working: &SweepFolder<'_>, recorded: &SweepFolder<'_>) -> bool {
     let [on_disk, in_record] = [working, recorded].map(|part| {
         let descriptions = DESCRIPTIONS.map(|name| part.toml::<Table>(name).ok());
         let rows: Vec<_> = part
@@ -235,10 +233,12 @@ fn is_copy(working: &SweepFolder, recorded: &SweepFolder) -> bool {
             .collect();
         Some((descriptions, rows, part.replaced().ok()?.len()))
     });
-    recorded.exists() && on_disk == in_record && !has_files_of_other_sweep(&working.path())
+    recorded.exists()
+        && on_disk == in_record
+        && (working.on_disk()).is_ok_and(|part| !has_files_of_other_sweep(&part))
 }
 
-fn write_tables(part: &SweepFolder) -> anyhow::Result<()> {
+fn write_tables(part: &SweepFolder<'_>) -> anyhow::Result<()> {
     let directory = part.path();
     let rows = part.rows()?;
     if rows.is_empty() {

@@ -1,16 +1,14 @@
 //! The table `[attempts.plan]` of `sweep.toml`, which has the requests of a sweep that is only a part of its grid.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 
-use anyhow::anyhow;
 use bench_analysis::grid_plan::GridPlan;
-use bench_data::record::RunRecord;
 use bench_data::spec::{Grid, SweepSpec};
 use serde::{Deserialize, Serialize};
 
-use super::SweepFolder;
+use super::{SweepFolder, upgrade};
 
-#[derive(Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct StoredPlan {
     /// The last `--runs` that the user has typed.
     runs: u32,
@@ -22,7 +20,7 @@ pub(crate) struct StoredPlan {
     requests: Vec<StoredRequest>,
 }
 
-#[derive(Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct StoredRequest {
     runs: u32,
     /// The values of the parameters that have several in the grid.
@@ -53,7 +51,7 @@ impl StoredPlan {
         }))
     }
 
-    fn plan(&self, whole: &SweepSpec, folder: &SweepFolder) -> anyhow::Result<GridPlan> {
+    fn plan(&self, whole: &SweepSpec, folder: &SweepFolder<'_>) -> anyhow::Result<GridPlan> {
         let requests = self
             .requests
             .iter()
@@ -113,7 +111,7 @@ impl StoredRequest {
     }
 }
 
-impl SweepFolder {
+impl SweepFolder<'_> {
     /// Reads the plan of this sweep, whose `sweep.toml` has the grid of `whole`.
     ///
     /// # Errors
@@ -125,49 +123,11 @@ impl SweepFolder {
 
     /// Like [`SweepFolder::plan`], but returns `None` if the plan is the whole grid, which `tune` can make huge.
     pub fn partial_plan(&self, whole: &SweepSpec) -> anyhow::Result<Option<GridPlan>> {
-        if let Some(stored) = self.attempts_table()?.and_then(|table| table.plan) {
+        let file = self.file()?;
+        if let Some(stored) = file.attempts_table()?.and_then(|table| table.plan.as_ref()) {
             return stored.plan(whole, self).map(Some);
         }
 
-        let extension = self.extension().map_err(|error| {
-            anyhow!(
-                "{}\nRestore that file, or delete it to ask for all runs of sweep.toml",
-                format!("{error:#}").trim_end()
-            )
-        })?;
-        extension
-            .map(|extension| plan_of_extension(whole, &extension.grid, &self.rows()?))
-            .transpose()
+        upgrade::extension::plan(self, whole)
     }
-}
-
-/// Plans the `extension`, which was the last request. Of the earlier requests, only their `rows` are known.
-fn plan_of_extension(
-    whole: &SweepSpec,
-    extension: &Grid,
-    rows: &[RunRecord],
-) -> anyhow::Result<GridPlan> {
-    let mut plan = GridPlan::from_requests(whole, std::slice::from_ref(extension))?;
-    plan.sample = extension.sample;
-    // If no run has reached the largest number of any command, no later command has lowered it.
-    if rows
-        .iter()
-        .any(|row| row.run.repetition >= whole.grid.repetitions)
-    {
-        plan.typed_runs = extension.repetitions;
-    }
-
-    // Runs end out of order, and a run that is missing between two others was cancelled.
-    let mut ended: Vec<&RunRecord> = rows.iter().filter(|row| row.is_final(false)).collect();
-    ended.sort_by_key(|row| row.run.repetition);
-    let mut counts = HashMap::new();
-    for RunRecord { run, .. } in ended {
-        let count = counts.entry(run.configuration()).or_insert(0);
-        if run.repetition == *count + 1 {
-            *count = run.repetition;
-            plan.raise(run, run.repetition);
-        }
-    }
-    plan.keep_to_grid()?;
-    Ok(plan)
 }

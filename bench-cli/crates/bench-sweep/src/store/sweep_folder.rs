@@ -2,95 +2,67 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::rc::Rc;
+use std::sync::Arc;
 
 use anyhow::Context as _;
 use bench_analysis::runs::{Check, patch_file};
-use bench_data::recent;
 use bench_data::record::RunRecord;
-use bench_data::record::all_runs;
 use bench_data::record::attempts::{self, Replaced};
-use bench_data::spec::description::Description;
 use bench_data::spec::file::SPEC_FILE;
 use bench_data::spec::{RunSpec, SweepSpec};
-use bench_runner::options::engine::EngineKind;
 use serde::de::DeserializeOwned;
 
-use super::attempts_table::{AttemptsTable, InSpecFile};
-use super::folder::{self, CONFIRM_FOLDER, CSV_FILE, EXTENSION_FILE, RUNS_FOLDER, files_in};
+use super::folder::{self, CONFIRM_FOLDER, CSV_FILE, RUNS_FOLDER, files_in};
 use super::integrity::has_foreign_parts;
 use super::manifest::{self, Manifest};
 use super::record::Record;
-use super::versions::{Lock, Relocation};
-use super::{Index, document, session};
+use super::sweep_file::SweepFile;
+use super::{Snapshot, document, session, upgrade};
 
 /// The folder of a sweep, or one of its parts. An absent file reads as empty, and a damaged one is an error.
 #[derive(Clone, Debug)]
-pub struct SweepFolder {
-    pub(super) root: PathBuf,
-    /// Relative to `root`.
+pub struct SweepFolder<'s> {
+    sweep: &'s Snapshot,
+    /// Relative to the folder of `sweep`.
     pub(super) part: PathBuf,
-    source: Source,
+    source: &'s Source,
 }
 
 /// Where the parts are read.
-#[derive(Clone, Debug)]
-enum Source {
-    Record(Rc<Record>),
+#[derive(Debug)]
+pub(super) enum Source {
+    Record(Record),
     /// There is no record, and the parts on the disk are from other code. They read as those of this empty record.
-    ForeignParts(Rc<Record>),
+    ForeignParts(Record),
     WorkingMaterial,
     /// As [`Source::WorkingMaterial`], because the record has this damage.
     DamagedRecord(String),
 }
 
-impl SweepFolder {
-    /// Opens `directory` for reading. It need not exist.
-    pub fn open(directory: &Path) -> SweepFolder {
-        let root = if directory == Path::new("") {
-            Path::new(".")
-        } else {
-            directory
-        };
-        let source = match Index::read(root) {
-            Some(index) if !session::is_open(root, &index) => match Record::read(root, index) {
-                Ok(Some(record)) => Source::Record(Rc::new(record)),
-                Ok(None) if has_foreign_parts(root) => Source::ForeignParts(Rc::default()),
+impl Source {
+    pub(super) fn read(sweep: &Snapshot) -> Source {
+        match sweep.file().index() {
+            Some(index) if !session::is_open(sweep, index) => match Record::read(sweep, index) {
+                Ok(Some(record)) => Source::Record(record),
+                Ok(None) if has_foreign_parts(sweep) => Source::ForeignParts(Record::default()),
                 Ok(None) => Source::WorkingMaterial,
                 Err(error) => Source::DamagedRecord(format!("{error:#}")),
             },
             _ => Source::WorkingMaterial,
-        };
-        SweepFolder {
-            source,
-            ..SweepFolder::on_disk(root)
         }
     }
+}
 
-    /// Opens the working material in `directory`, whatever its record says.
-    pub(crate) fn on_disk(directory: &Path) -> SweepFolder {
+impl<'s> SweepFolder<'s> {
+    pub(super) fn new(sweep: &'s Snapshot, source: &'s Source) -> SweepFolder<'s> {
         SweepFolder {
-            root: directory.to_owned(),
+            sweep,
             part: PathBuf::new(),
-            source: Source::WorkingMaterial,
+            source,
         }
     }
 
-    /// Locks `directory` for a command that measures, and tidies up after a killed command and after git.
-    ///
-    /// # Errors
-    /// If another command has the lock, or a file cannot be moved.
-    pub fn lock(directory: &Path) -> anyhow::Result<Lock> {
-        let lock = Lock::take(directory)?;
-        all_runs::ensure_notes_are_text(directory)?;
-        Relocation::complete(directory)?;
-        folder::remove_temporary_files(directory);
-        session::set_aside_orphans(directory)?;
-        session::set_aside_other_sweep(&SweepFolder::open(directory))?;
-        Ok(lock)
-    }
-
-    pub(crate) fn part(&self, subfolder: impl AsRef<Path>) -> SweepFolder {
+    pub(crate) fn part(&self, subfolder: impl AsRef<Path>) -> SweepFolder<'s> {
         SweepFolder {
             part: self.part.join(subfolder).components().collect(),
             ..self.clone()
@@ -99,20 +71,20 @@ impl SweepFolder {
 
     pub(crate) fn path(&self) -> PathBuf {
         if self.is_root() {
-            self.root.clone()
+            self.root().to_owned()
         } else {
-            self.root.join(&self.part)
+            self.root().join(&self.part)
         }
     }
 
     /// Returns the folder of the whole sweep.
-    pub(crate) fn root(&self) -> &Path {
-        &self.root
+    pub(crate) fn root(&self) -> &'s Path {
+        self.sweep.path()
     }
 
     pub(crate) fn canonical_path(&self) -> std::io::Result<PathBuf> {
         Ok(self
-            .root
+            .root()
             .canonicalize()?
             .join(&self.part)
             .components()
@@ -128,8 +100,8 @@ impl SweepFolder {
         self.part == Path::new("")
     }
 
-    pub(super) fn record(&self) -> Option<&Record> {
-        match &self.source {
+    pub(super) fn record(&self) -> Option<&'s Record> {
+        match self.source {
             Source::Record(record) | Source::ForeignParts(record) => Some(record),
             Source::WorkingMaterial | Source::DamagedRecord(_) => None,
         }
@@ -157,12 +129,12 @@ impl SweepFolder {
     /// Returns whether the three files of the record belong together, so that nothing else in the folder matters.
     pub(crate) fn is_self_contained(&self) -> bool {
         self.record()
-            .is_some_and(|record| record.has_all_rows(&self.root))
+            .is_some_and(|record| record.has_all_rows(self.sweep))
     }
 
     /// Says why the record cannot be used, if it is there.
-    pub(crate) fn damage(&self) -> Option<&str> {
-        match &self.source {
+    pub(crate) fn damage(&self) -> Option<&'s str> {
+        match self.source {
             Source::DamagedRecord(problem) => Some(problem),
             Source::Record(_) | Source::ForeignParts(_) | Source::WorkingMaterial => None,
         }
@@ -179,10 +151,10 @@ impl SweepFolder {
     }
 
     /// Lists all parts of the sweep, in the order of their paths.
-    pub(crate) fn parts(&self) -> Vec<SweepFolder> {
+    pub(crate) fn parts(&self) -> Vec<SweepFolder<'s>> {
         let mut subfolders: Vec<PathBuf> = match self.record() {
             Some(record) => record.index.parts().map(Path::to_owned).collect(),
-            None => self.subfolders_on_disk(),
+            None => parts_on_disk(self.root()),
         };
         subfolders.sort();
         subfolders
@@ -192,32 +164,10 @@ impl SweepFolder {
     }
 
     /// Lists the parts that the planner has made.
-    pub(crate) fn parts_of_answer(&self) -> Vec<SweepFolder> {
+    pub(crate) fn parts_of_answer(&self) -> Vec<SweepFolder<'s>> {
         let mut parts = self.parts();
         parts.retain(|part| part.part.starts_with(manifest::FOLDER));
         parts
-    }
-
-    fn subfolders_on_disk(&self) -> Vec<PathBuf> {
-        let mut found = folder::check_folders(&self.root);
-        found.push(self.root.join(CONFIRM_FOLDER));
-        let mut pending = files_in(&self.root.join(manifest::FOLDER));
-        while let Some(entry) = pending.pop() {
-            if entry.is_dir() && !entry.is_symlink() && !entry.ends_with(RUNS_FOLDER) {
-                pending.extend(files_in(&entry));
-                found.push(entry);
-            }
-        }
-
-        found.retain(|part| {
-            [SPEC_FILE, CSV_FILE, RUNS_FOLDER, manifest::FILE]
-                .iter()
-                .any(|name| part.join(name).exists())
-        });
-        found
-            .iter()
-            .filter_map(|part| Some(part.strip_prefix(&self.root).ok()?.to_owned()))
-            .collect()
     }
 
     /// Lists the names of the checks in this folder, oldest first.
@@ -247,7 +197,7 @@ impl SweepFolder {
                     .filter(|entry| entry.retried.is_none());
                 Ok(last.map(|entry| entry.record.clone()).collect())
             }
-            _ => folder::records_in(&self.path()),
+            _ => Ok(self.on_disk()?.rows()?.to_vec()),
         }
     }
 
@@ -263,76 +213,56 @@ impl SweepFolder {
                     })
                 })
                 .collect()),
-            _ => attempts::read(&self.path()),
+            _ => {
+                let mut replaced = attempts::read(&self.path())?;
+                if !replaced.is_empty() {
+                    let records = replaced.iter_mut().map(|attempt| &mut attempt.record);
+                    upgrade::rows(self.file()?.format(), records);
+                }
+                Ok(replaced)
+            }
         }
+    }
+
+    /// Returns the files of this part that are on the disk.
+    pub(crate) fn on_disk(&self) -> anyhow::Result<Arc<Snapshot>> {
+        if self.is_root() {
+            return Ok(self.sweep.share());
+        }
+        self.sweep.read_part(&self.path()).map(Arc::new)
     }
 
     pub(crate) fn spec(&self) -> anyhow::Result<Option<SweepSpec>> {
-        self.spec_in(SPEC_FILE)
+        Ok(self.file()?.spec()?.cloned())
     }
 
-    /// Reads the last request from `extension.toml`.
-    pub(crate) fn extension(&self) -> anyhow::Result<Option<SweepSpec>> {
-        self.spec_in(EXTENSION_FILE)
-    }
-
-    fn spec_in(&self, name: &str) -> anyhow::Result<Option<SweepSpec>> {
-        if self.record_with(name).is_none() {
-            return folder::read_spec(&self.path().join(name));
+    /// Returns the `sweep.toml` of this part.
+    pub(super) fn file(&self) -> anyhow::Result<Arc<SweepFile>> {
+        if self.is_root() {
+            return Ok(Arc::clone(self.sweep.file()));
         }
-        // A stored spec is complete, so the default engine and seed are never used.
-        self.description(name)?
-            .map(|stored| stored.file.resolve(EngineKind::Embedded, 0))
-            .transpose()
+        self.file_named(SPEC_FILE).map(Arc::new)
     }
 
-    /// Returns all that `sweep.toml` stores, which is nothing if that file is missing.
-    pub(super) fn whole_description(&self) -> anyhow::Result<Description> {
-        let description = match self.record_with(SPEC_FILE) {
-            Some(_) => self.description(SPEC_FILE).with_context(|| {
-                format!(
-                    "cannot read {:?} in {}",
-                    self.part,
-                    self.root.join(SPEC_FILE).display()
-                )
-            })?,
-            None => folder::description_in(&self.path())?,
+    pub(super) fn file_named(&self, name: &str) -> anyhow::Result<SweepFile> {
+        let path = self.path().join(name);
+        let Some(record) = self.record() else {
+            return SweepFile::read(&path);
         };
-        Ok(description.unwrap_or_default())
-    }
-
-    fn description(&self, name: &str) -> anyhow::Result<Option<Description>> {
-        let table = self
-            .record()
-            .and_then(|record| record.index.table(&self.part.join(name), &record.spec));
-        let text = table.as_ref().map(toml::to_string).transpose()?;
-        Ok(text
-            .map(|text| recent::parsed(&text, Description::from_toml))
-            .transpose()?)
+        match record.index.table(&self.part.join(name), &record.spec) {
+            Some(table) => SweepFile::new(&path, toml::to_string(&table)?),
+            None => Ok(SweepFile::default()),
+        }
     }
 
     pub(crate) fn manifest(&self) -> anyhow::Result<Option<Manifest>> {
         self.toml(manifest::FILE)
     }
 
-    pub(crate) fn attempts_table(&self) -> anyhow::Result<Option<AttemptsTable>> {
-        Ok(self
-            .toml(SPEC_FILE)?
-            .and_then(|file: InSpecFile<AttemptsTable>| file.attempts))
-    }
-
-    /// Returns the record, unless the file `name` is read from the disk.
-    fn record_with(&self, name: &str) -> Option<&Record> {
-        if self.is_root() && name == SPEC_FILE {
-            None
-        } else {
-            self.record()
-        }
-    }
-
+    /// Reads a file of this part. The `sweep.toml` of the whole sweep is in its [`Snapshot`].
     pub(super) fn toml<T: DeserializeOwned>(&self, name: &str) -> anyhow::Result<Option<T>> {
         let file = self.part.join(name);
-        match self.record_with(name) {
+        match self.record() {
             Some(record) => {
                 let parsed = record
                     .index
@@ -342,24 +272,24 @@ impl SweepFolder {
                 parsed.with_context(|| {
                     format!(
                         "cannot read {file:?} in {}",
-                        self.root.join(SPEC_FILE).display()
+                        self.root().join(SPEC_FILE).display()
                     )
                 })
             }
-            None if self.root.join(&file).exists() => folder::read_toml(&self.root.join(file)),
+            None if self.root().join(&file).exists() => folder::read_toml(&self.root().join(file)),
             None => Ok(None),
         }
     }
 
     /// Returns the patch for the values of `run`, unless the folder has none that is from this sweep.
     pub fn patch(&self, run: &RunSpec) -> Option<Vec<u8>> {
-        let stored = patch_file(&self.root, run);
+        let stored = patch_file(self.root(), run);
         let Some(record) = self.record() else {
             return fs::read(stored).ok();
         };
 
         // A clone has `best.patch`, but no working material.
-        let mut files = files_in(&self.root);
+        let mut files = files_in(self.root());
         files.retain(|file| {
             file.extension()
                 .is_some_and(|extension| extension == "patch")
@@ -370,4 +300,28 @@ impl SweepFolder {
             .filter_map(|file| fs::read(file).ok())
             .find(|patch| record.index.has_patch(&stored, patch))
     }
+}
+
+/// Lists the subfolders of `root` that hold working material.
+pub(super) fn parts_on_disk(root: &Path) -> Vec<PathBuf> {
+    let mut found = folder::check_folders(root);
+    found.push(root.join(CONFIRM_FOLDER));
+    let mut pending = files_in(&root.join(manifest::FOLDER));
+    while let Some(entry) = pending.pop() {
+        if entry.is_dir() && !entry.is_symlink() && !entry.ends_with(RUNS_FOLDER) {
+            pending.extend(files_in(&entry));
+            found.push(entry);
+        }
+    }
+
+    found.retain(|part| {
+        [SPEC_FILE, CSV_FILE, RUNS_FOLDER, manifest::FILE]
+            .iter()
+            .any(|name| part.join(name).exists())
+    });
+    found.sort();
+    found
+        .iter()
+        .filter_map(|part| Some(part.strip_prefix(root).ok()?.to_owned()))
+        .collect()
 }

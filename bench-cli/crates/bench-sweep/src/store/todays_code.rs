@@ -8,48 +8,48 @@ use bench_data::spec::description::Build;
 use bench_data::spec::{Node, SweepSpec};
 use bench_source::{NodeFiles, NodeFolder, Profile, Purpose, Recipe, Source, Trust};
 
-use super::SweepFolder;
+use super::Snapshot;
 use super::code::{Code, Entry, Program, TodaysCode};
-use super::folder::build_in;
 use super::integrity::has_files_of_other_sweep;
 use super::sameness::Sameness;
 use super::versions::Version;
 
-/// Finds the files of the node that have changed since it made the `runs` in `folder`.
-pub fn read_today(runs: &SweepRuns, folder: &Path) -> Today {
+/// Finds the files of the node that have changed since it made the `stored` `runs`.
+pub fn read_today(runs: &SweepRuns, stored: &Snapshot) -> Today {
     Today {
         changed_files: runs
             .spec()
-            .map(|spec| changed_files(folder, spec))
+            .map(|spec| changed_files(stored, spec))
             .unwrap_or_default(),
         ..Today::default()
     }
 }
 
-/// Lists the files of the node that are no longer those which the sweep of `spec` in `folder` has measured. It lists none
+/// Lists the files of the node that are no longer those which the `stored` sweep of `spec` has measured. It lists none
 /// if the node is not on this machine.
-pub(crate) fn changed_files(folder: &Path, spec: &SweepSpec) -> Vec<String> {
+pub(crate) fn changed_files(stored: &Snapshot, spec: &SweepSpec) -> Vec<String> {
     // The digests of another branch say nothing about this record.
     if spec.node == Node::Bundled
-        || has_files_of_other_sweep(folder) && SweepFolder::open(folder).is_self_contained()
+        || has_files_of_other_sweep(stored) && stored.folder().is_self_contained()
     {
         return Vec::new();
     }
-    let code = Code::read(folder);
+    let code = Code::read(stored);
     let entry = code
         .list()
-        .and_then(|list| locate(folder, spec, &list.all()));
+        .and_then(|list| locate(stored, spec, &list.all()));
     entry.map_or_else(Vec::new, |entry| {
         code.compare_with_today(&TodaysCode::unstarted(entry))
             .files_for_report()
     })
 }
 
-fn locate(folder: &Path, spec: &SweepSpec, files: &NodeFiles) -> Option<Entry<'static>> {
+fn locate(stored: &Snapshot, spec: &SweepSpec, files: &NodeFiles) -> Option<Entry<'static>> {
+    let folder = stored.path();
     let Node::Program(program) = &spec.node else {
         return None;
     };
-    if build_in(folder).source.is_some() {
+    if stored.build().source.is_some() {
         // An earlier version is known to be of a node on this machine, whose files may since have been renamed.
         let is_here = Version::read(folder).is_some_and(|version| version.number.is_some());
         return locate_source(folder, program, files, is_here).map(Entry::SourceFolder);
@@ -86,9 +86,10 @@ pub(super) fn locate_source(
         .or(most_likely)
 }
 
-/// Adds to `today` what a gate that judges today's code needs to know of the node of the sweep in `folder`. Unlike a
+/// Adds to `today` what a gate that judges today's code needs to know of the node of the `stored` sweep. Unlike a
 /// report, this opens a source, and so finds its new files. It builds nothing.
-pub fn read_today_for_gate(runs: &SweepRuns, folder: &Path, mut today: Today) -> Today {
+pub fn read_today_for_gate(runs: &SweepRuns, stored: &Snapshot, mut today: Today) -> Today {
+    let folder = &Path::new(".").join(stored.path());
     let Some(spec) = runs.spec() else {
         return today;
     };
@@ -99,13 +100,13 @@ pub fn read_today_for_gate(runs: &SweepRuns, folder: &Path, mut today: Today) ->
         return today;
     }
 
-    let (code, build) = (Code::read(folder), build_in(folder));
+    let (code, build) = (Code::read(stored), stored.build());
     let mut files = code.list().map(|list| list.all());
     let mut place = files
         .as_ref()
         .and_then(|files| locate_source(folder, program, files, false));
     let varied = build.source.clone().unwrap_or_default().vary;
-    if let Some(mut source) = open_source(runs, folder, spec, &build) {
+    if let Some(mut source) = open_source(runs, folder, spec, build) {
         if source.select(&[], &varied).is_err() {
             today.changed_files = vec!["its source".to_owned()];
             return today;

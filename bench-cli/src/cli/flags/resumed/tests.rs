@@ -145,7 +145,7 @@ fn stored(line: &str, situation: Situation) -> Resumed {
 
     Resumed {
         defaults: Some(defaults),
-        folder: "results/mine".into(),
+        stored: Some(Snapshot::without_sweep("results/mine".as_ref()).into()),
         challenge: Some("3e".to_owned()),
         ..Resumed::default()
     }

@@ -5,7 +5,8 @@ use std::fs;
 
 use bench_data::record::RunRecord;
 use bench_data::spec::SweepSpec;
-use bench_sweep::store::folder::{has_rows, spec_in};
+use bench_sweep::store::Snapshot;
+use bench_sweep::store::folder::has_rows;
 
 use super::ledger::{Command, Ledger, Run, list, value_of, values};
 use super::steps::{Change, Step};
@@ -507,7 +508,11 @@ impl Folder {
     }
 
     fn stored(&self) -> Option<SweepSpec> {
-        spec_in(&self.place.path(FOLDER)).unwrap()
+        Snapshot::read(&self.place.path(FOLDER))
+            .unwrap()
+            .spec()
+            .map(Option::<&_>::cloned)
+            .unwrap()
     }
 
     fn rows_in(&self, folder: &str) -> Vec<RunRecord> {

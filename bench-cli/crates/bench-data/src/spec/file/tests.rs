@@ -83,25 +83,10 @@ fn a_program_has_batch_timeouts_by_default() {
 }
 
 #[test]
-fn a_file_of_an_older_sweep_without_timeouts_stays_without() {
-    let mut spec = resolve("engine = \"embedded\"\n[node]\nbin = \"x\"").unwrap();
-    spec.grid.set_timeouts([]);
-    let written = SpecFile::from(&spec).to_toml().unwrap();
-    let older = written.replace("batch_timeout = [\"none\"]\n", "");
-    assert_ne!(written, older);
-    let folder = tempfile::tempdir().unwrap();
-    for text in [written, older] {
-        std::fs::write(folder.path().join(SPEC_FILE), text).unwrap();
-        let read = SpecFile::read(&folder.path().join(SPEC_FILE)).unwrap();
-        assert_eq!(read.resolve(EngineKind::Simulated, 0).unwrap(), spec);
-    }
-}
-
-#[test]
 fn a_seed_changes_only_the_seeds_of_a_file_written_by_hand() {
     let text = "engine = 'embedded'\nseed = 7\nrepetitions = 3\n[node]\nbin = 'x'\n[parameters]\nnode_count = 3";
     assert_eq!(
-        SpecFile::from_toml(text)
+        toml::from_str::<SpecFile>(text)
             .unwrap()
             .resolve(EngineKind::Embedded, 1)
             .unwrap()
@@ -119,10 +104,6 @@ fn a_written_description_reads_back_as_it_was() {
     assert_eq!(spec.runs().unwrap().len(), 2 * 3 * 2);
     let written = SpecFile::from(&spec).to_toml().unwrap();
     assert_eq!(resolve(&written).unwrap(), spec, "{written}");
-    // Earlier versions recorded the previous grids of an extended sweep under `extends`.
-    let extended =
-        format!("{written}[[extends]]\nrepetitions = 1\n[extends.parameters]\nrate = 0.5\n");
-    assert_eq!(resolve(&extended).unwrap(), spec);
 }
 
 #[test]

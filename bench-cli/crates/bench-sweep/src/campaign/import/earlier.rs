@@ -7,6 +7,7 @@ use bench_data::record::table::Table;
 use bench_data::spec::file::SPEC_FILE;
 
 use crate::campaign::sweep::{CSV_FILE, StoredSweep};
+use crate::store::Snapshot;
 use crate::store::folder::RUNS_FOLDER;
 use crate::store::versions::relocation::ensure_movable;
 use crate::store::versions::{History, IsReport};
@@ -32,7 +33,7 @@ pub fn is_import(folder: &Path) -> bool {
 pub fn keep_as_version(folder: &Path, is_report: IsReport) -> anyhow::Result<PathBuf> {
     ensure_movable(folder, is_report)?;
 
-    let history = History::read(folder, true, None);
+    let history = History::read(&Snapshot::read(folder)?, true, None);
     let version = history.next_folder();
     history.archival(is_report).execute(&history.latest)?;
     Ok(version)

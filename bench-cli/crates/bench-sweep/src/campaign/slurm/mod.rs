@@ -35,9 +35,11 @@ use self::script::Scripts;
 use super::sweep;
 use super::sweep::{CSV_FILE, Event, Existing, Observer, Options, Plan, ended_runs};
 use crate::engine::Engine;
+use crate::store::Snapshot;
 use crate::store::attempts_table::AttemptsTable;
-use crate::store::folder::{self, Extras, replace_file};
+use crate::store::folder::replace_file;
 use crate::store::origin::Origin;
+use crate::store::spec_file::{Extras, SpecToStore};
 use crate::store::typed_here;
 use crate::supervise::stop::Stop;
 
@@ -117,7 +119,7 @@ impl<'a> ClusterSweep<'a> {
         let extras = if existing == Existing::Replace {
             Extras::default()
         } else {
-            Extras::read(folder)
+            Snapshot::read(folder)?.intact_description().into()
         };
         Ok(ClusterSweep {
             folder,
@@ -133,7 +135,7 @@ impl<'a> ClusterSweep<'a> {
     /// Takes what `sweep.toml` stores beside the spec from `description`.
     pub fn with_description(self, description: Description) -> ClusterSweep<'a> {
         ClusterSweep {
-            extras: description.into(),
+            extras: (&description).into(),
             ..self
         }
     }
@@ -147,19 +149,21 @@ impl<'a> ClusterSweep<'a> {
         let layout = SlurmPaths(self.folder);
         fs::create_dir_all(layout.slurm())
             .with_context(|| format!("cannot make the folder {}", layout.slurm().display()))?;
-        submitted_code::record(self.folder, self.spec, options)?;
+        let stored = Snapshot::read(self.folder)?;
+        submitted_code::record(&stored, self.spec, options)?;
         typed_here::note_node(self.folder, self.spec, &self.extras.build);
 
-        let attempts_table = AttemptsTable::read(self.folder).ok().flatten();
+        let attempts_table = stored.attempts_table().ok().flatten().cloned();
         let attempts_table = AttemptsTable::with_plan(attempts_table, None)?;
-        folder::write_spec(
-            self.folder,
-            self.spec,
-            &self.extras,
-            true,
-            attempts_table.as_ref(),
-            None,
-        )?;
+        let content = SpecToStore {
+            spec: self.spec,
+            extras: &self.extras,
+            is_whole_grid: true,
+            attempts_table: attempts_table.as_ref(),
+            node_digest: None,
+            has_converted_rows: false,
+        };
+        content.write(stored)?;
         replace_file(&layout.array_script(), &scripts.array(&self.numbers()))?;
         replace_file(&layout.merge_script(), &scripts.merge())?;
         let array = client::submit(&layout.array_script(), None)

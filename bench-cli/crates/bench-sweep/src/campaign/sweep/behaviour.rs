@@ -1,6 +1,5 @@
 //! Asks whether the user's node still behaves as it did for a stored sweep: by its witness, or else by a stored run.
 
-use std::path::Path;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use bench_data::spec::SweepSpec;
@@ -9,6 +8,7 @@ use bench_runner::runner::short_run::Interrupted;
 use super::Options;
 use super::stored_run::StoredRun;
 use super::witness::{Witness, WitnessRuns};
+use crate::store::Snapshot;
 use crate::store::behaviour::Behaviour;
 use crate::store::witness_note::WitnessNote;
 
@@ -23,7 +23,7 @@ pub(super) struct Repetitions {
 /// The sweep whose node is compared with today's.
 #[derive(Clone, Copy)]
 pub(super) struct MeasuredSweep<'a> {
-    pub(super) folder: &'a Path,
+    pub(super) folder: &'a Snapshot,
     pub(super) note: Option<&'a WitnessNote>,
 }
 
@@ -65,7 +65,7 @@ impl Repetitions {
 
     fn repeat_stored_run(
         &self,
-        folder: &Path,
+        folder: &Snapshot,
         spec: &SweepSpec,
         options: &Options,
     ) -> Result<Behaviour, Interrupted> {
@@ -73,7 +73,10 @@ impl Repetitions {
             Ok(Some(stored)) => stored,
             Ok(None) => return Ok(Behaviour::Unknown),
             Err(error) => {
-                log::warn!("cannot repeat a run of {}: {error:#}", folder.display());
+                log::warn!(
+                    "cannot repeat a run of {}: {error:#}",
+                    folder.path().display()
+                );
                 return Ok(Behaviour::Unknown);
             }
         };

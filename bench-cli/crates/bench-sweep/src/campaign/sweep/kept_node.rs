@@ -75,14 +75,8 @@ impl KeptNode {
 
     /// Returns the date of runs in a folder that has none yet.
     pub(super) fn date_of_new_runs(&self, workload: WorkloadKind) -> StartDate {
-        match self.start_date {
-            Some(given) => {
-                ClockDates::new(given)
-                    .continued(workload, jiff::Timestamp::now())
-                    .current
-            }
-            None => StartDate::default_for(workload),
-        }
+        self.start_date
+            .unwrap_or_else(|| StartDate::default_for(workload))
     }
 
     /// Returns the state for runs of the same node that are no part of the sweep.

@@ -34,6 +34,7 @@ use anyhow::{Context as _, bail};
 use bench_data::record::RunRecord;
 use bench_data::spec::{MAX_RUNS, Names, RunSpec, SweepSpec};
 use bench_runner::options::engine::EngineKind;
+use bench_runner::options::start_date::StartDate;
 
 pub use self::checks::ensure_runnable;
 pub(crate) use self::checks::{PreflightError, ensure_maelstrom_works};
@@ -48,10 +49,11 @@ pub use self::stopping::{EarlyStop, IgnoredParameter, Watch};
 pub(crate) use self::stopping::{Mismatch, Script};
 use self::wave_folders::{FolderRuns, Preflight, Role, WaveFolders};
 use crate::engine::{Engine, Execute as _, Phase};
+pub use crate::store::StoredSweep;
 pub use crate::store::folder;
-pub use crate::store::folder::{CSV_FILE, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep};
+pub use crate::store::folder::{CSV_FILE, RUNS_FOLDER, SHARDS_FOLDER};
 pub(crate) use crate::store::resume::ended_runs;
-use crate::store::{Session, SweepFolder, attempts_table, read_runs_with_grid, resume};
+use crate::store::{Session, Snapshot, attempts_table, resume};
 
 /// The work that a sweep is about to do.
 #[derive(Clone, Copy, Debug)]
@@ -160,23 +162,24 @@ pub struct CannotResume(pub PathBuf);
 
 /// Calls `measure` in a session, and saves that even if it fails.
 pub(crate) fn in_session<T>(
+    stored: Snapshot,
     options: &Options,
-    measure: impl FnOnce() -> anyhow::Result<T>,
-) -> anyhow::Result<T> {
-    let root = &options.directory;
-    let had_record = !SweepFolder::open(root).reads_working_material();
+    measure: impl FnOnce(Snapshot) -> anyhow::Result<(T, Snapshot)>,
+) -> anyhow::Result<(T, Snapshot)> {
+    let had_record = !stored.folder().reads_working_material();
     // With `--force` too, so that the sweep stays whole if the new one cannot start.
-    let session = Session::begin(root)?;
+    let (session, stored) = Session::begin(stored)?;
     if options.existing == Existing::Replace {
         session.back_up_own_columns()?;
     }
 
-    match measure() {
-        Ok(result) => session.save().map(|()| result),
+    match measure(stored) {
+        Ok((result, stored)) => Ok((result, session.save(stored)?)),
         Err(error) => {
             let is_refused = error.is::<CannotResume>() || options.existing == Existing::Replace;
             if (had_record || !is_refused)
-                && let Err(unsaved) = session.save()
+                && let Err(unsaved) =
+                    Snapshot::read(&options.directory).and_then(|stored| session.save(stored))
             {
                 bench_runner::errln!(
                     "warning: all-runs.csv is not up to date until you repeat the command: {unsaved:#}"
@@ -256,6 +259,7 @@ pub fn measured_duration(engine: &Engine, runs: &[RunSpec], records: &[RunRecord
 /// # Errors
 /// If [`validate`] fails.
 pub fn commands(
+    stored: &Snapshot,
     spec: &SweepSpec,
     runs: &[RunSpec],
     options: &Options,
@@ -263,20 +267,21 @@ pub fn commands(
     validate(spec, options)?;
     let engine = Engine::new(spec.engine, &options.programs)?;
     let command = |job: Job| (job.name, engine.command_line(&job.run, &job.node));
-    Ok(list_jobs(spec, runs.to_vec(), options)?
+    let start_date = options.dates(spec, stored).current;
+    Ok(list_jobs(spec, runs.to_vec(), start_date, options)?
         .into_iter()
         .map(command)
         .collect())
 }
 
-/// Returns the spec that results from extending the sweep in `directory` with `spec`.
+/// Returns the spec that results from extending the `stored` sweep with `spec`.
 ///
 /// # Errors
 /// Returns [`CannotResume`] if the existing sweep is incompatible.
-pub fn extended(spec: &SweepSpec, directory: &Path) -> anyhow::Result<SweepSpec> {
-    match folder::spec_in(directory)? {
-        Some(stored) => {
-            resume::extended(&stored, spec).with_context(|| CannotResume(directory.to_owned()))
+pub fn extended(spec: &SweepSpec, stored: &Snapshot) -> anyhow::Result<SweepSpec> {
+    match stored.spec()? {
+        Some(earlier) => {
+            resume::extended(earlier, spec).with_context(|| CannotResume(stored.path().to_owned()))
         }
         None => Ok(spec.clone()),
     }
@@ -316,31 +321,31 @@ pub fn run_chosen(
         main: folder_runs,
         others: Vec::new(),
     };
-    let sweep = wave_folders
-        .execute(
-            &options.directory,
-            Preflight::from_options(options),
-            observer,
-        )?
-        .sweep;
+    let stored = Snapshot::read(&options.directory)?;
+    let (Ended { sweep, .. }, stored) =
+        wave_folders.execute(stored, Preflight::from_options(options), observer)?;
     if is_whole && !sweep.records.is_empty()
         || sweep
             .records
             .iter()
             .any(|record| record.measured.attempts > 1)
     {
-        let mut runs = read_runs_with_grid(&options.directory, Some(&sweep.spec), &sweep.records);
+        let mut runs = stored.runs_with_grid(Some(&sweep.spec), &sweep.records);
         runs.missing_data_mut().may_lack_answer = false;
-        attempts_table::write(&options.directory, &runs)?;
+        attempts_table::write(stored, &runs)?;
     }
     Ok(sweep)
 }
 
 /// Turns each run into a [`Job`] by adding its node command, name and directory.
-fn list_jobs(spec: &SweepSpec, runs: Vec<RunSpec>, options: &Options) -> anyhow::Result<Vec<Job>> {
+fn list_jobs(
+    spec: &SweepSpec,
+    runs: Vec<RunSpec>,
+    start_date: StartDate,
+    options: &Options,
+) -> anyhow::Result<Vec<Job>> {
     // Derive names from the whole sweep, so that they do not depend on which runs are pending.
     let names = Names::among(&spec.outline()?);
-    let start_date = options.dates(spec).current;
     let job = |run: RunSpec| {
         let mut node = options.node_command(&run)?;
         if run.engine == EngineKind::Simulated {

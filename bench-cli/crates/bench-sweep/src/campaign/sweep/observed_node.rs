@@ -20,9 +20,9 @@ use super::pinned_node::{Current, PinnedNode, Start, name_of, runs_with_other_wo
 use super::witness::Witness;
 use super::{Existing, KeptNode, Options, checks};
 use crate::engine::programs::Programs;
+use crate::store::Snapshot;
 use crate::store::behaviour::Behaviour;
 use crate::store::code::{Code, Entry, Program, TodaysCode};
-use crate::store::folder;
 use crate::store::node_files::{self, StoredList};
 use crate::store::sameness::Sameness;
 use crate::store::versions::history::settings_that_differ;
@@ -60,16 +60,16 @@ impl Options {
     ///
     /// # Errors
     /// If `spec` has no valid run, if the node of a stored sweep does not start, or after a signal.
-    pub fn observe_node(&self, spec: &SweepSpec) -> anyhow::Result<()> {
+    pub fn observe_node(&self, stored: &Snapshot, spec: &SweepSpec) -> anyhow::Result<()> {
         let kept = &self.kept_node;
         if spec.node == Node::Bundled || kept.state().node.as_ref() == Some(&spec.node) {
             return Ok(());
         }
         // Builds and starts may fail here, so an interrupted one would pass unnoticed.
-        signals::interruptible(|| self.observe(spec))
+        signals::interruptible(|| self.observe(stored, spec))
     }
 
-    fn observe(&self, spec: &SweepSpec) -> anyhow::Result<()> {
+    fn observe(&self, stored: &Snapshot, spec: &SweepSpec) -> anyhow::Result<()> {
         let kept = &self.kept_node;
         let program = match self.entry(spec)? {
             Entry::Program(program) => Some(program),
@@ -77,7 +77,7 @@ impl Options {
         };
 
         // The sweep itself reports a value with which the source does not build.
-        let witness = Witness::new(kept, &self.programs, spec, Some(&self.directory))
+        let witness = Witness::new(kept, &self.programs, spec, Some(stored))
             .inspect_err(|error| log::info!("there is no witness: {error:#}"))
             .ok();
         let mut first = None;
@@ -101,8 +101,8 @@ impl Options {
             divided: None,
         };
 
-        let sweep = node_files::enclosing_sweep(&self.directory).unwrap_or(&self.directory);
-        if self.existing == Existing::Replace || !folder::has_runs(sweep) {
+        let sweep = stored.enclosing().unwrap_or(stored);
+        if self.existing == Existing::Replace || !sweep.has_runs() {
             return Ok(());
         }
         let problem = match simulated.map(|observation| observation.figures) {
@@ -120,12 +120,13 @@ impl Options {
     fn compare_behaviour(
         &self,
         spec: &SweepSpec,
-        sweep: &Path,
+        sweep: &Snapshot,
         problem: &str,
     ) -> anyhow::Result<()> {
         // Other settings start a version, or are refused. Only `confirm` has another folder than its sweep.
-        let is_resumed = sweep != self.directory
-            || matches!(folder::spec_in(sweep), Ok(Some(stored)) if settings_that_differ(&stored, spec).is_empty());
+        let is_resumed = sweep.path() != self.directory
+            || (sweep.intact_spec())
+                .is_some_and(|stored| settings_that_differ(stored, spec).is_empty());
         let code = Code::read(sweep);
         if !is_resumed || !code.is_whole() {
             return Ok(());
@@ -200,7 +201,7 @@ impl Options {
     fn refuse_failed_start(
         &self,
         spec: &SweepSpec,
-        sweep: &Path,
+        sweep: &Snapshot,
         failure: &str,
     ) -> anyhow::Result<()> {
         if self.preflight {
@@ -248,10 +249,11 @@ impl Options {
     /// Joins what this command has seen with the `stored` list of the same node, and stores the result.
     pub(super) fn join_node_files(
         &self,
+        folder: Snapshot,
         spec: &SweepSpec,
         stored: Option<StoredList>,
         has_runs: bool,
-    ) -> anyhow::Result<()> {
+    ) -> anyhow::Result<Snapshot> {
         self.kept_node.observed.repetitions.ensure_complete()?;
         let settings = spec.first_run()?.settings;
         let is_simulated = spec.engine == EngineKind::Simulated;
@@ -270,7 +272,7 @@ impl Options {
         joined.transpose()?;
 
         // A subfolder keeps the kind of list that its sweep has.
-        let is_own_list = node_files::holder(&self.directory) == self.directory;
+        let is_own_list = folder.lender_of_list().is_none();
         self.kept_node.with_pinned(|pinned, folder| {
             if pinned.files().has_named_files || is_own_list && !is_simulated {
                 pinned.add_named_files(folder);
@@ -278,16 +280,24 @@ impl Options {
         });
 
         // A witness beside runs in real time would disturb them.
-        self.store_list(stored, has_runs || !is_simulated)
+        self.store_list(folder, stored, has_runs || !is_simulated)
     }
 
     /// Adds the files that a run has shown to the list in the folder.
     pub(super) fn update_node_files(&self) -> anyhow::Result<()> {
-        self.store_list(node_files::read(&self.directory), true)
+        // The runs of other folders share the list, and may have added to it.
+        let folder = Snapshot::read(&self.directory)?;
+        let list = folder.node_files().cloned();
+        self.store_list(folder, list, true).map(drop)
     }
 
     /// Replaces the `stored` list. The witness is noted once the node `is_warm`, since a first start may fill caches.
-    fn store_list(&self, stored: Option<StoredList>, is_warm: bool) -> anyhow::Result<()> {
+    fn store_list(
+        &self,
+        folder: Snapshot,
+        stored: Option<StoredList>,
+        is_warm: bool,
+    ) -> anyhow::Result<Snapshot> {
         let kept = &self.kept_node;
         let mut note = stored.as_ref().and_then(|stored| stored.witness.clone());
         // The tasks of a sweep run on several machines.
@@ -300,10 +310,10 @@ impl Options {
             // Today's start has shown less than that list has.
             (_, Some(stored)) if !is_traced_today && !stored.committed.is_of_build() => stored,
             (Some(list), _) => list,
-            (None, _) => return Ok(()),
+            (None, _) => return Ok(folder),
         };
         node_files::write(
-            &self.directory,
+            folder,
             &StoredList {
                 witness: note,
                 ..list
@@ -327,7 +337,7 @@ fn ensure_date_works(simulated: &Simulated) -> Result<(), UsageError> {
 }
 
 impl KeptNode {
-    /// Makes the first witness of the sweep of `spec` in `directory`. Returns why the node cannot be simulated, if it cannot.
+    /// Makes the first witness of the sweep of `spec`, which may be `stored`. Returns why the node cannot be simulated, if it cannot.
     ///
     /// # Errors
     /// If the node's source does not build, if the simulated date makes the node crash, or after a signal.
@@ -335,10 +345,10 @@ impl KeptNode {
         &self,
         programs: &Programs,
         spec: &SweepSpec,
-        directory: Option<&Path>,
+        stored: Option<&Snapshot>,
     ) -> anyhow::Result<Option<Obstacle>> {
         signals::interruptible(|| {
-            let witness = Witness::new(self, programs, spec, directory)?;
+            let witness = Witness::new(self, programs, spec, stored)?;
             let simulated = self.observed.repetitions.witnesses.get(&witness, 0)?;
             ensure_date_works(&simulated)?;
             Ok(simulated.err().map(|reason| Obstacle {

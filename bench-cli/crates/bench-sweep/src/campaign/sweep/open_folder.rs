@@ -2,14 +2,15 @@
 
 use std::fs;
 use std::io::ErrorKind;
-use std::path::Path;
 
 use anyhow::{Context as _, bail, ensure};
 use bench_analysis::grid_plan::PlanChange;
+use bench_analysis::runs::IgnoredFinding;
 use bench_data::record::RunRecord;
 use bench_data::record::csv_file::CsvFile;
 use bench_data::record::details::SideTables;
 use bench_data::record::parameter_columns::ParameterColumns;
+use bench_data::spec::clock_dates::ClockDates;
 use bench_data::spec::description::Build;
 use bench_data::spec::{Node, SweepSpec};
 use bench_runner::options::command_line::{CommandLine, Reader};
@@ -18,11 +19,10 @@ use bench_runner::process::orphans;
 use super::pending_runs::PendingRuns;
 use super::same_node::has_measured;
 use super::{CSV_FILE, Existing, Options, RUNS_FOLDER, Runs, SHARDS_FOLDER};
-use crate::store::attempts_table::AttemptsTable;
-use crate::store::folder::Extras;
-use crate::store::origin::Origin;
+use crate::store::attempts_table::{self, AttemptsTable};
+use crate::store::spec_file::{Extras, SpecToStore};
 use crate::store::{
-    folder, hide_from_git, node_files, receipts, removal, replaced, series_names, typed_here,
+    Snapshot, folder, hide_from_git, receipts, removal, replaced, series_names, typed_here, upgrade,
 };
 
 /// The folder of a sweep, locked against other writers and ready to take new rows.
@@ -31,6 +31,12 @@ pub(super) struct OpenFolder {
     pub(crate) csv: CsvFile,
     pub(crate) latencies: Option<SideTables>,
     pub(crate) records: Vec<RunRecord>,
+    /// When the simulated clocks of its new runs start.
+    pub(crate) dates: ClockDates,
+    /// What an earlier command has found out about a parameter.
+    pub(crate) ignored: Option<IgnoredFinding>,
+    /// What the receipts of its rows name.
+    pub(crate) node_digest: Option<String>,
     /// Warnings about the state of the folder, to show before the first run.
     pub(crate) warnings: Vec<String>,
 }
@@ -60,7 +66,7 @@ impl OpenFolder {
                 // This process holds the folder's lock, so any nodes still running in it are orphans.
                 warnings.extend(orphans::end(directory));
                 if replaces {
-                    keep_node(spec, options)?;
+                    keep_node(&Snapshot::read(directory)?, spec, options)?;
                     removal::remove_entry(&directory.join(RUNS_FOLDER))?;
                     removal::remove(directory)?;
                 }
@@ -76,10 +82,15 @@ impl OpenFolder {
             ));
         }
 
+        // A shard has no lock but that of its CSV, and `--force` has just removed files.
+        let stored = Snapshot::read(directory)?;
+
         // Check that the spec and the node match the stored rows before `write_description` overwrites any file.
         let is_whole_grid = !matches!(runs, Runs::Chosen(_));
-        let pending = keep_node(spec, options)
-            .and_then(|()| PendingRuns::new(spec, runs, plan_change, &rows.records, options))
+        let pending = keep_node(&stored, spec, options)
+            .and_then(|()| {
+                PendingRuns::new(&stored, spec, runs, plan_change, &rows.records, options)
+            })
             .inspect_err(|_| {
                 if is_new {
                     // Remove the CSV that was just created.
@@ -89,39 +100,48 @@ impl OpenFolder {
 
         let latencies = open_latencies(parameters, options, &mut warnings)?;
         let mut open = OpenFolder {
+            dates: options.dates(&pending.spec, &stored),
+            node_digest: None,
+            ignored: None,
             pending,
             csv,
             latencies,
             records: rows.records,
             warnings,
         };
-        open.update_series_names(directory)?;
-        folder::add_details(&mut open.records, directory);
-        open.write_description(is_whole_grid, options)?;
+        upgrade::store(&stored, &mut open.csv, &mut open.records)?;
+        open.update_series_names(&stored)?;
+        folder::add_details(&mut open.records, &stored);
+        open.write_description(stored, is_whole_grid, options)?;
         Ok(open)
     }
 
     /// Gives the stored rows the names that their series have now. With two names, one series would look like two.
-    fn update_series_names(&mut self, directory: &Path) -> anyhow::Result<()> {
+    fn update_series_names(&mut self, folder: &Snapshot) -> anyhow::Result<()> {
         // A name that differs from the one in the old `sweep.toml` is the user's edit of the CSV. This command may then
         // rename series too, by another label or by adding a strategy.
         let spec = &self.pending.spec;
-        let stored = folder::spec_in(directory)?.filter(|stored| stored.label == spec.label);
-        let edited = stored.and_then(|stored| series_names::apply(&mut self.records, &stored));
+        let stored = folder.spec()?.filter(|stored| stored.label == spec.label);
+        let edited = stored.and_then(|stored| series_names::apply(&mut self.records, stored));
         let renamed = series_names::apply(&mut self.records, spec);
         if edited.is_some() || renamed.is_some() {
             self.csv.rewrite(&self.records)?;
         }
 
         if let Some(edited) = edited {
-            let warning = edited.warning(&directory.join(CSV_FILE));
+            let warning = edited.warning(&folder.path().join(CSV_FILE));
             self.warnings.push(format!("warning: {warning}"));
         }
         Ok(())
     }
 
     /// Writes the files that say which runs belong to the sweep, and which code has made them.
-    fn write_description(&self, is_whole_grid: bool, options: &Options) -> anyhow::Result<()> {
+    fn write_description(
+        &mut self,
+        stored: Snapshot,
+        is_whole_grid: bool,
+        options: &Options,
+    ) -> anyhow::Result<()> {
         let directory = &options.directory;
         // The command has typed these values, or has found their notes. A crash must not leave a `sweep.toml` without any.
         typed_here::note_node(
@@ -129,13 +149,18 @@ impl OpenFolder {
             &self.pending.spec,
             &options.kept_node.build.clone().unwrap_or_default(),
         );
-        let has_runs = has_measured(directory, &self.records);
-        let own_list =
-            node_files::read(directory).filter(|_| has_runs && !self.pending.node.is_rebuilt);
+        let has_runs = has_measured(&stored, &self.records);
+        let keeps_list = has_runs && !self.pending.node.is_rebuilt;
+        let own_list = if keeps_list {
+            stored.node_files().cloned()
+        } else {
+            None
+        };
 
-        self.write_spec(is_whole_grid, options)?;
+        let mut stored = self.write_spec(stored, is_whole_grid, options)?;
+        self.ignored = attempts_table::ignored_in(&stored).cloned();
         if let Some(origin) = &self.pending.node.origin {
-            origin.write(directory)?;
+            stored = origin.write(stored)?;
         }
         if self.pending.spec.backend().spawns_process() {
             hide_from_git(directory);
@@ -145,33 +170,34 @@ impl OpenFolder {
         }
 
         // A new subfolder shares the list of its sweep.
-        let is_part = node_files::holder(directory) != *directory;
-        let stored = if is_part {
-            node_files::read(directory)
-        } else {
-            own_list
+        let list = match stored.lender_of_list() {
+            Some(sweep) => sweep.node_files().cloned(),
+            None => own_list,
         };
-        options.join_node_files(&self.pending.spec, stored, has_runs)?;
+        let stored = options.join_node_files(stored, &self.pending.spec, list, has_runs)?;
 
         // A receipt takes the node's key from the files above. Rows that were committed without theirs get them here.
-        receipts::add_rows(directory, &self.records)
+        self.node_digest = stored.node_digest()?;
+        receipts::add_rows(directory, self.node_digest.as_deref(), &self.records)
     }
 
     /// Replaces `sweep.toml`, and carries over what the old file says about the build and about earlier attempts.
-    fn write_spec(&self, is_whole_grid: bool, options: &Options) -> anyhow::Result<()> {
-        let directory = &options.directory;
+    fn write_spec(
+        &self,
+        folder: Snapshot,
+        is_whole_grid: bool,
+        options: &Options,
+    ) -> anyhow::Result<Snapshot> {
         let replaces = options.existing == Existing::Replace;
 
         let stored = if replaces {
             Extras::default()
         } else {
-            Extras::read(directory)
+            folder.intact_description().into()
         };
-        let adds_no_run = self.pending.remaining.runs.is_empty();
-        let kept_dates = stored.dates.filter(|_| adds_no_run);
         let extras = Extras {
             build: options.kept_node.build.clone().unwrap_or(stored.build),
-            dates: kept_dates.or_else(|| Some(options.dates(&self.pending.spec))),
+            dates: Some(self.dates),
             fit_range: options
                 .kept_node
                 .fit_range_to_store
@@ -181,9 +207,9 @@ impl OpenFolder {
         let mut attempts_table = if replaces {
             None
         } else {
-            AttemptsTable::read(directory)?
+            folder.attempts_table()?.cloned()
         };
-        if let Some(ms) = former_timeout_ms(directory, &extras.build, &self.records) {
+        if let Some(ms) = former_timeout_ms(&folder, &extras.build, &self.records) {
             let table = attempts_table.get_or_insert_default();
             table.former_timeouts_ms.insert(ms);
         }
@@ -192,16 +218,17 @@ impl OpenFolder {
         let node_digest = match &self.pending.node.origin {
             Some(origin) => origin.node_digest(),
             None if self.pending.spec.node == Node::Bundled => None,
-            None => Origin::claimed(directory)?.and_then(|origin| origin.node_digest()),
+            None => folder.node_digest()?,
         };
-        folder::write_spec(
-            directory,
-            &self.pending.spec,
-            &extras,
+        let content = SpecToStore {
+            spec: &self.pending.spec,
+            extras: &extras,
             is_whole_grid,
-            attempts_table.as_ref(),
-            node_digest.as_deref(),
-        )
+            attempts_table: attempts_table.as_ref(),
+            node_digest: node_digest.as_deref(),
+            has_converted_rows: true,
+        };
+        content.write(folder)
     }
 }
 
@@ -216,8 +243,8 @@ fn create_directory(options: &Options) -> anyhow::Result<()> {
 }
 
 /// Pins the user's node, so that all runs use one build even if the user rebuilds it meanwhile.
-fn keep_node(spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
-    options.observe_node(spec)?;
+fn keep_node(stored: &Snapshot, spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
+    options.observe_node(stored, spec)?;
     options.kept_node.keep_copy(&options.directory);
     Ok(())
 }
@@ -253,8 +280,8 @@ fn open_latencies(
 
 /// Returns the batch timeout that the source had when the folder was last written. Returns `None` if the source's
 /// values have not changed since, or if none of the `rows` has measured the old values.
-fn former_timeout_ms(directory: &Path, build: &Build, rows: &[RunRecord]) -> Option<u64> {
-    let former = folder::build_in(directory).source_values();
+fn former_timeout_ms(stored: &Snapshot, build: &Build, rows: &[RunRecord]) -> Option<u64> {
+    let former = stored.build().source_values();
     let row = rows.iter().find(|row| row.run.has_values(&former))?;
     if former == build.source_values() {
         None
@@ -316,7 +343,7 @@ fn ensure_no_name_collisions(options: &Options) -> anyhow::Result<()> {
     }
 
     for (name, is_needed) in [
-        (folder::EXTENSION_FILE, true),
+        (upgrade::extension::EXTENSION_FILE, true),
         (folder::SOURCE_FILE, options.kept_node.source().is_some()),
         (folder::MAELSTROM_FILE, options.programs.maelstrom.is_some()),
     ] {

@@ -1,7 +1,7 @@
 //! Options that control how a sweep is executed.
 
 use std::num::NonZeroUsize;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -20,7 +20,7 @@ use super::kept_node::KeptNode;
 use super::scheduler::{Jobs, Memory, Overlap, Pacing, Start};
 use crate::engine::programs::Programs;
 use crate::engine::{Backend, Engine, Execute as _};
-use crate::store::folder::Extras;
+use crate::store::Snapshot;
 use crate::supervise::stop::StopSignal;
 
 /// What to do with an earlier sweep in the same folder.
@@ -143,17 +143,15 @@ impl Options {
 
     /// Returns when the simulated clocks of `spec` start. A resumed sweep keeps its date, and a shard takes that of the
     /// others.
-    pub(super) fn dates(&self, spec: &SweepSpec) -> ClockDates {
+    pub(super) fn dates(&self, spec: &SweepSpec, stored: &Snapshot) -> ClockDates {
         let workload = spec
             .first_run()
             .map(|run| run.settings.workload)
             .unwrap_or_default();
-        let now = jiff::Timestamp::now();
         let stored = match self.existing {
             Existing::Replace => None,
-            _ => std::iter::once(self.directory.clone())
-                .chain(super::siblings::siblings(self))
-                .find_map(|folder| Extras::read(&folder).dates),
+            _ => (stored.dates())
+                .or_else(|| super::siblings::siblings(self).find_map(|shard| shard.dates())),
         };
 
         if let Some(typed) = self.kept_node.typed_date {
@@ -161,24 +159,14 @@ impl Options {
                 .filter(|stored| stored.current == typed)
                 .unwrap_or(ClockDates::new(typed));
         }
-        match stored {
-            // Shards with different dates could not be merged.
-            Some(stored) if self.is_shard_of_unmerged_sweep() => stored,
-            Some(stored) => stored.continued(workload, now),
-            None => ClockDates::new(self.kept_node.date_of_new_runs(workload)),
-        }
+        stored.unwrap_or_else(|| ClockDates::new(self.kept_node.date_of_new_runs(workload)))
     }
 
-    /// Returns the date of the sweep in `folder`, if `--start-date` names another.
-    pub(super) fn other_date_in(&self, folder: &Path) -> Option<StartDate> {
+    /// Returns the date of the `stored` sweep, if `--start-date` names another.
+    pub(super) fn other_date_in(&self, stored: &Snapshot) -> Option<StartDate> {
         let typed = self.kept_node.typed_date?;
-        let stored = Extras::read(folder).dates?.current;
+        let stored = stored.dates()?.current;
         (stored != typed).then_some(stored)
-    }
-
-    fn is_shard_of_unmerged_sweep(&self) -> bool {
-        let sweep = self.directory.ancestors().nth(2);
-        self.shard.is_some() && !sweep.is_some_and(crate::store::folder::has_rows)
     }
 
     /// Returns the command that starts a node of `run`, and fails if its program cannot exist.

@@ -12,9 +12,9 @@ use super::open_folder::ensure_usable_folder;
 use super::same_node::{CheckedNode, check_node, ensure_same_source};
 use super::siblings::recorded_by_siblings;
 use super::{CSV_FILE, CannotResume, Existing, Options, Runs};
+use crate::store::Snapshot;
 use crate::store::integrity::Flaw;
 use crate::store::resume::{self, Remaining};
-use crate::store::{SweepFolder, folder};
 
 /// The runs of a sweep that remain to be executed.
 pub(super) struct PendingRuns {
@@ -42,15 +42,14 @@ struct ExtendedSpec {
 /// # Errors
 /// If the folder holds an incompatible sweep ([`CannotResume`]), or files that no sweep wrote.
 pub fn pending_runs(
+    stored: &Snapshot,
     spec: &SweepSpec,
     change: Option<&PlanChange>,
     options: &Options,
 ) -> anyhow::Result<Option<Vec<RunSpec>>> {
     ensure_usable_folder(options)?;
     let path = options.directory.join(CSV_FILE);
-    if options.existing == Existing::Replace
-        || !path.exists() && folder::spec_in(&options.directory)?.is_none()
-    {
+    if options.existing == Existing::Replace || !path.exists() && stored.spec()?.is_none() {
         return Ok(None);
     }
     let rows = if path.exists() {
@@ -58,7 +57,7 @@ pub fn pending_runs(
     } else {
         Rows::default()
     };
-    let pending = PendingRuns::new(spec, &Runs::All, change, &rows.records, options)?;
+    let pending = PendingRuns::new(stored, spec, &Runs::All, change, &rows.records, options)?;
     Ok(Some(pending.remaining.runs))
 }
 
@@ -66,31 +65,40 @@ impl PendingRuns {
     /// Determines which of `runs` are still pending, given the existing `records`. Without a `change` of the plan, the
     /// command asks for the whole grid of `spec`.
     pub(super) fn new(
+        stored: &Snapshot,
         spec: &SweepSpec,
         runs: &Runs,
         change: Option<&PlanChange>,
         records: &[RunRecord],
         options: &Options,
     ) -> anyhow::Result<PendingRuns> {
-        PendingRuns::compare_with_folder(spec, runs, change, records, options)
+        PendingRuns::compare_with_folder(stored, spec, runs, change, records, options)
             .with_context(|| CannotResume(options.directory.join(CSV_FILE)))
     }
 
     fn compare_with_folder(
+        stored: &Snapshot,
         spec: &SweepSpec,
         runs: &Runs,
         change: Option<&PlanChange>,
         records: &[RunRecord],
         options: &Options,
     ) -> anyhow::Result<PendingRuns> {
-        let stored_spec = spec_to_resume(options)?;
-        ensure_same_source(spec, records, options)?;
+        let stored_spec = spec_to_resume(stored, options)?;
+        ensure_same_source(stored, spec, records, options)?;
 
         let ExtendedSpec {
             spec,
             plan,
             mut wanted_runs,
-        } = extend_spec(spec, stored_spec, runs, change, records, options)?;
+        } = extend_spec(
+            spec,
+            stored_spec.map(|spec| (stored, spec)),
+            runs,
+            change,
+            records,
+            options,
+        )?;
 
         // Extending a sweep reassigns runs to shards, so another shard may already have executed some.
         let retries_failed = options.existing == Existing::RetryFailed;
@@ -98,7 +106,7 @@ impl PendingRuns {
         let done_by_siblings = resume::ended_runs(&of_siblings, retries_failed);
         wanted_runs.retain(|run| !done_by_siblings.contains_key(&run.identity()));
 
-        let node = check_node(&spec, records, options)?;
+        let node = check_node(stored, &spec, records, options)?;
 
         let planned = wanted_runs.len();
         let done = resume::remaining(wanted_runs.clone(), records, retries_failed).done;
@@ -120,30 +128,36 @@ impl PendingRuns {
     }
 }
 
-/// Reads the spec of the sweep in the output folder. Returns `None` if there is none, or `--force` replaces it.
-fn spec_to_resume(options: &Options) -> anyhow::Result<Option<SweepSpec>> {
-    let stored = folder::spec_in(&options.directory)?;
+/// Returns the spec of the `stored` sweep. Returns `None` if there is none, or `--force` replaces it.
+fn spec_to_resume<'s>(
+    stored: &'s Snapshot,
+    options: &Options,
+) -> anyhow::Result<Option<&'s SweepSpec>> {
+    let spec = stored.spec()?;
     if options.existing == Existing::Replace {
         return Ok(None);
     }
 
-    if let Some(flaw) = Flaw::find_replaced(&options.directory) {
+    if let Some(flaw) = Flaw::find_cut_short(stored) {
+        bail!("{flaw}\nGive another --out");
+    }
+    if let Some(flaw) = Flaw::find_replaced(stored) {
         bail!("{flaw}, so its runs may be those of other code\nGive another --out");
     }
-    Ok(stored)
+    Ok(spec)
 }
 
 /// Joins the command's `spec` with the `stored` one. Fails if they cannot describe one sweep.
 fn extend_spec(
     spec: &SweepSpec,
-    stored: Option<SweepSpec>,
+    stored: Option<(&Snapshot, &SweepSpec)>,
     runs: &Runs,
     change: Option<&PlanChange>,
     records: &[RunRecord],
     options: &Options,
 ) -> anyhow::Result<ExtendedSpec> {
-    let mut spec = match &stored {
-        Some(stored) => resume::extended(stored, spec)?,
+    let mut spec = match stored {
+        Some((_, stored)) => resume::extended(stored, spec)?,
         None => {
             resume::ensure_records_match(records, spec)?;
             spec.clone()
@@ -158,15 +172,15 @@ fn extend_spec(
     // Add the stored spec's values to the grid, but only for an unsharded sweep. Changing a shard's
     // grid would change which runs belong to that shard.
     let mut plan = None;
-    if let Some(stored) = stored
+    if let Some((folder, stored)) = stored
         && options.shard.is_none()
     {
         plan = match (runs, change) {
             (Runs::Chosen(_), _) => None,
             (_, Some(change)) => Some(change.plan.clone()),
-            (_, None) => plan_with(&stored, &spec, records, options)?,
+            (_, None) => plan_with(folder, stored, &spec, records)?,
         };
-        spec = compatibility::covering(&stored, spec);
+        spec = compatibility::covering(stored, spec);
         if let Some(plan) = &plan {
             spec.grid.clone_from(&plan.whole().grid);
         }
@@ -184,15 +198,15 @@ fn extend_spec(
 
 /// Adds the whole grid of `spec` to the plan of the `stored` sweep, unless that is a space in which `tune` has searched.
 fn plan_with(
+    folder: &Snapshot,
     stored: &SweepSpec,
     spec: &SweepSpec,
     records: &[RunRecord],
-    options: &Options,
 ) -> anyhow::Result<Option<GridPlan>> {
     if stored.run_count() > MAX_RUNS {
         return Ok(None);
     }
-    let plan = SweepFolder::on_disk(&options.directory).plan(stored)?;
+    let plan = folder.working_material().plan(stored)?;
     Ok(Some(
         plan.after(&GridCommand::whole(spec.clone()), records)?.plan,
     ))

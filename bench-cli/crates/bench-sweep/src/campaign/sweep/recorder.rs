@@ -33,6 +33,8 @@ pub(super) struct Recorder<'a, O> {
     pub(crate) csv: &'a mut CsvFile,
     pub(crate) options: &'a Options,
     pub(crate) keeps_node_logs: bool,
+    /// What the receipts of the rows name.
+    pub(crate) node_digest: Option<&'a str>,
     /// Whether another node has made the rows that this command replaces.
     pub(crate) is_rebuilt: bool,
     /// The number of attempts at each run before the sweep was resumed, by run index.
@@ -156,7 +158,11 @@ impl<O: Observer> Recorder<'_, O> {
         }
         if job.run.node != Node::Bundled {
             self.options.update_node_files()?;
-            receipts::add_rows(&self.options.directory, std::slice::from_ref(&record))?;
+            receipts::add_rows(
+                &self.options.directory,
+                self.node_digest,
+                std::slice::from_ref(&record),
+            )?;
         }
         let is_repeated = !self.saved.insert(index);
         let replaces = is_repeated || self.tried[index] > 0;

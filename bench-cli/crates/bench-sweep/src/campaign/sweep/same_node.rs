@@ -10,10 +10,9 @@ use bench_data::spec::{Node, SweepSpec};
 use super::siblings::{ensure_siblings_match, siblings};
 use super::{Existing, Options, Script};
 use crate::campaign::slurm::submitted_code;
+use crate::store::Snapshot;
 use crate::store::code::{Code, TodaysCode};
-use crate::store::folder::has_runs_of_answer;
 use crate::store::maelstrom_file::has_runs_of_other_script;
-use crate::store::node_files::enclosing_sweep;
 use crate::store::origin::Origin;
 use crate::store::sameness::{Occasion, Sameness};
 
@@ -28,17 +27,18 @@ pub(super) struct CheckedNode {
 
 /// Fails if the user's node has changed since it made `records`, or if they are those of another shard.
 pub(super) fn check_node(
+    folder: &Snapshot,
     spec: &SweepSpec,
     records: &[RunRecord],
     options: &Options,
 ) -> anyhow::Result<CheckedNode> {
-    let stored = Origin::claimed(&options.directory)?;
-    let is_empty = !has_measured(&options.directory, records);
+    let stored = folder.claimed_origin()?;
+    let is_empty = !has_measured(folder, records);
     let is_whole = options.shard.is_none() && stored.as_ref().is_none_or(|stored| stored.is_whole);
     if !is_whole && !is_empty {
         ensure_same_shard(stored.as_ref(), options.shard)?;
     }
-    if !is_empty && options.has_other_script_than(&options.directory, spec) {
+    if !is_empty && options.has_other_script_than(folder, spec) {
         Sameness::OtherScript.ensure_same(Occasion::Resuming)?;
     }
 
@@ -68,37 +68,35 @@ pub(super) fn check_node(
     }
     if is_empty {
         return Ok(CheckedNode {
-            origin: Some(origin(Some(key_for_new_runs(&today, options)))),
+            origin: Some(origin(Some(key_for_new_runs(folder, &today, options)))),
             is_rebuilt: false,
         });
     }
 
-    if let Some(stored) = options.other_date_in(&options.directory) {
+    if let Some(stored) = options.other_date_in(folder) {
         bail!(
             "the runs in {} have --start-date {stored}; keep that date, or give another --out",
             options.directory.display()
         );
     }
-    let code = Code::read(&options.directory);
+    let code = Code::read(folder);
     let sameness = code.compare_with_today(&today);
     let retries_failed = options.existing == Existing::RetryFailed;
-    if has_runs_of_answer(&options.directory)
-        || records.iter().any(|record| record.is_final(retries_failed))
-    {
+    if folder.has_runs_of_answer() || records.iter().any(|record| record.is_final(retries_failed)) {
         sameness.ensure_same(Occasion::Resuming)?;
     }
     Ok(CheckedNode {
         origin: code
             .key()
             .is_none()
-            .then(|| origin(Some(key_for_new_runs(&today, options)))),
+            .then(|| origin(Some(key_for_new_runs(folder, &today, options)))),
         is_rebuilt: sameness.is_other(),
     })
 }
 
 impl Options {
     /// Returns whether `folder` has runs of another script for Maelstrom than the one that would make those of `spec`.
-    pub(crate) fn has_other_script_than(&self, folder: &Path, spec: &SweepSpec) -> bool {
+    pub(crate) fn has_other_script_than(&self, folder: &Snapshot, spec: &SweepSpec) -> bool {
         let retries_failed = self.existing == Existing::RetryFailed;
         Script::identify(spec, &self.programs)
             .is_some_and(|script| has_runs_of_other_script(folder, &script, retries_failed))
@@ -108,14 +106,15 @@ impl Options {
 /// Fails if the folder's `records` have measured another source. An edit of a source can change the spec too, so this is
 /// called before the specs are compared.
 pub(super) fn ensure_same_source(
+    folder: &Snapshot,
     spec: &SweepSpec,
     records: &[RunRecord],
     options: &Options,
 ) -> anyhow::Result<()> {
-    if options.kept_node.source().is_none() || !has_measured(&options.directory, records) {
+    if options.kept_node.source().is_none() || !has_measured(folder, records) {
         return Ok(());
     }
-    let sameness = Code::read(&options.directory).compare_with_today(&options.todays_code(spec)?);
+    let sameness = Code::read(folder).compare_with_today(&options.todays_code(spec)?);
     sameness.ensure_not_other(Occasion::Resuming)
 }
 
@@ -139,8 +138,8 @@ fn ensure_same_shard(stored: Option<&Origin>, shard: Option<Shard>) -> anyhow::R
 
 /// Returns the key of the sweep around the folder, or of another of its shards, if that has measured the node of `today`.
 /// Otherwise returns a new one.
-fn key_for_new_runs(today: &TodaysCode<'_>, options: &Options) -> String {
-    let enclosing = enclosing_sweep(&options.directory).map(Code::read);
+fn key_for_new_runs(folder: &Snapshot, today: &TodaysCode<'_>, options: &Options) -> String {
+    let enclosing = folder.enclosing().map(Code::read);
     let others: Vec<Code> = siblings(options).map(|shard| Code::read(&shard)).collect();
     let mut related = enclosing.iter().chain(&others);
     if let Some(key) = related
@@ -159,6 +158,6 @@ fn key_for_new_runs(today: &TodaysCode<'_>, options: &Options) -> String {
 }
 
 /// Returns whether the folder has any run, either among the `rows` of its grid or in its subfolder `answer`.
-pub(super) fn has_measured(directory: &Path, rows: &[RunRecord]) -> bool {
-    !rows.is_empty() || has_runs_of_answer(directory)
+pub(super) fn has_measured(folder: &Snapshot, rows: &[RunRecord]) -> bool {
+    !rows.is_empty() || folder.has_runs_of_answer()
 }

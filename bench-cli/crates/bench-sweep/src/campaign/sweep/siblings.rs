@@ -1,21 +1,19 @@
 //! What a shard needs to know about the other shards of its sweep.
 
-use std::path::PathBuf;
-
-use bench_data::record::{RunRecord, csv_file};
+use bench_data::record::RunRecord;
 use bench_data::spec::SweepSpec;
 
-use super::{CSV_FILE, Existing, Options};
+use super::{Existing, Options};
 use crate::store::code::{Code, TodaysCode};
 use crate::store::sameness::Occasion;
-use crate::store::{folder, resume};
+use crate::store::{Snapshot, folder, resume};
 
-/// Returns the folders of the other shards that are visible on this machine.
+/// Reads the other shards that are visible on this machine.
 pub(super) fn siblings(
     Options {
         directory, shard, ..
     }: &Options,
-) -> impl Iterator<Item = PathBuf> {
+) -> impl Iterator<Item = Snapshot> {
     let all = directory
         .parent()
         .filter(|_| shard.is_some())
@@ -23,6 +21,7 @@ pub(super) fn siblings(
         .unwrap_or_default();
     all.into_iter()
         .filter(|other| other.file_name() != directory.file_name())
+        .filter_map(|other| Snapshot::read(&other).ok())
 }
 
 /// Returns the records of this sweep's other shards. Skips unreadable shards, such as one that has just
@@ -31,12 +30,11 @@ pub(super) fn recorded_by_siblings(spec: &SweepSpec, options: &Options) -> Vec<R
     if options.existing == Existing::Replace {
         return Vec::new();
     }
-    let records = siblings(options).filter_map(|folder| {
-        let stored = folder::spec_in(&folder).ok()??;
-        resume::extended(&stored, spec).ok()?;
-        csv_file::read(&folder.join(CSV_FILE)).ok()
+    let records = siblings(options).filter_map(|shard| {
+        resume::extended(shard.intact_spec()?, spec).ok()?;
+        Some(shard.rows().ok()?.to_vec())
     });
-    records.flat_map(|rows| rows.records).collect()
+    records.flatten().collect()
 }
 
 /// Fails if the other shards use a different build of the user's node. Otherwise only the merge would notice,
@@ -50,7 +48,7 @@ pub(super) fn ensure_siblings_match(
     match others.find(|(code, _)| code.list().is_some()) {
         Some((code, other)) => code
             .compare_with_today(today)
-            .ensure_same(Occasion::Shard(&other)),
+            .ensure_same(Occasion::Shard(other.path())),
         None => Ok(()),
     }
 }

@@ -10,14 +10,15 @@ use bench_runner::store::space;
 
 use super::{Keep, Options};
 use crate::engine::Backend;
+use crate::store::Snapshot;
 use crate::store::versions::History;
 
 /// Names the size of a sweep's folder and the flag that keeps less, if the files of its runs are large.
-pub fn size_note(records: &[RunRecord], options: &Options) -> Option<String> {
+pub fn size_note(stored: &Snapshot, records: &[RunRecord], options: &Options) -> Option<String> {
     const MIN_BYTES: u64 = 200_000_000;
     // Runs in this process have no files, so that `--keep` would not help.
     let kept = || records.iter().filter(|run| !run.measured.log.is_empty());
-    let mut earlier = History::read(&options.directory, true, None).earlier;
+    let mut earlier = History::read(stored, true, None).earlier;
     earlier.retain(|member| member.is_moved_aside);
     let of_earlier: u64 = earlier.iter().map(|member| size_of(&member.folder)).sum();
     let bytes = if kept().next().is_some() || of_earlier > 0 {
@@ -105,15 +106,26 @@ mod tests {
         let options = Options::new(folder.path()).unwrap();
         let records = [bench_data::examples::example(50, 1)
             .with(|run| run.measured.log = "log.txt".to_owned())];
-        assert_eq!(size_note(&records, &options), None);
+        assert_eq!(
+            size_note(
+                &Snapshot::read(&options.directory).unwrap(),
+                &records,
+                &options
+            ),
+            None
+        );
         fs::File::create(folder.path().join("log.txt"))
             .unwrap()
             .set_len(250_000_000)
             .unwrap();
         assert!(
-            size_note(&records, &options)
-                .unwrap()
-                .contains(" takes 250 MB; with --keep failed, further sweeps")
+            size_note(
+                &Snapshot::read(&options.directory).unwrap(),
+                &records,
+                &options
+            )
+            .unwrap()
+            .contains(" takes 250 MB; with --keep failed, further sweeps")
         );
     }
 

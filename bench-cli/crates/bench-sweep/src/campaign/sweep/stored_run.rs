@@ -1,8 +1,6 @@
 //! Repeats a stored simulated run, to tell whether the node behaves as it did if the note of its witness cannot. That note
 //! is lost with an upgrade of bench-cli, and in a clone.
 
-use std::path::Path;
-
 use bench_data::record::RunRecord;
 use bench_data::spec::{Parameter, RunSpec, SweepSpec};
 use bench_runner::error::RunError;
@@ -12,8 +10,8 @@ use bench_runner::runner::SIMULATOR_REVISION;
 use bench_runner::runner::short_run::{Interrupted, ShortRun};
 
 use super::Options;
+use crate::store::Snapshot;
 use crate::store::behaviour::{self, Behaviour, Sample};
-use crate::store::read_runs_in_brief;
 
 /// A stored run, with today's command for its node.
 #[derive(Clone, Debug, PartialEq)]
@@ -27,11 +25,11 @@ pub(super) struct StoredRun {
 impl StoredRun {
     /// Finds a run of the sweep in `folder` that the command with `spec` could make too. This builds a source.
     pub(super) fn find(
-        folder: &Path,
+        folder: &Snapshot,
         spec: &SweepSpec,
         options: &Options,
     ) -> anyhow::Result<Option<StoredRun>> {
-        let all = read_runs_in_brief(folder)?;
+        let all = folder.runs_in_brief()?;
         let runs = if all.grid().iter().any(RunRecord::is_simulated) {
             &all
         } else {

@@ -10,15 +10,13 @@ use bench_data::spec::{Node, Parameter, SweepSpec};
 use super::{CSV_FILE, Options, stopping};
 use crate::store::behaviour::Behaviour;
 use crate::store::code::Code;
-use crate::store::folder::{self, has_runs};
 use crate::store::integrity::entries_that_complete;
 use crate::store::maelstrom_file::script_in;
-use crate::store::origin::Origin;
 use crate::store::sameness::Sameness;
 use crate::store::versions::history::{is_varied_by_only_one, settings_that_differ};
 use crate::store::versions::relocation::{discard, ensure_movable};
 use crate::store::versions::{Flaw, History, IsReport, Lock, Member, Relocation, Version};
-use crate::store::{attempts_table, read_defaults};
+use crate::store::{Snapshot, attempts_table, read_defaults};
 
 /// The runs that a command wants to make. They decide which version of a sweep it can resume.
 #[derive(Clone, Copy, Debug)]
@@ -74,7 +72,7 @@ pub struct Archival {
 impl<'h> Succession<'h> {
     /// Plans no move if the settings differ for no known reason. The sweep then refuses to resume.
     pub fn new(history: &'h History, wanted: WantedRuns<'_>) -> anyhow::Result<Succession<'h>> {
-        let latest = &history.latest;
+        let latest = &*history.stored;
         let mut succession = Succession {
             history,
             archival: None,
@@ -87,12 +85,12 @@ impl<'h> Succession<'h> {
             },
         };
         // Resuming reports a damaged `sweep.toml`.
-        let Ok(stored) = folder::spec_in(latest) else {
+        let Ok(stored) = latest.spec() else {
             return Ok(succession);
         };
         let flaw = Flaw::find(latest);
-        let has_only_csv = flaw.is_none() && stored.is_none() && has_runs(latest);
-        if wanted.works_in(latest) || has_only_csv && !history.lacks_list() {
+        let has_only_csv = flaw.is_none() && stored.is_none() && latest.has_runs();
+        if wanted.works_in(latest.path()) || has_only_csv && !history.lacks_list() {
             return Ok(succession);
         }
 
@@ -101,10 +99,10 @@ impl<'h> Succession<'h> {
             succession.archive(Reason::Flaw(flaw));
         } else if has_only_csv {
             succession.archive(Reason::Node(Sameness::Unknown));
-        } else if let Some(stored) = &stored {
+        } else if let Some(stored) = stored {
             match wanted.reason_for_new_version(latest, stored)? {
                 None => return Ok(succession),
-                Some(reason) if has_runs(latest) => succession.archive(reason),
+                Some(reason) if latest.has_runs() => succession.archive(reason),
                 Some(_) => succession.removes_empty_sweep = true,
             }
         }
@@ -123,12 +121,12 @@ impl<'h> Succession<'h> {
             has_limits
                 && (!needs_witness || wanted.behaves_like(member))
                 && wanted.can_resume(member)
-                && !wanted.knows_less_of(&member.folder, latest)
+                && !wanted.knows_less_of(&member.stored, latest)
                 && (inherits_timeouts || wanted.has_all_timeouts_of(member))
         });
         if has_flaw
             && succession.restored.is_none()
-            && let Some(stored) = &stored
+            && let Some(stored) = stored
         {
             succession.find_rest_of_committed_sweep(wanted, stored);
         }
@@ -150,8 +148,8 @@ impl<'h> Succession<'h> {
         }
 
         for member in self.history.moved_aside() {
-            if let Ok(Some(Sameness::Same)) = wanted.compare(&member.folder, stored)
-                && let Some(entries) = entries_that_complete(&member.folder, &self.history.latest)
+            if let Ok(Some(Sameness::Same)) = wanted.compare(&member.stored, stored)
+                && let Some(entries) = entries_that_complete(&member.stored, &self.history.stored)
             {
                 self.restored = Some(member);
                 self.entries_from_git = entries;
@@ -164,18 +162,22 @@ impl<'h> Succession<'h> {
     /// unchanged. It may be a script that starts another program. Likewise if an unchanged script for Maelstrom now passes
     /// the parameter on. This makes control runs.
     pub fn notice_indirect_change(&mut self, wanted: WantedRuns<'_>) -> anyhow::Result<()> {
-        let latest = &self.history.latest;
-        let (Some(parameter), Some(stored)) = (ignored_parameter(latest), folder::spec_in(latest)?)
-        else {
+        let latest = &*self.history.stored;
+        let (Some(parameter), Some(stored)) = (ignored_parameter(latest), latest.spec()?) else {
             return Ok(());
         };
 
-        let records = folder::records_in(latest)?;
+        let records = latest.rows()?;
         if has_script_lost_parameter(latest) {
-            if stopping::is_passed_on_now(&stored, &parameter, wanted.options, &records) {
+            if stopping::is_passed_on_now(
+                stored,
+                &parameter,
+                wanted.options,
+                &latest.runs().unwrap_or_default(),
+            ) {
                 self.archive(Reason::Launch);
             }
-        } else if stopping::has_gained_effect(&stored, &parameter, wanted.options, &records)? {
+        } else if stopping::has_gained_effect(stored, &parameter, wanted.options, records)? {
             self.archive(Reason::Node(Sameness::OtherFiles(Vec::new())));
         }
         Ok(())
@@ -252,14 +254,14 @@ impl<'h> Succession<'h> {
     }
 }
 
-/// Returns the parameter that the node of the sweep in `directory` is known to ignore.
-pub fn ignored_parameter(directory: &Path) -> Option<Parameter> {
-    attempts_table::ignored_in(directory)?.parameter_in(&folder::spec_in(directory).ok()??)
+/// Returns the parameter that the node of the `stored` sweep is known to ignore.
+pub fn ignored_parameter(stored: &Snapshot) -> Option<Parameter> {
+    attempts_table::ignored_in(stored)?.parameter_in(stored.intact_spec()?)
 }
 
 /// Returns whether the [`ignored_parameter`] never reached the node, because the user's script for Maelstrom has lost it.
-pub fn has_script_lost_parameter(directory: &Path) -> bool {
-    attempts_table::ignored_in(directory).is_some_and(|finding| finding.is_lost_in_script)
+pub fn has_script_lost_parameter(stored: &Snapshot) -> bool {
+    attempts_table::ignored_in(stored).is_some_and(|finding| finding.is_lost_in_script)
 }
 
 /// Returns whether `name`, one of the [`settings_that_differ`], says how the node is started.
@@ -289,28 +291,28 @@ impl WantedRuns<'_> {
         })
     }
 
-    /// Returns `None` if the `stored` sweep in `directory` is to be resumed, or to refuse the command.
+    /// Returns `None` if the `stored` sweep in `folder` is to be resumed, or to refuse the command.
     fn reason_for_new_version(
         &self,
-        directory: &Path,
+        folder: &Snapshot,
         stored: &SweepSpec,
     ) -> anyhow::Result<Option<Reason>> {
-        if self.replaces_lossy_script(directory, stored) {
+        if self.replaces_lossy_script(folder, stored) {
             return Ok(Some(Reason::Launch));
         }
 
-        let Some(sameness) = self.compare(directory, stored)? else {
+        let Some(sameness) = self.compare(folder, stored)? else {
             return Ok(None);
         };
         let is_same_code = sameness == Sameness::Same;
         let mut differing = settings_that_differ(stored, self.spec);
-        if let Some(parameter) = ignored_parameter(directory)
+        if let Some(parameter) = ignored_parameter(folder)
             && (!differing.is_empty() || self.spec.grid.values(&parameter).is_empty())
         {
             return Ok(Some(Reason::Ignored(parameter)));
         }
 
-        let stored_challenge = Version::challenge_in(directory);
+        let stored_challenge = Version::challenge_in(folder);
         let is_next_challenge = self
             .challenge
             .zip(stored_challenge)
@@ -335,7 +337,7 @@ impl WantedRuns<'_> {
 
         // Other parameters come with other code or another launch. By themselves, they would replace measured values.
         let changes_launch = differing.iter().any(|name| is_about_launch(name))
-            || stored.node != Node::Bundled && self.options.other_date_in(directory).is_some();
+            || stored.node != Node::Bundled && self.options.other_date_in(folder).is_some();
         if changes_launch || !is_same_code {
             differing.retain(|name| !is_about_launch(name) && !is_parameter_of_user(name));
         }
@@ -354,8 +356,8 @@ impl WantedRuns<'_> {
     }
 
     /// Returns whether a script has lost a parameter of the `stored` sweep, and the command has changed since, or has no script.
-    fn replaces_lossy_script(&self, directory: &Path, stored: &SweepSpec) -> bool {
-        let Some(finding) = attempts_table::ignored_in(directory) else {
+    fn replaces_lossy_script(&self, folder: &Snapshot, stored: &SweepSpec) -> bool {
+        let Some(finding) = attempts_table::ignored_in(folder) else {
             return false;
         };
         if !finding.is_lost_in_script {
@@ -373,24 +375,24 @@ impl WantedRuns<'_> {
     fn can_resume(&self, member: &Member) -> bool {
         let has_seed = !self.has_seed || member.spec.seed == self.spec.seed;
         has_seed
-            && self.options.other_date_in(&member.folder).is_none()
+            && self.options.other_date_in(&member.stored).is_none()
             && self.repeats(member)
-            && !has_script_lost_parameter(&member.folder)
-            && Flaw::find(&member.folder).is_none()
+            && !has_script_lost_parameter(&member.stored)
+            && Flaw::find(&member.stored).is_none()
     }
 
     /// Returns whether the `earlier` version lacks a digest that the `latest` has. It would then match any content of that
     /// file, and so return after the very edit that ends the latest version.
-    fn knows_less_of(&self, earlier: &Path, latest: &Path) -> bool {
-        let lacks_script = script_in(earlier).is_none()
-            && script_in(latest).is_some()
+    fn knows_less_of(&self, earlier: &Snapshot, latest: &Snapshot) -> bool {
+        let lacks_script = script_in(earlier.path()).is_none()
+            && script_in(latest.path()).is_some()
             && stopping::Script::find(self.spec, &self.options.programs).is_some();
         lacks_script || Code::read(earlier).lacks_named_files_of(&Code::read(latest))
     }
 
     /// Returns whether the command asks for each timeout of `member`, apart from those that its source has had.
     fn has_all_timeouts_of(&self, member: &Member) -> bool {
-        let Ok(Some(stored)) = read_defaults(&member.folder) else {
+        let Ok(Some(stored)) = read_defaults(&member.stored) else {
             return false;
         };
         let asked = self.spec.grid.values(&Parameter::BatchTimeout);
@@ -404,7 +406,7 @@ impl WantedRuns<'_> {
     pub fn repeats(&self, member: &Member) -> bool {
         member.is_like(self.spec)
             && matches!(
-                self.compare(&member.folder, &member.spec),
+                self.compare(&member.stored, &member.spec),
                 Ok(Some(Sameness::Same))
             )
     }
@@ -412,14 +414,14 @@ impl WantedRuns<'_> {
     fn behaves_like(&self, member: &Member) -> bool {
         let today = self.options.todays_code(self.spec);
         today
-            .is_ok_and(|today| Code::read(&member.folder).behaviour(&today) == Behaviour::Unchanged)
+            .is_ok_and(|today| Code::read(&member.stored).behaviour(&today) == Behaviour::Unchanged)
     }
 
-    /// Compares the node of the `stored` sweep in `directory`, and its script for Maelstrom, with today's. Returns `None` for
+    /// Compares the node of the `stored` sweep in `folder`, and its script for Maelstrom, with today's. Returns `None` for
     /// a sweep that has no versions: a merged one that has its list, or one of another kind of node.
-    fn compare(&self, directory: &Path, stored: &SweepSpec) -> anyhow::Result<Option<Sameness>> {
-        Ok(match self.compare_node(directory, stored)? {
-            Some(Sameness::Same) if self.options.has_other_script_than(directory, self.spec) => {
+    fn compare(&self, folder: &Snapshot, stored: &SweepSpec) -> anyhow::Result<Option<Sameness>> {
+        Ok(match self.compare_node(folder, stored)? {
+            Some(Sameness::Same) if self.options.has_other_script_than(folder, self.spec) => {
                 Some(Sameness::OtherScript)
             }
             sameness => sameness,
@@ -428,18 +430,18 @@ impl WantedRuns<'_> {
 
     fn compare_node(
         &self,
-        directory: &Path,
+        folder: &Snapshot,
         stored: &SweepSpec,
     ) -> anyhow::Result<Option<Sameness>> {
-        let origin = Origin::claimed(directory)?;
+        let origin = folder.claimed_origin()?;
         if stored.node == Node::Bundled || self.spec.node == Node::Bundled {
             return Ok(
                 (origin.is_none() && stored.node == self.spec.node).then_some(Sameness::Same)
             );
         }
-        let code = Code::read(directory);
+        let code = Code::read(folder);
         let is_divided = origin.is_some_and(|origin| !origin.is_whole);
-        if code.list().is_some() && is_divided || code.list().is_none() && !has_runs(directory) {
+        if code.list().is_some() && is_divided || code.list().is_none() && !folder.has_runs() {
             return Ok(None);
         }
         Ok(Some(

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 use std::hash::Hasher as _;
-use std::path::Path;
 use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -18,9 +17,9 @@ use siphasher::sip::SipHasher13;
 
 use super::KeptNode;
 use crate::engine::programs::Programs;
+use crate::store::Snapshot;
 use crate::store::behaviour::Behaviour;
 use crate::store::witness_note::WitnessNote;
-use crate::store::{folder, node_files};
 
 const MIN_OPERATIONS: u64 = 100;
 const MIN_ROUND_TRIPS: u32 = 2;
@@ -50,24 +49,23 @@ struct MadeWitness {
 }
 
 impl Witness {
-    /// Returns the witness of the sweep in `directory`: the noted one, or else one with its first values.
+    /// Returns the witness of the `stored` sweep: the noted one, or else one with its first values.
     pub(super) fn new(
         kept: &KeptNode,
         programs: &Programs,
         spec: &SweepSpec,
-        directory: Option<&Path>,
+        stored: Option<&Snapshot>,
     ) -> anyhow::Result<Witness> {
-        let sweep =
-            directory.map(|directory| node_files::enclosing_sweep(directory).unwrap_or(directory));
+        let sweep = stored.map(|stored| stored.enclosing().unwrap_or(stored));
         let note = sweep
-            .and_then(node_files::read)
-            .and_then(|list| list.witness);
-        if let Some(noted) = note.and_then(|note| Witness::from_note(kept, programs, spec, &note)) {
+            .and_then(Snapshot::node_files)
+            .and_then(|list| list.witness.as_ref());
+        if let Some(noted) = note.and_then(|note| Witness::from_note(kept, programs, spec, note)) {
             return Ok(noted);
         }
 
         // Another timeout may make the node use other files than those of the stored list.
-        let stored = sweep.and_then(|sweep| folder::spec_in(sweep).ok()?);
+        let stored = sweep.and_then(Snapshot::intact_spec);
         let timeout = stored.and_then(|stored| {
             Some(
                 stored

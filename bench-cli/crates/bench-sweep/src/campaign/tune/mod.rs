@@ -39,10 +39,12 @@ use bench_runner::parallel::cores;
 pub use self::edge::Edge;
 use self::progress::{Progress, time_spent};
 pub use self::scenarios::{Scenario, Searches, run_each};
-use super::answer::attempts_so_far;
-use super::answer::waves::{self, Planning};
 use super::sweep::{self, EarlyStop, End, Existing, Observer, Options, StoredSweep, SweepResult};
+use super::waves::attempts_so_far;
+use super::waves::plan_loop::{self, Planning};
+use crate::campaign::waves::LastWave;
 use crate::engine::Engine;
+use crate::store::Snapshot;
 use crate::store::{attempts_table, folder, remove_entry};
 use crate::supervise::stop::Stop;
 
@@ -168,25 +170,27 @@ impl TuneSpec {
 /// Runs a search in a folder that it may share with other searches of the grid `whole`. It reuses the runs of the
 /// earlier sweep `given` that have the same settings and the same build of the node.
 fn search(
+    stored: Snapshot,
     spec: &TuneSpec,
     whole: &Grid,
     given: Option<&StoredSweep>,
     options: &Options,
     observer: &mut dyn Observer,
-) -> anyhow::Result<TuneResult> {
-    let mut search = Search::new(spec, whole, options)?;
-    let reused = match given {
-        Some(given) => search.reuse(given, observer)?,
-        None => HashSet::new(),
+) -> anyhow::Result<(TuneResult, Snapshot)> {
+    let mut search = Search::new(&stored, spec, whole, options)?;
+    let (reused, stored) = match given {
+        Some(given) => search.reuse(stored, given, observer)?,
+        None => (HashSet::new(), stored),
     };
 
     if let Some(Budget::Time(time)) = spec.budget {
-        let spent = time_spent(spec, &attempts_so_far(&search.options), &reused);
+        let spent = time_spent(spec, &attempts_so_far(&stored, &search.options), &reused);
         search.ends = Instant::now() + time.saturating_sub(spent);
     }
 
     let options = search.options.clone();
-    let (ended, _) = waves::run_with(&mut search, &options, &mut Progress(observer))?;
+    let (LastWave { ended, .. }, stored) =
+        plan_loop::run_with(stored, &mut search, &options, &mut Progress(observer))?;
     if let End::StoppedEarly(EarlyStop::Ignored(ignored)) = ended.end {
         return Err(ignored.into());
     }
@@ -197,7 +201,7 @@ fn search(
         None if search.is_stopped() => Ending::Interrupted,
         None => Ending::Settled,
     };
-    Ok(TuneResult {
+    let result = TuneResult {
         recommended: tuner.recommended.clone(),
         ending,
         tried: tuner.configurations_tried(),
@@ -208,7 +212,8 @@ fn search(
             records: ended.sweep.records,
             stopped: ending == Ending::Interrupted,
         },
-    })
+    };
+    Ok((result, stored))
 }
 
 /// Connects the planner to the folder and the clock.
@@ -224,7 +229,12 @@ struct Search {
 
 impl Search {
     /// Fails now if a problem would prevent the final check.
-    fn new(spec: &TuneSpec, whole: &Grid, options: &Options) -> anyhow::Result<Search> {
+    fn new(
+        stored: &Snapshot,
+        spec: &TuneSpec,
+        whole: &Grid,
+        options: &Options,
+    ) -> anyhow::Result<Search> {
         let outlook = spec.outlook(options)?;
         if options.preflight
             && spec.sweep.engine == EngineKind::Maelstrom
@@ -250,7 +260,7 @@ impl Search {
             first_round: outlook.most,
         };
         Ok(Search {
-            tuner: Tuner::new(tuning, &attempts_so_far(options)),
+            tuner: Tuner::new(tuning, &attempts_so_far(stored, options)),
             options: options.clone(),
             outlook,
             replaced_checks,
@@ -286,17 +296,18 @@ impl Planning for Search {
 
     fn store(
         &self,
+        stored: Snapshot,
         next_steps: &NextSteps,
         attempts: &mut SweepRuns,
         _has_skipped_timeouts: bool,
-        options: &Options,
-    ) -> anyhow::Result<()> {
+        _options: &Options,
+    ) -> anyhow::Result<Snapshot> {
         if next_steps.wave.is_some() {
-            return Ok(());
+            return Ok(stored);
         }
         let is_unfinished = self.tuner.ending().is_none();
         attempts.missing_data_mut().unfinished_search = is_unfinished.then_some(Searcher::Tune);
-        attempts_table::write(&options.directory, attempts)
+        attempts_table::write(stored, attempts)
     }
 
     fn remove_replaced(&mut self) -> anyhow::Result<()> {

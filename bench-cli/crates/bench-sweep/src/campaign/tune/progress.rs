@@ -10,8 +10,8 @@ use bench_data::record::RunRecord;
 use bench_data::spec::RunSpec;
 
 use super::TuneSpec;
-use crate::campaign::answer::Narrator;
 use crate::campaign::sweep::{Event, Observer};
+use crate::campaign::waves::Narrator;
 
 /// Turns what the planner has decided into events.
 pub(super) struct Progress<'a>(pub(super) &'a mut dyn Observer);

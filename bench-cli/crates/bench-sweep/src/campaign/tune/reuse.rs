@@ -1,7 +1,6 @@
 //! Starts a search from the runs of an earlier sweep, by copying them into the search's folder.
 
 use std::collections::HashSet;
-use std::path::Path;
 
 use bench_data::record::RunRecord;
 use bench_data::record::csv_file::CsvFile;
@@ -11,24 +10,25 @@ use bench_data::spec::{Node, RunSpec};
 use bench_harness::plural::count;
 
 use super::Search;
-use crate::campaign::answer::batches;
-use crate::campaign::answer::waves::Planning as _;
 use crate::campaign::sweep::wave_folders::Preflight;
 use crate::campaign::sweep::{self, CSV_FILE, Event, Existing, Observer, StoredSweep};
+use crate::campaign::waves::batches;
+use crate::campaign::waves::plan_loop::Planning as _;
 use crate::store::code::Code;
 use crate::store::folder::relocate_log;
 use crate::store::integrity::Flaw;
 use crate::store::sameness::Sameness;
-use crate::store::{attempts_table, read_runs, receipts};
+use crate::store::{Snapshot, attempts_table, receipts};
 
 impl Search {
     /// Adds the runs of the earlier sweep `given` to the search, if they lie in the search space and used the
     /// same build of the node. Returns their identities.
     pub(super) fn reuse(
         &mut self,
+        stored: Snapshot,
         given: &StoredSweep,
         observer: &mut dyn Observer,
-    ) -> anyhow::Result<HashSet<RunSpec>> {
+    ) -> anyhow::Result<(HashSet<RunSpec>, Snapshot)> {
         let name = given.csv.display();
         let folder = given.csv.with_file_name("");
         let mut records = self.matching(&given.records);
@@ -36,32 +36,44 @@ impl Search {
             let why = format!(
                 "warning: no run of {name} is reused: none has the settings of this search"
             );
-            return observer.on(Event::Warned(&why)).map(|()| HashSet::new());
+            return observer
+                .on(Event::Warned(&why))
+                .map(|()| (HashSet::new(), stored));
         }
 
         // Opening the folder records the node's build in it.
-        batches::open(self.request(), &self.options, Preflight::Skip, observer)?;
+        let (_, stored) = batches::open(
+            stored,
+            self.request(),
+            &self.options,
+            Preflight::Skip,
+            observer,
+        )?;
         self.remove_replaced()?;
         self.options.existing = Existing::Resume;
-        if Flaw::find_replaced(&folder).is_some() || !self.is_same_build(&folder, &records)? {
+        if Flaw::find_replaced(&given.folder).is_some()
+            || !self.is_same_build(&stored, &given.folder, &records)?
+        {
             let why = format!(
                 "warning: no run of {name} is reused: the node may have been built again since"
             );
-            return observer.on(Event::Warned(&why)).map(|()| HashSet::new());
+            return observer
+                .on(Event::Warned(&why))
+                .map(|()| (HashSet::new(), stored));
         }
 
         for record in &mut records {
             relocate_log(record, &folder, &self.options.directory);
         }
-        receipts::add_rows(&self.options.directory, &records)?;
-        let records = self.copy(records)?;
-        attempts_table::inherit(&self.options.directory, &read_runs(given).0, &folder)?;
+        receipts::add_rows(stored.path(), stored.node_digest()?.as_deref(), &records)?;
+        let (records, stored) = self.copy(stored, records)?;
+        let stored = attempts_table::inherit(stored, &given.runs().0, &folder)?;
 
         let runs = count(records.len(), "run");
         observer.on(Event::Noted(&format!("reusing {runs} of {name}")))?;
         let identities = records.iter().map(|record| record.run.identity()).collect();
         self.tuner.reuse(records)?;
-        Ok(identities)
+        Ok((identities, stored))
     }
 
     /// Returns the finished runs of `given` that lie in the search space. If a repetition is missing, the later ones
@@ -89,7 +101,12 @@ impl Search {
         records
     }
 
-    fn is_same_build(&self, folder: &Path, records: &[RunRecord]) -> anyhow::Result<bool> {
+    fn is_same_build(
+        &self,
+        stored: &Snapshot,
+        folder: &Snapshot,
+        records: &[RunRecord],
+    ) -> anyhow::Result<bool> {
         if self
             .options
             .has_other_script_than(folder, &self.request().spec)
@@ -99,17 +116,21 @@ impl Search {
         if self.request().spec.node == Node::Bundled {
             return Ok(records
                 .iter()
-                .all(|record| record.measured.bench_version == env!("CARGO_PKG_VERSION")));
+                .all(|record| record.measured.node_revision() == Some(node::REVISION)));
         }
         let request = self.request();
-        self.options.observe_node(&request.spec)?;
+        self.options.observe_node(stored, &request.spec)?;
         let today = self.options.todays_code(&request.spec)?;
         Ok(Code::read(folder).compare_with_today(&today) == Sameness::Same)
     }
 
     /// Appends to the search's CSV those `records` that it does not contain yet. Returns all of `records` as
     /// they are stored in that CSV.
-    fn copy(&self, mut records: Vec<RunRecord>) -> anyhow::Result<Vec<RunRecord>> {
+    fn copy(
+        &self,
+        folder: Snapshot,
+        mut records: Vec<RunRecord>,
+    ) -> anyhow::Result<(Vec<RunRecord>, Snapshot)> {
         let directory = &self.options.directory;
         let parameters = ParameterColumns::of(&self.request().spec.outline()?);
         let (mut csv, rows) =
@@ -124,10 +145,9 @@ impl Search {
         records.iter().try_for_each(|record| csv.append(record))?;
         csv.sync()?;
         SideTables::open(directory, parameters, false)?.append(&records)?;
-        let stored = StoredSweep::read(directory)?.records;
-        Ok(stored
-            .into_iter()
-            .filter(|record| wanted.contains(&record.run.identity()))
-            .collect())
+        let folder = folder.with_other_files_changed();
+        let mut copies = folder.rows()?.to_vec();
+        copies.retain(|record| wanted.contains(&record.run.identity()));
+        Ok((copies, folder))
     }
 }

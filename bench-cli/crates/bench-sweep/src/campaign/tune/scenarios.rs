@@ -5,6 +5,7 @@ use bench_data::spec::{Parameter, RunSpec};
 
 use super::{Budget, Ending, TuneResult, TuneSpec, search};
 use crate::campaign::sweep::{Existing, Observer, Options, StoredSweep, SweepResult, in_session};
+use crate::store::Snapshot;
 
 /// Returns whether `parameter` is part of the scenario. The topology is only a suggestion to the node.
 fn is_given(parameter: &Parameter) -> bool {
@@ -101,11 +102,12 @@ impl TuneSpec {
 /// # Errors
 /// If a run cannot be executed, or the folder holds a different search.
 pub fn run_each(
+    mut stored: Snapshot,
     spec: &TuneSpec,
     given: Option<&StoredSweep>,
     options: &Options,
     observer: &mut dyn Observer,
-) -> anyhow::Result<Searches> {
+) -> anyhow::Result<(Searches, Snapshot)> {
     let mut options = options.clone();
     let mut searched = SweepResult {
         spec: spec.sweep.clone(),
@@ -115,8 +117,16 @@ pub fn run_each(
     };
     let mut found = Vec::new();
     for scenario in spec.scenarios() {
-        let mut result = in_session(&options, || {
-            search(&scenario.spec, &spec.sweep.grid, given, &options, observer)
+        let mut result;
+        (result, stored) = in_session(stored, &options, |stored| {
+            search(
+                stored,
+                &scenario.spec,
+                &spec.sweep.grid,
+                given,
+                &options,
+                observer,
+            )
         })?;
         searched.clone_from(&result.searched);
         result
@@ -130,5 +140,5 @@ pub fn run_each(
         }
         options.existing = Existing::Resume;
     }
-    Ok(Searches { found, searched })
+    Ok((Searches { found, searched }, stored))
 }

@@ -1,51 +1,49 @@
 //! Cancels the runs that were planned and never made, when a command asks for less.
 
-use std::path::Path;
-
 use bench_analysis::grid_plan::GridPlan;
 use bench_data::spec::SweepSpec;
 use bench_runner::options::list::Choice;
 
 use super::{has_shards, is_measured, timeouts};
-use crate::store::attempts_table::{self, AttemptsTable};
-use crate::store::{Session, folder, read_runs_so_far};
+use crate::store::{Session, Snapshot, attempts_table, spec_file};
 
-/// Returns whether the sweep in `directory` has runs that a command may cancel. A search leaves out runs by design,
+/// Returns whether the `stored` sweep has runs that a command may cancel. A search leaves out runs by design,
 /// and each shard has its own copy of the plan.
 ///
 /// # Errors
 /// If the sweep cannot be read.
-pub fn may_cancel(directory: &Path) -> anyhow::Result<bool> {
-    let sweep = read_runs_so_far(directory)?;
-    Ok(sweep.missing_data().unfinished_grid.is_some() && !has_shards(directory)?)
+pub fn may_cancel(stored: &Snapshot) -> anyhow::Result<bool> {
+    let sweep = stored.runs()?;
+    Ok(sweep.missing_data().unfinished_grid.is_some() && !has_shards(stored)?)
 }
 
 /// Stores a plan that has lost runs. The caller holds the folder's lock.
 ///
 /// # Errors
 /// If a file cannot be written.
-pub fn store_smaller_plan(directory: &Path, plan: &GridPlan) -> anyhow::Result<()> {
+pub fn store_smaller_plan(stored: Snapshot, plan: &GridPlan) -> anyhow::Result<Snapshot> {
     // The record describes the parts by how they differ from `sweep.toml`, so that changes only in a session.
-    let session = Session::begin(directory)?;
-    folder::replace_plan(directory, plan)?;
-    session.save()
+    let (session, stored) = Session::begin(stored)?;
+    session.save(spec_file::replace_plan(stored, plan)?)
 }
 
-/// Returns whether the typed timeouts of `wanted` choose among those of the sweep in `directory`. A list of only new
+/// Returns whether the typed timeouts of `wanted` choose among those of the `stored` sweep. A list of only new
 /// timeouts adds them instead, and means the same when its command is repeated, although they are stored by then.
 ///
 /// # Errors
 /// If the sweep cannot be read.
-pub fn is_selection(directory: &Path, wanted: &SweepSpec) -> anyhow::Result<bool> {
-    let Some(stored) = folder::spec_in(directory)? else {
+pub fn is_selection(stored: &Snapshot, wanted: &SweepSpec) -> anyhow::Result<bool> {
+    let Some(spec) = stored.spec()? else {
         return Ok(false);
     };
-    let last_added = AttemptsTable::read(directory)?
+    let last_added = stored
+        .attempts_table()?
+        .cloned()
         .unwrap_or_default()
         .added_timeouts;
     let repeats_timeouts = timeouts(wanted)
         .iter()
-        .any(|timeout| timeouts(&stored).contains(timeout));
+        .any(|timeout| timeouts(spec).contains(timeout));
     Ok(repeats_timeouts && last_added != spelled_alike(wanted))
 }
 
@@ -53,24 +51,24 @@ pub fn is_selection(directory: &Path, wanted: &SweepSpec) -> anyhow::Result<bool
 ///
 /// # Errors
 /// If `sweep.toml` cannot be read or written.
-pub fn note_list(directory: &Path, wanted: &SweepSpec) -> anyhow::Result<()> {
-    let added = if is_selection(directory, wanted)? {
+pub fn note_list(stored: Snapshot, wanted: &SweepSpec) -> anyhow::Result<Snapshot> {
+    let added = if is_selection(&stored, wanted)? {
         Vec::new()
     } else {
         spelled_alike(wanted)
     };
-    attempts_table::set_added_timeouts(directory, added)
+    attempts_table::set_added_timeouts(stored, added)
 }
 
 /// Records that the timeouts of `wanted` extend the previous version's grid, and do not replace it.
 ///
 /// # Errors
 /// If `sweep.toml` cannot be read or written.
-pub fn note_addition(directory: &Path, wanted: &SweepSpec) -> anyhow::Result<()> {
-    if folder::spec_in(directory)?.is_none() {
-        return Ok(());
+pub fn note_addition(stored: Snapshot, wanted: &SweepSpec) -> anyhow::Result<Snapshot> {
+    if stored.spec()?.is_none() {
+        return Ok(stored);
     }
-    attempts_table::set_added_timeouts(directory, spelled_alike(wanted))
+    attempts_table::set_added_timeouts(stored, spelled_alike(wanted))
 }
 
 fn spelled_alike(spec: &SweepSpec) -> Vec<String> {
@@ -80,18 +78,17 @@ fn spelled_alike(spec: &SweepSpec) -> Vec<String> {
         .collect()
 }
 
-/// Lists the measured timeouts of the sweep in `directory` that `wanted` leaves out.
+/// Lists the measured timeouts of the `stored` sweep that `wanted` leaves out.
 ///
 /// # Errors
 /// If the sweep cannot be read.
-pub fn left_out_timeouts(directory: &Path, wanted: &SweepSpec) -> anyhow::Result<Vec<Choice>> {
-    let stored = folder::spec_in(directory)?;
-    let mut left_out = stored.as_ref().map_or(&[][..], timeouts).to_vec();
+pub fn left_out_timeouts(stored: &Snapshot, wanted: &SweepSpec) -> anyhow::Result<Vec<Choice>> {
+    let mut left_out = stored.spec()?.map_or(&[][..], timeouts).to_vec();
     left_out.retain(|timeout| !timeouts(wanted).contains(timeout));
 
     if !left_out.is_empty() {
-        let rows = folder::records_in(directory)?;
-        left_out.retain(|timeout| is_measured(timeout, &rows));
+        let rows = stored.rows()?;
+        left_out.retain(|timeout| is_measured(timeout, rows));
     }
     Ok(left_out)
 }

@@ -31,7 +31,7 @@ use super::{has_shards, has_timeout, retain_timeouts, store_smaller_plan, timeou
 use crate::store::folder::{self, CSV_FILE, RUNS_FOLDER};
 use crate::store::versions::relocation::ensure_movable;
 use crate::store::versions::{History, IsReport};
-use crate::store::{Session, SweepFolder, attempts_table, read_runs_so_far, receipts, removal};
+use crate::store::{Session, Snapshot, attempts_table, receipts, removal};
 
 /// The value of `--drop-timeout`. Unlike in `--batch-timeout`, a range without a step stands for every timeout in it.
 #[derive(Clone, Debug, Default)]
@@ -101,23 +101,26 @@ pub struct DroppedTimeouts {
 }
 
 impl DroppedTimeouts {
-    /// Finds the selected timeouts in the sweep in `directory`. This changes nothing.
+    /// Finds the selected timeouts in the sweep in `folder`. This changes nothing.
     ///
     /// # Errors
     /// If the sweep has none of them, or they may not be dropped.
-    pub fn find(directory: &Path, selection: &TimeoutSelection) -> anyhow::Result<DroppedTimeouts> {
-        let name = directory.display();
-        let Some(stored) = folder::spec_in(directory)? else {
+    pub fn find(
+        folder: &Snapshot,
+        selection: &TimeoutSelection,
+    ) -> anyhow::Result<DroppedTimeouts> {
+        let name = folder.path().display();
+        let Some(stored) = folder.spec()? else {
             bail!(UsageError::new(format!(
                 "--drop-timeout needs a stored sweep, and {name} has no sweep.toml; name the sweep with --name or --out"
             )));
         };
 
-        let mut dropped = timeouts(&stored).to_vec();
+        let mut dropped = timeouts(stored).to_vec();
         dropped.retain(|timeout| selection.contains(timeout));
         let mut remaining = stored.clone();
         retain_timeouts(&mut remaining, |timeout| !selection.contains(timeout));
-        let all = list(timeouts(&stored));
+        let all = list(timeouts(stored));
         ensure!(
             !dropped.is_empty(),
             UsageError::new(format!(
@@ -131,7 +134,7 @@ impl DroppedTimeouts {
             ))
         );
 
-        let sweep = read_runs_so_far(directory)?;
+        let sweep = folder.runs()?;
         let mut found = DroppedTimeouts {
             timeouts: dropped,
             remaining,
@@ -152,7 +155,7 @@ impl DroppedTimeouts {
             .filter(|failure| found.includes(failure.attempt.record))
             .count();
 
-        if let Some(obstacle) = found.obstacle(directory, &stored, &sweep)? {
+        if let Some(obstacle) = found.obstacle(folder, stored, &sweep)? {
             bail!("cannot drop {} ms from {name}: {obstacle}", found.list());
         }
         Ok(found)
@@ -160,7 +163,7 @@ impl DroppedTimeouts {
 
     fn obstacle(
         &self,
-        directory: &Path,
+        folder: &Snapshot,
         stored: &SweepSpec,
         sweep: &SweepRuns,
     ) -> anyhow::Result<Option<String>> {
@@ -183,7 +186,7 @@ impl DroppedTimeouts {
                 .attempts()
                 .into_iter()
                 .any(|attempt| self.is_part_of_search(attempt));
-        let reason = if has_shards(directory)? {
+        let reason = if has_shards(folder)? {
             "the sweep is divided into shards"
         } else if has_search {
             "a search has built on its runs"
@@ -260,36 +263,39 @@ impl DroppedTimeouts {
         retain_timeouts(spec, |timeout| !self.timeouts.contains(timeout));
     }
 
-    /// Copies the sweep to an archive, and then removes the timeouts from it. Returns the folder of the copy.
+    /// Copies the sweep to an archive, and then removes the timeouts from it. Returns the folder of the copy too.
     /// The caller holds the folder's lock.
     ///
     /// # Errors
     /// If a file cannot be written. The same command can then be repeated.
-    pub fn execute(&self, history: &History, is_report: IsReport) -> anyhow::Result<PathBuf> {
-        let directory = &history.latest;
-        ensure_movable(directory, is_report)?;
+    pub fn execute(
+        &self,
+        stored: Snapshot,
+        history: &History,
+        is_report: IsReport,
+    ) -> anyhow::Result<(Snapshot, PathBuf)> {
+        ensure_movable(&history.latest, is_report)?;
         let copy = ensure_archived(history, is_report)?;
 
-        let session = Session::begin(directory)?;
+        let (session, stored) = Session::begin(stored.read_again()?)?;
         session.back_up_own_columns()?;
-        let plan = self.remaining_plan(directory)?;
-        self.remove_runs(directory)?;
+        let plan = self.remaining_plan(&stored)?;
+        let stored = self.remove_runs(stored)?;
         // A session that has lost a part does not outlast a kill, so the record must be saved before the plan changes.
-        session.save()?;
+        let stored = session.save(stored)?;
 
         // `sweep.toml` comes last, so that a command that was killed before this point still finds the timeouts.
-        store_smaller_plan(directory, &plan)?;
-        Ok(copy)
+        Ok((store_smaller_plan(stored, &plan)?, copy))
     }
 
-    /// Returns the plan of the sweep in `directory` without the timeouts.
+    /// Returns the plan of the `stored` sweep without the timeouts.
     ///
     /// # Errors
     /// If the sweep cannot be read.
-    pub fn remaining_plan(&self, directory: &Path) -> anyhow::Result<GridPlan> {
-        let mut rows = folder::records_in(directory)?;
+    pub fn remaining_plan(&self, stored: &Snapshot) -> anyhow::Result<GridPlan> {
+        let mut rows = stored.rows()?.to_vec();
         rows.retain(|row| !self.includes(row));
-        let mut plan = SweepFolder::open(directory).plan(&self.remaining)?;
+        let mut plan = stored.folder().plan(&self.remaining)?;
         // Unplanned timeouts stay in the grid. The command inherits them, and would otherwise seem to ask for them.
         plan.narrow_repetitions(&rows);
         Ok(plan)
@@ -297,27 +303,28 @@ impl DroppedTimeouts {
 
     /// Removes all runs at the timeouts. If a dropped run has failed, this
     /// first removes the control runs, and the sweep repeats those that other failures need.
-    fn remove_runs(&self, directory: &Path) -> anyhow::Result<()> {
+    fn remove_runs(&self, stored: Snapshot) -> anyhow::Result<Snapshot> {
         let removes_controls = self.failures > 0;
-        for part in SweepFolder::on_disk(directory).parts_of_answer() {
+        for part in stored.working_material().parts_of_answer() {
             let is_emptied = match Purpose::of_folder(part.subfolder()) {
                 Purpose::Control => removes_controls,
-                _ => self.remove_rows(&part.path())?.is_empty(),
+                _ => self.remove_rows(&*part.on_disk()?)?.is_empty(),
             };
             if is_emptied {
                 removal::remove_entry(&part.path())?;
             }
         }
 
-        self.remove_rows(directory)?;
-        attempts_table::forget(directory, |attempt| match attempt.purpose {
+        self.remove_rows(&stored)?;
+        attempts_table::forget(stored, |attempt| match attempt.purpose {
             Purpose::Control => removes_controls,
             _ => self.includes(&attempt.record),
         })
     }
 
-    /// Removes the runs at the timeouts from the tables in `folder`, and their logs. Returns the remaining rows.
-    fn remove_rows(&self, folder: &Path) -> anyhow::Result<Vec<RunRecord>> {
+    /// Removes the runs at the timeouts from the `stored` tables, and their logs. Returns the remaining rows.
+    fn remove_rows(&self, stored: &Snapshot) -> anyhow::Result<Vec<RunRecord>> {
+        let folder = stored.path();
         let (dropped, kept): (Vec<_>, Vec<_>) = attempts::read(folder)?
             .into_iter()
             .partition(|attempt| self.includes(&attempt.record));
@@ -330,8 +337,10 @@ impl DroppedTimeouts {
             _ => folder::replace_file(&folder.join(ATTEMPTS_FILE), &attempts::to_csv(&kept))?,
         }
 
-        let (dropped, kept): (Vec<RunRecord>, Vec<RunRecord>) = folder::records_in(folder)?
-            .into_iter()
+        let (dropped, kept): (Vec<RunRecord>, Vec<RunRecord>) = stored
+            .rows()?
+            .iter()
+            .cloned()
             .partition(|row| self.includes(row));
         if dropped.is_empty() {
             return Ok(kept);
@@ -351,9 +360,9 @@ impl DroppedTimeouts {
 fn ensure_archived(history: &History, is_report: IsReport) -> anyhow::Result<PathBuf> {
     let latest = &history.latest;
     if let Some(archive) = history.archives.last()
-        && folder::spec_in(latest)?.as_ref() == Some(&archive.spec)
-        && let Ok(archived) = run_keys(&archive.folder)
-        && run_keys(latest)?.is_subset(&archived)
+        && history.stored.spec()? == Some(&archive.spec)
+        && let Ok(archived) = run_keys(&archive.stored)
+        && run_keys(&history.stored)?.is_subset(&archived)
     {
         return Ok(archive.folder.clone());
     }
@@ -364,8 +373,8 @@ fn ensure_archived(history: &History, is_report: IsReport) -> anyhow::Result<Pat
 }
 
 /// Identifies the runs in `folder` by their figures, their seeds and their start times.
-fn run_keys(folder: &Path) -> anyhow::Result<HashSet<impl Eq + Hash + use<>>> {
-    let sweep = read_runs_so_far(folder)?;
+fn run_keys(folder: &Snapshot) -> anyhow::Result<HashSet<impl Eq + Hash + use<>>> {
+    let sweep = folder.runs()?;
     let rows = sweep.attempts().into_iter().map(|attempt| attempt.record);
     Ok(rows
         .map(|row| {

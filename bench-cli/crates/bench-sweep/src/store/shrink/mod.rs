@@ -3,8 +3,6 @@
 mod cancel;
 mod drop;
 
-use std::path::Path;
-
 use bench_data::record::RunRecord;
 use bench_data::spec::{Parameter, SweepSpec};
 use bench_runner::options::list::Choice;
@@ -13,8 +11,8 @@ pub use self::cancel::{
     is_selection, left_out_timeouts, may_cancel, note_addition, note_list, store_smaller_plan,
 };
 pub use self::drop::{DroppedTimeouts, TimeoutSelection};
+use super::Snapshot;
 use super::folder::SHARDS_FOLDER;
-use super::origin::Origin;
 
 fn timeouts(spec: &SweepSpec) -> &[Choice] {
     spec.grid.values(&Parameter::BatchTimeout)
@@ -34,8 +32,8 @@ fn is_measured(timeout: &Choice, rows: &[RunRecord]) -> bool {
     rows.iter().any(|row| has_timeout(row, timeout))
 }
 
-/// Returns whether the sweep in `directory` is a shard, or consists of shards. Each shard has its own copy of the plan.
-fn has_shards(directory: &Path) -> anyhow::Result<bool> {
-    let is_part = Origin::read(directory)?.is_some_and(|origin| !origin.is_whole);
-    Ok(is_part || directory.join(SHARDS_FOLDER).exists())
+/// Returns whether the `stored` sweep is a shard, or consists of shards. Each shard has its own copy of the plan.
+fn has_shards(stored: &Snapshot) -> anyhow::Result<bool> {
+    let is_part = stored.origin()?.is_some_and(|origin| !origin.is_whole);
+    Ok(is_part || stored.path().join(SHARDS_FOLDER).exists())
 }

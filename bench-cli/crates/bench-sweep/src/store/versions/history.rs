@@ -1,24 +1,26 @@
 //! Finds the earlier versions of a sweep, among the folders beside it.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use bench_data::spec::SweepSpec;
 use bench_data::spec::compatibility::differences;
 use bench_data::spec::description::SourceTable;
-use bench_data::spec::file::SPEC_FILE;
 use bench_data::spec::parameter::RUN_LENGTH;
 use bench_source::Source;
 
-use super::{Flaw, IsReport, Relocation, Version, unmarked};
+use super::{Flaw, IsReport, Relocation, Version};
 use crate::store::code::{Code, TodaysCode};
-use crate::store::folder::{self, has_runs};
 use crate::store::sameness::Sameness;
+use crate::store::{Snapshot, folder, upgrade};
 
 /// A sweep's folder, and the versions before it.
 #[derive(Clone, Debug)]
 pub struct History {
     /// If the user's path is a symbolic link, this is its target, so that all versions stay on one disk.
     pub latest: PathBuf,
+    /// What that folder held when the versions were read.
+    pub stored: Arc<Snapshot>,
     /// See [`Version::series`].
     pub series: Option<String>,
     /// Oldest first.
@@ -32,6 +34,7 @@ pub struct History {
 #[derive(Clone, Debug)]
 pub struct Member {
     pub folder: PathBuf,
+    pub stored: Arc<Snapshot>,
     pub(crate) version: Version,
     pub spec: SweepSpec,
     /// Whether bench-cli is known to have moved it aside. Any other is only shown and compared with.
@@ -39,6 +42,13 @@ pub struct Member {
 }
 
 impl Member {
+    /// Returns `None` if `folder` has no sweep that can be read.
+    pub(in crate::store) fn read_sweep(folder: &Path) -> Option<(Arc<Snapshot>, SweepSpec)> {
+        let stored = Snapshot::read(folder).ok()?;
+        let spec = stored.intact_spec()?.clone();
+        Some((Arc::new(stored), spec))
+    }
+
     /// Returns whether it has the node's path, the engine and the settings of `spec`.
     pub fn is_like(&self, spec: &SweepSpec) -> bool {
         settings_that_differ(&self.spec, spec).is_empty()
@@ -46,10 +56,10 @@ impl Member {
 }
 
 impl History {
-    /// Reads the versions before the sweep in `directory`, which need not exist. `is_named` is false for a new folder
+    /// Reads the versions before the `stored` sweep, which need not exist. `is_named` is false for a new folder
     /// that the user has not named, and then `wanted` tells whose sweep it will be.
-    pub fn read(directory: &Path, is_named: bool, wanted: Option<&SweepSpec>) -> History {
-        let latest = resolved(directory);
+    pub fn read(stored: &Snapshot, is_named: bool, wanted: Option<&SweepSpec>) -> History {
+        let latest = resolved(stored.path());
         let version = Version::read(&latest);
         let name = file_name(&latest);
         let series = match &version {
@@ -59,11 +69,12 @@ impl History {
             {
                 series.clone()
             }
-            None if unmarked::is_generated_name(&name) => None,
+            None if upgrade::versions::is_generated_name(&name) => None,
             _ => Some(name),
         };
-        let spec = folder::spec_in(&latest).ok().flatten().or(wanted.cloned());
+        let spec = stored.intact_spec().or(wanted);
         let mut history = History {
+            stored: stored.share_as(&latest),
             latest,
             series,
             earlier: Vec::new(),
@@ -73,12 +84,12 @@ impl History {
         let siblings = history.siblings();
         history.earlier = siblings
             .iter()
-            .filter_map(|sibling| history.stored_member(sibling, spec.as_ref()))
+            .filter_map(|sibling| history.stored_member(sibling, spec))
             .collect();
         let mut released = Vec::from_iter(
             siblings
                 .iter()
-                .filter_map(|sibling| history.released_member(sibling, spec.as_ref())),
+                .filter_map(|sibling| upgrade::versions::unmarked_member(&history, sibling, spec)),
         );
         history.earlier.append(&mut released);
         history.align_times_with_numbers();
@@ -91,7 +102,7 @@ impl History {
             .into_iter()
             .partition(|member| Version::is_archive_in(&member.folder));
         // Longer runs give other figures for the same code, so they have a line of versions of their own.
-        if let Some(spec) = &spec {
+        if let Some(spec) = spec {
             history.earlier.retain(|member| {
                 member.is_moved_aside || !differ_only_in_length(&member.spec, spec)
             });
@@ -123,7 +134,8 @@ impl History {
 
     fn last_after(&self, version: &Version) -> Option<PathBuf> {
         if version.number.is_some() {
-            return Some(self.latest.with_extension("")).filter(|folder| has_runs(folder));
+            let folder = self.latest.with_extension("");
+            return Snapshot::read(&folder).ok()?.has_runs().then_some(folder);
         }
         let last = self.earlier.last()?;
         (order(&last.version) > order(version)).then(|| last.folder.clone())
@@ -142,7 +154,7 @@ impl History {
     /// Returns `sibling` if its `version.toml` says that it belongs here.
     fn stored_member(&self, sibling: &Path, latest: Option<&SweepSpec>) -> Option<Member> {
         let version = Version::read(sibling)?;
-        let spec = folder::spec_in(sibling).ok()??;
+        let (stored, spec) = Member::read_sweep(sibling)?;
         // The user may have renamed a whole series, or one version of it.
         let is_moved_aside = version.number.is_some() && self.number_of(sibling) == version.number;
         let is_member = match &self.series {
@@ -157,38 +169,7 @@ impl History {
         };
         is_member.then(|| Member {
             folder: sibling.to_owned(),
-            version,
-            spec,
-            is_moved_aside,
-        })
-    }
-
-    /// Returns `sibling` if it is a version of this sweep in the format `NAME.vN` without `version.toml`.
-    fn released_member(&self, sibling: &Path, latest: Option<&SweepSpec>) -> Option<Member> {
-        let number = self.number_of(sibling);
-        let has_fitting_name = number.is_some()
-            || self.series.is_none() && unmarked::is_generated_name(&file_name(sibling));
-        if !has_fitting_name || Version::read(sibling).is_some() {
-            return None;
-        }
-        let spec = folder::spec_in(sibling).ok()??;
-        let mut later = latest
-            .into_iter()
-            .chain(self.earlier.iter().map(|member| &member.spec))
-            .peekable();
-        let is_alone = later.peek().is_none();
-        let successor = later.find(|later| settings_that_differ(&spec, later).is_empty());
-        let is_moved_aside = number.is_some()
-            && unmarked::was_moved_from(sibling, &file_name(&self.latest)).unwrap_or_else(|| {
-                successor.is_some_and(|later| later.seed == spec.seed && later.label == spec.label)
-            });
-        let version = Version {
-            series: self.series.clone(),
-            number,
-            ..Version::default()
-        };
-        (is_moved_aside || successor.is_some() || is_alone).then(|| Member {
-            folder: sibling.to_owned(),
+            stored,
             version,
             spec,
             is_moved_aside,
@@ -196,7 +177,7 @@ impl History {
     }
 
     /// Returns N if `sibling` is named `LATEST.vN`.
-    fn number_of(&self, sibling: &Path) -> Option<u64> {
+    pub(in crate::store) fn number_of(&self, sibling: &Path) -> Option<u64> {
         let number = sibling
             .extension()?
             .to_str()?
@@ -257,61 +238,62 @@ impl History {
 
     /// Returns what a version has found out about this very `source`. Returns `None` for new code.
     pub fn findings_on(&self, source: &mut Source) -> Option<SourceTable> {
-        std::iter::once(&self.latest)
-            .chain(self.moved_aside().map(|member| &member.folder))
+        std::iter::once(&self.stored)
+            .chain(self.moved_aside().map(|member| &member.stored))
             .find(|sweep| is_of_source(sweep, source))
-            .and_then(|sweep| folder::build_in(sweep).source)
+            .and_then(|sweep| sweep.build().source.clone())
     }
 
     /// Finds an earlier version of this very `source` that has varied no constant but the timeout.
     pub(crate) fn version_without_constants(&self, source: &mut Source) -> Option<PathBuf> {
         self.moved_aside()
             .filter(|member| member.spec.grid.users().next().is_none())
-            .find(|member| is_of_source(&member.folder, source))
+            .find(|member| is_of_source(&member.stored, source))
             .map(|member| member.folder.clone())
     }
 
     /// Returns the version that has just left the latest folder, if the sweep that was to replace it has not begun. Its
     /// command has then failed or was killed, and the next one continues from the same sweep.
-    pub fn version_being_replaced(&self) -> Option<&Path> {
+    pub fn version_being_replaced(&self) -> Option<&Snapshot> {
         let is_reserved = Version::read(&self.latest)
             .is_some_and(|version| version.digest.is_none())
-            && !self.latest.join(SPEC_FILE).exists()
-            && !has_runs(&self.latest);
+            && !self.stored.file().exists()
+            && !self.stored.has_runs();
         if !is_reserved {
             return None;
         }
-        Some(&self.moved_aside().next()?.folder)
+        Some(&self.moved_aside().next()?.stored)
     }
 
     /// Returns whether the latest sweep has runs of a user's node, but no list of its files.
     pub fn lacks_list(&self) -> bool {
-        let node = match folder::spec_in(&self.latest) {
-            Ok(Some(spec)) => Some(spec.node),
-            _ => folder::records_in(&self.latest)
-                .ok()
-                .and_then(|rows| Some(rows.into_iter().next()?.run.node)),
-        };
-        node.is_some_and(|node| node != bench_data::spec::Node::Bundled)
-            && has_runs(&self.latest)
-            && Code::read(&self.latest).list().is_none()
+        let stored = &self.stored;
+        let of_rows = || Some(stored.rows().ok()?.first()?.run.node.clone());
+        let of_spec = stored.intact_spec().map(|spec| spec.node.clone());
+        (of_spec.or_else(of_rows)).is_some_and(|node| node != bench_data::spec::Node::Bundled)
+            && stored.has_runs()
+            && stored.node_files().is_none()
+    }
+
+    /// Returns whether the latest sweep can go on only as a new version, whatever the command.
+    pub fn needs_new_version(&self) -> bool {
+        self.lacks_list() || Flaw::find_cut_short(&self.stored).is_some()
     }
 
     /// Returns whether `member` has measured the code of the latest sweep.
     pub fn has_same_code(&self, member: &Member) -> bool {
-        Code::read(&member.folder).compare(&Code::read(&self.latest)) == Sameness::Same
+        Code::read(&member.stored).compare(&Code::read(&self.stored)) == Sameness::Same
     }
 
-    /// Lists the folders of all versions that have runs of known code, the current one last. Of those that
+    /// Lists all versions that have runs of known code, the current one last. Of those that
     /// put the same question to the same code, it has only the last.
-    pub fn distinct(&self) -> Vec<PathBuf> {
+    pub fn distinct(&self) -> Vec<Arc<Snapshot>> {
         let earlier = self
             .earlier
             .iter()
-            .filter(|member| has_runs(&member.folder));
-        let earlier =
-            earlier.map(|member| Measurement::read(&member.folder, Some(member.spec.clone())));
-        let latest = Measurement::read(&self.latest, folder::spec_in(&self.latest).ok().flatten());
+            .filter(|member| member.stored.has_runs());
+        let earlier = earlier.map(|member| Measurement::read(&member.stored));
+        let latest = Measurement::read(&self.stored);
 
         let mut distinct: Vec<Measurement<'_>> = Vec::new();
         for later in earlier.chain([latest]).flatten() {
@@ -320,51 +302,48 @@ impl History {
         }
         distinct
             .iter()
-            .map(|measurement| measurement.folder.to_owned())
+            .map(|measurement| measurement.stored.share())
             .collect()
     }
 }
 
-/// Returns whether the sweep in `folder` has measured this very `source`, or `None` if it has no source. This
+/// Returns whether the `stored` sweep has measured this very `source`, or `None` if it has no source. This
 /// selects the constants that the sweep has varied.
-pub(crate) fn has_measured_source(folder: &Path, source: &mut Source) -> Option<bool> {
-    let table = folder::build_in(folder).source?;
+pub(crate) fn has_measured_source(stored: &Snapshot, source: &mut Source) -> Option<bool> {
+    let table = stored.build().source.as_ref()?;
     if source.select(&[], &table.vary).is_err() {
         return Some(false);
     }
     let today = TodaysCode::unstarted(crate::store::code::Entry::Source(source));
-    Some(Code::read(folder).compare_with_today(&today) == Sameness::Same)
+    Some(Code::read(stored).compare_with_today(&today) == Sameness::Same)
 }
 
-fn is_of_source(folder: &Path, source: &mut Source) -> bool {
-    has_measured_source(folder, source) == Some(true) && Flaw::find_replaced(folder).is_none()
+fn is_of_source(stored: &Snapshot, source: &mut Source) -> bool {
+    has_measured_source(stored, source) == Some(true) && Flaw::find_replaced(stored).is_none()
 }
 
 /// What tells one version from another. It is read once for each folder.
 struct Measurement<'a> {
-    folder: &'a Path,
-    spec: Option<SweepSpec>,
+    stored: &'a Snapshot,
     code: Code,
-    has_rows: bool,
 }
 
 impl<'a> Measurement<'a> {
     /// Returns `None` if the rows may be those of other code.
-    fn read(folder: &'a Path, spec: Option<SweepSpec>) -> Option<Measurement<'a>> {
-        Flaw::find_replaced(folder).is_none().then(|| Measurement {
-            folder,
-            spec,
-            code: Code::read(folder),
-            has_rows: folder::has_rows(folder),
+    fn read(stored: &'a Snapshot) -> Option<Measurement<'a>> {
+        Flaw::find_replaced(stored).is_none().then(|| Measurement {
+            stored,
+            code: Code::read(stored),
         })
     }
 
     /// Returns whether this makes `earlier` needless in a table of versions.
     fn repeats(&self, earlier: &Measurement<'_>) -> bool {
-        let (Some(before), Some(after)) = (&earlier.spec, &self.spec) else {
+        let (Some(before), Some(after)) = (earlier.stored.intact_spec(), self.stored.intact_spec())
+        else {
             return false;
         };
-        (self.has_rows || !earlier.has_rows)
+        (self.stored.has_rows() || !earlier.stored.has_rows())
             && earlier.code.compare(&self.code) == Sameness::Same
             && before
                 .limits
@@ -385,7 +364,7 @@ fn resolved(directory: &Path) -> PathBuf {
     }
 }
 
-fn file_name(path: &Path) -> String {
+pub(in crate::store) fn file_name(path: &Path) -> String {
     path.file_name()
         .unwrap_or_default()
         .to_string_lossy()
@@ -454,13 +433,10 @@ mod tests {
             &[StrategyKind::Hub],
             &[Duration::from_millis(50)],
         );
-        folder::write_spec(
-            &folder,
-            &SweepSpec { seed, ..spec },
-            &folder::Extras::default(),
-            true,
-            None,
-            None,
+        let file = bench_data::spec::file::SpecFile::from(&SweepSpec { seed, ..spec });
+        fs::write(
+            folder.join(bench_data::spec::file::SPEC_FILE),
+            file.to_toml().unwrap(),
         )
         .unwrap();
         if let Some((series, number)) = version {
@@ -476,7 +452,7 @@ mod tests {
     }
 
     fn members(directory: &Path) -> Vec<(String, bool)> {
-        let earlier = History::read(directory, true, None).earlier;
+        let earlier = History::read(&Snapshot::read(directory).unwrap(), true, None).earlier;
         earlier
             .iter()
             .map(|member| (file_name(&member.folder), member.is_moved_aside))
@@ -498,7 +474,10 @@ mod tests {
             members(&directory),
             [("a.b.v2".to_owned(), true), ("a.b.v10".to_owned(), true)]
         );
-        assert_eq!(History::read(&directory, true, None).next_number(), 12);
+        assert_eq!(
+            History::read(&Snapshot::read(&directory).unwrap(), true, None).next_number(),
+            12
+        );
         assert_eq!(members(&results.path().join("a.b.v10")), []);
     }
 

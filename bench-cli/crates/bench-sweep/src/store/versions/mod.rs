@@ -16,7 +16,6 @@ pub(crate) mod history;
 mod lock;
 mod names;
 pub(crate) mod relocation;
-mod unmarked;
 mod version;
 
 pub use self::history::{History, Member, differ_only_in_length};

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use bench_analysis::SweepRuns;
 use bench_analysis::compare::versions::NamedVersion;
@@ -9,8 +10,7 @@ use bench_data::spec::Node;
 use bench_source::{GitLog, NodeFiles};
 
 use super::Version;
-use crate::store::folder::build_in;
-use crate::store::read_runs_so_far;
+use crate::store::Snapshot;
 
 /// The names that a version could have, the best first.
 struct Choices {
@@ -20,7 +20,7 @@ struct Choices {
 }
 
 /// Reads the versions in `folders`. Leaves out those that cannot be read.
-pub fn read_named(folders: &[PathBuf]) -> Vec<NamedVersion> {
+pub fn read_named(folders: &[Arc<Snapshot>]) -> Vec<NamedVersion> {
     read_named_with_paths(folders)
         .into_iter()
         .map(|(_, version)| version)
@@ -28,15 +28,16 @@ pub fn read_named(folders: &[PathBuf]) -> Vec<NamedVersion> {
 }
 
 /// Like [`read_named`], and says which of `folders` each version is in.
-pub fn read_named_with_paths(folders: &[PathBuf]) -> Vec<(PathBuf, NamedVersion)> {
-    let sweeps: Vec<(&Path, SweepRuns)> = folders
+pub fn read_named_with_paths(folders: &[Arc<Snapshot>]) -> Vec<(PathBuf, NamedVersion)> {
+    let sweeps: Vec<(&Snapshot, SweepRuns)> = folders
         .iter()
-        .filter_map(|folder| Some((folder.as_path(), read_runs_so_far(folder).ok()?)))
+        .filter_map(|folder| Some((&**folder, folder.runs().ok()?)))
         .collect();
     let mut subjects = look_up_subjects(&sweeps);
 
     let mut choices = Vec::new();
-    for (folder, runs) in &sweeps {
+    for (sweep, runs) in &sweeps {
+        let folder = sweep.path();
         let stored = Version::read(folder).unwrap_or_default();
         let in_git = match (subjects.remove(folder), stored.git) {
             (Some(Some(subject)), _) => Some(subject),
@@ -59,15 +60,17 @@ pub fn read_named_with_paths(folders: &[PathBuf]) -> Vec<(PathBuf, NamedVersion)
 
     let named = names(&choices).into_iter().zip(choices).zip(sweeps);
     named
-        .map(|((name, Choices { folder, .. }), (path, runs))| {
-            (path.to_owned(), NamedVersion { name, folder, runs })
+        .map(|((name, Choices { folder, .. }), (sweep, runs))| {
+            (sweep.path().to_owned(), NamedVersion { name, folder, runs })
         })
         .collect()
 }
 
 /// Returns an entry for each sweep whose source is in a repository. It is `None` if no commit has the code.
-fn look_up_subjects<'a>(sweeps: &[(&'a Path, SweepRuns)]) -> BTreeMap<&'a Path, Option<String>> {
-    let mut by_source: BTreeMap<PathBuf, Vec<(&Path, NodeFiles)>> = BTreeMap::new();
+fn look_up_subjects<'a>(
+    sweeps: &[(&'a Snapshot, SweepRuns)],
+) -> BTreeMap<&'a Path, Option<String>> {
+    let mut by_source: BTreeMap<PathBuf, Vec<(&Snapshot, NodeFiles)>> = BTreeMap::new();
     for (folder, runs) in sweeps {
         if let Some((source, files)) = locate_source(folder, runs) {
             by_source.entry(source).or_default().push((folder, files));
@@ -81,21 +84,22 @@ fn look_up_subjects<'a>(sweeps: &[(&'a Path, SweepRuns)]) -> BTreeMap<&'a Path, 
             continue;
         };
         for (folder, files) in &versions {
-            let varied = build_in(folder).source.unwrap_or_default().vary;
-            subjects.insert(*folder, log.subject_of(files, &varied));
+            let varied = folder.build().source.clone().unwrap_or_default().vary;
+            subjects.insert(folder.path(), log.subject_of(files, &varied));
         }
     }
     subjects
 }
 
-fn locate_source(folder: &Path, runs: &SweepRuns) -> Option<(PathBuf, NodeFiles)> {
+fn locate_source(stored: &Snapshot, runs: &SweepRuns) -> Option<(PathBuf, NodeFiles)> {
+    let folder = stored.path();
     let Node::Program(program) = &runs.spec()?.node else {
         return None;
     };
-    let files = crate::store::node_files::read(folder)?.committed;
+    let files = stored.node_files()?.committed.clone();
     // Its files may have been renamed since.
     let is_here = Version::read(folder).is_some_and(|version| version.git.is_some());
-    build_in(folder).source?;
+    stored.build().source.as_ref()?;
     Some((
         crate::store::todays_code::locate_source(folder, program, &files, is_here)?,
         files,

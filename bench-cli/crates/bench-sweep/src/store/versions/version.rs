@@ -6,6 +6,7 @@ use bench_source::Commit;
 use serde::{Deserialize, Serialize};
 
 use super::history::is_numbered;
+use crate::store::Snapshot;
 use crate::store::folder::{self, read_toml, replace_file};
 use crate::store::origin::Origin;
 
@@ -122,21 +123,10 @@ impl Version {
         latest.write(folder)
     }
 
-    /// Returns the challenge of the sweep in `folder`. If none is stored, only the limits tell.
-    pub fn challenge_in(folder: &Path) -> Option<String> {
-        let of_limits = || {
-            Some(
-                folder::spec_in(folder)
-                    .ok()??
-                    .limits
-                    .last()?
-                    .challenge?
-                    .to_owned(),
-            )
-        };
-        Version::read(folder)
-            .and_then(|version| version.challenge)
-            .or_else(of_limits)
+    /// Returns the challenge of the `stored` sweep. If its version names none, only the limits tell.
+    pub fn challenge_in(stored: &Snapshot) -> Option<String> {
+        let of_version = Version::read(stored.path()).and_then(|version| version.challenge);
+        of_version.or_else(|| Some(stored.intact_spec()?.limits.last()?.challenge?.to_owned()))
     }
 }
 

@@ -10,6 +10,7 @@ use bench_data::spec::{Parameter, RunSpec, SweepSpec};
 use bench_runner::options::engine::EngineKind;
 
 use crate::campaign::sweep::{Keep, Options, run_chosen};
+use crate::store::Snapshot;
 
 /// The most control runs for one parameter. A sweep that needs more is not stopped.
 const MAX_CONTROL_RUNS: usize = 200;
@@ -148,15 +149,14 @@ fn execute_in(
     options: &Options,
 ) -> anyhow::Result<Vec<RunRecord>> {
     let folder = tempfile::tempdir_in(parent)?;
+    let dates = options.dates(spec, &Snapshot::read(&options.directory)?);
     let options = Options {
         keep: Keep::None,
         preflight: false,
         jobs: options.jobs,
         programs: options.programs.clone(),
         stop: options.stop.clone(),
-        kept_node: options
-            .kept_node
-            .for_other_folder(options.dates(spec).current),
+        kept_node: options.kept_node.for_other_folder(dates.current),
         ..Options::new(folder.path())?
     };
     let seed = match spec.engine {

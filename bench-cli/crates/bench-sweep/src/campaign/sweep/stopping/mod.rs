@@ -12,6 +12,7 @@ use std::fmt;
 use std::mem::discriminant;
 
 use bench_analysis::SweepRuns;
+use bench_analysis::runs::IgnoredFinding;
 use bench_data::record::RunRecord;
 use bench_data::spec::{Node, SweepSpec};
 use bench_harness::plural::count;
@@ -24,7 +25,7 @@ pub(crate) use self::mismatch::Mismatch;
 pub(crate) use self::script::Script;
 pub(super) use self::script::is_passed_on_now;
 use super::{Event, Existing, Observer, Options};
-use crate::store::{attempts_table, folder, read_runs_so_far};
+use crate::store::{Snapshot, attempts_table};
 
 /// The number of runs that must fail alike.
 const MIN_FAILED_RUNS: usize = 3;
@@ -130,16 +131,17 @@ impl<'a> StoppingRule<'a> {
     /// parameter. More runs must not decide that anew: sooner or later, two of them differ by chance.
     pub(crate) fn resume(
         &mut self,
+        finding: Option<&IgnoredFinding>,
         records: &[RunRecord],
         observer: &mut dyn Observer,
     ) -> anyhow::Result<Option<EarlyStop>> {
-        let Some(finding) = attempts_table::ignored_in(&self.options.directory) else {
+        let Some(finding) = finding else {
             return Ok(None);
         };
 
         for suspect in &mut self.suspects {
             if let Some(ignored) =
-                suspect.recall(&finding, self.spec, self.options, records, observer)?
+                suspect.recall(finding, self.spec, self.options, records, observer)?
             {
                 return Ok(Some(EarlyStop::Ignored(ignored)));
             }
@@ -221,16 +223,15 @@ impl<'a, O: Observer> Watch<'a, O> {
     }
 
     /// Fails if the folder has rows whose parameter a script has lost, since a search would build on them.
-    pub fn ensure_rows_are_usable(&mut self) -> anyhow::Result<()> {
+    pub fn ensure_rows_are_usable(&mut self, stored: &Snapshot) -> anyhow::Result<()> {
         let options = self.rule.options;
-        let finding = attempts_table::ignored_in(&options.directory);
+        let finding = attempts_table::ignored_in(stored);
         let is_lost = finding.is_some_and(|finding| finding.is_lost_in_script);
         if !is_lost || options.existing == Existing::Replace {
             return Ok(());
         }
 
-        let records = folder::records_in(&options.directory)?;
-        match self.rule.resume(&records, self.observer)? {
+        match self.rule.resume(finding, stored.rows()?, self.observer)? {
             Some(EarlyStop::Ignored(lost)) => Err(lost.into()),
             _ => Ok(()),
         }
@@ -245,11 +246,13 @@ impl<'a, O: Observer> Watch<'a, O> {
             return Ok(());
         };
 
-        super::in_session(options, || {
-            let mut runs = read_runs_so_far(&options.directory)?;
+        let stored = Snapshot::read(&options.directory)?;
+        let saved = super::in_session(stored, options, |stored| {
+            let mut runs = stored.runs()?;
             runs.notes_mut().ignored = Some(finding);
-            attempts_table::write(&options.directory, &runs)
-        })
+            Ok(((), attempts_table::write(stored, &runs)?))
+        });
+        saved.map(drop)
     }
 }
 

@@ -3,6 +3,7 @@
 //! The evidence is a pair of values whose runs behind the script are alike, although control runs without the script
 //! differ far beyond the noise. A smaller effect proves nothing: a correct script would give similar runs too.
 
+use bench_analysis::SweepRuns;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
@@ -18,7 +19,6 @@ use crate::campaign::sweep::Options;
 use crate::engine::jvm;
 use crate::engine::programs::Programs;
 use crate::store::maelstrom_file::NO_SCRIPT;
-use crate::store::read_runs_so_far;
 
 /// The number of seeds whose control runs are averaged. The phases of the nodes' timers shift the latencies of a whole run.
 const CONTROL_SEEDS: u64 = 3;
@@ -310,23 +310,22 @@ impl Examined {
     }
 }
 
-/// Returns whether new runs show that the script passes on `parameter`, which it lost when it made `records`.
+/// Returns whether new runs show that the script passes on `parameter`, which it lost when it made the runs of `sweep`.
 /// The repair may be in a file that the script uses.
 pub(crate) fn is_passed_on_now(
     spec: &SweepSpec,
     parameter: &Parameter,
     options: &Options,
-    records: &[RunRecord],
+    sweep: &SweepRuns,
 ) -> bool {
     // The control run is made beside the sweep's folder, since a container may not have mounted the temporary directory.
     let folder = options.directory.parent().unwrap_or(Path::new("."));
-    let sweep = read_runs_so_far(&options.directory).unwrap_or_default();
-    if let Some(mismatch) = Mismatch::in_sweep(&sweep) {
+    if let Some(mismatch) = Mismatch::in_sweep(sweep) {
         let later = control_runs::repeat(spec, &mismatch.example.run, options, folder);
         return later.is_some_and(|later| mismatch.is_gone_in(&later));
     }
 
-    let pairs = Pair::all(spec, parameter, records);
+    let pairs = Pair::all(spec, parameter, sweep.grid());
     let Some(pair) = pairs
         .iter()
         .find(|pair| pair.differs_without_script(spec, options))

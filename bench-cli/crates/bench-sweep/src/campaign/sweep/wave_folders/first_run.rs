@@ -17,8 +17,8 @@ use crate::engine::jvm;
 use crate::engine::locate::Launcher;
 use crate::preflight::Finding;
 use crate::preflight::start::StartCheck;
+use crate::store::Snapshot;
 use crate::store::folder::MAELSTROM_FILE;
-use crate::store::read_runs_so_far;
 
 /// The check that the first run of a wave completes.
 pub(super) struct FirstRun {
@@ -150,7 +150,8 @@ impl FirstRun {
             .filter_map(|file| second_of_last_change(file))
             .max();
 
-        let sweep = read_runs_so_far(&self.directory).unwrap_or_default();
+        let sweep = Snapshot::read(&self.directory).and_then(|stored| stored.runs());
+        let sweep = sweep.unwrap_or_default();
         let attempts = sweep.attempts();
         attempts.iter().map(|attempt| attempt.record).any(|record| {
             record.run.backend() == Backend::Maelstrom

@@ -9,13 +9,12 @@ use bench_runner::options::engine::ClockKind;
 use bench_runner::runner::probe;
 
 use crate::campaign::sweep::open_folder::OpenFolder;
-use crate::campaign::sweep::pending_runs::PendingRuns;
 use crate::campaign::sweep::scheduler::Job;
 use crate::campaign::sweep::{
     End, Ended, Existing, Options, Runs, SweepResult, list_jobs, validate_node,
     validate_without_engine,
 };
-use crate::store::{folder, resume};
+use crate::store::{Snapshot, resume};
 
 pub(crate) struct FolderRuns {
     pub(crate) spec: SweepSpec,
@@ -103,7 +102,7 @@ impl FolderRuns {
 
     /// Returns the runs to build and check the node for. With `--source`, finished runs are left out, since each
     /// configuration costs a build. For any other node, this returns all planned runs, finished or not.
-    pub(super) fn pending(&self) -> anyhow::Result<Vec<RunSpec>> {
+    pub(super) fn pending(&self, main: &Snapshot) -> anyhow::Result<Vec<RunSpec>> {
         let Options {
             kept_node,
             existing,
@@ -114,8 +113,13 @@ impl FolderRuns {
         if kept_node.source().is_none() || *existing == Existing::Replace || planned.is_empty() {
             return Ok(planned);
         }
-        let records = folder::records_in(directory).unwrap_or_default();
-        Ok(resume::remaining(planned, &records, *existing == Existing::RetryFailed).runs)
+        let stored = if main.path() == directory {
+            main.share()
+        } else {
+            main.read_part(directory)?.into()
+        };
+        let records = stored.rows().unwrap_or_default();
+        Ok(resume::remaining(planned, records, *existing == Existing::RetryFailed).runs)
     }
 
     pub(super) fn build(&self, pending: &[RunSpec]) -> anyhow::Result<()> {
@@ -141,11 +145,13 @@ impl FolderRuns {
         )
     }
 
-    /// Turns the runs that remain of `pending` into jobs.
-    pub(super) fn take_jobs(&self, pending: &mut PendingRuns) -> anyhow::Result<Vec<Job>> {
+    /// Turns the runs that remain in `folder` into jobs.
+    pub(super) fn take_jobs(&self, folder: &mut OpenFolder) -> anyhow::Result<Vec<Job>> {
+        let pending = &mut folder.pending;
         let mut jobs = list_jobs(
             &pending.spec,
             std::mem::take(&mut pending.remaining.runs),
+            folder.dates.current,
             &self.options,
         )?;
         for job in &mut jobs {

@@ -9,7 +9,6 @@ mod folder_runs;
 mod open;
 mod recorders;
 
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -23,7 +22,7 @@ use self::open::OpenWave;
 use super::checks::Passed;
 use super::{Ended, Event, Observer, Options, Script, checks};
 use crate::engine::{Backend, Engine};
-use crate::store::maelstrom_file;
+use crate::store::{Snapshot, maelstrom_file};
 use crate::supervise::process::children_cpu;
 use crate::supervise::stop::Stop;
 
@@ -59,15 +58,15 @@ struct PendingFolder<'a> {
 }
 
 impl WaveFolders {
-    /// Executes the runs that are not done yet, and returns how the main folder has ended. `directory` is the folder that
-    /// the user has named.
+    /// Executes the runs that are not done yet, and returns how the main folder, which is `stored`, has ended.
     pub(crate) fn execute(
         &self,
-        directory: &Path,
+        stored: Snapshot,
         preflight: Preflight,
         observer: &mut dyn Observer,
-    ) -> anyhow::Result<Ended> {
-        let pending = self.pending()?;
+    ) -> anyhow::Result<(Ended, Snapshot)> {
+        let directory = &self.main.options.directory;
+        let pending = self.pending(&stored)?;
         let needs_engine = !pending.is_empty() || preflight == Preflight::Check;
         let kind = pending
             .first()
@@ -86,7 +85,7 @@ impl WaveFolders {
             match self.build_and_check(&pending, preflight, &engine, &runtime) {
                 // Ctrl-C also kills the compiler or the node being checked, so this error is no real failure.
                 Err(_) if runtime.block_on(is_stopping(&self.main.options)) => {
-                    return Ok(self.main.interrupted());
+                    return Ok((self.main.interrupted(), stored));
                 }
                 passed => passed?,
             };
@@ -109,7 +108,8 @@ impl WaveFolders {
         } else {
             None
         };
-        runtime.block_on(open.run(&Arc::new(engine), first_run, observer))
+        let ended = runtime.block_on(open.run(&Arc::new(engine), first_run, observer))?;
+        Ok((ended, stored.read_again()?))
     }
 
     fn iter(&self) -> impl Iterator<Item = &FolderRuns> {
@@ -117,10 +117,10 @@ impl WaveFolders {
     }
 
     /// Validates all folders, and lists those that have runs to make.
-    fn pending(&self) -> anyhow::Result<Vec<PendingFolder<'_>>> {
+    fn pending(&self, stored: &Snapshot) -> anyhow::Result<Vec<PendingFolder<'_>>> {
         let mut pending = Vec::new();
         for folder_runs in self.iter() {
-            let runs = folder_runs.pending()?;
+            let runs = folder_runs.pending(stored)?;
             if !runs.is_empty() {
                 pending.push(PendingFolder { folder_runs, runs });
             }

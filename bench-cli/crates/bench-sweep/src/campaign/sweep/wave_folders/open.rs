@@ -76,6 +76,7 @@ impl<'p> OpenWave<'p> {
 
         let observer: RefCell<&mut dyn Observer> = RefCell::new(observer);
         let spec = self.main.folder.pending.spec.clone();
+        let ignored = self.main.folder.ignored.take();
         let mut recorders = Recorders {
             main: self.main.recorder(engine, &tried, Shared(&observer)),
             others: self
@@ -89,7 +90,8 @@ impl<'p> OpenWave<'p> {
         if main.may_stop_early() {
             let recorder = &mut recorders.main.recorder;
             let mut rule = StoppingRule::new(&spec, &main.options);
-            recorder.early_stop = rule.resume(&recorder.records, &mut recorder.observer)?;
+            recorder.early_stop =
+                rule.resume(ignored.as_ref(), &recorder.records, &mut recorder.observer)?;
             recorder.rule = Some(rule);
         }
         if !has_warned_of_disk {
@@ -189,7 +191,7 @@ impl<'p> OpenFolderRuns<'p> {
     fn add_to(&mut self, queue: &mut Queue, owner: Owner) -> anyhow::Result<()> {
         queue
             .jobs
-            .extend(self.folder_runs.take_jobs(&mut self.folder.pending)?);
+            .extend(self.folder_runs.take_jobs(&mut self.folder)?);
         queue.owners.resize(queue.jobs.len(), owner);
         queue.tried.append(&mut self.folder.pending.remaining.tried);
         Ok(())
@@ -206,6 +208,7 @@ impl<'p> OpenFolderRuns<'p> {
             latencies: self.folder.latencies.take(),
             csv: &mut self.folder.csv,
             options: &self.folder_runs.options,
+            node_digest: self.folder.node_digest.as_deref(),
             keeps_node_logs: self.folder_runs.keeps_node_logs,
             is_rebuilt: self.folder.pending.node.is_rebuilt,
             tried,

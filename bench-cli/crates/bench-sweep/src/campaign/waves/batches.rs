@@ -1,7 +1,7 @@
 //! Divides the runs of a planned wave among the folders that store them.
 
 use std::collections::HashSet;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use bench_analysis::SweepRuns;
 use bench_analysis::plan::{Batch, SweepRequest, Wave};
@@ -11,7 +11,7 @@ use bench_data::spec::RunSpec;
 use crate::campaign::sweep::wave_folders::{FolderRuns, Preflight, Role, WaveFolders};
 use crate::campaign::sweep::{Ended, Event, Existing, Keep, Observer, Options, Runs};
 use crate::store::resume::runs_to_repeat;
-use crate::store::{SweepFolder, folder};
+use crate::store::{Snapshot, SweepFolder};
 
 /// A wave of `sweep` or `tune`. Every wave opens the sweep's top folder, even if it has no runs there, because opening that
 /// folder locks it and checks that the node has not changed.
@@ -61,12 +61,12 @@ impl<'a> SweepWave<'a> {
 
     /// Adds the stored runs that must be retried when the sweep is resumed, such as those without a result. Only the
     /// first wave of a command calls this. Of the grid's rows, it takes those that the command asks for.
-    pub(crate) fn add_retries(&mut self, attempts: &SweepRuns) -> anyhow::Result<()> {
-        let Options {
-            directory,
-            existing,
-            ..
-        } = self.options;
+    pub(crate) fn add_retries(
+        &mut self,
+        stored: &Snapshot,
+        attempts: &SweepRuns,
+    ) -> anyhow::Result<()> {
+        let existing = &self.options.existing;
         if *existing == Existing::Replace {
             return Ok(());
         }
@@ -79,16 +79,12 @@ impl<'a> SweepWave<'a> {
             self.grid.runs.extend(listed);
         }
 
-        for stored in SweepFolder::on_disk(directory).parts_of_answer() {
+        for part in stored.working_material().parts_of_answer() {
             // The simulated part is a sweep of its own, which repeats its runs itself.
-            if stored
-                .subfolder()
-                .starts_with(NodeVariant::SIMULATED_FOLDER)
-            {
+            if part.subfolder().starts_with(NodeVariant::SIMULATED_FOLDER) {
                 continue;
             }
-            let Some(batch) = retries_in(directory, stored.subfolder().to_owned(), retries_failed)?
-            else {
+            let Some(batch) = retries_in(&part, retries_failed)? else {
                 continue;
             };
             match self
@@ -113,22 +109,22 @@ impl<'a> SweepWave<'a> {
     /// Executes the runs, one engine after the other, and returns the sweep's rows.
     pub(crate) fn execute(
         mut self,
+        mut stored: Snapshot,
         preflight: Preflight,
         observer: &mut dyn Observer,
-    ) -> anyhow::Result<Ended> {
+    ) -> anyhow::Result<(Ended, Snapshot)> {
         // Runs that only our own runner can make come first, since they take seconds where Maelstrom takes minutes.
         if let Some(simulated) = self.split_off_other_engine() {
-            let ended = simulated.wave_folders()?.execute(
-                &self.options.directory,
-                Preflight::Skip,
-                observer,
-            )?;
+            let ended;
+            (ended, stored) =
+                simulated
+                    .wave_folders()?
+                    .execute(stored, Preflight::Skip, observer)?;
             if ended.sweep.stopped || preflight == Preflight::Skip && !self.has_runs() {
-                return Ok(ended);
+                return Ok((ended, stored));
             }
         }
-        self.wave_folders()?
-            .execute(&self.options.directory, preflight, observer)
+        self.wave_folders()?.execute(stored, preflight, observer)
     }
 
     fn split_off_other_engine(&mut self) -> Option<SweepWave<'a>> {
@@ -155,13 +151,17 @@ impl<'a> SweepWave<'a> {
 
 /// Creates or opens the output folder for `request`, without executing any run.
 pub(crate) fn open(
+    stored: Snapshot,
     request: &SweepRequest,
     options: &Options,
     preflight: Preflight,
     observer: &mut dyn Observer,
-) -> anyhow::Result<Ended> {
-    SweepWave::new(&Wave::default(), request, options)
-        .execute(preflight, &mut OnlyWarnings(observer))
+) -> anyhow::Result<(Ended, Snapshot)> {
+    SweepWave::new(&Wave::default(), request, options).execute(
+        stored,
+        preflight,
+        &mut OnlyWarnings(observer),
+    )
 }
 
 struct OnlyWarnings<'a>(&'a mut dyn Observer);
@@ -210,7 +210,7 @@ fn folder_runs(batch: &Batch, of_sweep: &Options) -> anyhow::Result<FolderRuns> 
     if place != Place::Top
         && !is_whole_grid
         && of_sweep.existing != Existing::Replace
-        && let Some(stored) = folder::spec_in(&options.directory)?
+        && let Some(stored) = Snapshot::read(&options.directory)?.spec()?
     {
         spec.grid.include(&stored.grid);
     }
@@ -272,14 +272,11 @@ fn options_for(batch: &Batch, place: Place, of_sweep: &Options) -> Options {
 }
 
 /// Returns the runs in a subfolder of the answer that resuming repeats, if it has any.
-fn retries_in(
-    directory: &Path,
-    subfolder: PathBuf,
-    retries_failed: bool,
-) -> anyhow::Result<Option<Batch>> {
+fn retries_in(part: &SweepFolder<'_>, retries_failed: bool) -> anyhow::Result<Option<Batch>> {
+    let subfolder = part.subfolder().to_owned();
     let is_probe = Purpose::of_folder(&subfolder) == Purpose::Probe;
     // A read error is ignored here, because the reports warn about a damaged folder.
-    let mut rows = folder::records_in(&directory.join(&subfolder)).unwrap_or_default();
+    let mut rows = part.rows().unwrap_or_default();
     rows.retain(|row| !is_probe || !row.is_result() && row.storm().is_none());
     let runs: Vec<RunSpec> = runs_to_repeat(&rows, retries_failed);
     if runs.is_empty() {
@@ -294,11 +291,9 @@ fn retries_in(
     } else {
         Purpose::Search
     };
-    Ok(
-        folder::spec_in(&directory.join(&subfolder))?.map(|spec| Batch {
-            partition_kind: PartitionKind::of_folder(&subfolder),
-            folder: subfolder,
-            ..Batch::new(variant, purpose, spec, runs)
-        }),
-    )
+    Ok(part.spec()?.map(|spec| Batch {
+        partition_kind: PartitionKind::of_folder(&subfolder),
+        folder: subfolder,
+        ..Batch::new(variant, purpose, spec, runs)
+    }))
 }

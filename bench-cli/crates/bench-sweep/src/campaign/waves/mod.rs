@@ -1,5 +1,6 @@
-//! Executes the runs that the [planner](bench_analysis::plan) asks for, until the sweep has measured its grid and
-//! found its *answer*: the configuration to recommend, or the finding that none meets the limits.
+//! Executes the runs that the [planner](bench_analysis::plan) asks for, in *waves* of runs that do not depend on each
+//! other. A plain grid is one wave. With limits, more follow until the sweep has its *answer*: the configuration to
+//! recommend, or the finding that none meets the limits.
 //!
 //! The extra runs that the answer needs are stored in the subfolder `answer`, so `sweep.csv` and the fitted lines
 //! contain only the runs of the grid.
@@ -7,8 +8,8 @@
 pub(crate) mod batches;
 mod patches;
 
+pub(crate) mod plan_loop;
 pub mod simulation;
-pub(crate) mod waves;
 
 use std::time::Duration;
 
@@ -27,9 +28,7 @@ use super::sweep::{Ended, Existing, Observer, Options, SweepResult};
 use super::tune::{Searches, TuneSpec};
 use crate::campaign::sweep::in_session;
 use crate::store::manifest::{self, Confirmed, Manifest};
-use crate::store::{
-    Session, SweepFolder, attempts_table, read_runs_so_far, read_runs_with_grid, reader,
-};
+use crate::store::{Session, Snapshot, attempts_table, reader};
 
 /// An observer that also hears what the planner has decided.
 pub trait Narrator: Observer {
@@ -51,6 +50,14 @@ pub trait Narrator: Observer {
 
 impl Narrator for () {}
 
+/// How the runs of a command have ended.
+#[derive(Debug)]
+pub struct LastWave {
+    pub ended: Ended,
+    /// The planner's last decision, which says which runs remain and which were skipped.
+    pub next_steps: NextSteps,
+}
+
 /// The parts of a sweep under Maelstrom.
 #[derive(Clone, Copy, Debug)]
 pub enum Stage<'a> {
@@ -68,6 +75,7 @@ pub enum Stage<'a> {
 
 /// Builds the request for a sweep of `spec`. A flag that an earlier command gave still restricts the planner.
 pub fn request(
+    stored: &Snapshot,
     spec: &SweepSpec,
     limits: Vec<Limits>,
     mut planning: PlanningOptions,
@@ -76,7 +84,7 @@ pub fn request(
     let stored = if options.existing == Existing::Replace {
         None
     } else {
-        SweepFolder::open(&options.directory).manifest()?
+        stored.folder().manifest()?
     };
     let stored = stored.unwrap_or_default();
     if let Some(earlier) = stored.planning {
@@ -105,12 +113,12 @@ pub fn request(
     })
 }
 
-/// Reads the attempts that a sweep with these `options` builds on.
-pub fn attempts_so_far(options: &Options) -> SweepRuns {
+/// Returns the `stored` attempts that a sweep with these `options` builds on.
+pub fn attempts_so_far(stored: &Snapshot, options: &Options) -> SweepRuns {
     let mut attempts = match options.existing {
         Existing::Replace => SweepRuns::default(),
         // A read error is ignored here, because the first wave reports it when it opens the folder.
-        _ => read_runs_so_far(&options.directory).unwrap_or_default(),
+        _ => stored.runs().unwrap_or_default(),
     };
     attempts.notes_mut().source_values = options.kept_node.source_values();
     attempts
@@ -118,31 +126,33 @@ pub fn attempts_so_far(options: &Options) -> SweepRuns {
 
 /// Makes the runs that `request` needs. Under Maelstrom, simulated time searches first, and Maelstrom checks its result.
 ///
-/// Also returns the planner's last decision, which says which runs remain and which were skipped.
-///
 /// # Errors
 /// As [`super::sweep::run`]. The folder then holds an unfinished sweep.
 pub fn run(
+    stored: Snapshot,
     request: &SweepRequest,
     options: &Options,
     narrator: &mut dyn Narrator,
-) -> anyhow::Result<(Ended, NextSteps)> {
-    in_session(options, || run_on_engines(request, options, narrator))
+) -> anyhow::Result<(LastWave, Snapshot)> {
+    in_session(stored, options, |stored| {
+        run_on_engines(stored, request, options, narrator)
+    })
 }
 
 fn run_on_engines(
+    stored: Snapshot,
     request: &SweepRequest,
     options: &Options,
     narrator: &mut dyn Narrator,
-) -> anyhow::Result<(Ended, NextSteps)> {
+) -> anyhow::Result<(LastWave, Snapshot)> {
     if request.spec.engine != EngineKind::Maelstrom {
-        return waves::run(request, options, narrator);
+        return plan_loop::run(stored, request, options, narrator);
     }
 
     let mut obstacle = None;
-    if let Some(simulation) = Simulation::before(request, options)? {
-        match simulation.find_obstacle()? {
-            None => return simulation.run_before_maelstrom(request, options, narrator),
+    if let Some(simulation) = Simulation::before(&stored, request, options)? {
+        match simulation.find_obstacle(&stored)? {
+            None => return simulation.run_before_maelstrom(stored, request, options, narrator),
             found => obstacle = found,
         }
     }
@@ -150,22 +160,23 @@ fn run_on_engines(
     narrator.begins(Stage::OnlyMaelstrom {
         obstacle: obstacle.as_deref(),
     })?;
-    waves::run(request, options, narrator)
+    plan_loop::run(stored, request, options, narrator)
 }
 
-fn read(grid: &SweepResult, options: &Options) -> SweepRuns {
-    read_runs_with_grid(&options.directory, Some(&grid.spec), &grid.records)
+fn runs_with(grid: &SweepResult, stored: &Snapshot) -> SweepRuns {
+    stored.runs_with_grid(Some(&grid.spec), &grid.records)
 }
 
 /// Stores the state that `sweep.csv` does not hold: the confirmations, the patches, the failures, and whether the
 /// search is unfinished.
 fn store(
+    stored: Snapshot,
     request: &SweepRequest,
     next_steps: &NextSteps,
     attempts: &mut SweepRuns,
     has_skipped_timeouts: bool,
     options: &Options,
-) -> anyhow::Result<()> {
+) -> anyhow::Result<Snapshot> {
     let directory = &options.directory;
     // If nothing is confirmed, a timeout at which the node failed to build may be the one that meets the limits. The
     // search then stays unfinished, so that the next command tries that timeout again.
@@ -184,7 +195,7 @@ fn store(
     store_patches(attempts, options)?;
     attempts.notes_mut().patch_base = Manifest::read(directory)?
         .and_then(|manifest| manifest.source)
-        .map(|source| reader::patch_base(&SweepFolder::on_disk(directory), &source));
+        .map(|source| reader::patch_base(&stored.working_material(), &source));
 
     if !request.limits.is_empty()
         && (!has_ended || directory.join(manifest::FILE).exists())
@@ -230,16 +241,21 @@ fn store(
         attempts.set_batching(attempts.measure_batching().or(attempts.notes().batches));
     }
 
-    attempts_table::write(directory, attempts)
+    attempts_table::write(stored, attempts)
 }
 
 /// Stores what `tune` has found as the answer.
 ///
 /// # Errors
 /// If a file cannot be written.
-pub fn adopt(searches: &Searches, spec: &TuneSpec, options: &Options) -> anyhow::Result<()> {
-    let session = Session::begin(&options.directory)?;
-    let attempts = read(&searches.searched, options);
+pub fn adopt(
+    stored: Snapshot,
+    searches: &Searches,
+    spec: &TuneSpec,
+    options: &Options,
+) -> anyhow::Result<Snapshot> {
+    let (session, stored) = Session::begin(stored)?;
+    let attempts = runs_with(&searches.searched, &stored);
     store_patches(&attempts, options)?;
     Manifest::update(&options.directory, |manifest| {
         let limits = &spec.limits;
@@ -258,8 +274,8 @@ pub fn adopt(searches: &Searches, spec: &TuneSpec, options: &Options) -> anyhow:
         }
     })?;
 
-    attempts_table::write(&options.directory, &read(&searches.searched, options))?;
-    session.save()
+    let attempts = runs_with(&searches.searched, &stored);
+    session.save(attempts_table::write(stored, &attempts)?)
 }
 
 /// Stores a patch for each measured configuration of the user's source. Forecasts get no patch.

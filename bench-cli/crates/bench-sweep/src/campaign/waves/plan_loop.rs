@@ -9,9 +9,10 @@ use bench_analysis::runs::Purpose;
 use bench_data::spec::RunSpec;
 
 use super::batches::SweepWave;
-use super::{Narrator, attempts_so_far, read, store};
+use super::{LastWave, Narrator, attempts_so_far, runs_with, store};
 use crate::campaign::sweep::wave_folders::Preflight;
 use crate::campaign::sweep::{EarlyStop, End, Ended, Event, Existing, Options, SweepResult};
+use crate::store::Snapshot;
 use crate::supervise::stop::Stop;
 
 /// The search skips at most this many timeouts at which the node fails to build. More suggest a broken build.
@@ -25,11 +26,12 @@ pub(crate) trait Planning {
 
     fn store(
         &self,
+        stored: Snapshot,
         next_steps: &NextSteps,
         attempts: &mut SweepRuns,
         has_skipped_timeouts: bool,
         options: &Options,
-    ) -> anyhow::Result<()>;
+    ) -> anyhow::Result<Snapshot>;
 
     /// Removes what `--force` has left of the earlier folder. The first wave has opened the new one by now.
     fn remove_replaced(&mut self) -> anyhow::Result<()> {
@@ -48,30 +50,41 @@ impl Planning for &SweepRequest {
 
     fn store(
         &self,
+        stored: Snapshot,
         next_steps: &NextSteps,
         attempts: &mut SweepRuns,
         has_skipped_timeouts: bool,
         options: &Options,
-    ) -> anyhow::Result<()> {
-        store(self, next_steps, attempts, has_skipped_timeouts, options)
+    ) -> anyhow::Result<Snapshot> {
+        store(
+            stored,
+            self,
+            next_steps,
+            attempts,
+            has_skipped_timeouts,
+            options,
+        )
     }
 }
 
 pub(super) fn run(
+    stored: Snapshot,
     mut request: &SweepRequest,
     options: &Options,
     narrator: &mut dyn Narrator,
-) -> anyhow::Result<(Ended, NextSteps)> {
-    run_with(&mut request, options, narrator)
+) -> anyhow::Result<(LastWave, Snapshot)> {
+    run_with(stored, &mut request, options, narrator)
 }
 
 pub(crate) fn run_with(
+    stored: Snapshot,
     planning: &mut dyn Planning,
     options: &Options,
     narrator: &mut dyn Narrator,
-) -> anyhow::Result<(Ended, NextSteps)> {
+) -> anyhow::Result<(LastWave, Snapshot)> {
     let mut unbuildable_ms = Vec::new();
-    let mut ended = run_first(planning, options, &mut unbuildable_ms, narrator)?;
+    let (mut ended, mut stored) =
+        run_first(stored, planning, options, &mut unbuildable_ms, narrator)?;
     if !has_no_folder(&ended) {
         planning.remove_replaced()?;
     }
@@ -83,10 +96,11 @@ pub(crate) fn run_with(
     let mut progress_before = None;
     loop {
         if has_no_folder(&ended) {
-            return Ok((ended, planning.plan(Proof::new(&attempts_so_far(options)))?));
+            let next_steps = planning.plan(Proof::new(&attempts_so_far(&stored, options)))?;
+            return Ok((LastWave { ended, next_steps }, stored));
         }
 
-        let mut attempts = read(&ended.sweep, options);
+        let mut attempts = runs_with(&ended.sweep, &stored);
         if !ended.sweep.stopped
             && let Some(stop) = EarlyStop::at_mismatch(&attempts, options)
         {
@@ -109,7 +123,8 @@ pub(crate) fn run_with(
             update_ignored(&mut attempts, &ended);
             next_steps = planning.plan(Proof::new(&attempts).with_unbuildable(&unbuildable_ms))?;
         }
-        planning.store(
+        stored = planning.store(
+            stored,
             &next_steps,
             &mut attempts,
             !unbuildable_ms.is_empty(),
@@ -123,18 +138,20 @@ pub(crate) fn run_with(
         let is_stuck = progress == progress_before;
         progress_before = progress;
         if !matches!(ended.end, End::Finished) || is_stuck {
-            return Ok((ended, next_steps));
+            return Ok((LastWave { ended, next_steps }, stored));
         }
 
         narrator.planned(&next_steps, Some(&attempts))?;
         let Some(wave) = &next_steps.wave else {
-            return Ok((ended, next_steps));
+            return Ok((LastWave { ended, next_steps }, stored));
         };
 
         let options = &within_budget(options, &next_steps);
-        match SweepWave::new(wave, planning.request(), options).execute(Preflight::Skip, narrator) {
+        let next = SweepWave::new(wave, planning.request(), options);
+        match next.execute(stored, Preflight::Skip, narrator) {
             // This wave was stopped before it returned any rows. Keep those of the earlier waves for the report.
-            Ok(stopped) if has_no_folder(&stopped) => {
+            Ok((stopped, unchanged)) if has_no_folder(&stopped) => {
+                stored = unchanged;
                 ended = Ended {
                     sweep: SweepResult {
                         stopped: true,
@@ -143,8 +160,11 @@ pub(crate) fn run_with(
                     end: stopped.end,
                 };
             }
-            Ok(finished) => ended = finished,
-            Err(error) => skip_unbuildable(error, wave, options, &mut unbuildable_ms, narrator)?,
+            Ok(finished) => (ended, stored) = finished,
+            Err(error) => {
+                skip_unbuildable(error, wave, options, &mut unbuildable_ms, narrator)?;
+                stored = Snapshot::read(&options.directory)?;
+            }
         }
     }
 }
@@ -178,12 +198,13 @@ fn update_ignored(attempts: &mut SweepRuns, ended: &Ended) {
 
 /// Executes the first wave, which also opens the folder and repeats the runs that have no result.
 fn run_first(
+    mut stored: Snapshot,
     planning: &mut dyn Planning,
     options: &Options,
     unbuildable_ms: &mut Vec<u64>,
     narrator: &mut dyn Narrator,
-) -> anyhow::Result<Ended> {
-    let attempts = attempts_so_far(options);
+) -> anyhow::Result<(Ended, Snapshot)> {
+    let attempts = attempts_so_far(&stored, options);
     loop {
         let next_steps = planning.plan(Proof::new(&attempts).with_unbuildable(unbuildable_ms))?;
         narrator.planned(&next_steps, None)?;
@@ -191,17 +212,18 @@ fn run_first(
         let options = &within_budget(options, &next_steps);
         let wave = next_steps.wave.unwrap_or_default();
         let mut first = SweepWave::new(&wave, planning.request(), options);
-        first.add_retries(&attempts)?;
+        first.add_retries(&stored, &attempts)?;
         // A finished sweep needs neither Maelstrom nor its tools.
         let preflight = if first.has_runs() {
             Preflight::from_options(options)
         } else {
             Preflight::Skip
         };
-        match first.execute(preflight, narrator) {
+        match first.execute(stored, preflight, narrator) {
             Ok(ended) => return Ok(ended),
             Err(error) => skip_unbuildable(error, &wave, options, unbuildable_ms, narrator)?,
         }
+        stored = Snapshot::read(&options.directory)?;
     }
 }
 

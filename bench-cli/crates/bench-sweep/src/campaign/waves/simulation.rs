@@ -13,12 +13,13 @@ use bench_data::spec::{Node, SweepSpec};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::runner::probe;
 
-use super::{Narrator, Stage, attempts_so_far, batches, store, waves};
+use super::{LastWave, Narrator, Stage, attempts_so_far, batches, plan_loop, store};
 use crate::campaign::sweep::wave_folders::Preflight;
 use crate::campaign::sweep::{
-    End, Ended, Existing, MeasuredJobs, Options, PreflightError, expected_duration,
+    End, Existing, MeasuredJobs, Options, PreflightError, expected_duration,
 };
 use crate::engine::Engine;
+use crate::store::Snapshot;
 use crate::store::copy::copy_atomically;
 use crate::store::folder;
 use crate::store::manifest::{self, Manifest};
@@ -31,7 +32,11 @@ pub struct Simulation {
 
 impl Simulation {
     /// Returns `None` unless Maelstrom is about to search for the answer to `request`, or to go on checking it.
-    pub fn before(request: &SweepRequest, options: &Options) -> anyhow::Result<Option<Simulation>> {
+    pub fn before(
+        stored: &Snapshot,
+        request: &SweepRequest,
+        options: &Options,
+    ) -> anyhow::Result<Option<Simulation>> {
         let spec = SweepSpec {
             engine: EngineKind::Simulated,
             ..request.spec.clone()
@@ -39,7 +44,10 @@ impl Simulation {
         let may_search = request.spec.engine == EngineKind::Maelstrom
             && request.supports_answer_only()
             && spec.node != Node::Bundled;
-        if !may_search || spec.ensure_settings_exist().is_err() || !is_of_use(request, options)? {
+        if !may_search
+            || spec.ensure_settings_exist().is_err()
+            || !is_of_use(stored, request, options)?
+        {
             return Ok(None);
         }
 
@@ -52,7 +60,9 @@ impl Simulation {
             answer_only: true,
             ..request.planning
         };
-        let mut simulated = super::request(&spec, request.limits.clone(), planning, &options)?;
+        let part = stored.read_part(&options.directory)?;
+        let mut simulated =
+            super::request(&part, &spec, request.limits.clone(), planning, &options)?;
         if !options.directory.exists() {
             simulated.earlier_answer_ms = request.earlier_answer_ms;
         }
@@ -64,13 +74,13 @@ impl Simulation {
     }
 
     /// Tries the node in the cluster of the sweep, and says why it cannot run in simulated time.
-    pub(super) fn find_obstacle(&self) -> anyhow::Result<Option<String>> {
+    pub(super) fn find_obstacle(&self, stored: &Snapshot) -> anyhow::Result<Option<String>> {
         #[cfg(any(test, feature = "test-support"))]
         if crate::engine::stand_in::is_active() {
             return Ok(None);
         }
 
-        let obstacle = self.try_cluster();
+        let obstacle = self.try_cluster(stored);
         // Ctrl-C also kills the build and the nodes, so their errors are not real failures.
         if self.options.stop.current() == Stop::No {
             obstacle
@@ -79,14 +89,13 @@ impl Simulation {
         }
     }
 
-    fn try_cluster(&self) -> anyhow::Result<Option<String>> {
+    fn try_cluster(&self, stored: &Snapshot) -> anyhow::Result<Option<String>> {
         let Options {
             kept_node,
             programs,
-            directory,
             ..
         } = &self.options;
-        let obstacle = kept_node.find_obstacle(programs, &self.request.spec, Some(directory))?;
+        let obstacle = kept_node.find_obstacle(programs, &self.request.spec, Some(stored))?;
         Ok(probe::can_simulate()
             .err()
             .or(obstacle.map(|obstacle| obstacle.reason)))
@@ -95,10 +104,11 @@ impl Simulation {
     /// Makes the simulated runs, and then those that `request` needs of Maelstrom.
     pub(super) fn run_before_maelstrom(
         &self,
+        stored: Snapshot,
         request: &SweepRequest,
         options: &Options,
         narrator: &mut dyn Narrator,
-    ) -> anyhow::Result<(Ended, NextSteps)> {
+    ) -> anyhow::Result<(LastWave, Snapshot)> {
         const UNCHECKED: &str = "Maelstrom could not check the simulated result";
 
         // A sweep that cannot start must not remove the one that it replaces.
@@ -109,31 +119,36 @@ impl Simulation {
         } else {
             Preflight::Skip
         };
-        let mut opened = batches::open(request, options, preflight, narrator)?;
-        if opened.sweep.stopped {
-            return Ok((opened, NextSteps::default()));
+        let (mut ended, stored) = batches::open(stored, request, options, preflight, narrator)?;
+        if ended.sweep.stopped {
+            let next_steps = NextSteps::default();
+            return Ok((LastWave { ended, next_steps }, stored));
         }
 
         let options = &after_opening(options);
         Manifest::update(&options.directory, |_| ())?;
-        store_progress(request, options)?;
+        let stored = store_progress(stored, request, options)?;
 
         narrator.begins(Stage::Simulation)?;
-        let (simulated, next_steps) = waves::run(&self.request, &self.options, narrator)?;
-        if matches!(simulated.end, End::Interrupted) {
-            opened.sweep.stopped = true;
-            opened.end = End::Interrupted;
+        let part = Snapshot::read(&self.options.directory)?;
+        let (simulated, _) = plan_loop::run(part, &self.request, &self.options, narrator)?;
+        if matches!(simulated.ended.end, End::Interrupted) {
+            ended.sweep.stopped = true;
+            ended.end = End::Interrupted;
         } else {
             take_over_partitions(&self.options.directory, &options.directory)?;
         }
-        let attempts = store_progress(request, options)?;
-        if opened.sweep.stopped || next_steps.skip_reason == Some(SkipReason::Storm) {
-            return Ok((opened, next_steps));
+        let mut stored = store_progress(stored.read_again()?, request, options)?;
+        let attempts = attempts_so_far(&stored, options);
+        let next_steps = simulated.next_steps;
+        if ended.sweep.stopped || next_steps.skip_reason == Some(SkipReason::Storm) {
+            return Ok((LastWave { ended, next_steps }, stored));
         }
 
         // Only a check that can begin is announced.
         if options.preflight && !checks_first {
-            batches::open(request, options, Preflight::Check, narrator).context(UNCHECKED)?;
+            (_, stored) = batches::open(stored, request, options, Preflight::Check, narrator)
+                .context(UNCHECKED)?;
         }
         let (runs, duration) = cost_of_check(request, &attempts, options)?;
         narrator.begins(Stage::Check {
@@ -141,7 +156,7 @@ impl Simulation {
             runs,
             duration,
         })?;
-        waves::run(request, options, narrator).map_err(|error| {
+        plan_loop::run(stored, request, options, narrator).map_err(|error| {
             if error.is::<PreflightError>() {
                 error.context(UNCHECKED)
             } else {
@@ -151,8 +166,8 @@ impl Simulation {
     }
 }
 
-fn is_of_use(request: &SweepRequest, options: &Options) -> anyhow::Result<bool> {
-    let attempts = attempts_so_far(options);
+fn is_of_use(stored: &Snapshot, request: &SweepRequest, options: &Options) -> anyhow::Result<bool> {
+    let attempts = attempts_so_far(stored, options);
     let next_steps = plan(request, &attempts)?;
 
     let is_resumed =
@@ -178,17 +193,15 @@ fn after_opening(options: &Options) -> Options {
     }
 }
 
-/// Stores the patches of the simulated part in the sweep's own folder, and returns all that the folder has.
-fn store_progress(request: &SweepRequest, options: &Options) -> anyhow::Result<SweepRuns> {
-    let mut attempts = attempts_so_far(options);
-    store(
-        request,
-        &plan(request, &attempts)?,
-        &mut attempts,
-        false,
-        options,
-    )?;
-    Ok(attempts_so_far(options))
+/// Stores the patches of the simulated part in the sweep's own folder.
+fn store_progress(
+    stored: Snapshot,
+    request: &SweepRequest,
+    options: &Options,
+) -> anyhow::Result<Snapshot> {
+    let mut attempts = attempts_so_far(&stored, options);
+    let next_steps = plan(request, &attempts)?;
+    store(stored, request, &next_steps, &mut attempts, false, options)
 }
 
 /// Copies the runs with partitions into the folder of the `sweep`, which would only repeat them with the same seeds.

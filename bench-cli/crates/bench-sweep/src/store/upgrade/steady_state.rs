@@ -3,13 +3,12 @@
 //! By its earlier definition, the steady state ended anywhere in a batch timeout. Latency is a sawtooth, so the part of a timeout
 //! added only slow or only fast values. That matters if the steady state is only a few timeouts long.
 
+use bench_data::record::{Quantile, RunRecord};
 use std::ops::Range;
 use std::time::Duration;
 
 use bench_harness::checker::set_full::steady_state::MIN_TIMEOUTS;
 use jiff::Timestamp;
-
-use super::{Quantile, RunRecord};
 
 /// The last revision of the bundled node whose rows have the earlier definition.
 const EARLIER_REVISION: &str = "+node.3f7dd873";
@@ -19,8 +18,19 @@ const EARLIER_PERIOD: Range<Timestamp> =
 /// The share of the median by which the earlier definition may be off.
 const TOLERANCE: f64 = 0.05;
 
+/// Removes a median that today's definition would not give. Returns whether `row` had one.
+pub(super) fn convert(row: &mut RunRecord) -> bool {
+    let is_outdated = row
+        .steady_median()
+        .is_some_and(|median| !holds(row, median));
+    if is_outdated && let Some(metrics) = &mut row.measured.figures {
+        metrics.steady_p50 = None;
+    }
+    is_outdated
+}
+
 /// Returns whether `median`, which `record` has stored, is what today's definition gives, or close to it.
-pub(super) fn holds(record: &RunRecord, median: Duration) -> bool {
+fn holds(record: &RunRecord, median: Duration) -> bool {
     let timeout = record.run.batch_timeout.unwrap_or_default();
     if timeout.is_zero() || !record.run.has_settings() {
         return true;
@@ -50,8 +60,9 @@ fn has_earlier_definition(record: &RunRecord) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use bench_data::examples::example;
+
     use super::*;
-    use crate::examples::example;
 
     #[test]
     fn the_earlier_definition_counts_only_where_many_timeouts_fit_into_the_run() {
