@@ -76,7 +76,7 @@ pub(crate) struct Rows<'a> {
 }
 
 impl Rows<'_> {
-    /// Fits a line to each series, and judges each configuration by the limits.
+    /// Judges each configuration by the limits, and gives each series a `Curve`, which fits its lines on first use.
     pub fn fit_and_judge(&self) -> Conclusions<'_> {
         let view = self.sweep().view(self.fit_range);
         conclude(&self.runs, view.with_today(&self.today))

@@ -185,8 +185,8 @@ impl LocalSweep {
         let (output, stored) = OutputFolder::open(args)?;
 
         // Resolve the flags.
-        let whole = output.around_shard.as_ref().unwrap_or(&stored);
-        let dropped = shrink::find_dropped(args, whole)?;
+        let whole_sweep = output.around_shard.as_ref().unwrap_or(&stored);
+        let dropped = shrink::find_dropped(args, whole_sweep)?;
         let resumed = output.read_resumed(&stored, args, dropped.as_ref())?;
         let flags = resolve_flags(args, &resumed)?;
         let inheritance = flags.inheritance.clone();
@@ -202,7 +202,7 @@ impl LocalSweep {
         // Folders move last, so that a command that fails before this point leaves the stored sweep as it is.
         let (stored, dropped) = make_way(stored, args, &resumed, dropped, &mut spec, &mut options)?;
 
-        // Enter the command in the plan.
+        // Store which runs this command adds or cancels.
         let added_timeouts =
             addition.and_then(|addition| addition.apply(&mut spec, &options, resumed.is_announced));
         let commands = output.commands(&stored, args, &spec, &inheritance);

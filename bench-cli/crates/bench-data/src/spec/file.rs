@@ -77,7 +77,7 @@ struct Keys {
     parameters: BTreeMap<String, ValueList>,
     limits: Vec<Limits>,
     #[serde(rename = "format")]
-    _format: IgnoredAny,
+    _format: Option<u32>,
     #[serde(rename = "build")]
     _build: IgnoredAny,
     start_date: Option<StartDate>,

@@ -34,7 +34,8 @@ pub(crate) struct SweepFile {
 #[derive(Debug, Default, Deserialize)]
 struct Heading {
     format: Option<u32>,
-    node_digest: Option<String>,
+    /// A later format may give it another type, which must not hide the number.
+    node_digest: Option<toml::Value>,
 }
 
 /// Reads what a `sweep.toml` describes, for `--spec`.
@@ -96,7 +97,7 @@ impl SweepFile {
 
     /// Returns the [key of the node](super::origin::Origin::node_digest), if the file repeats it.
     pub(super) fn node_digest(&self) -> Option<&str> {
-        self.heading.node_digest.as_deref()
+        self.heading.node_digest.as_ref()?.as_str()
     }
 
     /// Returns all that the file stores about how to make its runs, to be laid under a command's flags.

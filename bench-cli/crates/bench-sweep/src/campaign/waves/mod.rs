@@ -124,7 +124,7 @@ pub fn attempts_so_far(stored: &Snapshot, options: &Options) -> SweepRuns {
     attempts
 }
 
-/// Makes the runs that `request` needs. Under Maelstrom, simulated time searches first, and Maelstrom checks its result.
+/// Makes the runs that `request` needs. A search for the user's node under Maelstrom runs in simulated time first.
 ///
 /// # Errors
 /// As [`super::sweep::run`]. The folder then holds an unfinished sweep.
