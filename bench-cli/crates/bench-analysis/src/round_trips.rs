@@ -4,8 +4,8 @@
 //! such timeouts may look straight, but its slope does not tell what a longer timeout costs. The range follows from the
 //! settings and the grid alone, so noise cannot move it.
 //!
-//! A series is fitted from two round trips on if it has correct runs at three such timeouts, and one of them is at least
-//! four round trips. All timeouts are fitted otherwise, and also if the latency is 0 or unknown, or `--x` names another axis.
+//! A series is fitted from two round trips on if it has correct runs at three such timeouts. All timeouts are fitted otherwise,
+//! and also if the latency is 0 or unknown, or `--x` names another axis.
 
 use bench_data::spec::{FitRange, Parameter};
 use bench_runner::options::durations::milliseconds;
@@ -14,7 +14,7 @@ use crate::Series;
 
 /// The shortest timeout to fit, in round trips.
 pub(crate) const FIRST: f64 = 2.0;
-/// The longest fitted timeout must reach this many round trips, since the slope still changes below.
+/// A slope can be quoted once the longest fitted timeout reaches this many round trips, since it still changes below.
 pub(crate) const LAST: f64 = 4.0;
 /// A line needs this many timeouts to be told from a curve.
 pub(crate) const MIN_TIMEOUTS: usize = 3;
@@ -43,7 +43,7 @@ impl RoundTrip {
         LAST * self.0
     }
 
-    /// Returns whether the long ones among these distinct `timeouts` are enough for a line of their own.
+    /// Returns whether the long ones among these distinct `timeouts` give a slope that can be quoted.
     pub(crate) fn are_enough(self, timeouts: &[f64]) -> bool {
         self.count_long(timeouts) >= MIN_TIMEOUTS && timeouts.iter().any(|ms| *ms >= self.last_ms())
     }
@@ -56,7 +56,7 @@ impl RoundTrip {
 /// Returns the range on which `series` is fitted unless the user chooses one.
 pub(crate) fn default_range(series: &Series<'_>) -> FitRange {
     match RoundTrip::of(series) {
-        Some(round_trip) if round_trip.are_enough(&correct_timeouts(series)) => {
+        Some(round_trip) if round_trip.count_long(&correct_timeouts(series)) >= MIN_TIMEOUTS => {
             FitRange::ALL.starting_at(round_trip.first_ms())
         }
         _ => FitRange::ALL,

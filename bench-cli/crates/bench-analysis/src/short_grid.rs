@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn three_long_timeouts_up_to_four_round_trips_are_fitted_alone() {
+    fn three_long_timeouts_are_fitted_alone_and_one_is_added_at_four_round_trips() {
         for (timeouts, expected) in [
             (&[50, 300, 400, 500, 800][..], "400..=800"),
             (&[399, 450, 500, 2000], "450..=2000"),
@@ -130,7 +130,7 @@ mod tests {
             (&[400, 800], "400..=800"),
             (&[50, 100, 200], "50..=200 add [400, 600, 800]"),
             (&[300, 500, 800], "300..=800 add [400, 600]"),
-            (&[100, 400, 600, 799], "100..=799 add [800]"),
+            (&[100, 400, 600, 799], "400..=799 add [800]"),
             (&[400, 500, 600], "400..=600 add [800]"),
         ] {
             assert_eq!(outcome(&runs(timeouts, 100), None), expected);

@@ -114,7 +114,7 @@ pub(crate) fn slope_remark_as_markdown(
     if let Some(command) = &remark.command {
         errln!("  {command}");
     }
-    format!("\n{}\n", markdown::escape(&remark.for_readers()))
+    format!("\n{}\n", markdown::escape(&remark.finding))
 }
 
 /// The sweeps on one screen.

@@ -59,15 +59,17 @@ pub(crate) fn quality(fit: &Fit) -> String {
     }
 }
 
-/// Formats the line of a metric that has no unit, or its value if that never changes.
+/// Formats the line of a metric that has no unit, with its range if it leaves out runs, or its value if that never changes.
 pub(crate) fn of_cost(curve: &Curve<'_>, cost: Metric) -> Option<String> {
     let (series, label) = (curve.series(), cost.label());
     match curve.fit(cost) {
-        Ok(fit) => Some(format!(
-            "{label} = {}; {}",
-            terms(series, fit),
-            quality(fit)
-        )),
+        Ok(fit) => {
+            let mut text = format!("{label} = {}; {}", terms(series, fit), quality(fit));
+            if fit.left_out() > 0 {
+                text += &format!("; fitted on {}", range_with_unit(series, fit));
+            }
+            Some(text)
+        }
         Err(NoLine::Runs(FitError::OneY)) => {
             let values = cost.spread(series.records.iter().copied())?;
             (values.min == values.max)
@@ -192,5 +194,22 @@ mod tests {
         ] {
             assert_eq!(Rounded::new(value, margin).to_string(), shown);
         }
+    }
+
+    fn equation_of_messages(timeouts: &[u64]) -> String {
+        let rows = Vec::from_iter(timeouts.iter().map(|&ms| {
+            bench_data::examples::example(ms, 1)
+                .with(|row| row.metrics_mut().msgs_per_op = Some(1.0 + 400.0 / ms as f64))
+        }));
+        let runs = bench_analysis::SweepRuns::from_rows(&rows);
+        let conclusions = bench_analysis::conclude(&runs, bench_analysis::View::new(&[]));
+        of_cost(&conclusions.curves()[0], Metric::MsgsPerOp).unwrap()
+    }
+
+    #[test]
+    fn the_equation_of_a_cost_names_its_range_if_that_leaves_out_runs() {
+        let partial = equation_of_messages(&[50, 400, 600, 800]);
+        assert!(partial.ends_with("; fitted on 400–800 ms"), "{partial}");
+        assert!(!equation_of_messages(&[400, 600, 800]).contains("fitted"));
     }
 }

@@ -29,8 +29,6 @@ pub struct SlopeRemark {
     /// What to do about it, if anything helps. Ends with a colon if there is a `command`.
     pub advice: Option<String>,
     pub command: Option<String>,
-    /// Why the finding matters, if only the advice implies that.
-    consequence: Option<&'static str>,
 }
 
 /// What the remark needs to know about the sweeps of a [`Selection`]. Each sweep is named by its index.
@@ -103,20 +101,11 @@ impl SlopeRemark {
         }
     }
 
-    /// Returns the finding for the readers of a post, who do not see the advice.
-    pub fn for_readers(&self) -> String {
-        match self.consequence {
-            Some(consequence) => format!("{} {consequence}", self.finding),
-            None => self.finding.clone(),
-        }
-    }
-
     fn from_finding(finding: String) -> SlopeRemark {
         SlopeRemark {
             finding,
             advice: None,
             command: None,
-            consequence: None,
         }
     }
 
@@ -148,21 +137,18 @@ impl SlopeRemark {
         let grids = short.iter().filter_map(|line| ShortGrid::find(line.curve));
         let grid = grids.max_by(|a, b| a.first_ms.total_cmp(&b.first_ms))?;
         let concerned = for_series(short);
-        let finding = if grid.lacks_only_last {
-            format!("No timeout is at {} ms or above{concerned}.", grid.last_ms)
+        let lack = if grid.lacks_only_last {
+            format!("No timeout is at {} ms or above", grid.last_ms)
         } else {
-            format!(
-                "Too few timeouts are at {} ms or above{concerned}.",
-                grid.first_ms
-            )
+            format!("Too few timeouts are at {} ms or above", grid.first_ms)
         };
+        let finding = format!("{lack}{concerned}, so the slope may be far off.");
 
         let (advice, command) = advise_longer_timeouts(grid, short, all, sweeps);
         Some(SlopeRemark {
             finding,
             advice: Some(advice),
             command,
-            consequence: Some("The median's slope may therefore be far off."),
         })
     }
 

@@ -211,7 +211,7 @@ fn no_range_takes_the_line_of_another_series() {
 
 #[test]
 fn a_short_grid_comes_before_short_runs_even_if_its_line_is_straight() {
-    let finding = "Too few timeouts are at 400 ms or above.";
+    let finding = "Too few timeouts are at 400 ms or above, so the slope may be far off.";
     assert_eq!(
         said(
             &runs(Tree, &[(100, 400), (1000, 4000), (2000, 8000)], 20),
@@ -228,14 +228,20 @@ fn a_short_grid_names_its_series_only_if_another_is_long_enough() {
         &[runs(Tree, &short, 200), runs(Hub, &short, 200)].concat(),
         None,
     );
-    assert!(finding.ends_with("400 ms or above."), "{finding}");
+    assert!(
+        finding.ends_with("400 ms or above, so the slope may be far off."),
+        "{finding}"
+    );
     assert_eq!(command, "add [400, 600, 800]");
 
     let (finding, command) = said(
         &[runs(Tree, &short, 200), runs(Hub, &STRAIGHT, 200)].concat(),
         None,
     );
-    assert!(finding.ends_with("400 ms or above for tree."), "{finding}");
+    assert!(
+        finding.ends_with("400 ms or above for tree, so the slope may be far off."),
+        "{finding}"
+    );
     assert_eq!(command, "add [400, 600, 800]");
 }
 
@@ -261,7 +267,7 @@ fn a_grid_that_only_ends_too_early_is_told_so() {
     assert_eq!(
         said(&records, None),
         (
-            "No timeout is at 800 ms or above.".into(),
+            "No timeout is at 800 ms or above, so the slope may be far off.".into(),
             "add [800]".into()
         )
     );
