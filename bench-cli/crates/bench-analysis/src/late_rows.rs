@@ -5,12 +5,12 @@ use bench_data::spec::Parameter;
 
 use crate::curve::Curve;
 
-/// The runs of a series that lack values at timeouts where the line of the max exceeds the recovery. The final reads
+/// The runs of a series that lack values at timeouts where the max latency exceeds the recovery. The final reads
 /// come too early for the last values of such a run, even if the node is correct.
 #[derive(Clone, Debug)]
 pub struct LateRows<'a> {
     pub runs: Vec<&'a RunRecord>,
-    /// The highest latency that the line predicts for them.
+    /// The highest latency that is expected in them.
     pub(crate) longest_ms: f64,
 }
 
@@ -18,7 +18,7 @@ impl<'a> LateRows<'a> {
     /// Returns `None` if any run has lost values that had enough time, since the node then has a bug.
     pub fn find(curve: &Curve<'a>) -> Option<LateRows<'a>> {
         let series = curve.series();
-        let line = curve.fit(Quantile::Max).ok()?.line;
+        let fit = curve.fit(Quantile::Max).ok();
         if series.axis != Parameter::BatchTimeout {
             return None;
         }
@@ -32,7 +32,10 @@ impl<'a> LateRows<'a> {
             if !record.has_lost_values() || has_overlong_timeout(record) {
                 continue;
             }
-            let predicted_ms = line.at(series.x(record)?);
+            let predicted_ms = match fit {
+                Some(fit) => fit.line.at(series.x(record)?),
+                None => max_of_delivered_ms(record)?,
+            };
             if predicted_ms <= record.settings().recovery.as_millis() as f64 {
                 return None;
             }
@@ -41,6 +44,15 @@ impl<'a> LateRows<'a> {
         }
         (!late.runs.is_empty()).then_some(late)
     }
+}
+
+/// Returns how long the slowest value of a run took, among those that have arrived. Under faults, that says nothing
+/// about the last values.
+fn max_of_delivered_ms(record: &RunRecord) -> Option<f64> {
+    if record.settings().has_faults() {
+        return None;
+    }
+    Some(record.metrics()?.stable?.max?.as_millis() as f64)
 }
 
 /// Returns whether a run has lost nearly all values because its batch timeout is at least as long as the run.

@@ -56,12 +56,12 @@ impl Warning {
 
         let timeouts = distinct(late.runs.iter().map(|record| series.label(record)));
         let other_engine = if first.run.engine == EngineKind::Maelstrom {
-            "--engine simulated "
+            "shorter timeouts, or with --engine simulated "
         } else {
             ""
         };
         let text = format!(
-            "{}: the values missing at {} may only be late, since the line of the max exceeds the {} s before the \
+            "{}: the values missing at {} may only be late, since the max latency exceeds the {} s before the \
              final reads; to tell, sweep in a new folder with {other_engine}--recovery {}s",
             series.name,
             first_names(&timeouts, MAX_NAMED),

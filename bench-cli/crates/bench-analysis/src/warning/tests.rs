@@ -53,6 +53,26 @@ fn values_are_called_late_only_where_the_max_exceeds_the_recovery_and_none_are_l
 }
 
 #[test]
+fn without_a_line_values_are_called_late_if_those_that_arrived_outlasted_the_recovery() {
+    let is_late = |max_ms: u64, has_faults: bool| {
+        let lacking = with_max(600, 1, max_ms).with(|record| {
+            record.measured.status = Status::LostValues;
+            record.metrics_mut().lost_count = Some(4);
+            if has_faults {
+                record.run = crate::runs::PartitionKind::Short
+                    .apply(&record.run)
+                    .unwrap();
+            }
+        });
+        let warnings = messages(&[lacking]).join("\n");
+        warnings.contains("at 600 ms may only be late") && warnings.contains("--recovery 30s")
+    };
+    assert!(is_late(14_000, false));
+    assert!(!is_late(3_000, false));
+    assert!(!is_late(14_000, true));
+}
+
+#[test]
 fn outliers_are_named_only_if_they_are_fitted() {
     let mut records = swept(|timeout| timeout + 200);
     records.extend([with_max(50, 4, 7000), with_max(100, 4, 9000)]);
