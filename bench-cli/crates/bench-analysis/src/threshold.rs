@@ -12,7 +12,6 @@ use bench_data::record::columns::{Cell, Column};
 use bench_data::record::{Metric, RunRecord, columns};
 use bench_data::stats::median::Spread;
 use bench_harness::plural::count;
-use bench_harness::settings::WorkloadKind;
 use bench_runner::options::value::Value;
 
 use crate::Series;
@@ -21,12 +20,17 @@ use crate::Series;
 #[derive(Clone, Debug)]
 pub struct Threshold {
     scope: Aggregation,
-    /// The column of a broadcast run, if `metric` is given.
-    column: &'static Column,
-    /// The metric whose heading was named. Its column depends on the workload.
-    metric: Option<Metric>,
+    figure: Figure,
     comparison: Operator,
     value: Value,
+}
+
+/// What a threshold compares.
+#[derive(Clone, Copy, Debug)]
+enum Figure {
+    Column(&'static Column),
+    /// Its column depends on the workload.
+    Metric(Metric),
 }
 
 /// Whether a threshold is checked against the median of each configuration, or against every run.
@@ -72,20 +76,28 @@ impl Threshold {
 
     /// Returns the heading or the column that the threshold names.
     pub(crate) fn name(&self) -> &'static str {
-        self.metric
-            .map_or(self.column.name, |metric| metric.label())
+        match self.figure {
+            Figure::Column(column) => column.name,
+            Figure::Metric(metric) => metric.label(),
+        }
     }
 
     pub(crate) fn cell(&self, record: &RunRecord) -> Cell {
-        self.metric
-            .map_or(self.column, |metric| {
-                metric.column(record.settings().workload)
-            })
-            .cell(record)
+        match self.figure {
+            Figure::Column(column) => column.cell(record),
+            // The hops are in `routes.csv`.
+            Figure::Metric(Metric::Hops) => {
+                Metric::Hops.of(record).map_or(Cell::Empty, Cell::Number)
+            }
+            Figure::Metric(metric) => metric.column(record.settings().workload).cell(record),
+        }
     }
 
     fn show(&self, value: &Value) -> String {
-        let unit = self.metric.map_or("", |metric| metric.unit());
+        let unit = match self.figure {
+            Figure::Column(_) => "",
+            Figure::Metric(metric) => metric.unit(),
+        };
         format!("{} {unit}", quoted(value)).trim_end().to_owned()
     }
 
@@ -165,14 +177,16 @@ impl Threshold {
                 Err(format!("{self} can never hold: {name} is {range}"))
             };
         };
-        if !CHOICES.contains(&name) && !self.column.is_setting() {
+        let Figure::Column(column) = self.figure else {
+            return Ok(());
+        };
+        if !CHOICES.contains(&name) && !column.is_setting() {
             return Ok(());
         }
         if CHOICES.contains(&name) && !["==", UNEQUAL].contains(&sign) {
             return Err(format!("the values of {name} have no order; use == or !="));
         }
-        match self
-            .column
+        match column
             .spelling(word)
             .map_err(|error| format!("{name} is never {word:?}: {error}"))?
         {
@@ -208,14 +222,12 @@ impl FromStr for Threshold {
             .ok_or_else(|| format!("{example}; comparisons are > >= < <= == !="))?;
         let unquoted = |quote| value.strip_prefix(quote)?.strip_suffix(quote);
         let value = ['"', '\''].into_iter().find_map(unquoted).unwrap_or(value);
-        let metric = Metric::from_label(name);
         let named = columns::all()
             .iter()
             .find(|column| column.name.eq_ignore_ascii_case(name));
-        let column = metric
-            .map(|metric| metric.column(WorkloadKind::default()))
-            .or(named);
-        let column = column.ok_or_else(|| {
+        let figure =
+            (named.map(Figure::Column)).or_else(|| Metric::from_name(name).map(Figure::Metric));
+        let figure = figure.ok_or_else(|| {
             let names = || columns::all().iter().map(|column| column.name);
             let meant = match name.to_lowercase().as_str() {
                 "latency" | "stable latency" => "stable_max".to_owned(),
@@ -234,9 +246,13 @@ impl FromStr for Threshold {
                 }
             }
         })?;
+        let is_number = match figure {
+            Figure::Column(column) => column.is_number(),
+            Figure::Metric(_) => true,
+        };
         let value = match value.parse::<f64>() {
-            Ok(number) if number.is_finite() && column.is_number() => Value::number(number),
-            _ if column.is_number() => {
+            Ok(number) if number.is_finite() && is_number => Value::number(number),
+            _ if is_number => {
                 return Err(format!(
                     "{value:?} is not a number, but {name} is numeric; {example}"
                 ));
@@ -250,8 +266,7 @@ impl FromStr for Threshold {
         };
         let threshold = Threshold {
             scope,
-            column,
-            metric,
+            figure,
             comparison,
             value,
         };
@@ -325,18 +340,22 @@ mod tests {
             ("every:nemesis == partition", "every:nemesis == partition"),
             ("ok_fraction < 1", "ok_fraction < 1"),
             ("lost_count <= 0", "lost_count <= 0"),
+            ("msgs > 2", "msgs/op > 2"),
+            ("p50 > 2", "median > 2"),
+            ("Hops > 2", "hops > 2"),
+            ("bytes > 2", "bytes/op > 2"),
         ] {
             assert_eq!(parsed(text).to_string(), shown);
         }
         for (text, problem) in [
             ("msgs_per_op", "no comparison"),
             (
-                "messages > 2",
-                "\"messages\" is not a column of sweep.csv; columns are engine, strategy",
+                "traffic > 2",
+                "\"traffic\" is not a column of sweep.csv; columns are engine, strategy",
             ),
             (
-                "p50 > 2",
-                "\"p50\" is not a column of sweep.csv; did you mean stable_p50_ms?",
+                "p50_m > 2",
+                "\"p50_m\" is not a column of sweep.csv; did you mean stable_p50_ms?",
             ),
             ("latency > 2", "did you mean stable_max_ms?"),
             ("Stable_max > 2", "did you mean stable_max_ms?"),
@@ -439,12 +458,13 @@ mod tests {
 
     #[test]
     fn the_headings_of_the_tables_name_their_columns() {
-        let column = |heading| {
-            format!("{heading} > 2")
-                .parse::<Threshold>()
-                .unwrap()
-                .column
-                .name
+        let column = |heading| match parsed(&format!("{heading} > 2")).figure {
+            Figure::Column(column) => column.name,
+            Figure::Metric(metric) => {
+                metric
+                    .column(bench_harness::settings::WorkloadKind::default())
+                    .name
+            }
         };
         let columns = [
             "msgs_per_op",

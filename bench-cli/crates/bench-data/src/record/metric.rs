@@ -241,7 +241,7 @@ impl Metric {
         })
     }
 
-    /// Returns the heading in tables, which `--fail-if` accepts too.
+    /// Returns the heading in tables.
     pub const fn label(self) -> &'static str {
         self.definition().label
     }
@@ -279,13 +279,6 @@ impl Metric {
     /// Returns the quantile that a latency is, or `None` for a cost.
     pub const fn quantile(self) -> Option<Quantile> {
         self.definition().quantile
-    }
-
-    /// Finds the metric with this heading, in any letter case.
-    pub fn from_label(label: &str) -> Option<Metric> {
-        Metric::ALL
-            .into_iter()
-            .find(|metric| metric.label().eq_ignore_ascii_case(label))
     }
 
     /// Returns the column of `sweep.csv` that holds the metric in runs of `workload`.

@@ -57,10 +57,27 @@ impl FromStr for Rename {
             .map(|(old, new)| (old.trim(), new.trim()))
         {
             Some((old, new)) if !old.is_empty() && !new.is_empty() => Ok(Rename {
-                text: text.trim().to_owned(),
+                text: match without_hops(old) {
+                    bare if bare == old => text.trim().to_owned(),
+                    bare => format!("{bare}={new}"),
+                },
             }),
             _ => Err("write OLD=NEW, such as 'node=Batched gossip'"),
         }
+    }
+}
+
+/// Returns the value in a part of a name that has a parameter, as `star` in `shape star`.
+pub(super) fn value_in(part: &str) -> Option<&str> {
+    let (parameter, value) = part.split_once(' ')?;
+    parameter.starts_with(char::is_alphabetic).then_some(value)
+}
+
+/// Removes what a legend adds to a name, as in `tree (2 hops)`.
+pub(super) fn without_hops(name: &str) -> &str {
+    match name.rsplit_once(" (") {
+        Some((bare, rest)) if rest == "1 hop)" || rest.ends_with(" hops)") => bare,
+        _ => name,
     }
 }
 
@@ -308,11 +325,14 @@ impl<'a> Renamer<'a> {
     /// Replaces the whole name of a series, or else its parts.
     fn series(&mut self, name: &str) -> String {
         self.replace(name).unwrap_or_else(|| {
-            let parts = name
-                .split(", ")
-                .map(|part| self.replace(part).unwrap_or_else(|| part.to_owned()));
+            let parts = name.split(", ").map(|part| self.part(part));
             parts.collect::<Vec<_>>().join(", ")
         })
+    }
+
+    fn part(&mut self, part: &str) -> String {
+        let new = self.replace(part).or_else(|| self.replace(value_in(part)?));
+        new.unwrap_or_else(|| part.to_owned())
     }
 
     /// Fails if a rename had no effect, or the renames made two of the `old` names equal.

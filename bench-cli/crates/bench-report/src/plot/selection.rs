@@ -17,6 +17,7 @@ use super::metrics::Metrics;
 use super::page::Page;
 use super::palette::Palette;
 use super::rename::{self, Rename};
+use super::rename::{value_in, without_hops};
 use crate::further::FurtherParameters;
 use crate::sentences::fitted_lines::has_many_lines;
 
@@ -81,10 +82,12 @@ impl<'a> ShownSeries<'a> {
         std::iter::once(&self.series.name).chain(&self.aliases)
     }
 
-    /// Returns whether each comma-separated part of `wanted` is a part of one of its names.
+    /// Returns whether each comma-separated part of `wanted` is a part of one of its names, or the value in such a part.
     fn has_parts(&self, wanted: &str) -> bool {
         let parts: Vec<&str> = self.names().flat_map(|name| name.split(", ")).collect();
-        wanted.split(", ").all(|part| parts.contains(&part))
+        let values: Vec<&str> = parts.iter().filter_map(|part| value_in(part)).collect();
+        let mut wanted = without_hops(wanted).split(", ");
+        wanted.all(|part| parts.contains(&part) || values.contains(&part))
     }
 }
 
@@ -545,6 +548,7 @@ mod tests {
             ("hub", &["hub, 25 nodes", "hub, 5 nodes"][..]),
             ("5 nodes", &["hub, 5 nodes", "tree, 5 nodes"]),
             ("hub, 5 nodes", &["hub, 5 nodes"]),
+            ("hub, 5 nodes (2 hops)", &["hub, 5 nodes"]),
             (
                 "hub, 5 nodes,tree, 25 nodes",
                 &["hub, 5 nodes", "tree, 25 nodes"],
@@ -553,6 +557,27 @@ mod tests {
             assert_eq!(shown(list, &[]).unwrap(), expected, "{list}");
         }
         assert_eq!(shown("hub, tree", &[]).unwrap().len(), 4);
+    }
+
+    #[test]
+    fn the_value_of_a_parameter_chooses_and_renames_its_series() {
+        let rows = ["star", "tree"].map(|shape| {
+            let parameters = vec![("shape".to_owned(), Value::word(shape))];
+            example(50, 1).with(|record| record.run.parameters = parameters)
+        });
+        let runs = SweepRuns::from_rows(&rows);
+        let choices = Choices {
+            series: &["star".to_owned()],
+            renames: &[
+                "star=Star".parse().unwrap(),
+                "hub (2 hops)=Mine".parse().unwrap(),
+            ],
+            ..Choices::ALL
+        };
+
+        let selection = Selection::new(&conclude(&runs, View::new(&[])), choices).unwrap();
+        let names = Vec::from_iter(selection.shown.iter().map(|shown| &shown.series.name));
+        assert_eq!(names, ["Mine, Star"]);
     }
 
     #[test]
