@@ -5,7 +5,7 @@
 //!
 //! The steady-state median leaves those values out. Runs that lack it must be made longer.
 //!
-//! Without `--y`, its equation is shown if its slope differs from the median's by more than 0.1, or than the median's margin.
+//! Without `--y`, its equation is shown if its slope exceeds the median's by more than 0.1, or than the median's margin.
 
 use std::time::Duration;
 
@@ -17,11 +17,15 @@ use bench_runner::options::durations::milliseconds;
 use crate::Series;
 use crate::curve::Curve;
 use crate::late_rows::LateRows;
+use crate::round_trips::correct_timeouts;
 
 /// A row counts as cut off if its run is shorter than this many times its p95.
 const MIN_RUN_PER_LATENCY: f64 = 5.0;
 /// The length to advise. It leaves room, because the measured p95 is itself cut off.
 const ADVISED_RUN_PER_LATENCY: f64 = 10.0;
+/// A shorter run may end before the nodes' timers have settled into their steady state.
+const MIN_TIMEOUTS_PER_RUN: f64 = 10.0;
+
 /// A latency above this share of the run may have been much longer than it was measured.
 const MAX_MEASURABLE_SHARE: f64 = 0.8;
 /// An advised duration is a multiple of this.
@@ -39,6 +43,35 @@ pub struct CutOff {
 }
 
 impl CutOff {
+    /// Returns the rows for which only longer runs give a slope to quote, since the steady state is missing or unsettled.
+    pub fn without_remedy(curve: &Curve<'_>) -> Option<CutOff> {
+        match curve.steady_fit() {
+            Some(_) => CutOff::of_steady_state(curve),
+            None => CutOff::find(curve),
+        }
+    }
+
+    /// Finds the rows that span only a few timeouts, if the steady state has not made up for that. The end of such a run
+    /// flattens the median's line, so a steady state that holds must be steeper.
+    fn of_steady_state(curve: &Curve<'_>) -> Option<CutOff> {
+        let series = curve.series();
+        let (median, steady) = (curve.fit(Quantile::P50).ok()?, curve.steady_fit()?);
+        if series.axis != Parameter::BatchTimeout || steady.line.slope > median.line.slope {
+            return None;
+        }
+
+        let time_limit_ms = milliseconds(known_time_limit(&series.records[0].run)?);
+        let mut timeouts = correct_timeouts(series);
+        timeouts
+            .retain(|ms| median.range().contains(ms) && MIN_TIMEOUTS_PER_RUN * ms > time_limit_ms);
+        Some(CutOff {
+            // The factor leaves room, as it does for latencies.
+            advised_time_limit: round_up(2.0 * MIN_TIMEOUTS_PER_RUN * timeouts.last()?),
+            rows: labels(series, &timeouts),
+            reaches_end: true,
+        })
+    }
+
     pub fn find(curve: &Curve<'_>) -> Option<CutOff> {
         let series = curve.series();
         let fit = curve.fit(Quantile::P50).ok()?;
@@ -68,13 +101,18 @@ impl CutOff {
         }
 
         Some(CutOff {
-            rows: (cut.iter())
-                .filter_map(|x| Some(series.axis.label(&series.at(*x).next()?.run)))
-                .collect(),
+            rows: labels(series, &cut),
             reaches_end: xs.ends_with(&cut),
             advised_time_limit: round_up(ADVISED_RUN_PER_LATENCY * slowest_ms),
         })
     }
+}
+
+fn labels(series: &Series<'_>, xs: &[f64]) -> Vec<String> {
+    let firsts = xs.iter().filter_map(|x| series.at(*x).next());
+    firsts
+        .map(|record| series.axis.label(&record.run))
+        .collect()
 }
 
 /// Returns the recovery that longer runs of `curve` need, unless theirs is enough. A latency above the recovery fails a
@@ -217,5 +255,25 @@ mod tests {
                 .for_each(|record| change(&mut record.run));
             assert_eq!(cut_off(&records, ".."), None);
         }
+    }
+
+    #[test]
+    fn a_steady_state_that_is_no_steeper_needs_longer_runs_at_long_timeouts() {
+        let advised_seconds = |longest_ms: u64, steady_slope: f64| {
+            let rows = [1000, 1500, longest_ms].map(|ms| {
+                bench_data::examples::example(ms, 1).with(|record| {
+                    record.stable_mut().p50 = Some(Duration::from_millis(ms / 2));
+                    record.metrics_mut().steady_p50 =
+                        Some(Duration::from_millis(ms).mul_f64(steady_slope));
+                })
+            });
+            let runs = crate::SweepRuns::from_rows(&rows);
+            let conclusions = crate::conclude(&runs, crate::View::new(&[]));
+            let cut_off = CutOff::without_remedy(&conclusions.curves()[0]);
+            cut_off.map(|cut_off| cut_off.advised_time_limit.as_secs())
+        };
+        assert_eq!(advised_seconds(3000, 0.45), Some(60));
+        assert_eq!(advised_seconds(3000, 0.55), None);
+        assert_eq!(advised_seconds(2000, 0.45), None);
     }
 }

@@ -9,7 +9,7 @@ use crate::short_grid::ShortGrid;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum SlopeDoubt {
     ShortGrid,
-    /// The end of the run cuts off the latencies, and there is no steady-state median to show.
+    /// The end of the run cuts off the latencies, and no steady-state median makes up for that.
     ShortRuns,
     Bend,
 }
@@ -19,7 +19,7 @@ impl SlopeDoubt {
     pub fn find(curve: &Curve<'_>) -> Option<SlopeDoubt> {
         if ShortGrid::find(curve).is_some() {
             Some(SlopeDoubt::ShortGrid)
-        } else if CutOff::find(curve).is_some() && curve.steady_fit().is_none() {
+        } else if CutOff::without_remedy(curve).is_some() {
             Some(SlopeDoubt::ShortRuns)
         } else if Bend::find(curve).is_some() {
             Some(SlopeDoubt::Bend)

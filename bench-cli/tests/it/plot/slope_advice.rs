@@ -134,9 +134,9 @@ fn slow_the_advice_on_a_long_grid_ends_without_a_remark() {
     for flags in &cases {
         let ending = follow_remark(&Place::new(), flags);
         advised_sweeps += usize::from(ending.commands > 0);
-        // A run of 20 s has no room for three timeouts of 6 s, and only a new sweep can make longer runs.
-        let needs_longer_runs =
-            flags.ends_with(",6000") && ending.screen.contains("make longer runs");
+        // A run of 20 s has room for under ten timeouts of these grids, and only a new sweep can make longer runs.
+        let has_long_timeouts = flags.ends_with(",6000") || flags.ends_with(",2500");
+        let needs_longer_runs = has_long_timeouts && ending.screen.contains("make longer runs");
         if ending.has_remark() && !needs_longer_runs {
             println!("{flags}\n{}", ending.screen);
             unsettled.push(flags.as_str());

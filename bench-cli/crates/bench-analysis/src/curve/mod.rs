@@ -254,14 +254,15 @@ impl<'a> Curve<'a> {
         self.fit(Metric::SteadyP50).ok()
     }
 
-    /// Like [`Curve::steady_fit`], but only if its slope differs from that of the median, and so is the one to quote.
+    /// Like [`Curve::steady_fit`], but only if it is steeper than the median's line, and so is the one to quote. The end of a
+    /// run can only flatten a line.
     pub fn shown_steady_fit(&self) -> Option<&Fit> {
         /// A larger difference changes the digits that people quote, however wide the margin is.
         const MAX_DIFFERENCE: f64 = 0.1;
         let median = self.fit(Quantile::P50).ok()?.line;
         let tolerance = MAX_DIFFERENCE.min(median.slope_margin());
         self.steady_fit()
-            .filter(|steady| (steady.line.slope - median.slope).abs() > tolerance)
+            .filter(|steady| steady.line.slope.abs() - median.slope.abs() > tolerance)
     }
 
     /// Iterates over the runs within the fitted range that a busy machine has spoiled, each with its x.

@@ -153,8 +153,8 @@ impl SlopeRemark {
     }
 
     fn on_short_runs(short: &[&MedianLine<'_>]) -> SlopeRemark {
-        let time_limits =
-            (short.iter()).filter_map(|line| Some(CutOff::find(line.curve)?.advised_time_limit));
+        let time_limits = (short.iter())
+            .filter_map(|line| Some(CutOff::without_remedy(line.curve)?.advised_time_limit));
         let seconds = time_limits.max().unwrap_or_default().as_secs();
         SlopeRemark {
             advice: Some(format!(
@@ -274,7 +274,7 @@ fn describe_short_runs(short: &[&MedianLine<'_>]) -> String {
 fn describe_rows(line: &MedianLine<'_>) -> Option<String> {
     let CutOff {
         rows, reaches_end, ..
-    } = CutOff::find(line.curve)?;
+    } = CutOff::without_remedy(line.curve)?;
     let axis = &line.curve.series().axis;
     let listed = short_list(rows.clone());
 
