@@ -1,7 +1,9 @@
 //! What a command knows of a sweep's folder.
 
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, LazyLock, OnceLock};
+use std::sync::{Arc, LazyLock, Mutex, OnceLock, PoisonError};
 
 use bench_data::record::{RunRecord, all_runs};
 use bench_data::spec::SweepSpec;
@@ -38,6 +40,8 @@ struct OtherFiles {
     source: OnceLock<Source>,
     node_files: OnceLock<Option<StoredList>>,
     enclosing: OnceLock<Option<Arc<Snapshot>>>,
+    /// The `sweep.toml` of each subfolder that has been read.
+    files_of_parts: Mutex<BTreeMap<PathBuf, Arc<SweepFile>>>,
 }
 
 impl Snapshot {
@@ -55,11 +59,11 @@ impl Snapshot {
         Snapshot::new(path, SweepFile::default())
     }
 
-    fn new(path: &Path, file: SweepFile) -> Snapshot {
+    fn new(path: &Path, file: impl Into<Arc<SweepFile>>) -> Snapshot {
         let is_empty = path == Path::new("");
         Snapshot {
             path: if is_empty { ".".into() } else { path.into() },
-            file: Arc::new(file),
+            file: file.into(),
             others: Arc::default(),
         }
     }
@@ -123,11 +127,20 @@ impl Snapshot {
 
     /// Reads the subfolder of this sweep at `path`, which is a small sweep itself.
     pub(crate) fn read_part(&self, path: &Path) -> anyhow::Result<Snapshot> {
-        let part = Snapshot::read(path)?;
+        let part = Snapshot::new(path, self.file_of_part(path)?);
         if node_files::enclosing_sweep(path) == Some(&self.path) {
             part.others.enclosing.get_or_init(|| Some(self.share()));
         }
         Ok(part)
+    }
+
+    fn file_of_part(&self, path: &Path) -> anyhow::Result<Arc<SweepFile>> {
+        let mut files = (self.others.files_of_parts.lock()).unwrap_or_else(PoisonError::into_inner);
+        let file = match files.entry(path.to_owned()) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(place) => place.insert(SweepFile::read(&path.join(SPEC_FILE))?.into()),
+        };
+        Ok(Arc::clone(file))
     }
 
     /// Returns the sweep of which this is a subfolder, such as `answer/probes` or `check-1`.

@@ -1,6 +1,5 @@
 //! `sweep.toml`, which is read in one go, and parsed part by part.
 
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
@@ -53,10 +52,10 @@ impl SweepFile {
     /// # Errors
     /// If it has the format of a later release.
     pub(super) fn read(path: &Path) -> anyhow::Result<SweepFile> {
-        let text = match read_text(path) {
-            Ok(text) => return SweepFile::new(path, text),
-            Err(error) if is_absent(&error) => None,
-            Err(error) => Some(Err(format!("{error:#}"))),
+        let text = match path.exists().then(|| read_text(path)) {
+            Some(Ok(text)) => return SweepFile::new(path, text),
+            Some(Err(error)) => Some(Err(format!("{error:#}"))),
+            None => None,
         };
         Ok(SweepFile {
             path: path.to_owned(),
@@ -193,13 +192,6 @@ fn read_text(path: &Path) -> anyhow::Result<String> {
         path.display()
     );
     text::read(path).with_context(|| format!("cannot read {}", path.display()))
-}
-
-fn is_absent(error: &anyhow::Error) -> bool {
-    matches!(
-        error.downcast_ref().map(io::Error::kind),
-        Some(io::ErrorKind::NotFound | io::ErrorKind::NotADirectory)
-    )
 }
 
 /// Returns whether the first entry of `text` is the header of a table, or has a key. Its value may go on for lines.

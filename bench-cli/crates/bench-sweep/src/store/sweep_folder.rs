@@ -238,8 +238,8 @@ impl<'s> SweepFolder<'s> {
 
     /// Returns the `sweep.toml` of this part.
     pub(super) fn file(&self) -> anyhow::Result<Arc<SweepFile>> {
-        if self.is_root() {
-            return Ok(Arc::clone(self.sweep.file()));
+        if self.is_root() || self.reads_working_material() {
+            return Ok(Arc::clone(self.on_disk()?.file()));
         }
         self.file_named(SPEC_FILE).map(Arc::new)
     }

@@ -154,18 +154,17 @@ impl History {
     /// Returns `sibling` if its `version.toml` says that it belongs here.
     fn stored_member(&self, sibling: &Path, latest: Option<&SweepSpec>) -> Option<Member> {
         let version = Version::read(sibling)?;
-        let (stored, spec) = Member::read_sweep(sibling)?;
         // The user may have renamed a whole series, or one version of it.
         let is_moved_aside = version.number.is_some() && self.number_of(sibling) == version.number;
+        if !is_moved_aside && version.series != self.series {
+            return None;
+        }
+
+        let (stored, spec) = Member::read_sweep(sibling)?;
         let is_member = match &self.series {
             _ if is_moved_aside => true,
-            Some(_) => {
-                version.series == self.series && !is_numbered(&file_name(sibling), version.number)
-            }
-            None => {
-                version.series.is_none()
-                    && latest.is_some_and(|latest| is_same_program(latest, &spec))
-            }
+            Some(_) => !is_numbered(&file_name(sibling), version.number),
+            None => latest.is_some_and(|latest| is_same_program(latest, &spec)),
         };
         is_member.then(|| Member {
             folder: sibling.to_owned(),
