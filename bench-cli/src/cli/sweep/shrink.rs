@@ -32,7 +32,7 @@ pub(super) fn find_dropped(
 
     // The command can be repeated, as after Ctrl-C.
     if stored.spec()?.is_some_and(|spec| !selection.overlaps(spec)) {
-        let history = History::read(&stored, args.place.given(), None);
+        let history = History::read(stored, args.place.given(), None);
         if let Some(version) = history
             .earlier
             .iter()

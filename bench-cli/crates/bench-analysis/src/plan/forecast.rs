@@ -251,7 +251,7 @@ impl<'a> Planner<'a> {
         let answers = decided.iter().flat_map(|decided| decided.iter());
         let answer = answers
             .filter_map(|decision| decision.recommendation()?.run().batch_timeout_ms())
-            .last();
+            .next_back();
         let limits = &self.request.limits[self.request.limits.len() - 1];
         let search = Search::new(self.proof, NodeVariant::BATCHER, spec.clone(), limits)?;
         let probes = search.samples(&[Purpose::Probe]);

@@ -219,30 +219,6 @@ fn late_values_are_blamed_on_the_timeout_only_if_other_runs_are_slow_too() {
 }
 
 #[test]
-fn the_control_runs_of_an_earlier_release_keep_a_failure_but_excuse_none() {
-    let mut lossy = proven();
-    lossy.add(Purpose::Search, [row(900, Status::LostValues)]);
-    lossy.add(
-        Purpose::Control,
-        [with_long_recovery(row(900, Status::LostValues))],
-    );
-    assert_eq!(Proof::new(&lossy).failures()[0].blame, Blame::Node);
-
-    let mut by_chance = proven();
-    by_chance.add(Purpose::Search, [row(900, Status::Crashed)]);
-    by_chance.add(Purpose::Control, [idle(Status::Ok)]);
-    assert_eq!(Proof::new(&by_chance).failures()[0].blame, Blame::Node);
-
-    let mut crashing = proven();
-    crashing.add(Purpose::Search, [row(900, Status::Crashed)]);
-    crashing.add(Purpose::Control, [idle(Status::Crashed)]);
-    assert_eq!(
-        Proof::new(&crashing).failures()[0].blame,
-        Blame::Unexplained
-    );
-}
-
-#[test]
 fn a_timeout_is_blamed_only_if_both_runs_with_more_of_it_fail_alike() {
     use Status::{Crashed, LostValues, Ok, RunnerFailed};
 

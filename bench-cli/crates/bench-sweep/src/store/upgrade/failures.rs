@@ -61,3 +61,62 @@ fn is_idle_repetition(control: &RunRecord, failed: &RunRecord) -> bool {
         && control.run.batch_timeout == failed.run.batch_timeout
         && is_variation_of(&at_full_rate, &failed.run)
 }
+
+#[cfg(test)]
+mod tests {
+    use bench_analysis::proof::Blame;
+    use bench_analysis::runs::Purpose;
+    use bench_data::examples::of_program;
+    use bench_data::record::Status;
+    use bench_data::spec::{Limits, Node, SweepSpec};
+    use bench_runner::options::engine::EngineKind;
+
+    use super::*;
+
+    const OWN_MS: u64 = 200;
+
+    fn row(ms: u64, status: Status) -> RunRecord {
+        of_program("node", ms).with(|record| {
+            record.run.engine = EngineKind::Simulated;
+            record.run.seed = Some(ms);
+            record.measured.status = status;
+        })
+    }
+
+    fn idle(status: Status) -> RunRecord {
+        row(900, status).with(|record| {
+            record.run.settings.rate = IDLE_RATE;
+            record.run.settings.time_limit = IDLE_TIME;
+        })
+    }
+
+    /// Returns the blame for a search run with `status` in a converted folder.
+    fn blame(status: Status, control: RunRecord) -> Blame {
+        let own = row(OWN_MS, Status::Ok);
+        let mut runs = SweepRuns::from_rows(std::slice::from_ref(&own));
+        runs.notes_mut().source_values = own.run.values();
+        runs.notes_mut().spec = Some(SweepSpec {
+            node: Node::Program("node".into()),
+            limits: vec![Limits::of_3e()],
+            ..SweepSpec::bundled(EngineKind::Simulated, &[], &[Duration::from_millis(OWN_MS)])
+        });
+        runs.add(Purpose::Search, [row(900, status)]);
+        runs.add(Purpose::Control, [control]);
+
+        convert(&mut runs, true);
+        Proof::new(&runs).failures()[0].blame
+    }
+
+    #[test]
+    fn the_control_runs_of_an_earlier_release_keep_a_failure_but_excuse_none() {
+        let longer_recovery =
+            row(900, Status::LostValues).with(|record| record.run.settings.recovery *= 4);
+
+        assert_eq!(blame(Status::LostValues, longer_recovery), Blame::Node);
+        assert_eq!(blame(Status::Crashed, idle(Status::Ok)), Blame::Node);
+        assert_eq!(
+            blame(Status::Crashed, idle(Status::Crashed)),
+            Blame::Unexplained
+        );
+    }
+}
