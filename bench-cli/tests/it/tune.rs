@@ -433,7 +433,7 @@ fn slow_the_reports_lead_with_the_metrics_of_the_terminal() {
     assert!(
         answer.starts_with(" with hub at ")
             && first.ends_with(answer)
-            && summary.contains(&format!("| msgs/op | {messages} |")),
+            && summary.contains(&format!("| msgs/op | {messages} (worst ")),
         "{answer}\n{summary}"
     );
     assert!(read("report.html").replace('\u{a0}', " ").contains(answer));

@@ -14,6 +14,8 @@ const FOLDER: &str = "results/grid";
 const RECORD: &str = "results/grid/sweep.toml results/grid/sweep.csv results/grid/all-runs.csv";
 /// Only the first command has these flags.
 const SETTINGS: &str = "--engine simulated --node-count 3 --rate 30 --time-limit 5 --seed 1";
+/// Three timeouts from here on are fitted alone.
+const TWO_ROUND_TRIPS_MS: u32 = 400;
 const ALL_TIMEOUTS: RangeInclusive<f64> = 0.0..=f64::INFINITY;
 /// What an edit adds to the max latency of a run.
 const CORRECTION_MS: u64 = 40;
@@ -74,7 +76,12 @@ impl Grid {
     fn run(&mut self, arguments: &str) {
         let output = bench_with_plots(self.place.0.path(), arguments);
         self.screen = stdout(&output);
-        self.fitted = ALL_TIMEOUTS;
+        let long = self.timeouts.iter().filter(|&&ms| ms >= TWO_ROUND_TRIPS_MS);
+        self.fitted = if long.count() >= 3 {
+            f64::from(TWO_ROUND_TRIPS_MS)..=f64::INFINITY
+        } else {
+            ALL_TIMEOUTS
+        };
         println!("$ {arguments}\n{}{}", stderr(&output), self.screen);
         assert!(output.status.success());
     }

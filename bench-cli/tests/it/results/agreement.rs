@@ -56,7 +56,7 @@ const KINDS: [Kind; 6] = [
         node: "passes",
         flags: &["--node-count 2 --vary flushEvery --batch-timeout 120 --runs 1"],
         result: "undecided",
-        statuses: [0, 0],
+        statuses: [0, 4],
     },
 ];
 

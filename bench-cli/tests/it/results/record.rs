@@ -15,17 +15,41 @@ fn read_record(place: &Place, folder: &str) -> [String; 3] {
     RECORD.map(|name| fs::read_to_string(place.path(folder).join(name)).unwrap())
 }
 
-/// Checks that the sweep in `out` has the `record` of an earlier release, apart from the list of files, which has
-/// moved into `sweep.toml`.
+/// Checks that the sweep in `out` has the `record` of an earlier release, apart from what its conversion stores in
+/// `sweep.toml`: the format's number, the list of files, and the end of the former start date.
 fn assert_is_migrated(place: &Place, record: &[String; 3]) {
     let settings = |text: &str| {
         let mut table: toml::Table = text.parse().unwrap();
-        table.remove("node_files");
+        remove_converted_keys(&mut table);
         table
     };
     let now = read_record(place, "out");
+    assert!(now[0].contains("\nformat = 1\n"), "{}", now[0]);
     assert_eq!(settings(&now[0]), settings(&record[0]));
     assert_eq!(now[1..], record[1..]);
+}
+
+/// The inner tables repeat the `sweep.toml` of each subfolder, as far as it differs from the sweep's.
+fn remove_converted_keys(table: &mut toml::Table) {
+    const KEYS: [&str; 4] = [
+        "format",
+        "node_files",
+        "start_date",
+        "start_date_changed_at",
+    ];
+
+    table.retain(|key, value| {
+        if let Some(inner) = value.as_table_mut() {
+            remove_converted_keys(inner);
+        }
+        if key == "lacking-keys"
+            && let Some(lacking) = value.as_array_mut()
+        {
+            lacking.retain(|key| !KEYS.contains(&key.as_str().unwrap()));
+            return !lacking.is_empty();
+        }
+        !KEYS.contains(&key)
+    });
 }
 
 /// Copies the three files of `whole`, and compares the result and the gates. Returns the folder of the copy.
@@ -162,7 +186,7 @@ fn slow_a_sweep_of_44c18cde_keeps_its_fit_range_and_its_dropped_timeout() {
         assert!(screen.contains("fitted on 100–400 ms"), "{screen}");
         assert!(!screen.contains("warning"), "{screen}");
     }
-    assert_eq!(read_record(place, "out"), record);
+    assert_is_migrated(place, &record);
     assert_eq!(without_newer_columns(&read("out/fits.csv")), fits);
 
     fs::create_dir(place.path("clone")).unwrap();

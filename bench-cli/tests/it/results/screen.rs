@@ -78,6 +78,7 @@ fn without_figures(text: &str) -> String {
         if let Some((quantile, _)) = line.split_once(" = (") {
             lines.push(format!("{quantile} = …"));
         } else if !is_remark_on_line {
+            let line = without_worst_runs(line);
             let words: Vec<&str> = line
                 .split_whitespace()
                 .map(|word| if is_figure(word) { "#" } else { word })
@@ -86,6 +87,13 @@ fn without_figures(text: &str) -> String {
         }
     }
     lines.join("\n")
+}
+
+/// Removes each "(worst 485 ms)", which a cell has only if its runs happen to differ.
+fn without_worst_runs(line: &str) -> String {
+    let mut parts = line.split("(worst ");
+    let start = parts.next().unwrap().to_owned();
+    parts.fold(start, |kept, part| kept + part.split_once(')').unwrap().1)
 }
 
 #[test]

@@ -40,18 +40,21 @@ fn slow_a_deadline_that_never_expires_gets_no_patch() {
     if !has(Tool::Python) {
         return;
     }
-    for flags in ["", " --vary WAIT_SECONDS"] {
-        let place = &Place::new();
+    let [found, named] = [Place::new(), Place::new()];
+    for place in [&found, &named] {
         fs::copy(
             fixture_node("source/one_in_flight.py"),
             place.path("node.py"),
         )
         .unwrap();
-        assert_eq!(status(place, &format!("{SWEEP}{flags}")), 0);
-
-        let answer = answer(place, "out");
-        assert_eq!(answer["result"], "passed");
-        assert!(answer["patch"].is_null());
-        assert_eq!(answer["batch_timeout_ms"].is_null(), flags.is_empty());
     }
+
+    assert_eq!(status(&found, SWEEP), 0);
+    let answer = answer(&found, "out");
+    assert_eq!(answer["result"], "passed");
+    assert!(answer["patch"].is_null() && answer["batch_timeout_ms"].is_null());
+
+    // A constant whose values change nothing leaves the sweep undecided.
+    assert_eq!(status(&named, &format!("{SWEEP} --vary WAIT_SECONDS")), 4);
+    assert!(!named.path("out/best.patch").exists());
 }

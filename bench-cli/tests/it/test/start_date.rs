@@ -84,13 +84,13 @@ fn a_plan_keeps_its_date_and_a_printed_command_repeats_it() {
 
 const SWEEP: &str = "sweep --engine simulated --bin node.py -w echo --node-count 1 --time-limit 1 --batch-timeout none";
 
-/// Gives the sweep in `folder` a date, and lets its rows be an hour old.
+/// Gives the sweep in `folder` a date and no format number, and lets its rows be an hour old.
 fn set_date(place: &Place, folder: &str, date: &str) {
     let folder = place.path(folder);
     let spec = fs::read_to_string(folder.join("sweep.toml")).unwrap();
     fs::write(
         folder.join("sweep.toml"),
-        format!("start_date = \"{date}\"\n{spec}"),
+        spec.replacen("format = 1", &format!("start_date = \"{date}\""), 1),
     )
     .unwrap();
 
