@@ -114,9 +114,10 @@ impl Search {
             return Ok(false);
         }
         if self.request().spec.node == Node::Bundled {
+            // Runs of another revision are mixed in with a note, as when a sweep resumes.
             return Ok(records
                 .iter()
-                .all(|record| record.measured.node_revision() == Some(node::REVISION)));
+                .all(|record| record.measured.node_revision().is_some()));
         }
         let request = self.request();
         self.options.observe_node(stored, &request.spec)?;
