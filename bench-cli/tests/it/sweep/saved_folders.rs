@@ -592,8 +592,7 @@ fn slow_a_sweep_of_a_source_without_source_toml_opens_and_becomes_a_version() {
 #[test]
 fn slow_a_sweep_with_an_answer_opens_and_resumes_with_the_same_answer() {
     use crate::source_helpers::says;
-    const ANSWER: &str =
-        "1650 ms   your 120 ms     limit\n  msgs/op             0.04          1.09";
+    const ANSWER: &str = "1650 ms            your 120 ms     limit\n  msgs/op                             0.04      1.09 (worst 1.12)";
     let place = sweep_of("answer");
     let shown = says(
         &place,
