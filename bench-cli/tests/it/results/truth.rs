@@ -357,9 +357,10 @@ fn slow_a_single_run_is_gated_with_its_partitions() {
     if !has(Tool::Go) {
         return;
     }
-    for truth in [CORRECT, NEVER_RESENDS] {
+    // One run predicts nothing, so it leaves the correct node undecided.
+    for (truth, expected) in [(CORRECT, 4), (NEVER_RESENDS, NEVER_RESENDS.status)] {
         let sweep = format!("sweep {FLAGS} --seed 1 --batch-timeout 200 --runs 1 --fail-if unmet");
-        assert_eq!(status(&truth.place(), &sweep), truth.status);
+        assert_eq!(status(&truth.place(), &sweep), expected);
     }
 }
 

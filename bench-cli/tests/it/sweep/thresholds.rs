@@ -71,7 +71,7 @@ fn slow_thresholds_decide_the_exit_status() {
         );
     }
     for (condition, problem) in [
-        ("msgs > 2", "is not a column of sweep.csv"),
+        ("traffic > 2", "is not a column of sweep.csv"),
         ("msgs_per_op", "no comparison"),
         ("status > 1", "every run"),
         ("every:clock == simulate", "choose one of real, simulated"),
