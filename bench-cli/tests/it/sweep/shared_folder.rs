@@ -148,7 +148,9 @@ fn slow_a_gate_starts_no_interpreter_that_came_with_the_folder() {
     succeed(
         place,
         "here",
-        &format!("{SWEEP} --source . --vary WINDOW --batch-timeout 200 --max-latency 9s {gate}"),
+        &format!(
+            "{SWEEP} --source . --vary WINDOW --batch-timeout 200 --max-latency 9s --runs 4 {gate}"
+        ),
     );
     // A clone has only the files for git.
     for file in ["sweep.toml", "sweep.csv", "all-runs.csv"] {
