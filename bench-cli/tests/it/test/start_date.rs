@@ -5,6 +5,9 @@ use std::fs;
 use std::process::Command;
 use std::time::{Duration, SystemTime};
 
+use bench_runner::options::command_line::Reader;
+use bench_sweep::store::Snapshot;
+
 use crate::common::scripts::write_python_node;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, bench, program, records, stderr, stdout, write_csv};
@@ -132,23 +135,27 @@ fn slow_a_sweep_leaves_the_former_default_and_its_old_rows_replay_with_it() {
         "year 2026 []\n".repeat(4)
     );
 
-    let runs = bench_sweep::store::Snapshot::read(&place.path("old"))
-        .and_then(|stored| stored.runs())
-        .unwrap();
-    let names_2035 = |row| {
-        let command = runs.test_command(row).unwrap();
-        command
-            .render(bench_runner::options::command_line::Reader::Anyone)
-            .contains("--start-date 2035-01-01")
-    };
-    assert_eq!(
-        runs.grid().iter().map(names_2035).collect::<Vec<_>>(),
-        [true, false]
-    );
+    assert_eq!(replays_in_2035(&place.path("old")), [true, false]);
+}
+
+/// Says of each row whether the command that repeats it names the former default.
+fn replays_in_2035(folder: &std::path::Path) -> Vec<bool> {
+    let runs = Snapshot::read(folder).unwrap().runs().unwrap();
+    let commands = runs
+        .grid()
+        .iter()
+        .map(|row| runs.test_command(row).unwrap());
+    commands
+        .map(|command| {
+            command
+                .render(Reader::Anyone)
+                .contains("--start-date 2035-01-01")
+        })
+        .collect()
 }
 
 #[test]
-fn slow_shards_that_are_under_way_keep_the_former_default() {
+fn slow_merged_shards_know_which_rows_had_the_former_default() {
     if !has(Tool::Python) {
         return;
     }
@@ -168,9 +175,12 @@ fn slow_shards_that_are_under_way_keep_the_former_default() {
     set_date(&place, first.path().to_str().unwrap(), "2035-01-01");
 
     shard(2);
+    // Rows have their time in whole seconds.
+    std::thread::sleep(Duration::from_secs(1));
     run(&place, "merge out");
-    assert!(logs(&place.path("out")).contains("year 2035"));
-    assert_eq!(place.records().len(), 2);
+
+    assert_eq!(logs(&place.path("out")), "year 2026 []\n".repeat(2));
+    assert_eq!(replays_in_2035(&place.path("out")), [true, false]);
 }
 
 #[test]

@@ -28,6 +28,7 @@ use crate::store::node_files;
 use crate::store::origin::Origin;
 use crate::store::resume::recorded;
 use crate::store::sameness::Occasion;
+use crate::store::spec_file::Extras;
 use crate::store::spec_file::SpecToStore;
 use crate::store::upgrade::{self, shards::infer_spec};
 use crate::store::{Snapshot, replaced, series_names};
@@ -176,7 +177,14 @@ pub fn merge(
         .iter()
         .chain(latencies.warnings())
         .for_each(|warning| warn(warning));
-    let extras = widest.stored.intact_description().into();
+    let mut extras = Extras::from(widest.stored.intact_description());
+    // The first shard that has left the former date tells which rows had it.
+    if let Some(dates) = &mut extras.dates {
+        let changes = parts
+            .iter()
+            .filter_map(|part| part.stored.dates()?.changed_at);
+        dates.changed_at = changes.min();
+    }
     let earlier_attempts_table = if replace {
         None
     } else {
