@@ -3,6 +3,7 @@
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::Parameter;
 use bench_data::stats::median::Spread;
+use bench_harness::plural::enumeration;
 use bench_harness::settings::{Faults, Settings};
 use bench_runner::routes::{self, MessageUses, Routes, RoutesResult};
 
@@ -16,6 +17,8 @@ pub struct Breakdown {
     pub label: String,
     pub hops: f64,
     pub waited_ms: f64,
+    /// The part of `waited_ms` in the value's first node. `None` if a run has not stored it.
+    pub first_wait_ms: Option<f64>,
     pub network_ms: f64,
     /// The wait in the last node, until reads show the value.
     pub last_wait_ms: f64,
@@ -55,11 +58,17 @@ impl Breakdown {
             Some(Spread::of(runs.iter().map(|run| part(run) as f64))?.median)
         };
         let sum = |part: fn(&MessageUses) -> u64| runs.iter().map(|run| part(&run.messages)).sum();
+        let waited_ms = median(|run| run.median.waited_ms)?;
+        // Unlike a median, a share of the sums leaves the rest to the forwarding nodes.
+        let of_first_nodes: Option<u64> = runs.iter().map(|run| run.first_wait_ms).sum();
+        let of_all_nodes: u64 = runs.iter().map(|run| run.median.waited_ms).sum();
         Some(Breakdown {
             x,
             label,
             hops: median(|run| run.median.hops.into())?,
-            waited_ms: median(|run| run.median.waited_ms)?,
+            waited_ms,
+            first_wait_ms: of_first_nodes
+                .map(|first| waited_ms * first as f64 / of_all_nodes.max(1) as f64),
             network_ms: median(|run| run.median.network_ms)?,
             last_wait_ms: median(|run| run.last_wait_ms)?,
             messages: MessageUses {
@@ -93,7 +102,7 @@ fn why_unknown(series: &Series<'_>) -> Option<String> {
 }
 
 /// Names what disturbs the runs of `series`, if anything does.
-fn faults(series: &Series<'_>) -> Option<&'static str> {
+pub(crate) fn faults(series: &Series<'_>) -> Option<&'static str> {
     let any =
         |has: fn(&Settings) -> bool| series.records.iter().any(|record| has(record.settings()));
     if any(|settings| settings.nemesis.faults == Faults::partition()) {
@@ -194,9 +203,46 @@ pub(crate) fn cause(series: &Series<'_>, fit: Option<&Fit>) -> Option<String> {
         _ => String::new(),
     };
     Some(format!(
-        "{place}a typical value makes {hops} ({} ms), and waits {wait} in nodes",
-        network(&all)
+        "{place}a typical value makes {hops} ({} ms), and waits {wait} in nodes{}",
+        network(&all),
+        division(series, &all).unwrap_or_default()
     ))
+}
+
+/// Divides the wait among the nodes of the route, in the unit of the whole. Returns `None` if no node forwards the
+/// value, it hardly waits, or the runs have not stored the parts.
+fn division(series: &Series<'_>, all: &[Breakdown]) -> Option<String> {
+    const MIN_WAIT_MS: f64 = 5.0;
+    let is_forwarded = all
+        .iter()
+        .any(|route| route.hops > 1.0 && route.waited_ms >= MIN_WAIT_MS);
+    if !is_forwarded || all.iter().any(|route| route.first_wait_ms.is_none()) {
+        return None;
+    }
+
+    let is_in_timeouts = in_timeouts(series, all, Breakdown::wait_ms).is_some();
+    let part = |wait: fn(&Breakdown) -> f64| {
+        if is_in_timeouts {
+            let batching = all.iter().filter(|route| route.x > 0.0);
+            span(batching.map(|route| wait(route) / route.x), 1)
+        } else {
+            span(all.iter().map(wait), 0)
+        }
+    };
+    let mut parts = vec![
+        format!(
+            "{} in its first",
+            part(|route| route.first_wait_ms.unwrap_or_default())
+        ),
+        format!(
+            "{} in those that forward it",
+            part(|route| route.waited_ms - route.first_wait_ms.unwrap_or_default())
+        ),
+    ];
+    if all.iter().any(|route| route.last_wait_ms > 0.0) {
+        parts.push(format!("{} in its last", part(|route| route.last_wait_ms)));
+    }
+    Some(format!(": {}", enumeration(&parts)))
 }
 
 /// Adds the details to [`cause`], or says why the values were not followed. Returns `None` if no routes were recorded,
@@ -271,6 +317,7 @@ mod tests {
                     waited_ms,
                     network_ms: 200,
                 },
+                first_wait_ms: None,
                 last_wait_ms: timeout * last_wait_percent / 100,
                 slowest: Slowest::default(),
                 messages: MessageUses {

@@ -224,3 +224,93 @@ fn slow_an_imported_run_has_the_steady_state_of_its_sweep() {
         swept.steady_median()
     );
 }
+
+/// Lists the texts of a figure in the order in which they are drawn.
+fn texts(svg: &str) -> Vec<&str> {
+    let ends = svg.split("</text>");
+    ends.filter_map(|text| Some(text.rsplit_once('>')?.1.trim()))
+        .collect()
+}
+
+#[test]
+fn the_wait_is_divided_between_the_first_node_and_the_forwarders() {
+    let (place, said) =
+        swept("--no-plots --strategy hub,tree --batch-timeout 800 --runs 1 --limit 3e");
+    let said = said.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(
+        said.contains("0.5 in its first and 0.0 in those that forward it"),
+        "{said}"
+    );
+
+    let mut routes = csv::Reader::from_path(place.path("out/routes.csv")).unwrap();
+    for row in routes
+        .deserialize::<BTreeMap<String, String>>()
+        .map(Result::unwrap)
+    {
+        let [whole, first, forward] = ["waited_ms", "first_wait_ms", "forward_wait_ms"]
+            .map(|name| row[name].parse::<u64>().unwrap());
+        assert_eq!(first + forward, whole);
+        assert!((300..500).contains(&first), "{row:?}");
+        assert_eq!(forward < 30, row["strategy"] == "hub", "{row:?}");
+    }
+    assert!(
+        figure(&place, "--plot latency-breakdown").contains("waiting in nodes that forward it")
+    );
+}
+
+#[test]
+fn slow_three_series_have_one_equation_each_from_the_top_and_their_slopes_against_the_hops() {
+    let (place, _) =
+        swept("--no-plots --strategy hub,direct,tree --batch-timeout 400,600,800 --runs 2");
+
+    for plot in ["latency-fit", "trade-off"] {
+        let svg = figure(&place, &format!("--plot {plot}"));
+        let texts = texts(&svg);
+        assert_eq!(
+            texts
+                .iter()
+                .filter(|text| text.contains("· timeout"))
+                .count(),
+            3,
+            "{texts:?}"
+        );
+        let first = texts
+            .iter()
+            .find(|text| text.ends_with(" hops)") || text.ends_with(" hop)"));
+        assert_eq!(first, Some(&"tree (5 hops)"));
+    }
+
+    assert!(figure(&place, "--plot slopes --x hops").contains("hops of a typical value"));
+    let refused = bench(place.0.path(), "plot out --x hops");
+    assert!(
+        stderr(&refused).contains("add --plot slopes"),
+        "{}",
+        stderr(&refused)
+    );
+}
+
+#[test]
+fn a_cost_that_is_named_gets_its_equation() {
+    let (place, _) = swept("--no-plots --node-count 5 --batch-timeout 400,600,800 --runs 2");
+    for metrics in ["msgs", "median,msgs"] {
+        let svg = figure(&place, &format!("--y {metrics}"));
+        assert!(
+            texts(&svg)
+                .iter()
+                .any(|text| text.starts_with("msgs/op = ") && text.contains("/ timeout")),
+            "{svg}"
+        );
+    }
+    assert!(!figure(&place, "--plot trade-off").contains("msgs/op = "));
+}
+
+#[test]
+fn a_slope_that_partitions_hide_is_not_drawn() {
+    let (place, _) =
+        swept("--no-plots --node-count 5 --batch-timeout 400,500,600 --runs 3 --nemesis partition");
+    let svg = figure(&place, "--y max");
+    assert!(
+        svg.contains("the faults hide the slope") && !svg.contains("· timeout"),
+        "{svg}"
+    );
+}

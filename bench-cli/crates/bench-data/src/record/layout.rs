@@ -12,7 +12,7 @@ use super::{RunRecord, localized, parameter_columns};
 use crate::spec::run::UNKNOWN_NODE_COUNT;
 
 /// The columns of side tables that stored files may lack. Their fields then count as empty.
-const OPTIONAL: [&str; 1] = ["last_wait_ms"];
+const OPTIONAL: [&str; 3] = ["last_wait_ms", "first_wait_ms", "forward_wait_ms"];
 
 /// The field index of each column in one file.
 pub(super) struct ColumnLayout {

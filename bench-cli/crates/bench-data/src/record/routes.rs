@@ -9,7 +9,7 @@ use super::side_table::SideRow;
 /// The name of the file in the folder of a sweep.
 pub const ROUTES_FILE: &str = "routes.csv";
 
-const COLUMNS: [&str; 14] = [
+const COLUMNS: [&str; 16] = [
     "hops",
     "waited_ms",
     "network_ms",
@@ -24,6 +24,8 @@ const COLUMNS: [&str; 14] = [
     "empty_type",
     "not_followed",
     "last_wait_ms",
+    "first_wait_ms",
+    "forward_wait_ms",
 ];
 
 impl SideRow for RoutesResult {
@@ -40,15 +42,24 @@ impl SideRow for RoutesResult {
 
     fn fields(&self) -> Vec<String> {
         let text = |text: &str| Cell::from(text).field();
+        let routes = match self {
+            Ok(routes) => routes,
+            Err(why) => {
+                return [
+                    vec![String::new(); 12],
+                    vec![text(why)],
+                    vec![String::new(); 3],
+                ]
+                .concat();
+            }
+        };
         let Routes {
             median,
             last_wait_ms,
             slowest,
             messages,
-        } = match self {
-            Ok(routes) => routes,
-            Err(why) => return [vec![String::new(); 12], vec![text(why), String::new()]].concat(),
-        };
+            ..
+        } = routes;
         let cost = |cost: &Cost| {
             [cost.hops.into(), cost.waited_ms, cost.network_ms].map(|part: u64| part.to_string())
         };
@@ -61,6 +72,8 @@ impl SideRow for RoutesResult {
             String::new(),
             last_wait_ms.to_string(),
         ]);
+        let waits = [routes.first_wait_ms, routes.forward_wait_ms()];
+        fields.extend(waits.map(|wait| wait.map(|ms| ms.to_string()).unwrap_or_default()));
         fields
     }
 
@@ -99,6 +112,11 @@ impl SideRow for RoutesResult {
         let nodes = text(7).split_whitespace().map(str::to_owned).collect();
         Ok(Ok(Routes {
             median: cost(0)?,
+            first_wait_ms: if text(14).is_empty() {
+                None
+            } else {
+                Some(count(14)?)
+            },
             last_wait_ms: if text(13).is_empty() { 0 } else { count(13)? },
             slowest: Slowest {
                 value: number(6)? as i64,
@@ -128,6 +146,7 @@ mod tests {
         };
         let routes = Routes {
             median: cost(2),
+            first_wait_ms: Some(20),
             last_wait_ms: 70,
             slowest: Slowest {
                 value: 17,
@@ -141,7 +160,11 @@ mod tests {
                 empty_type: "=ack".to_owned(),
             },
         };
-        for row in [Ok(routes), Err("why".to_owned())] {
+        let undivided = Routes {
+            first_wait_ms: None,
+            ..routes.clone()
+        };
+        for row in [Ok(routes), Ok(undivided), Err("why".to_owned())] {
             let fields = row.fields();
             assert!(
                 fields.iter().all(|field| !field.starts_with('=')),

@@ -29,6 +29,9 @@ pub type RoutesResult = Result<Routes, String>;
 pub struct Routes {
     /// The median over all values of each part of the route.
     pub median: Cost,
+    /// The part of the median's wait that is spent in the value's first node. The rest is spent in the nodes that forward it.
+    #[serde(default)]
+    pub first_wait_ms: Option<u64>,
     /// The mean time from a value's arrival at the end of its route until reads there show it.
     #[serde(default)]
     pub last_wait_ms: u64,
@@ -76,6 +79,11 @@ impl Routes {
             .waited_ms
             .checked_div(self.median.hops.into())
             .filter(|ms| *ms >= MIN_WAIT_MS)
+    }
+
+    /// Returns the part of the median's wait that is spent in the nodes that forward the value.
+    pub fn forward_wait_ms(&self) -> Option<u64> {
+        Some(self.median.waited_ms.saturating_sub(self.first_wait_ms?))
     }
 
     /// Describes the routes in three sentences.

@@ -17,12 +17,17 @@ struct Arrival {
 }
 
 impl Arrival {
+    /// Returns the microseconds that the value has spent in nodes.
+    fn waited(self) -> u32 {
+        self.after.saturating_sub(self.network)
+    }
+
     fn cost(self) -> Cost {
         let ms = |micros: u32| (u64::from(micros) + 500) / 1000;
-        let waited = self.after.saturating_sub(self.network);
+
         Cost {
             hops: u32::from(self.nodes) - 1,
-            waited_ms: ms(waited),
+            waited_ms: ms(self.waited()),
             network_ms: ms(self.network),
         }
     }
@@ -144,6 +149,39 @@ impl Tracer {
         &self.arrivals[value * self.nodes..][..self.nodes]
     }
 
+    /// Iterates over the nodes on the route of `value` to `node`, from the last to the first.
+    fn route_backwards(&self, value: usize, node: usize) -> impl Iterator<Item = usize> {
+        let row = self.row(value);
+        let backwards = std::iter::successors(Some(node), move |&node| Some(row[node].from.into()));
+        backwards.take(row[node].nodes.into())
+    }
+
+    /// Returns the share of their wait that typical values spend in their first node. `ends` has the last arrival of each.
+    ///
+    /// The medians of the two parts would not add up to the median wait. So this takes their sums over the middle half of
+    /// the values.
+    fn share_of_first_wait(&self, ends: &[(usize, usize, Arrival)]) -> f64 {
+        let mut waits = Vec::new();
+        for &(value, node, last) in ends {
+            let mut arrivals = self
+                .route_backwards(value, node)
+                .map(|node| self.row(value)[node]);
+            let after_first_hop = arrivals.find(|arrival| arrival.nodes == 2);
+            waits.push((last.waited(), after_first_hop.map_or(0, Arrival::waited)));
+        }
+        waits.sort_unstable();
+
+        let quarter = waits.len() / 4;
+        let typical = &waits[quarter..waits.len() - quarter];
+        let whole: f64 = typical.iter().map(|(whole, _)| f64::from(*whole)).sum();
+        let first: f64 = typical.iter().map(|(_, first)| f64::from(*first)).sum();
+        if whole > 0.0 {
+            (first / whole).min(1.0)
+        } else {
+            0.0
+        }
+    }
+
     /// Summarises the routes, or returns `None` if there was no value. `number` maps a value's index to the number
     /// that the client sent.
     pub fn finish(self, names: &[String], number: impl Fn(usize) -> i64) -> Option<Routes> {
@@ -167,18 +205,17 @@ impl Tracer {
                 .collect();
             *parts.select_nth_unstable(ends.len() / 2).1
         };
-        let backwards =
-            std::iter::successors(Some(node), |&node| Some(self.row(value)[node].from.into()));
-        let mut nodes: Vec<String> = backwards
-            .take(slowest.nodes.into())
-            .map(|node| names[node].clone())
-            .collect();
+        let route = self.route_backwards(value, node);
+        let mut nodes: Vec<String> = route.map(|node| names[node].clone()).collect();
         nodes.reverse();
         let commonest = self.empty_types.iter().max_by_key(|(_, count)| *count);
+        let waited_ms = median(|cost| cost.waited_ms);
+        let first_wait_ms = waited_ms as f64 * self.share_of_first_wait(&ends);
         Some(Routes {
+            first_wait_ms: Some(first_wait_ms.round() as u64),
             median: Cost {
                 hops: median(|cost| cost.hops.into()) as u32,
-                waited_ms: median(|cost| cost.waited_ms),
+                waited_ms,
                 network_ms: median(|cost| cost.network_ms),
             },
             last_wait_ms: 0,
@@ -230,6 +267,10 @@ mod tests {
             }
         );
         assert_eq!(
+            (routes.first_wait_ms, routes.forward_wait_ms()),
+            (Some(20), Some(30))
+        );
+        assert_eq!(
             (routes.slowest.value, routes.slowest.nodes.concat()),
             (7, "bac".to_owned())
         );
@@ -241,6 +282,29 @@ mod tests {
                 empty: 1,
                 empty_type: "ack".to_owned()
             }
+        );
+    }
+
+    #[test]
+    fn the_two_waits_add_up_although_their_medians_do_not() {
+        const MS: u64 = 1_000_000;
+        let mut tracer = Tracer::new(3);
+        // The medians of the parts are both 0.
+        for (value, (first, second)) in [(0, 0), (300, 0), (0, 100)].into_iter().enumerate() {
+            tracer.inject(value, NodeId(0), 0);
+            for (src, sent) in [(0, first), (1, first + 10 + second)] {
+                let times = (sent * MS, (sent + 10) * MS);
+                tracer.deliver((NodeId(src), NodeId(src + 1)), times, "gossip", [value]);
+            }
+        }
+
+        let routes = tracer
+            .finish(&["a", "b", "c"].map(str::to_owned), |_| 0)
+            .unwrap();
+        assert_eq!(routes.median.waited_ms, 100);
+        assert_eq!(
+            (routes.first_wait_ms, routes.forward_wait_ms()),
+            (Some(75), Some(25))
         );
     }
 }

@@ -18,6 +18,7 @@ fn record(repetition: u32) -> RunRecord {
     };
     let routes = Routes {
         median: cost,
+        first_wait_ms: Some(20),
         last_wait_ms: 0,
         slowest: Slowest {
             value: 17,

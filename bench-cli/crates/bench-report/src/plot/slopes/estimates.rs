@@ -7,6 +7,7 @@ use bench_data::record::Metric;
 use bench_data::spec::Parameter;
 use bench_data::spec::names::distinct;
 
+use crate::further::SlopeAxis;
 use crate::further::{FurtherParameters, count_values, run_of};
 use crate::plot::style::{self, Look, MARKERS};
 use crate::plot::{Content, axes};
@@ -96,6 +97,8 @@ pub(super) struct Estimates {
     pub(super) parameter_title: Option<String>,
     pub(super) key: Vec<(String, Look)>,
     pub(super) lines: Vec<EstimateLine>,
+    /// The names of the series that have no place on an axis of hops.
+    pub(super) without_hops: Vec<String>,
 }
 
 /// A series that has a line in some chart.
@@ -127,6 +130,14 @@ impl Estimates {
                 });
             }
         }
+        let is_against_hops = content.further.on_axis == Some(SlopeAxis::Hops);
+        let without_hops = fitted.extract_if(.., |fitted| {
+            is_against_hops && fitted.curve.hops().is_none()
+        });
+        let without_hops = without_hops
+            .map(|fitted| fitted.series.name.clone())
+            .collect();
+
         let series: Vec<&Series<'_>> = fitted.iter().map(|fitted| fitted.series).collect();
         let parameter = choose_parameter(content.further, &series);
         let name_of =
@@ -146,8 +157,9 @@ impl Estimates {
 
         let mut lines = Vec::new();
         for (position, (group, &look)) in (0..).zip(groups.iter().zip(&looks)) {
-            let x_of = |series: &Series<'_>| match &parameter {
-                Some(parameter) => parameter.number(run_of(series)),
+            let x_of = |fitted: &Fitted<'_>| match &parameter {
+                Some(parameter) => parameter.number(run_of(fitted.series)),
+                None if is_against_hops => fitted.curve.hops(),
                 None => Some(f64::from(position)),
             };
             for &chart in latencies {
@@ -170,9 +182,14 @@ impl Estimates {
         lines.retain(|line| !line.points.is_empty());
 
         Estimates {
-            parameter_title: parameter.map(|parameter| {
-                axes::title_with_unit(&parameter, parameter.unit(run_of(series[0])))
-            }),
+            parameter_title: match parameter {
+                Some(parameter) => Some(axes::title_with_unit(
+                    &parameter,
+                    parameter.unit(run_of(series[0])),
+                )),
+                None => is_against_hops.then(|| "hops of a typical value".to_owned()),
+            },
+            without_hops,
             key: names.into_iter().zip(looks).collect(),
             lines,
         }
@@ -192,7 +209,7 @@ fn choose_parameter(further: &FurtherParameters, series: &[&Series<'_>]) -> Opti
             further
                 .on_axis
                 .as_ref()
-                .is_none_or(|chosen| chosen == *parameter)
+                .is_none_or(|chosen| *chosen == SlopeAxis::Parameter((*parameter).clone()))
         })
         .max_by_key(|parameter| count_values(parameter, series))
         .cloned()
@@ -201,16 +218,16 @@ fn choose_parameter(further: &FurtherParameters, series: &[&Series<'_>]) -> Opti
 fn points(
     group: &[&Fitted<'_>],
     latency: Metric,
-    x_of: impl Fn(&Series<'_>) -> Option<f64>,
+    x_of: impl Fn(&Fitted<'_>) -> Option<f64>,
 ) -> Vec<FitPoint> {
     let mut points = Vec::new();
-    for Fitted {
-        series,
-        curve,
-        latencies,
-    } in group
-    {
-        if let Some((x, fit)) = x_of(series).zip(curve.line(latency))
+    for fitted in group {
+        let Fitted {
+            series,
+            curve,
+            latencies,
+        } = fitted;
+        if let Some((x, fit)) = x_of(fitted).zip(curve.line(latency))
             && latencies.contains(&latency)
         {
             points.push(FitPoint::new(x, series, latency, fit));

@@ -8,6 +8,7 @@ use anyhow::ensure;
 use bench_analysis::Series;
 use bench_analysis::conclusions::Curve;
 use bench_data::record::Metric;
+use bench_data::spec::names::first_names;
 use bench_runner::options::usage::UsageError;
 
 use self::estimates::{Coefficient, Estimate, Estimates};
@@ -53,6 +54,10 @@ pub(super) fn render(
     let Content { series, page, .. } = content;
     let latencies = chart_latencies(page, curves);
     let estimates = Estimates::new(content, curves, &latencies);
+    ensure!(
+        !estimates.lines.is_empty() || estimates.without_hops.is_empty(),
+        "there are no hops to draw against, since the values of no series were followed; leave out --x hops"
+    );
     ensure!(
         !estimates.lines.is_empty(),
         "there is no slope to draw, since no series has a fitted line; measure three or more timeouts"
@@ -118,6 +123,12 @@ fn footer(content: Content<'_>, curves: &[Curve<'_>], estimates: &Estimates) -> 
         parts.push("least squares, with too few runs for margins".to_owned());
     }
     parts.extend(slope_doubts(content.series.iter().zip(curves), content));
+    if !estimates.without_hops.is_empty() {
+        parts.push(format!(
+            "left out, since their hops are unknown: {}",
+            first_names(&estimates.without_hops, 3)
+        ));
+    }
     parts.retain(|part| !part.is_empty());
     parts.join(layout::SEPARATOR)
 }
@@ -170,7 +181,9 @@ impl<'e> SlopeFigure<'e> {
                     .within(page.x_range)
                     .titled(title)
             }
-            None if is_numbered => Axis::numbered(estimates.key.len()),
+            None if is_numbered => {
+                Axis::numbered(estimates.key.len()).titled("series, as numbered below")
+            }
             None => Axis::words(names.cloned()),
         };
 
@@ -196,7 +209,7 @@ impl<'e> SlopeFigure<'e> {
     }
 
     fn height(&self) -> i32 {
-        let below = if self.estimates.parameter_title.is_some() {
+        let below = if self.estimates.parameter_title.is_some() || self.is_numbered {
             axes::BELOW
         } else {
             axes::BELOW - UNLABELLED_GAP
