@@ -54,6 +54,7 @@ pub mod shrink;
 pub mod signals;
 pub mod spacing;
 pub mod stack_trace;
+pub mod staleness;
 pub mod store;
 pub mod system;
 pub mod text;

@@ -140,13 +140,39 @@ impl ReadSequence {
 
 /// Classifies every value that clients tried to add.
 pub fn check(history: &History) -> SetFull {
+    summarise(history, final_states(history).iter())
+}
+
+/// What has become of a value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Fate {
+    Stable {
+        latency_ms: u64,
+    },
+    /// The latency ends with the last read that saw it.
+    Lost {
+        latency_ms: u64,
+    },
+    NeverRead,
+}
+
+/// Returns the fate of each value, with the time in nanoseconds at which a client tried to add it.
+pub fn fates(history: &History) -> Vec<(u64, Fate)> {
+    let states = final_states(history).into_iter();
+    states
+        .map(|state| (history.event(state.added).time, state.fate(history)))
+        .collect()
+}
+
+/// Returns the state of each value after all reads, by ascending value.
+fn final_states(history: &History) -> Vec<ValueState> {
     let (mut states, series) = gather(history);
     for (number, series) in (0..).zip(series) {
         observe(history, &mut states, &series, number);
     }
     let mut states: Vec<ValueState> = states.into_values().collect();
     states.sort_unstable_by_key(|state| state.element);
-    summarise(history, states.iter())
+    states
 }
 
 /// Collects the initial state of every added value, and groups the reads into sequences.
@@ -255,6 +281,34 @@ impl ValueState {
         self.known = self.known.min(completed);
     }
 
+    fn fate(&self, history: &History) -> Fate {
+        if self.known == NEVER {
+            return Fate::NeverRead;
+        }
+
+        // The time from when the value became known until just after the event `until`, in whole milliseconds.
+        let latency = |until: Option<u32>| {
+            let time = |index: u32| history.event(index).time;
+            until.map_or(0, |until| {
+                (time(until) + 1).saturating_sub(time(self.known)) / 1_000_000
+            })
+        };
+        match (
+            self.last_present.checked_sub(1),
+            self.last_absent.checked_sub(1),
+        ) {
+            (Some(present), absent) if absent.is_none_or(|absent| absent < present) => {
+                Fate::Stable {
+                    latency_ms: latency(absent),
+                }
+            }
+            (present, Some(absent)) if self.known < absent => Fate::Lost {
+                latency_ms: latency(present),
+            },
+            _ => Fate::NeverRead,
+        }
+    }
+
     /// Records that `read` does not contain the value.
     fn miss(&mut self, read: Read) {
         if read.completed > self.added {
@@ -271,22 +325,10 @@ fn summarise<'a>(history: &History, states: impl Iterator<Item = &'a ValueState>
     let mut samples = Vec::new();
     for state in states {
         result.attempts += 1;
-        // The time from event `known` until just after event `until`, in whole milliseconds.
-        let latency = |known: u32, until: Option<u32>| {
-            until.map_or(0, |until| {
-                (time(until) + 1).saturating_sub(time(known)) / 1_000_000
-            })
-        };
-        let known = Some(state.known).filter(|&known| known != NEVER);
-        match (
-            known,
-            state.last_present.checked_sub(1),
-            state.last_absent.checked_sub(1),
-        ) {
-            (Some(known), Some(present), absent)
-                if absent.is_none_or(|absent| absent < present) =>
-            {
-                let stable_latency = latency(known, absent);
+        match state.fate(history) {
+            Fate::Stable {
+                latency_ms: stable_latency,
+            } => {
                 stable_latencies.push(stable_latency);
                 samples.push(Sample {
                     acknowledged: (state.acknowledged != NEVER).then(|| time(state.acknowledged)),
@@ -297,16 +339,16 @@ fn summarise<'a>(history: &History, states: impl Iterator<Item = &'a ValueState>
                     stale.push(Stale {
                         element: state.element,
                         stable_latency,
-                        known,
-                        last_absent: absent,
+                        known: state.known,
+                        last_absent: state.last_absent.checked_sub(1),
                     });
                 }
             }
-            (Some(known), present, Some(absent)) if known < absent => {
-                lost_latencies.push(latency(known, present));
+            Fate::Lost { latency_ms } => {
+                lost_latencies.push(latency_ms);
                 result.lost.push(state.element);
             }
-            _ => result.never_read.push(state.element),
+            Fate::NeverRead => result.never_read.push(state.element),
         }
     }
     result.steady_state = SteadyState::new(history, samples);

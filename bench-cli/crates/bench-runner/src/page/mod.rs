@@ -7,6 +7,7 @@
 
 mod data;
 mod sent;
+mod staleness;
 mod svg;
 mod view;
 
@@ -163,6 +164,7 @@ impl RunPage<'_> {
                 @if !problems.trim().is_empty() {
                     pre { (problems.trim()) }
                 }
+                (staleness::section(history))
                 @if let Some(traffic) = sent {
                     (sent::section(traffic))
                 }

@@ -1,10 +1,11 @@
 //! The plots of one run, with the file names that Jepsen uses in its store: `latency-raw.png`,
-//! `latency-quantiles.png` and `rate.png`.
+//! `latency-quantiles.png` and `rate.png`. A run of `broadcast` also gets `stable-latency.png`.
 //!
 //! [`operations`] pairs the events of a history, [`chart`] draws axes, faults and a legend.
 
 mod chart;
 mod operations;
+mod stable_latency;
 #[cfg(test)]
 mod tests;
 
@@ -15,6 +16,7 @@ use std::thread;
 use bench_data::record::Quantile;
 use bench_harness::checker::set_full::quantile;
 use bench_harness::history::{Function, History, OpType};
+use bench_runner::staleness::Staleness;
 
 use self::chart::TimeCurve;
 use self::operations::{TimedOperation, Timeline};
@@ -45,6 +47,10 @@ pub fn write(history: &History, title: &str, store: &Path) -> anyhow::Result<()>
                 )
             }),
             scope.spawn(|| draw("rate.png", rate(&operations, title))),
+            scope.spawn(|| match Staleness::new(history) {
+                Some(values) => draw("stable-latency.png", stable_latency::draw(&values)),
+                None => Ok(()),
+            }),
         ];
         plots
             .into_iter()

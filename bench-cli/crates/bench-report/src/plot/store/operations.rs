@@ -29,7 +29,7 @@ impl TimedOperation {
 }
 
 /// The kinds of fault, with their colours in Jepsen's plots.
-const FAULTS: [(Fault, Colour); 3] = [
+pub(super) const FAULTS: [(Fault, Colour); 3] = [
     (Fault::Partition, Colour(0xe9, 0xdc, 0xa0)),
     (Fault::Kill, Colour(0xe9, 0xa4, 0xa0)),
     (Fault::Pause, Colour(0xa0, 0xb1, 0xe9)),

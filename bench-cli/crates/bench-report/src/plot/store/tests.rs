@@ -75,3 +75,36 @@ fn slow_all_plots_are_written_whatever_the_history() {
         }
     }
 }
+
+#[test]
+fn each_value_is_drawn_with_the_latency_that_the_checker_gives_it() {
+    let history = recorded("partition");
+    let checked = bench_harness::checker::set_full::check(&history);
+    let values = Staleness::new(&history).expect("a run of broadcast");
+
+    let mut latencies = Vec::from_iter(values.stable.iter().map(|(_, latency)| *latency as u64));
+    latencies.sort_unstable();
+    assert_eq!(latencies, checked.sorted_stable_latencies);
+    assert_eq!(values.lost.len(), checked.lost.len());
+
+    let svg = stable_latency::draw(&values);
+    assert!(
+        !values.faults.is_empty() && svg.contains(">partition<") && svg.contains(&values.losses()),
+        "{svg}"
+    );
+}
+
+#[test]
+fn a_lost_value_is_marked_and_counted() {
+    let values = Staleness {
+        stable: vec![(0.5, 200.0), (2.0, 300.0)],
+        lost: vec![1.0],
+        faults: Vec::new(),
+        end: 2.0,
+    };
+    let svg = stable_latency::draw(&values);
+    assert!(
+        svg.contains("1 of 3 values is lost") && svg.contains("a lost value"),
+        "{svg}"
+    );
+}
