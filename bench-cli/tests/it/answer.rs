@@ -211,7 +211,12 @@ fn slow_too_many_hops_lead_to_another_topology_that_passes() {
         .find_map(|line| line.split_once("bench-cli sweep "))
         .unwrap()
         .1;
-    says(&place, &format!("sweep {flags}"), 0, "passed with your ");
+    says(
+        &place,
+        &format!("sweep {flags}"),
+        0,
+        "passed at each of 2 settings",
+    );
     // The slowest route has 600 ms on the network, but reads see less.
     let said = says(
         &place,

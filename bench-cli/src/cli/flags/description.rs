@@ -363,6 +363,7 @@ impl DescriptionArgs {
                 && (self.spec.is_none() || is_resumed),
             may_choose_topology: !has_chosen_topology,
             answer_only: false,
+            wants_search: false,
         }
     }
 

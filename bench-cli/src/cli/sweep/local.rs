@@ -343,7 +343,7 @@ impl LocalSweep {
         if args.answer_only && !request.supports_answer_only() {
             no_effect::warn(
                 "--answer-only",
-                "here: it needs --source or --batcher, a batch timeout, a latency limit, and no --nemesis",
+                "here: it needs a batch timeout, a latency limit, and no --nemesis",
             );
         }
 

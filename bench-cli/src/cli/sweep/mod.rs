@@ -127,9 +127,9 @@ pub struct SweepArgs {
     retry_failed: bool,
     /// Find the best timeout; skip the runs for plots
     ///
-    /// This flag needs --source or --batcher, and the default timeouts. With --param, the sweep searches the timeout for
-    /// each value, including the one in your code, and proves the best combination. To add the runs for the plots later,
-    /// repeat the command without this flag.
+    /// The sweep searches the timeout of each strategy at each setting, and confirms it. With --param, it searches the
+    /// timeout for each value, including the one in your code, and confirms the best combination. To add the runs for
+    /// the plots later, repeat the command without this flag.
     #[arg(long, conflicts_with_all = ["batch_timeout", "shard", "shards"])]
     answer_only: bool,
     /// Print what would run, and run nothing

@@ -1,5 +1,6 @@
 //! What a sweep says while it runs: its progress, each answer as soon as it is known, and any change of an answer.
 
+use bench_analysis::conclusions::best_timeouts::BestTimeouts;
 use bench_analysis::conclusions::{Basis, ChallengeOutcome, ChallengeResult};
 use bench_analysis::plan::provisional::first_estimate;
 use bench_analysis::plan::{NextSteps, SweepRequest, plan};
@@ -479,7 +480,15 @@ impl Narrator for Narration<'_> {
             let conclusions = conclude(attempts, View::new(&self.request.limits));
             if !self.is_simulated_part {
                 self.update_files(&conclusions)?;
-                self.tell_changes(next_steps, &conclusions);
+                // The result of such a search is one table, which is complete only at the end.
+                let ends_in_table = self.request.planning.answer_only
+                    && self.request.spec.engine != EngineKind::Maelstrom
+                    && BestTimeouts::from_sweep(&conclusions)
+                        .iter()
+                        .any(BestTimeouts::has_several_cells);
+                if !ends_in_table {
+                    self.tell_changes(next_steps, &conclusions);
+                }
             }
             if next_steps.wave.is_some() {
                 self.tell_failure(&conclusions);

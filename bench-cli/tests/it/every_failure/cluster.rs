@@ -232,6 +232,7 @@ fn measure(node: Node, run: &RunSpec) -> EngineResult {
     let nodes = (0..=hops).map(|index| format!("n{index}")).collect();
     let routes = Routes {
         median: cost,
+        first_wait_ms: None,
         last_wait_ms: 0,
         slowest: Slowest {
             value: 1,

@@ -156,6 +156,7 @@ impl Project {
                 may_choose_runs: true,
                 may_choose_topology: true,
                 answer_only: true,
+                wants_search: false,
             };
             let stored = Snapshot::read(&options.directory)?;
             let request = waves::request(&stored, &self.spec, LIMITS.to_vec(), planning, &options)?;
@@ -264,6 +265,7 @@ impl Project {
             may_choose_runs: true,
             may_choose_topology: true,
             answer_only: false,
+            wants_search: false,
         };
         let stored = Snapshot::read(&options.directory).unwrap();
         let request =

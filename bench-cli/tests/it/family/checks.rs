@@ -17,6 +17,7 @@ const DEFAULT: PlanningOptions = PlanningOptions {
     may_choose_runs: true,
     may_choose_topology: false,
     answer_only: false,
+    wants_search: false,
 };
 
 /// A value has room to spare if all its runs stay below this share of each limit.

@@ -15,6 +15,7 @@ const ANSWER_ONLY: PlanningOptions = PlanningOptions {
     may_choose_runs: true,
     may_choose_topology: false,
     answer_only: true,
+    wants_search: false,
 };
 const SEEDS: u64 = 10;
 

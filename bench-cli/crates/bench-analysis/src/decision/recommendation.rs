@@ -39,7 +39,14 @@ impl<'a> Recommendation<'a> {
             .as_ref()
             .is_some_and(|tuned| tuned.bounds == limits.bounds);
         let as_written = as_written(decision, sweep);
-        let best = match (latest_confirmed(decision, sweep), decision.choice()) {
+        let mut confirmed = decision.confirmed_of_each_strategy(sweep).into_iter();
+        let confirmed = if is_tuned {
+            confirmed.next()
+        } else {
+            confirmed.min_by(|a, b| a.messages().total_cmp(&b.messages()))
+        };
+
+        let best = match (confirmed, decision.choice()) {
             // `tune` has compared its result with the source, perhaps by another metric than messages.
             (Some(confirmed), _) if is_tuned => confirmed,
             (None, _) if is_tuned => return None,
@@ -97,19 +104,28 @@ fn as_written<'d, 'a>(decision: &'d Decision<'a>, sweep: &SweepRuns) -> Option<&
     as_written.min_by(|a, b| a.cmp_cost_within_limits(b))
 }
 
-/// Finds the configuration that fresh runs have confirmed last, among those that no run has contradicted since.
-fn latest_confirmed<'d, 'a>(
-    decision: &'d Decision<'a>,
-    sweep: &SweepRuns,
-) -> Option<&'d Candidate<'a>> {
-    sweep.confirmations().iter().rev().find_map(|confirmation| {
-        decision.candidates().iter().find(|candidate| {
-            candidate.judgement.is_within_limits()
-                && candidate.confirmation.is_some_and(|latest| {
-                    latest.check == confirmation.check && latest.limits == confirmation.limits
-                })
-        })
-    })
+impl<'a> Decision<'a> {
+    /// Finds the configuration of each strategy that fresh runs have confirmed last, among those that no run has
+    /// contradicted since. The latest comes first. A user's node counts as one strategy.
+    pub(crate) fn confirmed_of_each_strategy(&self, sweep: &SweepRuns) -> Vec<&Candidate<'a>> {
+        let mut confirmed: Vec<&Candidate<'a>> = Vec::new();
+        for confirmation in sweep.confirmations().iter().rev() {
+            let candidate = self.candidates().iter().find(|candidate| {
+                candidate.judgement.is_within_limits()
+                    && candidate.confirmation.is_some_and(|latest| {
+                        latest.check == confirmation.check && latest.limits == confirmation.limits
+                    })
+            });
+            if let Some(candidate) = candidate
+                && confirmed
+                    .iter()
+                    .all(|later| later.run().strategy != candidate.run().strategy)
+            {
+                confirmed.push(candidate);
+            }
+        }
+        confirmed
+    }
 }
 
 /// Returns `winner`, unless the source's own value passes too, and the runs show no saving. No patch makes passing code worse.

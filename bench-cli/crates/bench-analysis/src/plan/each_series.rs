@@ -1,4 +1,5 @@
-//! With `--answer-only` and further parameters: searches the timeout for each combination, and proves only the best.
+//! With `--answer-only` and several series: searches the timeout of each, and proves it for each strategy and setting.
+//! Among the values of `--param`, it proves only the best.
 
 use bench_data::spec::{Limits, Parameter, RunSpec, SweepSpec};
 
@@ -50,11 +51,8 @@ impl<'a> Planner<'a> {
         {
             runs.retain(|run| !part.fails_at_every_timeout(run));
         }
-        // Other settings, such as another topology, are another question. Only the node's parameters compete.
-        while let Some(settings) = runs.first().map(|run| run.settings.clone()) {
-            let rivals: Vec<RunSpec> = runs
-                .extract_if(.., |run| run.settings == settings)
-                .collect();
+        while let Some(first) = runs.first().cloned() {
+            let rivals: Vec<RunSpec> = runs.extract_if(.., |run| are_rivals(run, &first)).collect();
             for limits in &self.request.limits {
                 self.choose_among(&rivals, limits)?;
             }
@@ -180,7 +178,7 @@ impl<'a> Planner<'a> {
             .rev()
             .filter(|confirmation| confirmation.limits.bounds == *bounds)
             .filter_map(|confirmation| Some((&confirmation.runs.first()?.run, &confirmation.check)))
-            .filter(|(run, _)| run.settings == winner.run.settings)
+            .filter(|(run, _)| are_rivals(run, &winner.run))
             .enumerate();
         match newest_first.find(|(_, (run, _))| run.differs_only_in_timeout(&winner.run)) {
             Some((1.., (_, check))) => Err(Halt::Revise(Revision {
@@ -192,4 +190,10 @@ impl<'a> Planner<'a> {
             _ => Ok(()),
         }
     }
+}
+
+/// Returns whether only the better of two runs needs a proof. Another strategy, or other settings such as another
+/// topology, get a result of their own.
+pub(super) fn are_rivals(one: &RunSpec, other: &RunSpec) -> bool {
+    one.settings == other.settings && one.strategy == other.strategy
 }

@@ -20,7 +20,7 @@
 //! | `steps` | the order of the steps, and which of them a node needs |
 //! | `initial_run` | which later runs can be skipped, given the first run of the unmodified node |
 //! | `provisional` | what that first run says about the limits |
-//! | `each_series` | with `--answer-only` and several series, which series gets the runs that prove its result |
+//! | `each_series` | with `--answer-only` and several series, which series get the runs that prove their results |
 //! | `listed` | the rows of `sweep.csv` |
 //! | `partitions` | when to make the runs that prove a configuration correct, such as those with partitions |
 //! | `proposal` | where a search under Maelstrom starts, in place of its probes |
@@ -92,8 +92,8 @@ pub struct SweepRequest {
     pub planning: PlanningOptions,
     /// The values of the varied constants in the node's source.
     pub source_values: Vec<(String, Value)>,
-    /// Whether the search may recommend a timeout that is not in the grid. That requires a source to patch, or a
-    /// batcher whose timeout can be set.
+    /// Whether the search may recommend a timeout that is not in the grid. That requires a source to patch, a
+    /// batcher, or `--answer-only`.
     pub can_search: bool,
     /// The spec of the same node behind a batcher, or `None` if such a forecast is not possible.
     pub spec_with_batcher: Option<SweepSpec>,
@@ -307,8 +307,7 @@ impl SweepRequest {
                 may_choose_timeouts: has_defaults,
                 ..PlanningOptions::default()
             }),
-            can_search: attempts.notes().tuned.is_none()
-                && (attempts.notes().patch_base.is_some() || spec.has_batcher),
+            can_search: attempts.notes().tuned.is_none() && attempts.can_search(),
             spec_with_batcher: batched,
             ends_at_failure: attempts.missing_data().skip_reason == Some(SkipReason::Fails),
             earlier_answer_ms: attempts.notes().earlier_answer_ms,

@@ -4,9 +4,11 @@ use bench_data::record::RunRecord;
 use bench_data::spec::{Limits, RunSpec};
 
 use super::TIMER;
+use super::each_series::are_rivals;
 use crate::Proof;
 use crate::SweepRuns;
 use crate::check::is_inconclusive;
+use crate::decision::Candidate;
 use crate::decision::{Decision, Decisions};
 use crate::passing::{Judge, NextRun};
 use crate::runs::NodeVariant;
@@ -68,10 +70,21 @@ pub(super) fn timeout_in_series_ms(
     run: &RunSpec,
     limits: &Limits,
 ) -> Option<u64> {
-    let decisions = Decisions::new(Proof::new(finished(sweep)?), std::slice::from_ref(limits));
-    let mut best = decisions.iter().filter_map(best_run);
-    best.find(|best| best.differs_only_in_timeout(run))?
-        .batch_timeout_ms()
+    let simulated = finished(sweep)?;
+    let decisions = Decisions::new(Proof::new(simulated), std::slice::from_ref(limits));
+    let of_scenarios = decisions.iter().filter_map(best_run);
+    let of_strategies = decisions
+        .iter()
+        .flat_map(|decision| decision.confirmed_of_each_strategy(simulated))
+        .map(Candidate::run);
+
+    let mut answers = of_scenarios.chain(of_strategies);
+    let answer = answers.find(|answer| are_rivals(answer, run))?;
+    if answer.differs_only_in_timeout(run) {
+        answer.batch_timeout_ms()
+    } else {
+        None
+    }
 }
 
 fn best_run<'a>(decision: &Decision<'a>) -> Option<&'a RunSpec> {

@@ -183,15 +183,23 @@ impl SweepRuns {
 
     /// Returns whether the sweep was free to choose any timeout.
     pub fn has_searched(&self) -> bool {
-        let can_search =
-            self.notes.patch_base.is_some() || self.spec().is_some_and(|spec| spec.has_batcher);
         let is_free = self
             .notes
             .planning
             .map_or(!self.checks.is_empty(), |planning| {
-                planning.may_choose_timeouts && can_search
+                planning.may_choose_timeouts && self.can_search()
             });
         is_free || self.notes.tuned.is_some()
+    }
+
+    /// Returns whether the sweep may recommend a timeout that is not in its grid.
+    pub(crate) fn can_search(&self) -> bool {
+        self.notes.patch_base.is_some()
+            || self.spec().is_some_and(|spec| spec.has_batcher)
+            || self
+                .notes
+                .planning
+                .is_some_and(|planning| planning.wants_search)
     }
 
     /// Returns whether the runs that follow the grid have all been made.

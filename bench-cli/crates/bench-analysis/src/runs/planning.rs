@@ -31,6 +31,10 @@ pub struct PlanningOptions {
     /// `--answer-only` was given, so the runs that only the plots need are skipped.
     #[serde(rename = "skips_rest")]
     pub answer_only: bool,
+    /// This command or an earlier one had `--answer-only` for a node that gets its timeout from outside. Such a node is
+    /// otherwise measured only at the listed timeouts.
+    #[serde(rename = "searches", skip_serializing_if = "std::ops::Not::not")]
+    pub wants_search: bool,
 }
 
 /// Why a sweep does not make all its listed runs.

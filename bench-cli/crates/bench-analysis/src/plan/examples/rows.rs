@@ -88,6 +88,7 @@ impl Sweep {
                 may_choose_runs: true,
                 may_choose_topology: false,
                 answer_only: false,
+                wants_search: false,
             },
             source_values: attempts.notes().source_values.clone(),
             can_search: true,

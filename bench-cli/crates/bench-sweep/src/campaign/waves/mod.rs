@@ -18,6 +18,7 @@ use bench_analysis::plan::{NextSteps, PlanningOptions, SweepRequest};
 pub use bench_analysis::runs::patch_file;
 use bench_analysis::runs::{Length, Searcher};
 use bench_data::record::Metric;
+use bench_data::spec::parameter::Parameter;
 use bench_data::spec::{Limits, SweepSpec};
 use bench_runner::options::engine::EngineKind;
 use bench_source::{Source, relative};
@@ -87,7 +88,11 @@ pub fn request(
         stored.folder().manifest()?
     };
     let stored = stored.unwrap_or_default();
+    let always_searches = options.kept_node.source().is_some() || spec.has_batcher;
+    let has_timeouts = !spec.grid.values(&Parameter::BatchTimeout).is_empty();
+    planning.wants_search = planning.answer_only && has_timeouts && !always_searches;
     if let Some(earlier) = stored.planning {
+        planning.wants_search |= earlier.wants_search;
         // `--answer-only` asks for a search, whatever list an earlier command gave.
         planning.may_choose_timeouts &= earlier.may_choose_timeouts || planning.answer_only;
         planning.may_choose_runs &= earlier.may_choose_runs;
@@ -101,7 +106,7 @@ pub fn request(
         limits,
         planning,
         source_values: options.kept_node.source_values(),
-        can_search: options.kept_node.source().is_some() || spec.has_batcher,
+        can_search: always_searches || planning.wants_search,
         spec_with_batcher: options.kept_node.spec_behind_batcher(spec)?,
         ends_at_failure: options.preflight,
         earlier_answer_ms: stored.earlier_answer_ms,

@@ -9,7 +9,8 @@ use bench_analysis::conclusions::Basis;
 use bench_analysis::plan::{NextSteps, PlanningOptions, SkipReason, SweepRequest, plan};
 use bench_analysis::runs::{NodeVariant, Purpose};
 use bench_analysis::{SweepRuns, View, conclude};
-use bench_data::spec::{Node, SweepSpec};
+use bench_data::spec::SweepSpec;
+use bench_data::spec::backend::Backend;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::runner::probe;
 
@@ -41,9 +42,8 @@ impl Simulation {
             engine: EngineKind::Simulated,
             ..request.spec.clone()
         };
-        let may_search = request.spec.engine == EngineKind::Maelstrom
-            && request.supports_answer_only()
-            && spec.node != Node::Bundled;
+        let may_search =
+            request.spec.engine == EngineKind::Maelstrom && request.supports_answer_only();
         if !may_search
             || spec.ensure_settings_exist().is_err()
             || !is_of_use(stored, request, options)?
@@ -80,6 +80,9 @@ impl Simulation {
             return Ok(None);
         }
 
+        if self.request.spec.backend() == Backend::InProcess {
+            return Ok(None);
+        }
         let obstacle = self.try_cluster(stored);
         // Ctrl-C also kills the build and the nodes, so their errors are not real failures.
         if self.options.stop.current() == Stop::No {
