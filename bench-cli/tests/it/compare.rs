@@ -423,7 +423,8 @@ fn slow_sweeps_without_pairs_share_every_plot_but_pass_no_gate() {
         stderr(&output)
     );
     assert!(
-        said.contains("hub at 100 ms") && said.contains("fewest msgs/op: b (tree at 400 ms)"),
+        said.contains("5 nodes")
+            && said.contains("100 ms, 0.69 msgs/op †   400 ms, 0.52 msgs/op †"),
         "{said}"
     );
     for name in [

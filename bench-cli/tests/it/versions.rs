@@ -301,7 +301,7 @@ fn a_row_that_was_cut_short_still_proves_its_miss() {
     );
     says(
         &place,
-        "plot out later --format markdown -o both.svg",
+        "plot out later --format markdown -v -o both.svg",
         0,
         "≥ 21",
     );

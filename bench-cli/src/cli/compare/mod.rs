@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use bench_analysis::{View, conclude};
-use bench_report::block::{Ending, MAX_BLOCKS};
+use bench_report::block::Ending;
 use bench_report::plot;
 use bench_report::plot::{Choices, Figures, Selection};
 use bench_report::tables::comparison::Shown;
@@ -153,7 +153,7 @@ fn print_latest_result(args: &CompareArgs, sweeps: &Sweeps) {
     );
     let ending = Ending {
         closing: Vec::new(),
-        ..Ending::new(&conclusions, MAX_BLOCKS)
+        ..Ending::new(&conclusions)
     };
     outln!("\nThe result of {}:", sweeps.labels[last]);
     output::answer::print(

@@ -127,7 +127,13 @@ fn rankings(report: &Report<'_, '_>, overview: Overview<'_>, has_table: bool) ->
                 .any(|entry| entry.sweep != ranking.entries[0].sweep)
         });
     }
-    comparison::rankings(&rankings, width())
+    let best_timeouts = report.combined.best_timeouts();
+    let wants_figures = !report.draws || report.args.all || report.args.are_versions;
+    if wants_figures || rankings.is_empty() || best_timeouts.is_empty() {
+        comparison::rankings(&rankings, width())
+    } else {
+        comparison::best_timeouts(&best_timeouts, width())
+    }
 }
 
 /// Puts each sentence on a line of its own.

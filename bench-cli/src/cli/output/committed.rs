@@ -88,7 +88,7 @@ impl Stamps {
             Limits::flags(report.sweep.limits),
             report.sweep.axis
         );
-        let ending = Ending::new(conclusions, MAX_BLOCKS);
+        let ending = Ending::in_full(conclusions, MAX_BLOCKS);
 
         let mut results = vec![env!("CARGO_PKG_VERSION"), view.as_str()];
         results.extend(record.iter().map(String::as_str));

@@ -27,7 +27,7 @@ use bench_data::record::RunRecord;
 use bench_data::spec::{FitRange, Limits, SweepSpec};
 use bench_harness::results::Plots;
 use bench_report::Sweep;
-use bench_report::block::{Ending, MAX_BLOCKS, Part, Step};
+use bench_report::block::{Ending, Part, Step};
 use bench_report::formats::terminal::{WIDEST, failures};
 use bench_report::plot::Selection;
 use bench_runner::options::shell;
@@ -187,7 +187,7 @@ pub(crate) fn publish_answer(stored: &Snapshot, limit_args: &LimitArgs) -> anyho
     answer_files::update(&conclusions, &Outputs::in_folder(stored))?;
     live::write(stored, &runs, &today, limit_args, false)?;
     print_failures(&conclusions, directory, Extent::Brief);
-    let ending = without_resume(Ending::new(&conclusions, MAX_BLOCKS));
+    let ending = without_resume(Ending::new(&conclusions));
     answer::print(ending, &conclusions, directory);
     Ok(())
 }

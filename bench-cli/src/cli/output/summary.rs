@@ -102,7 +102,8 @@ impl<'c, 'a> Summary<'c, 'a> {
     pub fn ending(&self) -> Ending {
         match self.layout {
             Layout::Fits | Layout::Slopes | Layout::Grid => grid::ending(self.conclusions),
-            Layout::Results | Layout::Full => Ending::new(self.conclusions, MAX_BLOCKS),
+            Layout::Results => Ending::new(self.conclusions),
+            Layout::Full => Ending::in_full(self.conclusions, MAX_BLOCKS),
         }
     }
 

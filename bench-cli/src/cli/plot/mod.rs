@@ -8,6 +8,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, ensure};
 use bench_analysis::Today;
+use bench_analysis::conclusions::best_timeouts::BestTimeouts;
 use bench_analysis::conclusions::combined::Combined;
 use bench_analysis::gate::{Task, exit_status};
 use bench_analysis::{Conclusions, SweepRuns, View, conclude};
@@ -16,6 +17,7 @@ use bench_data::spec::Parameter;
 use bench_harness::results::Plots;
 use bench_report::formats::markdown;
 use bench_report::formats::terminal::fits;
+use bench_report::plot::SlopeAxis;
 use bench_report::plot::{Choices, Figures, Selection};
 use bench_report::{Sweep, plot};
 use bench_runner::options::command_line::{CommandLine, Reader};
@@ -66,7 +68,7 @@ const FORMAT_HELP: &str =
   bench-cli plot results/both --no-limits --format markdown
   bench-cli plot results/mine --versions --format markdown -o versions.png
   bench-cli plot results/hub --plot frontier --y median -o frontier.svg
-  bench-cli plot results/many --plot slopes -o slopes.png
+  bench-cli plot results/many --plot slopes --x hops -o slopes.png
   bench-cli plot results/hub --x-range 0..500 --y-range 0..600 -o zoom.png
   bench-cli plot results/hub --width 84mm --font-size 8 --no-title
   bench-cli plot results/hub --title 'Batching' --width 1200px --no-limits
@@ -136,6 +138,26 @@ impl PlotArgs {
             && *x != Parameter::BatchTimeout
             && varying.contains(&Parameter::BatchTimeout)
     }
+    /// Returns whether `--x` names the measured hops, and no parameter of `records`.
+    fn is_against_hops<'r>(
+        &self,
+        records: impl IntoIterator<Item = &'r RunRecord>,
+    ) -> Result<bool, UsageError> {
+        const HOPS: &str = "hops";
+        let mut parameters = records
+            .into_iter()
+            .flat_map(|record| &record.run.parameters);
+        if self.axis.x.as_deref() != Some(HOPS) || parameters.any(|(name, _)| name == HOPS) {
+            return Ok(false);
+        }
+        if self.plot.as_deref() != Some(plot::SLOPES) {
+            return Err(UsageError::new(
+                "only slopes can be drawn against the hops; add --plot slopes -o slopes.png",
+            ));
+        }
+        Ok(true)
+    }
+
     fn named_sweeps(&self) -> anyhow::Result<Vec<PathBuf>> {
         if !self.csvs.is_empty() {
             return Ok(self.csvs.iter().map(|path| latest::by_name(path)).collect());
@@ -147,6 +169,11 @@ impl PlotArgs {
 
     fn choices(&self) -> Result<Choices<'_>, UsageError> {
         self.view.choices(!self.limits.given().is_empty())
+    }
+
+    /// Returns whether the user has left out the limits, series or metrics that decide which configuration is best.
+    fn asks_for_rows(&self, selection: &Selection<'_>) -> bool {
+        self.view.no_limits || selection.is_partial() || !self.view.y.is_empty()
     }
 
     /// Warns of flags that the plot of `--plot` ignores.
@@ -304,11 +331,17 @@ fn redraw(
         csv, records, spec, ..
     } = stored;
     let outputs = Outputs::of(stored);
-    let mut axis = args
-        .axis
-        .resolve(records.iter().map(|record| &record.run))?;
-    let of_slopes = axis
-        .take_if(|axis| Some(&*axis) != own_axis.as_ref() && args.is_axis_of_slopes(axis, records));
+    let (axis, of_slopes) = if args.is_against_hops(records)? {
+        (None, Some(SlopeAxis::Hops))
+    } else {
+        let mut axis = args
+            .axis
+            .resolve(records.iter().map(|record| &record.run))?;
+        let of_slopes = axis.take_if(|axis| {
+            Some(&*axis) != own_axis.as_ref() && args.is_axis_of_slopes(axis, records)
+        });
+        (axis, of_slopes.map(SlopeAxis::Parameter))
+    };
     let axis = axis.or(own_axis);
     let limits = args.limits.for_runs(records, spec.as_ref());
     let sweep = Sweep {
@@ -358,7 +391,10 @@ fn redraw(
         );
     }
     if is_table {
-        out!("{}", markdown_of_grid(&selection, &sweeps));
+        out!(
+            "{}",
+            markdown_of_one(args, &conclusions, &selection, &sweeps)
+        );
     } else {
         summary.print_tables(&selection, None);
     }
@@ -424,8 +460,7 @@ fn markdown_of_lines(selection: &Selection<'_>, sweeps: &[InFolder<'_, '_>]) -> 
         + &fit_notes::slope_remark_as_markdown(selection, sweeps)
 }
 
-/// Formats each sweep at its best configuration, unless the user has left out the limits, series or
-/// metrics that decide that.
+/// Formats each design at its best configuration, unless the user asks for all rows.
 fn markdown_of_several(
     args: &PlotArgs,
     sweeps: &Sweeps,
@@ -433,12 +468,38 @@ fn markdown_of_several(
     selection: &Selection<'_>,
 ) -> String {
     let in_folders = sweeps.in_folders(combined);
-    if args.view.no_limits || selection.is_partial() || !args.view.y.is_empty() {
-        markdown_of_grid(selection, &in_folders)
-    } else {
-        markdown::comparison::designs(combined, selection, &args.view.rename)
-            + &markdown_of_lines(selection, &in_folders)
+    if args.asks_for_rows(selection) {
+        return markdown_of_grid(selection, &in_folders);
     }
+
+    let best_timeouts = combined.best_timeouts();
+    let table = if args.versions || best_timeouts.is_empty() {
+        markdown::comparison::designs(combined, selection, &args.view.rename)
+    } else {
+        markdown::best_timeouts::render(&best_timeouts, &args.view.rename)
+    };
+    table + &markdown_of_lines(selection, &in_folders)
+}
+
+/// Formats the best timeouts of a search among several designs or settings, and the grid if there is one.
+fn markdown_of_one(
+    args: &PlotArgs,
+    conclusions: &Conclusions<'_>,
+    selection: &Selection<'_>,
+    sweeps: &[InFolder<'_, '_>],
+) -> String {
+    let runs = conclusions.runs();
+    let mut tables = BestTimeouts::from_sweep(conclusions);
+    tables.retain(BestTimeouts::has_several_cells);
+    if tables.is_empty() || !runs.has_searched() || args.asks_for_rows(selection) {
+        return markdown_of_grid(selection, sweeps);
+    }
+
+    let mut text = markdown::best_timeouts::render(&tables, &args.view.rename);
+    if args.verbose || !runs.is_only_answer() && runs.notes().tuned.is_none() {
+        text += &format!("\n{}", markdown_of_grid(selection, sweeps));
+    }
+    text
 }
 
 /// Draws several sweeps together, names the best configuration of each, and compares those that have pairs. The
@@ -471,19 +532,7 @@ fn compare_all(
     let choices = args.choices()?;
     let mut sweeps = Sweeps::read(csvs, args.limits.given())?;
     versions.label(&mut sweeps, csvs, args);
-    // A sweep that lacks the parameter keeps its own axis.
-    let mut axis = args
-        .axis
-        .resolve(sweeps.records().map(|record| &record.run))
-        .or_else(|error| {
-            let own = |sweep: &StoredSweep| {
-                args.axis
-                    .resolve(sweep.records.iter().map(|record| &record.run))
-                    .ok()
-            };
-            sweeps.stored.iter().find_map(own).ok_or(error)
-        })?;
-    let of_slopes = axis.take_if(|axis| args.is_axis_of_slopes(axis, sweeps.records()));
+    let (axis, of_slopes) = axes_of_several(args, &sweeps)?;
     let view = View {
         axis: axis.as_ref(),
         fit_range: args.formats.fit_range(),
@@ -560,6 +609,32 @@ fn compare_all(
         )?),
     }
     Ok(outcome.map_or(ExitCode::SUCCESS, compare::ComparisonEnding::finish))
+}
+
+/// Returns what `--x` names: the axis of the fits, or that of the slopes.
+fn axes_of_several(
+    args: &PlotArgs,
+    sweeps: &Sweeps,
+) -> anyhow::Result<(Option<Parameter>, Option<SlopeAxis>)> {
+    if args.is_against_hops(sweeps.records())? {
+        return Ok((None, Some(SlopeAxis::Hops)));
+    }
+
+    // A sweep that lacks the parameter keeps its own axis.
+    let mut axis = args
+        .axis
+        .resolve(sweeps.records().map(|record| &record.run))
+        .or_else(|error| {
+            let runs = sweeps
+                .stored
+                .iter()
+                .map(|sweep| sweep.records.iter().map(|record| &record.run));
+            runs.flat_map(|runs| args.axis.resolve(runs))
+                .next()
+                .ok_or(error)
+        })?;
+    let of_slopes = axis.take_if(|axis| args.is_axis_of_slopes(axis, sweeps.records()));
+    Ok((axis, of_slopes.map(SlopeAxis::Parameter)))
 }
 
 /// Writes a figure of several sweeps to the file of `-o`, or else next to `last_csv`.

@@ -11,6 +11,7 @@ use bench_analysis::gate::{Task, exit_status};
 use bench_analysis::{View, conclude};
 use bench_data::record::Metric;
 use bench_data::spec::SweepSpec;
+use bench_report::block::{Ending, has_several_settings};
 use bench_runner::options::command_line::Reader;
 use bench_runner::options::durations::DefaultUnit;
 use bench_runner::options::engine::{ClockKind, EngineKind};
@@ -248,7 +249,12 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
             .print_all();
         output::print_size(&stored, &searched.records, &options);
         output::print_failures(conclusions, &directory, args.runs.extent());
+        let is_table = args.runs.extent() != Extent::Full && has_several_settings(conclusions);
         for (scenario, found) in found {
+            if is_table {
+                text::print_beside_table(scenario, found);
+                continue;
+            }
             print_heading(scenario);
             if scenario.flags.is_empty() {
                 outln!();
@@ -261,6 +267,9 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
                 &directory,
                 args.runs.extent(),
             );
+        }
+        if is_table {
+            output::answer::print(Ending::new(conclusions), conclusions, &directory);
         }
     }
 

@@ -31,6 +31,9 @@ use crate::cli::output::{self};
 const MAX_WARNING_ROWS: usize = 2;
 const MAX_ADVICE_ROWS: usize = 6;
 
+const BUDGET_USED_UP: &str =
+    "the budget is used up; with a larger one, the same command may find a better configuration";
+
 /// Prints the plan of the search, for `--dry-run`.
 pub(super) fn print_outlook(spec: &TuneSpec, options: &Options) -> anyhow::Result<()> {
     let outlook = spec.outlook(options)?;
@@ -126,12 +129,32 @@ pub(super) fn print_run_counts(found: &TuneResult, given: Option<&StoredSweep>) 
     let why = match found.ending {
         Ending::Settled if std::io::stdout().is_terminal() => return,
         Ending::Settled => "further runs are unlikely to confirm a clearly better configuration",
-        Ending::Budget => {
-            "the budget is used up; with a larger one, the same command may find a better configuration"
-        }
+        Ending::Budget => BUDGET_USED_UP,
         Ending::Interrupted => "it was interrupted",
     };
     outln!("ended: {why}");
+}
+
+/// Prints what the table of best timeouts lacks: the line for scripts, and that a search was cut short.
+pub(super) fn print_beside_table(scenario: &Scenario, found: &TuneResult) {
+    let mut lines = Vec::new();
+    if !std::io::stdout().is_terminal() {
+        lines.push(match &found.recommended {
+            Some(best) => format!(
+                "recommended: {}",
+                describe_configuration(&best.sweep, &found.searched.spec)
+            ),
+            None if found.checks > 0 => "no candidate was confirmed".to_owned(),
+            None => format!("no configuration reliably meets {}", scenario.spec.limits),
+        });
+    }
+    if matches!(found.ending, Ending::Budget) {
+        lines.push(format!("ended: {BUDGET_USED_UP}"));
+    }
+    if !lines.is_empty() {
+        print_heading(scenario);
+        outln!("{}", lines.join("\n"));
+    }
 }
 
 /// Prints the best configuration, or that none meets the limits.
@@ -171,7 +194,7 @@ pub(super) fn print_answer(
         for result in conclusions.answers() {
             if result.value().map(|(_, best)| best.run().configuration()) == id {
                 output::answer::print(
-                    block::Ending::from_answers(&[result]),
+                    block::Ending::from_answers(&[result]).with_designs(conclusions),
                     conclusions,
                     directory,
                 );

@@ -147,7 +147,7 @@ fn slow_markdown_is_one_narrow_table_with_units() {
     );
     assert!(
         said.starts_with(
-            "| timeout (ms) | msgs/op | median (ms) | max (ms) | 3d with latency 0 ms |\n|---:|---:|---:|---:|---|\n"
+            "| timeout (ms) | msgs/op | median (ms) | max (ms) | 3d |\n|---:|---:|---:|---:|---|\n"
         ),
         "{said}"
     );

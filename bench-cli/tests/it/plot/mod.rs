@@ -1,6 +1,7 @@
 //! `bench-cli plot`: plots and the report of a sweep.
 
 mod advice;
+mod best_timeouts;
 mod figure;
 mod files;
 mod fit;

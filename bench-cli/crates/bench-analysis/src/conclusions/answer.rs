@@ -110,7 +110,7 @@ impl<'a> Conclusions<'a> {
         checked
     }
 
-    fn measured_answers(&self) -> Vec<ChallengeResult<'_, 'a>> {
+    pub(super) fn measured_answers(&self) -> Vec<ChallengeResult<'_, 'a>> {
         let mut answers = Vec::new();
         for (index, limits) in self.limits().iter().enumerate() {
             for (scenario, decision) in self.decisions_on(index) {

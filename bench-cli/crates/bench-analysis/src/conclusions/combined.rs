@@ -3,6 +3,7 @@
 
 use bench_data::spec::{Limits, Names, Parameter, RunSpec};
 
+use super::best_timeouts::BestTimeouts;
 use super::ranking::{self, Ranking};
 use super::{Conclusions, View};
 use crate::Today;
@@ -118,6 +119,16 @@ impl<'a> Combined<'a> {
     /// Returns the limits. A challenge's name says how the runs of any sweep differ from its settings.
     pub fn limits(&self) -> &[Limits] {
         &self.limits
+    }
+
+    /// Returns a table for each set of limits.
+    pub fn best_timeouts(&self) -> Vec<BestTimeouts> {
+        let sweeps = Vec::from_iter(
+            self.conclusions
+                .iter()
+                .map(|(label, sweep)| (*label, sweep)),
+        );
+        BestTimeouts::from_sweeps(&sweeps, &self.limits)
     }
 
     /// Returns a ranking for each set of limits and each scenario.

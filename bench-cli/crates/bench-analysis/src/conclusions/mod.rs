@@ -14,6 +14,7 @@
 //! Curves stand beside scenarios, since an axis such as `--x node_count` crosses them.
 
 mod answer;
+pub mod best_timeouts;
 pub mod combined;
 pub(crate) mod no_answer;
 pub mod ranking;
@@ -99,6 +100,7 @@ pub struct Conclusions<'a> {
     effects: OnceCell<Vec<Effects>>,
     missing: OnceCell<Vec<Missing>>,
     simulated: OnceCell<Box<Conclusions<'a>>>,
+    best_of_designs: OnceCell<Vec<best_timeouts::Entry>>,
 }
 
 /// Draws the conclusions from `runs`, wherever these come from.
@@ -167,15 +169,18 @@ impl<'a> Conclusions<'a> {
         let curves = indices.iter().map(|&index| &self.curves[index]);
         let series = curves.clone().map(|curve| curve.series().clone()).collect();
         let further: Vec<&RunRecord> = curves.flat_map(Curve::further).copied().collect();
-        let view = View {
+        // The sweep's patch may be that of another series.
+        Conclusions::among(self.runs, series, &further, self.view()).with_foreign_limits(true)
+    }
+
+    /// Returns the view for a part of these series.
+    fn view(&self) -> View<'_> {
+        View {
             axis: None,
             fit_range: self.fit_range,
             limits: &self.limits,
             today: &self.today,
-        };
-
-        // The sweep's patch may be that of another series.
-        Conclusions::among(self.runs, series, &further, view).with_foreign_limits(true)
+        }
     }
 
     /// Like [`Conclusions::new`], with only these `further` runs beside the grid.
@@ -226,6 +231,7 @@ impl<'a> Conclusions<'a> {
             effects: OnceCell::new(),
             missing: OnceCell::new(),
             simulated: OnceCell::new(),
+            best_of_designs: OnceCell::new(),
         }
     }
 

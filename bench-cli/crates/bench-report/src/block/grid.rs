@@ -48,7 +48,7 @@ pub fn ending(conclusions: &Conclusions<'_>) -> Ending {
 }
 
 /// Returns whether the block of `answer` explains a run that has gone wrong.
-fn is_failure(answer: &ChallengeResult<'_, '_>) -> bool {
+pub(super) fn is_failure(answer: &ChallengeResult<'_, '_>) -> bool {
     match &answer.outcome {
         ChallengeOutcome::Incorrect { .. } | ChallengeOutcome::Missed(Miss::Storm(_)) => true,
         ChallengeOutcome::Passed(_) | ChallengeOutcome::Missed(Miss::Limits) => false,

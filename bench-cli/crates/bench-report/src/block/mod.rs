@@ -14,6 +14,7 @@
 //! Each variant of [`ChallengeOutcome`] has a module. None of them decides anything.
 
 mod cause;
+mod designs;
 mod failed;
 mod figures;
 mod forecast;
@@ -37,11 +38,13 @@ use bench_analysis::conclusions::{
 use bench_analysis::runs::PartitionKind;
 use bench_data::record::RunRecord;
 use bench_data::spec::Node;
+use bench_data::spec::limits::Limits;
 use bench_data::spec::names::first_names;
 use bench_harness::plural::enumeration;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::output::sheet::Sheet;
 
+pub use self::designs::has_several_settings;
 pub use self::rejections::withdrawal;
 pub use self::step::Step;
 use crate::sentences::answer::values;
@@ -62,6 +65,7 @@ pub struct Ending {
 pub struct Block {
     /// The limits and the scenario, as in `3d with 5 nodes`.
     question: String,
+    limits: Limits,
     pub(crate) title: String,
     pub verdict: &'static str,
     /// Begins with a space or a comma, unless it or the verdict is empty.
@@ -75,12 +79,14 @@ pub enum Part {
     /// A paragraph about the node, which the block of another challenge does not repeat.
     Cause(String),
     Figures(Sheet),
+    /// A table of words, which may be wider than a terminal.
+    Table(Sheet),
     Step(Step),
 }
 
 impl Ending {
     /// If there are more than `max_blocks` answers, keeps those that are confirmed, and then those that have not passed.
-    pub fn new(conclusions: &Conclusions<'_>, max_blocks: usize) -> Ending {
+    fn in_blocks(conclusions: &Conclusions<'_>, max_blocks: usize) -> Ending {
         let mut answers = conclusions.answers();
         let mut ending = Ending {
             blocks: Vec::new(),
@@ -195,13 +201,10 @@ impl Block {
                 .map(|name| Part::Step(Step::Apply(name.clone()))),
         );
 
-        let title = match answer.limits.challenge {
-            Some(_) => format!("Challenge {}", answer.title()),
-            None => format!("Your limits ({})", answer.title()),
-        };
         Block {
             question: answer.title(),
-            title,
+            limits: answer.limits.clone(),
+            title: title(&answer.limits, &answer.title()),
             verdict: answer.outcome.name(),
             reason: reason + engine(answer),
             parts,
@@ -213,8 +216,28 @@ impl Block {
     }
 }
 
+fn title(limits: &Limits, question: &str) -> String {
+    match limits.challenge {
+        Some(_) => format!("Challenge {question}"),
+        None => format!("Your limits ({question})"),
+    }
+}
+
+/// Lists the failed or stopped runs whose reasons the blocks on a screen give.
+pub(crate) fn explained_on_screen<'a>(conclusions: &Conclusions<'a>) -> Vec<&'a RunRecord> {
+    let mut answers = conclusions.answers();
+    if has_several_settings(conclusions) {
+        answers.retain(designs::needs_block);
+    }
+    answers
+        .iter()
+        .take(MAX_BLOCKS)
+        .flat_map(explained_runs)
+        .collect()
+}
+
 /// Lists the failed or stopped runs whose reason the block of `answer` gives.
-pub(crate) fn explained_runs<'a>(answer: &ChallengeResult<'_, 'a>) -> Vec<&'a RunRecord> {
+fn explained_runs<'a>(answer: &ChallengeResult<'_, 'a>) -> Vec<&'a RunRecord> {
     match (&answer.outcome, answer.basis) {
         (
             ChallengeOutcome::Incorrect { failure: run, .. }

@@ -4,17 +4,24 @@ use bench_analysis::Conclusions;
 use bench_analysis::conclusions::{Candidate, ChallengeResult, Grade};
 
 use super::{Ending, failed};
+use super::{MAX_BLOCKS, has_several_settings};
 use crate::sentences::answer::values;
 
 impl Ending {
     /// Rewrites each headline that says "passed" although today's code has not.
     pub fn judge_unpatched(&mut self, conclusions: &Conclusions<'_>) {
         for answer in conclusions.answers() {
-            if let Some((verdict, reason)) = headline(&answer, conclusions)
-                && let Some(block) = self
-                    .blocks
-                    .iter_mut()
-                    .find(|block| block.question == answer.title())
+            let Some((verdict, reason)) = headline(&answer, conclusions) else {
+                continue;
+            };
+            // A table has the best timeouts, and says nothing about the code as it is.
+            if has_several_settings(conclusions) && self.blocks.len() < MAX_BLOCKS {
+                self.add(&answer);
+            }
+            if let Some(block) = self
+                .blocks
+                .iter_mut()
+                .find(|block| block.question == answer.title())
             {
                 block.verdict = verdict;
                 block.reason = reason;

@@ -93,7 +93,10 @@ fn build(
     );
     sheet.header.insert(model_column, ABOVE_MODEL.to_owned());
     sheet.header.push(CORRECT.to_owned());
-    sheet.header.extend(limits.iter().map(Limits::title));
+    // The rows and the closing remarks say how the settings differ from the challenge's.
+    sheet
+        .header
+        .extend(limits.iter().map(|limits| limits.at([]).title()));
     for (shown, curve, has_idle_timer) in curves {
         let model = curve.series().message_model();
         for row in curve.table_rows() {

@@ -1,5 +1,6 @@
 //! The tables that all formats share, as cells of text.
 
+pub(crate) mod best_timeouts;
 pub mod cells;
 pub mod comparison;
 pub mod confirmation;

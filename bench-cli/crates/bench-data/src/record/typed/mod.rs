@@ -6,6 +6,7 @@
 //!
 //! The records have no settings, engine or verdict. What cannot be read with certainty is refused.
 
+mod best_timeouts;
 mod columns;
 mod comparison;
 mod designs;
@@ -90,6 +91,7 @@ pub fn begins_a_table(beginning: &str) -> bool {
 /// Like [`read`], for the `text` of a file with this `name`.
 pub fn parse(text: &str, name: &Path) -> anyhow::Result<TypedTable> {
     let text = console::strip_ansi_codes(text);
+    let text = best_timeouts::as_rows(&text).map_or(text, Into::into);
     let (text, withdrawn) = withdrawn::remove(&text.chars().map(halfwidth).collect::<String>());
     let (text, long_lines) = without_long_lines(&pasted::remove(&text));
     let Some((tables, main)) = tables::find(&text)? else {

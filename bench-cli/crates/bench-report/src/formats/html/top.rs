@@ -7,7 +7,7 @@ use maud::{Html, html};
 
 use super::figure;
 use super::plots::Plots;
-use crate::block::{Ending, MAX_BLOCKS, Part};
+use crate::block::{Ending, Part};
 use crate::formats::terminal::fits;
 use crate::plot::selection::has_named_limits;
 use crate::plot::{Selection, is_about_slopes};
@@ -21,7 +21,7 @@ pub(crate) fn section(
     change: Option<&str>,
     plots: &Plots<'_>,
 ) -> Html {
-    let ending = Ending::new(conclusions, MAX_BLOCKS).with_change(change);
+    let ending = Ending::new(conclusions).with_change(change);
     if is_plain_grid(conclusions) {
         return html! {
             section class="grid" aria-label="Summary" {
@@ -147,6 +147,7 @@ fn render_part(part: &Part, conclusions: &Conclusions<'_>) -> Html {
         Part::Step(step) => html! {
             p class="step" { span { (step.label()) ":" } " " code { (step.in_report(conclusions)) } }
         },
+        Part::Table(sheet) => html::sheet("Best timeouts", sheet),
         Part::Figures(sheet) => html! {
             table class="figures" {
                 thead { tr { td {} @for title in &sheet.header[1..] { th scope="col" { (prose(title)) } } } }

@@ -6,7 +6,7 @@ use super::{escape, table};
 use crate::block::{Ending, Part};
 
 pub(super) fn render(conclusions: &Conclusions<'_>, change: Option<&str>) -> String {
-    let ending = Ending::new(conclusions, usize::MAX).with_change(change);
+    let ending = Ending::in_full(conclusions, usize::MAX).with_change(change);
     let mut text = String::new();
     for block in &ending.blocks {
         text += &format!("## {}\n\n", escape(&block.headline()));
@@ -29,7 +29,7 @@ pub(super) fn render(conclusions: &Conclusions<'_>, change: Option<&str>) -> Str
 fn render_part(part: &Part, conclusions: &Conclusions<'_>) -> String {
     match part {
         Part::Text(prose) | Part::Cause(prose) => format!("{}\n\n", escape(prose)),
-        Part::Figures(sheet) => format!("{}\n", table(sheet)),
+        Part::Figures(sheet) | Part::Table(sheet) => format!("{}\n", table(sheet)),
         Part::Step(step) => format!(
             "{}:\n\n    {}\n\n",
             step.label(),

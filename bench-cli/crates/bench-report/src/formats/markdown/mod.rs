@@ -1,5 +1,6 @@
 //! Markdown, for a README, a blog post or a pull request.
 
+pub mod best_timeouts;
 mod block;
 pub mod comparison;
 pub mod confirmation;

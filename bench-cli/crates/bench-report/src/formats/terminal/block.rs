@@ -1,11 +1,12 @@
 //! The blocks of a result for a terminal.
 
+use super::WIDEST;
 use bench_analysis::Conclusions;
 use bench_runner::output::sheet::Sheet;
 use bench_runner::output::terminal::plain;
 use bench_runner::output::wrap;
 
-use crate::block::{Ending, MAX_BLOCKS, Part, Step};
+use crate::block::{Ending, Part, Step};
 
 const INDENT: &str = "  ";
 const COLUMN_GAP: &str = "   ";
@@ -27,7 +28,7 @@ pub fn for_report(conclusions: &Conclusions<'_>, width: usize) -> String {
         command: &|step| step.in_report(conclusions),
         highlight: &str::to_owned,
     };
-    render(&Ending::new(conclusions, MAX_BLOCKS), &style)
+    render(&Ending::new(conclusions), &style)
 }
 
 /// Returns text whose only control characters, apart from line breaks, are those of [`Style::highlight`].
@@ -62,6 +63,10 @@ fn add_parts(text: &mut String, parts: &[Part], follows_step: &mut bool, style: 
                 wrap::to_width(prose, style.width.saturating_sub(INDENT.len()))
             }
             Part::Figures(sheet) => aligned(sheet),
+            Part::Table(sheet) => {
+                let table = sheet.text(0, style.width.min(WIDEST).saturating_sub(INDENT.len()));
+                table.lines().map(str::to_owned).collect()
+            }
             // A command stays on one line, so that it can be pasted.
             Part::Step(step) => vec![labelled(step.label(), &(style.command)(step))],
         };

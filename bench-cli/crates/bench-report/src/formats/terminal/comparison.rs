@@ -3,12 +3,14 @@
 use std::fmt::Write as _;
 
 use bench_analysis::advice::Assessed;
+use bench_analysis::conclusions::best_timeouts::BestTimeouts;
 use bench_analysis::conclusions::ranking::Ranking;
 use bench_runner::output::sheet::Sheet;
 use bench_runner::output::wrap::wrapped;
 
 use super::WIDEST;
 use crate::sentences::standings::Overview;
+use crate::tables::best_timeouts;
 use crate::tables::comparison::{CHANGE, COLUMNS, Comparison, NUMBERS, Shown, cells};
 use crate::tables::ranking;
 
@@ -152,6 +154,17 @@ pub fn rankings(rankings: &[Ranking<'_>], width: usize) -> String {
                 .iter()
                 .map(|line| wrapped(line, width)),
         );
+        text.push('\n');
+    }
+    text
+}
+
+/// Formats the best timeout of each design at each setting.
+pub fn best_timeouts(tables: &[BestTimeouts], width: usize) -> String {
+    let mut text = String::new();
+    for table in tables {
+        let _ = writeln!(text, "{}", best_timeouts::sheet(table, &[]).text(0, width));
+        text.extend(best_timeouts::legend(table).map(|legend| wrapped(&legend, width)));
         text.push('\n');
     }
     text

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use bench_analysis::cause::cause_of_miss;
+use bench_analysis::conclusions::best_timeouts::BestTimeouts;
 use bench_analysis::conclusions::{Basis, ChallengeOutcome, Curve, Row};
 use bench_analysis::warning::Subject;
 use bench_analysis::{Conclusions, Warning};
@@ -117,8 +118,13 @@ fn needs_table(conclusions: &Conclusions<'_>) -> bool {
         .curves()
         .iter()
         .flat_map(Curve::rows);
+    let has_best_timeouts = conclusions.runs().is_only_answer()
+        && BestTimeouts::from_sweep(conclusions)
+            .iter()
+            .any(BestTimeouts::has_several_cells);
     match rows.filter(|row| row.is_listed).count() {
         0 => false,
+        _ if has_best_timeouts && !fitted_lines::has_lines(conclusions) => false,
         1 => {
             conclusions.limits().is_empty()
                 || !conclusions
@@ -382,7 +388,11 @@ mod tests {
         let timeouts = Vec::from_iter((1..=50).map(|step| 10 * step));
         let text = shown(&grid(&[3, 4, 5, 6], &timeouts));
 
-        let rows = [3, 4, 5, 6].map(|nodes| text.matches(&format!("\n {nodes}    ")).count());
+        let rows = ["3", "4", "5", "6"].map(|nodes| {
+            let rows = text.lines().filter(|line| line.contains("3/3"));
+            rows.filter(|row| row.split_whitespace().nth(1) == Some(nodes))
+                .count()
+        });
         assert_eq!(rows, [50, 50, 50, 0], "{text}");
         assert!(text.contains("These are 3 of 4 series."), "{text}");
     }

@@ -1,0 +1,416 @@
+//! The best timeout of each design at each setting, from one sweep or from several.
+//!
+//! A *design* is a user's node, or a strategy of the bundled one.
+
+use std::collections::HashMap;
+
+use bench_data::record::Metric;
+use bench_data::record::RunRecord;
+use bench_data::spec::limits::Limits;
+use bench_data::spec::names::Names;
+use bench_data::spec::names::distinct;
+use bench_data::spec::parameter::Parameter;
+use bench_data::spec::{Node, RunSpec};
+use bench_harness::settings::Settings;
+use bench_runner::options::engine::EngineKind;
+
+use super::no_answer::{NoAnswer, Scope, lack_of_answer, scope};
+use super::{
+    Basis, Candidate, ChallengeOutcome, ChallengeResult, Conclusions, Decision, Doubt, Miss, Remedy,
+};
+use crate::decision::Choice;
+use crate::series::{has_idle_timer, in_place_of_timeout};
+
+/// The results within one set of limits.
+#[derive(Clone, Debug)]
+pub struct BestTimeouts {
+    /// They do not say how the settings differ from the challenge's, since each row does.
+    pub limits: Limits,
+    /// The names of the columns.
+    pub designs: Vec<String>,
+    pub rows: Vec<SettingRow>,
+}
+
+#[derive(Clone, Debug)]
+pub struct SettingRow {
+    /// Such as `50 nodes, latency 250 ms`.
+    pub label: String,
+    /// A cell for each design. `None` if the design was not measured at this setting.
+    pub cells: Vec<Option<BestTimeout>>,
+}
+
+/// The result of one design at one setting.
+#[derive(Clone, Debug, PartialEq)]
+pub enum BestTimeout {
+    Found {
+        /// The timeout, and any other value that was chosen with it.
+        values: Vec<String>,
+        msgs_per_op: Option<f64>,
+        support: Support,
+    },
+    Undecided,
+    /// The measured timeouts miss the limits, but no search has ruled out the others.
+    NoneMeasured,
+    NonePasses,
+    /// The node is not correct.
+    Fails,
+}
+
+/// What is known about a timeout that has met the limits, from the most to the least.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Support {
+    Confirmed,
+    /// It passes, but only the listed timeouts were measured.
+    BestOfGrid,
+    Unconfirmed,
+    /// It is the timeout of a batcher in front of the node.
+    Forecast,
+}
+
+/// One cell, before the table is laid out.
+#[derive(Clone, Debug)]
+pub(super) struct Entry {
+    limits: Limits,
+    /// Any run of the design at the setting.
+    run: RunSpec,
+    best: BestTimeout,
+}
+
+/// An entry with its row and its column.
+struct PlacedEntry<'s> {
+    settings: Settings,
+    design: Design<'s>,
+    best: &'s BestTimeout,
+}
+
+/// What tells one column from the others.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Design<'s> {
+    sweep: &'s str,
+    name: String,
+    /// A typed table has none.
+    engine: Option<String>,
+    /// The topology, if the design has the same one in all rows. A node may ignore it, so it sets no sweep apart.
+    topology: Option<String>,
+}
+
+impl BestTimeouts {
+    /// Returns a table for each of the limits of `sweep`.
+    pub fn from_sweep(sweep: &Conclusions<'_>) -> Vec<BestTimeouts> {
+        BestTimeouts::from_sweeps(&[("", sweep)], sweep.limits())
+    }
+
+    /// Returns a table for each of `limits`. Each of the `sweeps` has its label.
+    pub(super) fn from_sweeps(
+        sweeps: &[(&str, &Conclusions<'_>)],
+        limits: &[Limits],
+    ) -> Vec<BestTimeouts> {
+        let tables = limits
+            .iter()
+            .map(|limits| BestTimeouts::new(sweeps, limits));
+        tables.filter(|table| !table.rows.is_empty()).collect()
+    }
+
+    fn new(sweeps: &[(&str, &Conclusions<'_>)], limits: &Limits) -> BestTimeouts {
+        let mut placed = Vec::new();
+        for &(label, sweep) in sweeps {
+            placed.extend(PlacedEntry::all(label, sweep, limits));
+        }
+        let designs = distinct(placed.iter().map(|entry| entry.design.clone()));
+
+        let mut settings = Vec::new();
+        let mut cells: HashMap<&Settings, Vec<Option<BestTimeout>>> = HashMap::new();
+        for entry in &placed {
+            let row = cells.entry(&entry.settings).or_insert_with(|| {
+                settings.push(&entry.settings);
+                vec![None; designs.len()]
+            });
+            let column = designs.iter().position(|design| *design == entry.design);
+            // `tune` has an entry for each topology that it has tried.
+            let cell = &mut row[column.expect("each design has a column")];
+            if cell
+                .as_ref()
+                .is_none_or(|other| entry.best.rank() < other.rank())
+            {
+                *cell = Some(entry.best.clone());
+            }
+        }
+
+        let labelled = setting_labels(&settings).into_iter().zip(settings);
+        BestTimeouts {
+            limits: limits.at([]),
+            designs: designs
+                .iter()
+                .map(|design| design.title(&designs))
+                .collect(),
+            rows: labelled
+                .map(|(label, settings)| SettingRow {
+                    label,
+                    cells: cells[settings].clone(),
+                })
+                .collect(),
+        }
+    }
+
+    /// Returns whether the table says more than a single result.
+    pub fn has_several_cells(&self) -> bool {
+        self.rows.len() * self.designs.len() > 1
+    }
+}
+
+impl<'s> PlacedEntry<'s> {
+    fn all(label: &'s str, sweep: &'s Conclusions<'_>, limits: &Limits) -> Vec<PlacedEntry<'s>> {
+        // The sweeps of several versions or projects often have one program name.
+        let takes_label = sweep.design_names().len() == 1 && !label.is_empty();
+        let topologies = topologies(sweep);
+        let only_topology = match &topologies[..] {
+            [only] => Some(only),
+            _ => None,
+        };
+
+        let mut placed = Vec::new();
+        for Entry {
+            limits: own,
+            run,
+            best,
+        } in sweep.best_of_designs()
+        {
+            if own.bounds != limits.bounds {
+                continue;
+            }
+            let mut settings = run.settings.clone();
+            if only_topology.is_some() || is_tuned(sweep) {
+                settings.topology = Settings::default().topology;
+            }
+            let design = Design {
+                sweep: label,
+                name: if takes_label && run.node != Node::Bundled {
+                    label.to_owned()
+                } else {
+                    run.series()
+                },
+                engine: run.has_engine().then(|| run.engine.to_string()),
+                topology: only_topology.cloned(),
+            };
+            placed.push(PlacedEntry {
+                settings,
+                design,
+                best,
+            });
+        }
+        placed
+    }
+}
+
+impl Design<'_> {
+    /// Returns the name, with whatever else sets the design apart from `all`.
+    fn title(&self, all: &[Design<'_>]) -> String {
+        let mut remarks = Vec::new();
+        if all
+            .iter()
+            .any(|other| other.name == self.name && other.sweep != self.sweep)
+        {
+            remarks.push(self.sweep.to_owned());
+        }
+        if let Some(topology) = &self.topology
+            && *topology != Settings::default().topology.to_string()
+            && all.iter().any(|other| other.topology != self.topology)
+        {
+            remarks.push(topology.clone());
+        }
+        if all.iter().any(|other| other.engine != self.engine) {
+            remarks.extend(self.engine.clone());
+        }
+
+        if remarks.is_empty() {
+            self.name.clone()
+        } else {
+            format!("{} ({})", self.name, remarks.join(", "))
+        }
+    }
+}
+
+/// Names each of `all` by what varies among them. A single one is named by its cluster and its network.
+fn setting_labels(all: &[&Settings]) -> Vec<String> {
+    let runs = Vec::from_iter(all.iter().map(|&settings| RunSpec {
+        settings: settings.clone(),
+        ..RunSpec::of(EngineKind::Simulated, Node::Bundled)
+    }));
+    let names = Names::among(&runs);
+
+    let mut labels = Vec::new();
+    for run in &runs {
+        let mut parts = names.setting_labels(run);
+        if parts.is_empty() && run.has_settings() {
+            let main = ["node_count", "latency"]
+                .into_iter()
+                .flat_map(Parameter::named);
+            parts.extend(main.map(|setting| setting.label(run)));
+        }
+        labels.push(parts.join(", "));
+    }
+    labels
+}
+
+fn is_tuned(sweep: &Conclusions<'_>) -> bool {
+    sweep.runs().notes().tuned.is_some()
+}
+
+fn topologies(sweep: &Conclusions<'_>) -> Vec<String> {
+    distinct(
+        sweep
+            .scenarios()
+            .iter()
+            .map(|scenario| scenario.run().settings.topology.to_string()),
+    )
+}
+
+impl<'a> Conclusions<'a> {
+    fn design_names(&self) -> Vec<String> {
+        distinct(
+            self.by_default_axis
+                .iter()
+                .map(|series| series.records[0].series()),
+        )
+    }
+
+    /// Judges each design as if the sweep had no other.
+    fn best_of_designs(&self) -> &[Entry] {
+        self.best_of_designs.get_or_init(|| {
+            let names = self.design_names();
+            let names_topology = is_tuned(self) && topologies(self).len() > 1;
+            if names.len() == 1 {
+                return Entry::all(&self.answers(), names_topology);
+            }
+            let designs = names.iter().map(|name| self.of_design(name));
+            designs
+                .flat_map(|design| Entry::all(&design.measured_answers(), names_topology))
+                .collect()
+        })
+    }
+
+    fn of_design(&self, name: &str) -> Conclusions<'a> {
+        let mut series = self.by_default_axis.clone();
+        series.retain(|series| series.records[0].series() == name);
+        let mut further: Vec<&RunRecord> = self.runs.further();
+        further.retain(|record| record.series() == name);
+        Conclusions::among(self.runs, series, &further, self.view())
+    }
+}
+
+impl Entry {
+    fn all(answers: &[ChallengeResult<'_, '_>], names_topology: bool) -> Vec<Entry> {
+        let mut entries = Vec::new();
+        for answer in answers {
+            let mut best = BestTimeout::new(answer);
+            if names_topology && let BestTimeout::Found { values, .. } = &mut best {
+                values.push(answer.scenario.settings.topology.to_string());
+            }
+            entries.push(Entry {
+                limits: answer.limits.clone(),
+                run: answer.scenario.clone(),
+                best,
+            });
+        }
+        entries
+    }
+}
+
+impl BestTimeout {
+    fn new(answer: &ChallengeResult<'_, '_>) -> BestTimeout {
+        match &answer.outcome {
+            ChallengeOutcome::Passed(pass) => {
+                let best = &pass.recommendation().best;
+                BestTimeout::found(best, support_of_pass(best, answer))
+            }
+            ChallengeOutcome::Incorrect { .. } => BestTimeout::Fails,
+            ChallengeOutcome::Missed(miss) if has_ruled_out_all(*miss, answer) => {
+                BestTimeout::NonePasses
+            }
+            ChallengeOutcome::Missed(_) => BestTimeout::NoneMeasured,
+            ChallengeOutcome::Undecided(doubt) => BestTimeout::undecided(doubt, answer),
+        }
+    }
+
+    fn undecided(doubt: &Doubt<'_>, answer: &ChallengeResult<'_, '_>) -> BestTimeout {
+        match (doubt, answer.decision.map(Decision::choice), answer.value()) {
+            (Doubt::OnlyForecast, _, Some((_, forecast))) => {
+                BestTimeout::found(&forecast.best, Support::Forecast)
+            }
+            (Doubt::NoPartitions(best), ..) => BestTimeout::found(&best.best, Support::Unconfirmed),
+            (Doubt::Unconfirmed, Some(Choice::Best(best)), _) => {
+                BestTimeout::found(best, Support::Unconfirmed)
+            }
+            (Doubt::Unproven(best, _), ..) if best.judgement.is_within_limits() => {
+                BestTimeout::found(best, Support::Unconfirmed)
+            }
+            _ => BestTimeout::Undecided,
+        }
+    }
+
+    fn found(best: &Candidate<'_>, support: Support) -> BestTimeout {
+        let run = best.run();
+        let timeout = match run.batch_timeout_ms() {
+            Some(ms) if !has_idle_timer(&best.runs) => Some(format!("{ms} ms")),
+            None if !run.parameters.is_empty() => None,
+            _ => Some(in_place_of_timeout(&best.runs).to_owned()),
+        };
+        let parameters = run
+            .parameters
+            .iter()
+            .map(|(name, _)| Parameter::User(name.clone()).label(run));
+        let messages = Metric::MsgsPerOp.spread(best.deciding_runs().iter().copied());
+
+        BestTimeout::Found {
+            values: timeout.into_iter().chain(parameters).collect(),
+            msgs_per_op: messages.map(|messages| messages.median),
+            support,
+        }
+    }
+
+    /// Returns a key that is lower for a result that is nearer to a pass, or cheaper.
+    fn rank(&self) -> (u8, Option<(Support, Option<f64>)>) {
+        match self {
+            BestTimeout::Found {
+                support,
+                msgs_per_op,
+                ..
+            } => (0, Some((*support, *msgs_per_op))),
+            BestTimeout::Undecided => (1, None),
+            BestTimeout::NoneMeasured => (2, None),
+            BestTimeout::NonePasses => (3, None),
+            BestTimeout::Fails => (4, None),
+        }
+    }
+}
+
+fn support_of_pass(best: &Candidate<'_>, answer: &ChallengeResult<'_, '_>) -> Support {
+    if matches!(answer.basis, Basis::AwaitsMaelstrom | Basis::Unchecked(_)) {
+        return Support::Unconfirmed;
+    }
+    match scope(answer.conclusions.runs()) {
+        Scope::None => Support::Confirmed,
+        Scope::Any if best.confirmation.is_some() => Support::Confirmed,
+        Scope::Any if lack(answer) != Some(NoAnswer::NotSearched) => Support::Unconfirmed,
+        Scope::Any | Scope::Listed(_) => Support::BestOfGrid,
+    }
+}
+
+/// Returns whether a finished search has found no timeout, or the node has none.
+fn has_ruled_out_all(miss: Miss<'_>, answer: &ChallengeResult<'_, '_>) -> bool {
+    match scope(answer.conclusions.runs()) {
+        Scope::None => true,
+        Scope::Listed(_) => false,
+        Scope::Any if lack(answer).is_some() || matches!(miss, Miss::Storm(_)) => false,
+        // The race drops a design as soon as another is better.
+        Scope::Any if is_tuned(answer.conclusions) => answer
+            .decision
+            .and_then(Decision::remedy)
+            .is_some_and(Remedy::rules_out_all_timeouts),
+        Scope::Any => true,
+    }
+}
+
+fn lack(answer: &ChallengeResult<'_, '_>) -> Option<NoAnswer> {
+    lack_of_answer(answer.decision?, answer.conclusions.runs(), &answer.limits)
+}
