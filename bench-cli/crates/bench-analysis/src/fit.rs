@@ -208,6 +208,14 @@ impl Fit {
         self.is_linear
     }
 
+    /// Returns the value that the equation gives at `x`.
+    pub fn at(&self, x: f64) -> f64 {
+        match self.shape {
+            Shape::Linear => self.line.at(x),
+            Shape::Inverse => self.line.at(x.recip()),
+        }
+    }
+
     /// Returns whether the slope's margin is over half of the slope, and large enough to matter. A slope of
     /// 0.001 ± 0.002 is known well.
     pub fn is_uncertain(&self) -> bool {

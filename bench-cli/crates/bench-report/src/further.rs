@@ -15,13 +15,21 @@ pub(crate) const SERIES: &str = "series";
 /// The most names that a sentence lists.
 const MAX_LISTED: usize = 4;
 
+/// What the slopes of the fitted lines are drawn against.
+#[derive(Clone, Debug, PartialEq)]
+pub enum SlopeAxis {
+    Parameter(Parameter),
+    /// The measured hops of a typical value.
+    Hops,
+}
+
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FurtherParameters {
     all: Vec<Parameter>,
     /// Those that vary within a sweep, and not only from one sweep to another.
     swept: Vec<Parameter>,
-    /// The one that the user wants on the horizontal axis of the slopes.
-    pub(crate) on_axis: Option<Parameter>,
+    /// What the user wants on the horizontal axis of the slopes.
+    pub(crate) on_axis: Option<SlopeAxis>,
     renames: Vec<Rename>,
 }
 

@@ -233,9 +233,18 @@ impl<'a> Curve<'a> {
         self.fits[metric as usize].get_or_init(fit).as_ref()
     }
 
-    /// Returns the line that figures draw for `metric`. The points of a cost are joined instead.
+    /// Returns the line of `metric`, if that is a latency and has one.
     pub fn line(&self, metric: Metric) -> Option<&Fit> {
         metric.is_latency().then(|| self.fit(metric).ok())?
+    }
+
+    /// Returns whether the runs have faults, and differ so much that the slope of `metric` is uncertain. Each run meets
+    /// other faults, so such a line mostly shows which ones.
+    pub fn is_hidden_by_faults(&self, metric: Metric) -> bool {
+        breakdown::faults(&self.series).is_some()
+            && self
+                .fit(metric)
+                .is_ok_and(|fit| fit.line.slope_margin() > fit.line.slope.abs() / 2.0)
     }
 
     /// Returns the hops of a typical value in the fitted runs, if their routes were followed.

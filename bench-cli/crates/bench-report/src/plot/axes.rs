@@ -196,6 +196,18 @@ impl Axis {
         }
     }
 
+    /// Creates a linear axis with exactly these ends. Negative values get no ticks, unless the axis is mostly negative.
+    pub(super) fn between([start, end]: [f64; 2]) -> Axis {
+        let mut axis = Axis::spanning([start, end]).within(ViewRange {
+            from: start,
+            to: end,
+        });
+        if end + start > 0.0 {
+            axis.ticks.retain(|tick| tick.value >= 0.0);
+        }
+        axis
+    }
+
     /// Creates an axis whose positions 0, 1, 2 and so on are labelled from 1 on, as far as there is room.
     pub(super) fn numbered(count: usize) -> Axis {
         Axis {

@@ -15,7 +15,7 @@ use super::canvas::{bold, shortened};
 use super::chart::Chart;
 use super::layout::{self, CHART_TITLE, Layout, MARGIN};
 use super::legend::{Entry, Legend, Symbol};
-use super::recommended::{self, Recommended};
+use super::recommended::Recommended;
 use super::style::{self, Look};
 
 const MAX_COLUMNS: usize = 3;
@@ -144,7 +144,10 @@ impl<'a> DistributionPanel<'a> {
                     .filter_map(bench_data::record::RunRecord::stable_distribution)
                     .collect();
                 Some(CumulativeCurve {
-                    label: series.label(series.at(point.x).next()?),
+                    label: match Recommended::at(recommended, series, Some(point.x)) {
+                        Some(star) => star.label.clone(),
+                        None => series.label(series.at(point.x).next()?),
+                    },
                     look: look(0, 1),
                     percentiles: medians(&runs)?,
                     recommended: Recommended::at(recommended, series, Some(point.x)),
@@ -179,11 +182,12 @@ impl<'a> DistributionPanel<'a> {
             let line: Vec<_> = points.map(|(percent, &ms)| (ms, percent as f64)).collect();
             chart.curve(&line, curve.look, 1.8);
         }
-        let stars = self
-            .curves
-            .iter()
-            .filter_map(|curve| Some((curve.recommended?, (curve.percentiles[50], 50.0))));
-        recommended::draw_stars(chart, &stars.collect::<Vec<_>>(), &[]);
+        // The legend names each star, since a label would cross the other curves.
+        for curve in &self.curves {
+            if let Some(star) = curve.recommended {
+                star.draw_unlabelled(chart, (curve.percentiles[50], 50.0));
+            }
+        }
     }
 }
 

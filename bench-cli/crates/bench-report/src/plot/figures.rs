@@ -314,6 +314,7 @@ impl<'s, 'a> Figures<'s, 'a> {
             recommended: &self.selection.recommended,
             palette: &self.selection.palette,
             further: &self.selection.further,
+            failure: self.selection.failure.as_deref(),
             page,
         }
     }

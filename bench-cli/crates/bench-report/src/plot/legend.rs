@@ -1,6 +1,7 @@
 //! The legend of a plot.
 
 use super::canvas::{Canvas, Font, RADIUS, bold, regular, shortened, text_width};
+use super::shapes;
 use super::style::{Colour, INK, Look, MUTED};
 
 /// Pixels from one line to the next.
@@ -27,6 +28,8 @@ pub(crate) enum Symbol {
     Recommended,
     /// Published results.
     Others,
+    /// The cross for something that has failed.
+    Failure,
     /// A shaded area.
     Area(Colour),
 }
@@ -36,7 +39,7 @@ impl Symbol {
     const fn width(self) -> i32 {
         match self {
             Symbol::Series(_) | Symbol::Line(_) | Symbol::Area(_) => SAMPLE + 8,
-            Symbol::Points(_) | Symbol::Others => 18,
+            Symbol::Points(_) | Symbol::Others | Symbol::Failure => 18,
             Symbol::Front => 22,
             Symbol::Recommended => 26,
         }
@@ -61,6 +64,7 @@ impl Symbol {
             Symbol::Front => canvas.ring(centre),
             Symbol::Recommended => canvas.star_around((left + 9.0, middle), INK, 8.0),
             Symbol::Others => canvas.cross(centre),
+            Symbol::Failure => canvas.add([shapes::rimless_failure(centre)]),
             Symbol::Area(colour) => {
                 canvas.shade([(left, middle - 5.0), (right, middle + 5.0)], colour, 1.0)
             }

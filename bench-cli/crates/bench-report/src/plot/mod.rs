@@ -93,6 +93,7 @@ use self::selection::has_named_limits;
 pub use self::selection::{Choices, Selection};
 use crate::Picture;
 use crate::further::FurtherParameters;
+pub use crate::further::SlopeAxis;
 use crate::sentences::fitted_lines::{has_many_lines, has_skipped_lines};
 
 /// The input of a plot.
@@ -110,6 +111,8 @@ pub struct Content<'a> {
     palette: &'a Palette,
     /// What tells the series apart.
     further: &'a FurtherParameters,
+    /// Says that the node is not correct, which the runs that are drawn may not show.
+    failure: Option<&'a str>,
 }
 
 impl<'a> Content<'a> {
@@ -128,6 +131,7 @@ impl<'a> Content<'a> {
             page: Page::SCREEN,
             palette: &NO_PALETTE,
             further: &NO_PARAMETERS,
+            failure: None,
         }
     }
 

@@ -1,6 +1,9 @@
 //! Small multiples: splits many series into panels with shared axes, so that each panel stays readable.
 
 use bench_analysis::Series;
+use bench_data::spec::names::distinct;
+
+use super::style::MAX_COLOURS;
 
 /// The maximum number of series in one panel.
 const MAX_SERIES: usize = 6;
@@ -28,18 +31,39 @@ pub(crate) fn multiples<'s, 'a>(series: &'s [Series<'a>]) -> Vec<&'s [Series<'a>
         .unwrap_or_else(|| series.chunks(MAX_SERIES).collect())
 }
 
-/// Divides many series among rows of charts. If possible, each row compares the designs under one set of settings, so
-/// that a colour means the same in all rows.
-pub(super) fn rows_of_designs<'s, 'a>(series: &'s [Series<'a>]) -> Vec<&'s [Series<'a>]> {
-    let by_settings: Vec<_> = series.chunk_by(|a, b| a.settings == b.settings).collect();
-    let fills_rows = by_settings
-        .iter()
-        .all(|row| (2..=MAX_SERIES).contains(&row.len()));
-    if series.len() > MAX_SERIES && fills_rows {
-        by_settings
-    } else {
-        multiples(series)
+/// Divides many series among rows of charts, and returns the indices in each. If possible, a row compares the designs
+/// under one set of settings, so that a colour means the same in all rows.
+pub(super) fn rows_of_designs(series: &[Series<'_>]) -> Vec<Vec<usize>> {
+    if series.len() <= MAX_COLOURS {
+        return vec![(0..series.len()).collect()];
     }
+
+    let by_settings = indices_by(series, |series| &series.settings);
+    let by_design = indices_by(series, |series| &series.subject);
+    for rows in [by_settings, by_design] {
+        if 2 * rows.len() <= series.len() && rows.iter().all(|row| row.len() <= MAX_COLOURS) {
+            return rows;
+        }
+    }
+    let mut indices = 0..series.len();
+    let panels = multiples(series).into_iter();
+    panels
+        .map(|panel| indices.by_ref().take(panel.len()).collect())
+        .collect()
+}
+
+/// Groups the indices of the series that have the same `key`, in the order of their first ones.
+fn indices_by<'s, 'a>(
+    series: &'s [Series<'a>],
+    key: fn(&'s Series<'a>) -> &'s String,
+) -> Vec<Vec<usize>> {
+    let keys = distinct(series.iter().map(key));
+    let indices = keys.iter().map(|own| {
+        (0..series.len())
+            .filter(|&index| key(&series[index]) == *own)
+            .collect()
+    });
+    indices.collect()
 }
 
 /// Returns the first `count` comma-separated parts of a name.

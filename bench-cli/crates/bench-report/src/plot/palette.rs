@@ -11,9 +11,13 @@ pub(crate) struct Palette(Vec<(String, Look)>);
 
 impl Palette {
     pub(super) fn new(all: &[Series<'_>]) -> Palette {
-        let names = all.iter().map(|series| series.name.clone());
-        let looks = rows_of_designs(all).into_iter().flat_map(style::of_series);
-        Palette(names.zip(looks).collect())
+        let mut looks = Vec::new();
+        for indices in rows_of_designs(all) {
+            let row = indices.iter().map(|&index| &all[index]);
+            let names = row.clone().map(|series| series.name.clone());
+            looks.extend(names.zip(style::of_series(row)));
+        }
+        Palette(looks)
     }
 
     /// Returns whether the figure leaves out series of its sweep.

@@ -308,6 +308,17 @@ fn locate<'r>(
     stars
 }
 
+impl Recommended {
+    pub(super) fn draw_unlabelled(&self, chart: &mut Chart<'_>, at: Point) {
+        if chart.axes.shows(at) {
+            let at = chart.position(at);
+            chart
+                .canvas
+                .star_around(at, self.colour(), OPEN_STAR_RADIUS);
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use bench_data::examples::{with_max, with_nodes};

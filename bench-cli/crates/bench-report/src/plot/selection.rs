@@ -3,12 +3,13 @@
 
 use std::collections::BTreeSet;
 
+use bench_analysis::conclusions::ChallengeOutcome;
 use bench_analysis::conclusions::combined::Combined;
 use bench_analysis::conclusions::{Curve, default_limits_at};
 use bench_analysis::{Conclusions, Series};
 use bench_data::record::{Metric, RunRecord};
+use bench_data::spec::Limits;
 use bench_data::spec::names::first_names;
-use bench_data::spec::{Limits, Parameter};
 use bench_harness::plural::count;
 use bench_runner::options::usage::UsageError;
 
@@ -18,7 +19,9 @@ use super::page::Page;
 use super::palette::Palette;
 use super::rename::{self, Rename};
 use super::rename::{value_in, without_hops};
+use crate::block::Block;
 use crate::further::FurtherParameters;
+use crate::further::SlopeAxis;
 use crate::sentences::fitted_lines::has_many_lines;
 
 /// The most names that an error lists.
@@ -111,6 +114,8 @@ pub struct Selection<'a> {
     pub(crate) further: FurtherParameters,
     /// Whether the series come from several sweeps.
     pub(super) is_combined: bool,
+    /// The headline of a result that says that the node fails with partitions. No figure has those runs.
+    pub(super) failure: Option<String>,
 }
 
 impl<'a> Selection<'a> {
@@ -155,6 +160,7 @@ impl<'a> Selection<'a> {
             hidden: Vec::new(),
             palette: Palette::default(),
             is_combined: false,
+            failure: failure_with_partitions(sweep),
         };
         selection.narrowed(choices)
     }
@@ -251,6 +257,7 @@ impl<'a> Selection<'a> {
             page: choices.page,
             palette: Palette::default(),
             is_combined: true,
+            failure: None,
             hidden: Vec::new(),
         };
         selection.narrowed(choices)
@@ -397,10 +404,10 @@ impl<'a> Selection<'a> {
         }
     }
 
-    /// Draws the slopes against `parameter`, unless it is `None`.
+    /// Draws the slopes against `axis`, unless it is `None`.
     #[must_use]
-    pub fn with_slopes_against(mut self, parameter: Option<Parameter>) -> Selection<'a> {
-        self.further.on_axis = parameter;
+    pub fn with_slopes_against(mut self, axis: Option<SlopeAxis>) -> Selection<'a> {
+        self.further.on_axis = axis;
         self
     }
 
@@ -504,6 +511,20 @@ pub(crate) fn has_named_limits(sweep: &Conclusions<'_>) -> bool {
     let defaults = default_limits_at(sweep.records().iter().map(RunRecord::settings));
     let are_default = Limits::flags(sweep.limits()) == Limits::flags(defaults);
     has_stored_limits(sweep) || !sweep.limits().is_empty() && !are_default
+}
+
+fn failure_with_partitions(sweep: &Conclusions<'_>) -> Option<String> {
+    let answers = sweep.answers();
+    let failed = answers.iter().rfind(|answer| {
+        matches!(
+            answer.outcome,
+            ChallengeOutcome::Incorrect {
+                partition_kind: Some(_),
+                ..
+            }
+        )
+    })?;
+    Some(Block::new(failed).headline())
 }
 
 #[cfg(test)]

@@ -163,6 +163,11 @@ pub(super) fn cross(at: Point) -> Element {
     (EmptyElement::at(at) + cross(WHITE, 3.4) + cross(PALE, 1.6)).into_dyn()
 }
 
+/// Like [`failure`], for many crosses close together, whose rims would cut each other into fragments.
+pub(super) fn rimless_failure(at: Point) -> Element {
+    (EmptyElement::at(at) + Cross::new(CENTRE, to_units(4), stroke(CRIMSON, 1.5))).into_dyn()
+}
+
 /// Builds the cross that marks a configuration with a failed run.
 pub(super) fn failure(at: Point) -> Element {
     let rim = Cross::new(CENTRE, to_units(6), stroke(WHITE, 5.0));

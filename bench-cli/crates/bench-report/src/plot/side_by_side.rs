@@ -181,7 +181,10 @@ pub(super) fn draw(content: Content<'_>, what: &str, metrics: &[Metric]) -> anyh
     let layout = Layout {
         page,
         title: &title,
-        subtitle: &["Lower is better. Points are runs."],
+        subtitle: &[
+            "Lower is better. Points are runs.",
+            content.failure.unwrap_or_default(),
+        ],
         footer: layout::settings(series),
     };
     let total_width = layout::width(page, axes::LEFT + CHART.0);

@@ -46,7 +46,7 @@ pub(crate) enum Marker {
     Square,
     /// A square rotated by 45°.
     Diamond,
-    /// A triangle pointing up, which only the max has.
+    /// A triangle pointing up.
     Triangle,
     /// A triangle pointing down.
     Wedge,
@@ -131,16 +131,19 @@ pub(crate) fn of_series<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) ->
         });
     }
 
-    let mut free_colours = PALETTE.to_vec();
-    free_colours.retain(|colour| {
-        fixed_looks
-            .iter()
-            .flatten()
-            .all(|look| look.colour != *colour)
-    });
-    // The hub has the marker that would come first.
-    let first_marker = usize::from(!free_colours.contains(&BLUE));
-    let mut free_looks = (0..).map(|index| of_other(index, &free_colours, first_marker));
+    let taken: Vec<Look> = fixed_looks.iter().flatten().copied().collect();
+    let mut colours = PALETTE.to_vec();
+    colours.retain(|colour| taken.iter().all(|look| look.colour != *colour));
+    let mut markers = MARKERS.to_vec();
+    markers.push(Marker::Triangle);
+    markers.sort_by_key(|marker| taken.iter().any(|look| look.marker == *marker));
+    if !strategies.is_empty() && series.iter().any(|series| series.strategy().is_none()) {
+        // Beside any strategies, a user's node has the same look: a colour and a marker that none of them has.
+        colours.sort_by_key(|colour| *colour != TEAL);
+        markers.sort_by_key(|marker| *marker != Marker::Triangle);
+    }
+
+    let mut free_looks = (0..).map(|index| of_other(index, &colours, &markers));
     fixed_looks
         .into_iter()
         .filter_map(|fixed| fixed.or_else(|| free_looks.next()))
@@ -175,10 +178,10 @@ pub(super) const MARKERS: [Marker; 4] = [
     Marker::Wedge,
 ];
 
-fn of_other(index: usize, colours: &[Colour], first_marker: usize) -> Look {
+fn of_other(index: usize, colours: &[Colour], markers: &[Marker]) -> Look {
     // A colour that comes back gets another marker.
     Look {
-        marker: MARKERS[(first_marker + index + index / MAX_COLOURS) % MARKERS.len()],
+        marker: markers[index % markers.len()],
         ..Look::solid(colours[index % MAX_COLOURS.min(colours.len())])
     }
 }

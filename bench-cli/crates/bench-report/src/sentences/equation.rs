@@ -28,6 +28,15 @@ pub(crate) fn right_side(series: &Series<'_>, fit: &Fit) -> String {
     format!("{} ms", terms(series, fit))
 }
 
+/// Like [`equation`], for a latency or for a metric without a unit.
+pub(crate) fn of_metric(series: &Series<'_>, metric: Metric, fit: &Fit) -> String {
+    if metric.is_latency() {
+        equation(series, metric.label(), fit)
+    } else {
+        format!("{} = {}", metric.label(), terms(series, fit))
+    }
+}
+
 fn terms(series: &Series<'_>, fit: &Fit) -> String {
     let axis = axis(series);
     let slope = Rounded::slope(fit).as_term();
@@ -64,7 +73,7 @@ pub(crate) fn of_cost(curve: &Curve<'_>, cost: Metric) -> Option<String> {
     let (series, label) = (curve.series(), cost.label());
     match curve.fit(cost) {
         Ok(fit) => {
-            let mut text = format!("{label} = {}; {}", terms(series, fit), quality(fit));
+            let mut text = format!("{}; {}", of_metric(series, cost, fit), quality(fit));
             if fit.left_out() > 0 {
                 text += &format!("; fitted on {}", range_with_unit(series, fit));
             }

@@ -14,7 +14,7 @@ use bench_data::spec::Names;
 use bench_data::spec::names::first_names;
 use bench_harness::plural::{are, count, were};
 
-use crate::block::{MAX_BLOCKS, explained_runs};
+use crate::block::explained_on_screen;
 
 /// Failed attempts that mean the same for the sweep.
 pub(crate) struct Section<'a> {
@@ -123,11 +123,7 @@ pub(crate) fn sections<'a>(conclusions: &Conclusions<'a>) -> Vec<Section<'a>> {
 /// Groups the failed attempts for a last screen: alike ones are one entry, and those that a block explains are left out.
 pub(crate) fn in_brief<'a>(conclusions: &Conclusions<'a>) -> Vec<Section<'a>> {
     let answers = conclusions.answers();
-    let explained: Vec<&RunRecord> = answers
-        .iter()
-        .take(MAX_BLOCKS)
-        .flat_map(explained_runs)
-        .collect();
+    let explained = explained_on_screen(conclusions);
     let has_pass = answers
         .iter()
         .any(|answer| answer.outcome.passed().is_some());

@@ -150,7 +150,7 @@ impl Caption {
 
         for row in rows {
             self.add_series(row.look, &row.name);
-            if !is_beside_name && !row.name.is_empty() {
+            if !is_beside_name && !row.name.is_empty() || row.equations.is_empty() {
                 self.end_line();
             }
 

@@ -43,6 +43,7 @@ impl Frame {
             parts.push(method(panels, page).to_owned());
         }
         parts.extend(doubts);
+        parts.extend(content.failure.map(str::to_owned));
         parts.push(thinning.to_lowercase());
         parts.retain(|part| !part.is_empty());
         Frame {
@@ -67,7 +68,7 @@ impl Frame {
 /// Says in a few words what the lines are.
 fn method(panels: &[LatencyPanel<'_>], page: Page) -> &'static str {
     let mut fits = panels.iter().flat_map(LatencyPanel::shown_fits).peekable();
-    if !page.metrics.has_latency() {
+    if !page.metrics.has_latency() && fits.peek().is_none() {
         "lines join the medians"
     } else if fits.peek().is_none() {
         ""

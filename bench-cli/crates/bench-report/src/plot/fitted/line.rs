@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use bench_analysis::rounding::Rounded;
 use bench_analysis::{Fit, Line};
+use bench_data::record::Shape;
 
 use crate::plot::axes::{Axes, Axis};
 use crate::plot::chart::Chart;
@@ -19,7 +20,10 @@ const LINE_WIDTH: f64 = 2.0;
 
 /// Draws the line over the range on which it was fitted.
 pub(in crate::plot) fn draw(chart: &mut Chart<'_>, fit: &Fit, look: Look) {
-    let points = corners(fit, &chart.axes);
+    let points = match fit.shape {
+        Shape::Linear => corners(fit, &chart.axes),
+        Shape::Inverse => hyperbola(fit, &chart.axes),
+    };
     chart.curve(&points, look, LINE_WIDTH);
 }
 
@@ -55,6 +59,14 @@ fn corners(fit: &Fit, axes: &Axes) -> Vec<Point> {
         vec![range.start, range.end]
     };
     xs.into_iter().map(|x| (x, fit.line.at(x))).collect()
+}
+
+/// Returns the points to join for a cost that falls with 1/x, as far as it is within `axes`.
+fn hyperbola(fit: &Fit, axes: &Axes) -> Vec<Point> {
+    let xs = steps(*fit.range().start()..*fit.range().end(), &axes.x);
+    let mut points: Vec<Point> = xs.into_iter().map(|x| (x, fit.at(x))).collect();
+    points.retain(|(_, y)| (axes.y.start..=axes.y.end).contains(y));
+    points
 }
 
 pub(super) fn draw_band(chart: &mut Chart<'_>, fit: &Fit, look: Look) {

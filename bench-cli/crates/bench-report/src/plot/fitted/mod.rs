@@ -3,14 +3,14 @@
 mod caption;
 mod frame;
 mod inset;
-pub(super) mod line;
+mod line;
 mod outliers;
 mod panel;
 mod scales;
 
 use bench_analysis::conclusions::Curve;
 
-pub(super) use self::caption::{Caption, SeriesRow};
+pub(super) use self::caption::{Caption, Equation, SeriesRow};
 pub(super) use self::frame::{Frame, slope_doubts};
 pub(super) use self::inset::Inset;
 pub(super) use self::panel::{LatencyPanel, Markers, OpenMarker};

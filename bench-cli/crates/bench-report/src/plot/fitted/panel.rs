@@ -84,6 +84,8 @@ pub(in crate::plot) struct LatencyPanel<'a> {
     pub(crate) curve: &'a Curve<'a>,
     /// In ascending order.
     pub(crate) latencies: Vec<Metric>,
+    /// The costs that the user has named, and that have a fitted line. The points of any other are joined.
+    pub(crate) fitted_costs: Vec<Metric>,
     pub(crate) recommended: Vec<Recommended>,
     x_range: ViewRange,
 }
@@ -96,10 +98,17 @@ impl<'a> LatencyPanel<'a> {
             let latencies = content.page.latencies(curve);
             let mut recommended = content.recommended.to_vec();
             recommended.retain(|star| star.series == series.name && !star.is_unclear);
+            let mut fitted_costs = content.page.metrics.chosen().unwrap_or_default();
+            fitted_costs.retain(|&metric| {
+                !metric.is_latency()
+                    && curve.fit(metric).is_ok()
+                    && !curve.is_hidden_by_faults(metric)
+            });
             panels.push(LatencyPanel {
                 series,
                 curve,
                 latencies,
+                fitted_costs,
                 recommended,
                 x_range: content.page.x_range,
             });
@@ -135,6 +144,45 @@ impl<'a> LatencyPanel<'a> {
             });
             runs.into_iter().map(|run| run.at.1)
         })
+    }
+
+    /// Returns the fitted line that is drawn for `metric`.
+    pub(crate) fn line(&self, metric: Metric) -> Option<&'a Fit> {
+        if self.fitted_costs.contains(&metric) {
+            self.curve.fit(metric).ok()
+        } else if self.curve.is_hidden_by_faults(metric) {
+            None
+        } else {
+            self.curve.line(metric)
+        }
+    }
+
+    /// Draws the fitted line of `metric`, or else a line through its medians.
+    pub(crate) fn draw_line(&self, chart: &mut Chart<'_>, metric: Metric, look: Look) {
+        match self.line(metric) {
+            Some(fit) => line::draw(chart, fit, look),
+            None if self.curve.is_hidden_by_faults(metric) && metric.is_latency() => {}
+            None => chart.curve(&runs::medians(&self.runs(metric)), look, 2.0),
+        }
+        self.join_unfitted_runs(chart, metric, look);
+    }
+
+    /// Returns the value of `metric` at the right end of its line, or else of its runs.
+    pub(crate) fn end_of_line(&self, metric: Metric) -> Option<f64> {
+        match self.line(metric) {
+            Some(fit) => Some(fit.at(fit.range().end().min(self.x_range.to))),
+            None => runs::medians(&self.runs(metric)).last().map(|(_, y)| *y),
+        }
+    }
+
+    /// Returns the latency whose slope the manual says to quote: the steady state if it is shown, and else the lowest.
+    pub(crate) fn latency_to_quote(&self) -> Option<Metric> {
+        let steady = Metric::SteadyP50;
+        if self.latencies.contains(&steady) && self.line(steady).is_some() {
+            Some(steady)
+        } else {
+            self.latencies.first().copied()
+        }
     }
 
     /// Returns whether `latency` is the steady state, and shares a chart with the median.
@@ -223,7 +271,7 @@ impl<'a> LatencyPanel<'a> {
             if let Some(fit) = self.banded_line(latency, &chart.axes) {
                 line::draw_band(chart, fit, look(latency));
             }
-            if let Some(fit) = self.curve.line(latency) {
+            if let Some(fit) = self.line(latency) {
                 line::draw(chart, fit, look(latency));
             }
             self.join_unfitted_runs(chart, latency, look(latency));
@@ -249,10 +297,7 @@ impl<'a> LatencyPanel<'a> {
 
     /// Returns the line of `latency`, if it has a band in the chart of one series. That of the median would hide a second one.
     fn banded_line(&self, latency: Metric, axes: &Axes) -> Option<&'a Fit> {
-        let fit = self
-            .curve
-            .line(latency)
-            .filter(|fit| self.is_visible(fit))?;
+        let fit = self.line(latency).filter(|fit| self.is_visible(fit))?;
         (line::has_band(fit, axes) && !self.is_beside_median(latency)).then_some(fit)
     }
 
@@ -263,7 +308,7 @@ impl<'a> LatencyPanel<'a> {
 
     /// Draws a dotted line through the runs outside the range of the fit.
     pub(crate) fn join_unfitted_runs(&self, chart: &mut Chart<'_>, latency: Metric, look: Look) {
-        let Some(fit) = self.curve.line(latency) else {
+        let Some(fit) = self.line(latency) else {
             return;
         };
         if self.is_beside_median(latency) {
@@ -403,7 +448,7 @@ impl<'a> LatencyPanel<'a> {
 
     /// Returns the points of the runs that were not used in the fit.
     fn hollow_points(&self, latency: Metric) -> Vec<Point> {
-        let Some(fit) = self.curve.line(latency) else {
+        let Some(fit) = self.line(latency) else {
             return Vec::new();
         };
 
@@ -415,8 +460,12 @@ impl<'a> LatencyPanel<'a> {
 
     /// Returns the equation of a line with its R², or says why the latency has no line.
     pub(crate) fn equation(&self, latency: Metric) -> Equation {
-        match self.curve.line(latency) {
-            Some(fit) if self.is_visible(fit) => self.equation_of(latency.label(), fit),
+        match self.line(latency) {
+            Some(fit) if self.is_visible(fit) => self.equation_of(latency, fit),
+            None if self.curve.is_hidden_by_faults(latency) => Equation {
+                text: "no line, since the faults hide the slope".to_owned(),
+                quality: String::new(),
+            },
             Some(_) => Equation {
                 text: format!("{}: the line is outside this range", latency.label()),
                 quality: String::new(),
@@ -430,8 +479,8 @@ impl<'a> LatencyPanel<'a> {
         }
     }
 
-    fn equation_of(&self, label: &str, fit: &Fit) -> Equation {
-        let text = equation::equation(self.series, label, fit);
+    fn equation_of(&self, metric: Metric, fit: &Fit) -> Equation {
+        let text = equation::of_metric(self.series, metric, fit);
         if Rounded::shows_margins(fit) {
             Equation {
                 text,
@@ -471,9 +520,14 @@ impl<'a> LatencyPanel<'a> {
         Some((KeySymbol::Band(colour), "95 % confidence band".to_owned()))
     }
 
+    /// Iterates over the latencies, and the costs that are drawn with an equation.
+    pub(crate) fn metrics(&self) -> impl Iterator<Item = Metric> {
+        self.latencies.iter().chain(&self.fitted_costs).copied()
+    }
+
     /// Iterates over the lines that the panel draws.
     pub(crate) fn shown_fits(&self) -> impl Iterator<Item = &Fit> {
-        (self.latencies.iter()).filter_map(|&latency| self.curve.line(latency))
+        self.metrics().filter_map(|metric| self.line(metric))
     }
 
     /// Formats the range of the lines, if they leave out runs.
@@ -485,7 +539,10 @@ impl<'a> LatencyPanel<'a> {
     /// Explains the hollow and the framed markers, if there are any.
     pub(crate) fn symbols_of_runs(&self) -> Vec<(KeySymbol, String)> {
         let mut entries = Vec::new();
-        if (self.latencies.iter()).any(|&latency| !self.hollow_points(latency).is_empty()) {
+        if self
+            .metrics()
+            .any(|metric| !self.hollow_points(metric).is_empty())
+        {
             entries.push((KeySymbol::Hollow, "not fitted".to_owned()));
         }
         if self

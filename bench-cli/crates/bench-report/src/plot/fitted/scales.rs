@@ -117,6 +117,32 @@ impl Scales {
         }
     }
 
+    /// Makes the vertical axis logarithmic if slow series would press all that passes into a strip at the bottom.
+    pub(crate) fn spread_out_below_limits(&mut self, panels: &[LatencyPanel<'_>]) {
+        const MAX_FACTOR_ABOVE_LIMITS: f64 = 3.0;
+        let highest_limit = self
+            .limits
+            .iter()
+            .filter_map(|limits| limits.bound(Metric::Max))
+            .reduce(f64::max);
+        let is_squeezed =
+            highest_limit.is_some_and(|limit| self.y.end > MAX_FACTOR_ABOVE_LIMITS * limit);
+
+        let mut values = Vec::from_iter(
+            panels
+                .iter()
+                .flat_map(|panel| panel.latencies_within(self.page.x_range)),
+        );
+        if is_squeezed
+            && !self.page.has_log_y
+            && !self.page.y_range.is_given()
+            && !values.contains(&0.0)
+        {
+            values.extend(self.lines.iter().map(|line| line.value));
+            self.y = Axis::logarithmic_from_zero(values);
+        }
+    }
+
     /// Returns whether a limit or a level at this latency is only named, and not drawn.
     pub(crate) fn is_above(&self, latency_ms: f64) -> bool {
         latency_ms > self.y.end || self.above.iter().any(|line| line.value == latency_ms)
@@ -150,7 +176,11 @@ fn latencies_of_lines(
     let mut latencies = Vec::new();
     for panel in panels {
         // A line that an outlier has pulled away would stretch the axis as that outlier would.
-        for fit in panel.shown_fits().filter(|fit| fit.outliers().is_empty()) {
+        let fits = panel
+            .latencies
+            .iter()
+            .filter_map(|&latency| panel.line(latency));
+        for fit in fits.filter(|fit| fit.outliers().is_empty()) {
             let measured = panel.curve.rows().iter().map(|row| row.point.x);
             let xs = measured.chain([x_range.from, x_range.to]);
             latencies.extend(

@@ -242,7 +242,10 @@ fn a_limit_without_room_for_its_label_gets_a_short_one_or_is_named_below_the_cha
     let designs = [(400, 8), (180, 1), (500, 0), (1700, 0), (2400, 0)];
     let designs =
         designs.map(|(base_ms, slope)| design(&format!("from {base_ms}"), base_ms, slope));
-    let svg = draw(&designs, &[Limits::of_3e()], Page::SCREEN);
+    // Metrics that the user has named keep their linear axis.
+    let mut page = Page::SCREEN;
+    page.metrics = Metrics::new(&[Metric::P50, Metric::Max, Metric::MsgsPerOp]);
+    let svg = draw(&designs, &[Limits::of_3e()], page);
     let label = ">3e: median &lt; 1000 ms<";
     assert_eq!(svg.matches(label).count(), 1);
     assert!(svg.find(label) > svg.rfind(">batch timeout (ms)<"), "{svg}");

@@ -1,6 +1,7 @@
 //! One metric in a grid of charts, which share their axes and their key. Each chart names its slopes.
 
 use bench_analysis::Series;
+use bench_analysis::slope_doubt::SlopeDoubt;
 use bench_data::record::Metric;
 use plotters::style::FontTransform;
 
@@ -12,6 +13,7 @@ use super::scale::MetricScale;
 use crate::plot::axes::Axes;
 use crate::plot::canvas::{Canvas, Font, bold, shortened};
 use crate::plot::chart::Chart;
+use crate::plot::fitted::LatencyPanel;
 use crate::plot::fitted::{Caption, Frame, Inset, Scales};
 use crate::plot::key::KeySymbol;
 use crate::plot::layout::MARGIN;
@@ -24,6 +26,8 @@ const HEADING_FONT: Font = bold(15);
 const STAR_ROW: i32 = 14;
 /// Pixels between a chart and the text above it.
 const HEADING_GAP: i32 = 4;
+/// Follows a slope that should not be quoted.
+const DOUBT: &str = " ?";
 
 /// Draws the figure as SVG.
 pub(super) fn draw(
@@ -138,10 +142,19 @@ impl<'p, 'a> FacetFigure<'_, 'p, 'a> {
     /// Adds a line for each fitted line of `group`.
     fn with_slopes(&self, caption: Caption, group: &Group<'_, '_>) -> Caption {
         let mut caption = caption.compact();
-        for &(panel, look) in &group.members {
+        for (panel, look) in group.members_from_the_top(self.scale) {
             for metric in self.scale.metrics_of(panel) {
-                if let Some(fit) = panel.curve.line(metric) {
-                    caption.add_value(panel.look(metric, look), "slope", &equation::slope(fit));
+                if let Some(fit) = panel.line(metric) {
+                    let mark = if is_in_doubt(panel, metric) {
+                        DOUBT
+                    } else {
+                        ""
+                    };
+                    caption.add_value(
+                        panel.look(metric, look),
+                        "slope",
+                        &(equation::slope(fit) + mark),
+                    );
                 }
             }
         }
@@ -198,6 +211,13 @@ impl<'p, 'a> FacetFigure<'_, 'p, 'a> {
             key.add_note(Some(symbol), Metric::SteadyP50.label());
         }
 
+        if panels
+            .iter()
+            .any(|panel| is_in_doubt(panel, self.scale.metric))
+        {
+            key.add_note(None, &format!("{}: may be far off", DOUBT.trim()));
+        }
+
         let stars: Vec<Recommended> = panels
             .iter()
             .flat_map(|panel| panel.recommended.clone())
@@ -220,6 +240,12 @@ impl<'p, 'a> FacetFigure<'_, 'p, 'a> {
         notes.add_to(&mut key, has_open_markers);
         key
     }
+}
+
+fn is_in_doubt(panel: &LatencyPanel<'_>, metric: Metric) -> bool {
+    matches!(metric, Metric::P50 | Metric::SteadyP50)
+        && panel.line(metric).is_some()
+        && SlopeDoubt::find(panel.curve).is_some()
 }
 
 /// Centres a heading on a point, within `room` pixels.

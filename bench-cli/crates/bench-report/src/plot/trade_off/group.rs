@@ -1,14 +1,18 @@
 //! A few series that share their charts, each with its own colour and marker.
 
 use bench_analysis::Series;
+use bench_analysis::conclusions::NoLine;
+
 use bench_data::record::Metric;
+use bench_data::spec::names::distinct;
 use bench_data::spec::names::first_names;
 
 use super::coincidence;
 use super::scale::MetricScale;
 use crate::plot::axes::Axes;
 use crate::plot::chart::Chart;
-use crate::plot::fitted::{Caption, LatencyPanel, Markers, OpenMarker, SeriesRow, line};
+use crate::plot::fitted::Equation;
+use crate::plot::fitted::{Caption, LatencyPanel, Markers, OpenMarker, SeriesRow};
 use crate::plot::key::KeySymbol;
 use crate::plot::limits::LimitLine;
 use crate::plot::multiples::rows_of_designs;
@@ -16,9 +20,18 @@ use crate::plot::palette::Palette;
 use crate::plot::recommended::Guide;
 use crate::plot::runs;
 use crate::plot::style::Look;
+use crate::sentences::equation::{self, range_with_unit};
 
 const MARKER_RADIUS: f64 = 3.3;
 const MAX_NAMED_FAILURES: usize = 6;
+
+/// Which equations a legend has.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Equations {
+    All,
+    /// For each series, that of the latency to quote.
+    OneEach,
+}
 
 pub(super) struct Group<'p, 'a> {
     pub(super) members: Vec<(&'p LatencyPanel<'a>, Look)>,
@@ -28,12 +41,12 @@ impl<'p, 'a> Group<'p, 'a> {
     pub(crate) fn all(panels: &'p [LatencyPanel<'a>], palette: &Palette) -> Vec<Group<'p, 'a>> {
         let series: Vec<Series<'_>> = panels.iter().map(|panel| panel.series.clone()).collect();
 
-        let mut remaining = panels.iter();
         let mut groups = Vec::new();
-        for series in rows_of_designs(&series) {
-            let looks = palette.looks(series);
+        for indices in rows_of_designs(&series) {
+            let in_row = Vec::from_iter(indices.iter().map(|&index| series[index].clone()));
+            let members = indices.iter().map(|&index| &panels[index]);
             groups.push(Group {
-                members: remaining.by_ref().take(series.len()).zip(looks).collect(),
+                members: members.zip(palette.looks(&in_row)).collect(),
             });
         }
         groups
@@ -63,7 +76,7 @@ impl<'p, 'a> Group<'p, 'a> {
         }
 
         for &(panel, metric, markers) in &layers {
-            draw_line(chart, panel, metric, markers.look);
+            panel.draw_line(chart, metric, markers.look);
         }
         for &(panel, metric, markers) in &layers {
             panel.draw_rims(chart, metric, markers);
@@ -100,66 +113,89 @@ impl<'p, 'a> Group<'p, 'a> {
         coincidence::open_markers(&medians, axes)
     }
 
-    /// Names the group by what the names of its members share, or else by its first and its last member.
+    /// Names the group by what the names of its members share. Empty if they share nothing.
     pub(crate) fn heading(&self) -> String {
         let names: Vec<&str> = (self.members.iter())
             .map(|(panel, _)| panel.series.name.as_str())
             .collect();
-        let (first, last) = (names[0], names[names.len() - 1]);
-
-        let mut shared: Vec<&str> = first.split(", ").collect();
+        let mut shared: Vec<&str> = names[0].split(", ").collect();
         shared.retain(|part| {
             names
                 .iter()
                 .all(|name| name.split(", ").any(|own| own == *part))
         });
-        if shared.is_empty() {
-            format!("{first} to {last}")
-        } else {
-            shared.join(", ")
-        }
+        shared.join(", ")
+    }
+
+    /// Returns the members as their lines end in the chart of `scale`, from top to bottom.
+    pub(crate) fn members_from_the_top(
+        &self,
+        scale: &MetricScale,
+    ) -> Vec<(&'p LatencyPanel<'a>, Look)> {
+        let mut members = self.members.clone();
+        members.sort_by(|(a, _), (b, _)| {
+            let [a, b] =
+                [a, b].map(|panel| panel.end_of_line(scale.metric).unwrap_or(f64::NEG_INFINITY));
+            b.total_cmp(&a)
+        });
+        members
     }
 
     /// Returns the name of each member, with the equations that it has in `charts`. Its steady state follows in a row without a name.
-    pub(crate) fn rows(&self, charts: &[MetricScale]) -> Vec<SeriesRow> {
+    pub(crate) fn rows(&self, charts: &[MetricScale], equations: Equations) -> Vec<SeriesRow> {
         // In a figure about one latency, the hops explain why the slopes differ.
-        let has_hops = matches!(charts, [only] if only.metric.is_latency())
-            && self
-                .members
-                .iter()
-                .all(|(panel, _)| panel.latencies.len() == 1);
+        let has_hops = equations == Equations::OneEach
+            || matches!(charts, [only] if only.metric.is_latency())
+                && self
+                    .members
+                    .iter()
+                    .all(|(panel, _)| panel.latencies.len() == 1);
+        let fits = self
+            .members
+            .iter()
+            .flat_map(|(panel, _)| panel.shown_fits());
+        let has_several_ranges = distinct(fits.map(equation::range)).len() > 1;
+
         let mut rows = Vec::new();
-        for &(panel, look) in &self.members {
+        for (panel, look) in self.members_from_the_top(&charts[0]) {
             let mut shown: Vec<Metric> = charts
                 .iter()
                 .flat_map(|scale| scale.metrics_of(panel))
                 .collect();
-            shown.retain(|metric| panel.latencies.contains(metric));
-            let steady = shown
-                .extract_if(.., |latency| panel.is_beside_median(*latency))
-                .next();
+            shown.retain(|metric| panel.metrics().any(|own| own == *metric));
+            let steady = match equations {
+                Equations::All => shown
+                    .extract_if(.., |latency| panel.is_beside_median(*latency))
+                    .next(),
+                Equations::OneEach => {
+                    shown = Vec::from_iter(panel.latency_to_quote());
+                    None
+                }
+            };
+            // Such a series is only its best timeout, which a note names.
+            shown.retain(|&metric| panel.curve.why_no_line(metric) != Some(NoLine::NoGrid));
 
-            let mut equations: Vec<_> = shown
-                .iter()
-                .map(|&latency| panel.equation(latency))
-                .collect();
+            let mut equations = Vec::from_iter(
+                shown
+                    .iter()
+                    .map(|&metric| equation(panel, metric, has_several_ranges)),
+            );
             // The fits of all latencies usually fail for the same reason.
             equations.dedup();
             let name = &panel.series.name;
-            let hops = panel.curve.hops().filter(|_| has_hops);
             rows.push(SeriesRow {
                 look,
-                name: match hops {
-                    Some(1.0) => format!("{name} (1 hop)"),
-                    Some(hops) => format!("{name} ({hops} hops)"),
-                    None => name.clone(),
+                name: match panel.curve.hops() {
+                    Some(1.0) if has_hops => format!("{name} (1 hop)"),
+                    Some(hops) if has_hops => format!("{name} ({hops} hops)"),
+                    _ => name.clone(),
                 },
                 equations,
             });
             rows.extend(steady.map(|steady| SeriesRow {
                 look: panel.look(steady, look),
                 name: String::new(),
-                equations: vec![panel.equation(steady)],
+                equations: vec![equation(panel, steady, has_several_ranges)],
             }));
         }
         rows
@@ -173,13 +209,18 @@ impl<'p, 'a> Group<'p, 'a> {
     }
 }
 
-/// Draws the fitted line, or else a line through the medians.
-fn draw_line(chart: &mut Chart<'_>, panel: &LatencyPanel<'_>, metric: Metric, look: Look) {
-    match panel.curve.line(metric) {
-        Some(fit) => line::draw(chart, fit, look),
-        None => chart.curve(&runs::medians(&panel.runs(metric)), look, 2.0),
+/// Returns the equation of `metric`, with its range if the lines of a legend have several.
+fn equation(panel: &LatencyPanel<'_>, metric: Metric, names_range: bool) -> Equation {
+    let mut equation = panel.equation(metric);
+    if names_range && let Some(fit) = panel.line(metric) {
+        let range = range_with_unit(panel.series, fit);
+        equation.quality = if equation.quality.is_empty() {
+            range
+        } else {
+            format!("{}, {range}", equation.quality)
+        };
     }
-    panel.join_unfitted_runs(chart, metric, look);
+    equation
 }
 
 /// Names the series of each star, cross and outlier. The charts are too small for such labels.

@@ -6,6 +6,7 @@ use bench_data::record::Metric;
 
 use super::facets::Facets;
 use super::grid::Grid;
+use super::group::Equations;
 use super::group::Group;
 use super::notes::SharedNotes;
 use super::scale::MetricScale;
@@ -15,14 +16,18 @@ use crate::plot::axes::Axes;
 use crate::plot::canvas::{Canvas, bold};
 use crate::plot::chart::Chart;
 use crate::plot::fitted::{self, Caption, Frame, Inset, LatencyPanel, Lines, Scales};
+use crate::plot::key::KeySymbol;
 use crate::plot::layout::{self, MARGIN};
 use crate::plot::levels::Levels;
 use crate::plot::runs::nothing_to_draw;
+use crate::plot::style::{self, MUTED};
 use crate::plot::style::{INK, PALE};
 
 /// With more series, the figure would be no overview, and slow to render.
 const MAX_SERIES: usize = 36;
 
+/// From so many series on, a figure has one equation for each, unless the user has named the metrics.
+const MIN_SERIES_OF_OVERVIEW: usize = 3;
 /// Pixels for the rule and the heading above each of several groups.
 const GROUP_HEADING: i32 = 44;
 
@@ -39,7 +44,11 @@ pub(in crate::plot) fn render(
     let Content { series, page, .. } = content;
     ensure!(!series.is_empty(), nothing_to_draw(series));
 
-    let (mut panels, scales) = fitted::prepare(content, lines);
+    let (mut panels, mut scales) = fitted::prepare(content, lines);
+    let is_overview = panels.len() >= MIN_SERIES_OF_OVERVIEW && page.metrics.chosen().is_none();
+    if is_overview && charts == Charts::All {
+        scales.spread_out_below_limits(&panels);
+    }
     let omitted = keep_best(&mut panels);
     let metrics = measured_metrics(&panels, &scales, lines.levels, &charts.costs(page));
     ensure!(!metrics.is_empty(), nothing_to_draw(series));
@@ -77,6 +86,11 @@ pub(in crate::plot) fn render(
         metrics: &metrics,
         scales: &scales,
         latency_name: Series::latency_name(series),
+        equations: if is_overview && metrics[0].metric.is_latency() {
+            Equations::OneEach
+        } else {
+            Equations::All
+        },
     };
 
     let mut legends: Vec<Legend> = groups
@@ -112,7 +126,7 @@ pub(in crate::plot) fn render(
 
 /// The equations and notes of one group.
 struct Legend {
-    /// The equations inside each chart of a latency. Empty if they are in the caption.
+    /// The equations inside the first charts. Empty if they are in the caption.
     insets: Vec<Inset>,
     caption: Caption,
 }
@@ -124,6 +138,7 @@ struct ChartRow<'r> {
     metrics: &'r [MetricScale],
     scales: &'r Scales,
     latency_name: &'r str,
+    equations: Equations,
 }
 
 impl ChartRow<'_> {
@@ -139,18 +154,36 @@ impl ChartRow<'_> {
 
     /// Puts the equations into their charts if all of them have room there, and else into the caption.
     fn legend(&self, group: &Group<'_, '_>, width: i32) -> Legend {
-        let latencies = self
-            .metrics
-            .iter()
-            .filter(|scale| scale.metric.is_latency());
-        let insets: Option<Vec<Inset>> = (0..latencies.count())
+        let with_equations = match self.equations {
+            Equations::OneEach => 1,
+            Equations::All => {
+                let last = self.metrics.iter().rposition(|scale| {
+                    group
+                        .members
+                        .iter()
+                        .any(|(panel, _)| panel.metrics().any(|own| own == scale.metric))
+                });
+                last.map_or(0, |index| index + 1)
+            }
+        };
+        let insets: Option<Vec<Inset>> = (0..with_equations)
             .map(|index| self.inset(group, index))
             .collect();
         let insets = insets.unwrap_or_default();
 
         let mut caption = Caption::new(width);
         if insets.is_empty() {
-            caption.add_table(&group.rows(self.metrics));
+            caption.add_table(&group.rows(self.metrics, self.equations));
+        }
+        let has_dashes = group.members.iter().any(|(panel, _)| {
+            panel
+                .latencies
+                .iter()
+                .any(|&latency| panel.is_beside_median(latency))
+        });
+        if has_dashes && self.equations == Equations::OneEach {
+            let symbol = KeySymbol::Curve(style::of_steady_state(MUTED));
+            caption.add_note(Some(symbol), Metric::SteadyP50.label());
         }
         group.add_notes(&mut caption);
         Legend { insets, caption }
@@ -159,7 +192,7 @@ impl ChartRow<'_> {
     fn inset(&self, group: &Group<'_, '_>, index: usize) -> Option<Inset> {
         let axes = self.axes(index, 0);
         let mut equations = Inset::caption_for(&axes);
-        let rows = group.rows(&self.metrics[index..=index]);
+        let rows = group.rows(&self.metrics[index..=index], self.equations);
         equations.add_table(&rows);
         // Wrapped equations are easier to read in a table below the charts.
         if equations.line_count() > rows.len() {

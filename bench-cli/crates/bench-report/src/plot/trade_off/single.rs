@@ -15,7 +15,7 @@ use crate::plot::fitted::{
 use crate::plot::layout::{self, MARGIN};
 use crate::plot::limits::LimitLine;
 use crate::plot::page::Page;
-use crate::plot::runs::{self, nothing_to_draw};
+use crate::plot::runs::nothing_to_draw;
 use crate::plot::style;
 use crate::sentences::equation;
 
@@ -67,6 +67,7 @@ pub(super) fn render(
     if inset.is_none() {
         add_equations(&mut caption, panel);
     }
+    caption.add_table(&rows_of_costs(panel, cost));
     add_notes(&mut caption, panel, &scales, &of_latency);
 
     let above = if panel.recommended.is_empty() {
@@ -121,9 +122,7 @@ fn add_equations(caption: &mut Caption, panel: &LatencyPanel<'_>) {
     let mut rows: Vec<SeriesRow> = Vec::new();
     for &latency in panel.latencies.iter().rev() {
         let mut equation = panel.equation(latency);
-        if panel.curve.line(latency).is_none()
-            && equation::constant(panel.series, latency).is_none()
-        {
+        if panel.line(latency).is_none() && equation::constant(panel.series, latency).is_none() {
             // Without a line, the row must still explain its marker. All latencies usually lack one for the same reason.
             let is_explained = rows
                 .iter()
@@ -142,6 +141,20 @@ fn add_equations(caption: &mut Caption, panel: &LatencyPanel<'_>) {
     }
 
     caption.add_only_series(&panel.title(), rows);
+}
+
+/// Returns the equation of `cost`, if its curve is drawn.
+fn rows_of_costs(panel: &LatencyPanel<'_>, cost: Option<Metric>) -> Vec<SeriesRow> {
+    let fitted = cost
+        .into_iter()
+        .filter(|cost| panel.fitted_costs.contains(cost));
+    fitted
+        .map(|cost| SeriesRow {
+            look: style::of(cost),
+            name: String::new(),
+            equations: vec![panel.equation(cost)],
+        })
+        .collect()
 }
 
 fn add_notes(caption: &mut Caption, panel: &LatencyPanel<'_>, scales: &Scales, axes: &Axes) {
@@ -217,8 +230,7 @@ fn draw_messages(
 
     let look = style::of(scale.metric);
     let runs = panel.runs(scale.metric);
-    let medians = runs::medians(&runs);
-    chart.curve(&medians, look, 2.0);
+    panel.draw_line(chart, scale.metric, look);
 
     let markers = Markers::new(look, max_points);
     panel.draw_rims(chart, scale.metric, markers);

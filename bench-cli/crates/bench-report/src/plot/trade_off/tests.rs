@@ -38,7 +38,7 @@ fn one_timeout_is_no_trade_off() {
 }
 
 #[test]
-fn slow_up_to_six_series_share_their_charts_and_every_series_has_its_equations() {
+fn slow_up_to_eight_series_share_their_charts_and_from_three_on_each_has_one_equation() {
     let pages = [
         Page::SCREEN,
         Page::SCREEN.with_all_quantiles(true).with_log_x(true),
@@ -47,7 +47,7 @@ fn slow_up_to_six_series_share_their_charts_and_every_series_has_its_equations()
         Page::paper(155.0, None, true).unwrap(),
     ];
     for page in pages {
-        for (count, rows) in [(2, 1), (6, 1), (7, 2), (12, 2)] {
+        for (count, rows) in [(2, 1), (8, 1), (9, 2), (12, 2)] {
             let svg = drawn(&grid(count), Limits::challenges(), page);
             let labels =
                 [">max stable latency (ms)<", ">max (ms)<"].map(|label| svg.matches(label).count());
@@ -57,7 +57,10 @@ fn slow_up_to_six_series_share_their_charts_and_every_series_has_its_equations()
                     .count(),
                 count
             );
-            assert_eq!(svg.matches(">max = ").count(), count);
+            assert_eq!(
+                svg.matches(">max = ").count(),
+                if count < 3 { count } else { 0 }
+            );
         }
     }
 }
