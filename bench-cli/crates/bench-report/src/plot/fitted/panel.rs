@@ -23,6 +23,8 @@ use crate::sentences::equation;
 
 /// Pixels by which a marker is larger than the one that lies on it.
 const OPEN_MARKER_STEP: f64 = 2.4;
+/// Further rings are a third as wide, so that the outermost stays clear of an axis's labels.
+const WIDE_RINGS: u32 = 4;
 
 /// Labels stay this many pixels away from the centre of the cross for a failed run.
 const CROSS_CLEARANCE: f64 = 7.0;
@@ -65,7 +67,8 @@ impl Markers<'_> {
 
     fn radius_at(self, x: f64) -> f64 {
         let level = self.open_at(x).map_or(0, |open| open.level);
-        self.radius + OPEN_MARKER_STEP * f64::from(level)
+        let narrow = level.saturating_sub(WIDE_RINGS);
+        self.radius + OPEN_MARKER_STEP * (f64::from(level - narrow) + f64::from(narrow) / 3.0)
     }
 
     fn shape(self, at: Point, is_hollow: bool) -> Element {
