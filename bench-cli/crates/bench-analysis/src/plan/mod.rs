@@ -66,7 +66,7 @@ use bench_data::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
 use bench_runner::options::value::Value;
 
 pub use self::forecast::TIMER;
-pub use self::line::{AIMED_LOAD, room_for_maelstrom, timeout_step};
+pub use self::line::{AIMED_LOAD, leave_room, room_for_maelstrom, timeout_step};
 pub use self::outlook::Missing;
 pub(crate) use self::proposal::has_objection;
 

@@ -56,11 +56,6 @@ impl Role {
         }
     }
 
-    /// Returns whether the runs are of no use once a check has rejected the proposed value.
-    pub(super) fn depends_on_check(&self) -> bool {
-        matches!(self, Role::Check { .. } | Role::Partitions(_))
-    }
-
     /// Returns the suffix for a run's name, which distinguishes the run from those of other folders.
     fn remark(&self) -> &'static str {
         match self {

@@ -4,8 +4,10 @@ use std::borrow::Cow;
 use std::cell::RefCell;
 
 use bench_analysis::check::has_lost;
+use bench_analysis::plan::leave_room;
 use bench_data::record::RunRecord;
 use bench_data::record::attempts::RetryReason;
+use bench_data::spec::Limits;
 use bench_runner::options::node::NodeCommand;
 
 use super::Role;
@@ -79,14 +81,13 @@ impl<'a, O> Recorders<'a, O> {
         Ok(Cow::Owned(examined))
     }
 
-    fn has_check_missed(&self) -> bool {
+    /// Returns whether the runs of a check so far `fulfil` a condition within its limits.
+    fn has_check_that(&self, fulfil: fn(&[RunRecord], &Limits) -> bool) -> bool {
         std::iter::once(&self.main)
             .chain(&self.others)
-            .any(|folder_runs| {
-                folder_runs
-                    .role
-                    .ends_at_miss()
-                    .is_some_and(|limits| has_lost(&folder_runs.recorder.records, limits))
+            .any(|folder| {
+                (folder.role.ends_at_miss())
+                    .is_some_and(|limits| fulfil(&folder.recorder.records, limits))
             })
     }
 }
@@ -133,6 +134,12 @@ impl<O: Observer> Events for Recorders<'_, O> {
     }
 
     fn is_wanted(&self, index: usize) -> bool {
-        !(self.role_of(index).depends_on_check() && self.has_check_missed())
+        match self.role_of(index) {
+            Role::Check { .. } => !self.has_check_that(has_lost),
+            // If such a check confirms its timeout after all, the planner asks for these runs again.
+            Role::Partitions(_) => !self
+                .has_check_that(|runs, limits| has_lost(runs, limits) || !leave_room(runs, limits)),
+            _ => true,
+        }
     }
 }
