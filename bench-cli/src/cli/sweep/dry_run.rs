@@ -145,6 +145,7 @@ fn describe_cost(
 ) -> anyhow::Result<String> {
     let RemainingRuns { listed, total, .. } = remaining;
     let engine = Engine::new(spec.engine, &options.programs)?;
+    options.recall_cost(&engine, spec, listed);
     let jobs = options.jobs_of(&engine, &spec.node);
     let records = kept_rows(stored, options);
 
@@ -206,7 +207,8 @@ fn print_summary(spec: &SweepSpec, remaining: &RemainingRuns, cost: &str, option
     } else {
         errln!("about {runs}, {cost}; nothing was done");
         errln!(
-            "{} of them find and confirm the best timeout; their values depend on the results",
+            "{known} of them are listed below, and about {} more depend on the results: those of a search, of your \
+             unmodified code, and with partitions",
             total - known
         );
     }

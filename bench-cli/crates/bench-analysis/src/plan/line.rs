@@ -515,3 +515,12 @@ pub(super) fn rounded_down(ms: f64) -> u64 {
 fn round_timeouts() -> impl Iterator<Item = u64> {
     std::iter::successors(Some(1), |ms| Some(ms + timeout_step(*ms as f64) as u64))
 }
+
+/// Returns whether the `runs` of a check so far leave room below the `limits`. Otherwise the search may reject their
+/// timeout as too close.
+pub fn leave_room(runs: &[RunRecord], limits: &Limits) -> bool {
+    let line = Line::new(&Vec::from_iter(runs.iter().map(Sample::whole)), limits);
+    line.points
+        .iter()
+        .all(|point| line.load_at(point.ms as u64) < 1.0)
+}

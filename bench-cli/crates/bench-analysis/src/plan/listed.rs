@@ -119,15 +119,28 @@ impl<'a> Planner<'a> {
 
     /// Measures the values of the source, if the grid lacks them.
     pub(super) fn as_written(&self) -> Result<(), Halt> {
+        let runs = self.unmeasured_as_written()?;
+        if runs.is_empty() || !self.sweep.grid().iter().any(RunRecord::is_ok) {
+            return Ok(());
+        }
+        let batch = Batch::like(
+            NodeVariant::ORIGINAL,
+            Purpose::AsWritten,
+            &self.request.spec,
+            runs,
+        )?;
+        Halt::run("Measuring your unmodified code for comparison", batch)
+    }
+
+    /// Lists the runs at the values of the source that have not been made, unless the grid has rows at those values.
+    pub(super) fn unmeasured_as_written(&self) -> anyhow::Result<Vec<RunSpec>> {
         let SweepRequest {
             spec, can_search, ..
         } = self.request;
-        if self.request.source_values.is_empty()
-            || !can_search
-            || !self.sweep.grid().iter().any(RunRecord::is_ok)
-        {
-            return Ok(());
+        if self.request.source_values.is_empty() || !can_search {
+            return Ok(Vec::new());
         }
+
         let mut as_written = spec.clone();
         for (parameter, choices) in &mut as_written.grid.axes {
             let Some((_, value)) = self
@@ -161,11 +174,7 @@ impl<'a> Planner<'a> {
         runs.retain(|run| {
             !listed.contains(&run.configuration()) && !measured.contains(&run.slot())
         });
-        if runs.is_empty() {
-            return Ok(());
-        }
-        let batch = Batch::like(NodeVariant::ORIGINAL, Purpose::AsWritten, spec, runs)?;
-        Halt::run("Measuring your unmodified code for comparison", batch)
+        Ok(runs)
     }
 }
 

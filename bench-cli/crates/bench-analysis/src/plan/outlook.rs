@@ -1,6 +1,6 @@
 //! What is expected after the next wave: the steps that an unfinished sweep lacks, and how many runs they take.
 
-use bench_data::spec::Limits;
+use bench_data::spec::{Limits, Parameter};
 
 use super::forecast::{LINE_RUNS, LINE_TIMEOUTS};
 use super::steps::Planner;
@@ -8,7 +8,9 @@ use super::{Batch, NextSteps, SweepRequest, Wave, plan};
 use crate::SweepRuns;
 use crate::check::FRESH_RUNS;
 use crate::decision::could_use_tree;
-use crate::runs::{NodeVariant, PartitionKind, Purpose, RunCount, Searcher};
+use crate::runs::{
+    NodeVariant, PartitionKind, Purpose, RunCount, Searcher, is_tried_with_partitions,
+};
 
 /// A step that is unfinished.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -150,13 +152,27 @@ impl Planner<'_> {
                 .attempts()
                 .iter()
                 .any(|attempt| attempt.purpose == Purpose::Check);
+        let lists_source_values = self.run_as_written().is_ok_and(|run| run.is_some());
+        if !lists_source_values && runs_in_wave(|batch| batch.purpose == Purpose::AsWritten) == 0 {
+            let left = self.unmeasured_as_written().map_or(0, |runs| runs.len());
+            steps.extend((left > 0).then_some((Missing::AsWritten, left)));
+        }
+
         if will_search && !self.has_finished_searching() && !is_checking && !follows_check {
             // The last runs are those with partitions, or stand for the probes.
-            steps.push((
-                Missing::Search,
-                limits.len() * (FRESH_RUNS as usize + PartitionKind::ALL.len()),
-            ));
+            let of_search = FRESH_RUNS as usize + PartitionKind::ALL.len();
+            steps.push((Missing::Search, self.searches_left() * of_search));
+        } else if will_search && self.searches_each_series() && is_checking {
+            let later = self.searches_left().saturating_sub(1);
+            steps.extend((later > 0).then_some((Missing::Search, later * FRESH_RUNS as usize)));
         }
+        if self.has_timeouts() && !self.begins_with_answer() && !self.is_answered {
+            let left = self.partitions_left(will_search);
+            let left =
+                left.saturating_sub(runs_in_wave(|batch| batch.purpose == Purpose::Partitions));
+            steps.extend((left > 0).then_some((Missing::Partitions, left)));
+        }
+
         let postponed = self.postponed_partitions(wave);
         if postponed > 0 {
             steps.push((Missing::Partitions, postponed));
@@ -199,6 +215,56 @@ impl Planner<'_> {
             steps.push((Missing::Tree, FRESH_RUNS as usize));
         }
         steps
+    }
+
+    /// Counts the searches that have yet to confirm a timeout: one for each set of limits, setting and strategy.
+    fn searches_left(&self) -> usize {
+        let limits = self.request.limits.len();
+        if !self.searches_each_series() {
+            return limits
+                * self.count_values(|parameter| matches!(parameter, Parameter::Setting(_)));
+        }
+        let series = self.count_values(|parameter| {
+            matches!(parameter, Parameter::Setting(_) | Parameter::Strategy)
+        });
+        (limits * series)
+            .saturating_sub(self.sweep.confirmations().len())
+            .max(1)
+    }
+
+    /// Counts the runs with partitions that may follow a grid: at each setting, those of the unmodified code and those of the
+    /// best timeouts. If the sweep `will_search`, the search counts the latter.
+    fn partitions_left(&self, will_search: bool) -> usize {
+        let SweepRequest {
+            spec,
+            limits,
+            source_values,
+            ..
+        } = self.request;
+        let challenges = limits
+            .iter()
+            .filter(|limits| limits.challenge.is_some())
+            .count();
+        let has_faults = spec
+            .first_run()
+            .is_ok_and(|run| PartitionKind::Short.apply(&run).is_none());
+        if challenges == 0 || has_faults || !is_tried_with_partitions(spec) {
+            return 0;
+        }
+
+        let best = if will_search { 0 } else { challenges };
+        let configurations = best + usize::from(!source_values.is_empty());
+        let settings = self.count_values(|parameter| matches!(parameter, Parameter::Setting(_)));
+        let made = self.sweep.attempts_with_partitions().count();
+        (settings * configurations * PartitionKind::ALL.len()).saturating_sub(made)
+    }
+
+    /// Counts the combinations of the values of some parameters.
+    fn count_values(&self, is_counted: fn(&Parameter) -> bool) -> usize {
+        let axes = self.request.spec.grid.axes.iter();
+        axes.filter(|(parameter, _)| is_counted(parameter))
+            .map(|(_, values)| values.len().max(1))
+            .product()
     }
 
     /// Returns whether the answer is known, or lacks only its runs with partitions and the first row.
