@@ -10,6 +10,7 @@ use bench_runner::options::shell;
 use bench_runner::options::usage::UsageError;
 use serde::Deserialize;
 
+use super::cargo_seed::copy_dependencies;
 use super::{Build, Toolchain, output};
 use crate::copy::Times;
 use crate::linux::Needs;
@@ -29,6 +30,8 @@ pub(crate) struct Cargo {
     manifest: PathBuf,
     /// `bin` or `example`.
     kind: String,
+    /// Where the user's own builds keep their dependencies.
+    build_directory: PathBuf,
     /// The modules by the paths that declare them, which may lead through links.
     modules: Vec<PathBuf>,
 }
@@ -38,6 +41,8 @@ struct Metadata {
     packages: Vec<Package>,
     workspace_root: PathBuf,
     target_directory: PathBuf,
+    /// An older Cargo has only the target directory.
+    build_directory: Option<PathBuf>,
 }
 
 #[derive(Deserialize)]
@@ -149,7 +154,8 @@ impl Cargo {
         let Metadata {
             mut packages,
             workspace_root,
-            ..
+            target_directory,
+            build_directory,
         } = Metadata::read(file, trust)?;
         let folder_of = |package: &Package| {
             package
@@ -224,6 +230,7 @@ impl Cargo {
         }
         let toolchain = Cargo {
             workspace: workspace_root,
+            build_directory: build_directory.unwrap_or(target_directory),
             roots,
             manifest,
             kind,
@@ -380,6 +387,13 @@ impl Toolchain for Cargo {
         } else {
             "dev"
         };
+        if build.profile == Profile::Release
+            && let Err(error) =
+                copy_dependencies(&self.build_directory.join(profile), &target.join(profile))
+        {
+            log::debug!("the build does not start from the user's dependencies: {error}");
+        }
+
         // The user's folder selects the toolchain and Cargo's configuration.
         let mut cargo = Command::new("cargo");
         cargo

@@ -1,6 +1,7 @@
 //! What each language needs. A build never writes to the user's folders.
 
 pub(crate) mod cargo;
+mod cargo_seed;
 mod command;
 pub(crate) mod go;
 mod script;
