@@ -18,14 +18,17 @@ pub enum Shortcut {
     GoSysmon,
     /// Goroutines start with a larger stack.
     GoStack,
+    /// A thread wakes others through shared memory, if it calls `futex` by glibc's `syscall`, as Rust does.
+    Wake,
 }
 
-const NAMES: [(&str, Shortcut); 5] = [
+const NAMES: [(&str, Shortcut); 6] = [
     ("buffer", Shortcut::Buffer),
     ("lookahead", Shortcut::Lookahead),
     ("go-stdin", Shortcut::GoStdin),
     ("go-sysmon", Shortcut::GoSysmon),
     ("go-stack", Shortcut::GoStack),
+    ("wake", Shortcut::Wake),
 ];
 
 impl Shortcut {

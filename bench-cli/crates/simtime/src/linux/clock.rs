@@ -10,6 +10,7 @@ use rustix::fs::{MemfdFlags, SealFlags, fcntl_add_seals, ftruncate, memfd_create
 
 use super::sys::SharedWords;
 use super::syscall_buffer::{self, SyscallBuffer};
+use crate::platform::waiter_table::WaiterTable;
 
 pub const SECOND: u64 = 1_000_000_000;
 /// The deadline of a wait without a timeout.
@@ -20,6 +21,8 @@ pub const MONOTONIC_OFFSET: u64 = 1_000 * SECOND;
 /// The offset of the system call buffer in the shared memory. The space between the clock and the buffer holds
 /// arguments of injected system calls.
 pub const BUFFER_OFFSET: u64 = 64 << 10;
+/// The offset of the table of waiters, which takes the last page of that space.
+pub const WAITERS_OFFSET: u64 = BUFFER_OFFSET - 4096;
 pub const SHARED_SIZE: u64 = BUFFER_OFFSET + syscall_buffer::SIZE as u64;
 
 /// The indices of the 64-bit words in the shared memory. They must match the offsets in `arch/*.s`.
@@ -70,6 +73,10 @@ impl Clock {
 
     pub fn map_syscall_buffer(&self) -> io::Result<SyscallBuffer> {
         SharedWords::map(&self.file, BUFFER_OFFSET).map(SyscallBuffer::new)
+    }
+
+    pub fn map_waiter_table(&self) -> io::Result<WaiterTable> {
+        SharedWords::map(&self.file, WAITERS_OFFSET).map(WaiterTable)
     }
 
     pub fn now(&self) -> u64 {

@@ -21,6 +21,7 @@ mod sys;
 mod syscall;
 mod syscall_buffer;
 mod tracee;
+mod waiter_table;
 mod watchdog;
 
 use std::fmt;

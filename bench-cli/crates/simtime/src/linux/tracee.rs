@@ -12,7 +12,7 @@ use rustix::process::{WaitOptions, WaitStatus, waitpid};
 use syscalls::Sysno;
 
 use super::arch::{self, Registers};
-use super::clock::BUFFER_OFFSET;
+use super::clock::WAITERS_OFFSET;
 use super::memory::{Memory, Ptr};
 use super::procfs::{self, Activity};
 use super::slowdown::scaled;
@@ -202,7 +202,7 @@ impl Tracee {
 
     /// Copies an argument of an injected call into the process, where it stays until the next such copy.
     pub fn scratch<T: Pod>(self, values: &[T]) -> Result<Ptr<T>, TraceError> {
-        if size_of_val(values) as u64 > BUFFER_OFFSET - SCRATCH_OFFSET {
+        if size_of_val(values) as u64 > WAITERS_OFFSET - SCRATCH_OFFSET {
             return Err(Errno::E2BIG.into());
         }
         let pointer = Ptr::new(self.code + arch::CODE_SIZE + SCRATCH_OFFSET);

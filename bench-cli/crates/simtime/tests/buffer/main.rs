@@ -225,3 +225,21 @@ fn shortcuts_are_off_on_request_and_for_an_unknown_version_of_go() {
     assert!(sed.status().expect("sed").success());
     assert_eq!(observe(&[]), (false, false));
 }
+
+#[test]
+fn slow_threads_that_wake_each_other_through_the_table_run_as_they_do_with_stops() {
+    let built = Built::new("handover", "cc -O1 -fPIE -pie -pthread", "handover.c");
+    let mut script = script(1, &["echo"]);
+    script[140].1 = b"busy\n".to_vec();
+
+    let (mut with_table, _) = run(&built, &script, None, &[]);
+    let (with_stops, _) = run(&built, &script, None, &[Shortcut::Wake]);
+    let is_hooked = with_table
+        .pop_if(|output| output.bytes == b"hooked\n")
+        .is_some();
+    assert_eq!(
+        is_hooked,
+        cfg!(all(target_arch = "x86_64", target_env = "gnu"))
+    );
+    assert!(with_stops.len() > 100 && with_table == with_stops);
+}

@@ -84,6 +84,36 @@ static void test_wake(void) {
     SHOW(futex(&word, FUTEX_WAKE | FUTEX_CLOCK_REALTIME, 1, NULL, NULL, 0));
 }
 
+static long private_waiters(uint32_t *uaddr) {
+    return MUST(futex(uaddr, FUTEX_REQUEUE_PRIVATE, 0, VAL2(INT_MAX), uaddr, 0));
+}
+
+static void *wait_privately(void *uaddr) { return (void *)futex(uaddr, FUTEX_WAIT_PRIVATE, 0, NULL, NULL, 0); }
+
+// The shortcut `wake` answers these calls, from the second on.
+static void test_wake_private(void) {
+    SHOW(futex(&word, FUTEX_WAKE_PRIVATE, 1, NULL, NULL, 0));
+    pthread_t threads[8];
+    for (size_t i = 0; i < COUNT(threads); i++) {
+        uint32_t *uaddr = i % 4 == 1 ? &other : &word;
+        long before = private_waiters(uaddr);
+        threads[i] = start_thread(wait_privately, uaddr);
+        AWAIT(private_waiters(uaddr) > before);
+    }
+
+    // No other call comes between them.
+    int counts[] = {2, 0, -1, INT_MAX, 1};
+    long woken[COUNT(counts)];
+    for (size_t i = 0; i < COUNT(counts); i++) woken[i] = futex(&word, FUTEX_WAKE_PRIVATE, counts[i], NULL, NULL, 0);
+    for (size_t i = 0; i < COUNT(counts); i++) SHOW(woken[i]);
+    SHOW(futex(NULL, FUTEX_WAKE_PRIVATE, 1, NULL, NULL, 0));
+    SHOW(wake(&other, 1));
+    SHOW(futex(&other, FUTEX_WAKE_PRIVATE, 1, NULL, NULL, 0));
+    SHOW(private_waiters(&other));
+    SHOW(futex(&other, FUTEX_WAKE_PRIVATE, 5, NULL, NULL, 0));
+    for (size_t i = 0; i < COUNT(threads); i++) SHOW(join(threads[i]));
+}
+
 static void test_wait_bitset(void) {
     int realtime = FUTEX_WAIT_BITSET | FUTEX_CLOCK_REALTIME;
     SHOW_WAIT(futex(&word, FUTEX_WAIT_BITSET, 0, TS(now(CLOCK_MONOTONIC) + SHORT), NULL, ANY));
@@ -343,7 +373,7 @@ int main(int argc, char **argv) {
         CASE(wait), CASE(wait_interrupted), CASE(wake), CASE(wait_bitset), CASE(wake_bitset), CASE(requeue),
         CASE(cmp_requeue), CASE(wake_op), CASE(lock_pi), CASE(mutex), CASE(pi_mutex), CASE(robust_mutex),
         CASE(robust_pi_mutex), CASE(shared_file), CASE(shared_anonymous), CASE(semaphore), CASE(pthread_join),
-        CASE(pthread_exit_in_main),
+        CASE(pthread_exit_in_main), CASE(wake_private),
     };
     return run_case(argc > 1 ? argv[1] : NULL, cases, COUNT(cases));
 }

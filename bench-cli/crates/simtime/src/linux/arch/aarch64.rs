@@ -86,6 +86,10 @@ impl Hook {
         None
     }
 
+    pub fn install_for_wakes(_: Tracee, _: Registers) -> Option<Hook> {
+        None
+    }
+
     pub fn holds(self, _: Registers) -> bool {
         match self {}
     }

@@ -23,6 +23,11 @@
         .set    delays_left, buffer + 80
         .set    delays, buffer + 88
         .set    TURN_BUDGET, 32768
+        .set    waiter_count, start + 65536     # the threads that wait for a futex; see waiter_table.rs
+        .set    wake_calls, waiter_count + 8
+        .set    woken_count, waiter_count + 16
+        .set    waiters, waiter_count + 24
+        .set    MAX_WAITERS, 32
 
 start:  jmp     clock_gettime                   # the entry points, 16 bytes each
         .balign 16, 0xcc
@@ -44,6 +49,8 @@ trap:   mov     rsi, rax
         jmp     intercept                       # the entry points for hooks
         .balign 16, 0xcc
         jmp     take_input
+        .balign 16, 0xcc
+        jmp     wake
         .balign 16, 0xcc
 
 # Advances the clock by FAST_READ, sometimes also by SLOW_READ, and returns it in rax. Every 1,024th read yields.
@@ -276,4 +283,37 @@ take_input:
         mov     rax, [rip + event_data]
         mov     [rsi + 4], rax
         mov     eax, 1
+        jmp     done
+
+# The C library's syscall() comes here, as to intercept. Answers a FUTEX_WAKE_PRIVATE that finds a waiter.
+wake:   cmp     rax, 202                        # futex
+        jne     native
+        cmp     esi, 129
+        jne     native
+        test    rdi, rdi                        # 0 marks a thread that is woken already
+        jz      native
+        xor     ecx, ecx
+1:      cmp     rcx, [rip + waiter_count]
+        jae     native
+        lea     rax, [rip + waiters]
+        cmp     rdi, [rax + 8 * rcx]
+        mov     eax, 202
+        je      2f
+        inc     ecx
+        jmp     1b
+2:      lea     r8, [rip + waiters]
+        xor     eax, eax
+3:      cmp     rdi, [r8 + 8 * rcx]
+        jne     4f
+        mov     qword ptr [r8 + 8 * rcx], 0
+        mov     r9, [rip + woken_count]
+        mov     [r8 + 8 * r9 + 8 * MAX_WAITERS], rcx
+        inc     qword ptr [rip + woken_count]
+        inc     eax
+        cmp     eax, edx                        # Linux wakes one waiter even if the count is not positive
+        jge     5f
+4:      inc     ecx
+        cmp     rcx, [rip + waiter_count]
+        jb      3b
+5:      inc     qword ptr [rip + wake_calls]
         jmp     done

@@ -15,6 +15,7 @@ use super::Kernel;
 use super::stops::Next;
 use super::thread::{FutexKey, Resume, State, Thread, Wait};
 use super::timers::Notification;
+use super::waking::WakeHook;
 use crate::platform::breakpoints::Breakpoints;
 use crate::platform::clock::NEVER;
 use crate::platform::descriptor::DescriptorTable;
@@ -45,6 +46,7 @@ pub struct Process {
     pub children_cpu_time: u64,
     pub next_timer_id: i32,
     pub go: Option<GoRuntime>,
+    pub wake_hook: WakeHook,
     /// Shared with the parent after `vfork`, as the memory is.
     pub breakpoints: Option<Rc<RefCell<Breakpoints>>>,
 }
@@ -73,6 +75,7 @@ impl Process {
             children_cpu_time: 0,
             next_timer_id: 0,
             go: None,
+            wake_hook: WakeHook::default(),
             breakpoints: None,
         }
     }
@@ -178,7 +181,7 @@ impl Kernel {
         let process = self.process(pid);
         process.descriptors.on_exec(pid);
         (process.code, process.segv_action, process.go) = (code, None, go);
-        process.trap_action = None;
+        (process.trap_action, process.wake_hook) = (None, WakeHook::default());
         self.trace_image(pid);
         self.load_breakpoints(pid)?;
 

@@ -14,6 +14,7 @@ mod stops;
 pub mod thread;
 pub mod timers;
 mod trace;
+mod waking;
 mod wall_clock;
 
 use std::collections::{HashMap, HashSet};
@@ -40,6 +41,7 @@ pub use self::stops::Next;
 use self::thread::Thread;
 use self::timers::Timer;
 use self::trace::Trace;
+use self::waking::Waking;
 use super::clock::{Clock, SECOND};
 use super::stdio::Stdio;
 use super::syscall::table::Profile;
@@ -104,6 +106,7 @@ pub struct Kernel {
     /// Mapped when it is first used.
     syscall_buffer: Option<SyscallBuffer>,
     buffering: Buffering,
+    waking: Waking,
     trace: Option<Trace>,
     watchdog: Rc<Watchdog>,
 }
@@ -165,6 +168,7 @@ impl Kernel {
             busy: BusyPeriod::default(),
             syscall_buffer: None,
             buffering: Buffering::default(),
+            waking: Waking::default(),
             options,
             clock,
             stdio,

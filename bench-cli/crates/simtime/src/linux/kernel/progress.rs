@@ -44,6 +44,10 @@ impl BusyPeriod {
         self.stops > FREE_STOPS
     }
 
+    pub fn would_be_long_after(&self, stops: u32) -> bool {
+        self.stops.saturating_add(stops) > FREE_STOPS
+    }
+
     pub fn count_tick(&mut self) {
         self.since_check += CHECK_INTERVAL / 4;
     }

@@ -47,8 +47,13 @@ impl Kernel {
         let mut next = self.prepare_resume(tid, resume)?;
         while let Next::Resume(signal) = next {
             self.epoch += 1;
-            self.resume(tid, signal)?;
-            let mut stop = self.wait_for_stop(pid, tid)?;
+            self.publish_waiters(pid);
+            let stop = self
+                .resume(tid, signal)
+                .map_err(TraceError::from)
+                .and_then(|()| self.wait_for_stop(pid, tid));
+            self.catch_up_with_wakes(tid);
+            let mut stop = stop?;
             while stop == Some(Stop::Signal(libc::SIGTRAP)) {
                 match self.on_trap(tid)? {
                     Trap::Foreign => break,

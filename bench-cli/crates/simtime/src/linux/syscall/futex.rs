@@ -86,7 +86,10 @@ pub fn futex(
             let deadline = deadline(call, timeout, clock, false)?;
             wait(call, word, val, ANY_BITS, deadline)
         }
-        libc::FUTEX_WAKE => wake(call, word, val as i32, ANY_BITS).map(Action::Return),
+        libc::FUTEX_WAKE => {
+            call.kernel.hook_wakes(call.tid, call.registers);
+            wake(call, word, val as i32, ANY_BITS).map(Action::Return)
+        }
         libc::FUTEX_WAKE_BITSET => wake(call, word, val as i32, val3).map(Action::Return),
         libc::FUTEX_REQUEUE => requeue(call, word, word2, val as i32, val2, None),
         libc::FUTEX_CMP_REQUEUE => requeue(call, word, word2, val as i32, val2, Some(val3)),
