@@ -15,6 +15,7 @@ mod ordinary_user;
 #[cfg(not(linux))]
 mod portable;
 mod protocol;
+mod quick_jit;
 mod run_page;
 mod run_page_opening;
 mod simulated_time;

@@ -595,6 +595,12 @@ impl SweepRuns {
         }
 
         let spec = SweepSpec::like(self.notes.spec.as_ref(), &[&run])?;
+        // A plan has its own choice.
+        let variable = if plan.is_some() {
+            None
+        } else {
+            record.former_jit()
+        };
         SweepSpec {
             engine: record.run.engine,
             ..spec
@@ -609,6 +615,7 @@ impl SweepRuns {
                     .map(|dates| dates.of_run(record.measured.started_at)),
                 is_strict,
                 plan,
+                variable,
             },
         )
     }

@@ -51,6 +51,7 @@ use bench_runner::judge::{
     Cause, Circumstance, Class, Evidence, Finding, Findings, Policy, has_healthy_network, judge,
 };
 use bench_runner::options::engine::{ClockKind, EngineKind};
+use bench_runner::options::jvm;
 use bench_runner::routes::{Routes, RoutesResult};
 use bench_runner::store::abort::on_one_line;
 pub use causes::CAUSES_FILE;
@@ -319,6 +320,15 @@ impl RunRecord {
     /// Returns the share of the operations that did not succeed, if that is known.
     pub fn failed_share(&self) -> Option<f64> {
         self.metrics()?.failed_share()
+    }
+
+    /// Returns the variable that a repetition of this run needs, if its release gave a simulated JVM its defaults.
+    pub fn former_jit(&self) -> Option<(String, String)> {
+        let version = &self.measured.bench_version;
+        let is_former = version.starts_with("0.1.") || version.starts_with("0.2.");
+        let (name, value) = jvm::default_jit();
+        let has_own = self.run.env.iter().any(|(own, _)| *own == name);
+        (is_former && self.is_simulated() && !has_own).then_some((name, value))
     }
 
     /// Returns whether values were missing at the end of the run.

@@ -21,6 +21,8 @@ pub struct Repetition {
     pub seed: Option<u64>,
     /// The date on which the run's simulated clocks have started.
     pub start_date: Option<StartDate>,
+    /// A further variable of the node.
+    pub variable: Option<(String, String)>,
     /// Whether the run has failed for a finding that Maelstrom overlooks.
     pub is_strict: bool,
     /// The file with the plan that the run has followed.
@@ -43,6 +45,7 @@ impl SweepSpec {
             start_date,
             is_strict,
             plan,
+            variable,
         }: Repetition,
     ) -> Option<CommandLine> {
         let Node::Program(bin) = &self.node else {
@@ -96,6 +99,7 @@ impl SweepSpec {
         } else {
             run.environment()
         };
+        variables.extend(variable);
         let node = node_flags(bin, run.source.as_ref(), run.batcher, &mut variables);
         // An assignment would replace the exported value of a secret with the asterisks, and name no data folder.
         let as_flags: Vec<_> = variables

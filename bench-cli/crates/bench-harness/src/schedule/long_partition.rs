@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use super::PlanOption;
 use super::{FaultAction, Plan, PlannedFault, PlannedOperation, Target, Trigger};
 use crate::address::NodeId;
 use crate::function::Function;
@@ -24,6 +25,7 @@ impl Plan {
         Plan {
             operations: operations(settings, seed),
             faults: cuts(settings, seed),
+            options: [PlanOption::QuickJit].into(),
             ..Plan::default()
         }
     }

@@ -90,11 +90,14 @@ pub enum PlanOption {
     StableRestarts,
     /// A Go node blocks in its reads, as in real time. Another thread then runs its timers while the reader is stalled.
     BlockingStdin,
+    /// A JVM uses only its quick compiler, as in a run without a plan.
+    QuickJit,
 }
 
 crate::named!(
     PlanOption, "option",
-    EarlyStalls => "early-stalls", StableRestarts => "stable-restarts", BlockingStdin => "blocking-stdin"
+    EarlyStalls => "early-stalls", StableRestarts => "stable-restarts", BlockingStdin => "blocking-stdin",
+    QuickJit => "quick-jit"
 );
 
 impl Plan {

@@ -29,14 +29,8 @@ const SEED: u64 = 1;
 const LATENCY_FLOOR_MS: f64 = 20.0;
 
 /// Variables that reduce JIT compilation, which does not pay off in a run of a few seconds. They change the figures
-/// slightly, as another seed would, so only trials use them.
-const QUICK_START: [(&str, &str); 2] = [
-    (
-        "JDK_JAVA_OPTIONS",
-        "-XX:TieredStopAtLevel=1 -XX:CompileThresholdScaling=10",
-    ),
-    ("DOTNET_TC_CallCounting", "0"),
-];
+/// slightly, as another seed would.
+const QUICK_START: [(&str, &str); 1] = [("DOTNET_TC_CallCounting", "0")];
 
 /// How msgs/op and the stable latency differ between two runs, as logarithms of ratios.
 #[derive(Clone, Copy, Debug, Default)]

@@ -1,5 +1,7 @@
 //! Options for Maelstrom's JVM. They go on its command line, since a node in Java would inherit a variable.
 
+use bench_runner::options::jvm::{OPTION_VARIABLES, may_choose_collector, may_choose_compiler};
+
 use std::fs;
 use std::path::PathBuf;
 
@@ -10,13 +12,6 @@ use super::locate::Launcher;
 const QUICK_COMPILER_ONLY: &str = "-XX:TieredStopAtLevel=1";
 /// The default collector has threads for all cores, which other runs need, and takes more processor time and memory.
 const SERIAL_COLLECTOR: &str = "-XX:+UseSerialGC";
-/// The variables from which a JVM takes options.
-pub(crate) const OPTION_VARIABLES: [&str; 3] =
-    ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"];
-const COMPILER_WORDS: [&str; 5] = ["Tiered", "-Xint", "-Xcomp", "CompilationMode", "JVMCI"];
-const COLLECTOR_WORDS: [&str; 2] = ["GC", "AggressiveHeap"];
-/// The ways to name a file with further options.
-const FILE_WORDS: [&str; 3] = ["@", "VMOptionsFile", "Flags="];
 /// The command of the script in Maelstrom's releases.
 const RELEASED_COMMAND: &str =
     r#"exec java -Djava.awt.headless=true -jar "${SCRIPT_DIR}/lib/maelstrom.jar" "$@""#;
@@ -26,7 +21,7 @@ pub(crate) fn tuned(launcher: &Launcher, environment: &Environment) -> Launcher 
     let values = OPTION_VARIABLES.map(|name| environment.get(name).unwrap_or_default());
     let options = values.join(" ".as_ref());
     let options = options.to_string_lossy();
-    if may_choose(&options, &COMPILER_WORDS) {
+    if may_choose_compiler(&options) {
         return launcher.clone();
     }
     let (Some(program), Some(jar)) = (java_of(launcher, environment), launcher.jar()) else {
@@ -35,7 +30,7 @@ pub(crate) fn tuned(launcher: &Launcher, environment: &Environment) -> Launcher 
 
     let mut leading_args = vec![QUICK_COMPILER_ONLY.into()];
     // A JVM refuses to start with two collectors.
-    if !may_choose(&options, &COLLECTOR_WORDS) {
+    if !may_choose_collector(&options) {
         leading_args.push(SERIAL_COLLECTOR.into());
     }
     leading_args.extend(["-Djava.awt.headless=true".into(), "-jar".into(), jar.into()]);
@@ -65,14 +60,6 @@ fn java_of(launcher: &Launcher, environment: &Environment) -> Option<PathBuf> {
 pub(crate) fn is_users_script(launcher: &Launcher) -> bool {
     let is_released = |script: String| is_as_released(&script);
     !launcher.is_java() && !fs::read_to_string(&launcher.program).is_ok_and(is_released)
-}
-
-/// Returns whether `options` contain one of `words`, or name a file that may.
-fn may_choose(options: &str, words: &[&str]) -> bool {
-    words
-        .iter()
-        .chain(&FILE_WORDS)
-        .any(|word| options.contains(word))
 }
 
 fn is_as_released(script: &str) -> bool {

@@ -5,11 +5,12 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use bench_data::record::Outcome;
+use bench_runner::options::jvm::OPTION_VARIABLES;
 
 use super::tools::install;
 use super::{Finding, maelstrom};
 use crate::engine::environment::Environment;
-use crate::engine::jvm::{self, OPTION_VARIABLES};
+use crate::engine::jvm;
 use crate::engine::locate::{Launcher, java_complaint};
 use crate::supervise::process::{Exit, log_command, supervise};
 use crate::supervise::stop::StopSignal;

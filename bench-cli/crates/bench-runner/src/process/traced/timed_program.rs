@@ -93,6 +93,8 @@ pub(crate) struct Start {
     /// Whether to count the program's outputs, as a crash point requires.
     pub(crate) counts_outputs: bool,
     pub(crate) has_stalls: bool,
+    /// See [`crate::options::jvm`].
+    pub(crate) wants_quick_jit: bool,
     pub(crate) stall_log: StallLog,
     pub(crate) coverage: Option<Coverage>,
 }
@@ -156,6 +158,7 @@ impl TimedProgram {
             noise,
             counts_outputs,
             has_stalls,
+            wants_quick_jit: _,
             stall_log,
             coverage,
         } = start;

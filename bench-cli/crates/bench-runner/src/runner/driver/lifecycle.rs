@@ -53,6 +53,8 @@ impl Driver<'_> {
                         .plan
                         .as_ref()
                         .is_some_and(|plan| !plan.stalls.is_empty()),
+                    wants_quick_jit: self.control.plan.is_none()
+                        || self.control.has(PlanOption::QuickJit),
                     stall_log: self.stall_log.clone(),
                     coverage: self.control.coverage.clone(),
                 };

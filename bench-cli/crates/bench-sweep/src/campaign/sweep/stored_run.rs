@@ -51,7 +51,7 @@ impl StoredRun {
 
         let kept = &options.kept_node;
         kept.build(std::slice::from_ref(&run))?;
-        let node = NodeCommand {
+        let mut node = NodeCommand {
             start_date: Some(
                 runs.notes()
                     .dates
@@ -60,6 +60,7 @@ impl StoredRun {
             ),
             ..kept.command(&options.programs, &run)?
         };
+        node.env.extend(row.former_jit());
         Ok(row.run.seed.map(|seed| StoredRun {
             run,
             node,
