@@ -37,8 +37,8 @@ pub struct RunArgs {
     /// Number of parallel runs
     ///
     /// [default: 1 per core in simulated time and 4 per core in real time, or fewer if the first run of --bin needs a
-    /// lot of CPU. Under Maelstrom, the first run is alone, and then as many run as the cores and the free memory
-    /// allow. With --jobs 1, runs never overlap]
+    /// lot of CPU. Under Maelstrom, as many as the cores and the free memory allow, once a run alone has shown its
+    /// cost. With --jobs 1, runs never overlap]
     #[arg(short, long, value_name = "N", value_parser = count::<NonZeroUsize, MAX_JOBS>)]
     pub(crate) jobs: Option<NonZeroUsize>,
     /// Kill a run after this much wall-clock time

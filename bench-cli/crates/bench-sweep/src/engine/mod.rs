@@ -146,6 +146,10 @@ pub struct Engine {
 const EMBEDDED_JOBS_PER_CORE: NonZeroUsize = NonZeroUsize::new(4).expect("four is not zero");
 
 impl Engine {
+    pub(crate) fn launcher(&self) -> &Launcher {
+        &self.launcher
+    }
+
     /// Creates an engine and locates the program that it spawns.
     ///
     /// # Errors

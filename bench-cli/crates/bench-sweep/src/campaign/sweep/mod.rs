@@ -7,6 +7,7 @@
 
 mod behaviour;
 mod checks;
+mod cost_cache;
 mod file_tracker;
 mod kept_node;
 mod observed_node;

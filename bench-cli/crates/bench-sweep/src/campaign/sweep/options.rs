@@ -12,10 +12,12 @@ use bench_data::spec::clock_dates::ClockDates;
 use bench_data::spec::shard::Shard;
 use bench_data::spec::{Node, RunSpec};
 use bench_runner::options::engine::ClockKind;
+use bench_runner::options::engine::EngineKind;
 use bench_runner::options::node::NodeCommand;
 use bench_runner::options::start_date::StartDate;
 use bench_runner::parallel::cores;
 
+use super::cost_cache::CostCache;
 use super::kept_node::KeptNode;
 use super::scheduler::{Jobs, Memory, Overlap, Pacing, Start};
 use crate::engine::programs::Programs;
@@ -181,6 +183,24 @@ impl Options {
     /// undecided until the first run has measured the node's CPU usage.
     pub fn jobs_of(&self, engine: &Engine, node: &Node) -> Jobs {
         self.pacing(engine, node).jobs
+    }
+
+    /// Lets the first of `runs` start in a full group, if an earlier sweep has measured their cost under Maelstrom.
+    pub fn recall_cost(&self, engine: &Engine, spec: &SweepSpec, runs: &[RunSpec]) {
+        if self.measured_jobs.get().is_none()
+            && let Some(cache) = self.cost_cache(engine, spec)
+        {
+            let mut pacing = self.first_pacing(engine, &spec.node);
+            if cache.recall(runs, &mut pacing) {
+                self.measured_jobs.set(pacing);
+            }
+        }
+    }
+
+    /// Returns `None` unless the cost of the runs decides how many Maelstrom makes at once.
+    pub(super) fn cost_cache(&self, engine: &Engine, spec: &SweepSpec) -> Option<CostCache> {
+        let is_paced = engine.kind() == EngineKind::Maelstrom && self.jobs.is_none();
+        is_paced.then(|| CostCache::new(engine, spec))
     }
 
     /// Returns how long each of `runs` holds up the next, if it takes `each`.

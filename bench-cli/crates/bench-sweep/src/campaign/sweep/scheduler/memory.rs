@@ -51,6 +51,10 @@ impl Memory {
         self.run_bytes = self.run_bytes.max(bytes);
     }
 
+    pub(super) fn run_bytes(self) -> u64 {
+        self.run_bytes
+    }
+
     /// Returns how many runs may exist at once. One always may.
     pub(super) fn max_runs(self) -> NonZeroUsize {
         let runs = MAX_SHARE * self.free_bytes as f64 / self.run_bytes as f64;

@@ -6,6 +6,7 @@
 mod feedback;
 mod group_size;
 mod jobs;
+mod known_cost;
 mod launch;
 mod launch_groups;
 mod memory;
@@ -30,6 +31,7 @@ use tokio::time::{sleep_until, timeout};
 
 use self::group_size::NextGroup;
 pub use self::jobs::{Jobs, Pace};
+pub(crate) use self::known_cost::KnownCost;
 use self::launch::{Hold, prepare};
 use self::launch_groups::LaunchGroups;
 pub(crate) use self::memory::Memory;

@@ -20,28 +20,47 @@ pub(super) struct Operations {
 impl Operations {
     /// Returns `None` if faults may have held up the clients.
     pub(crate) fn new(made: u64, settings: &Settings) -> Option<Operations> {
-        let planned = (settings.rate * settings.time_limit.as_secs_f64()) as u64;
+        let planned = planned_operations(settings);
         (planned > 0 && settings.nemesis.faults.is_empty()).then_some(Operations { made, planned })
     }
 }
 
 /// For each number of planned operations, the lowest share that a run has made alone.
 #[derive(Clone, Debug, Default)]
-pub(super) struct OperationsAlone(BTreeMap<u64, f64>);
+pub(super) struct OperationsAlone {
+    measured: BTreeMap<u64, f64>,
+    /// Those of earlier sweeps. They count only until this one has its own, since the machine may have been busy then.
+    recalled: BTreeMap<u64, f64>,
+}
 
 impl OperationsAlone {
     pub(crate) fn count(&mut self, Operations { made, planned }: Operations) {
-        let lowest = self.0.entry(planned).or_insert(1.0);
+        let lowest = self.measured.entry(planned).or_insert(1.0);
         *lowest = lowest.min(made as f64 / planned as f64);
+    }
+
+    pub(crate) fn recall(&mut self, planned: u64, share: f64) {
+        self.recalled.insert(planned, share);
+    }
+
+    pub(crate) fn share(&self, planned: u64) -> Option<f64> {
+        self.measured
+            .get(&planned)
+            .or(self.recalled.get(&planned))
+            .copied()
     }
 
     /// Returns whether a run alone would have made clearly more.
     pub(crate) fn exceed(&self, Operations { made, planned }: Operations) -> bool {
-        let lowest_of_all = self.0.values().copied().fold(1.0, f64::min);
-        let share = self.0.get(&planned).copied().unwrap_or(lowest_of_all);
+        let lowest_of_all = self.measured.values().copied().fold(1.0, f64::min);
+        let share = self.share(planned).unwrap_or(lowest_of_all);
         let deviation = deviation_of_operations(planned as f64);
         (made as f64) < share * planned as f64 - MAX_DEVIATIONS * deviation
     }
+}
+
+pub(super) fn planned_operations(settings: &Settings) -> u64 {
+    (settings.rate * settings.time_limit.as_secs_f64()) as u64
 }
 
 #[cfg(test)]

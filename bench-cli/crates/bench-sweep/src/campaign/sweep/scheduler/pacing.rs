@@ -14,11 +14,14 @@ use std::time::Duration;
 
 use bench_data::record::attempts::RetryReason;
 use bench_data::spec::RunSpec;
+use bench_harness::settings::Settings;
 use bench_runner::parallel::cores;
 
 use super::group_size::{Limit, NextGroup};
 use super::jobs::Jobs;
+use super::known_cost::KnownCost;
 use super::memory::Memory;
+use super::operations::planned_operations;
 use super::operations::{Operations, OperationsAlone};
 use super::overlap::Overlap;
 use super::usage::Usage;
@@ -142,6 +145,38 @@ impl Pacing {
             cores: cores.get(),
             ..Pacing::new(Jobs { most, now })
         }
+    }
+
+    /// Returns what runs with `settings` have cost. Returns `None` if the next sweep should measure that again, because no run
+    /// was alone on an idle machine, or because runs cannot be made in parallel.
+    pub(crate) fn known_cost(&self, settings: &Settings) -> Option<KnownCost> {
+        if !self.lateness_alone.is_zero() {
+            return None;
+        }
+        Some(KnownCost {
+            launch: self.launch,
+            memory_bytes: self.memory?.run_bytes(),
+            share_of_operations: self.operations_alone.share(planned_operations(settings))?,
+            timeouts: self.usage.as_ref()?.at_timeouts(settings)?,
+        })
+    }
+
+    /// Takes over what an earlier sweep has measured with the settings of `run`.
+    pub(crate) fn recall(&mut self, run: &RunSpec, known: &KnownCost) {
+        for cost in &known.timeouts {
+            let measured = RunSpec {
+                batch_timeout: cost.timeout,
+                ..run.clone()
+            };
+            self.count_usage(&measured, cost.cores);
+        }
+        if let Some(memory) = &mut self.memory {
+            memory.count_run(known.memory_bytes);
+        }
+        self.launch = self.launch.max(known.launch).min(MAX_LAUNCH);
+        self.operations_alone
+            .recall(planned_operations(&run.settings), known.share_of_operations);
+        self.jobs.now = NonZeroUsize::new(self.estimate_group_size(&[run]));
     }
 
     /// Estimates how many runs with the same cost as `runs` fit into one group, assuming that no other group is using

@@ -135,6 +135,7 @@ struct Swept {
     operations: HashMap<usize, u64>,
     most_runs: usize,
     most_measuring: usize,
+    known_cost: Option<KnownCost>,
 }
 
 impl Events for Swept {
@@ -194,7 +195,7 @@ async fn sweep_jobs(pacing: Pacing, machine: Machine, jobs: &[Job]) -> Swept {
 
     let mut swept = Swept::default();
     let begin = tokio::time::Instant::now();
-    execute(&machine, jobs, &schedule, StopSignal::never(), &mut swept)
+    let pacing = execute(&machine, jobs, &schedule, StopSignal::never(), &mut swept)
         .await
         .unwrap();
 
@@ -203,8 +204,56 @@ async fn sweep_jobs(pacing: Pacing, machine: Machine, jobs: &[Job]) -> Swept {
         seconds: begin.elapsed().as_secs(),
         most_runs: load.most_runs,
         most_measuring: load.most_measuring,
+        known_cost: pacing.known_cost(&jobs[0].run.settings),
         ..swept
     }
+}
+
+/// Makes a sweep on `machine` that recalls the cost of a `first` one.
+async fn sweep_after(first: &Swept, machine: Machine, runs: usize) -> Swept {
+    let folder = tempfile::tempdir().unwrap();
+    let jobs = tests::jobs(&vec![10; runs], folder.path());
+    let cores = NonZeroUsize::new(machine.cores).unwrap();
+    let mut pacing = Pacing::for_maelstrom(cores, Memory::new(machine.free_gigabytes << 30));
+    pacing.recall(&jobs[0].run, first.known_cost.as_ref().unwrap());
+    sweep_jobs(pacing, machine, &jobs).await
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_known_cost_saves_the_run_that_is_alone() {
+    let first = sweep(Machine::new(8), 8).await;
+    let second = sweep_after(&first, Machine::new(8), 8).await;
+    assert_eq!([first.most_measuring, second.most_measuring], [7, 8]);
+    assert!(second.seconds < first.seconds, "{second:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_disturbed_first_group_is_repeated() {
+    let first = sweep(Machine::new(8), 1).await;
+    let busy = Machine {
+        max_undisturbed: 6,
+        ..Machine::new(8)
+    };
+    let second = sweep_after(&first, busy, 8).await;
+    assert!(second.attempts > 8);
+    assert!(
+        second.operations.values().all(|&made| made == 2000),
+        "{second:?}"
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_with_a_fixed_port_leaves_no_known_cost() {
+    let fixed_resource = Some("port 8080".to_owned());
+    let swept = sweep(
+        Machine {
+            fixed_resource,
+            ..Machine::new(8)
+        },
+        2,
+    )
+    .await;
+    assert_eq!(swept.known_cost, None);
 }
 
 /// With `--nocapture`, this prints how long the sweeps take in the model, whose runs are never late:

@@ -6,6 +6,8 @@ use std::time::Duration;
 use bench_data::spec::RunSpec;
 use bench_harness::settings::Settings;
 
+use super::known_cost::CostAtTimeout;
+
 /// The minimum cost of a run. Without it, lowering the budget might never make the launch groups smaller.
 const MIN_CORES: f64 = 0.01;
 
@@ -54,6 +56,18 @@ impl Usage {
         let by_timeout = self.measured.entry(run.settings.clone()).or_default();
         let runs = by_timeout.0.entry(run.batch_timeout).or_default();
         runs.push(cores.max(MIN_CORES));
+    }
+
+    /// Lists the mean cost at each timeout that was measured with `settings`.
+    pub(crate) fn at_timeouts(&self, settings: &Settings) -> Option<Vec<CostAtTimeout>> {
+        let measured = self.measured.get(settings)?;
+        let costs = measured.0.keys().map(|&timeout| {
+            Some(CostAtTimeout {
+                timeout,
+                cores: measured.estimate(timeout)?,
+            })
+        });
+        costs.collect()
     }
 
     /// Returns whether a run with the same settings and timeout has been measured.

@@ -129,6 +129,7 @@ impl<'p> OpenWave<'p> {
             observer.on(Event::Warned(warning))?;
         }
 
+        options.recall_cost(engine, spec, &runs);
         let each = measured_duration(engine, &runs, &self.main.folder.records);
         observer.on(Event::Planned(&Plan {
             directory: &options.directory,
@@ -249,6 +250,12 @@ async fn schedule(
     };
     let pacing = scheduler::execute(engine, &jobs, &schedule, options.stop.clone(), events).await?;
     if spec.backend().clock() == ClockKind::Real && spec.engine == engine.kind() {
+        if let Some(cache) = options.cost_cache(engine, spec) {
+            cache.remember(
+                &Vec::from_iter(jobs.into_iter().map(|job| job.run)),
+                &pacing,
+            );
+        }
         options.measured_jobs.set(pacing);
     }
     Ok(())
