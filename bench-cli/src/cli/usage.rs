@@ -127,6 +127,8 @@ pub(super) fn with_tip(mut error: clap::Error) -> clap::Error {
         let build = bin.and_then(|bin| build_instead(&format!("{bin} {stray}")));
         let tip = if Challenge::from_names(&stray).is_ok() {
             format!("to name a challenge, write --challenge {stray}")
+        } else if is_list_of_timeouts(&stray, &words) {
+            format!("to list timeouts, write --batch-timeout {stray}")
         } else if let Some(build) = build {
             format!("--bin takes a program, not a command that builds it: {build}")
         } else if let Some((bin, rest)) = bin.and_then(|bin| node_command(bin, &[stray])) {
@@ -144,6 +146,15 @@ pub(super) fn with_tip(mut error: clap::Error) -> clap::Error {
         );
     }
     error
+}
+
+/// Returns whether `stray` is a list of numbers that lacks its flag, and not the rest of a list with a space.
+fn is_list_of_timeouts(stray: &str, words: &[String]) -> bool {
+    let follows_list = words
+        .array_windows()
+        .any(|[before, word]| word == stray && before.ends_with(','));
+    let is_list = stray.contains(',') && stray.split(',').all(|item| item.parse::<u64>().is_ok());
+    is_list && !follows_list && matches!(words[1].as_str(), "sweep" | "tune")
 }
 
 /// Suggests the right flags if `--bin` of `test` got a command instead of a file.

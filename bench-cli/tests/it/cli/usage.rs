@@ -505,6 +505,33 @@ fn repeated_lists_add_up_and_the_last_single_value_counts() {
     );
 }
 
+#[test]
+fn a_guessed_flag_gets_the_flag_that_does_its_job_or_no_tip() {
+    for (line, tip) in [
+        ("soak --duration 1m", "calls it --for"),
+        ("soak --timeout 1m", "calls it --for"),
+        ("test --timeout 10", "calls it --time-limit"),
+        ("sweep --timeout 10", "calls it --batch-timeout"),
+        ("sweep --node ./my-node", "calls it --bin"),
+        ("sweep --samples 5", "calls it --runs"),
+        ("sweep --min 100", "a range is"),
+        ("sweep 100,200,300", "--batch-timeout 100,200,300"),
+        ("sweep --simulated", "--engine simulated"),
+        ("sweep --env A=1", "calls it --node-env"),
+        ("sweep --args x", "calls it --node-args"),
+        ("sweep --out-dir x", "calls it --out"),
+        ("sweep --maelstrom-path x", "calls it --maelstrom"),
+        ("sweep --overwrite", "calls it --force"),
+        ("sweep --clients 4", "calls it --concurrency"),
+        ("serve --port 9000", "calls it --bind"),
+        ("sweep --min-latency 5", "has no such flag"),
+        ("sweep --fit linear", "has no such flag"),
+    ] {
+        let said = stderr(&cli_with(&Vec::from_iter(line.split(' '))).output().unwrap());
+        assert!(said.contains(tip), "{line}: {said}");
+    }
+}
+
 /// `bench-cli COMMAND | true` prints no error.
 #[test]
 fn a_closed_pipe_ends_any_command_quietly() {

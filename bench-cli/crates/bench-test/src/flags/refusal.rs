@@ -1,11 +1,12 @@
 //! What to type instead of a flag or a command that does not exist.
 //!
-//! The first of these gives the tip: a word that users are known to try, a flag of another command, a near miss in spelling.
+//! The first of these gives the tip: a word that users are known to try, a flag of another command, a flag that has the
+//! typed word, a near miss in spelling.
 
 use std::sync::OnceLock;
 
-use clap::Command;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::{Arg, Command};
 
 /// The commands that run a node, between which users carry their flags.
 pub const SIBLINGS: [&str; 5] = ["test", "soak", "doctor", "sweep", "tune"];
@@ -24,18 +25,31 @@ const GUESSES: &[(&str, &str, &str)] = &[
         "",
     ),
     (
-        "--from --to --step --parameter-scan -P",
+        "--from --to --min --max --step --grid --parameter-scan -P",
         "--batch-timeout",
         "; a range is 100..=500:100",
     ),
     ("--parameter-list --parameter -L", "--param", ""),
     (
-        "--repeat --repetitions --iterations --trials --min-runs --max-runs -m -M",
+        "--repeat --repetitions --iterations --trials --samples --min-runs --max-runs -m -M",
         "--runs",
         "",
     ),
     ("--duration --time --seconds -d", "--time-limit", ""),
+    (
+        "--node",
+        "--bin",
+        " for the program, and --node-count for the number of nodes",
+    ),
     ("--nodes --node --cluster-size -n", "--node-count", ""),
+    ("--clients", "--concurrency", ""),
+    ("--overwrite --replace", "--force", ""),
+    ("--port --host --address -p", "--bind", ""),
+    (
+        "--simulated --simulate",
+        "--engine",
+        "; write --engine simulated",
+    ),
     ("--parallel --threads --workers", "--jobs", ""),
     ("--delay --network-latency", "--latency", ""),
     ("--partition --partitions --fault --faults", "--nemesis", ""),
@@ -68,6 +82,18 @@ const GUESSES: &[(&str, &str, &str)] = &[
         "; bench-cli serve shows reports in a browser",
     ),
 ];
+
+/// The words that mean another flag in one command than in the others.
+const GUESSES_OF_COMMANDS: &[(&str, &str, &str)] = &[
+    ("soak", "--duration --time --timeout --seconds", "--for"),
+    ("tune", "--duration --time", "--for"),
+    ("test", "--timeout", "--time-limit"),
+];
+
+/// These look like one of our flags, but ask for something else.
+const FALSE_FRIENDS: &str = "--fit --min-latency";
+/// The last words that users add to a flag that takes a path.
+const PATH_WORDS: [&str; 4] = ["-dir", "-path", "-file", "-folder"];
 
 /// The same for the name of a command.
 const COMMAND_GUESSES: &[(&str, &str)] = &[
@@ -118,11 +144,47 @@ fn has_flag(command: &Command, flag: &str) -> bool {
 
 /// Says what `command` has in place of `flag`, or else which commands have it.
 fn tip(command: &Command, flag: &str) -> Option<String> {
-    let is_meant =
-        |(guesses, own, _): &&(&str, &str, &str)| has_word(guesses, flag) && has_flag(command, own);
-    if let Some((_, own, more)) = GUESSES.iter().find(is_meant) {
-        return Some(format!("{} calls it {own}{more}", command.get_name()));
+    let calls_it = |own: String| format!("{} calls it {own}", command.get_name());
+    known_guess(command, flag)
+        .map(calls_it)
+        .or_else(|| other_owners(flag))
+        .or_else(|| flag_with_word(command, flag).map(calls_it))
+}
+
+/// Looks `flag` up in the tables.
+fn known_guess(command: &Command, flag: &str) -> Option<String> {
+    let of_command = GUESSES_OF_COMMANDS
+        .iter()
+        .filter(|(name, ..)| *name == command.get_name())
+        .map(|&(_, guesses, own)| (guesses, own, ""));
+    of_command
+        .chain(GUESSES.iter().copied())
+        .find(|(guesses, own, _)| has_word(guesses, flag) && has_flag(command, own))
+        .map(|(_, own, more)| format!("{own}{more}"))
+}
+
+/// Finds the only flag of `command` that ends in the typed word, as `--node-env` does for `--env`, or that lacks its
+/// last word, as `--out` does for `--out-dir`.
+fn flag_with_word(command: &Command, flag: &str) -> Option<String> {
+    if let Some(shorter) = PATH_WORDS.iter().find_map(|word| flag.strip_suffix(word))
+        && has_flag(command, shorter)
+    {
+        return Some(shorter.to_owned());
     }
+    let ending = format!("-{}", flag.strip_prefix("--")?);
+    let shown = command.get_arguments().filter(|arg| !arg.is_hide_set());
+    let longs = Vec::from_iter(
+        shown
+            .filter_map(Arg::get_long)
+            .filter(|long| long.ends_with(&ending) && !long.starts_with("no-")),
+    );
+    match longs[..] {
+        [only] => Some(format!("--{only}")),
+        _ => None,
+    }
+}
+
+fn other_owners(flag: &str) -> Option<String> {
     let definition = DEFINITIONS.get()?;
     let is_owner = |name: &&str| definition(name).is_some_and(|other| has_flag(&other, flag));
     let owners: Vec<String> = SIBLINGS
@@ -202,7 +264,9 @@ pub fn explained(command: &Command, mut error: clap::Error) -> clap::Error {
     let name = command.get_name();
     match (tip(command, &flag), guess) {
         (Some(tip), _) => set_tip(&mut error, tip),
-        (None, Some(guess)) if is_near_miss(&flag, &guess.to_string()) => {
+        (None, Some(guess))
+            if !has_word(FALSE_FRIENDS, &flag) && is_near_miss(&flag, &guess.to_string()) =>
+        {
             drop(error.insert(ContextKind::SuggestedArg, guess))
         }
         _ if SIBLINGS.contains(&name) => {
