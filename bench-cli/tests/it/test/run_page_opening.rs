@@ -140,6 +140,56 @@ fn slow_a_message_of_a_log_is_followed_and_not_a_key_that_reads_like_it() {
 }
 
 #[test]
+fn slow_a_forwarded_offset_is_no_message_and_a_mark_between_nodes_is_a_guess() {
+    // n1 passes everything to n0, which drops its fifth message.
+    let place = with_handlers(
+        r#"
+def forwarded(handler):
+    async def handle(body):
+        if node.id == "n0":
+            return handler(body)
+        return await node.ask("n0", body)
+    return handle
+
+def send(body):
+    log = state.setdefault(body["key"], [])
+    state["sent"] = state.get("sent", 0) + 1
+    log.append(None if state["sent"] == 5 else body["msg"])
+    return {"type": "send_ok", "offset": len(log) - 1}
+
+def poll(body):
+    entries = lambda key, start: [[at, msg] for at, msg in enumerate(state.get(key, [])) if at >= start and msg is not None]
+    return {"type": "poll_ok", "msgs": {key: entries(key, start) for key, start in body["offsets"].items()}}
+
+node.on("send")(forwarded(send))
+node.on("poll")(forwarded(poll))
+node.on("commit_offsets")(forwarded(lambda body: {"type": "commit_offsets_ok"}))
+node.on("list_committed_offsets")(forwarded(lambda body: {"type": "list_committed_offsets_ok", "offsets": {}}))
+"#,
+    );
+    let deeds = r#"
+        const bodies = texts.map((text) => JSON.parse(text));
+        const carries = (body, key, msg) =>
+            (body.key === key && body.msg === msg) || (body.msgs?.[key] ?? []).some((entry) => entry[1] === msg);
+        seen.wrong = [];
+        for (const { key, msg } of bodies.filter((body) => body.type === "send").slice(0, 40)) {
+            follow(`${key} ${msg}`, false);
+            const expected = [...bodies.keys()].filter((i) => carries(bodies[i], key, msg));
+            if (`${highlighted}` !== `${expected}`) seen.wrong.push([key, msg]);
+            seen.guess ||= $("found").textContent.includes("guess");
+        }
+        follow(`${bodies.find((body) => body.key).key} 9999`, false);
+        seen.unsent = highlighted.length;
+    "#;
+    let flags = "-w kafka --bin ./node.py --rate 100 --time-limit 3 --latency 5 --seed 1";
+    let Some(seen) = on_page(&place, flags, deeds) else {
+        return;
+    };
+    assert_eq!(seen["wrong"], serde_json::json!([]), "{seen}");
+    assert!(seen["guess"] == true && seen["unsent"] == 0, "{seen}");
+}
+
+#[test]
 fn slow_a_transaction_that_misses_a_write_is_selected() {
     let place = with_handlers(
         r#"

@@ -16,9 +16,12 @@ function withoutCounters(i, name, part) {
   return part.map((item) => (Array.isArray(item) ? values(item) : item));
 }
 
-// In the requests and replies of `kafka`, an offset says where a message stands, and so carries none.
+// In `kafka`, keys, offsets and messages are all small numbers.
+const isKafka = texts.some((text, i) => kindOf(i) === "clients" && /"type": ?"(send|poll)"/.test(text));
+
+// An offset says where a message stands, and a list of keys asks for offsets, so neither carries a message.
 function withoutOffsets(name, part) {
-  if (name === "offset" || name === "offsets") return undefined;
+  if (name.endsWith("offset") || name.endsWith("offsets") || name === "keys") return undefined;
   if (name !== "msgs" || !isObject(part) || Array.isArray(part)) return part;
   const messages = (log) => (Array.isArray(log) ? log.map((entry) => (Array.isArray(entry) ? entry[1] : entry)) : log);
   return Object.fromEntries(Object.entries(part).map(([key, log]) => [key, messages(log)]));
@@ -27,10 +30,7 @@ function withoutOffsets(name, part) {
 // Returns the body of message `i` without its counters, or its text if that was truncated.
 function parsed(i) {
   try {
-    const isOfClient = kindOf(i) === "clients";
-    return JSON.parse(texts[i], (name, part) =>
-      withoutCounters(i, name, isOfClient ? withoutOffsets(name, part) : part),
-    );
+    return JSON.parse(texts[i], (name, part) => withoutCounters(i, name, isKafka ? withoutOffsets(name, part) : part));
   } catch {
     return texts[i];
   }
@@ -39,7 +39,7 @@ function parsed(i) {
 // Returns whether message `i` contains `value` as a number, string or key. Scans the text, because parsing long
 // lists would take seconds.
 function mentions(i, value) {
-  if (hasCounterInTuples && kindOf(i) !== "clients") return has(parsed(i), value);
+  if (isKafka || (hasCounterInTuples && kindOf(i) !== "clients")) return has(parsed(i), value);
   const text = texts[i];
   for (let at = text.indexOf(value); at >= 0; at = text.indexOf(value, at + 1)) {
     const [before, after] = [text[at - 1] ?? "", text[at + value.length] ?? ""];
@@ -63,6 +63,9 @@ function has(json, value) {
   );
 }
 
+// Returns whether `text` names `key`. A node may store the log 9 under "log_9".
+const namesKey = (text, key) => text === key || (isKafka && text.split(/[^\p{L}\p{N}]+/u).includes(key));
+
 // Returns whether `json` pairs `key` with `value`: as a field's name and content, or as siblings.
 function hasTogether(json, key, value) {
   if (!isObject(json)) return false;
@@ -70,10 +73,10 @@ function hasTogether(json, key, value) {
   const mayHaveKey = !Array.isArray(json) || typeof json[0] === "string";
   return parts.some(
     ([name, part], place) =>
-      (name === key && has(part, value)) ||
+      (namesKey(name, key) && has(part, value)) ||
       (mayHaveKey &&
         !isObject(part) &&
-        plain(part) === key &&
+        namesKey(plain(part), key) &&
         parts.some(([, other], i) => i !== place && has(other, value))) ||
       hasTogether(part, key, value),
   );
@@ -90,7 +93,7 @@ function carrying(terms) {
 }
 
 // Returns the indices of the messages that match a typed search, and its terms. Looks for a value, then for a key
-// with a value, and falls back to substrings.
+// with a value. Other text is found anywhere, but a number is never a part of a longer one.
 // oxlint-disable-next-line no-unused-vars -- view.js calls it.
 function about(text) {
   const words = text.split(/[\s,:]+/).filter(Boolean);
@@ -98,5 +101,10 @@ function about(text) {
     const found = carrying(terms);
     if (found.length > 0) return [found, terms];
   }
-  return [containing(words), words];
+  const hasNumber = words.some((word) => /^-?\d+$/.test(word));
+  return [hasNumber ? [] : containing(words), words];
 }
+
+// Returns whether we cannot know that message `i` carries `terms`. Only the format of the clients' messages is fixed.
+// oxlint-disable-next-line no-unused-vars -- view.js calls it.
+const isGuess = (i, terms) => (isKafka || terms.length === 2) && kindOf(i) !== "clients";

@@ -48,11 +48,13 @@ const messageCount = (all) => `${all.length} message${all.length === 1 ? "" : "s
 function searchInWords(text, found) {
   const lost = found.filter((i) => messages.lost[i] > 0 && messages.lost[i] < 4).length;
   let words = messageCount(highlighted) + (lost > 0 ? `, ${lost} lost` : "");
+  const guessed = found.filter((i) => isGuess(i, followed));
+  if (guessed.length > 0) words += `; ${guessed.length} marked by a guess at your node's own format`;
   if (text === preset && data.marks.length === 0) words += "; this value was the slowest to reach all nodes";
   const without = nodes.filter((i) => state.reached[i] === undefined).map((i) => lanes[i].name);
   if (found.length > 0 && without.length > 0 && data.is_complete) {
     const who = without.length > 4 ? `${without.length} of ${nodes.length} nodes` : without.join(", ");
-    words += `; ${who} never received ${text}`;
+    words += `; ${who} ${guessed.length > 0 || isKafka ? "may never have" : "never"} received ${text}`;
   }
   return words;
 }
