@@ -7,6 +7,8 @@ use std::path::Path;
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
+mod following;
+mod links;
 #[cfg(simulated)]
 mod searches;
 

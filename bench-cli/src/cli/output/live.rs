@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use bench_analysis::Today;
 use bench_analysis::plan::Tally;
+use bench_analysis::runs::Searcher;
 use bench_analysis::{SweepRuns, conclude};
 use bench_report::formats::html;
 use bench_report::{Sweep, SweepReport};
@@ -28,6 +29,8 @@ const MIN_INTERVAL_FACTOR: u32 = 20;
 pub(crate) struct LiveReport {
     directory: PathBuf,
     limits: LimitArgs,
+    /// `tune` notes in its folder that it is unfinished only when it stops.
+    is_tune: bool,
     /// When the last update began, and the interval until the next.
     last: Option<(Instant, Duration)>,
 }
@@ -37,7 +40,15 @@ impl LiveReport {
         LiveReport {
             directory: directory.to_owned(),
             limits: limits.clone(),
+            is_tune: false,
             last: None,
+        }
+    }
+
+    pub(crate) fn of_tune(directory: &Path, limits: &LimitArgs) -> LiveReport {
+        LiveReport {
+            is_tune: true,
+            ..LiveReport::new(directory, limits)
         }
     }
 
@@ -58,13 +69,11 @@ impl LiveReport {
         }
 
         let stored = Snapshot::read(&self.directory)?;
-        write(
-            &stored,
-            &stored.runs_in_brief()?,
-            Today::UNCHANGED,
-            &self.limits,
-            true,
-        )?;
+        let mut runs = stored.runs_in_brief()?;
+        if self.is_tune {
+            runs.missing_data_mut().unfinished_search = Some(Searcher::Tune);
+        }
+        write(&stored, &runs, Today::UNCHANGED, &self.limits, true)?;
         self.last = Some((
             began,
             MIN_INTERVAL.max(MIN_INTERVAL_FACTOR * began.elapsed()),
@@ -74,7 +83,7 @@ impl LiveReport {
 }
 
 /// Writes the report of the `stored` sweep without plots, if it has ended any of its `runs`.
-pub(super) fn write(
+pub(crate) fn write(
     stored: &Snapshot,
     runs: &SweepRuns,
     today: &Today,

@@ -27,7 +27,7 @@ use bench_data::record::RunRecord;
 use bench_data::spec::{FitRange, Limits, SweepSpec};
 use bench_harness::results::Plots;
 use bench_report::Sweep;
-use bench_report::block::{Ending, Part, Step};
+use bench_report::block::Ending;
 use bench_report::formats::terminal::{WIDEST, failures};
 use bench_report::plot::Selection;
 use bench_runner::options::shell;
@@ -187,17 +187,10 @@ pub(crate) fn publish_answer(stored: &Snapshot, limit_args: &LimitArgs) -> anyho
     answer_files::update(&conclusions, &Outputs::in_folder(stored))?;
     live::write(stored, &runs, &today, limit_args, false)?;
     print_failures(&conclusions, directory, Extent::Brief);
-    let ending = without_resume(Ending::new(&conclusions));
+    // The command goes on to print how to resume, with all the user's flags.
+    let ending = Ending::new(&conclusions).without_resume();
     answer::print(ending, &conclusions, directory);
     Ok(())
-}
-
-/// Returns the ending of a sweep that was stopped. The command goes on to print how to resume, with all the user's flags.
-pub(crate) fn without_resume(mut ending: Ending) -> Ending {
-    ending
-        .closing
-        .retain(|part| !matches!(part, Part::Step(Step::Resume(_))));
-    ending
 }
 
 /// Prints how much disk space a large sweep takes.

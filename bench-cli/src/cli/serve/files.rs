@@ -3,13 +3,12 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use bench_report::formats::html::{index, report};
+use bench_report::formats::html::index;
 use bench_runner::listing::is_file_manager_metadata;
 use bench_runner::page::FILE;
 use percent_encoding::percent_decode_str;
 
 use super::results::is_result;
-use crate::cli::output::artifacts::REPORT;
 
 /// The content type of HTML pages.
 pub(super) const PAGE: &str = "text/html; charset=utf-8";
@@ -58,13 +57,24 @@ pub(super) fn find(root: &Path, url_path: &str) -> Option<PathBuf> {
     path.canonicalize().ok().filter(may_be_shown)
 }
 
-/// Reads a file. A report is told whether its sweep still runs, since one that was killed could not update it.
-pub(super) fn contents(file: &Path) -> io::Result<Vec<u8>> {
-    if !file.ends_with(REPORT) {
-        return fs::read(file);
+/// Returns the path that a browser requests for a link to `address` on the page at `page_path`.
+pub(super) fn resolve(page_path: &str, address: &str) -> String {
+    let address = address.split(['#', '?']).next().unwrap_or_default();
+    if address.is_empty() {
+        return page_path.to_owned();
     }
-    let is_running = super::sweeps::is_running(&file.with_file_name(""));
-    Ok(report::as_served(&fs::read_to_string(file)?, is_running).into_bytes())
+    let (folder, _) = page_path.rsplit_once('/').unwrap_or_default();
+    let folder = if address.starts_with('/') { "" } else { folder };
+
+    let mut parts = Vec::new();
+    for part in folder.split('/').chain(address.split('/')) {
+        match part {
+            "" | "." => {}
+            ".." => drop(parts.pop()),
+            name => parts.push(name),
+        }
+    }
+    format!("/{}", parts.join("/"))
 }
 
 /// Renders a directory listing, with only the files of sweeps and tests.
@@ -148,5 +158,18 @@ mod tests {
             (of("messages.svg").1, of("history.edn"), of("log.txt")),
             (true, (TEXT, false), (TEXT, false))
         );
+    }
+
+    #[test]
+    fn a_link_is_resolved_as_in_a_browser() {
+        for (page, address, path) in [
+            ("/a/report.html", "./runs/x/log.txt", "/a/runs/x/log.txt"),
+            ("/a/report.html", "./../../logs/1.log", "/logs/1.log"),
+            ("/a/report.html", "#runs", "/a/report.html"),
+            ("/a/runs", "./runs/x/", "/a/runs/x"),
+            ("/a/runs/", "/", "/"),
+        ] {
+            assert_eq!(resolve(page, address), path);
+        }
     }
 }

@@ -1,9 +1,10 @@
 //! `bench-cli serve`: shows tests and sweeps in a browser, including the progress of running sweeps.
 //!
 //! The server is read-only, and listens on localhost by default. [`files`] maps URLs to files, [`results`] decides
-//! which of them are shown, [`sweeps`] finds the sweeps, and [`stored_runs`] the tests.
+//! which of them are shown, [`sweeps`] finds the sweeps, and [`stored_runs`] the tests. [`report`] follows a running command.
 
 mod files;
+mod report;
 mod results;
 mod stored_runs;
 mod sweeps;
@@ -16,7 +17,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use bench_report::formats::html::index;
+use bench_report::formats::html::{index, served};
 use bench_runner::options::usage::UsageError;
 use bench_runner::{outln, page};
 use clap::Args;
@@ -32,6 +33,7 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use self::files::{PAGE, TEXT};
 use super::STORE;
+use super::output::artifacts::REPORT;
 
 /// How long the server waits for a request's headers.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -153,6 +155,17 @@ async fn serve(bind: SocketAddr, site: Arc<Site>) -> anyhow::Result<()> {
 
 type HttpResponse = Response<Full<Bytes>>;
 
+/// What a URL leads to.
+enum Target {
+    /// The report in this folder. A running command may not have written it yet.
+    Report(PathBuf),
+    Folder {
+        root: PathBuf,
+        folder: PathBuf,
+    },
+    File(PathBuf),
+}
+
 impl Site {
     /// Chooses the folder anew for each request, so that a sweep has the same address after a restart.
     fn folder(&self) -> &Path {
@@ -212,47 +225,102 @@ impl Site {
             return text(StatusCode::NOT_FOUND, "the served folder is gone");
         };
         if path == "/" {
-            let store = self.store().or_else(|| files::find(&root, STORE));
-            // The served folder may itself be a store.
-            let stores = store
-                .map(|store| ("store/", store))
-                .into_iter()
-                .chain([("", root.clone())]);
-            let tests = stored_runs::newest(&stores.collect::<Vec<_>>());
-            let page = index::page(
-                &self.folder().display().to_string(),
-                sweeps::below(&root),
-                &tests,
-            );
-            return respond(StatusCode::OK, (PAGE, false), page.into_bytes());
+            return self.own_page(&root, path, &self.index(&root));
         }
-        let store = self.store();
-        let in_store = || {
-            let below = path
-                .strip_prefix("/store")
-                .filter(|rest| rest.is_empty() || rest.starts_with('/'))?;
-            let store = store.as_ref()?;
-            Some((store.parent()?, files::find(store, below)?))
-        };
-        match files::find(&root, path)
-            .map(|found| (root.as_path(), found))
-            .or_else(in_store)
-            .filter(|(root, found)| results::is_result(root, found))
-        {
-            Some((root, folder)) if folder.is_dir() => match files::listing(root, &folder, path) {
-                Ok(page) => respond(StatusCode::OK, (PAGE, false), page.into_bytes()),
-                Err(_) => text(StatusCode::NOT_FOUND, "this folder cannot be read"),
-            },
-            Some((_, file)) => match files::contents(&file) {
-                // The sandbox would block this redirect.
-                Ok(bytes) if bytes == page::redirect().as_bytes() => {
-                    respond(StatusCode::OK, (PAGE, false), bytes)
+        let answer = match self.locate(&root, path) {
+            Some(Target::Report(folder)) => report::read(&folder).map(|report| {
+                let mut answer = self.own_page(&root, path, &report.page);
+                if let Some(Ok(etag)) = report.etag.map(HeaderValue::try_from) {
+                    answer.headers_mut().insert(header::ETAG, etag);
                 }
-                Ok(bytes) => respond(StatusCode::OK, files::content_type(&file), bytes),
-                Err(_) => text(StatusCode::NOT_FOUND, "this file cannot be read"),
-            },
-            None => text(StatusCode::NOT_FOUND, "there is nothing here"),
+                answer
+            }),
+            Some(Target::Folder { root: top, folder }) => {
+                files::listing(&top, &folder, path).map(|page| self.own_page(&root, path, &page))
+            }
+            Some(Target::File(file)) => self.file(&root, path, &file),
+            None => return text(StatusCode::NOT_FOUND, "there is nothing here"),
+        };
+        answer.unwrap_or_else(|error| {
+            text(
+                StatusCode::NOT_FOUND,
+                &format!("this cannot be read: {error}"),
+            )
+        })
+    }
+
+    /// Returns what the URL `path` leads to, if that may be shown.
+    fn locate(&self, root: &Path, path: &str) -> Option<Target> {
+        if let Some(folder) = path
+            .strip_suffix(REPORT)
+            .filter(|folder| folder.ends_with('/'))
+            && let Some(folder) = files::find(root, folder)
+            && (sweeps::is_running(&folder) || self.result_at(root, path).is_some())
+        {
+            return Some(Target::Report(folder));
         }
+
+        let (root, found) = self.result_at(root, path)?;
+        Some(if found.is_dir() {
+            Target::Folder {
+                root,
+                folder: found,
+            }
+        } else {
+            Target::File(found)
+        })
+    }
+
+    /// Returns the file or folder of a sweep or test at the URL `path`, after the served folder that has it.
+    fn result_at(&self, root: &Path, path: &str) -> Option<(PathBuf, PathBuf)> {
+        let (root, found) = match files::find(root, path) {
+            Some(found) => (root.to_owned(), found),
+            None => {
+                let below = path
+                    .strip_prefix("/store")
+                    .filter(|rest| rest.is_empty() || rest.starts_with('/'))?;
+                let store = self.store()?;
+                (store.parent()?.to_owned(), files::find(&store, below)?)
+            }
+        };
+        results::is_result(&root, &found).then_some((root, found))
+    }
+
+    fn index(&self, root: &Path) -> String {
+        let store = self.store().or_else(|| files::find(root, STORE));
+        // The served folder may itself be a store.
+        let stores = store
+            .map(|store| ("store/", store))
+            .into_iter()
+            .chain([("", root.to_owned())]);
+        let tests = stored_runs::newest(&stores.collect::<Vec<_>>());
+        index::page(
+            &self.folder().display().to_string(),
+            sweeps::below(root),
+            &tests,
+        )
+    }
+
+    fn file(&self, root: &Path, path: &str, file: &Path) -> std::io::Result<HttpResponse> {
+        let bytes = std::fs::read(file)?;
+        let kind = files::content_type(file);
+        // The sandbox would block the redirect.
+        Ok(
+            if kind == (PAGE, false) || bytes == page::redirect().as_bytes() {
+                self.own_page(root, path, &String::from_utf8_lossy_owned(bytes))
+            } else {
+                respond(StatusCode::OK, kind, bytes)
+            },
+        )
+    }
+
+    /// Answers with a `page` that bench-cli has written. It may link to files that are not served, such as imported logs.
+    fn own_page(&self, root: &Path, path: &str, page: &str) -> HttpResponse {
+        let page = served::without_dead_links(page, |address| {
+            let target = files::resolve(path, address);
+            address.starts_with("https://") || target == "/" || self.locate(root, &target).is_some()
+        });
+        respond(StatusCode::OK, (PAGE, false), page.into_bytes())
     }
 }
 

@@ -24,7 +24,7 @@ pub(super) fn below(root: &Path) -> Vec<Listed> {
     entries
 }
 
-/// Returns whether the command of the sweep in `folder` is running. That of a shard locks only its table.
+/// Returns whether a command is running in `folder`, from its first build to its last plot. That of a shard locks only its table.
 pub(super) fn is_running(folder: &Path) -> bool {
     Lock::is_held(folder) || csv_file::is_being_written(&folder.join(CSV_FILE))
 }
@@ -32,8 +32,8 @@ pub(super) fn is_running(folder: &Path) -> bool {
 fn search(root: &Path, relative: &Path, depth: usize, entries: &mut Vec<Listed>) {
     let folder = root.join(relative);
     let csv = folder.join(CSV_FILE);
-    if csv.is_file() {
-        let is_running = is_running(&folder);
+    let is_running = is_running(&folder);
+    if csv.is_file() || is_running {
         // The files that the index page links to.
         let files = [
             REPORT,
@@ -51,7 +51,7 @@ fn search(root: &Path, relative: &Path, depth: usize, entries: &mut Vec<Listed>)
             is_running,
             files: files
                 .into_iter()
-                .filter(|name| folder.join(name).is_file())
+                .filter(|name| folder.join(name).is_file() || is_running && *name == REPORT)
                 .map(str::to_owned)
                 .collect(),
         });

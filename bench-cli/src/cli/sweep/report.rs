@@ -82,7 +82,7 @@ impl<'a> SweepReport<'a> {
 
         let mut ending = self.reports.ending(conclusions, result);
         if result.stopped {
-            ending = output::without_resume(ending);
+            ending = ending.without_resume();
         } else {
             if let Some(earlier) = earlier {
                 earlier.add_change(&mut ending, conclusions, &options.directory);

@@ -7,6 +7,7 @@ mod text;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use bench_analysis::Today;
 use bench_analysis::gate::{Task, exit_status};
 use bench_analysis::{View, conclude};
 use bench_data::record::Metric;
@@ -33,6 +34,7 @@ use super::flags::limits::{self, LimitArgs};
 use super::flags::runs::{OutputDirArgs, RunArgs};
 use super::gate;
 use super::output::invocation::Commands;
+use super::output::live::{self, LiveReport};
 use super::output::progress::Screen;
 use super::output::{self, Reports, artifacts};
 use super::signals::{INTERRUPTED, STOPPING};
@@ -205,7 +207,9 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
             "warning: tune adds its runs to those in {folder}; to keep a baseline as it is, use --spec {folder} and another --name"
         );
     }
-    let mut screen = Screen::new(args.runs.detail()).in_rounds();
+    let mut screen = Screen::new(args.runs.detail())
+        .in_rounds()
+        .with_report(LiveReport::of_tune(&directory, &args.limits));
     if has_unknown_speed(&spec.sweep) {
         screen.await_measurement();
     }
@@ -227,6 +231,13 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         artifacts::remove(&directory)?;
     }
     if options.stop.current() != Stop::No {
+        live::write(
+            &stored,
+            &stored.runs_in_brief()?,
+            Today::UNCHANGED,
+            &args.limits,
+            false,
+        )?;
         errln!(
             "interrupted; finished runs are saved; to resume:\n  {}",
             commands.resume.render(Reader::User)

@@ -142,6 +142,14 @@ impl Ending {
         }
     }
 
+    /// Leaves out the command that resumes the sweep.
+    #[must_use]
+    pub fn without_resume(mut self) -> Ending {
+        self.closing
+            .retain(|part| !matches!(part, Part::Step(Step::Resume(_))));
+        self
+    }
+
     /// Says in the last block what an edit of the node has changed.
     #[must_use]
     pub fn with_change(mut self, change: Option<&str>) -> Ending {

@@ -8,6 +8,7 @@ use bench_runner::store::verdict::{Outcome, StoredVerdict};
 use jiff::civil::DateTime;
 use maud::{Html, html};
 
+use super::header::RUNNING;
 use super::header::{heading, progress, runs_done};
 
 /// A sweep in the list.
@@ -188,6 +189,7 @@ fn entry(listed: &Listed) -> Html {
                 }
             }
             @match runs {
+                Err(_) if *is_running => { p class="progress" { (RUNNING) "no run has ended yet" } }
                 Err(problem) => { p class="bad" { (problem) } }
                 Ok(runs) => {
                     @let ended = runs.ended();

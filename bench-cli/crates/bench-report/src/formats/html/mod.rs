@@ -10,5 +10,6 @@ mod measurements;
 mod plots;
 pub mod report;
 pub(crate) mod runs;
+pub mod served;
 mod settings;
 mod top;

@@ -10,7 +10,7 @@ use crate::SweepReport;
 
 const SCRIPT: &str = include_str!("script.js");
 /// How often the page of a running sweep reloads itself.
-const REFRESH_SECONDS: u32 = 3;
+pub(super) const REFRESH_SECONDS: u32 = 3;
 
 /// Renders `report.html`.
 pub fn render(report: &SweepReport<'_>, conclusions: &Conclusions<'_>) -> String {
@@ -54,7 +54,7 @@ pub fn render(report: &SweepReport<'_>, conclusions: &Conclusions<'_>) -> String
     let body = html! {
         (header::render(report, conclusions))
         main {
-            (top::section(conclusions, report.change, &plots))
+            (top::section(conclusions, report, &plots))
             nav aria-label="Sections" {
                 @for section in featured.iter().chain(&folded) { (section.link()) " " }
             }
@@ -76,18 +76,6 @@ pub fn render(report: &SweepReport<'_>, conclusions: &Conclusions<'_>) -> String
     let title = format!("{} – {}", header::title(conclusions.runs()), report.title);
     let script = html! { script { (Html::from_already_escaped_const(SCRIPT)) } };
     html::document(&title, is_running.then_some(REFRESH_SECONDS), body, script)
-}
-
-/// Adapts a stored report to `serve`, which has an index, and knows whether the sweep `is_running`.
-pub fn as_served(page: &str, is_running: bool) -> String {
-    let link = html! { nav { a href="/" { "all sweeps and tests" } } }.into_string();
-    let page = page.replacen("<header>", &format!("<header>{link}"), 1);
-    let refresh = html! { meta http-equiv="refresh" content=(REFRESH_SECONDS); }.into_string();
-    if is_running || !page.contains(&refresh) {
-        return page;
-    }
-    page.replacen(&refresh, "", 1)
-        .replacen(header::RUNNING, " stopped, and unfinished: ", 1)
 }
 
 /// A part of the page below the result.

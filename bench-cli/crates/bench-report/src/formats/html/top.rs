@@ -7,6 +7,8 @@ use maud::{Html, html};
 
 use super::figure;
 use super::plots::Plots;
+use crate::SweepReport;
+use crate::block::Step;
 use crate::block::{Ending, Part};
 use crate::formats::terminal::fits;
 use crate::plot::selection::has_named_limits;
@@ -15,13 +17,16 @@ use crate::sentences::fitted_lines::{self, Lines, has_skipped_lines};
 use crate::sentences::slope_remark::SlopeRemark;
 use crate::tables::{self, cells};
 
-/// Renders the section. `change` says what an edit of the node has changed.
+/// Renders the section.
 pub(crate) fn section(
     conclusions: &Conclusions<'_>,
-    change: Option<&str>,
+    report: &SweepReport<'_>,
     plots: &Plots<'_>,
 ) -> Html {
-    let ending = Ending::new(conclusions).with_change(change);
+    let mut ending = Ending::new(conclusions).with_change(report.change);
+    if report.progress.is_some() {
+        ending = ending.without_resume();
+    }
     if is_plain_grid(conclusions) {
         return html! {
             section class="grid" aria-label="Summary" {
@@ -145,7 +150,7 @@ fn render_part(part: &Part, conclusions: &Conclusions<'_>) -> Html {
     match part {
         Part::Text(text) | Part::Cause(text) => html! { p { (prose(text)) } },
         Part::Step(step) => html! {
-            p class="step" { span { (step.label()) ":" } " " code { (step.in_report(conclusions)) } }
+            p.step.resume[matches!(step, Step::Resume(_))] { span { (step.label()) ":" } " " code { (step.in_report(conclusions)) } }
         },
         Part::Table(sheet) => html::sheet("Best timeouts", sheet),
         Part::Figures(sheet) => html! {
