@@ -95,10 +95,12 @@ pub fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
     } else {
         "results".into()
     };
-    BuildArgs {
-        command: build.command.filter(|_| build.source.is_none()),
-    }
-    .run(is_quiet && args.build.command.is_some())?;
+    let command = if build.source.is_none() {
+        build.command
+    } else {
+        None
+    };
+    BuildArgs { command }.run(is_quiet && args.build.command.is_some())?;
     let spec = resolved(&file, engine)?;
     for run in spec.outline()? {
         run.ensure_size_can_run()?;

@@ -334,7 +334,11 @@ fn is_of(challenge: &Challenge, record: &RunRecord) -> bool {
 
 /// Offers `--challenge` if only some of the runs have the settings of 3d and 3e.
 fn offer_challenge(args: &ImportArgs, records: &[RunRecord]) -> Option<String> {
-    let challenge = Challenge::find("3e").filter(|_| args.challenge.is_empty())?;
+    if !args.challenge.is_empty() {
+        return None;
+    }
+
+    let challenge = Challenge::find("3e")?;
     let own = records
         .iter()
         .filter(|record| is_of(challenge, record))
@@ -462,11 +466,10 @@ fn listing(runs: &[StoredRun], records: &[RunRecord]) -> String {
             .iter()
             .chain(own.iter().filter(|setting| !is_shared(setting)));
         let differing = differing.map(String::as_str).collect::<Vec<_>>().join(", ");
-        let figures = record
-            .metrics()
-            .filter(|_| record.is_ok())
-            .map(check::figures);
-        let figures = figures.unwrap_or_else(|| record.measured.status.to_string());
+        let figures = match record.metrics() {
+            Some(metrics) if record.is_ok() => check::figures(metrics),
+            _ => record.measured.status.to_string(),
+        };
         let differing = if differing.is_empty() {
             differing
         } else {

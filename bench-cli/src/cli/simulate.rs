@@ -103,7 +103,9 @@ impl SimulateArgs {
 
 /// Simulates one run. Exits as Maelstrom does (0 valid, 1 invalid, 2 unknown), or with 1 if `--check` fails.
 pub fn run(args: &SimulateArgs) -> anyhow::Result<ExitCode> {
-    if let Some(out) = args.out.as_ref().filter(|_| !args.force) {
+    if !args.force
+        && let Some(out) = &args.out
+    {
         ensure_no_earlier_run(out)?;
     }
     args.out.as_deref().map_or(Ok(()), ensure_no_member)?;

@@ -38,7 +38,11 @@ impl Sweeps {
             .iter()
             .map(|csv| super::sweep::read_with_axis(csv))
             .collect::<Result<_, _>>()?;
-        let first = stored[0].spec.as_ref().filter(|_| !given.is_empty());
+        let first = if given.is_empty() {
+            None
+        } else {
+            stored[0].spec.as_ref()
+        };
         let given = Limits::overlaid(first.map_or(&[], |spec| &spec.limits), &given);
         let (runs, today) = stored.iter().map(StoredSweep::runs).unzip();
         Ok(Sweeps {

@@ -179,7 +179,11 @@ pub(super) fn advice(bin: &str, args: &[String]) -> Option<String> {
 /// shell-quoted. Paths are made absolute, since `PATH` is not searched and nodes run in another
 /// folder. Returns `None` if `bin` is a file, or there is no such command.
 pub(super) fn node_command(bin: &str, more: &[String]) -> Option<(String, String)> {
-    let words = shlex::split(bin).filter(|_| !Path::new(bin).exists())?;
+    let words = shlex::split(bin)?;
+    if Path::new(bin).exists() {
+        return None;
+    }
+
     let (program, rest) = words.split_first()?;
     let program = if is_executable(Path::new(program)) {
         program.into()

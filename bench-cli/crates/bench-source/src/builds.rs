@@ -114,15 +114,13 @@ impl Source {
             return Ok(program);
         }
         if !builds.has_begun {
-            self.project
-                .toolchain
-                .activity()
-                // A terminal has a spinner instead. A command of the user's may come from a file, so it is always shown.
-                .filter(|_| {
-                    !self.is_quiet && (terminal::bars().is_hidden() || self.command.is_some())
-                })
-                .iter()
-                .for_each(|what| errln!("building: {what}"));
+            // A terminal has a spinner instead. A command of the user's may come from a file, so it is always shown.
+            if let Some(what) = self.project.toolchain.activity()
+                && !self.is_quiet
+                && (terminal::bars().is_hidden() || self.command.is_some())
+            {
+                errln!("building: {what}");
+            }
             builds.has_begun = true;
         }
         drop(builds);

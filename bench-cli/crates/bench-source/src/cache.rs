@@ -124,9 +124,13 @@ pub(crate) fn clean_up_for_exit() -> MutexGuard<'static, Vec<(PathBuf, fs::File)
 }
 
 fn remove(claimed: Vec<(PathBuf, fs::File)>) {
-    let Some(cache) = location().filter(|_| !claimed.is_empty()) else {
+    let Some(cache) = location() else {
         return;
     };
+    if claimed.is_empty() {
+        return;
+    }
+
     let _turn = lock(&cache);
     for (folder, _lock) in claimed {
         let _ = fs::remove_dir_all(folder);

@@ -180,7 +180,9 @@ fn read(program: &Program<'_>, file: usize, start: usize) -> (usize, Option<Form
         );
     };
     let mut end = start + 1;
-    while let Some(factor) = size(end + 1).filter(|_| is_among("* /", code.text(end))) {
+    while let Some(factor) = size(end + 1)
+        && is_among("* /", code.text(end))
+    {
         value = if code.text(end) == "*" {
             value * factor
         } else {

@@ -123,10 +123,10 @@ pub(crate) fn in_code(file: &Path, text: &str, language: Language) -> BTreeSet<P
             .iter()
             .filter(|part| !part.contains(' '))
             .flat_map(|part| words(part));
-        let packages = joined
-            .match_indices('/')
-            .map(|(at, _)| &joined[at..])
-            .filter(|_| language == Language::Go);
+        let mut packages = Vec::new();
+        if language == Language::Go {
+            packages.extend(joined.match_indices('/').map(|(at, _)| &joined[at..]));
+        }
         let find = |name: &str| {
             bases.iter().find_map(|base| {
                 EXTENSIONS

@@ -399,11 +399,10 @@ impl Source {
                 other.file == constant.file && shape(&self.code(other, Some("{}"))) == shape(&code)
             };
             let twins: Vec<&Constant> = self.constants.iter().filter(is_twin).collect();
-            let occurrence = twins
-                .iter()
-                .position(|twin| twin.span == constant.span)
-                .map(|index| [index + 1, twins.len()]);
-            let occurrence = occurrence.filter(|_| twins.len() > 1);
+            let occurrence = match twins.iter().position(|twin| twin.span == constant.span) {
+                Some(index) if twins.len() > 1 => Some([index + 1, twins.len()]),
+                _ => None,
+            };
             Anchor {
                 parameter: parameter.clone(),
                 file: self.stored_path(constant),

@@ -157,7 +157,10 @@ pub(super) fn report(
         stored.explain(challenge);
         stored.warn();
     }
-    let Some(challenge) = challenge.filter(|_| status != BAD_ARGUMENTS_STATUS) else {
+    if status == BAD_ARGUMENTS_STATUS {
+        return status;
+    }
+    let Some(challenge) = challenge else {
         return status;
     };
     let name = challenge.name;

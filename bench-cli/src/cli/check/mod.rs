@@ -169,9 +169,10 @@ pub(super) fn check(
     };
     let has_routes =
         run.crash.is_none() && report.validity() == Validity::Valid && routes::exist_in(history);
-    let routes_result = journal
-        .filter(|_| has_routes)
-        .map(|journal| routes::follow(history, journal));
+    let routes_result = match journal {
+        Some(journal) if has_routes => Some(routes::follow(history, journal)),
+        _ => None,
+    };
     let write_page = |validity, counterexamples: &[Counterexample], problems: &str| {
         let Some(path) = &args.page else {
             return Ok(());
@@ -203,14 +204,15 @@ pub(super) fn check(
     }
     let anomalies = early_end::anomalies(history, &report, journal);
     let is_as_run = args.availability.is_none() && args.consistency_models.is_empty();
-    let findings = Findings::read(&run.folder)
-        .filter(|_| is_as_run)
-        .unwrap_or_else(|| {
+    let findings = match Findings::read(&run.folder) {
+        Some(stored) if is_as_run => stored,
+        _ => {
             let mut findings =
                 Findings::from_history(history, &settings, &report, &anomalies, journal);
             findings.add_stored(&run.folder, history, journal);
             findings
-        });
+        }
+    };
     let is_breach = |finding: &&Finding| finding.cause == Cause::StrayLine;
     let breaches: Vec<String> = findings
         .iter()

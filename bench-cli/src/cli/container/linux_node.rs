@@ -67,7 +67,7 @@ impl LinuxNode {
                     && !folder.ends_with("go/bin")
                     && !folder.ends_with(".cargo/bin")
             });
-        if let Some(interpreter) = interpreter(&name).filter(|_| is_installed) {
+        if is_installed && let Some(interpreter) = interpreter(&name) {
             return in_image(format!("/usr/bin/{interpreter}"));
         }
         if executable::platform(&content).is_none() {

@@ -36,11 +36,12 @@ pub(crate) fn of_settings(given: &SettingsArgs, runs: &[Settings]) {
 /// program, and warns about the file's environment variables that were dropped. `merged` is the node after
 /// `flags` have been applied to `file`.
 pub(crate) fn of_inherited(file: &SpecFile, flags: &NodeTable, merged: &NodeTable) {
-    let kept = file
-        .node
-        .args
-        .as_ref()
-        .filter(|_| flags.bin.is_some() && flags.args.is_none());
+    let inherits_args = flags.bin.is_some() && flags.args.is_none();
+    let kept = if inherits_args {
+        file.node.args.as_ref()
+    } else {
+        None
+    };
     match kept {
         Some(args) if merged.args.is_some() => {
             errln!("note: --bin gets the arguments of --spec: {args}; --node-args '' drops them");

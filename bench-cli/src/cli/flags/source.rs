@@ -74,9 +74,8 @@ pub(crate) fn read(
         return Ok(None);
     };
     // The first build shows it otherwise. A stored command may be someone else's, so --quiet does not hide it.
-    if let Some(command) = recipe
-        .command
-        .filter(|_| mode.is_dry_run || mode.is_quiet && !given.has_command)
+    if let Some(command) = recipe.command
+        && (mode.is_dry_run || mode.is_quiet && !given.has_command)
     {
         errln!("build command: {command}");
     }

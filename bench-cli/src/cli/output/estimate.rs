@@ -99,9 +99,8 @@ impl Estimate {
         each: Option<Duration>,
     ) -> Option<Duration> {
         let is_full = self.of_wave == self.full && !self.wave_has_partitions;
-        let each = self
-            .duration_of(self.of_wave)
-            .or(each.filter(|_| is_full))?;
+        let guess = if is_full { each } else { None };
+        let each = self.duration_of(self.of_wave).or(guess)?;
         let later = self.duration_of(self.full).unwrap_or(each);
         Some(
             time_left(each, running, unfinished, jobs)

@@ -282,8 +282,10 @@ impl Screen {
 
         let is_worth_saying =
             (jobs.now.is_some() || runs == 1) && plan.duration() >= Duration::from_secs(1);
-        let all = self.estimate(plan).filter(|_| is_worth_saying);
-        let about = all.map(|all| format!(", about {all}")).unwrap_or_default();
+        let about = match self.estimate(plan) {
+            Some(duration) if is_worth_saying => format!(", about {duration}"),
+            _ => String::new(),
+        };
         self.progress(&format!(
             "{}, {}{about}; saving to {directory}",
             count(runs, "run"),

@@ -225,8 +225,13 @@ fn restoring_requests(earlier: &GridPlan, change: &PlanChange) -> anyhow::Result
     // A sample that takes every configuration of a request replaces the stored one.
     let with_sample = |request: SweepSpec| {
         let configurations = request.run_count() / request.grid.repetitions as usize;
+        let sample = if is_sampled {
+            u32::try_from(configurations).ok()
+        } else {
+            None
+        };
         Grid {
-            sample: u32::try_from(configurations).ok().filter(|_| is_sampled),
+            sample,
             ..request.grid
         }
     };

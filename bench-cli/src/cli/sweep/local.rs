@@ -138,11 +138,8 @@ impl OutputFolder {
         inheritance: &Inheritance,
     ) -> Commands {
         let mut inherited = inheritance.taken_words();
-        if let Some(path) = args
-            .description
-            .engine
-            .recalled()
-            .filter(|_| spec.engine == EngineKind::Maelstrom)
+        if let Some(path) = args.description.engine.recalled()
+            && spec.engine == EngineKind::Maelstrom
         {
             inherited.extend(["--maelstrom".to_owned(), shell::path_argument(path)]);
         }
@@ -214,8 +211,10 @@ impl LocalSweep {
         }
 
         // A dry run only pretends that an earlier version has come back.
-        let latest = resumed.history.as_ref().filter(|_| args.dry_run);
-        let latest = latest.map_or(&stored, |history| &history.stored);
+        let latest = match resumed.history.as_ref() {
+            Some(history) if args.dry_run => &history.stored,
+            _ => &stored,
+        };
         let (version, earlier) = read_versions(latest, args, &spec, &options, &output).unzip();
         let sweep = LocalSweep {
             commands,

@@ -140,13 +140,11 @@ impl Printer {
         };
         self.rows += Headline::of_run(report).print();
         let mut lines = Vec::new();
-        lines.extend(
-            report
-                .performance()
-                .filter(|_| !self.is_quiet)
-                .into_iter()
-                .flat_map(|text| screen.wrapped(text)),
-        );
+        if !self.is_quiet
+            && let Some(text) = report.performance()
+        {
+            lines.extend(screen.wrapped(text));
+        }
         let mut footer = Vec::new();
         if !self.is_quiet && self.cases_left == 0 {
             self.notes.extend(
@@ -220,13 +218,11 @@ impl Printer {
             paragraphs.push(explanation);
         }
         paragraphs.extend(self.notes.iter().cloned());
-        paragraphs.extend(
-            run.result
-                .as_ref()
-                .ok()
-                .filter(|_| !self.is_quiet)
-                .and_then(text::traffic),
-        );
+        if !self.is_quiet
+            && let Ok(result) = &run.result
+        {
+            paragraphs.extend(text::traffic(result));
+        }
         paragraphs.extend(report.cause().map(text::as_paragraph));
         for paragraph in paragraphs {
             outln!("{paragraph}");

@@ -31,11 +31,12 @@ pub fn main(arguments: impl Iterator<Item = OsString>) -> ExitCode {
     ExitCode::from(match prepare(&arguments) {
         Ok((invocation, roster)) => run(invocation, &roster),
         Err(exit) => {
-            match TestFormat::typed(&arguments).filter(|_| exit.status != 0) {
-                Some(TestFormat::Json) => {
+            let is_error = exit.status != 0;
+            match TestFormat::typed(&arguments) {
+                Some(TestFormat::Json) if is_error => {
                     formats::print_early_exit(&exit, formats::json_of_early_exit)
                 }
-                Some(TestFormat::Junit) => {
+                Some(TestFormat::Junit) if is_error => {
                     formats::print_early_exit(&exit, formats::junit_of_early_exit)
                 }
                 // Maelstrom prints errors on stdout, too.

@@ -78,7 +78,9 @@ struct Printer {
 impl Observer for Printer {
     fn case_started(&mut self, index: usize, case: &TestCase) {
         (self.cases_left, self.runs_left) = (self.cases - index - 1, case.count);
-        if let Some((_, stage)) = case.challenge.filter(|_| self.cases > 1) {
+        if self.cases > 1
+            && let Some((_, stage)) = case.challenge
+        {
             outln!("Run {} of {}: {}", index + 1, self.cases, stage.flags());
         }
     }
@@ -123,7 +125,10 @@ impl Observer for Printer {
         self.spinner.finish_and_clear();
         let is_last = is_last_of_challenge(report, self.runs_left);
         // Omit the advice if a sweep started this test, since the output then only goes to a log file.
-        if let Some(advice) = soak_advice(report).filter(|_| is_last && !orphans::is_marked()) {
+        if let Some(advice) = soak_advice(report)
+            && is_last
+            && !orphans::is_marked()
+        {
             out!("\n{advice}\n");
         }
         self.has_failure |= report.verdict != Verdict::Passed;
@@ -254,10 +259,11 @@ pub(in crate::cli) fn as_paragraph(text: &str) -> String {
 /// Draws the plots of a run whose files are kept. Returns a warning if that fails.
 pub(super) fn draw_plots(report: &RunReport, result: &TestResult) -> Option<String> {
     let config = &report.case.config;
-    let directory = report
-        .directory
-        .as_ref()
-        .filter(|_| config.plots == Plots::Drawn)?;
+    if config.plots != Plots::Drawn {
+        return None;
+    }
+
+    let directory = report.directory.as_ref()?;
     let error =
         plot::store::write(&result.history, config.settings.workload.name(), directory).err()?;
     Some(format!("WARN There are no plots of this run: {error:#}"))
@@ -283,9 +289,11 @@ fn print_page(report: &RunReport) {
 /// Returns the line that tells the user where `run.html` is. On a terminal, it uses the shorter, relative
 /// path.
 pub(super) fn page_line(report: &RunReport) -> Option<String> {
-    let here = std::env::current_dir()
-        .ok()
-        .filter(|_| std::io::stdout().is_terminal());
+    let here = if std::io::stdout().is_terminal() {
+        std::env::current_dir().ok()
+    } else {
+        None
+    };
     Some(match report.page.as_ref()? {
         Ok(path) => {
             let relative: Option<&Path> = here.and_then(|here| path.strip_prefix(here).ok());
@@ -320,10 +328,9 @@ fn print_challenge_notes(report: &RunReport) {
         .for_each(|note| outln!("{note}"));
     let has_verdict = report.signal.is_none()
         && !matches!(report.verdict, Verdict::RunnerFailed | Verdict::Stale);
-    if let Some(name) = report
-        .case
-        .challenge_name()
-        .filter(|_| has_verdict && report.verdict != Verdict::Passed)
+    if let Some(name) = report.case.challenge_name()
+        && has_verdict
+        && report.verdict != Verdict::Passed
     {
         // Scripts look for this line.
         outln!("Challenge {name} is not passed.");

@@ -95,11 +95,10 @@ impl<'a> Flag<'a> {
 
     /// Returns the value without its `NAME=`.
     fn setting(&self) -> &str {
-        let keyed = self
-            .value
-            .split_once('=')
-            .filter(|_| KEYED.contains(&self.long));
-        keyed.map_or(self.value, |(_, value)| value)
+        match self.value.split_once('=') {
+            Some((_, value)) if KEYED.contains(&self.long) => value,
+            _ => self.value,
+        }
     }
 }
 

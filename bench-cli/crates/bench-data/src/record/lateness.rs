@@ -52,13 +52,13 @@ impl RunRecord {
     /// A slow node lets the clients make few operations too. Its replies then take longer than the lateness explains:
     /// a request may wait for one message between nodes, and both it and its reply may be late.
     pub fn is_spoiled(&self) -> bool {
-        let Some(p99) = self
-            .measured
-            .timer_p99
-            .filter(|_| self.had_overloaded_machine())
-        else {
+        let Some(p99) = self.measured.timer_p99 else {
             return false;
         };
+        if !self.had_overloaded_machine() {
+            return false;
+        }
+
         let latency = self.settings().latency.mean;
         let reply = self
             .metrics()

@@ -43,7 +43,10 @@ impl<T> Lines<T> {
         let mut header: Option<Result<ColumnLayout, String>> = None;
         let mut lines = table.rows().peekable();
         while let Some(Row { line, fields }) = lines.next() {
-            let Some(columns) = header.as_ref().filter(|_| !layout::is_header(&fields)) else {
+            if header.is_some() && layout::is_header(&fields) {
+                header = None;
+            }
+            let Some(columns) = &header else {
                 // This line is a header. There can be several if the user has concatenated files.
                 let columns = ColumnLayout::from_header(fields.iter(), own);
                 read.more.extend(

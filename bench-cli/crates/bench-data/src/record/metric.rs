@@ -295,7 +295,10 @@ impl Metric {
 
     /// Returns the metric's value in `record`, or `None` if the run is not ok or lacks the metric.
     pub fn of(self, record: &RunRecord) -> Option<f64> {
-        (self.definition().value)(record).filter(|_| record.is_ok())
+        if !record.is_ok() {
+            return None;
+        }
+        (self.definition().value)(record)
     }
 
     /// Returns the median and the range over those of `runs` that have a value.

@@ -169,11 +169,10 @@ impl RunRecord {
 
     /// Returns what the node did wrong in a run that is ok all the same.
     pub fn warning(&self) -> Option<&str> {
-        self.metrics()
-            .filter(|_| self.is_ok())?
-            .complaints
-            .first()
-            .map(String::as_str)
+        if !self.is_ok() {
+            return None;
+        }
+        self.metrics()?.complaints.first().map(String::as_str)
     }
 
     /// Returns whether the run says something about the node, that is, whether the runner itself did not
@@ -262,7 +261,10 @@ impl RunRecord {
 
     /// Returns a quantile of [`RunRecord::latencies`], or `None` if the run failed or lacks it.
     pub fn latency(&self, quantile: Quantile) -> Option<Duration> {
-        quantile.of(self.latencies()?).filter(|_| self.is_ok())
+        if !self.is_ok() {
+            return None;
+        }
+        quantile.of(self.latencies()?)
     }
 
     /// Returns the [steady-state median](Metrics::steady_p50), even if the run failed.
@@ -556,10 +558,9 @@ impl Outcome {
             Policy::SWEEP,
         );
         let findings = judgement.findings();
-        if let Some(metrics) = self
-            .metrics
-            .as_mut()
-            .filter(|_| self.status == Status::Ok && judgement.is_pass())
+        if let Some(metrics) = self.metrics.as_mut()
+            && self.status == Status::Ok
+            && judgement.is_pass()
         {
             let failed_operations = describe_failed_operations(metrics, settings);
             let sentences: Vec<&str> = judgement

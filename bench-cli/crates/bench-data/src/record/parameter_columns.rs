@@ -110,7 +110,9 @@ impl ParameterColumns {
 /// Parses a field into `record` if `name` is a parameter column. An empty field means that the run lacks the
 /// parameter.
 pub(super) fn read(record: &mut RunRecord, name: &str, text: &str) -> Result<(), String> {
-    if let Some(column) = ParameterColumn::named(name).filter(|_| !text.is_empty()) {
+    if !text.is_empty()
+        && let Some(column) = ParameterColumn::named(name)
+    {
         let value = column.value(text)?;
         record.run.parameters.push((column.parameter, value));
     }
@@ -124,7 +126,8 @@ pub(super) fn restore_flags(record: &mut RunRecord) {
         // Spreadsheets capitalise booleans. A lowercase word such as `faux` (French for false) must therefore
         // be the user's own value, and is left unchanged.
         if let Value::Word(word) = value
-            && let Some(flag) = localized::flag(word).filter(|_| *word != word.to_lowercase())
+            && let Some(flag) = localized::flag(word)
+            && *word != word.to_lowercase()
         {
             *word = flag.to_string();
         }

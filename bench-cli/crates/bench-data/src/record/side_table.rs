@@ -78,9 +78,12 @@ impl<R: SideRow> SideTable<R> {
                 .more
                 .iter()
                 .find(|name| table.parameters.names().all(|own| own != **name));
-            let column = column.filter(|_| !lines.rows.is_empty());
-            let column =
-                column.map(|name| format!("{} has an unknown column {name:?}", path.display()));
+            let column = match column {
+                Some(name) if !lines.rows.is_empty() => {
+                    Some(format!("{} has an unknown column {name:?}", path.display()))
+                }
+                _ => None,
+            };
             Ok((damage(&path, &lines).or(column), table.lines(rows, true)))
         })?;
         if let Some(loss) = loss {

@@ -189,9 +189,10 @@ impl NodeTable {
             source,
             has_batcher,
         } = over;
+        let inherited_label = if is_same_program { self.label } else { None };
         NodeTable {
             bin: bin.or(self.bin),
-            label: label.or(self.label.filter(|_| is_same_program)),
+            label: label.or(inherited_label),
             args: args.or(self.args),
             env: if env.is_empty() { self.env } else { env },
             source: source.or(self.source),

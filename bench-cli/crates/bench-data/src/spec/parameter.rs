@@ -173,11 +173,12 @@ impl Parameter {
             .into_iter()
             .map(|name| Parameter::User(name.to_owned()));
         let has_settings = runs.is_empty() || runs.iter().any(|run| run.has_settings());
-        let settings = SettingDef::ALL
-            .iter()
-            .filter(|_| has_settings)
-            .map(Parameter::Setting);
-        built_in.chain(users).chain(settings).collect()
+
+        let mut parameters: Vec<Parameter> = built_in.chain(users).collect();
+        if has_settings {
+            parameters.extend(SettingDef::ALL.iter().map(Parameter::Setting));
+        }
+        parameters
     }
 
     /// Returns the parameters whose value differs between `runs`.

@@ -143,7 +143,11 @@ fn find(home: &Path, word: &str) -> Option<PathBuf> {
         Some((prefix, rest)) if prefix.starts_with('$') || prefix == "~" => rest,
         _ => word,
     };
-    let users_home = std::env::home_dir().filter(|_| rest != word);
+    let users_home = if rest == word {
+        None
+    } else {
+        std::env::home_dir()
+    };
     let bases = surroundings(home).chain(users_home.as_deref());
     bases
         .map(|base| base.join(rest))

@@ -184,9 +184,11 @@ impl Cargo {
             .targets
             .iter()
             .find(|target| target.src_path == file && target.is(&["bin", "example"]));
-        let target = target
-            .or(binaries.first().copied().filter(|_| binaries.len() == 1))
-            .with_context(no_binary)?;
+        let only_binary = match binaries[..] {
+            [only] => Some(only),
+            _ => None,
+        };
+        let target = target.or(only_binary).with_context(no_binary)?;
         let (name, main, folder) = (target.name.clone(), target.src_path.clone(), folder_of(own));
         let (manifest, kind) = (own.manifest_path.clone(), target.kind[0].clone());
 

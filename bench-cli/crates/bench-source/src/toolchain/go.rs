@@ -114,7 +114,10 @@ impl Go {
             output(go(folder, scratch.path())?.args(["env", "GOFLAGS"]), None)?.contains("ldflags");
         Ok(Project {
             folder: folder.to_owned(),
-            name: stem(file.filter(|_| has_rivals).unwrap_or(folder)),
+            name: match file {
+                Some(file) if has_rivals => stem(file),
+                _ => stem(folder),
+            },
             toolchain: Box::new(Go {
                 arguments,
                 listed,

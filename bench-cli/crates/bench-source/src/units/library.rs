@@ -77,9 +77,11 @@ impl Code<'_> {
     }
 
     pub(super) fn chrono_unit(&self, file: usize, argument: &Range<usize>) -> Option<Unit> {
-        let kind = self
-            .chrono_type(argument.start)
-            .filter(|_| is_among(") }", self.text(argument.end)))?;
+        let kind = self.chrono_type(argument.start)?;
+        if !is_among(") }", self.text(argument.end)) {
+            return None;
+        }
+
         // Without its namespace, `milliseconds` may not be in scope.
         let rescale =
             (self.before(kind) == "::").then(|| vec![self.replacement(file, kind, "milliseconds")]);

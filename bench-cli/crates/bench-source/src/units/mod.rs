@@ -113,7 +113,11 @@ impl<'a> Code<'a> {
 
     /// Returns the first token of the operand that ends at `last`.
     fn operand_start(&self, last: usize) -> usize {
-        match self.enclosing(last).filter(|_| self.text(last) == ")") {
+        if self.text(last) != ")" {
+            return self.path_start(last);
+        }
+
+        match self.enclosing(last) {
             Some((open, _)) if self.kind(open.wrapping_sub(1)) == Kind::Name => {
                 self.path_start(open - 1)
             }
@@ -143,10 +147,13 @@ impl<'a> Code<'a> {
             |at: &usize| self.tokens[*at].line == line && !is_among("( , ; { }", self.text(*at));
         let left: Vec<usize> = (0..index).rev().take_while(is_left).collect();
         let is_name = |at: &usize| self.kind(*at) == Kind::Name;
-        let typed = left
-            .iter()
-            .find(|at| self.text(**at) == ":")
-            .map(|colon| colon.wrapping_sub(1));
+        let typed = if self.text(index) == "=" {
+            left.iter()
+                .find(|at| self.text(**at) == ":")
+                .map(|colon| colon.wrapping_sub(1))
+        } else {
+            None
+        };
         // Go writes the type after the name, without a colon.
         let declared = left.iter().rev().copied().find(|at| {
             self.language == Language::Go
@@ -154,11 +161,7 @@ impl<'a> Code<'a> {
                 && is_name(&(at + 1))
                 && !is_among("const var if for", self.text(*at))
         });
-        typed
-            .filter(|_| self.text(index) == "=")
-            .or(declared)
-            .or(left.first().copied())
-            .filter(is_name)
+        typed.or(declared).or(left.first().copied()).filter(is_name)
     }
 
     /// Returns the name to which the line assigns the expression that contains `index`.
@@ -306,10 +309,10 @@ impl<'a> Program<'a> {
         }
 
         let (before, after) = (code.before(range.start), code.text(range.end));
+        let is_argument = is_among("( , +", before) && is_among(") , + -", after);
         let call = code.enclosing(range.start).filter(|(open, _)| {
-            code.text(*open) == "(" && code.kind(open.wrapping_sub(1)) == Kind::Name
+            is_argument && code.text(*open) == "(" && code.kind(open.wrapping_sub(1)) == Kind::Name
         });
-        let call = call.filter(|_| is_among("( , +", before) && is_among(") , + -", after));
         let unit = match call.map(|(open, position)| (open - 1, code.text(open - 1), position)) {
             Some((_, function, 1..)) if is_among(DEFAULTS, function) => {
                 self.of_name(file, code.owner(range.start)?, followed)

@@ -81,7 +81,8 @@ macro_rules! count {
             "number",
             $meaning,
             |record| {
-                let metrics = record.metrics()$(.filter(|_| $has(record)))?;
+                let metrics = record.metrics();
+                $(let metrics = if $has(record) { metrics } else { None };)?
                 metrics.and_then(|metrics| metrics.$field).cell()
             },
             |record, text| optional(text, |value| metrics_mut(record).$field = Some(value)),

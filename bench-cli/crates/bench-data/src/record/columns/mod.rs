@@ -113,10 +113,10 @@ impl Column {
             }
             Access::Setting(_) if text.is_empty() && !record.run.has_settings() => Ok(()),
             Access::Setting(setting) => {
-                let text = setting
-                    .left_empty
-                    .filter(|_| text.is_empty())
-                    .unwrap_or(text);
+                let text = match setting.left_empty {
+                    Some(default) if text.is_empty() => default,
+                    _ => text,
+                };
                 setting
                     .apply_cell(&mut record.run.settings, text)
                     .map_err(|error| error.to_string())

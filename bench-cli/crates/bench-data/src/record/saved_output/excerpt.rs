@@ -106,7 +106,11 @@ impl Group<'_> {
             validity: verdict.unwrap_or(Validity::Unknown),
             ..metrics
         };
-        let nearby = self.nearby_verdict().filter(|_| verdict.is_none());
+        let nearby = if verdict.is_none() {
+            self.nearby_verdict()
+        } else {
+            None
+        };
         // A pass needs certainty, but a failure does not.
         let may_have_failed = nearby.is_some_and(|(verdict, _)| verdict != Validity::Valid);
         Ok(Excerpt {

@@ -133,11 +133,11 @@ impl Heading {
         let is_rate = words
             .iter()
             .any(|word| ["op", "ops", "msgs", "req", "rate", "per"].contains(&word.as_str()));
-        let unit = words
-            .iter()
-            .rev()
-            .find_map(|word| unit_in_ms(word))
-            .filter(|_| !is_rate);
+        let unit = if is_rate {
+            None
+        } else {
+            words.iter().rev().find_map(|word| unit_in_ms(word))
+        };
         words.retain(|word| unit_in_ms(word).is_none() && word != "in");
         Heading {
             text: text.to_owned(),

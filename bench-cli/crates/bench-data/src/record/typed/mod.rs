@@ -302,10 +302,11 @@ impl Reader {
                 return;
             }
             self.parts.push(Part {
-                title: block
-                    .title
-                    .clone()
-                    .or_else(|| table.title.clone().filter(|_| is_first)),
+                title: if is_first && block.title.is_none() {
+                    table.title.clone()
+                } else {
+                    block.title.clone()
+                },
                 line: if is_first {
                     table.header.line
                 } else {
@@ -453,10 +454,10 @@ fn into_series(parts: Vec<Part>) -> (Vec<RunRecord>, Vec<String>) {
             .filter(|other| *other == title)
             .nth(1)
             .is_none();
-        let name = title
-            .clone()
-            .filter(|_| is_unique)
-            .unwrap_or_else(|| format!("line {}", part.line));
+        let name = match title {
+            Some(title) if is_unique => title.clone(),
+            _ => format!("line {}", part.line),
+        };
         for mut record in part.records {
             add_to_label(&mut record.run, &name);
             records.push(record);

@@ -91,10 +91,11 @@ impl Quantity {
         let (whole, part) = self.digits.split_once(['.', ','])?;
         let is_group = part.len() == 3 && part.bytes().all(|byte| byte.is_ascii_digit());
         let may_lead = (1..=3).contains(&whole.len()) && !whole.starts_with('0');
-        self.digits[whole.len()..]
-            .chars()
-            .next()
-            .filter(|_| is_group && may_lead)
+        if is_group && may_lead {
+            self.digits[whole.len()..].chars().next()
+        } else {
+            None
+        }
     }
 
     /// Returns the decimal mark, if this number alone shows which it is.

@@ -57,9 +57,13 @@ pub(super) fn remove(text: &str) -> (String, Vec<String>) {
 
 /// A mark that the cell does not close strikes out its rest. Three tildes fence code.
 fn without_struck_text(cell: &str) -> String {
+    if cell.contains("~~~") {
+        return cell.to_owned();
+    }
+
     let mut kept = cell.to_owned();
     for [open, close] in STRIKES {
-        while let Some(start) = kept.find(open).filter(|_| !cell.contains("~~~")) {
+        while let Some(start) = kept.find(open) {
             let inside = start + open.len();
             let end = kept[inside..]
                 .find(close)

@@ -59,14 +59,8 @@ impl StoredDefaults {
     }
 
     fn program_flag(&self) -> Option<Vec<String>> {
-        let program = self
-            .description
-            .file
-            .node
-            .bin
-            .as_ref()
-            .filter(|_| !self.has_source())?;
-        Some(vec!["--bin".to_owned(), shell::path_argument(program)])
+        let program = self.description.file.node.bin.as_ref()?;
+        (!self.has_source()).then(|| vec!["--bin".to_owned(), shell::path_argument(program)])
     }
 
     pub(super) fn ensure_node_is_named(&self, command: &TypedCommand) -> Result<(), NodeNotNamed> {

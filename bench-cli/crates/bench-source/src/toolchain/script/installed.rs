@@ -61,6 +61,10 @@ impl Installed {
     /// Returns Python's path in its own order, quoted for a shell, with the editable packages and the virtual
     /// environment in `copy`. Returns nothing if no package is editable.
     pub(crate) fn search_path(&self, snapshot: &Snapshot, copy: &Path) -> String {
+        if self.editable.is_empty() {
+            return String::new();
+        }
+
         let redirected = |entry: &PathBuf| {
             if self.editable.contains(entry) {
                 within(copy, entry)
@@ -70,12 +74,9 @@ impl Installed {
                     .unwrap_or_else(|| entry.clone())
             }
         };
-        let entries = self
-            .path
+        self.path
             .iter()
-            .filter(|_| !self.editable.is_empty())
-            .map(redirected);
-        entries
+            .map(redirected)
             .map(|entry| format!("{}:", shell::path(&entry)))
             .collect()
     }

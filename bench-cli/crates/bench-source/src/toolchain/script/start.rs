@@ -64,9 +64,10 @@ pub(super) fn interpreter(script: &Path, language: Language) -> anyhow::Result<V
             installed(&[".venv/bin/python", "venv/bin/python"]).or(Some("python3".to_owned()))
         }
         (None, Language::JavaScript) => {
-            installed(&["node_modules/.bin/tsx", "node_modules/.bin/ts-node"])
-                .filter(|_| is_typescript)
-                .or(Some("node".to_owned()))
+            match installed(&["node_modules/.bin/tsx", "node_modules/.bin/ts-node"]) {
+                Some(runner) if is_typescript => Some(runner),
+                _ => Some("node".to_owned()),
+            }
         }
         (None, _) => None,
     };
@@ -191,7 +192,10 @@ pub(super) fn as_module(script: &Path) -> anyhow::Result<Option<(PathBuf, Vec<St
         .take_while(|above| above.join("__init__.py").exists())
         .count()
         .max(climbed);
-    let Some(base) = folder.ancestors().nth(depth).filter(|_| depth > 0) else {
+    if depth == 0 {
+        return Ok(None);
+    }
+    let Some(base) = folder.ancestors().nth(depth) else {
         return Ok(None);
     };
     let module = script
