@@ -140,22 +140,22 @@ pub fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
 
 /// Returns the spec that `sweep` would execute. Without an `engine`, any that has the sweep's settings will do.
 fn resolved(file: &SpecFile, engine: Option<EngineKind>) -> anyhow::Result<SweepSpec> {
-    let on = |engine| {
-        let spec = SpecFile {
-            engine: Some(engine),
-            ..file.clone()
-        }
-        .resolve(engine, 0);
-        let spec = spec.map_err(|error| UsageError::caused_by(&error))?;
-        ensure_runnable(&spec)?;
-        anyhow::Ok(spec)
-    };
     match engine {
-        Some(engine) => on(engine),
-        None => {
-            on(EngineKind::Embedded).or_else(|error| on(EngineKind::Simulated).map_err(|_| error))
-        }
+        Some(engine) => resolved_on(file, engine),
+        None => resolved_on(file, EngineKind::Embedded)
+            .or_else(|error| resolved_on(file, EngineKind::Simulated).map_err(|_| error)),
     }
+}
+
+fn resolved_on(file: &SpecFile, engine: EngineKind) -> anyhow::Result<SweepSpec> {
+    let spec = SpecFile {
+        engine: Some(engine),
+        ..file.clone()
+    }
+    .resolve(engine, 0);
+    let spec = spec.map_err(|error| UsageError::caused_by(&error))?;
+    ensure_runnable(&spec)?;
+    Ok(spec)
 }
 
 fn check_node(
@@ -193,10 +193,6 @@ fn check_node(
 
 /// Checks whether the node can run in simulated time, and whether its runs are reproducible there.
 fn simulated_time(node: &NodeCommand, settings: &Settings) -> anyhow::Result<Vec<Finding>> {
-    let note = |text: String| Finding {
-        severity: Severity::Note,
-        ..Finding::fine("clock", text)
-    };
     let simulated = match probe::can_simulate() {
         Ok(()) => probe::simulates_workload(node, settings)?.map(drop),
         Err(reason) => Err(format!("it cannot be simulated: {reason}")),
@@ -204,14 +200,23 @@ fn simulated_time(node: &NodeCommand, settings: &Settings) -> anyhow::Result<Vec
     Ok(match simulated {
         Ok(()) => {
             let text = "this node runs in simulated time; test --real-time uses the real one";
-            let notice = probe::address_notice().map(|notice| note(notice.to_owned()));
+            let notice = probe::address_notice().map(|notice| clock_note(notice.to_owned()));
             [Finding::fine("clock", text)]
                 .into_iter()
                 .chain(notice)
                 .collect()
         }
-        Err(reason) => vec![note(format!("this node runs in real time, since {reason}"))],
+        Err(reason) => vec![clock_note(format!(
+            "this node runs in real time, since {reason}"
+        ))],
     })
+}
+
+fn clock_note(text: String) -> Finding {
+    Finding {
+        severity: Severity::Note,
+        ..Finding::fine("clock", text)
+    }
 }
 
 /// Checks Maelstrom and the tools that it needs, unless another engine is selected. If no engine is selected,

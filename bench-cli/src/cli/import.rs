@@ -246,13 +246,6 @@ impl Found {
 
     /// Names and drops the runs that say nothing about their node.
     fn keep_verdicts(&mut self) -> anyhow::Result<()> {
-        let has_verdict = |record: &RunRecord| {
-            // If Maelstrom has accepted the run, its status is unknown because a node withheld answers. That is a failure.
-            record
-                .metrics()
-                .is_some_and(|metrics| metrics.validity == Validity::Valid)
-                || !matches!(record.measured.status, Status::Unreadable | Status::Unknown)
-        };
         for (run, record) in self
             .runs
             .iter()
@@ -321,6 +314,14 @@ impl Found {
                 .unwrap_or_default()
         )))
     }
+}
+
+fn has_verdict(record: &RunRecord) -> bool {
+    // If Maelstrom has accepted the run, its status is unknown because a node withheld answers. That is a failure.
+    record
+        .metrics()
+        .is_some_and(|metrics| metrics.validity == Validity::Valid)
+        || !matches!(record.measured.status, Status::Unreadable | Status::Unknown)
 }
 
 /// Returns whether a run has the settings of `challenge`, in which the topology is free.
@@ -456,41 +457,47 @@ fn listing(runs: &[StoredRun], records: &[RunRecord]) -> String {
     let has_series = records
         .iter()
         .any(|record| record.series() != records[0].series());
-    let line = |((run, record), own): ((&StoredRun, &RunRecord), &Vec<String>)| {
-        let timeout = record
-            .batch_timeout_ms()
-            .map(|ms| format!("{ms:>5} ms:  "))
-            .unwrap_or_default();
-        let series = has_series.then(|| record.series());
-        let differing = series
-            .iter()
-            .chain(own.iter().filter(|setting| !is_shared(setting)));
-        let differing = differing.map(String::as_str).collect::<Vec<_>>().join(", ");
-        let figures = match record.metrics() {
-            Some(metrics) if record.is_ok() => check::figures(metrics),
-            _ => record.measured.status.to_string(),
-        };
-        let differing = if differing.is_empty() {
-            differing
-        } else {
-            format!(" ({differing})")
-        };
-        format!(
-            "  {:width$}  {timeout}{figures}{differing}",
-            run.path.display().to_string()
-        )
-    };
     let shared: Vec<&str> = settings[0]
         .iter()
         .filter(is_shared)
         .map(String::as_str)
         .collect();
-    let shared = (!shared.is_empty()).then(|| format!("  all: {}", shared.join(", ")));
-    shared
-        .into_iter()
-        .chain(runs.iter().zip(records).zip(&settings).map(line))
-        .collect::<Vec<_>>()
-        .join("\n")
+
+    let mut lines = Vec::new();
+    if !shared.is_empty() {
+        lines.push(format!("  all: {}", shared.join(", ")));
+    }
+    for ((run, record), own) in runs.iter().zip(records).zip(&settings) {
+        let series = has_series.then(|| record.series());
+        let differing: Vec<&str> = series
+            .iter()
+            .chain(own.iter().filter(|setting| !is_shared(setting)))
+            .map(String::as_str)
+            .collect();
+        let path = run.path.display().to_string();
+        lines.push(format!(
+            "  {path:width$}  {}",
+            listed_result(record, &differing)
+        ));
+    }
+    lines.join("\n")
+}
+
+/// Formats the batch timeout and the figures of a run, followed by what is `differing` from the other runs.
+fn listed_result(record: &RunRecord, differing: &[&str]) -> String {
+    let timeout = record
+        .batch_timeout_ms()
+        .map(|ms| format!("{ms:>5} ms:  "))
+        .unwrap_or_default();
+    let figures = match record.metrics() {
+        Some(metrics) if record.is_ok() => check::figures(metrics),
+        _ => record.measured.status.to_string(),
+    };
+    if differing.is_empty() {
+        format!("{timeout}{figures}")
+    } else {
+        format!("{timeout}{figures} ({})", differing.join(", "))
+    }
 }
 
 /// Fails if the runs or their folders are named after the timeouts, but in another order. A shell sorts `T100` before `T25`.

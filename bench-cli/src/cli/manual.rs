@@ -75,14 +75,18 @@ fn page(command: clap::Command) -> anyhow::Result<String> {
     clap_mangen::Man::new(command)
         .render(&mut text)
         .context("cannot write the page")?;
-    // Refer to `bench-cli man NAME` instead of `bench-cli-NAME(1)`, which may not be installed.
-    let command = |line: &str| {
-        let name = line
-            .strip_prefix("bench\\-cli\\-")
-            .and_then(|line| line.strip_suffix("(1)"));
-        name.map_or_else(|| line.to_owned(), |name| format!("bench\\-cli man {name}")) + "\n"
-    };
-    Ok(String::from_utf8(text)?.lines().map(command).collect())
+    Ok(String::from_utf8(text)?
+        .lines()
+        .map(|line| with_man_command(line) + "\n")
+        .collect())
+}
+
+/// Refers to `bench-cli man NAME` instead of `bench-cli-NAME(1)`, which may not be installed.
+fn with_man_command(line: &str) -> String {
+    match line.strip_circumfix("bench\\-cli\\-", "(1)") {
+        Some(name) => format!("bench\\-cli man {name}"),
+        None => line.to_owned(),
+    }
 }
 
 /// Prints the list of all subcommands, or the long help of the subcommand `name`.
@@ -96,23 +100,15 @@ fn described(name: Option<&str>) -> anyhow::Result<clap::Command> {
     program.build();
     let Some(name) = name else { return Ok(program) };
     let command = program.find_subcommand(name).cloned();
-    let unknown = || {
-        format!(
-            "there is no command {name:?}; {} lists them",
-            CommandLine::new("help").render(Reader::User)
-        )
-    };
-    command.ok_or_else(|| UsageError::new(unknown()).into())
+    command.ok_or_else(|| {
+        let help = CommandLine::new("help").render(Reader::User);
+        UsageError::new(format!("there is no command {name:?}; {help} lists them")).into()
+    })
 }
 
 /// Returns the full command-line definition. It includes the hidden subcommands, and the flags of `test` and
 /// `node`, which have separate parsers.
 pub(super) fn program() -> clap::Command {
-    let own_parser = |command: &clap::Command| match command.get_name() {
-        "test" => Some(bench_test::flags::test_args::TestArgs::command().name("test")),
-        "node" => Some(node::command::command().name("node")),
-        _ => None,
-    };
     Cli::command()
         .after_help("`bench-cli help COMMAND` shows the full help of a command.")
         .mut_subcommands(|command| {
@@ -129,6 +125,15 @@ pub(super) fn program() -> clap::Command {
                 .about(command.get_about().cloned().unwrap_or_default())
                 .display_order(command.get_display_order())
         })
+}
+
+/// Returns the parser of a subcommand that reads its arguments itself.
+fn own_parser(command: &clap::Command) -> Option<clap::Command> {
+    match command.get_name() {
+        "test" => Some(bench_test::flags::test_args::TestArgs::command().name("test")),
+        "node" => Some(node::command::command().name("node")),
+        _ => None,
+    }
 }
 
 /// Returns the clap definition of a subcommand. For `test`, the other subcommands are not built, which saves

@@ -90,17 +90,17 @@ impl Stored {
         let [median_ms, max_ms] =
             [stable.p50, stable.max].map(|latency| latency.map_or(f64::INFINITY, milliseconds));
         let msgs_per_op = metrics.msgs_per_op.unwrap_or(f64::INFINITY);
-        let efficiency = |limits| ChallengeOutcome::Efficiency {
-            limits,
-            msgs_per_op,
-            median_ms,
-            max_ms,
-        };
         let verdict = ChallengeVerdict {
             challenge,
-            outcome: challenge
-                .limits
-                .map_or(ChallengeOutcome::Passed, efficiency),
+            outcome: match challenge.limits {
+                Some(limits) => ChallengeOutcome::Efficiency {
+                    limits,
+                    msgs_per_op,
+                    median_ms,
+                    max_ms,
+                },
+                None => ChallengeOutcome::Passed,
+            },
         };
         let deviations = challenge.last_stage().deviations(&run.settings, None);
         if !verdict.is_passed() || deviations.is_empty() {

@@ -87,18 +87,6 @@ pub fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
 
 impl CheckCommand {
     pub(super) fn run(&self) -> anyhow::Result<ExitCode> {
-        let print = |results: &Value| {
-            if std::io::stdout().is_terminal() {
-                let valid = results
-                    .get(":valid?")
-                    .map(Value::to_string)
-                    .unwrap_or_default();
-                outln!(":valid? {valid} (redirect the output to get all results as EDN)");
-                return Ok(());
-            }
-            let text = terminal::with_unicode_escapes(&results.pretty()) + "\n";
-            terminal::write_to_stdout(text.as_bytes()).context("cannot print the results")
-        };
         let challenge = challenges::only(&self.challenge)?;
         let stored = Stored::read(&self.args.history);
         let status = match stored.as_ref().and_then(Stored::validity_without_history) {
@@ -108,7 +96,7 @@ impl CheckCommand {
                 );
                 validity.exit_status()
             }
-            _ => check(&self.args, challenge.is_some(), print)?,
+            _ => check(&self.args, challenge.is_some(), print_results)?,
         };
         Ok(ExitCode::from(figures::report(
             stored.as_ref(),
@@ -116,6 +104,20 @@ impl CheckCommand {
             status,
         )))
     }
+}
+
+/// Prints the results as EDN, or only the verdict on a terminal.
+fn print_results(results: &Value) -> anyhow::Result<()> {
+    if std::io::stdout().is_terminal() {
+        let valid = results
+            .get(":valid?")
+            .map(Value::to_string)
+            .unwrap_or_default();
+        outln!(":valid? {valid} (redirect the output to get all results as EDN)");
+        return Ok(());
+    }
+    let text = terminal::with_unicode_escapes(&results.pretty()) + "\n";
+    terminal::write_to_stdout(text.as_bytes()).context("cannot print the results")
 }
 
 /// Checks the history, passes its results to `on_results`, and explains them on stderr. Returns the exit status.

@@ -76,18 +76,12 @@ pub struct CompareArgs {
 
 /// Parses a percentage such as `5%` into a fraction.
 fn percent(text: &str) -> Result<f64, String> {
-    // Only zero means the same as a percentage and as a fraction.
-    let zero = || {
-        text.trim()
-            .parse()
-            .ok()
-            .filter(|number: &f64| *number == 0.0)
+    let text = text.trim();
+    let number: Option<f64> = match text.strip_suffix('%') {
+        Some(number) => number.trim().parse().ok(),
+        // Only zero means the same as a percentage and as a fraction.
+        None => text.parse().ok().filter(|number: &f64| *number == 0.0),
     };
-    let number = text
-        .trim()
-        .strip_suffix('%')
-        .and_then(|number| number.trim().parse().ok())
-        .or_else(zero);
     let fraction = number
         .map(|percent: f64| percent / 100.0)
         .filter(|fraction| (0.0..1e3).contains(fraction));

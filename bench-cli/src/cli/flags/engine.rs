@@ -124,9 +124,12 @@ impl EngineArgs {
         };
         let (kind, mut text) = match asked {
             Some(kind @ (EngineKind::Embedded | EngineKind::Simulated)) => {
-                let useless =
-                    || format!("--maelstrom has no effect with --engine {kind}; leave it out");
-                ensure!(self.maelstrom.is_none(), UsageError::new(useless()));
+                ensure!(
+                    self.maelstrom.is_none(),
+                    UsageError::new(format!(
+                        "--maelstrom has no effect with --engine {kind}; leave it out"
+                    ))
+                );
                 let why = match source {
                     EngineSource::Flag if self.clock.real_time => "as --real-time says",
                     EngineSource::Flag => "as --engine says",
@@ -199,12 +202,12 @@ impl EngineArgs {
         }
 
         spec.engine = EngineKind::Embedded;
-        let lacking = || {
+        ensure!(
+            spec.ensure_settings_exist().is_ok(),
             UsageError::new(format!(
                 "{reason}; but only simulated time has --noise, so leave it out"
             ))
-        };
-        ensure!(spec.ensure_settings_exist().is_ok(), lacking());
+        );
         Ok(EngineReason {
             text: reason,
             source: EngineSource::Auto,

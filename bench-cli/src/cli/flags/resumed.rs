@@ -162,19 +162,22 @@ impl Resumed {
 }
 
 fn respell(typed: &mut Option<PathBuf>, stored: Option<&PathBuf>) {
-    // A link to Python in a virtual environment is another node than its target. A program may not be built yet.
-    let identity = |path: &PathBuf| {
-        let environment = path.with_file_name("../pyvenv.cfg").canonicalize().ok();
-        (
-            path.canonicalize()
-                .or_else(|_| std::path::absolute(path))
-                .ok(),
-            environment,
-        )
-    };
-    if typed.as_ref().map(identity) == stored.map(identity) {
+    if typed.as_deref().map(program_identity) == stored.map(|path| program_identity(path)) {
         *typed = stored.cloned();
     }
+}
+
+/// Returns the program's real path and its virtual environment, if it has one.
+///
+/// A link to Python in a virtual environment is another node than its target. A program may not be built yet.
+fn program_identity(path: &Path) -> (Option<PathBuf>, Option<PathBuf>) {
+    let environment = path.with_file_name("../pyvenv.cfg").canonicalize().ok();
+    (
+        path.canonicalize()
+            .or_else(|_| std::path::absolute(path))
+            .ok(),
+        environment,
+    )
 }
 
 #[cfg(test)]

@@ -34,6 +34,17 @@ struct Version {
     lends_answer: bool,
 }
 
+impl Version {
+    fn in_simulated_time(&self) -> Option<Version> {
+        let runs = SweepRuns::clone(self.runs.simulated()?);
+        Some(Version {
+            name: self.name.clone(),
+            runs,
+            ..*self
+        })
+    }
+}
+
 impl Earlier {
     /// Leaves out what cannot be read, since the new sweep does not need it. If that sweep `replaces` the last
     /// version, no other is called so.
@@ -94,16 +105,12 @@ impl Earlier {
 
     /// Keeps only what the versions have found in simulated time, since two engines are never compared.
     pub fn in_simulated_time(&self) -> Earlier {
-        let simulated = |version: &Version| {
-            let runs = SweepRuns::clone(version.runs.simulated()?);
-            Some(Version {
-                name: version.name.clone(),
-                runs,
-                ..*version
-            })
-        };
         Earlier {
-            versions: self.versions.iter().filter_map(simulated).collect(),
+            versions: self
+                .versions
+                .iter()
+                .filter_map(Version::in_simulated_time)
+                .collect(),
         }
     }
 

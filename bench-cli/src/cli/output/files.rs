@@ -535,19 +535,20 @@ fn warn_of_font<'a>(svgs: impl IntoIterator<Item = &'a str>) {
 /// Writes each plot in all `formats`. Uses one thread per plot, since rendering takes about 0.1 s.
 fn write_pictures(pictures: &[Picture], folder: &Path, formats: &[&str]) -> anyhow::Result<()> {
     warn_of_font(pictures.iter().map(|picture| picture.svg.as_str()));
-    let write = |picture: &Picture| {
-        formats
-            .iter()
-            .map(|format| format!("{}.{format}", picture.name))
-            .try_for_each(|name| plot::write(&picture.svg, &folder.join(name)))
-    };
     std::thread::scope(|scope| {
         let threads: Vec<_> = pictures
             .iter()
-            .map(|picture| scope.spawn(move || write(picture)))
+            .map(|picture| scope.spawn(move || write_in_formats(picture, folder, formats)))
             .collect();
         threads
             .into_iter()
             .try_for_each(|thread| thread.join().expect("drawing does not panic"))
     })
+}
+
+fn write_in_formats(picture: &Picture, folder: &Path, formats: &[&str]) -> anyhow::Result<()> {
+    formats
+        .iter()
+        .map(|format| format!("{}.{format}", picture.name))
+        .try_for_each(|name| plot::write(&picture.svg, &folder.join(name)))
 }

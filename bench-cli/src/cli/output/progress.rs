@@ -474,17 +474,22 @@ impl Observer for Screen {
 
 /// Styles the overall bar. Its estimate counts down to `end`, and goes away once that has passed.
 fn sweep_style(end: Arc<Mutex<Option<Instant>>>) -> ProgressStyle {
-    let left = move |_: &ProgressState, text: &mut dyn fmt::Write| {
-        let end = *end.lock().unwrap_or_else(PoisonError::into_inner);
-        let left = end.map(|end| end.saturating_duration_since(Instant::now()));
-        if let Some(left) = left.filter(|left| *left >= Duration::from_secs(1)) {
-            let _ = write!(text, ", about {} left", rounded(left));
-        }
-    };
     ProgressStyle::with_template("{prefix}{pos}/{len} runs [{wide_bar}] {elapsed} so far{left}")
         .expect("the template is well-formed")
-        .with_key("left", left)
+        .with_key(
+            "left",
+            move |_: &ProgressState, text: &mut dyn fmt::Write| write_time_left(&end, text),
+        )
         .progress_chars("=> ")
+}
+
+/// Writes the time until `end`, unless it is unknown or less than a second.
+fn write_time_left(end: &Mutex<Option<Instant>>, text: &mut dyn fmt::Write) {
+    let end = *end.lock().unwrap_or_else(PoisonError::into_inner);
+    let left = end.map(|end| end.saturating_duration_since(Instant::now()));
+    if let Some(left) = left.filter(|left| *left >= Duration::from_secs(1)) {
+        let _ = write!(text, ", about {} left", rounded(left));
+    }
 }
 
 fn run_style() -> ProgressStyle {

@@ -116,18 +116,21 @@ fn table(passed: &[(StrategyKind, Passed)]) -> Sheet {
         "silent after (median, longest)",
     ]);
     for strategy in StrategyKind::ALL {
-        let of_strategy = || {
-            passed
+        let results: Vec<&Passed> = passed
+            .iter()
+            .filter(|(of, _)| *of == strategy)
+            .map(|(_, result)| result)
+            .collect();
+        let messages = Spread::of(results.iter().map(|result| result.msgs_per_op));
+        let silence = Spread::of(
+            results
                 .iter()
-                .filter(|(of, _)| *of == strategy)
-                .map(|(_, result)| result)
-        };
-        let messages = Spread::of(of_strategy().map(|result| result.msgs_per_op));
-        let silence = Spread::of(of_strategy().map(|result| result.silent_after.as_secs_f64()));
+                .map(|result| result.silent_after.as_secs_f64()),
+        );
         if let Some(silence) = silence {
             table.rows.push(vec![
                 strategy.name().to_owned(),
-                of_strategy().count().to_string(),
+                results.len().to_string(),
                 cells::spread(messages, 2),
                 format!("{:.1} s, {:.1} s", silence.median, silence.max),
             ]);

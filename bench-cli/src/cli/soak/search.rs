@@ -38,15 +38,15 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
     let explorer = args.explorer(bin)?;
     let (search, bin) = (&explorer.search, &explorer.search.node.bin);
     if let Some(problem) = Unrunnable::of_file(bin) {
-        let advice = usage::advice(&bin.to_string_lossy(), &search.node.args);
-        let plain = || {
-            format!(
-                "--bin {} {problem}.\n  To fix it: {}",
-                bin.display(),
-                problem.remedy
-            )
-        };
-        return Err(UsageError::new(advice.unwrap_or_else(plain)).into());
+        let advice =
+            usage::advice(&bin.to_string_lossy(), &search.node.args).unwrap_or_else(|| {
+                format!(
+                    "--bin {} {problem}.\n  To fix it: {}",
+                    bin.display(),
+                    problem.remedy
+                )
+            });
+        return Err(UsageError::new(advice).into());
     }
     args.warnings(search)
         .iter()
@@ -172,25 +172,14 @@ fn print_account(
         count(ledger.passed as usize, "run"),
         tried(explorer)
     );
-    let print = |tally: &Tally, sentence: &dyn Fn(String, String) -> String| {
-        let Some(first) = tally.finding() else { return };
-        outln!(
-            "{}",
-            sentence(count(tally.runs as usize, "run"), first.with_doubt())
-        );
-        tally
-            .report
-            .iter()
-            .for_each(|report| ending::print_step("Rerun", &report.command().render(Reader::User)));
-    };
-    print(&ledger.warned, &|runs, first| {
+    print_tally(&ledger.warned, |runs, first| {
         format!("But in {runs}, {first}.")
     });
-    print(&ledger.partial, &|runs, first| {
+    print_tally(&ledger.partial, |runs, first| {
         format!("{runs} could be judged only in part. In the first, {first}.")
     });
     for tally in [&ledger.doubted, &ledger.unresolved] {
-        print(tally, &|runs, first| {
+        print_tally(tally, |runs, first| {
             format!("{runs} could not be judged. In the first, {first}.")
         });
     }
@@ -201,6 +190,19 @@ fn print_account(
     if !untried.is_empty() {
         outln!("Not tried: {}.", untried.join("; "));
     }
+}
+
+/// Prints the `sentence` about the number of runs and their first finding, if there is one, and how to rerun it.
+fn print_tally(tally: &Tally, sentence: impl Fn(String, String) -> String) {
+    let Some(first) = tally.finding() else { return };
+    outln!(
+        "{}",
+        sentence(count(tally.runs as usize, "run"), first.with_doubt())
+    );
+    tally
+        .report
+        .iter()
+        .for_each(|report| ending::print_step("Rerun", &report.command().render(Reader::User)));
 }
 
 /// Explains a failure that could not be repeated, and so was not shrunk.

@@ -222,22 +222,9 @@ fn cancel(
 fn restoring_requests(earlier: &GridPlan, change: &PlanChange) -> anyhow::Result<Vec<Grid>> {
     let whole = earlier.whole();
     let is_sampled = earlier.is_sampled() || change.plan.is_sampled();
-    // A sample that takes every configuration of a request replaces the stored one.
-    let with_sample = |request: SweepSpec| {
-        let configurations = request.run_count() / request.grid.repetitions as usize;
-        let sample = if is_sampled {
-            u32::try_from(configurations).ok()
-        } else {
-            None
-        };
-        Grid {
-            sample,
-            ..request.grid
-        }
-    };
     // One sample can be drawn again, which takes fewer commands than a list of its parts.
     if is_sampled && earlier.is_whole_grid() {
-        return Ok(vec![with_sample(whole.clone())]);
+        return Ok(vec![restoring_grid(whole.clone(), is_sampled)]);
     }
 
     let cancelled: HashSet<RunSpec> = change.cancelled.iter().map(RunSpec::identity).collect();
@@ -252,8 +239,22 @@ fn restoring_requests(earlier: &GridPlan, change: &PlanChange) -> anyhow::Result
             .iter()
             .any(|run| cancelled.contains(&run.identity()))
         {
-            requests.push(with_sample(request));
+            requests.push(restoring_grid(request, is_sampled));
         }
     }
     Ok(requests)
+}
+
+/// Returns the grid of `request`. A sample that takes every configuration of a request replaces the stored one.
+fn restoring_grid(request: SweepSpec, is_sampled: bool) -> Grid {
+    let configurations = request.run_count() / request.grid.repetitions as usize;
+    let sample = if is_sampled {
+        u32::try_from(configurations).ok()
+    } else {
+        None
+    };
+    Grid {
+        sample,
+        ..request.grid
+    }
 }

@@ -497,12 +497,18 @@ fn read_versions(
 /// An earlier command with `--param … --answer-only` leaves such a sweep, so resuming must add those values again.
 fn lists_source_values(stored: &Description) -> bool {
     let timeouts = stored.file.parameters.get(BATCH_TIMEOUT);
-    let is_listed = |(name, own): &(&str, &str)| {
-        let read = |list: &str| Parameter::named(name).ok()?.read(list).ok();
-        let listed = stored.file.parameters.get(*name);
-        let both = listed.and_then(|list| read(&list.0)).zip(read(own));
-        both.is_some_and(|(listed, own)| own.iter().all(|value| listed.contains(value)))
-    };
     timeouts.is_some_and(includes_default_timeouts)
-        && stored.build.constants().iter().all(is_listed)
+        && stored
+            .build
+            .constants()
+            .iter()
+            .all(|(name, own)| lists_values(stored, name, own))
+}
+
+/// Returns whether the list of the parameter `name` has all of the values in `own`.
+fn lists_values(stored: &Description, name: &str, own: &str) -> bool {
+    let read = |list: &str| Parameter::named(name).ok()?.read(list).ok();
+    let listed = stored.file.parameters.get(name);
+    let both = listed.and_then(|list| read(&list.0)).zip(read(own));
+    both.is_some_and(|(listed, own)| own.iter().all(|value| listed.contains(value)))
 }

@@ -206,11 +206,12 @@ pub(super) fn soak_advice(report: &RunReport) -> Option<String> {
 /// the correct flags instead.
 pub(super) fn explanation(report: &RunReport) -> String {
     let node = &report.case.config.node;
-    let advice = || usage::advice(&node.bin.to_string_lossy(), &node.args);
-    (report.verdict == Verdict::NotStarted)
-        .then(advice)
-        .flatten()
-        .unwrap_or_else(|| report.explanation.clone())
+    if report.verdict == Verdict::NotStarted
+        && let Some(advice) = usage::advice(&node.bin.to_string_lossy(), &node.args)
+    {
+        return advice;
+    }
+    report.explanation.clone()
 }
 
 /// Shows a spinner on the terminal during work that prints nothing. The spinner disappears when it is
@@ -271,14 +272,13 @@ pub(super) fn draw_plots(report: &RunReport, result: &TestResult) -> Option<Stri
 
 /// Describes the most frequent messages of a broadcast that sends many.
 pub(super) fn traffic(result: &TestResult) -> Option<String> {
-    let words = || {
-        Traffic::describe(&result.history, &result.journal)
-            .trim_end()
-            .to_owned()
-    };
-    (result.history.workload() == WorkloadKind::Broadcast)
-        .then(words)
-        .filter(|words| !words.is_empty())
+    if result.history.workload() != WorkloadKind::Broadcast {
+        return None;
+    }
+
+    let description = Traffic::describe(&result.history, &result.journal);
+    let description = description.trim_end();
+    (!description.is_empty()).then(|| description.to_owned())
 }
 
 fn print_page(report: &RunReport) {

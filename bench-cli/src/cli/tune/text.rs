@@ -394,22 +394,11 @@ fn describe_configuration(sweep: &SweepSpec, searched: &SweepSpec) -> String {
     let is_searched = |(parameter, _): &&(Parameter, Vec<Choice>)| {
         !matches!(parameter, Parameter::Setting(_)) || searched.grid.values(parameter).len() > 1
     };
-    let word = |(parameter, values): &(Parameter, Vec<Choice>)| match parameter {
-        Parameter::User(name) => format!("{name}={}", values[0].text),
-        Parameter::BatchTimeout if sweep.node != Node::Bundled => {
-            format!("a batch timeout of {}", values[0].text.replace("ms", " ms"))
-        }
-        _ => format!(
-            "--{} {}",
-            parameter.name().replace('_', "-"),
-            values[0].text
-        ),
-    };
     let words: Vec<String> = sweep
         .grid
         .own_first()
         .filter(is_searched)
-        .map(word)
+        .map(|(parameter, values)| describe_choice(sweep, parameter, values))
         .collect();
     match &sweep.node {
         Node::Bundled => words.join(" "),
@@ -420,6 +409,20 @@ fn describe_configuration(sweep: &SweepSpec, searched: &SweepSpec) -> String {
                 words.join(", ")
             )
         }
+    }
+}
+
+fn describe_choice(sweep: &SweepSpec, parameter: &Parameter, values: &[Choice]) -> String {
+    match parameter {
+        Parameter::User(name) => format!("{name}={}", values[0].text),
+        Parameter::BatchTimeout if sweep.node != Node::Bundled => {
+            format!("a batch timeout of {}", values[0].text.replace("ms", " ms"))
+        }
+        _ => format!(
+            "--{} {}",
+            parameter.name().replace('_', "-"),
+            values[0].text
+        ),
     }
 }
 
