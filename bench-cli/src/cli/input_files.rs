@@ -105,9 +105,8 @@ fn markup_of(path: &Path) -> Option<&'static str> {
 
     let mut start = Vec::new();
     File::open(path)
-        .ok()?
-        .take(FIRST_BYTES)
-        .read_to_end(&mut start)
+        .and_then(|file| file.take(FIRST_BYTES).read_to_end(&mut start))
+        .inspect_err(|error| log::debug!("{} is not read: {error}", path.display()))
         .ok()?;
     let first = start.iter().find(|byte| byte.is_ascii_graphic())?;
     openers.as_bytes().contains(first).then_some(format)

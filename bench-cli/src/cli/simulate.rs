@@ -172,7 +172,12 @@ pub fn run(args: &SimulateArgs) -> anyhow::Result<ExitCode> {
             [(HISTORY, history.as_slice()), (RESULTS, results.as_bytes())],
         )?;
         // Remove any explanation that an earlier, failed run left in the folder.
-        let _ = std::fs::remove_file(out.join(bench_runner::explain::EXPLANATION_FILE));
+        let explanation = out.join(bench_runner::explain::EXPLANATION_FILE);
+        if let Err(error) = std::fs::remove_file(&explanation)
+            && error.kind() != std::io::ErrorKind::NotFound
+        {
+            log::debug!("{} is not removed: {error}", explanation.display());
+        }
         artifacts::write(out, page.files(page.verdict(), Highlights::default()))?;
     }
     if args.edn {

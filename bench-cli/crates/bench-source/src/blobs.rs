@@ -17,6 +17,9 @@ impl Blobs {
             .stdout(Stdio::piped())
             .stderr(Stdio::null())
             .spawn()
+            .inspect_err(|error| {
+                log::debug!("git does not start in {}: {error}", repository.display())
+            })
             .ok()?;
         let replies = BufReader::new(git.stdout.take()?);
         Some(Blobs { git, replies })
@@ -27,19 +30,28 @@ impl Blobs {
         if path.contains('\n') {
             return None;
         }
+        let log_failure =
+            |error: &std::io::Error| log::debug!("{commit}:{path} is not read from git: {error}");
         let request = format!("{commit}:{path}\n");
         self.git
             .stdin
             .as_mut()?
             .write_all(request.as_bytes())
+            .inspect_err(log_failure)
             .ok()?;
 
         // The header ends with the size, or with "missing". A line break follows the content.
         let mut header = String::new();
-        self.replies.read_line(&mut header).ok()?;
+        self.replies
+            .read_line(&mut header)
+            .inspect_err(log_failure)
+            .ok()?;
         let size: usize = header.split_whitespace().next_back()?.parse().ok()?;
         let mut content = vec![0; size + 1];
-        self.replies.read_exact(&mut content).ok()?;
+        self.replies
+            .read_exact(&mut content)
+            .inspect_err(log_failure)
+            .ok()?;
         content.pop();
         Some(content)
     }

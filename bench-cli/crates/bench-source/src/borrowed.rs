@@ -155,7 +155,9 @@ impl<'a> Borrower<'a> {
             Content::Environment(environment) if environment.is_rewritten(file, metadata) => {
                 environment.content_in_copy(file, self.copy)
             }
-            Content::Environment(_) | Content::Other if is_small => fs::read(file).ok(),
+            Content::Environment(_) | Content::Other if is_small => fs::read(file)
+                .inspect_err(|error| log::debug!("{} is not copied: {error}", file.display()))
+                .ok(),
             _ => None,
         };
 

@@ -108,7 +108,14 @@ fn prefix_of_builds() -> String {
 /// Removes `folder` unless a command is using it. Returns whether it is gone.
 fn remove_if_free(folder: &Path) -> bool {
     let is_used = fs::File::open(folder.join(LOCK)).is_ok_and(|lock| lock.try_lock().is_err());
-    !is_used && (fs::remove_dir_all(folder).is_ok() || !folder.exists())
+    !is_used && (remove_folder(folder) || !folder.exists())
+}
+
+/// Returns whether `folder` was removed. A later clean-up tries again.
+fn remove_folder(folder: &Path) -> bool {
+    fs::remove_dir_all(folder)
+        .inspect_err(|error| log::debug!("{} is not removed: {error}", folder.display()))
+        .is_ok()
 }
 
 /// Removes the builds of this process and of killed ones, and then what exceeds the cache's limits, oldest first.
@@ -133,7 +140,7 @@ fn remove(claimed: Vec<(PathBuf, fs::File)>) {
 
     let _turn = lock(&cache);
     for (folder, _lock) in claimed {
-        let _ = fs::remove_dir_all(folder);
+        remove_folder(&folder);
     }
     let age = |folder: &PathBuf| folder.metadata().ok()?.modified().ok()?.elapsed().ok();
     let mut folders: Vec<PathBuf> = listing::paths(&cache)
@@ -163,7 +170,9 @@ pub(crate) fn lock(folder: &Path) -> anyhow::Result<fs::File> {
     fs::File::open(folder)?.set_modified(SystemTime::now())?;
     let lock = fs::File::create(folder.join(LOCK))?;
     // Some network file systems have no locks.
-    let _ = lock.lock();
+    if let Err(error) = lock.lock() {
+        log::debug!("{} is not locked: {error}", folder.display());
+    }
     Ok(lock)
 }
 

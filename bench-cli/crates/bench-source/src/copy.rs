@@ -73,7 +73,11 @@ impl Snapshot {
                         if !own.is_symlink() && fs::read(&own).is_ok_and(|old| old == *bytes) {
                             return Ok(());
                         }
-                        let _ = fs::remove_file(&own);
+                        if let Err(error) = fs::remove_file(&own)
+                            && error.kind() != io::ErrorKind::NotFound
+                        {
+                            log::debug!("{} is not removed: {error}", own.display());
+                        }
                         fs::write(&own, bytes)?;
                         if times == Times::Kept {
                             fs::File::open(&own)?.set_modified(modified)?;

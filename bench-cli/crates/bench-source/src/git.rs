@@ -163,7 +163,10 @@ fn without_filters(keys: &str) -> Vec<(String, &'static str)> {
 }
 
 fn output(git: &mut Command) -> Option<String> {
-    let output = git.output().ok()?;
+    let output = git
+        .output()
+        .inspect_err(|error| log::debug!("git does not start: {error}"))
+        .ok()?;
     output
         .status
         .success()

@@ -177,7 +177,11 @@ impl<'a> NodeFolder<'a> {
         let is_varied = self.varied.iter().any(|anchor| anchor.file == name);
         if length > MAX_SMALL_BYTES && !is_varied {
             let checksum = copied.map_or_else(
-                || checksum(&path).ok(),
+                || {
+                    checksum(&path)
+                        .inspect_err(|error| log::debug!("{} is not read: {error}", path.display()))
+                        .ok()
+                },
                 |bytes| Some(crc32fast::hash(bytes)),
             )?;
             return Some(format!("{length}-{checksum:08x}"));
@@ -185,7 +189,11 @@ impl<'a> NodeFolder<'a> {
 
         let mut bytes = match copied {
             Some(bytes) => Cow::Borrowed(bytes),
-            None => Cow::Owned(fs::read(&path).ok()?),
+            None => Cow::Owned(
+                fs::read(&path)
+                    .inspect_err(|error| log::debug!("{} is not read: {error}", path.display()))
+                    .ok()?,
+            ),
         };
         if is_varied && let Some(file) = File::new(name.to_owned(), bytes.to_vec()) {
             bytes = without_values(&[file], &self.varied).pop()?.into();

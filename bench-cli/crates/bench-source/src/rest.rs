@@ -142,7 +142,9 @@ impl Walk<'_> {
         {
             return None;
         }
-        let bytes = fs::read(file).ok()?;
+        let bytes = fs::read(file)
+            .inspect_err(|error| log::debug!("{} is not copied: {error}", file.display()))
+            .ok()?;
         self.bytes_left -= metadata.len();
         Some(Entry::File {
             bytes,

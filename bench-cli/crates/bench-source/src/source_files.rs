@@ -125,7 +125,10 @@ impl NodeFolder<'_> {
                 (Entry::Written, _) => None,
                 _ if name == BUILD_COMMAND => entry.digest().map(str::to_owned),
                 (_, Some(content)) => Some(digest([content])),
-                (Entry::Used(_), None) => fs::read(path).ok().map(|bytes| digest([bytes])),
+                (Entry::Used(_), None) => fs::read(&path)
+                    .inspect_err(|error| log::debug!("{} is not read: {error}", path.display()))
+                    .ok()
+                    .map(|bytes| digest([bytes])),
                 (_, None) => digest_of_other_file(&path, entry),
             };
             if let Some(digest) = digest {
@@ -159,8 +162,15 @@ impl NodeFolder<'_> {
     }
 
     fn code_among(&self, listed: &NodeFiles) -> Vec<File> {
-        let read = |name: &Path| File::new(name.into(), fs::read(self.path_of(name)).ok()?);
-        code_names(listed, &self.varied).filter_map(read).collect()
+        code_names(listed, &self.varied)
+            .filter_map(|name: &Path| {
+                let path = self.path_of(name);
+                let bytes = fs::read(&path)
+                    .inspect_err(|error| log::debug!("{} is not read: {error}", path.display()))
+                    .ok()?;
+                File::new(name.into(), bytes)
+            })
+            .collect()
     }
 }
 
@@ -185,7 +195,9 @@ fn digest_of_other_file(path: &Path, listed: &Entry) -> Option<String> {
         .then(|| Some(digest_of_link(path, &path.canonicalize().ok()?)));
     match as_link.flatten() {
         Some(digest) if listed.digest() == Some(&digest) || path.is_dir() => Some(digest),
-        _ => digest_of_live_file(path, &mut unlimited).ok(),
+        _ => digest_of_live_file(path, &mut unlimited)
+            .inspect_err(|error| log::debug!("{} is not read: {error}", path.display()))
+            .ok(),
     }
 }
 

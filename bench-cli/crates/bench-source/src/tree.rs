@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::fs;
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
@@ -87,7 +88,15 @@ pub(crate) fn is_foreign(path: &Path, root: &Path) -> bool {
 
 /// Returns the text of a file, or none if it cannot be read.
 pub(crate) fn read(path: &Path) -> String {
-    String::from_utf8_lossy(&fs::read(path).unwrap_or_default()).into_owned()
+    let bytes = fs::read(path).inspect_err(|error| log_unreadable(path, error));
+    String::from_utf8_lossy_owned(bytes.unwrap_or_default())
+}
+
+/// Logs why an optional file cannot be read, unless it is missing.
+pub(crate) fn log_unreadable(path: &Path, error: &io::Error) {
+    if error.kind() != io::ErrorKind::NotFound {
+        log::debug!("{} is not read: {error}", path.display());
+    }
 }
 
 /// Returns the name of a folder, or that of a file without its extension.

@@ -71,7 +71,9 @@ impl Environment {
 
     /// Returns the bytes that `file` has in `copy`, or `None` if it cannot be read.
     pub(crate) fn content_in_copy(&self, file: &Path, copy: &Path) -> Option<Vec<u8>> {
-        let bytes = fs::read(file).ok()?;
+        let bytes = fs::read(file)
+            .inspect_err(|error| log::debug!("{} is not copied: {error}", file.display()))
+            .ok()?;
         match str::from_utf8(&bytes) {
             Ok(text) if self.may_have_paths(file) => Some(self.relocated(text, copy).into_bytes()),
             _ => Some(bytes),

@@ -36,12 +36,26 @@ impl Stored {
         } else {
             path.to_owned()
         })?;
-        let run = stored.spec().ok()?;
-        let metrics = results::read(&stored.results(), run.settings.workload).ok()?;
+        let run = stored
+            .spec()
+            .inspect_err(|error| {
+                log::debug!("the settings of {} are not read: {error:#}", path.display())
+            })
+            .ok()?;
+        let metrics = results::read(&stored.results(), run.settings.workload)
+            .inspect_err(|error| {
+                log::debug!("the results of {} are not read: {error:#}", path.display())
+            })
+            .ok()?;
         Some(Stored {
             run,
             metrics,
-            record: stored.record().ok(),
+            record: stored
+                .record()
+                .inspect_err(|error| {
+                    log::debug!("the record of {} is not read: {error:#}", path.display())
+                })
+                .ok(),
             has_history: stored.path.join("history.edn").exists(),
         })
     }

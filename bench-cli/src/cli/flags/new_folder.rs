@@ -33,7 +33,7 @@ impl NewFolder {
                     number += 1;
                     continue;
                 }
-                Err(_) => {}
+                Err(error) => log::debug!("{} is not created: {error}", path.display()),
             }
             return NewFolder { path, created };
         }

@@ -112,7 +112,11 @@ fn apply_command(name: &str, conclusions: &Conclusions<'_>, folder: &Path) -> St
         .find(|answer| answer.patches.iter().any(|patch| patch == name));
     if let Some(best) = owner.and_then(|answer| answer.outcome.passed()) {
         // A command that writes no report leaves `best.patch` as it is, and git may have left the patches of other code.
-        let stored = Snapshot::read(folder).ok();
+        let stored = Snapshot::read(folder)
+            .inspect_err(|error| {
+                log::debug!("the sweep in {} is not read: {error:#}", folder.display())
+            })
+            .ok();
         let patch = stored.and_then(|stored| stored.folder().patch(best.run()));
         let places = [file, patch_file(folder, best.run())];
         match places

@@ -57,7 +57,9 @@ fn own_limits(runs: &SweepRuns) -> Vec<Limits> {
 pub(crate) fn withdraw_if_outdated(folder: &Path) {
     let file = folder.join(ANSWER);
     if artifacts::is_own_answer(&file)
-        && let Ok(stored) = Snapshot::read(folder)
+        && let Ok(stored) = Snapshot::read(folder).inspect_err(|error| {
+            log::debug!("the sweep in {} is not read: {error:#}", folder.display())
+        })
         && stored
             .runs()
             .is_ok_and(|runs| !read_today(&runs, &stored).changed_files.is_empty())

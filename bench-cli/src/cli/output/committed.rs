@@ -43,7 +43,10 @@ impl Committed {
         if !self.has(&outputs.name(name)) {
             return None;
         }
-        text::read(&outputs.file(name)).ok()
+        let path = outputs.file(name);
+        text::read(&path)
+            .inspect_err(|error| log::debug!("{} is not read: {error}", path.display()))
+            .ok()
     }
 
     /// Returns the committed `summary.md`, if it shows the same results as a new one would.

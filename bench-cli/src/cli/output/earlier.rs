@@ -81,8 +81,13 @@ impl Earlier {
             if Flaw::find_replaced(&member.stored).is_some() {
                 continue;
             }
-            let Ok(runs) = member.stored.runs() else {
-                continue;
+            let runs = match member.stored.runs() {
+                Ok(runs) => runs,
+                Err(error) => {
+                    let folder = member.stored.path().display();
+                    log::debug!("the version in {folder} is ignored: {error:#}");
+                    continue;
+                }
             };
             // Its rows were not measured at the values that they name.
             if Proof::new(&runs).ignored_parameter().is_some() {

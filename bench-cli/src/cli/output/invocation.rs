@@ -107,7 +107,11 @@ fn untyped_code(command: &CommandLine) -> Option<Vec<String>> {
         &spec
     };
 
-    let mut flags = read_defaults(&Snapshot::read(folder).ok()?)
+    let mut flags = Snapshot::read(folder)
+        .and_then(|stored| read_defaults(&stored))
+        .inspect_err(|error| {
+            log::debug!("the sweep in {} is not read: {error:#}", folder.display())
+        })
         .ok()??
         .unseen_flags();
     flags.retain(|flag| !is_replaced_in(command, flag));

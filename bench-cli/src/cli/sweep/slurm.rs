@@ -176,7 +176,13 @@ fn print_scripts(
     sweep: &ClusterSweep<'_>,
 ) -> anyhow::Result<()> {
     // If Slurm is not installed here, assume that no jobs are active.
-    if let Some(jobs) = active_jobs(&options.directory).ok().flatten() {
+    let active = active_jobs(&options.directory).inspect_err(|error| {
+        log::debug!(
+            "the jobs of {} are unknown: {error:#}",
+            options.directory.display()
+        )
+    });
+    if let Ok(Some(jobs)) = active {
         let shown = jobs.shown();
         errln!("jobs {shown} execute the sweep now; without --dry-run, bench-cli attaches to them");
         return Ok(());

@@ -107,7 +107,9 @@ impl TableFile {
         });
         if let Err(error) = written {
             // If truncating fails too, the incomplete line is detected when the file is next read.
-            let _ = self.truncate();
+            if let Err(error) = self.truncate() {
+                log::debug!("{} is not truncated: {error}", self.path.display());
+            }
             return Err(error).with_context(|| self.cannot_write());
         }
         self.length += lines.len() as u64;
@@ -128,13 +130,17 @@ impl TableFile {
             file.sync_data()?;
             if self.is_locked {
                 // Lock before the rename, so that the path is never unlocked.
-                let _ = file.try_lock();
+                if let Err(error) = file.try_lock() {
+                    log::debug!("{} is not locked: {error}", fresh.display());
+                }
             }
             fs::rename(&fresh, &self.path)?;
             Ok(file)
         })();
-        if written.is_err() {
-            let _ = fs::remove_file(&fresh);
+        if written.is_err()
+            && let Err(error) = fs::remove_file(&fresh)
+        {
+            log::debug!("{} is not removed: {error}", fresh.display());
         }
         self.file = written.with_context(|| format!("cannot write {}", fresh.display()))?;
         (self.length, self.rewritten) = (bytes.len() as u64, None);
@@ -172,8 +178,10 @@ impl TableFile {
 /// Closing alone keeps the lock while a child, which another thread has forked, still has the descriptor.
 impl Drop for TableFile {
     fn drop(&mut self) {
-        if self.is_locked {
-            let _ = self.file.unlock();
+        if self.is_locked
+            && let Err(error) = self.file.unlock()
+        {
+            log::debug!("{} is not unlocked: {error}", self.path.display());
         }
     }
 }

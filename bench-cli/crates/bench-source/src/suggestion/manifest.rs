@@ -3,10 +3,13 @@
 use std::path::Path;
 
 use crate::tokens::{Language, tokens};
+use crate::tree::log_unreadable;
 
 /// Reads a manifest in any of the encodings that editors write. One that cannot be read counts as empty.
 fn read(manifest: &Path) -> String {
-    bench_runner::text::read_lossy(manifest).unwrap_or_default()
+    bench_runner::text::read_lossy(manifest)
+        .inspect_err(|error| log_unreadable(manifest, error))
+        .unwrap_or_default()
 }
 
 /// The tokens of a build script, without comments and quotes.
@@ -52,6 +55,9 @@ impl XmlElements {
     pub(crate) fn read(file: &Path) -> XmlElements {
         let text = read(file);
         let Ok(document) = roxmltree::Document::parse(&text) else {
+            if !text.is_empty() {
+                log::debug!("{} is ignored: it is not valid XML", file.display());
+            }
             return XmlElements(Vec::new());
         };
 

@@ -115,7 +115,16 @@ impl Build<'_> {
 /// Runs a tool, and returns what it prints. An error has its messages, with the user's paths for those in `copy`.
 fn output(command: &mut Command, copy: Option<&Path>) -> anyhow::Result<String> {
     let tool = command.get_program().to_string_lossy().into_owned();
-    let output = match output_until_signal(command) {
+
+    // Some callers ignore a failure. The tool's messages are not logged, since they may quote the user's files.
+    log::debug!("starting {tool}");
+    let result = output_until_signal(command);
+    match &result {
+        Ok(output) => log::debug!("{tool} has ended with {}", output.status),
+        Err(error) => log::debug!("{tool} has not run to its end: {error}"),
+    }
+
+    let output = match result {
         Err(error) if error.kind() == ErrorKind::NotFound => {
             bail!("{tool} is not on PATH; install it, or build the node elsewhere and give --bin")
         }

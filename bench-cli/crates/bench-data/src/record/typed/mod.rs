@@ -195,7 +195,10 @@ fn saved_text(path: &Path) -> Option<String> {
     if !path.is_file() {
         return None;
     }
-    let text = text::decode_lossy(&super::results::read_bytes(path).ok()?);
+    let bytes = super::results::read_bytes(path)
+        .inspect_err(|error| log::debug!("{} is not read: {error:#}", path.display()))
+        .ok()?;
+    let text = text::decode_lossy(&bytes);
     Some(console::strip_ansi_codes(&text).into_owned())
 }
 

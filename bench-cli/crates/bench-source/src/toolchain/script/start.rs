@@ -117,7 +117,9 @@ pub(super) struct EntryPoint {
 }
 
 pub(super) fn entry_points(project: &Path) -> Vec<EntryPoint> {
-    let Ok(manifest) = toml::from_str::<toml::Value>(&read(&project.join("pyproject.toml"))) else {
+    let path = project.join("pyproject.toml");
+    let Ok(manifest) = toml::from_str::<toml::Value>(&read(&path)) else {
+        log::debug!("{} is ignored: it is not valid TOML", path.display());
         return Vec::new();
     };
     let tables = [
