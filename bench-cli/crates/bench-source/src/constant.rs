@@ -161,8 +161,7 @@ fn read(program: &Program<'_>, file: usize, start: usize) -> (usize, Option<Form
     }
     let Some(mut value) = size(start) else {
         let inner = text
-            .strip_prefix('"')
-            .and_then(|rest| rest.strip_suffix('"'))
+            .strip_circumfix('"', '"')
             .filter(|inner| inner.ends_with('s'));
         let duration =
             inner.and_then(|inner| parse_duration(inner, DefaultUnit::Milliseconds).ok());

@@ -170,7 +170,7 @@ fn output(git: &mut Command) -> Option<String> {
     output
         .status
         .success()
-        .then(|| String::from_utf8_lossy(&output.stdout).into_owned())
+        .then(|| String::from_utf8_lossy_owned(output.stdout))
 }
 
 #[cfg(test)]

@@ -120,7 +120,7 @@ fn script_step(bin: &Path, content: &[u8]) -> Option<String> {
         .find(|word| !word.ends_with("/env") && !word.contains('=') && !word.starts_with('-'))?;
     let name = program.rsplit('/').next()?;
     match interpreter(name) {
-        Some(own) if program.strip_prefix("/usr/bin/").unwrap_or(program) == own => None,
+        Some(own) if program.trim_prefix("/usr/bin/") == own => None,
         Some(own) => Some(format!(
             "let {} begin with #!/usr/bin/env {own}",
             shell::path(bin)

@@ -329,8 +329,8 @@ impl<'a> Guard<'a> {
     fn token(&mut self) -> Result<(), ReadError> {
         let start = self.position;
         let token = self.take_token();
-        let number = token.strip_suffix(['N', 'M']).unwrap_or(token);
-        let unsigned = number.strip_prefix(['+', '-']).unwrap_or(number);
+        let number = token.trim_suffix(['N', 'M']);
+        let unsigned = number.trim_prefix(['+', '-']);
         let is_number = unsigned.starts_with(|c: char| c.is_ascii_digit());
 
         match token {

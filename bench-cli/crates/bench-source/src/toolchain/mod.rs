@@ -142,7 +142,7 @@ fn output(command: &mut Command, copy: Option<&Path>) -> anyhow::Result<String> 
             without_colours(&text).trim_end()
         );
     }
-    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    Ok(String::from_utf8_lossy_owned(output.stdout))
 }
 
 /// Like [`Command::output`], but ends the tool and its children once this process has caught a signal.

@@ -99,9 +99,8 @@ impl Delimiter {
             Delimiter::Bar => {
                 let inside = |(line, text): (usize, &str)| {
                     let text = escapes::protect(text.trim());
-                    let text = text.strip_prefix(BARS).unwrap_or(&text);
-                    let mut row =
-                        Row::new(line, text.strip_suffix(BARS).unwrap_or(text).split(BARS));
+                    let text = text.trim_prefix(BARS).trim_suffix(BARS);
+                    let mut row = Row::new(line, text.split(BARS));
                     row.cells
                         .iter_mut()
                         .for_each(|cell| cell.text = escapes::restore(&cell.text));
