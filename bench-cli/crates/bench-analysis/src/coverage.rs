@@ -35,20 +35,17 @@ impl Warning {
     /// Warns if runs made far fewer operations than their rate asks for.
     pub(crate) fn few_operations(Series { name, records, .. }: &Series<'_>) -> Option<Warning> {
         let finding = |record: &&RunRecord| {
+            if !record.run.has_settings() {
+                return None;
+            }
+
             let is_simulated = record.run.engine == EngineKind::Simulated && !record.fell_back();
             let clock = if is_simulated {
                 ClockKind::Simulated
             } else {
                 ClockKind::Real
             };
-            few_operations(
-                record.settings(),
-                record
-                    .metrics()?
-                    .operations
-                    .filter(|_| record.run.has_settings())?,
-                clock,
-            )
+            few_operations(record.settings(), record.metrics()?.operations?, clock)
         };
         // A run that was cut short says so in its own warning.
         let findings: Vec<_> = records

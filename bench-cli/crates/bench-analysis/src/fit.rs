@@ -147,7 +147,11 @@ impl Fit {
             _ if plain != metric => Fit::from_points(&inside, FitRange::ALL)?,
             _ => Fit::from_points(&points, range)?,
         };
-        let modelled = metric.quantile().filter(|_| plain == metric);
+        let modelled = if plain == metric {
+            metric.quantile()
+        } else {
+            None
+        };
         Ok(Fit {
             left_out: series.values(plain).len() - fit.line.count,
             model: modelled.and_then(|quantile| series.latency_model(quantile)),

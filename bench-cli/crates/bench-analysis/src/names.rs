@@ -82,6 +82,10 @@ fn settings_with<'a>(
     let (records, unknown): (Vec<&RunRecord>, Vec<_>) = records
         .into_iter()
         .partition(|record| record.run.has_settings());
+    if records.is_empty() {
+        return Vec::new();
+    }
+
     let default = Settings::default();
     let is_shown = |setting: &&SettingDef| {
         let differs =
@@ -111,13 +115,8 @@ fn settings_with<'a>(
             labels.join(" / ")
         }
     };
-    let known = SettingDef::ALL
-        .iter()
-        .filter(|_| !records.is_empty())
-        .filter(is_shown)
-        .map(values);
-    let unknown = (!records.is_empty() && !unknown.is_empty())
-        .then(|| "some runs have unknown settings".to_owned());
+    let known = SettingDef::ALL.iter().filter(is_shown).map(values);
+    let unknown = (!unknown.is_empty()).then(|| "some runs have unknown settings".to_owned());
     known.chain(unknown).collect()
 }
 

@@ -376,10 +376,8 @@ impl<'a> Series<'a> {
     /// apply to these runs, or the axis is not the batch timeout.
     pub(crate) fn cluster(&self) -> Option<Cluster> {
         let applies = self.axis == Parameter::BatchTimeout && self.conditions().are_regular();
-        self.records
-            .first()
-            .filter(|_| applies)
-            .map(|record| conditions::cluster(record.settings()))
+        let record = self.records.first()?;
+        applies.then(|| conditions::cluster(record.settings()))
     }
 
     /// Returns the strategy's message model. Returns `None` if the node is not the bundled one, the strategy

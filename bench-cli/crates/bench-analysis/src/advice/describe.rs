@@ -24,7 +24,7 @@ pub(crate) fn expected(assessed: &Assessed) -> String {
     let show_margins = !metrics().any(is_wide);
     let metrics = metrics().filter_map(|metric| {
         let Predicted { mean, margin } = assessed.predicted(metric)?;
-        let margin = margin.filter(|_| show_margins);
+        let margin = if show_margins { margin } else { None };
         let shown = match (metric, margin) {
             (Metric::MsgsPerOp, Some(margin)) => format!("{mean:.2} ± {margin:.2} msgs/op"),
             (Metric::MsgsPerOp, None) => format!("{mean:.2} msgs/op"),

@@ -95,7 +95,8 @@ pub fn pairs<'a, 'r>(
                 .iter()
                 .copied()
                 .filter(|other| alike(one, other) && has_batcher(one) == has_batcher(other));
-            like_it.next().filter(|_| like_it.next().is_none())
+            let first = like_it.next()?;
+            like_it.next().is_none().then_some(first)
         };
         let found: Vec<_> = left[0]
             .iter()
@@ -180,10 +181,10 @@ impl Pair {
         let keyed = |run: &RunRecord| {
             let is_simulated =
                 run.run.backend().clock() == ClockKind::Simulated && !run.fell_back();
-            Some((
-                (run.run.seed.filter(|_| is_simulated)?, run.run.repetition),
-                metric.of(run)?,
-            ))
+            if !is_simulated {
+                return None;
+            }
+            Some(((run.run.seed?, run.run.repetition), metric.of(run)?))
         };
         let mut later: HashMap<_, _> = after.at(x).filter_map(keyed).collect();
         let twins = before

@@ -293,9 +293,11 @@ impl<'a> Conclusions<'a> {
             .curves
             .iter()
             .any(|curve| curve.series().by_x().len() > 1);
-        self.with_batcher()
-            .filter(|_| !has_timeouts)
-            .unwrap_or(self)
+        if has_timeouts {
+            self
+        } else {
+            self.with_batcher().unwrap_or(self)
+        }
     }
 
     /// Returns the rows of the grid, in the order in which their runs ended.

@@ -107,8 +107,10 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
 
     /// Returns the delay that explains a miss at every timeout, if one does.
     pub fn hopeless_delay(&self) -> Option<Delay<'a>> {
-        let is_missed = matches!(self.outcome, ChallengeOutcome::Missed(Miss::Limits));
-        self.decision?.hopeless_delay().filter(|_| is_missed)
+        match self.outcome {
+            ChallengeOutcome::Missed(Miss::Limits) => self.decision?.hopeless_delay(),
+            _ => None,
+        }
     }
 
     /// Returns the configuration that the node has without a patch, if that is known and has a whole run.

@@ -25,7 +25,8 @@ impl<'a> Decision<'a> {
     /// Returns what `tune` has minimised within these limits, unless that is the messages.
     pub fn objective(&self, sweep: &SweepRuns) -> Option<Metric> {
         let tuned = sweep.notes().tuned.as_ref()?;
-        (sweep.notes().objective).filter(|_| tuned.bounds == self.limits().bounds)
+        let objective = sweep.notes().objective?;
+        (tuned.bounds == self.limits().bounds).then_some(objective)
     }
 
     /// Returns whether the node has no batch timeout, and misses no limit but that on messages.

@@ -130,6 +130,14 @@ impl<'a> Decision<'a> {
         let advice = Advice::from_assessed(series, &limits, assessed);
         let best = advice.best(Metric::MsgsPerOp);
 
+        let hopeless_delay = if let Some(delay) =
+            next_runs::hopeless_delay(&by_series, &below_delays)
+            && !lacks_listed_timeouts(sweep)
+        {
+            Some(delay)
+        } else {
+            None
+        };
         let mut decision = Decision {
             title,
             other_settings,
@@ -141,8 +149,7 @@ impl<'a> Decision<'a> {
             outcome: ChallengeOutcome::Undecided(Doubt::Unfinished),
             recommendation: None,
             rejections: Vec::new(),
-            hopeless_delay: next_runs::hopeless_delay(&by_series, &below_delays)
-                .filter(|_| !lacks_listed_timeouts(sweep)),
+            hopeless_delay,
             delays,
             candidates,
             advice,
@@ -421,7 +428,11 @@ impl<'a> Decision<'a> {
 
     /// Returns the only configuration, if the node has neither a batch timeout nor a parameter.
     pub fn as_it_is(&self) -> Option<&Candidate<'a>> {
-        self.candidates.first().filter(|_| self.is_as_it_is)
+        if self.is_as_it_is {
+            self.candidates.first()
+        } else {
+            None
+        }
     }
 
     /// Returns whether the runs are shorter than those of the challenge, so that they justify no change of design.

@@ -71,7 +71,8 @@ impl<'a> Sweeps<'a> {
         let repeated = |sweep: &GatedSweep<'_>, own: &RunSpec, other| {
             let mut engines = differing.iter().map(|setting| setting.engines);
             let has_settings = engines.all(|engines| engines.contains(&own.engine));
-            sweep.repeated_with(words(other)).filter(|_| has_settings)
+            let command = sweep.repeated_with(words(other))?;
+            has_settings.then_some(command)
         };
 
         let (before, after) = (self.before, self.after);

@@ -331,9 +331,11 @@ fn check_values(
         inflation,
     } in tests
     {
-        let Some(test) = test.filter(|_| options.figures.contains(&difference.figure)) else {
+        let Some(test) = *test else { continue };
+        if !options.figures.contains(&difference.figure) {
             continue;
-        };
+        }
+
         let step = difference.means.map_or(0.0, |(before, _)| {
             test.resolution / difference.figure.above_zero(before)
         });

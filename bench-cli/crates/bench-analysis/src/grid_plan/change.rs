@@ -62,7 +62,11 @@ impl GridPlan {
     pub fn after(&self, command: &GridCommand, rows: &[RunRecord]) -> anyhow::Result<PlanChange> {
         let spec = &command.spec;
         let has_stored_lists = spec.grid.axes == self.whole.grid.axes;
-        let listed = command.listed.as_deref().filter(|_| has_stored_lists);
+        let listed = if has_stored_lists {
+            command.listed.as_deref()
+        } else {
+            None
+        };
 
         let mut plan = self.clone();
         plan.whole = covering(&self.whole, spec.clone());
@@ -194,9 +198,13 @@ impl GridPlan {
             return self.default_runs();
         };
         let runs = last.repetitions.max(self.fewest_runs());
-        let earlier_runs = |run| self.planned_runs(run).filter(|_| !includes(last, run));
+
+        let earlier_runs = asked.iter().map(|run| {
+            let planned = self.planned_runs(run)?;
+            (!includes(last, run)).then_some(planned)
+        });
         // `None` is less than any number.
-        let fewest = asked.iter().map(earlier_runs).min().flatten();
+        let fewest = earlier_runs.min().flatten();
         fewest.map_or(runs, |fewest| fewest.min(runs))
     }
 

@@ -108,12 +108,13 @@ impl<'a> Checker<'a> {
 
     /// Returns whether a somewhat shorter timeout than that of `run` was too slow. The code's own needs no such margin.
     fn is_contradicted(&self, run: &RunSpec) -> bool {
-        let Some(ms) = run
-            .batch_timeout_ms()
-            .filter(|_| !self.proof.runs().has_source_values(run))
-        else {
+        let Some(ms) = run.batch_timeout_ms() else {
             return false;
         };
+        if self.proof.runs().has_source_values(run) {
+            return false;
+        }
+
         self.known.iter().any(|other| {
             other
                 .batch_timeout_ms()

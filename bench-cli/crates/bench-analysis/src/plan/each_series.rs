@@ -141,10 +141,13 @@ impl<'a> Planner<'a> {
     }
 
     fn contender(&self, run: &RunSpec, limits: &Limits) -> anyhow::Result<Contender<'a>> {
+        let source_timeout_ms = if self.request.has_source_values(run) {
+            self.source_timeout_ms()
+        } else {
+            None
+        };
         let search = Search {
-            source_timeout_ms: self
-                .source_timeout_ms()
-                .filter(|_| self.request.has_source_values(run)),
+            source_timeout_ms,
             proposed_ms: proposal::timeout_in_series_ms(self.sweep, run, limits),
             ..Search::new(self.proof, NodeVariant::ORIGINAL, self.line_of(run), limits)?
         };

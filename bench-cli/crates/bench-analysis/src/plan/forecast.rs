@@ -66,14 +66,12 @@ impl<'a> Planner<'a> {
     }
 
     fn spec_with_batcher(&self) -> anyhow::Result<Option<SweepSpec>> {
-        let Some(mut spec) = self
-            .request
-            .spec_with_batcher
-            .clone()
-            .filter(|_| !self.makes_clients_wait() && !self.has_hopeless_bug())
-        else {
+        let Some(mut spec) = self.request.spec_with_batcher.clone() else {
             return Ok(None);
         };
+        if self.makes_clients_wait() || self.has_hopeless_bug() {
+            return Ok(None);
+        }
         if !self.has_timeouts() {
             return Ok(self.lacks_batching().then_some(spec));
         }
@@ -86,7 +84,11 @@ impl<'a> Planner<'a> {
             .first()
             .and_then(|attempt| attempt.record.run.parameters.first());
         let lacks_answer = self.found.iter().any(|found| found.confirmed_ms.is_none());
-        let proposed = proposal::timer_behind_batcher(self.sweep).filter(|_| lacks_answer);
+        let proposed = if lacks_answer {
+            proposal::timer_behind_batcher(self.sweep)
+        } else {
+            None
+        };
         let measured = self
             .timer_behind_batcher()
             .or_else(|| self.timer_without_batches());
@@ -178,6 +180,10 @@ impl<'a> Planner<'a> {
     ///
     /// The shortest without a bug leaves most time for the batcher.
     fn timer_without_batches(&self) -> Option<u64> {
+        if !self.request.is_one_series_of_users_node() {
+            return None;
+        }
+
         let mut attempts = self.sweep.attempts();
         attempts.retain(|attempt| {
             attempt.variant == NodeVariant::ORIGINAL && attempt.purpose != Purpose::Partitions
@@ -197,7 +203,6 @@ impl<'a> Planner<'a> {
         suitable
             .filter_map(|run| run.record.batch_timeout_ms())
             .min()
-            .filter(|_| self.request.is_one_series_of_users_node())
     }
 
     /// Measures the forecast at the timeouts of its line, after its answer is known.

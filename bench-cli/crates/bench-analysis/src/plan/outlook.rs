@@ -32,8 +32,11 @@ impl Missing {
     /// Lists what `sweep` lacks for an answer within `limits`. Resuming it supplies all but [`Missing::Confirm`].
     pub(crate) fn all(sweep: &SweepRuns, limits: &[Limits]) -> Vec<Missing> {
         let missing_data = &sweep.missing_data();
-        let request =
-            SweepRequest::stored(sweep, limits).filter(|_| missing_data.deleted_files.is_empty());
+        let request = if missing_data.deleted_files.is_empty() {
+            SweepRequest::stored(sweep, limits)
+        } else {
+            None
+        };
         let answer_only = sweep
             .notes()
             .planning
@@ -191,11 +194,10 @@ impl Planner<'_> {
                 .sweep
                 .of_variant(NodeVariant::BATCHER)
                 .is_some_and(|forecast| !forecast.grid().is_empty());
-        if let Some(batched) = self
-            .request
-            .spec_with_batcher
-            .as_ref()
-            .filter(|_| may_batch && !has_line && !planning.answer_only)
+        if let Some(batched) = &self.request.spec_with_batcher
+            && may_batch
+            && !has_line
+            && !planning.answer_only
         {
             let repetitions = if planning.may_choose_runs {
                 LINE_RUNS

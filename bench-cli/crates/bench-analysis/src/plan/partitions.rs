@@ -124,9 +124,8 @@ impl<'a> Planner<'a> {
     /// Gives the unmodified code the runs that it lacks if it meets the limits, so that it can pass without a patch.
     pub(super) fn prove_as_written(&self) -> Result<(), Halt> {
         for limits in &self.request.limits {
-            if let Some(ms) = self
-                .source_timeout_ms()
-                .filter(|_| self.begins_with_answer())
+            if let Some(ms) = self.source_timeout_ms()
+                && self.begins_with_answer()
             {
                 let search = self.own_search(limits)?;
                 search.has_clean_runs(ms)?;
@@ -169,13 +168,13 @@ impl<'a> Planner<'a> {
         let SweepRequest { spec, limits, .. } = self.request;
         let has_failed = self.row_as_written().is_some_and(|row| row.has_failed());
         let challenge = limits.iter().find(|limits| limits.challenge.is_some());
-        let Some((run, limits)) = self
-            .run_as_written()?
-            .zip(challenge)
-            .filter(|_| !has_failed && !self.floods())
-        else {
+        let Some((run, limits)) = self.run_as_written()?.zip(challenge) else {
             return Ok(());
         };
+        if has_failed || self.floods() {
+            return Ok(());
+        }
+
         let runs = self.missing_partitions(NodeVariant::ORIGINAL, &run, limits);
         if runs.is_empty() {
             return Ok(());

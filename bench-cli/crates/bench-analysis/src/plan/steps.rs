@@ -388,11 +388,10 @@ impl<'a> Planner<'a> {
             limits,
             ..
         } = self.request;
-        let Some(runs) = self
-            .sweep
-            .of_variant(variant)
-            .filter(|_| *can_search || variant.batcher)
-        else {
+        if !*can_search && !variant.batcher {
+            return Ok(());
+        }
+        let Some(runs) = self.sweep.of_variant(variant) else {
             return Ok(());
         };
         let mut rows = SweepRuns::from_rows(runs.grid());
@@ -463,9 +462,11 @@ impl<'a> Planner<'a> {
             let has_source_values = candidates.any(|other| {
                 other.differs_only_in_timeout(run) && self.request.has_source_values(other)
             });
-            search.source_timeout_ms = self
-                .source_timeout_ms()
-                .filter(|_| has_source_values && !variant.batcher);
+            search.source_timeout_ms = if has_source_values && !variant.batcher {
+                self.source_timeout_ms()
+            } else {
+                None
+            };
             if !self.request.planning.may_choose_timeouts {
                 let ends = line.points.first().zip(line.points.last());
                 search.range_ms = ends.map(|(first, last)| (first.ms as u64, last.ms as u64));

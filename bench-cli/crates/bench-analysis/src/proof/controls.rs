@@ -329,9 +329,12 @@ impl<'a> Proof<'a> {
 
     /// Lists the runs that have repeated a loss in the series of `failed` with a longer recovery.
     fn recovery_controls(self, failed: &RunRecord) -> Vec<&'a RunRecord> {
+        if Symptom::of(failed) != Symptom::Loss {
+            return Vec::new();
+        }
+
         self.runs
             .controls()
-            .filter(|_| Symptom::of(failed) == Symptom::Loss)
             .filter(|control| control.settings().recovery > failed.settings().recovery)
             .filter(|control| is_variation_of(&control.run, &failed.run))
             .filter(|control| {

@@ -320,10 +320,10 @@ impl SweepRuns {
 
     /// Returns this sweep, or its part in simulated time as long as Maelstrom has measured no row.
     pub fn or_simulated(&self) -> &SweepRuns {
-        self.simulated
-            .as_deref()
-            .filter(|_| self.grid.is_empty())
-            .unwrap_or(self)
+        match self.simulated.as_deref() {
+            Some(simulated) if self.grid.is_empty() => simulated,
+            _ => self,
+        }
     }
 
     /// Changes the confirmations of one variant.
@@ -410,11 +410,12 @@ impl SweepRuns {
 
     /// Returns the runs that tables and lines show: the grid, or the last check of a forecast that has no grid yet.
     pub(crate) fn rows(&self) -> &[RunRecord] {
-        let mut checks = self
-            .checks
+        if !self.grid.is_empty() || self.variant == NodeVariant::ORIGINAL {
+            return &self.grid;
+        }
+
+        self.checks
             .iter()
-            .filter(|_| self.grid.is_empty() && self.variant != NodeVariant::ORIGINAL);
-        checks
             .rfind(|check| !check.runs.is_empty())
             .map_or(&self.grid, |check| &check.runs)
     }
@@ -496,10 +497,10 @@ impl SweepRuns {
 
     /// Returns this sweep, or its part in simulated time until Maelstrom has ended a run. Engines are counted apart.
     pub(crate) fn counted(&self) -> &SweepRuns {
-        let simulated = self.simulated.as_deref();
-        simulated
-            .filter(|_| self.attempts().is_empty())
-            .unwrap_or(self)
+        match self.simulated.as_deref() {
+            Some(simulated) if self.attempts().is_empty() => simulated,
+            _ => self,
+        }
     }
 
     /// Returns the runs that followed the grid with its settings.

@@ -22,7 +22,10 @@ impl Warning {
             others.any(shows_effect)
         };
         all.iter()
-            .filter_map(|series| Warning::flat(series).filter(|_| !is_read(series)))
+            .filter_map(|series| {
+                let warning = Warning::flat(series)?;
+                (!is_read(series)).then_some(warning)
+            })
             .collect()
     }
 

@@ -88,13 +88,13 @@ impl Warning {
 
 /// Returns whether the node's command has the batch timeout as in `100ms`, which many parsers of numbers refuse.
 fn is_given_with_unit(record: &RunRecord) -> bool {
-    let Some(timeout) = record
-        .run
-        .batch_timeout
-        .filter(|_| !timeout_outlasts_run(record))
-    else {
+    let Some(timeout) = record.run.batch_timeout else {
         return false;
     };
+    if timeout_outlasts_run(record) {
+        return false;
+    }
+
     let mut given = record
         .run
         .args

@@ -94,14 +94,15 @@ impl Dimension {
                 return None;
             }
         }
-        let is_setting = matches!(self.parameter, Parameter::Setting(_));
-        let rounded = [wanted, wanted.ceil()].into_iter().filter(|_| !is_setting);
-        let choices = self
-            .values
-            .iter()
-            .cloned()
-            .chain(rounded.filter_map(|size| self.interpolated(size)));
-        let sized = choices.filter_map(|choice| Some((choice.value.size()?, choice)));
+        let mut choices = self.values.to_vec();
+        if !matches!(self.parameter, Parameter::Setting(_)) {
+            choices.extend(self.interpolated(wanted));
+            choices.extend(self.interpolated(wanted.ceil()));
+        }
+
+        let sized = choices
+            .into_iter()
+            .filter_map(|choice| Some((choice.value.size()?, choice)));
         let inside = sized.filter(|(size, _)| start.min(end) < *size && *size < start.max(end));
         inside
             .min_by(|a, b| (a.0 - wanted).abs().total_cmp(&(b.0 - wanted).abs()))
@@ -228,8 +229,11 @@ impl Space {
             }
             let is_inside = axis.values.first()?.value < value && value < axis.values.last()?.value;
             let interpolates = axis.is_numeric && !matches!(axis.parameter, Parameter::Setting(_));
-            axis.interpolated(value.size()?)
-                .filter(|_| is_inside && interpolates)
+            if is_inside && interpolates {
+                axis.interpolated(value.size()?)
+            } else {
+                None
+            }
         };
         self.axes.iter().map(choice).collect()
     }

@@ -135,8 +135,10 @@ impl Race {
         let runs = self.evidence(index);
         let ratio = |(metric, limit): (Metric, f64)| {
             let sum: Option<f64> = runs.iter().map(|run| metric.of(run)).sum();
-            sum.filter(|_| !runs.is_empty())
-                .map_or(f64::INFINITY, |sum| sum / runs.len() as f64 / limit)
+            match sum {
+                Some(sum) if !runs.is_empty() => sum / runs.len() as f64 / limit,
+                _ => f64::INFINITY,
+            }
         };
         self.limits
             .bounds
