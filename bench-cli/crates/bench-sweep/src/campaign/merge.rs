@@ -97,12 +97,8 @@ pub fn merge(
     mut warn: impl FnMut(&str),
 ) -> anyhow::Result<Merged> {
     let stored = Snapshot::read(out)?;
-    let inferred = infer_spec(
-        shards
-            .iter()
-            .map(PathBuf::as_path)
-            .chain([out].into_iter().filter(|_| !replace)),
-    )?;
+    let earlier_merge = (!replace).then_some(out);
+    let inferred = infer_spec(shards.iter().map(PathBuf::as_path).chain(earlier_merge))?;
     let mut parts = Vec::new();
     for path in shards {
         parts.extend(SweepPart::read(path, out, inferred.as_ref())?);

@@ -72,12 +72,10 @@ pub struct EngineResult {
 impl EngineResult {
     /// Adds the load on the network, if the run is ok.
     pub(crate) fn with_traffic(mut self, traffic: Option<Traffic>) -> EngineResult {
-        let metrics = self
-            .outcome
-            .metrics()
-            .filter(|_| self.outcome.status() == Status::Ok);
-        if let Some((traffic, operations)) =
-            traffic.zip(metrics.and_then(|metrics| metrics.operations))
+        if self.outcome.status() == Status::Ok
+            && let Some(traffic) = traffic
+            && let Some(metrics) = self.outcome.metrics()
+            && let Some(operations) = metrics.operations
         {
             self.load = Load::new(traffic, operations);
         }

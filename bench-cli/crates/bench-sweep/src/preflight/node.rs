@@ -50,7 +50,10 @@ pub fn suggest_format(
         let placeholder = |unit: &str| format!("{{{}{unit}}}", parameter.name());
         for (from, to) in [("_ms", ""), ("_s", ""), ("", "_ms"), ("_s", "_ms")] {
             let changed = args.replace(&placeholder(from), &placeholder(to));
-            let Some(template) = changed.parse().ok().filter(|_| changed != args) else {
+            if changed == args {
+                continue;
+            }
+            let Ok(template) = changed.parse() else {
                 continue;
             };
             let Ok(run) = (SweepSpec {

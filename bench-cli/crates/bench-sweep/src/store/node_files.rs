@@ -181,7 +181,9 @@ fn write_own(mut stored: Snapshot, list: &StoredList) -> anyhow::Result<Snapshot
         committed: origin.is_whole.then(|| list.committed.clone()),
         witness: list.witness.clone(),
     };
-    if let Some(files) = local.node_files.as_mut().filter(|_| !origin.is_whole) {
+    if !origin.is_whole
+        && let Some(files) = &mut local.node_files
+    {
         // Shards run on several machines, each with its own packages.
         let _ = files.split_off(Path::is_absolute);
     }

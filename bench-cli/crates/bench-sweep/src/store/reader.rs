@@ -273,13 +273,13 @@ impl Reader<'_> {
             return;
         }
         // Until its line is measured, a forecast has no description of its own.
-        let of_parent = self.spec.and_then(|spec| {
-            spec.behind_batcher(&ValueList(DEFAULT_BATCH_TIMEOUTS.to_owned()))
-                .ok()
-        });
-        let spec = self
-            .or_note(part.spec())
-            .or(of_parent.filter(|_| !variant.tree4));
+        let of_parent = match self.spec {
+            Some(spec) if !variant.tree4 => spec
+                .behind_batcher(&ValueList(DEFAULT_BATCH_TIMEOUTS.to_owned()))
+                .ok(),
+            _ => None,
+        };
+        let spec = self.or_note(part.spec()).or(of_parent);
         let rows = self.or_note(part.rows());
         let mut forecast = Reader::read(&part, spec.as_ref(), &rows, variant);
         forecast.prefix_logs(Path::new(subfolder));

@@ -114,22 +114,7 @@ impl StoredSweep {
                 "line {line} of {csv} is cut off and left out; if it is complete, end it with a line break"
             )
         });
-        let mut seen = HashSet::new();
-        // Real Maelstrom takes no seed, so only the start time tells its runs apart.
-        let key = |record: &'_ RunRecord| {
-            (
-                record.run.clone(),
-                record
-                    .measured
-                    .started_at
-                    .filter(|_| record.run.seed.is_none()),
-            )
-        };
-        let repeated = self
-            .records
-            .iter()
-            .filter(|record| !seen.insert(key(record)))
-            .count();
+        let repeated = count_repeated(&self.records);
         let repeated = (repeated > 0).then(|| {
             format!(
                 "{} of {csv} {} the settings and the seed of an earlier one, and count twice; remove them",
@@ -178,6 +163,21 @@ impl StoredSweep {
             "{damage}; the file is left out. Restore it, or repeat the sweep"
         ))
     }
+}
+
+/// Counts the records that have the settings and the seed of an earlier one.
+fn count_repeated(records: &[RunRecord]) -> usize {
+    let mut seen = HashSet::new();
+    for record in records {
+        // Real Maelstrom takes no seed, so only the start time tells its runs apart.
+        let started_at = if record.run.seed.is_none() {
+            record.measured.started_at
+        } else {
+            None
+        };
+        seen.insert((&record.run, started_at));
+    }
+    records.len() - seen.len()
 }
 
 /// Reads the `sweep.csv` of the `stored` sweep, without the side tables.

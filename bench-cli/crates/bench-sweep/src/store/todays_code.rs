@@ -80,7 +80,11 @@ pub(super) fn locate_source(
         .flat_map(|start| paths.iter().map(|path| start.join(path)))
         .peekable();
 
-    let most_likely = places.peek().cloned().filter(|_| is_here);
+    let most_likely = if is_here {
+        places.peek().cloned()
+    } else {
+        None
+    };
     places
         .find(|place| files.has_code_in(place))
         .or(most_likely)
@@ -122,7 +126,9 @@ pub fn read_today_for_gate(runs: &SweepRuns, stored: &Snapshot, mut today: Today
             Some("it has no list of its node's files; repeat the sweep".to_owned());
         return today;
     };
-    if let Some(place) = place.filter(|_| build.source.is_some()) {
+    if build.source.is_some()
+        && let Some(place) = place
+    {
         // No run has an empty list of values.
         let values = NodeFolder::new(&place, &varied)
             .values(&files, &runs.notes().source_values)

@@ -57,9 +57,12 @@ impl Case {
             },
             ..Settings::default()
         };
-        let process_faults = [Fault::Kill, Fault::Pause]
-            .into_iter()
-            .filter(|_| rng.chance(0.4));
+        let mut process_faults = Vec::new();
+        for fault in [Fault::Kill, Fault::Pause] {
+            if rng.chance(0.4) {
+                process_faults.push(fault);
+            }
+        }
         settings.nemesis.faults = Faults::of(settings.nemesis.faults.kinds().chain(process_faults));
         settings.noise = one_of(&mut rng, Noise::ALL);
         let config = node::Config {

@@ -26,7 +26,11 @@ pub fn logged_timeouts(runs: &[&RunSpec]) -> Option<(String, Vec<Duration>)> {
     if shared.len() > 1 || has_varying_number {
         shared.retain(|(_, values)| values.iter().any(|value| *value != values[0]));
     }
-    shared.pop().filter(|_| shared.is_empty())
+    if shared.len() == 1 {
+        shared.pop()
+    } else {
+        None
+    }
 }
 
 /// Names the design of each run by what sets its program and its arguments apart, except for its batch timeout.
@@ -70,13 +74,14 @@ fn programs(runs: &[&RunSpec]) -> Vec<String> {
         .iter()
         .map(|run| Path::new(&path(run)).display().to_string())
         .collect();
-    let general = runs
-        .iter()
-        .zip(&paths)
-        .map(|(run, path)| without_timeout(path, run));
-    let general = general
-        .collect::<Option<Vec<_>>>()
-        .filter(|_| paths.iter().any(|path| *path != paths[0]));
+    let general: Option<Vec<String>> = if paths.iter().any(|path| *path != paths[0]) {
+        runs.iter()
+            .zip(&paths)
+            .map(|(run, path)| without_timeout(path, run))
+            .collect()
+    } else {
+        None
+    };
     let parts = |path: &String| {
         let named = Path::new(path)
             .components()
@@ -183,9 +188,11 @@ impl Argument {
         let has = |words: &[&str]| words.iter().any(|word| lower.contains(word));
         // A word begins after a sign, or with a capital as in `flushMs`.
         let after_sign = self.name.rsplit(['-', '_', '.']).next().unwrap_or_default();
-        let capital = after_sign
-            .rfind(char::is_uppercase)
-            .filter(|_| after_sign.ends_with(char::is_lowercase));
+        let capital = if after_sign.ends_with(char::is_lowercase) {
+            after_sign.rfind(char::is_uppercase)
+        } else {
+            None
+        };
         let stated_unit = match &*after_sign[capital.unwrap_or(0)..].to_lowercase() {
             "ns" | "nanos" | "nanoseconds" => Some("ns"),
             "us" | "usec" | "micros" | "microseconds" => Some("us"),
@@ -200,9 +207,10 @@ impl Argument {
         if !is_timer || has(&["size", "count", "retry", "rpc"]) {
             return None;
         }
-        let unit = stated_unit
-            .filter(|_| !self.value.ends_with('s'))
-            .unwrap_or_default();
+        let unit = match stated_unit {
+            Some(unit) if !self.value.ends_with('s') => unit,
+            _ => "",
+        };
         parse_duration(&format!("{}{unit}", self.value), DefaultUnit::Milliseconds).ok()
     }
 }

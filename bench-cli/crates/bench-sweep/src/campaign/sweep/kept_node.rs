@@ -178,15 +178,14 @@ impl KeptNode {
 
     /// Builds the programs of `runs`, if they come from source code.
     pub fn build(&self, runs: &[RunSpec]) -> anyhow::Result<()> {
-        self.source()
-            .filter(|_| !runs.is_empty())
-            .map_or(Ok(()), |source| {
-                source.build(
-                    &runs
-                        .iter()
-                        .map(|run| self.values_of(run))
-                        .collect::<Vec<_>>(),
-                )
-            })
+        let Some(source) = self.source() else {
+            return Ok(());
+        };
+        if runs.is_empty() {
+            return Ok(());
+        }
+
+        let values: Vec<_> = runs.iter().map(|run| self.values_of(run)).collect();
+        source.build(&values)
     }
 }

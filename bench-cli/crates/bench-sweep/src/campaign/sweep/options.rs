@@ -215,11 +215,12 @@ impl Options {
 
     pub(super) fn pacing(&self, engine: &Engine, node: &Node) -> Pacing {
         let backend = Backend::new(engine.kind(), node);
-        let measured = self
-            .measured_jobs
-            .get()
-            .filter(|_| backend.clock() == ClockKind::Real);
-        measured.unwrap_or_else(|| self.first_pacing(engine, node))
+        if backend.clock() == ClockKind::Real
+            && let Some(measured) = self.measured_jobs.get()
+        {
+            return measured;
+        }
+        self.first_pacing(engine, node)
     }
 
     fn first_pacing(&self, engine: &Engine, node: &Node) -> Pacing {

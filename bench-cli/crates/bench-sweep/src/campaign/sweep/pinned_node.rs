@@ -171,7 +171,10 @@ impl PinnedNode {
 
     /// Copies the program into the folder of a `sweep`, if it is a native executable that needs no file beside it.
     pub(super) fn keep_copy(&mut self, sweep: &Path) {
-        let Some(program) = self.program.as_ref().filter(|_| self.copy.is_none()) else {
+        if self.copy.is_some() {
+            return;
+        }
+        let Some(program) = &self.program else {
             return;
         };
         if program.script.is_none() && !self.tracker.uses_more_than(name_of(program)) {
@@ -207,7 +210,11 @@ impl PinnedNode {
                 .ensure_same(Occasion::Running)?;
         }
 
-        let copy = self.copy.clone().filter(|_| self.is_replaced);
+        let copy = if self.is_replaced {
+            self.copy.clone()
+        } else {
+            None
+        };
         let beginning = Beginning {
             time: SystemTime::now(),
             touches: self.tracker.touches,
@@ -343,9 +350,13 @@ fn copy(program: &Path, folder: &Path) -> io::Result<Option<PathBuf>> {
     if folder.exists() {
         fs::remove_dir_all(folder)?;
     }
-    let Some(name) = program.file_name().filter(|_| is_native(program)) else {
+    let Some(name) = program.file_name() else {
         return Ok(None);
     };
+    if !is_native(program) {
+        return Ok(None);
+    }
+
     let folder = std::path::absolute(folder)?;
     fs::create_dir(&folder)?;
     let copy = folder.join(name);

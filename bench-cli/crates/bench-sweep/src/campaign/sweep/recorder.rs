@@ -184,7 +184,7 @@ impl<O: Observer> Recorder<'_, O> {
         } else {
             self.early_stop.is_none()
         };
-        if let Some(rule) = self.rule.as_mut().filter(|_| is_news) {
+        if is_news && let Some(rule) = self.rule.as_mut() {
             self.early_stop = rule.check(
                 &self.records,
                 completed.finished.outcome.cause(),

@@ -14,12 +14,12 @@ pub(super) fn siblings(
         directory, shard, ..
     }: &Options,
 ) -> impl Iterator<Item = Snapshot> {
-    let all = directory
-        .parent()
-        .filter(|_| shard.is_some())
-        .map(folder::files_in)
-        .unwrap_or_default();
-    all.into_iter()
+    let folders = match directory.parent() {
+        Some(parent) if shard.is_some() => folder::files_in(parent),
+        _ => Vec::new(),
+    };
+    folders
+        .into_iter()
         .filter(|other| other.file_name() != directory.file_name())
         .filter_map(|other| Snapshot::read(&other).ok())
 }

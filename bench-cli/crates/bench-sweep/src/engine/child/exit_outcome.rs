@@ -133,16 +133,8 @@ impl RunFiles {
 
     /// Returns the findings that the runner stored, or else judges what Maelstrom left.
     pub(super) fn findings(&self, settings: &Settings) -> Findings {
-        let from_files = || {
-            let is_complete = self.store.join("results.edn").exists();
-            Some(
-                self.recording(settings)
-                    .filter(|_| is_complete)?
-                    .findings(&self.store, settings),
-            )
-        };
         let stored = Findings::read(&self.store)
-            .or_else(from_files)
+            .or_else(|| self.findings_from_recording(settings))
             .unwrap_or_default();
 
         let mut findings = Findings::default();
@@ -152,6 +144,13 @@ impl RunFiles {
                 .map(|finding| as_in_whole_run(finding, settings)),
         );
         findings
+    }
+
+    /// Judges what Maelstrom left, if the run is complete.
+    fn findings_from_recording(&self, settings: &Settings) -> Option<Findings> {
+        let is_complete = self.results_path().exists();
+        let recording = self.recording(settings)?;
+        is_complete.then(|| recording.findings(&self.store, settings))
     }
 
     /// Returns whether the history or the messages fail the node, even though Maelstrom has given no verdict.
@@ -369,7 +368,9 @@ pub(super) fn from_metrics(mut metrics: Metrics, files: &RunFiles, run: &RunSpec
     let settings = &run.settings;
     add_history(&mut metrics, files, run);
     let lacks_counts = matches!(metrics.operations, None | Some(0));
-    if let Some(history) = files.history().filter(|_| lacks_counts) {
+    if let Some(history) = files.history()
+        && lacks_counts
+    {
         // The results are short, or Maelstrom's checker aborted before it counted the operations.
         let stats = Stats::of(history);
         let Outcomes { ok, fail, info } = stats.all();

@@ -57,10 +57,10 @@ impl Recording {
         let halts = [Fault::Kill, Fault::Pause]
             .into_iter()
             .any(|it| settings.nemesis.faults.contains(it));
-        let lateness = journal
-            .ok()
-            .filter(|_| !halts)
-            .and_then(|it| Lateness::from_journal(it, settings.latency));
+        let lateness = match journal {
+            Ok(journal) if !halts => Lateness::from_journal(journal, settings.latency),
+            _ => None,
+        };
         let traffic = journal
             .ok()
             .map(|journal| journal.traffic(self.history.nodes()));

@@ -30,7 +30,9 @@ pub(crate) fn measure(
     results: &Path,
 ) -> anyhow::Result<EngineResult> {
     let settings = &run.settings;
-    if let Some(folder) = folder.filter(|_| !results.exists()) {
+    if let Some(folder) = folder
+        && !results.exists()
+    {
         let interrupted = || {
             Outcome::failed(
                 Status::Unreadable,

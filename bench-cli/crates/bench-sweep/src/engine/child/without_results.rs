@@ -33,7 +33,7 @@ pub(super) fn classify(
 
     // A script that pipes into `tee` exits with 0 even if Java is missing.
     let has_begun = files.has_store() || written_path(log).is_some();
-    let complaint = complaint_in(log).filter(|_| !has_begun);
+    let complaint = if has_begun { None } else { complaint_in(log) };
     if expected == Validity::Valid && complaint.is_none() {
         let reason = format!(
             "Maelstrom exited with 0, but {}",

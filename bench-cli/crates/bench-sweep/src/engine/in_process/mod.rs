@@ -98,9 +98,11 @@ fn record(spec: &RunSpec, config: node::Config) -> EngineResult {
         .with_traffic(Some(traffic));
     }
     let missing = checker::missing_values(history, settings.client_count(), settings.node_count);
-    match missing.filter(|_| outcome.status() != Status::LostValues) {
-        Some(missing) => outcome.with_detail(&missing).into(),
-        None => outcome.into(),
+    match missing {
+        Some(missing) if outcome.status() != Status::LostValues => {
+            outcome.with_detail(&missing).into()
+        }
+        _ => outcome.into(),
     }
 }
 

@@ -254,10 +254,13 @@ impl<E: Execute> Scheduler<'_, E> {
                 .latest_start
                 .is_none_or(|latest| Instant::now() <= latest)
             && (self.running.is_empty() || !self.is_retrying_failure_alone());
+        if !is_open {
+            return Ok(None);
+        }
+
         let active: Vec<Active> = self.running.values().map(|run| run.active).collect();
         let latest = self.groups.latest();
-        let group = self.pacing.admit(&active, latest, self.groups.runs(latest));
-        let Some(group) = group.filter(|_| is_open) else {
+        let Some(group) = self.pacing.admit(&active, latest, self.groups.runs(latest)) else {
             return Ok(None);
         };
         if group != latest {

@@ -39,9 +39,10 @@ impl Overlap {
 
     /// Returns for how long the next launch group can overlap the end of a run.
     pub(crate) fn saving(self, settings: &Settings) -> Duration {
-        let wait = self
-            .wait_after(Phase::Recovery, settings)
-            .filter(|_| settings.workload.has_last_operations());
+        if !settings.workload.has_last_operations() {
+            return Duration::ZERO;
+        }
+        let wait = self.wait_after(Phase::Recovery, settings);
         wait.map_or(Duration::ZERO, |wait| settings.recovery - wait)
     }
 }
