@@ -92,13 +92,10 @@ fn routes_of(record: &RunRecord) -> Option<&RoutesResult> {
 
 /// Says why the values of some run of `series` were not followed.
 fn why_unknown(series: &Series<'_>) -> Option<String> {
-    let why = |record: &&RunRecord| {
-        routes_of(record)?
-            .as_ref()
-            .err()
-            .map(|why| routes::unknown(why))
-    };
-    series.records.iter().find_map(why)
+    series.records.iter().find_map(|record| {
+        let why = routes_of(record)?.as_ref().err()?;
+        Some(routes::unknown(why))
+    })
 }
 
 /// Names what disturbs the runs of `series`, if anything does.
@@ -160,10 +157,6 @@ fn duration(series: &Series<'_>, all: &[Breakdown], wait: fn(&Breakdown) -> f64)
 fn change(series: &Series<'_>, all: &[Breakdown]) -> Option<String> {
     let multiples = in_timeouts(series, all, Breakdown::wait_ms)
         .filter(|all| !are_alike(all.iter().copied(), 0.1))?;
-    let squares = |part: &[f64]| {
-        let mean = part.iter().sum::<f64>() / part.len() as f64;
-        part.iter().map(|value| (value - mean).powi(2)).sum::<f64>()
-    };
     let misfit = |&split: &usize| squares(&multiples[..split]) + squares(&multiples[split..]);
     let split = (1..multiples.len()).min_by(|a, b| misfit(a).total_cmp(&misfit(b)))?;
     let batching = &all[all.len() - multiples.len()..];
@@ -173,6 +166,15 @@ fn change(series: &Series<'_>, all: &[Breakdown]) -> Option<String> {
     Some(format!(
         "The factor is {before} up to {last}, and {after} from {first} on."
     ))
+}
+
+/// Sums the squared deviations from the mean.
+fn squares(values: &[f64]) -> f64 {
+    let mean = values.iter().sum::<f64>() / values.len() as f64;
+    values
+        .iter()
+        .map(|value| (value - mean).powi(2))
+        .sum::<f64>()
 }
 
 /// Says in one clause what causes the latency of `series`, whose line of the median is `fit`. Returns `None` unless

@@ -35,17 +35,13 @@ pub enum Caveat {
 impl Caveat {
     /// Returns `None` if the line holds in its whole range, and its slope is known well.
     pub fn of(series: &Series<'_>, quantile: Quantile, fit: &Fit) -> Option<Caveat> {
-        let label = |x: f64| {
-            series
-                .at(x)
-                .next()
-                .map_or_else(|| x.to_string(), |run| series.axis.label(&run.run))
-        };
         // A significant bend widens the margin, and more runs would not mend it.
         if fit.is_linear() != Some(false) && fit.is_uncertain() {
             let groups = Groups::of(&within(&series.points_to_fit(quantile), fit.range()));
             return Some(match noisiest(&groups, &fit.line) {
-                Some(group) => Caveat::Noisy { at: label(group.x) },
+                Some(group) => Caveat::Noisy {
+                    at: label(series, group.x),
+                },
                 None => Caveat::FewRuns {
                     trend_ms: trend(&groups),
                 },
@@ -56,8 +52,8 @@ impl Caveat {
             largest: (x, runs_ms),
         } = fit.misses.as_ref()?;
         Some(Caveat::Off {
-            range: describe_rest(holds, fit.range(), label),
-            at: label(*x),
+            range: describe_rest(holds, fit.range(), |x| label(series, x)),
+            at: label(series, *x),
             line_ms: fit.line.at(*x),
             runs_ms: *runs_ms,
         })
@@ -83,6 +79,14 @@ impl Caveat {
             "; measure more runs"
         }
     }
+}
+
+/// Formats the value `x` of the horizontal axis.
+fn label(series: &Series<'_>, x: f64) -> String {
+    series
+        .at(x)
+        .next()
+        .map_or_else(|| x.to_string(), |run| series.axis.label(&run.run))
 }
 
 impl fmt::Display for Caveat {
@@ -122,23 +126,25 @@ impl fmt::Display for Caveat {
 
 /// Returns the configuration whose scatter causes over half of the slope's variance, if there is one.
 fn noisiest<'a>(groups: &'a Groups, line: &Line) -> Option<&'a Group> {
-    let weight = |group: &Group| {
-        (line.slope_weight(group.x) / (1.0 - line.weight(group.x, group.x))).powi(2)
-    };
     let mut repeated = groups.as_slice().iter().filter(|group| group.ys.len() > 1);
-    repeated.find(|group| weight(group) * group.squares() > line.slope_error.powi(2) / 2.0)
+    repeated.find(|group| {
+        let weight = (line.slope_weight(group.x) / (1.0 - line.weight(group.x, group.x))).powi(2);
+        weight * group.squares() > line.slope_error.powi(2) / 2.0
+    })
 }
 
 /// Returns the first and the last mean, if all runs of each configuration are above those of the one before, or all
 /// below.
 fn trend(groups: &Groups) -> Option<(f64, f64)> {
     let groups = groups.as_slice();
-    let is_below = |low: &Group, high: &Group| {
-        low.ys.iter().copied().fold(f64::MIN, f64::max)
-            < high.ys.iter().copied().fold(f64::MAX, f64::min)
-    };
-    let is_monotonic = groups.is_sorted_by(&is_below) || groups.is_sorted_by(|a, b| is_below(b, a));
+    let is_monotonic = groups.is_sorted_by(is_below) || groups.is_sorted_by(|a, b| is_below(b, a));
     is_monotonic.then_some((groups.first()?.mean(), groups.last()?.mean()))
+}
+
+/// Returns whether every run of `low` is below every run of `high`.
+fn is_below(low: &Group, high: &Group) -> bool {
+    low.ys.iter().copied().fold(f64::MIN, f64::max)
+        < high.ys.iter().copied().fold(f64::MAX, f64::min)
 }
 
 /// Describes `range` without the `parts` in which a line holds: without both ends, or else without the widest part.

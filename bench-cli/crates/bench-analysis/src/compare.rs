@@ -173,11 +173,9 @@ pub fn compare(
     baseline: &[Series<'_>],
     others: &[Vec<Series<'_>>],
 ) -> Vec<Vec<Difference>> {
-    let differences =
-        |tests: Vec<Tested>| tests.into_iter().map(|tested| tested.difference).collect();
     tests(options, baseline, others)
         .into_iter()
-        .map(differences)
+        .map(|tests| tests.into_iter().map(|tested| tested.difference).collect())
         .collect()
 }
 
@@ -197,16 +195,10 @@ pub(crate) fn tests(
     baseline: &[Series<'_>],
     others: &[Vec<Series<'_>>],
 ) -> Vec<Vec<Tested>> {
-    let against = |other: &Vec<Series<'_>>| {
-        let pairs = pairs(baseline, other);
-        let differences = pairs.into_iter().flat_map(|(before, after)| {
-            Metric::PREDICTED
-                .into_iter()
-                .flat_map(move |metric| compare_metric(before, after, (metric, metric), options))
-        });
-        differences.collect()
-    };
-    let mut tested: Vec<Vec<Tested>> = others.iter().map(against).collect();
+    let mut tested: Vec<Vec<Tested>> = others
+        .iter()
+        .map(|other| tests_against(options, baseline, other))
+        .collect();
     for role in [Role::Primary, Role::Exploratory] {
         holm_correct(
             tested
@@ -220,6 +212,21 @@ pub(crate) fn tests(
         .flatten()
         .for_each(|tested| tested.difference.conclude(options.threshold));
     tested
+}
+
+/// Tests each metric of each series that both sweeps have. The p-values are not corrected yet.
+fn tests_against(
+    options: &CompareOptions,
+    baseline: &[Series<'_>],
+    other: &[Series<'_>],
+) -> Vec<Tested> {
+    let pairs = pairs(baseline, other);
+    let differences = pairs.into_iter().flat_map(|(before, after)| {
+        Metric::PREDICTED
+            .into_iter()
+            .flat_map(move |metric| compare_metric(before, after, (metric, metric), options))
+    });
+    differences.collect()
 }
 
 /// A configuration that [fails anew](Configuration::fails_anew) in another sweep. Comparing metrics would miss this,
@@ -236,15 +243,14 @@ pub struct NewFailure {
 
 /// Returns the configurations that fail anew in `other`.
 pub fn new_failures(baseline: &[Series<'_>], other: &[Series<'_>]) -> Vec<NewFailure> {
-    let failure = |one: Configuration<'_>| NewFailure {
-        failed: one.counts()[1].failed,
-        runs: one.runs[1].len(),
-        configuration: one.name,
-    };
     configurations(baseline, other)
         .into_iter()
         .filter(Configuration::fails_anew)
-        .map(failure)
+        .map(|configuration| NewFailure {
+            failed: configuration.counts()[1].failed,
+            runs: configuration.runs[1].len(),
+            configuration: configuration.name,
+        })
         .collect()
 }
 
@@ -256,44 +262,8 @@ fn compare_metric(
     options: &CompareOptions,
 ) -> Vec<Tested> {
     let pairs = Pair::all(before, after, source);
-    let series = name(before, after);
-    let tested = |x: Option<f64>, role, of: &[Pair]| {
-        let twins: Option<Vec<Pair>> = of
-            .iter()
-            .map(|pair| Pair::of_twins(before, after, source, pair.before.x))
-            .collect();
-        let independent = TTest::new(of, metric);
-        let paired = twins
-            .as_deref()
-            .and_then(|twins| Some((twins, TTest::paired(twins, metric)?)));
-        let (of, test) = match paired {
-            Some((twins, test)) if independent.is_none_or(|other| test.is_sharper_than(other)) => {
-                (twins, Some(test))
-            }
-            _ => (of, independent),
-        };
-        let runs = |side: fn(&Pair) -> &Group| of.iter().map(|pair| side(pair).ys.len()).sum();
-        let label = x
-            .and_then(|x| before.at(x).next())
-            .map(|record| before.axis.label(&record.run));
-        Tested {
-            difference: Difference {
-                series: series.clone(),
-                x,
-                figure: metric,
-                role,
-                runs: (runs(|pair| &pair.before), runs(|pair| &pair.after)),
-                means: Some(Pair::means(of, metric).into()),
-                relative: Pair::change(of, metric),
-                margin: None,
-                p: None,
-                conclusion: Conclusion::SingleRuns,
-            },
-            place: label.map_or_else(|| series.clone(), |label| format!("{series} at {label}")),
-            test,
-            inflation: inflation(after, of, metric),
-        }
-    };
+    let tested =
+        |x, role, pairs: &[Pair]| test_pairs([before, after], (source, metric), x, role, pairs);
     let asked = if options.figures.contains(&metric) {
         Role::Primary
     } else {
@@ -312,34 +282,82 @@ fn compare_metric(
     all.into_iter().chain(each).collect()
 }
 
+/// Tests `pairs`, which are those at `x` or else all. Uses only their twins if that gives the sharper test.
+fn test_pairs(
+    [before, after]: [&Series<'_>; 2],
+    (source, metric): (Metric, Metric),
+    x: Option<f64>,
+    role: Role,
+    pairs: &[Pair],
+) -> Tested {
+    let twins: Option<Vec<Pair>> = pairs
+        .iter()
+        .map(|pair| Pair::of_twins(before, after, source, pair.before.x))
+        .collect();
+    let independent = TTest::new(pairs, metric);
+    let paired = twins
+        .as_deref()
+        .and_then(|twins| Some((twins, TTest::paired(twins, metric)?)));
+    let (pairs, test) = match paired {
+        Some((twins, test)) if independent.is_none_or(|other| test.is_sharper_than(other)) => {
+            (twins, Some(test))
+        }
+        _ => (pairs, independent),
+    };
+    let runs = |side: fn(&Pair) -> &Group| pairs.iter().map(|pair| side(pair).ys.len()).sum();
+
+    let series = name(before, after);
+    let label = x
+        .and_then(|x| before.at(x).next())
+        .map(|record| before.axis.label(&record.run));
+    Tested {
+        difference: Difference {
+            series: series.clone(),
+            x,
+            figure: metric,
+            role,
+            runs: (runs(|pair| &pair.before), runs(|pair| &pair.after)),
+            means: Some(Pair::means(pairs, metric).into()),
+            relative: Pair::change(pairs, metric),
+            margin: None,
+            p: None,
+            conclusion: Conclusion::SingleRuns,
+        },
+        place: label.map_or_else(|| series.clone(), |label| format!("{series} at {label}")),
+        test,
+        inflation: inflation(after, pairs, metric),
+    }
+}
+
 /// Returns the largest factor by which lateness can have raised the mean of `series` over the timeouts of `pairs`.
 fn inflation(series: &Series<'_>, pairs: &[Pair], metric: Metric) -> f64 {
-    let if_punctual = |Pair {
-                           after: Group { x, .. },
-                           ..
-                       }: &Pair| {
-        let values = series
-            .at(*x)
-            .filter_map(|run| lowest_if_punctual(metric, run).zip(metric.of(run)));
-        let (lowest, measured) = values.unzip();
-        Pair {
-            before: Group { x: *x, ys: lowest },
-            after: Group {
-                x: *x,
-                ys: measured,
-            },
-        }
-    };
-    1.0 + Pair::change(&pairs.iter().map(if_punctual).collect::<Vec<_>>(), metric)
+    let pairs: Vec<Pair> = pairs
+        .iter()
+        .map(|pair| punctual_and_measured(series, pair.after.x, metric))
+        .collect();
+    1.0 + Pair::change(&pairs, metric)
+}
+
+/// Pairs the lowest values that the runs at `x` could have had without lateness with those that were measured.
+fn punctual_and_measured(series: &Series<'_>, x: f64, metric: Metric) -> Pair {
+    let values = series
+        .at(x)
+        .filter_map(|run| lowest_if_punctual(metric, run).zip(metric.of(run)));
+    let (lowest, measured) = values.unzip();
+    Pair {
+        before: Group { x, ys: lowest },
+        after: Group { x, ys: measured },
+    }
 }
 
 /// Sets the p-values after Holm's correction, and the margins at the level to which Holm's method holds each test.
 fn holm_correct<'a>(tested: impl Iterator<Item = &'a mut Tested>) {
-    let with_p =
-        |Tested {
-             difference, test, ..
-         }: &'a mut Tested| { test.as_mut().map(|test| (test.p(), test, difference)) };
-    let mut tested: Vec<_> = tested.filter_map(with_p).collect();
+    let mut tested: Vec<_> = tested
+        .filter_map(|tested| {
+            let test = tested.test.as_mut()?;
+            Some((test.p(), test, &mut tested.difference))
+        })
+        .collect();
     tested.sort_by(|a, b| a.0.total_cmp(&b.0));
     let count = tested.len();
     let (mut floor, mut rejected) = (0.0_f64, 0);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use bench_data::record::RunRecord;
 use bench_data::spec::Node;
 use bench_harness::plural::count;
-use bench_runner::judge::few_operations;
+use bench_runner::judge::{Finding, few_operations};
 use bench_runner::options::engine::{ClockKind, EngineKind};
 
 use crate::series::Series;
@@ -14,44 +14,32 @@ use crate::warning::{Subject, Warning};
 impl Warning {
     /// Warns about each series whose node did something wrong in runs that are ok.
     pub fn of_nodes(series: &[Series<'_>]) -> Vec<Warning> {
-        let warning = |Series { name, records, .. }: &Series<'_>| {
-            let warnings: Vec<&str> = records
-                .iter()
-                .filter_map(|record| record.warning())
-                .collect();
-            let text = format!(
-                "{name}: {} passed, but {}",
-                count(warnings.len(), "run"),
-                warnings.first()?
-            );
-            Some(Warning {
-                subject: Subject::Loss,
-                text,
-            })
-        };
-        series.iter().filter_map(warning).collect()
+        series.iter().filter_map(Warning::of_node).collect()
+    }
+
+    fn of_node(Series { name, records, .. }: &Series<'_>) -> Option<Warning> {
+        let warnings: Vec<&str> = records
+            .iter()
+            .filter_map(|record| record.warning())
+            .collect();
+        let text = format!(
+            "{name}: {} passed, but {}",
+            count(warnings.len(), "run"),
+            warnings.first()?
+        );
+        Some(Warning {
+            subject: Subject::Loss,
+            text,
+        })
     }
 
     /// Warns if runs made far fewer operations than their rate asks for.
     pub(crate) fn few_operations(Series { name, records, .. }: &Series<'_>) -> Option<Warning> {
-        let finding = |record: &&RunRecord| {
-            if !record.run.has_settings() {
-                return None;
-            }
-
-            let is_simulated = record.run.engine == EngineKind::Simulated && !record.fell_back();
-            let clock = if is_simulated {
-                ClockKind::Simulated
-            } else {
-                ClockKind::Real
-            };
-            few_operations(record.settings(), record.metrics()?.operations?, clock)
-        };
         // A run that was cut short says so in its own warning.
         let findings: Vec<_> = records
             .iter()
             .filter(|record| record.is_ok() && record.warning().is_none())
-            .filter_map(finding)
+            .filter_map(|record| shortfall(record))
             .collect();
         let (first, runs) = (findings.first()?, count(records.len(), "run"));
         let text = format!(
@@ -99,6 +87,21 @@ impl Warning {
             Warning { subject: Subject::Latency, text }
         })
     }
+}
+
+/// Returns the finding that `record` made far fewer operations than its rate asks for, if it did.
+fn shortfall(record: &RunRecord) -> Option<Finding> {
+    if !record.run.has_settings() {
+        return None;
+    }
+
+    let is_simulated = record.run.engine == EngineKind::Simulated && !record.fell_back();
+    let clock = if is_simulated {
+        ClockKind::Simulated
+    } else {
+        ClockKind::Real
+    };
+    few_operations(record.settings(), record.metrics()?.operations?, clock)
 }
 
 #[cfg(test)]

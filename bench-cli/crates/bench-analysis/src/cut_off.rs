@@ -162,12 +162,12 @@ fn known_time_limit(run: &RunSpec) -> Option<Duration> {
 
 /// Returns the median over the runs at `x` of their p95, or of their max where the p95 is unknown.
 fn slow_latency_ms(series: &Series<'_>, x: f64) -> Option<f64> {
-    let of_run = |record: &RunRecord| {
+    let latencies = series.at(x).filter_map(|record: &RunRecord| {
         record
             .latency(Quantile::P95)
             .or_else(|| record.latency(Quantile::Max))
-    };
-    Some(Spread::of(series.at(x).filter_map(of_run).map(milliseconds))?.median)
+    });
+    Some(Spread::of(latencies.map(milliseconds))?.median)
 }
 
 fn is_time_limit(parameter: &Parameter) -> bool {

@@ -164,17 +164,13 @@ impl Effects {
             cells: BTreeMap::new(),
         };
         for (record, value) in records {
-            let index = |(parameter, (values, levels)): (
-                &Parameter,
-                (&Vec<&Option<Value>>, &Vec<&RunSpec>),
-            )| {
-                let index = values.binary_search(&&parameter.of(&record.run)).ok()?;
-                Some(index * levels.len() / values.len())
-            };
             let key = parameters
                 .iter()
                 .zip(keys.iter().zip(&levels))
-                .filter_map(index)
+                .filter_map(|(parameter, (values, levels))| {
+                    let index = values.binary_search(&&parameter.of(&record.run)).ok()?;
+                    Some(index * levels.len() / values.len())
+                })
                 .collect();
             design.cells.entry(key).or_default().push(value);
         }
@@ -183,33 +179,29 @@ impl Effects {
             .fit_all();
         let mut coefficients = fitted.coefficients.iter().copied();
         let average = coefficients.next().unwrap_or_default();
-        let main = |(index, (parameter, levels)): (usize, (Parameter, Vec<&RunSpec>))| {
-            let mut deviations: Vec<f64> = coefficients.by_ref().take(levels.len() - 1).collect();
+        let mut mains = Vec::new();
+        for (index, (parameter, runs)) in parameters.into_iter().zip(levels).enumerate() {
+            let mut deviations: Vec<f64> = coefficients.by_ref().take(runs.len() - 1).collect();
             deviations.push(-deviations.iter().sum::<f64>());
-            let level = |(level, (run, deviation)): (usize, (&RunSpec, f64))| Level {
-                label: parameter.shown(run),
-                x: parameter.number(run),
-                mean: average + deviation,
-                medians: design.at(index, level).map(|cell| median(cell)).collect(),
-            };
-            Main {
-                title: parameter.axis_title(levels[0]),
-                levels: levels
-                    .iter()
-                    .copied()
-                    .zip(deviations)
-                    .enumerate()
-                    .map(level)
-                    .collect(),
+
+            let levels = runs
+                .iter()
+                .copied()
+                .zip(deviations)
+                .enumerate()
+                .map(|(level, (run, deviation))| Level {
+                    label: parameter.shown(run),
+                    x: parameter.number(run),
+                    mean: average + deviation,
+                    medians: design.at(index, level).map(|cell| median(cell)).collect(),
+                })
+                .collect();
+            mains.push(Main {
+                title: parameter.axis_title(runs[0]),
+                levels,
                 parameter,
-            }
-        };
-        let mains = parameters
-            .into_iter()
-            .zip(levels)
-            .enumerate()
-            .map(main)
-            .collect();
+            });
+        }
         Some(design.analysis_of_variance(metric, mains))
     }
 
@@ -233,18 +225,20 @@ fn values<'a>(parameter: &Parameter, runs: &[&'a RunSpec]) -> Levels<'a> {
 /// Returns the largest number of levels per parameter that fits in [`MAX_COLUMNS`]. `values` holds the number
 /// of distinct values of each parameter.
 fn max_levels(values: &[usize]) -> usize {
-    let columns = |max_count: usize| {
-        let of = |count: &usize| (*count).min(max_count) - 1;
-        let mains: usize = values.iter().map(of).sum();
-        let squares: usize = values.iter().map(|count| of(count).pow(2)).sum();
-        // The sum of products over all pairs is ((Σ a)² − Σ a²) / 2.
-        mains + (mains * mains - squares) / 2
-    };
     let largest = values.iter().copied().max().unwrap_or(2).min(MAX_COLUMNS);
     (2..=largest)
         .rev()
-        .find(|&max_count| columns(max_count) <= MAX_COLUMNS)
+        .find(|&max_count| column_count(values, max_count) <= MAX_COLUMNS)
         .unwrap_or(2)
+}
+
+/// Counts the columns of all main effects and interactions, if no parameter has more than `max_count` levels.
+fn column_count(values: &[usize], max_count: usize) -> usize {
+    let of = |count: &usize| (*count).min(max_count) - 1;
+    let mains: usize = values.iter().map(of).sum();
+    let squares: usize = values.iter().map(|count| of(count).pow(2)).sum();
+    // The sum of products over all pairs is ((Σ a)² − Σ a²) / 2.
+    mains + (mains * mains - squares) / 2
 }
 
 /// Merges adjacent values into at most `max_count` levels, and returns a run from the middle of each level.
@@ -324,15 +318,14 @@ impl FactorialDesign {
     /// Builds the normal equations for the intercept and `terms`. `value` maps the measurements in a cell to
     /// the cell's weight and its response value y.
     fn fits(&self, terms: &[Vec<usize>], value: impl Fn(&[f64]) -> (f64, f64)) -> Fits {
-        let row = |(key, cell): (&Vec<usize>, &Vec<f64>)| {
+        let equations = NormalEquations::of(self.cells.iter().map(|(key, cell)| {
             let mut row = vec![1.0];
             terms
                 .iter()
                 .for_each(|term| row.extend(self.columns(term, key)));
             let (weight, y) = value(cell);
             (row, weight, y)
-        };
-        let equations = NormalEquations::of(self.cells.iter().map(row));
+        }));
         let mut end = 1;
         let columns = terms.iter().map(|term| {
             let start = end;
@@ -353,13 +346,12 @@ impl FactorialDesign {
     fn columns(&self, term: &[usize], key: &[usize]) -> Vec<f64> {
         term.iter().fold(vec![1.0], |columns, &index| {
             let last = self.counts[index] - 1;
-            let code = |level: usize| match key[index] {
-                own if own == last => -1.0,
-                own => f64::from(u8::from(own == level)),
-            };
+            let own = key[index];
             columns
                 .iter()
-                .flat_map(|column| (0..last).map(move |level| column * code(level)))
+                .flat_map(|column| {
+                    (0..last).map(move |level| column * effect_code(own, level, last))
+                })
                 .collect()
         })
     }
@@ -422,21 +414,30 @@ impl FactorialDesign {
         let sequential = fits.sequential_squares(&order);
         let unexplained = (total - within - sequential.iter().sum::<f64>()).max(0.0);
         let tests = gains.len();
-        let term = |((of, squares, freedom), own)| {
-            let verdict = verdict((squares, freedom), error, tests);
-            Term {
-                of,
-                share: share(own),
-                verdict,
-            }
-        };
         Effects {
             figure: metric,
             parameters,
             noise: (degrees_of_freedom > 0).then(|| share(within)),
             others: (mains > 2).then(|| share(unexplained)),
-            terms: gains.into_iter().zip(sequential).map(term).collect(),
+            terms: gains
+                .into_iter()
+                .zip(sequential)
+                .map(|((of, squares, freedom), own)| Term {
+                    of,
+                    share: share(own),
+                    verdict: verdict((squares, freedom), error, tests),
+                })
+                .collect(),
         }
+    }
+}
+
+/// Returns the entry in the column of `level` for a cell whose level is `own`.
+fn effect_code(own: usize, level: usize, last: usize) -> f64 {
+    if own == last {
+        -1.0
+    } else {
+        f64::from(u8::from(own == level))
     }
 }
 

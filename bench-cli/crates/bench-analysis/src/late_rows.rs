@@ -63,7 +63,6 @@ pub fn has_overlong_timeout(record: &RunRecord) -> bool {
 /// Returns whether a run failed with almost no messages between nodes, and nearly all values lost or very
 /// slow.
 pub(crate) fn lost_nearly_all(record: &RunRecord) -> bool {
-    const MIN_LOST_FRACTION: f64 = 0.9;
     const MAX_MSGS_PER_OP: f64 = 0.5;
     if record.is_ok()
         || record
@@ -73,15 +72,19 @@ pub(crate) fn lost_nearly_all(record: &RunRecord) -> bool {
         return false;
     }
     record.metrics().is_some_and(|metrics| {
-        let is_lost = || {
-            let lost = metrics.lost_count? + metrics.never_read_count?;
-            Some(lost > 0 && lost as f64 >= MIN_LOST_FRACTION * metrics.attempt_count? as f64)
-        };
         let median = metrics.stable.and_then(|stable| stable.p50);
         let counts_no_values = !record.settings().workload.is_set();
         median.is_some_and(|median| median >= record.settings().recovery)
-            || is_lost().unwrap_or(counts_no_values)
+            || are_most_values_lost(record).unwrap_or(counts_no_values)
     })
+}
+
+/// Returns whether nearly all values were lost or never read, or `None` if the run has not counted them.
+fn are_most_values_lost(record: &RunRecord) -> Option<bool> {
+    const MIN_LOST_FRACTION: f64 = 0.9;
+    let metrics = record.metrics()?;
+    let lost = metrics.lost_count? + metrics.never_read_count?;
+    Some(lost > 0 && lost as f64 >= MIN_LOST_FRACTION * metrics.attempt_count? as f64)
 }
 
 /// Returns whether the batch timeout is at least as long as the run.

@@ -14,19 +14,6 @@ use bench_runner::options::value::Value;
 /// Compares the series, settings and parameters of two sweeps. For each one that differs, returns the
 /// formatted values of both sweeps.
 pub fn differences(one: &[RunRecord], other: &[RunRecord]) -> Vec<(String, String)> {
-    let differing = |name: &dyn Fn(&RunRecord) -> String,
-                     order: &dyn Fn(&RunRecord) -> Option<Value>| {
-        let names = |records: &[RunRecord]| {
-            // Records are in the order in which runs finished. Sort them so that the values are listed in
-            // ascending order.
-            let mut records: Vec<&RunRecord> = records.iter().collect();
-            records.sort_by_cached_key(|record| order(record));
-            distinct(records.into_iter().map(name))
-        };
-        let (one, other) = (names(one), names(other));
-        let is_same = one.len() == other.len() && one.iter().all(|name| other.contains(name));
-        (!is_same).then(|| (one.join(", "), other.join(", ")))
-    };
     let mut all = Parameter::all(one.iter().chain(other).map(|record| &record.run));
     // The series name already includes the strategy.
     all.retain(|parameter| *parameter != Parameter::Strategy);
@@ -36,17 +23,41 @@ pub fn differences(one: &[RunRecord], other: &[RunRecord]) -> Vec<(String, Strin
         !matches!(parameter, Parameter::Setting(_)) || varying.contains(parameter)
     });
     let parameters = all.iter().map(|parameter| {
-        let label = |record: &RunRecord| match parameter.label(&record.run) {
-            label if label.is_empty() => format!("no {}", parameter.name().replace('_', " ")),
-            label => label,
-        };
-        differing(&label, &|record| parameter.of(&record.run))
+        differing(
+            [one, other],
+            &|record| parameter_label(parameter, record),
+            &|record| parameter.of(&record.run),
+        )
     });
-    [differing(&RunRecord::series, &|_| None)]
+    [differing([one, other], &RunRecord::series, &|_| None)]
         .into_iter()
         .chain(parameters)
         .flatten()
         .collect()
+}
+
+fn parameter_label(parameter: &Parameter, record: &RunRecord) -> String {
+    match parameter.label(&record.run) {
+        label if label.is_empty() => format!("no {}", parameter.name().replace('_', " ")),
+        label => label,
+    }
+}
+
+/// Lists the names that the runs of each sweep have, unless both sweeps have the same ones.
+fn differing(
+    sweeps: [&[RunRecord]; 2],
+    name: &dyn Fn(&RunRecord) -> String,
+    order: &dyn Fn(&RunRecord) -> Option<Value>,
+) -> Option<(String, String)> {
+    let [one, other] = sweeps.map(|records| {
+        // Records are in the order in which runs finished. Sort them so that the values are listed in
+        // ascending order.
+        let mut records: Vec<&RunRecord> = records.iter().collect();
+        records.sort_by_cached_key(|record| order(record));
+        distinct(records.into_iter().map(name))
+    });
+    let is_same = one.len() == other.len() && one.iter().all(|name| other.contains(name));
+    (!is_same).then(|| (one.join(", "), other.join(", ")))
 }
 
 /// Formats the settings of `records`, one string per setting, with differing values separated by `/`. Rarely
@@ -92,32 +103,40 @@ fn settings_with<'a>(
             |record: &&RunRecord| (setting.get)(record.settings()) != (setting.get)(&default);
         usual.contains(&setting.name) || records.iter().any(differs)
     };
-    let values = |setting: &SettingDef| {
-        let label = |record: &&RunRecord| match setting.kind {
-            _ if setting.name == "topology" => setting.text_of(record.settings()),
-            // A bare word such as "constant" needs the name of its setting.
-            ValueKind::Word => {
-                format!(
-                    "{} {}",
-                    setting.name.replace('_', " "),
-                    setting.text_of(record.settings())
-                )
-            }
-            _ => setting.label_of(record.settings()),
-        };
-        let labels = distinct(records.iter().map(label));
-        if setting.name == "latency" {
-            network_latencies(&records).unwrap_or_else(|| labels.join(" / "))
-        } else if setting.name == "topology" {
-            // A node may ignore it.
-            format!("suggested topology {}", labels.join(" / "))
-        } else {
-            labels.join(" / ")
-        }
-    };
-    let known = SettingDef::ALL.iter().filter(is_shown).map(values);
+    let known = SettingDef::ALL
+        .iter()
+        .filter(is_shown)
+        .map(|setting| setting_values(setting, &records));
     let unknown = (!unknown.is_empty()).then(|| "some runs have unknown settings".to_owned());
     known.chain(unknown).collect()
+}
+
+/// Formats the values that `setting` has in `records`.
+fn setting_values(setting: &SettingDef, records: &[&RunRecord]) -> String {
+    let labels = distinct(records.iter().map(|record| setting_label(setting, record)));
+    if setting.name == "latency" {
+        network_latencies(records).unwrap_or_else(|| labels.join(" / "))
+    } else if setting.name == "topology" {
+        // A node may ignore it.
+        format!("suggested topology {}", labels.join(" / "))
+    } else {
+        labels.join(" / ")
+    }
+}
+
+fn setting_label(setting: &SettingDef, record: &RunRecord) -> String {
+    match setting.kind {
+        _ if setting.name == "topology" => setting.text_of(record.settings()),
+        // A bare word such as "constant" needs the name of its setting.
+        ValueKind::Word => {
+            format!(
+                "{} {}",
+                setting.name.replace('_', " "),
+                setting.text_of(record.settings())
+            )
+        }
+        _ => setting.label_of(record.settings()),
+    }
 }
 
 /// Formats several latencies as `network latency 10, 50 or 100 ms`. Returns `None` if all runs have the same.

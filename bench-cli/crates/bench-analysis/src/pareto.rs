@@ -150,7 +150,7 @@ type Sample = [Vec<f64>; 3];
 
 /// Collects the metrics of `runs`. Returns `None` if a run is not ok, or a value has no logarithm.
 fn sample(runs: &[&RunRecord]) -> Option<Sample> {
-    let values = |metric: Metric| -> Option<Vec<f64>> {
+    let [messages, median, max] = Metric::LIMITED.map(|metric: Metric| -> Option<Vec<f64>> {
         runs.iter()
             .map(|run| {
                 metric
@@ -158,8 +158,7 @@ fn sample(runs: &[&RunRecord]) -> Option<Sample> {
                     .filter(|value| metric.logarithm(*value).is_some())
             })
             .collect()
-    };
-    let [messages, median, max] = Metric::LIMITED.map(values);
+    });
     Some([messages?, median?, max?])
 }
 
@@ -182,16 +181,18 @@ fn behind(messages: &MetricStats, latency: &MetricStats) -> Vec<bool> {
 /// Returns, for each sample, whether it is on the Pareto front. `behind` marks the samples whose medians are
 /// dominated; only those need a significance test.
 fn front(measures: [&MetricStats; 2], behind: &[bool]) -> Vec<bool> {
-    let beats = |a: usize, b: usize| {
-        measures
-            .iter()
-            .all(|measure| measure.medians[a] <= measure.medians[b])
-            && measures.iter().any(|measure| measure.is_lower(a, b))
-    };
     let count = behind.len();
     (0..count)
-        .map(|one| !behind[one] || !(0..count).any(|other| beats(other, one)))
+        .map(|one| !behind[one] || !(0..count).any(|other| beats(measures, other, one)))
         .collect()
+}
+
+/// Returns whether sample `a` is no worse than `b` in both metrics, and significantly better in one.
+fn beats(measures: [&MetricStats; 2], a: usize, b: usize) -> bool {
+    measures
+        .iter()
+        .all(|measure| measure.medians[a] <= measure.medians[b])
+        && measures.iter().any(|measure| measure.is_lower(a, b))
 }
 
 /// The statistics of one metric, with one entry per configuration.
@@ -217,10 +218,6 @@ impl MetricStats {
             points.filter_map(|(index, y)| Some((index, Metric::LIMITED[metric].logarithm(y)?)));
         let groups = Groups::of(&points.collect::<Vec<_>>());
         let degrees_of_freedom = groups.degrees_of_freedom() as f64;
-        let least = || {
-            (groups.pure_error() / degrees_of_freedom).sqrt()
-                * t_quantile(1.0 - error, degrees_of_freedom)
-        };
         MetricStats {
             medians: samples
                 .iter()
@@ -231,7 +228,10 @@ impl MetricStats {
                 .iter()
                 .map(|group| (group.mean(), group.ys.len() as f64))
                 .collect(),
-            least: (degrees_of_freedom > 0.0).then(least),
+            least: (degrees_of_freedom > 0.0).then(|| {
+                (groups.pure_error() / degrees_of_freedom).sqrt()
+                    * t_quantile(1.0 - error, degrees_of_freedom)
+            }),
         }
     }
 

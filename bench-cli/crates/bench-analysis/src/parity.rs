@@ -52,7 +52,25 @@ pub struct MedianRatio<'a> {
     pub limit: f64,
 }
 
-impl MedianRatio<'_> {
+impl<'a> MedianRatio<'a> {
+    fn new(
+        configuration: &'a RunRecord,
+        metric: Metric,
+        Pair { before, after }: &Pair,
+        limit: f64,
+    ) -> Option<MedianRatio<'a>> {
+        let positive = |ys: &[f64]| Vec::from_iter(ys.iter().map(|y| metric.above_zero(*y)));
+        Some(MedianRatio {
+            configuration,
+            figure: metric,
+            recorded: Spread::of(before.ys.iter().copied())?,
+            measured: Spread::of(after.ys.iter().copied())?,
+            runs: (before.ys.len(), after.ys.len()),
+            interval: ratio_interval(&positive(&after.ys), &positive(&before.ys)),
+            limit,
+        })
+    }
+
     /// Returns the measured median divided by the recorded median.
     pub fn ratio(&self) -> f64 {
         self.figure.above_zero(self.measured.median) / self.figure.above_zero(self.recorded.median)
@@ -107,36 +125,21 @@ impl<'a> Parity<'a> {
                 } else {
                     tolerance.latency
                 };
-                let positive = |ys: &[f64]| {
-                    ys.iter()
-                        .map(|y| metric.above_zero(*y))
-                        .collect::<Vec<f64>>()
-                };
-                let ratio = |Pair { before, after }: Pair| {
-                    Some(MedianRatio {
-                        configuration: recorded.at(before.x).next()?,
-                        figure: metric,
-                        recorded: Spread::of(before.ys.iter().copied())?,
-                        measured: Spread::of(after.ys.iter().copied())?,
-                        runs: (before.ys.len(), after.ys.len()),
-                        interval: ratio_interval(&positive(&after.ys), &positive(&before.ys)),
-                        limit,
-                    })
-                };
                 ratios.extend(
                     Pair::all(recorded, measured, metric)
                         .into_iter()
-                        .filter_map(ratio),
+                        .filter_map(|pair| {
+                            let configuration = recorded.at(pair.before.x).next()?;
+                            MedianRatio::new(configuration, metric, &pair, limit)
+                        }),
                 );
             }
         }
         // Keep the metrics of each configuration together.
-        let name = |record: &RunRecord| record.strategy().map_or("", StrategyKind::name);
         ratios.sort_by_key(|ratio| {
-            (
-                name(ratio.configuration),
-                ratio.configuration.run.batch_timeout,
-            )
+            let record = ratio.configuration;
+            let strategy = record.strategy().map_or("", StrategyKind::name);
+            (strategy, record.run.batch_timeout)
         });
         Parity { ratios, tolerance }
     }

@@ -155,16 +155,15 @@ impl<'a> Series<'a> {
             if !record.run.has_settings() {
                 typed_positions.insert(record.id(), position);
             }
-            let new = |name: &String| Series {
-                name: name.clone(),
-                subject: names.subject(&record.run),
-                settings: names.settings(&record.run),
-                axis: names.axis.clone(),
-                records: Vec::new(),
-            };
             series
                 .entry(names.series(&record.run))
-                .or_insert_with_key(new)
+                .or_insert_with_key(|name| Series {
+                    name: name.clone(),
+                    subject: names.subject(&record.run),
+                    settings: names.settings(&record.run),
+                    axis: names.axis.clone(),
+                    records: Vec::new(),
+                })
                 .records
                 .push(record);
         }
@@ -177,7 +176,7 @@ impl<'a> Series<'a> {
         }
         // Sort the series, so that the result does not depend on the order in which runs ended. Rows without
         // settings are in the order in which a person gave them, and keep it.
-        let key = |series: &Series<'a>| {
+        series.sort_by_cached_key(|series| {
             let typed_position = series
                 .records
                 .iter()
@@ -188,8 +187,7 @@ impl<'a> Series<'a> {
                 series.records.first().map(|record| order(record)),
                 series.name.clone(),
             )
-        };
-        series.sort_by_cached_key(key);
+        });
         series
     }
 
@@ -223,16 +221,15 @@ impl<'a> Series<'a> {
     /// Partitions series by their settings. Each partition gets its own advice, since a user can choose a
     /// strategy and a timeout, but not the node count or the network latency.
     pub(crate) fn by_settings(series: &[Series<'a>]) -> Vec<Vec<Series<'a>>> {
-        let of = |settings: String| {
-            series
-                .iter()
-                .filter(|one| one.settings == settings)
-                .cloned()
-                .collect()
-        };
         distinct(series.iter().map(|one| one.settings.clone()))
             .into_iter()
-            .map(of)
+            .map(|settings| {
+                series
+                    .iter()
+                    .filter(|one| one.settings == settings)
+                    .cloned()
+                    .collect()
+            })
             .collect()
     }
 
@@ -249,10 +246,9 @@ impl<'a> Series<'a> {
 
     /// Returns whether the series has one configuration, and its node neither a batch timeout nor a parameter.
     pub fn is_as_it_is(&self) -> bool {
-        let is_as_it_is = |record: &&RunRecord| {
+        self.records.iter().all(|record| {
             record.run.values().is_empty() && record.settings() == self.records[0].settings()
-        };
-        self.records.iter().all(is_as_it_is)
+        })
     }
 
     /// Returns whether the series has one configuration, whose values wait for no timer.
@@ -400,19 +396,21 @@ impl<'a> Series<'a> {
 
     /// Summarises the runs at each value on the horizontal axis, in ascending order.
     pub fn by_x(&self) -> Vec<Point> {
-        let point = |records: &[&RunRecord]| {
-            let x = self.x(records[0])?;
-            let label = if lacks_timeout(&self.axis, records[0]) && records[0].has_verdict() {
-                in_place_of_timeout(records).to_owned()
-            } else {
-                self.axis.label(&records[0].run)
-            };
-            Some(Point::new(x, label, records))
-        };
         self.records
             .chunk_by(|a, b| self.x(a) == self.x(b))
-            .filter_map(point)
+            .filter_map(|records| self.point(records))
             .collect()
+    }
+
+    /// Summarises `records`, which have the same value on the horizontal axis.
+    fn point(&self, records: &[&RunRecord]) -> Option<Point> {
+        let x = self.x(records[0])?;
+        let label = if lacks_timeout(&self.axis, records[0]) && records[0].has_verdict() {
+            in_place_of_timeout(records).to_owned()
+        } else {
+            self.axis.label(&records[0].run)
+        };
+        Some(Point::new(x, label, records))
     }
 }
 
@@ -462,14 +460,12 @@ fn order(record: &RunRecord) -> impl Ord + use<> {
 
 /// Returns a key for natural sorting, in which `2n` comes before `10n`.
 fn natural_key(value: Value) -> (u64, Value) {
-    let digits = |word: &str| {
-        word.chars()
-            .take_while(char::is_ascii_digit)
-            .collect::<String>()
-    };
     let leading = value
         .as_word()
-        .and_then(|word| digits(word).parse().ok())
+        .and_then(|word| {
+            let digits: String = word.chars().take_while(char::is_ascii_digit).collect();
+            digits.parse().ok()
+        })
         .unwrap_or(0);
     (leading, value)
 }

@@ -68,10 +68,9 @@ impl Threshold {
             .flat_map(|series| self.values(series))
             .collect();
         let crossings = values.iter().filter(|(_, value)| self.holds(value));
-        let message = |(runs, value): &(String, Value)| {
-            format!("{} is {} in {runs}", self.name(), self.show(value))
-        };
-        (values.len(), crossings.map(message).collect())
+        let messages = crossings
+            .map(|(runs, value)| format!("{} is {} in {runs}", self.name(), self.show(value)));
+        (values.len(), messages.collect())
     }
 
     /// Returns the heading or the column that the threshold names.
@@ -110,38 +109,42 @@ impl Threshold {
     fn values(&self, series: &Series<'_>) -> Vec<(String, Value)> {
         let name =
             |record: &RunRecord| format!("{} at {}", series.name, series.axis.label(&record.run));
-        let value = |record: &RunRecord| match self.cell(record) {
-            Cell::Empty => None,
-            Cell::Count(count) => Some(Value::number(count as f64)),
-            Cell::Number(number) => Some(Value::number(number)),
-            Cell::Flag(flag) => Some(Value::word(flag)),
-            Cell::Text(text) | Cell::Arguments(text) => Some(Value::Word(text)),
-        };
         if self.scope == Aggregation::EveryRun {
             let run =
                 |record: &&RunRecord| format!("run {} of {}", record.run.repetition, name(record));
             return series
                 .records
                 .iter()
-                .filter_map(|record| Some((run(record), value(record)?)))
+                .filter_map(|record| Some((run(record), self.value_of(record)?)))
                 .collect();
         }
         let points = series
             .records
             .chunk_by(|one, other| series.x(one) == series.x(other));
-        let median = |point: &[&RunRecord]| {
-            let usable = point.iter().filter(|record| record.is_ok());
-            let numbers: Vec<f64> = usable
-                .filter_map(|record| value(record)?.as_number())
-                .collect();
-            let runs = format!(
-                "{} (median of {})",
-                name(point.first()?),
-                count(numbers.len(), "run")
-            );
-            Some((runs, Value::number(Spread::of(numbers)?.median)))
-        };
-        points.filter_map(median).collect()
+        points
+            .filter_map(|point| {
+                let usable = point.iter().filter(|record| record.is_ok());
+                let numbers: Vec<f64> = usable
+                    .filter_map(|record| self.value_of(record)?.as_number())
+                    .collect();
+                let runs = format!(
+                    "{} (median of {})",
+                    name(point.first()?),
+                    count(numbers.len(), "run")
+                );
+                Some((runs, Value::number(Spread::of(numbers)?.median)))
+            })
+            .collect()
+    }
+
+    fn value_of(&self, record: &RunRecord) -> Option<Value> {
+        match self.cell(record) {
+            Cell::Empty => None,
+            Cell::Count(count) => Some(Value::number(count as f64)),
+            Cell::Number(number) => Some(Value::number(number)),
+            Cell::Flag(flag) => Some(Value::word(flag)),
+            Cell::Text(text) | Cell::Arguments(text) => Some(Value::Word(text)),
+        }
     }
 
     fn holds(&self, value: &Value) -> bool {
@@ -220,8 +223,10 @@ impl FromStr for Threshold {
             .into_iter()
             .find_map(|comparison| Some((comparison, rest.strip_prefix(comparison.0)?.trim())))
             .ok_or_else(|| format!("{example}; comparisons are > >= < <= == !="))?;
-        let unquoted = |quote| value.strip_prefix(quote)?.strip_suffix(quote);
-        let value = ['"', '\''].into_iter().find_map(unquoted).unwrap_or(value);
+        let value = ['"', '\'']
+            .into_iter()
+            .find_map(|quote| value.strip_circumfix(quote, quote))
+            .unwrap_or(value);
         let named = columns::all()
             .iter()
             .find(|column| column.name.eq_ignore_ascii_case(name));

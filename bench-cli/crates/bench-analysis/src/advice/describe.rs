@@ -12,16 +12,8 @@ pub fn describe(assessed: &Assessed) -> String {
 /// Formats the mean and prediction interval of each metric. Omits the intervals if one exceeds 20 % of its
 /// mean: with only two runs, an interval can be many times the mean.
 pub(crate) fn expected(assessed: &Assessed) -> String {
-    const MAX_RELATIVE_MARGIN: f64 = 0.2;
     let metrics = || Metric::LIMITED.into_iter();
-    let is_wide = |metric| {
-        let predicted = assessed.predicted(metric);
-        predicted.is_some_and(|one| {
-            one.margin
-                .is_some_and(|margin| margin > MAX_RELATIVE_MARGIN * one.mean)
-        })
-    };
-    let show_margins = !metrics().any(is_wide);
+    let show_margins = !metrics().any(|metric| has_wide_interval(assessed, metric));
     let metrics = metrics().filter_map(|metric| {
         let Predicted { mean, margin } = assessed.predicted(metric)?;
         let margin = if show_margins { margin } else { None };
@@ -40,4 +32,12 @@ pub(crate) fn expected(assessed: &Assessed) -> String {
         runs => format!("mean of {runs} runs; another run may differ by over 20 %"),
     };
     format!("{} ({runs})", metrics.join(", "))
+}
+
+fn has_wide_interval(assessed: &Assessed, metric: Metric) -> bool {
+    const MAX_RELATIVE_MARGIN: f64 = 0.2;
+    let Some(Predicted { mean, margin }) = assessed.predicted(metric) else {
+        return false;
+    };
+    margin.is_some_and(|margin| margin > MAX_RELATIVE_MARGIN * mean)
 }

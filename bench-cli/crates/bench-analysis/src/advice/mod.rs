@@ -103,14 +103,15 @@ impl Advice {
     /// Returns two passing configurations: the one with the fewest messages and the one with the lowest
     /// maximum latency. Empty if none passes.
     pub fn recommended(&self) -> Vec<BestConfiguration> {
-        let best = |(metric, aim)| {
-            Some(BestConfiguration {
-                limits: self.limits.clone(),
-                aim,
-                assessed: self.best(metric)?.clone(),
+        AIMS.into_iter()
+            .filter_map(|(metric, aim)| {
+                Some(BestConfiguration {
+                    limits: self.limits.clone(),
+                    aim,
+                    assessed: self.best(metric)?.clone(),
+                })
             })
-        };
-        AIMS.into_iter().filter_map(best).collect()
+            .collect()
     }
 
     /// Returns the passing configuration with the lowest mean of `metric`. Among those whose messages differ only by

@@ -30,26 +30,27 @@ pub fn compare_bytes(
     };
     // Bytes are tested like msgs/op: without rounding, and without an allowance for late runs.
     let metric = (Metric::BytesPerOp, Metric::MsgsPerOp);
-    let overall = |(before, after)| {
-        compare_metric(before, after, metric, &options)
-            .into_iter()
-            .next()
-    };
     let mut tested: Vec<Tested> = pairs(baseline, other)
         .into_iter()
-        .filter_map(overall)
+        .filter_map(|(before, after)| {
+            compare_metric(before, after, metric, &options)
+                .into_iter()
+                .next()
+        })
         .collect();
     holm_correct(tested.iter_mut());
-    let change = |Tested { mut difference, .. }| {
-        difference.conclude(threshold);
-        Some(BytesChange {
-            means: difference.means?,
-            relative: difference.relative,
-            interval: difference.interval(),
-            p: difference.p,
-            conclusion: difference.conclusion,
-            series: difference.series,
+    tested
+        .into_iter()
+        .filter_map(|Tested { mut difference, .. }| {
+            difference.conclude(threshold);
+            Some(BytesChange {
+                means: difference.means?,
+                relative: difference.relative,
+                interval: difference.interval(),
+                p: difference.p,
+                conclusion: difference.conclusion,
+                series: difference.series,
+            })
         })
-    };
-    tested.into_iter().filter_map(change).collect()
+        .collect()
 }

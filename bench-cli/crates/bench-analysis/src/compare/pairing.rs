@@ -76,12 +76,14 @@ pub(crate) fn configurations<'r>(
     all
 }
 
+/// A rule by which two series may be paired.
+type Alike = fn(&Series<'_>, &Series<'_>) -> bool;
+
 /// Pairs each baseline series with its counterpart, by the rules in the module documentation.
 pub fn pairs<'a, 'r>(
     before: &'a [Series<'r>],
     after: &'a [Series<'r>],
 ) -> Vec<(&'a Series<'r>, &'a Series<'r>)> {
-    type Alike = fn(&Series<'_>, &Series<'_>) -> bool;
     const RULES: [Alike; 3] = [
         |one, other| one.name == other.name,
         |one, other| one.settings == other.settings,
@@ -90,19 +92,11 @@ pub fn pairs<'a, 'r>(
     let mut left: [Vec<&Series<'r>>; 2] = [before.iter().collect(), after.iter().collect()];
     let mut pairs = Vec::new();
     for alike in RULES {
-        let only = |one: &Series<'r>, among: &[&'a Series<'r>]| {
-            let mut like_it = among
-                .iter()
-                .copied()
-                .filter(|other| alike(one, other) && has_batcher(one) == has_batcher(other));
-            let first = like_it.next()?;
-            like_it.next().is_none().then_some(first)
-        };
         let found: Vec<_> = left[0]
             .iter()
             .filter_map(|one| {
-                let other = only(one, &left[1])?;
-                only(other, &left[0]).map(|_| (*one, other))
+                let other = only_match(alike, one, &left[1])?;
+                only_match(alike, other, &left[0]).map(|_| (*one, other))
             })
             .collect();
         for (one, other) in &found {
@@ -114,6 +108,20 @@ pub fn pairs<'a, 'r>(
     // Restore the baseline's order.
     pairs.sort_by_key(|(one, _)| before.iter().position(|series| series.name == one.name));
     pairs
+}
+
+/// Returns the series in `among` that is like `series`, if there is exactly one.
+fn only_match<'a, 'r>(
+    alike: Alike,
+    series: &Series<'_>,
+    among: &[&'a Series<'r>],
+) -> Option<&'a Series<'r>> {
+    let mut matches = among
+        .iter()
+        .copied()
+        .filter(|other| alike(series, other) && has_batcher(series) == has_batcher(other));
+    let first = matches.next()?;
+    matches.next().is_none().then_some(first)
 }
 
 /// Groups the series of two sweeps by the settings that both have, since results under different settings do not compete.
@@ -160,14 +168,17 @@ impl Pair {
     /// Pairs the samples of one metric at each timeout that both series have.
     pub(crate) fn all(before: &Series<'_>, after: &Series<'_>, metric: Metric) -> Vec<Pair> {
         let [before, after] = [before, after].map(|series| Groups::of(&series.values(metric)));
-        let pair = |before: &Group| {
-            let after = after.as_slice().iter().find(|after| after.x == before.x)?;
-            Some(Pair {
-                before: before.clone(),
-                after: after.clone(),
+        before
+            .as_slice()
+            .iter()
+            .filter_map(|before| {
+                let after = after.as_slice().iter().find(|after| after.x == before.x)?;
+                Some(Pair {
+                    before: before.clone(),
+                    after: after.clone(),
+                })
             })
-        };
-        before.as_slice().iter().filter_map(pair).collect()
+            .collect()
     }
 
     /// Collects the *twins* at `x`, in the same order on both sides: simulated runs with equal seeds, which meet the
@@ -178,18 +189,13 @@ impl Pair {
         metric: Metric,
         x: f64,
     ) -> Option<Pair> {
-        let keyed = |run: &RunRecord| {
-            let is_simulated =
-                run.run.backend().clock() == ClockKind::Simulated && !run.fell_back();
-            if !is_simulated {
-                return None;
-            }
-            Some(((run.run.seed?, run.run.repetition), metric.of(run)?))
-        };
-        let mut later: HashMap<_, _> = after.at(x).filter_map(keyed).collect();
+        let mut later: HashMap<_, _> = after
+            .at(x)
+            .filter_map(|run| keyed_by_seed(run, metric))
+            .collect();
         let twins = before
             .at(x)
-            .filter_map(keyed)
+            .filter_map(|run| keyed_by_seed(run, metric))
             .filter_map(|(key, y)| Some((y, later.remove(&key)?)));
         let (before, after): (Vec<f64>, Vec<f64>) = twins.unzip();
         (!before.is_empty()).then_some(Pair {
@@ -217,4 +223,13 @@ impl Pair {
         let [before, after] = Pair::means(pairs, metric).map(|mean| metric.above_zero(mean));
         after / before - 1.0
     }
+}
+
+/// Returns the seed and repetition that a simulated run shares with its twin, and its value of `metric`.
+fn keyed_by_seed(run: &RunRecord, metric: Metric) -> Option<((u64, u32), f64)> {
+    let is_simulated = run.run.backend().clock() == ClockKind::Simulated && !run.fell_back();
+    if !is_simulated {
+        return None;
+    }
+    Some(((run.run.seed?, run.run.repetition), metric.of(run)?))
 }

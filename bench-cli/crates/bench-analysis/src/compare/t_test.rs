@@ -43,6 +43,25 @@ struct Sample {
     min_variance: f64,
 }
 
+impl Sample {
+    /// Takes the difference between each run and its twin, both relative to their side's mean.
+    fn from_twins(Pair { before, after }: &Pair, scale: Scale) -> Sample {
+        let (size_before, size_after) = (scale.of(before), scale.of(after));
+        let twins = before.ys.iter().zip(&after.ys);
+        let differences = Group {
+            x: before.x,
+            ys: twins
+                .map(|(one, twin)| twin / size_after - one / size_before)
+                .collect(),
+        };
+        Sample {
+            size: before.ys.len(),
+            squares: differences.squares(),
+            min_variance: scale.rounding(before) + scale.rounding(after),
+        }
+    }
+}
+
 /// Makes the values of a metric relative.
 #[derive(Clone, Copy)]
 struct Scale {
@@ -80,39 +99,25 @@ impl TTest {
     /// Tests the change over `pairs`, whose runs are independent. Returns `None` without repetitions.
     pub(super) fn new(pairs: &[Pair], metric: Metric) -> Option<TTest> {
         let scale = Scale::new(pairs, metric);
-        let sample = |group: &Group| Sample {
-            size: group.ys.len(),
-            squares: group.squares() / scale.of(group).powi(2),
-            min_variance: scale.rounding(group),
-        };
         let samples = pairs
             .iter()
             .flat_map(|pair| [&pair.before, &pair.after])
-            .map(sample);
+            .map(|group| Sample {
+                size: group.ys.len(),
+                squares: group.squares() / scale.of(group).powi(2),
+                min_variance: scale.rounding(group),
+            });
         TTest::from_samples(&samples.collect::<Vec<_>>(), pairs, scale)
     }
 
     /// Tests the change over `twins` by the differences within them, each run taken relative to its side's mean.
     pub(super) fn paired(twins: &[Pair], metric: Metric) -> Option<TTest> {
         let scale = Scale::new(twins, metric);
-        let sample = |Pair { before, after }: &Pair| {
-            let (size_before, size_after) = (scale.of(before), scale.of(after));
-            let differences = before
-                .ys
-                .iter()
-                .zip(&after.ys)
-                .map(|(one, twin)| twin / size_after - one / size_before);
-            Sample {
-                size: before.ys.len(),
-                squares: Group {
-                    x: before.x,
-                    ys: differences.collect(),
-                }
-                .squares(),
-                min_variance: scale.rounding(before) + scale.rounding(after),
-            }
-        };
-        TTest::from_samples(&twins.iter().map(sample).collect::<Vec<_>>(), twins, scale)
+        let samples: Vec<Sample> = twins
+            .iter()
+            .map(|pair| Sample::from_twins(pair, scale))
+            .collect();
+        TTest::from_samples(&samples, twins, scale)
     }
 
     fn from_samples(samples: &[Sample], pairs: &[Pair], scale: Scale) -> Option<TTest> {
@@ -143,24 +148,26 @@ impl TTest {
     /// `intolerable`, if the noise stays as it is.
     pub(crate) fn runs_to_decide(self, intolerable: f64) -> u32 {
         const MAX_RUNS: u32 = 1000;
-        let decides = |runs: &u32| {
-            let runs = f64::from(*runs);
-            let (error, degrees_of_freedom) = (
-                self.error_of_one_run / runs.sqrt(),
-                self.degrees_per_run * (runs - 1.0),
-            );
-            let then = TTest {
-                error,
-                degrees_of_freedom,
-                ..self
-            };
-            then.margin(1.0 - self.level / 2.0) + then.margin(0.5 + CONFIDENCE / 2.0)
-                < intolerable.ln_1p()
-        };
         let all: Vec<u32> = (2..MAX_RUNS).collect();
-        all.get(all.partition_point(|runs| !decides(runs)))
+        all.get(all.partition_point(|&runs| !self.decides_with(runs, intolerable)))
             .copied()
             .unwrap_or(MAX_RUNS)
+    }
+
+    /// Returns whether `runs` runs per timeout are enough for [`TTest::runs_to_decide`].
+    fn decides_with(self, runs: u32, intolerable: f64) -> bool {
+        let runs = f64::from(runs);
+        let (error, degrees_of_freedom) = (
+            self.error_of_one_run / runs.sqrt(),
+            self.degrees_per_run * (runs - 1.0),
+        );
+        let then = TTest {
+            error,
+            degrees_of_freedom,
+            ..self
+        };
+        then.margin(1.0 - self.level / 2.0) + then.margin(0.5 + CONFIDENCE / 2.0)
+            < intolerable.ln_1p()
     }
 
     /// Returns the two-sided p-value, without correction.

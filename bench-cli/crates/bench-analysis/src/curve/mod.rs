@@ -216,21 +216,24 @@ impl<'a> Curve<'a> {
     /// Returns the line of `metric`, or why it has none.
     pub fn fit(&self, metric: impl Into<Metric>) -> Result<&Fit, &NoLine> {
         let metric = metric.into();
-        let fit = || {
-            // Such runs differ only by noise, and a line would pass it off as an effect.
-            if self.is_ignored {
-                return Err(NoLine::Ignored);
-            }
-            Fit::within(self.range, &self.series, metric).map_err(|error| {
-                NoLine::new(
-                    error,
-                    (&self.series, metric),
-                    self.range,
-                    self.is_only_answer,
-                )
-            })
-        };
-        self.fits[metric as usize].get_or_init(fit).as_ref()
+        self.fits[metric as usize]
+            .get_or_init(|| self.compute_fit(metric))
+            .as_ref()
+    }
+
+    fn compute_fit(&self, metric: Metric) -> Result<Fit, NoLine> {
+        // Such runs differ only by noise, and a line would pass it off as an effect.
+        if self.is_ignored {
+            return Err(NoLine::Ignored);
+        }
+        Fit::within(self.range, &self.series, metric).map_err(|error| {
+            NoLine::new(
+                error,
+                (&self.series, metric),
+                self.range,
+                self.is_only_answer,
+            )
+        })
     }
 
     /// Returns the line of `metric`, if that is a latency and has one.

@@ -227,14 +227,17 @@ impl<'a> Candidate<'a> {
 
     /// Orders those whose runs are all within the limits first, then those that were so by luck, and each by messages.
     pub(crate) fn cmp_cost_within_limits(&self, other: &Candidate<'_>) -> Ordering {
-        let rank = |candidate: &Candidate<'_>| match candidate.judgement {
+        self.rank_within_limits()
+            .cmp(&other.rank_within_limits())
+            .then(self.messages().total_cmp(&other.messages()))
+    }
+
+    fn rank_within_limits(&self) -> u8 {
+        match self.judgement {
             verdict if verdict.is_within_limits() => 0,
             ConfigurationVerdict::BeyondDelay => 1,
             _ => 2,
-        };
-        rank(self)
-            .cmp(&rank(other))
-            .then(self.messages().total_cmp(&other.messages()))
+        }
     }
 
     /// Returns whether both are the same configuration of one decision.

@@ -247,15 +247,14 @@ impl<'a> Decision<'a> {
 
     /// Returns the delay by chance at the shortest timeout. Any recommendation in its series lies below it.
     pub fn delay_by_chance(&self) -> Option<Delay<'a>> {
-        let matters = |delay: &Delay<'a>| {
-            self.recommendation()
-                .is_none_or(|best| best.run().differs_only_in_timeout(&delay.record.run))
-                || self.has_verdict(ConfigurationVerdict::BeyondDelay)
-        };
         self.delays
             .incurable()
             .filter(Delay::is_by_chance)
-            .find(matters)
+            .find(|delay| {
+                self.recommendation()
+                    .is_none_or(|best| best.run().differs_only_in_timeout(&delay.record.run))
+                    || self.has_verdict(ConfigurationVerdict::BeyondDelay)
+            })
     }
 
     /// Returns a delay of single values, if such delays have struck at several timeouts, and no other could pass.

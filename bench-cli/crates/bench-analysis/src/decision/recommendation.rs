@@ -133,15 +133,18 @@ fn unless_as_good<'d, 'a>(
     winner: &'d Candidate<'a>,
     as_written: Option<&'d Candidate<'a>>,
 ) -> &'d Candidate<'a> {
-    let is_as_good = |as_written: &&Candidate<'a>| {
-        if as_written.judgement == ConfigurationVerdict::Passed {
-            !shows_saving(&messages_of(as_written), &messages_of(winner))
-        } else {
-            // Its runs are too few to weigh a small saving.
-            as_written.grade() == Grade::Passed && as_written.messages() <= winner.messages()
-        }
-    };
-    as_written.filter(is_as_good).unwrap_or(winner)
+    as_written
+        .filter(|as_written| is_as_good(as_written, winner))
+        .unwrap_or(winner)
+}
+
+fn is_as_good(as_written: &Candidate<'_>, winner: &Candidate<'_>) -> bool {
+    if as_written.judgement == ConfigurationVerdict::Passed {
+        !shows_saving(&messages_of(as_written), &messages_of(winner))
+    } else {
+        // Its runs are too few to weigh a small saving.
+        as_written.grade() == Grade::Passed && as_written.messages() <= winner.messages()
+    }
 }
 
 fn messages_of(candidate: &Candidate<'_>) -> Vec<f64> {

@@ -61,28 +61,15 @@ impl<'a> Sweeps<'a> {
         let configurations = configurations(&self.series[0], &self.series[1]);
         let ([old, new], differing) = configurations.iter().find_map(differing_settings)?;
 
-        let words = |run: &RunSpec| -> Vec<String> {
-            let flags = differing.iter().map(|setting| {
-                let value = (setting.get)(&run.settings);
-                [format!("--{}", setting.flag()), value.to_string()]
-            });
-            flags.flatten().collect()
-        };
-        let repeated = |sweep: &GatedSweep<'_>, own: &RunSpec, other| {
-            let mut engines = differing.iter().map(|setting| setting.engines);
-            let has_settings = engines.all(|engines| engines.contains(&own.engine));
-            let command = sweep.repeated_with(words(other))?;
-            has_settings.then_some(command)
-        };
-
         let (before, after) = (self.before, self.after);
-        let [has_old, has_new] = [old, new].map(|run| words(run).join(" "));
+        let [has_old, has_new] = [old, new].map(|run| setting_flags(&differing, run).join(" "));
         Some((
             format!(
                 "{} has {has_new}, but {} has {has_old}",
                 after.name, before.name
             ),
-            repeated(after, new, old).or_else(|| repeated(before, old, new)),
+            repeated_like(after, &differing, new, old)
+                .or_else(|| repeated_like(before, &differing, old, new)),
         ))
     }
 
@@ -210,20 +197,17 @@ impl<'a> Sweeps<'a> {
         checks: &mut Checks,
     ) {
         for (side, sweep) in [(1, self.after), (0, self.before)] {
-            let lacks = |configuration: &Configuration<'_>, metric: Metric| {
-                configuration.runs[side]
-                    .iter()
-                    .any(|run: &&RunRecord| run.is_ok() && metric.of(run).is_none())
-            };
             let lacking = metrics.iter().filter(|metric| {
                 shared
                     .iter()
-                    .any(|configuration| lacks(configuration, **metric))
+                    .any(|configuration| lacks(&configuration.runs[side], **metric))
             });
             let labels: Vec<&str> = lacking.map(|metric| metric.label()).collect();
-            let places = shared
-                .iter()
-                .filter(|configuration| metrics.iter().any(|metric| lacks(configuration, *metric)));
+            let places = shared.iter().filter(|configuration| {
+                metrics
+                    .iter()
+                    .any(|metric| lacks(&configuration.runs[side], *metric))
+            });
             if !labels.is_empty() {
                 let (labels, names) = (labels.join(" and "), named(places));
                 checks.doubt(
@@ -276,21 +260,53 @@ impl<'a> Sweeps<'a> {
     }
 }
 
+/// Returns whether one of `runs` is ok, but has no value of `metric`.
+fn lacks(runs: &[&RunRecord], metric: Metric) -> bool {
+    runs.iter()
+        .any(|run| run.is_ok() && metric.of(run).is_none())
+}
+
+/// Returns the flags that give `settings` the values that they have in `run`.
+fn setting_flags(settings: &[&'static SettingDef], run: &RunSpec) -> Vec<String> {
+    let flags = settings.iter().map(|setting| {
+        let value = (setting.get)(&run.settings);
+        [format!("--{}", setting.flag()), value.to_string()]
+    });
+    flags.flatten().collect()
+}
+
+/// Returns the command that repeats `sweep` with the `settings` of `other`, if the engine of its `own` run has them.
+fn repeated_like(
+    sweep: &GatedSweep<'_>,
+    settings: &[&'static SettingDef],
+    own: &RunSpec,
+    other: &RunSpec,
+) -> Option<super::Command> {
+    let has_settings = settings
+        .iter()
+        .all(|setting| setting.engines.contains(&own.engine));
+    let command = sweep.repeated_with(setting_flags(settings, other))?;
+    has_settings.then_some(command)
+}
+
 /// Returns a run of each side of `configuration`, and the settings in which they differ, if there are any.
 fn differing_settings<'a>(
     configuration: &Configuration<'a>,
 ) -> Option<([&'a RunSpec; 2], Vec<&'static SettingDef>)> {
-    let first_run = |side: usize| {
-        let run = &configuration.runs[side].first().copied()?.run;
-        run.has_settings().then_some(run)
-    };
-    let (old, new) = (first_run(0)?, first_run(1)?);
+    let old = first_with_settings(&configuration.runs[0])?;
+    let new = first_with_settings(&configuration.runs[1])?;
 
     let differing: Vec<&SettingDef> = SettingDef::ALL
         .iter()
         .filter(|setting| (setting.get)(&old.settings) != (setting.get)(&new.settings))
         .collect();
     (!differing.is_empty()).then_some(([old, new], differing))
+}
+
+/// Returns the first of `runs`, unless its settings are unknown.
+fn first_with_settings<'a>(runs: &[&'a RunRecord]) -> Option<&'a RunSpec> {
+    let run = &runs.first().copied()?.run;
+    run.has_settings().then_some(run)
 }
 
 fn named<'a, 'r: 'a>(configurations: impl IntoIterator<Item = &'a Configuration<'r>>) -> String {

@@ -52,13 +52,12 @@ impl FromStr for Condition {
             UNMET_ANYWHERE => return Ok(Condition::UnmetAnywhere),
             _ => {}
         }
-        let with_hint = |error| {
+        text.parse().map(Condition::Threshold).map_err(|error| {
             format!(
                 "{error}\n'{UNMET}' fails if no configuration meets the limits, '{UNMET_ANYWHERE}' if none does at some settings, \
                  and '{UNMET_WITHOUT_PATCH}' if your code does not as it is"
             )
-        };
-        text.parse().map(Condition::Threshold).map_err(with_hint)
+        })
     }
 }
 
@@ -84,15 +83,19 @@ pub fn conditions(
     }
     let is_whole = checks.doubt.is_none() && !sweep.records.is_empty();
     let results = conclusions.answers();
-    let check = |condition: &Condition| match condition {
-        Condition::UnmetWithoutPatch => sweep.check_unpatched(&results, &mut checks),
-        Condition::Threshold(threshold) => check_threshold(sweep, threshold, is_whole, &mut checks),
-        Condition::Unmet => check_unmet(UNMET, sweep, conclusions, is_whole, &mut checks),
-        Condition::UnmetAnywhere => {
-            check_unmet(UNMET_ANYWHERE, sweep, conclusions, is_whole, &mut checks)
-        }
-    };
-    let covered = conditions.iter().map(check).collect();
+    let covered = conditions
+        .iter()
+        .map(|condition| match condition {
+            Condition::UnmetWithoutPatch => sweep.check_unpatched(&results, &mut checks),
+            Condition::Threshold(threshold) => {
+                check_threshold(sweep, threshold, is_whole, &mut checks)
+            }
+            Condition::Unmet => check_unmet(UNMET, sweep, conclusions, is_whole, &mut checks),
+            Condition::UnmetAnywhere => {
+                check_unmet(UNMET_ANYWHERE, sweep, conclusions, is_whole, &mut checks)
+            }
+        })
+        .collect();
     sweep.check_failures(|_| false, &mut checks);
     sweep.check_results(&results, &mut checks);
     checks.close(covered)
@@ -375,19 +378,19 @@ pub fn unmet(conclusions: &Conclusions<'_>) -> Option<&'static str> {
         return Some(UNMET_WITHOUT_PATCH);
     }
 
-    let is_met_at = |index| {
-        conclusions
-            .decisions_on(index)
-            .map(|(_, decision)| is_met(decision))
-    };
     let mut limits = 0..conclusions.limits().len();
-    if limits
-        .clone()
-        .any(|index| !is_met_at(index).any(|is_met| is_met))
-    {
+    if limits.clone().any(|index| {
+        !conclusions
+            .decisions_on(index)
+            .any(|(_, decision)| is_met(decision))
+    }) {
         return Some(UNMET);
     }
     limits
-        .any(|index| !is_met_at(index).all(|is_met| is_met))
+        .any(|index| {
+            !conclusions
+                .decisions_on(index)
+                .all(|(_, decision)| is_met(decision))
+        })
         .then_some(UNMET_ANYWHERE)
 }

@@ -37,54 +37,62 @@ pub fn regression(
         return Vec::new();
     };
     let later: Vec<_> = sweeps.iter().map(|sweep| sweep.series[1].clone()).collect();
-    let gate = |(sweeps, tests): (&Sweeps<'_>, Vec<Tested>)| {
-        if let Some((difference, command)) = sweeps.difference_in_settings() {
-            let mut checks = Checks::default();
-            checks.doubt(difference, command);
-            return checks.close(Vec::new());
-        }
-
-        let has_skipped_runs = [sweeps.before, sweeps.after]
-            .iter()
-            .any(|sweep| sweep.runs.missing_data().skip_reason.is_some());
-        if adds_batching(sweeps)
-            || has_skipped_runs && !have_comparable_rows(sweeps.before.runs, sweeps.after.runs)
-        {
-            return answers::regression(sweeps.before, sweeps.after, options, limits);
-        }
-        let mut checks = Checks::default();
-        let shared = sweeps.check(required, &options.figures, &mut checks);
-        sweeps.doubt_fewer_runs(&shared, &mut checks);
-        sweeps.doubt_single_runs(&shared, &[1, 0], &mut checks);
-        sweeps.after.check_partitions(sweeps.before, &mut checks);
-        sweeps
-            .after
-            .check_new_faults(sweeps.before, limits, &mut checks);
-        sweeps
-            .after
-            .check_failed_operations(sweeps.before, &mut checks);
-        check_limits(sweeps, limits, &mut checks);
-        check_as_written(sweeps, (options, limits), &mut checks);
-        if limits
-            .iter()
-            .any(|limits| limits.bound(Metric::BytesPerOp).is_some())
-        {
-            check_bytes(sweeps, options.threshold, &mut checks);
-        }
-        let visible = check_values(sweeps, &tests, options, &mut checks);
-        let covered = format!(
-            "{} no worse ({}). Changes below {:.0} % can go unnoticed.",
-            subject(&options.figures),
-            count(shared.len(), "configuration"),
-            (100.0 * visible - 1e-9).ceil(),
-        );
-        checks.close(vec![covered + &ungated(&tests, options)])
-    };
     sweeps
         .iter()
         .zip(tests(options, &first.series[0], &later))
-        .map(gate)
+        .map(|(sweeps, tests)| gate(sweeps, &tests, (options, limits), required))
         .collect()
+}
+
+/// Decides whether the later of two `sweeps` is worse, given the `tests` of their differences.
+fn gate(
+    sweeps: &Sweeps<'_>,
+    tests: &[Tested],
+    (options, limits): (&CompareOptions, &[Limits]),
+    required: Required,
+) -> Gate {
+    if let Some((difference, command)) = sweeps.difference_in_settings() {
+        let mut checks = Checks::default();
+        checks.doubt(difference, command);
+        return checks.close(Vec::new());
+    }
+
+    let has_skipped_runs = [sweeps.before, sweeps.after]
+        .iter()
+        .any(|sweep| sweep.runs.missing_data().skip_reason.is_some());
+    if adds_batching(sweeps)
+        || has_skipped_runs && !have_comparable_rows(sweeps.before.runs, sweeps.after.runs)
+    {
+        return answers::regression(sweeps.before, sweeps.after, options, limits);
+    }
+
+    let mut checks = Checks::default();
+    let shared = sweeps.check(required, &options.figures, &mut checks);
+    sweeps.doubt_fewer_runs(&shared, &mut checks);
+    sweeps.doubt_single_runs(&shared, &[1, 0], &mut checks);
+    sweeps.after.check_partitions(sweeps.before, &mut checks);
+    sweeps
+        .after
+        .check_new_faults(sweeps.before, limits, &mut checks);
+    sweeps
+        .after
+        .check_failed_operations(sweeps.before, &mut checks);
+    check_limits(sweeps, limits, &mut checks);
+    check_as_written(sweeps, (options, limits), &mut checks);
+    if limits
+        .iter()
+        .any(|limits| limits.bound(Metric::BytesPerOp).is_some())
+    {
+        check_bytes(sweeps, options.threshold, &mut checks);
+    }
+    let visible = check_values(sweeps, tests, options, &mut checks);
+    let covered = format!(
+        "{} no worse ({}). Changes below {:.0} % can go unnoticed.",
+        subject(&options.figures),
+        count(shared.len(), "configuration"),
+        (100.0 * visible - 1e-9).ceil(),
+    );
+    checks.close(vec![covered + &ungated(tests, options)])
 }
 
 /// Returns whether only the later source has a batch timeout, so that equal timeouts are no counterparts.
@@ -103,13 +111,6 @@ fn check_as_written(
     question: (&CompareOptions, &[Limits]),
     checks: &mut Checks,
 ) {
-    let varies = |sweep: &GatedSweep<'_>| {
-        sweep
-            .build
-            .source
-            .as_ref()
-            .map(|table| !table.vary.is_empty())
-    };
     if (varies(before), varies(after)) == (Some(false), Some(true)) {
         let (before, after) = (&before.name, &after.name);
         let missing = format!(
@@ -165,6 +166,12 @@ fn check_as_written(
     }
 }
 
+/// Returns whether `sweep` overwrites a constant of its source, or `None` if it has no source.
+fn varies(sweep: &GatedSweep<'_>) -> Option<bool> {
+    let table = sweep.build.source.as_ref()?;
+    Some(!table.vary.is_empty())
+}
+
 /// Returns whether the later values only spend latency that the `limits` allow, as a recommended patch does. They must pass,
 /// and either save messages or replace values that have not passed.
 fn is_within_budget(
@@ -209,20 +216,10 @@ fn subject(metrics: &[Metric]) -> String {
 
 /// Names the usual metrics that are worse, but that the baseline's limits keep out of the gate.
 fn ungated(tests: &[Tested], options: &CompareOptions) -> String {
-    let is_worse = |metric: &Metric| {
-        let mut overall = tests
-            .iter()
-            .map(|row| &row.difference)
-            .filter(|difference| difference.x.is_none());
-        !options.figures.contains(metric)
-            && overall.any(|difference| {
-                difference.figure == *metric && difference.conclusion == Conclusion::Worse
-            })
-    };
     let worse: Vec<&str> = CompareOptions::default()
         .figures
         .into_iter()
-        .filter(is_worse)
+        .filter(|metric| !options.figures.contains(metric) && is_worse_overall(tests, *metric))
         .map(Metric::label)
         .collect();
     if worse.is_empty() {
@@ -232,6 +229,15 @@ fn ungated(tests: &[Tested], options: &CompareOptions) -> String {
         " Worse, but not gated, since the baseline has no limit on it: {}.",
         worse.join(", ")
     )
+}
+
+/// Returns whether `metric` is worse over all timeouts of some series.
+fn is_worse_overall(tests: &[Tested], metric: Metric) -> bool {
+    tests.iter().any(|Tested { difference, .. }| {
+        difference.x.is_none()
+            && difference.figure == metric
+            && difference.conclusion == Conclusion::Worse
+    })
 }
 
 /// Fails each configuration that went from `pass` to `fail`, whatever the others did.

@@ -188,24 +188,20 @@ impl<'a> GatedSweep<'a> {
     /// Says how the varied constants of `later` are written differently, which no row of a grid shows.
     pub fn rewritten_in(&self, later: &GatedSweep<'_>) -> Option<String> {
         let [before, after] = [self, later].map(|sweep| sweep.build.constants());
-        let list = |all: &[(&str, &str)]| {
-            all.iter()
-                .map(|(name, value)| format!("{} {value}", name.replace('_', " ")))
-                .collect::<Vec<_>>()
-                .join(", ")
-        };
-        (!before.is_empty() && !after.is_empty() && before != after)
-            .then(|| format!("the source went from {} to {}", list(&before), list(&after)))
+        (!before.is_empty() && !after.is_empty() && before != after).then(|| {
+            format!(
+                "the source went from {} to {}",
+                list_constants(&before),
+                list_constants(&after)
+            )
+        })
     }
 
     /// Says that the simulated clocks of `later` start on another date, and how to avoid that.
     pub fn other_date_in(&self, later: &GatedSweep<'_>) -> Option<String> {
-        let date = |sweep: &GatedSweep<'_>| {
-            let is_simulated = sweep.spec?.backend() == Backend::Runner(ClockKind::Simulated);
-            if is_simulated { sweep.start_date } else { None }
-        };
-        let (before, after) = date(self)
-            .zip(date(later))
+        let (before, after) = self
+            .simulated_start_date()
+            .zip(later.simulated_start_date())
             .filter(|(before, after)| before != after)?;
         Some(format!(
             "the start_date of {} is {before}, and that of {} is {after}, so equal seeds give other runs if the node reads the clock; \
@@ -216,6 +212,11 @@ impl<'a> GatedSweep<'a> {
                 .with_path("--spec", &self.folder)
                 .render(Reader::User)
         ))
+    }
+
+    fn simulated_start_date(&self) -> Option<StartDate> {
+        let is_simulated = self.spec?.backend() == Backend::Runner(ClockKind::Simulated);
+        if is_simulated { self.start_date } else { None }
     }
 
     fn progress_of(&self, spec: &SweepSpec, plan: Option<GridPlan>) -> anyhow::Result<Progress> {
@@ -488,4 +489,12 @@ impl<'a> GatedSweep<'a> {
             obstacle,
         }
     }
+}
+
+fn list_constants(constants: &[(&str, &str)]) -> String {
+    constants
+        .iter()
+        .map(|(name, value)| format!("{} {value}", name.replace('_', " ")))
+        .collect::<Vec<_>>()
+        .join(", ")
 }

@@ -146,18 +146,21 @@ impl<'a> Checker<'a> {
             return Some(min.min(2 * size));
         }
 
-        // Whether the configuration leaves room below the limits is known only after its check. A sweep makes these
-        // runs itself, since it may be able to simulate them.
-        let lacks_clean_runs = || {
-            check.owner == Searcher::Tune
-                && check.runs.len() < CLEAN_RUNS
-                && self.verdict_so_far(check).is_within_limits()
-                && check
-                    .planned()
-                    .is_ok_and(|run| self.clean_runs(&run) == CleanRuns::TooFew)
-        };
-        let is_open = matches!(outcome, Outcome::TooFewRuns) || lacks_clean_runs();
+        let is_open = matches!(outcome, Outcome::TooFewRuns) || self.lacks_clean_runs(check);
         (is_open && check.is_complete() && size < max).then(|| max.min(size + FRESH_RUNS))
+    }
+
+    /// Returns whether a check of `tune` needs more clean runs.
+    ///
+    /// Whether the configuration leaves room below the limits is known only after its check. A sweep makes these
+    /// runs itself, since it may be able to simulate them.
+    fn lacks_clean_runs(&self, check: &Check) -> bool {
+        check.owner == Searcher::Tune
+            && check.runs.len() < CLEAN_RUNS
+            && self.verdict_so_far(check).is_within_limits()
+            && check
+                .planned()
+                .is_ok_and(|run| self.clean_runs(&run) == CleanRuns::TooFew)
     }
 }
 

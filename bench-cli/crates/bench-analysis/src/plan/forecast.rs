@@ -120,14 +120,12 @@ impl<'a> Planner<'a> {
         else {
             return false;
         };
-        let is_starving = |spec: &SweepSpec| {
-            let mut searches =
-                self.request.limits.iter().map(|limits| {
-                    Search::new(self.proof, NodeVariant::BATCHER, spec.clone(), limits)
-                });
-            searches.all(|search| search.is_ok_and(|search| search.is_starving()))
-        };
-        if forecast.confirmations().is_empty() && self.batched.as_ref().is_some_and(is_starving) {
+        if forecast.confirmations().is_empty()
+            && self
+                .batched
+                .as_ref()
+                .is_some_and(|spec| self.starves_at_all_limits(spec))
+        {
             return true;
         }
         let mut fresh = forecast
@@ -142,6 +140,15 @@ impl<'a> Planner<'a> {
                 .iter()
                 .any(|attempt| Sample::of(attempt).spoils_forecast()),
         }
+    }
+
+    fn starves_at_all_limits(&self, spec: &SweepSpec) -> bool {
+        let mut searches = self
+            .request
+            .limits
+            .iter()
+            .map(|limits| Search::new(self.proof, NodeVariant::BATCHER, spec.clone(), limits));
+        searches.all(|search| search.is_ok_and(|search| search.is_starving()))
     }
 
     /// Returns whether a node without a timeout misses no limit but that on messages.

@@ -289,15 +289,7 @@ impl Line {
         if self.ceiling_ms <= self.points[0].ms / MIN_BASE {
             return Aim::TooSlow;
         }
-        let possible = |load: f64| {
-            let longest = self.longest_possible(fastest, load).min(longest_ms as f64);
-            let timeouts = round_timeouts()
-                .skip_while(|ms| *ms < shortest_ms || *ms as f64 <= self.floor_ms)
-                .take_while(move |ms| *ms as f64 <= longest);
-            timeouts.filter(move |ms| {
-                self.latency_at(*ms as f64) <= load && !self.is_near_failure(*ms as f64)
-            })
-        };
+        let possible = |load| self.possible_timeouts(fastest, (shortest_ms, longest_ms), load);
         let roomy = possible(AIMED_LOAD).last();
         if let Some(ms) = roomy.filter(|ms| self.cost_at(*ms as f64) < 1.0) {
             return Aim::Roomy(ms);
@@ -309,6 +301,22 @@ impl Line {
             (_, Some(ms)) => Aim::TooCostly(ms),
             (_, None) => Aim::TooSlow,
         }
+    }
+
+    /// Lists the round timeouts from `shortest_ms` to `longest_ms` at which the load on a latency may be at most `load`.
+    fn possible_timeouts(
+        &self,
+        fastest: &Point,
+        (shortest_ms, longest_ms): (u64, u64),
+        load: f64,
+    ) -> impl Iterator<Item = u64> {
+        let longest = self.longest_possible(fastest, load).min(longest_ms as f64);
+        let timeouts = round_timeouts()
+            .skip_while(move |ms| *ms < shortest_ms || *ms as f64 <= self.floor_ms)
+            .take_while(move |ms| *ms as f64 <= longest);
+        timeouts.filter(move |ms| {
+            self.latency_at(*ms as f64) <= load && !self.is_near_failure(*ms as f64)
+        })
     }
 
     /// Returns a bound on the timeouts whose latency is within `load`, for where the line misleads.

@@ -90,26 +90,31 @@ impl<'a> Proof<'a> {
 
     /// Lists the control runs that have been made for `failed`.
     pub(super) fn extreme_controls(self, failed: &RunRecord) -> Vec<&'a RunRecord> {
-        let at = |timeout: Option<Duration>| -> Vec<&RunRecord> {
-            self.runs
-                .controls()
-                .filter(|control| control.run.batch_timeout == timeout)
-                .filter(|control| control.settings().recovery > failed.settings().recovery)
-                .filter(|control| is_variation_of(&control.run, &failed.run))
-                .filter(|control| self.has_new_seed(&control.run))
-                .filter(|control| control.run.seed != failed.run.seed)
-                .collect()
-        };
-
-        let at_extreme = at(self.extreme_timeout(failed));
+        let at_extreme = self.extreme_controls_at(failed, self.extreme_timeout(failed));
         // Beside a control run with a new seed stands its twin, which is no more extreme.
         let has_twin = failed.run.seed.is_some() && self.has_new_seed(&failed.run);
         if at_extreme.is_empty() && !has_twin {
             // Which timeouts do not build is not stored.
-            at(failed.run.batch_timeout)
+            self.extreme_controls_at(failed, failed.run.batch_timeout)
         } else {
             at_extreme
         }
+    }
+
+    /// Lists the control runs for `failed` at `timeout` that have a longer recovery and a new seed.
+    fn extreme_controls_at(
+        self,
+        failed: &RunRecord,
+        timeout: Option<Duration>,
+    ) -> Vec<&'a RunRecord> {
+        self.runs
+            .controls()
+            .filter(|control| control.run.batch_timeout == timeout)
+            .filter(|control| control.settings().recovery > failed.settings().recovery)
+            .filter(|control| is_variation_of(&control.run, &failed.run))
+            .filter(|control| self.has_new_seed(&control.run))
+            .filter(|control| control.run.seed != failed.run.seed)
+            .collect()
     }
 
     /// Returns what the control runs for `failed` show, or `None` if some are missing.

@@ -1,5 +1,6 @@
 //! Warns of a node whose latency does not depend on its batch timeout.
 
+use bench_data::spec::Node;
 use bench_runner::options::usage::BATCH_TIMEOUT_VARIABLE;
 
 use super::{Subject, Warning};
@@ -9,22 +10,10 @@ use crate::flat::{is_flat, messages_vary, shows_effect};
 impl Warning {
     /// Warns about each flat series, unless another series shows that the same program reads its batch timeout.
     pub fn unread_timeouts(all: &[Series<'_>]) -> Vec<Warning> {
-        let node = |series: &Series<'_>| {
-            series
-                .records
-                .first()
-                .map(|record| (record.run.node.clone(), record.series()))
-        };
-        let is_read = |flat: &Series<'_>| {
-            let mut others = all
-                .iter()
-                .filter(|other| other.name != flat.name && node(other) == node(flat));
-            others.any(shows_effect)
-        };
         all.iter()
             .filter_map(|series| {
                 let warning = Warning::flat(series)?;
-                (!is_read(series)).then_some(warning)
+                (!is_read_elsewhere(series, all)).then_some(warning)
             })
             .collect()
     }
@@ -53,6 +42,20 @@ impl Warning {
             Warning { subject: Subject::Latency, text }
         })
     }
+}
+
+/// Returns whether another series of the same program as `flat` shows an effect of the batch timeout.
+fn is_read_elsewhere(flat: &Series<'_>, all: &[Series<'_>]) -> bool {
+    let mut others = all
+        .iter()
+        .filter(|other| other.name != flat.name && program(other) == program(flat));
+    others.any(shows_effect)
+}
+
+/// Returns the node of `series`, and the name that its runs give their series.
+fn program(series: &Series<'_>) -> Option<(Node, String)> {
+    let record = series.records.first()?;
+    Some((record.run.node.clone(), record.series()))
 }
 
 /// Returns the variable or the arguments by which the user's command passes the batch timeout, if it does.

@@ -174,20 +174,15 @@ impl Race {
         for (index, assessed) in self.assess() {
             self.candidates[index].assessed = Some(assessed);
         }
-        let value = |index: usize| {
-            let metrics = self
+        let mut points = Vec::new();
+        for index in 0..self.candidates.len() {
+            let values = self
                 .evidence(index)
                 .into_iter()
                 .filter_map(|record| self.metric.of(record));
-            metrics
-                .map(|metric| (index as f64, metric))
-                .collect::<Vec<_>>()
-        };
-        let groups = Groups::of(
-            &(0..self.candidates.len())
-                .flat_map(value)
-                .collect::<Vec<_>>(),
-        );
+            points.extend(values.map(|value| (index as f64, value)));
+        }
+        let groups = Groups::of(&points);
         let degrees_of_freedom = groups.degrees_of_freedom() as f64;
         self.noise = groups.relative_noise().map(|relative| RunScatter {
             relative,
@@ -331,12 +326,17 @@ impl Race {
     /// A better mean is not enough: a candidate that is too close to a limit is never repeated, and so never
     /// drops out.
     pub(super) fn best_so_far(&self) -> Option<usize> {
-        let is_open = |index: usize| {
-            let is_repeatable = (self.candidates[index].records.len() as u32) < self.most;
-            is_repeatable && !self.is_out(index) && self.mean(index).is_some()
-        };
-        self.leader()
-            .or_else(|| self.ranked(is_open).first().copied())
+        self.leader().or_else(|| {
+            self.ranked(|index| self.may_be_repeated(index))
+                .first()
+                .copied()
+        })
+    }
+
+    /// Returns whether a measured candidate is still in the race, and may get more runs.
+    fn may_be_repeated(&self, index: usize) -> bool {
+        let is_repeatable = (self.candidates[index].records.len() as u32) < self.most;
+        is_repeatable && !self.is_out(index) && self.mean(index).is_some()
     }
 
     /// Eliminates a candidate that failed its check, along with nearby candidates. `missed` is the fraction
@@ -345,11 +345,12 @@ impl Race {
         let point = self.candidates[index].point.clone();
         let step = missed.clamp(REFUTE_RADIUS.0, REFUTE_RADIUS.1);
         for one in &mut self.candidates {
-            let near = |(a, b): (&Choice, &Choice)| match (a.value.size(), b.value.size()) {
-                (Some(a), Some(b)) => a == b || (a - b).abs() < step * b.abs(),
-                _ => a == b,
-            };
-            one.is_refuted |= one.point == point || one.point.iter().zip(&point).all(near);
+            one.is_refuted |= one.point == point
+                || one
+                    .point
+                    .iter()
+                    .zip(&point)
+                    .all(|(a, b)| is_near(a, b, step));
         }
     }
 
@@ -359,5 +360,13 @@ impl Race {
             Cost::Milliseconds => self.next_thorough(),
             Cost::Seconds => self.next_frugal(left),
         }
+    }
+}
+
+/// Returns whether `a` equals `b`, or differs from it by less than the fraction `step`.
+fn is_near(a: &Choice, b: &Choice, step: f64) -> bool {
+    match (a.value.size(), b.value.size()) {
+        (Some(a), Some(b)) => a == b || (a - b).abs() < step * b.abs(),
+        _ => a == b,
     }
 }

@@ -217,25 +217,30 @@ impl Space {
 
     /// Returns the configuration of `run`, or `None` if one of its values lies outside the search space.
     pub(super) fn point_of(&self, run: &RunSpec) -> Option<Configuration> {
-        let choice = |axis: &Dimension| {
-            let value = axis.parameter.of(run)?;
-            if let Some(given) = axis
-                .values
-                .iter()
-                .chain(&self.own_choice(axis))
-                .find(|one| one.value == value)
-            {
-                return Some(given.clone());
-            }
-            let is_inside = axis.values.first()?.value < value && value < axis.values.last()?.value;
-            let interpolates = axis.is_numeric && !matches!(axis.parameter, Parameter::Setting(_));
-            if is_inside && interpolates {
-                axis.interpolated(value.size()?)
-            } else {
-                None
-            }
-        };
-        self.axes.iter().map(choice).collect()
+        self.axes
+            .iter()
+            .map(|axis| self.choice_of(axis, run))
+            .collect()
+    }
+
+    /// Returns the value of `run` along `axis`, or `None` if it lies outside the search space.
+    fn choice_of(&self, axis: &Dimension, run: &RunSpec) -> Option<Choice> {
+        let value = axis.parameter.of(run)?;
+        if let Some(given) = axis
+            .values
+            .iter()
+            .chain(&self.own_choice(axis))
+            .find(|one| one.value == value)
+        {
+            return Some(given.clone());
+        }
+        let is_inside = axis.values.first()?.value < value && value < axis.values.last()?.value;
+        let interpolates = axis.is_numeric && !matches!(axis.parameter, Parameter::Setting(_));
+        if is_inside && interpolates {
+            axis.interpolated(value.size()?)
+        } else {
+            None
+        }
     }
 
     /// Returns the first run that the search would make of the configuration of `run`, if that lies in the space.
@@ -277,41 +282,51 @@ impl Space {
     /// `most` configurations. The two ends of each numeric axis are always included, unless that gives more
     /// than [`MAX_COARSE_GRID`] configurations, in which case a sample is taken.
     pub(super) fn coarse(&self, most: usize) -> Vec<Configuration> {
-        let lengths = |values: usize| -> Vec<usize> {
-            self.axes
-                .iter()
-                .map(|axis| axis.coarse(values).len())
-                .collect()
+        let size = |values: usize| {
+            self.coarse_lengths(values)
+                .into_iter()
+                .fold(1, usize::saturating_mul)
         };
-        let size = |values: usize| lengths(values).into_iter().fold(1, usize::saturating_mul);
         let fitting = (2..=MAX_COARSE_VALUES)
             .rev()
             .find(|&values| size(values) <= most);
         let values = fitting.unwrap_or(2);
         let indices = match fitting {
-            None if size(2) > MAX_COARSE_GRID => sample(&lengths(2), most.max(1), self.sweep.seed),
+            None if size(2) > MAX_COARSE_GRID => {
+                sample(&self.coarse_lengths(2), most.max(1), self.sweep.seed)
+            }
             _ => (0..size(values)).collect(),
         };
         let axes: Vec<Vec<&Choice>> = self.axes.iter().map(|axis| axis.coarse(values)).collect();
-        let lengths = lengths(values);
-        let point = |index: usize| -> Configuration {
-            let along = coordinates(&lengths, index);
-            axes.iter()
-                .zip(along)
-                .map(|(values, index)| values[index].clone())
-                .collect()
-        };
+        let lengths = self.coarse_lengths(values);
         let own = self.axes.iter().map(|axis| {
             self.own_choice(axis)
                 .unwrap_or_else(|| axis.values[0].clone())
         });
-        let mut points: Vec<Configuration> = indices.into_iter().map(point).collect();
+        let mut points: Vec<Configuration> = indices
+            .into_iter()
+            .map(|index| {
+                let along = coordinates(&lengths, index);
+                axes.iter()
+                    .zip(along)
+                    .map(|(values, index)| values[index].clone())
+                    .collect()
+            })
+            .collect();
         let own: Configuration = own.collect();
         if !self.own.is_empty() && !points.contains(&own) {
             // First, so that no budget cuts it off.
             points.insert(0, own);
         }
         points
+    }
+
+    /// Counts the values of each axis in the first round, if a numeric one has at most `values`.
+    fn coarse_lengths(&self, values: usize) -> Vec<usize> {
+        self.axes
+            .iter()
+            .map(|axis| axis.coarse(values).len())
+            .collect()
     }
 
     /// Returns the midpoint of two configurations that differ only along `axis`.

@@ -1,6 +1,7 @@
 //! Finds the gaps between adjacent candidates that may contain a better configuration, and bisects them.
 
 use bench_data::record::Metric;
+use bench_runner::options::list::Choice;
 
 use super::{MIN_DIFFERENCE, Race};
 use crate::plan::tune::space::Configuration;
@@ -69,18 +70,12 @@ impl Race {
 
     /// Groups the candidates that differ only along `axis`, and sorts each group by that axis.
     pub(super) fn lines(&self, axis: usize) -> Vec<Vec<usize>> {
-        let same = |a: &Configuration, b: &Configuration| {
-            a.iter()
-                .zip(b)
-                .enumerate()
-                .all(|(at, (a, b))| at == axis || a == b)
-        };
         let mut lines: Vec<Vec<usize>> = Vec::new();
         for index in 0..self.candidates.len() {
             let point = &self.candidates[index].point;
             match lines
                 .iter_mut()
-                .find(|line| same(&self.candidates[line[0]].point, point))
+                .find(|line| differ_only_along(axis, &self.candidates[line[0]].point, point))
             {
                 Some(line) => line.push(index),
                 None => lines.push(vec![index]),
@@ -133,18 +128,17 @@ impl Race {
     /// that metric's limit. Returns infinity if a metric is missing.
     fn excess(&self, index: usize) -> f64 {
         let runs = self.evidence(index);
-        let ratio = |(metric, limit): (Metric, f64)| {
-            let sum: Option<f64> = runs.iter().map(|run| metric.of(run)).sum();
-            match sum {
-                Some(sum) if !runs.is_empty() => sum / runs.len() as f64 / limit,
-                _ => f64::INFINITY,
-            }
-        };
         self.limits
             .bounds
             .iter()
             .copied()
-            .map(ratio)
+            .map(|(metric, limit)| {
+                let sum: Option<f64> = runs.iter().map(|run| metric.of(run)).sum();
+                match sum {
+                    Some(sum) if !runs.is_empty() => sum / runs.len() as f64 / limit,
+                    _ => f64::INFINITY,
+                }
+            })
             .fold(0.0, f64::max)
     }
 
@@ -160,4 +154,11 @@ impl Race {
         }
         new
     }
+}
+
+fn differ_only_along(axis: usize, a: &[Choice], b: &[Choice]) -> bool {
+    a.iter()
+        .zip(b)
+        .enumerate()
+        .all(|(at, (a, b))| at == axis || a == b)
 }

@@ -55,10 +55,9 @@ impl Race {
             open.retain(|&index| self.score(index) <= self.score(best) * PLAINLY_WORSE);
         }
         let field = open.len().div_ceil(2).max(MIN_REPEATED.min(open.len()));
-        let more = |index: usize| (2 * runs(index)).clamp(1, most(index));
         open[..field]
             .iter()
-            .map(|&index| (index, more(index)))
+            .map(|&index| (index, (2 * runs(index)).clamp(1, most(index))))
             .collect()
     }
 }
