@@ -168,7 +168,11 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
         limits: &Limits,
     ) -> Option<ChallengeResult<'c, 'a>> {
         let sweep = conclusions.runs();
-        let scenario = sweep.spec()?.first_run().ok()?;
+        let scenario = sweep
+            .spec()?
+            .first_run()
+            .inspect_err(|error| log::debug!("a sweep without rows gets no result: {error:#}"))
+            .ok()?;
         Some(ChallengeResult {
             limits: limits.at([&scenario.settings]),
             scenario,

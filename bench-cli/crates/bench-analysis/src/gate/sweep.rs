@@ -363,7 +363,12 @@ impl<'a> GatedSweep<'a> {
         let folder = if self.folder.file_name().is_some() {
             self.folder.clone()
         } else {
-            self.folder.canonicalize().ok()?
+            self.folder
+                .canonicalize()
+                .inspect_err(|error| {
+                    log::debug!("{} is not resolved: {error}", self.folder.display())
+                })
+                .ok()?
         };
         let mut line = CommandLine::new("sweep")
             .with_path("--spec", &self.folder)

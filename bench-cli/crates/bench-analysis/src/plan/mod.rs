@@ -291,7 +291,12 @@ impl SweepRequest {
                 .as_ref()
                 .is_some_and(are_default_timeouts);
         let batched = match &attempts.notes().batcher_timeouts {
-            Some(timeouts) => spec.behind_batcher(timeouts).ok(),
+            Some(timeouts) => spec
+                .behind_batcher(timeouts)
+                .inspect_err(|error| {
+                    log::debug!("the stored batcher timeouts are ignored: {error:#}")
+                })
+                .ok(),
             // Building the spec of this forecast needs the node's source, which is not available here. The spec is
             // therefore known only if the forecast has begun and has stored it.
             None => attempts
@@ -314,5 +319,12 @@ impl SweepRequest {
             trial: None,
             spec,
         })
+    }
+
+    /// Like [`plan`], for callers that only describe `sweep`, and can do without its next steps.
+    fn next_steps(&self, sweep: &SweepRuns) -> Option<NextSteps> {
+        plan(self, sweep)
+            .inspect_err(|error| log::debug!("the next steps are not planned: {error:#}"))
+            .ok()
     }
 }

@@ -4,7 +4,7 @@ use bench_data::spec::{Limits, Parameter};
 
 use super::forecast::{LINE_RUNS, LINE_TIMEOUTS};
 use super::steps::Planner;
-use super::{Batch, NextSteps, SweepRequest, Wave, plan};
+use super::{Batch, NextSteps, SweepRequest, Wave};
 use crate::SweepRuns;
 use crate::check::FRESH_RUNS;
 use crate::decision::could_use_tree;
@@ -43,7 +43,7 @@ impl Missing {
             .is_some_and(|planning| planning.answer_only);
         let mut missing = match (
             missing_data.unfinished_search,
-            request.and_then(|request| plan(&request, sweep).ok()),
+            request.and_then(|request| request.next_steps(sweep)),
         ) {
             (Some(Searcher::Tune), _) => vec![Missing::Search],
             (_, Some(plan)) if plan.wave.is_some() => plan.missing,

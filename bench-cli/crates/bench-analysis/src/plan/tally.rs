@@ -1,6 +1,6 @@
 //! How many runs a sweep has made, and has left. The terminal, the report and the index of `serve` all count these.
 
-use super::{SweepRequest, plan};
+use super::SweepRequest;
 use crate::runs::{Searcher, SweepRuns};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,7 +41,7 @@ impl RunsLeft {
             }
             Some(Searcher::Tune) => RunsLeft::Unknown,
             Some(Searcher::Sweep) => SweepRequest::stored(sweep, sweep.own_limits())
-                .and_then(|request| plan(&request, sweep).ok())
+                .and_then(|request| request.next_steps(sweep))
                 .map(|next_steps| next_steps.runs_left())
                 .filter(|left| *left > 0)
                 .map_or(RunsLeft::Unknown, RunsLeft::About),
