@@ -441,26 +441,32 @@ fn missing(
 ) -> anyhow::Result<Vec<Missing>> {
     let stored = recorded(records);
     let names = Names::among(grid);
-    let name = |runs: &[RunSpec]| -> Vec<String> {
-        runs.iter()
-            .filter(|run| !stored.contains_key(&run.identity()))
-            .map(|run| names.run(run))
-            .collect()
-    };
     let mut missing = match count {
         None => vec![Missing {
             shard: None,
-            runs: name(grid),
+            runs: unrecorded(grid, &stored, &names),
         }],
         Some(count) => spec
             .shards(count)?
             .into_iter()
             .map(|(shard, runs)| Missing {
                 shard: Some(shard),
-                runs: name(&runs),
+                runs: unrecorded(&runs, &stored, &names),
             })
             .collect(),
     };
     missing.retain(|missing| !missing.runs.is_empty());
     Ok(missing)
+}
+
+/// Names those of `runs` that have no `stored` record.
+fn unrecorded(
+    runs: &[RunSpec],
+    stored: &HashMap<RunSpec, &RunRecord>,
+    names: &Names,
+) -> Vec<String> {
+    runs.iter()
+        .filter(|run| !stored.contains_key(&run.identity()))
+        .map(|run| names.run(run))
+        .collect()
 }

@@ -248,18 +248,11 @@ pub(crate) fn java_complaint(output: &str) -> String {
 
     // A Java that is too old prints a message like the following, from which both versions are parsed: "…
     // (class file version 55.0), this version of the Java Runtime only recognizes … up to 52.0"
-    let version = |text: &str| {
-        text.split('.')
-            .next()?
-            .parse::<u32>()
-            .ok()?
-            .checked_sub(CLASS_FILE_VERSION_OFFSET)
-    };
     let versions = line
         .split_once("(class file version ")
         .and_then(|(_, needed)| {
             let (_, installed) = needed.rsplit_once("up to ")?;
-            Some((version(needed)?, version(installed)?))
+            Some((java_version(needed)?, java_version(installed)?))
         });
     versions.map_or_else(
         || line.to_owned(),
@@ -267,6 +260,12 @@ pub(crate) fn java_complaint(output: &str) -> String {
             format!("Maelstrom needs Java {needed} or newer, and this is Java {installed}")
         },
     )
+}
+
+/// Converts the class file version with which `text` begins, such as `55.0`, to the version of Java.
+fn java_version(text: &str) -> Option<u32> {
+    let major: u32 = text.split('.').next()?.parse().ok()?;
+    major.checked_sub(CLASS_FILE_VERSION_OFFSET)
 }
 
 /// Returns whether `line` is one of the notes and warnings that Java prints before its error.

@@ -26,6 +26,7 @@ pub use bench_data::spec::backend::Backend;
 use bench_data::spec::{RunSpec, SweepSpec};
 use bench_harness::named;
 use bench_harness::network::traffic::Traffic;
+use bench_harness::settings::Settings;
 use bench_runner::options::engine::{ClockKind, EngineKind};
 use bench_runner::options::node::NodeCommand;
 use bench_runner::parallel::cores;
@@ -209,20 +210,13 @@ impl Engine {
         let settings = &run.settings;
         let operations = settings.rate * settings.time_limit.as_secs_f64();
         let nodes = settings.node_count as f64;
-        let in_real_time = |overhead_secs| {
-            let waits = settings.workload.has_last_operations();
-            let recovery = if waits {
-                settings.recovery
-            } else {
-                Duration::ZERO
-            };
-            settings.time_limit + recovery + Duration::from_secs(overhead_secs)
-        };
         match self.backend(run) {
             // Measured at the challenge's settings: a test of 20 s took Maelstrom 40 to 48 s in total,
             // including the recovery period of 10 s.
-            Backend::Maelstrom => in_real_time(12),
-            Backend::Runner(ClockKind::Real) => in_real_time(1),
+            Backend::Maelstrom => real_time_duration(settings, Duration::from_secs(12)),
+            Backend::Runner(ClockKind::Real) => {
+                real_time_duration(settings, Duration::from_secs(1))
+            }
             // Measured with a Go node that forwards each value to its neighbours; Python takes twice as long.
             Backend::Runner(ClockKind::Simulated) => {
                 Duration::from_secs_f64(0.2 + operations * nodes * 25e-6)
@@ -245,6 +239,16 @@ impl Engine {
             EngineKind::Simulated | EngineKind::Maelstrom => cores,
         }
     }
+}
+
+/// Returns how long a run takes in real time, if its engine needs `overhead` to start and to check it.
+fn real_time_duration(settings: &Settings, overhead: Duration) -> Duration {
+    let recovery = if settings.workload.has_last_operations() {
+        settings.recovery
+    } else {
+        Duration::ZERO
+    };
+    settings.time_limit + recovery + overhead
 }
 
 impl Execute for Engine {

@@ -65,14 +65,16 @@ pub fn cores(jobs: NonZeroUsize) -> Finding {
 /// Checks that timers fire on time, by measuring the median overshoot of 21 short sleeps.
 pub fn timers() -> Finding {
     const SLEEP: Duration = Duration::from_millis(1);
-    let late = || {
-        let begun = Instant::now();
-        std::thread::sleep(SLEEP);
-        begun.elapsed().saturating_sub(SLEEP)
-    };
-    let mut lateness: Vec<Duration> = (0..21).map(|_| late()).collect();
+    let mut lateness: Vec<Duration> = (0..21).map(|_| measure_overshoot(SLEEP)).collect();
     lateness.sort_unstable();
     assess_timers(lateness[lateness.len() / 2])
+}
+
+/// Sleeps for `duration`, and returns how much longer that took.
+fn measure_overshoot(duration: Duration) -> Duration {
+    let begun = Instant::now();
+    std::thread::sleep(duration);
+    begun.elapsed().saturating_sub(duration)
 }
 
 fn assess_timers(median: Duration) -> Finding {

@@ -143,11 +143,6 @@ pub fn check_workload(
         time_limit: Duration::from_secs(1),
         ..run.clone()
     };
-    let fault = |problem: &str, remedy: Option<&str>| {
-        let text = format!("{} under {workload}: {problem}", name_of(node));
-        let manual = || format!("see how {workload} works in Maelstrom's doc/workloads.md");
-        Finding::fault("requests", text, remedy.map_or_else(manual, str::to_owned))
-    };
     Ok(match probe::try_workload(node, &settings) {
         Ok(faults) if faults.is_empty() => {
             vec![Finding::fine(
@@ -157,7 +152,7 @@ pub fn check_workload(
         }
         Ok(faults) => faults
             .iter()
-            .map(|found| fault(&found.what, found.remedy))
+            .map(|found| request_fault(node, workload, &found.what, found.remedy))
             .collect(),
         Err(RunError::Interrupted(signal)) => return Err(Interrupted(signal)),
         Err(error) => {
@@ -169,12 +164,29 @@ pub fn check_workload(
             let remedy = remedy
                 .map(str::to_owned)
                 .or_else(|| error.missing_file_hint());
-            vec![fault(
+            vec![request_fault(
+                node,
+                workload,
                 &with_stderr(&error),
                 Some(&remedy.unwrap_or_else(|| test_command(node, workload, 1))),
             )]
         }
     })
+}
+
+/// Reports a `problem` with the requests of `workload`. Without a `remedy`, refers to Maelstrom's manual.
+fn request_fault(
+    node: &NodeCommand,
+    workload: WorkloadKind,
+    problem: &str,
+    remedy: Option<&str>,
+) -> Finding {
+    let text = format!("{} under {workload}: {problem}", name_of(node));
+    let remedy = match remedy {
+        Some(remedy) => remedy.to_owned(),
+        None => format!("see how {workload} works in Maelstrom's doc/workloads.md"),
+    };
+    Finding::fault("requests", text, remedy)
 }
 
 /// Builds the finding for a node that failed to start or to answer `init`.

@@ -148,13 +148,7 @@ impl StartCheck {
 
 /// Checks that Java, which is `program`, starts without Maelstrom.
 pub(super) fn check_java(program: &OsStr, environment: &Environment) -> Finding {
-    let version = || {
-        let mut command = Command::new(program);
-        command
-            .arg("-version")
-            .envs(environment.of_node.iter().cloned());
-        command
-    };
+    let version = || version_command(program, environment);
 
     match output_if_failed(version()) {
         None => Finding::fine("java", "starts"),
@@ -163,6 +157,14 @@ pub(super) fn check_java(program: &OsStr, environment: &Environment) -> Finding 
             java_fault(&output, remedy.unwrap_or_else(|| install("java")))
         }
     }
+}
+
+fn version_command(java: &OsStr, environment: &Environment) -> Command {
+    let mut command = Command::new(java);
+    command
+        .arg("-version")
+        .envs(environment.of_node.iter().cloned());
+    command
 }
 
 fn java_fault(output: &str, remedy: String) -> Finding {
@@ -175,21 +177,15 @@ fn java_fault(output: &str, remedy: String) -> Finding {
 
 /// Returns the advice to correct those of Java's variables without which the failed `command` succeeds, if there are any.
 fn correct_variables(command: impl Fn() -> Command, environment: &Environment) -> Option<String> {
-    let succeeds_without = |names: &[&str]| {
-        let mut command = command();
-        for name in names {
-            command.env_remove(name);
-        }
-        output_if_failed(command).is_none()
-    };
-
     let mut names = OPTION_VARIABLES.to_vec();
     names.retain(|name| environment.get(name).is_some());
-    if names.is_empty() || !succeeds_without(&names) {
+    if names.is_empty() || !succeeds_without(command(), &names) {
         return None;
     }
     if names.len() > 1
-        && let Some(&culprit) = names.iter().find(|name| succeeds_without(&[name]))
+        && let Some(&culprit) = names
+            .iter()
+            .find(|name| succeeds_without(command(), &[name]))
     {
         names = vec![culprit];
     }
@@ -199,6 +195,13 @@ fn correct_variables(command: impl Fn() -> Command, environment: &Environment) -
         None => format!("correct {name}, or unset it"),
     });
     Some(advice.collect::<Vec<_>>().join("; "))
+}
+
+fn succeeds_without(mut command: Command, variables: &[&str]) -> bool {
+    for name in variables {
+        command.env_remove(name);
+    }
+    output_if_failed(command).is_none()
 }
 
 fn output_if_failed(mut command: Command) -> Option<String> {

@@ -158,7 +158,7 @@ impl Code {
         }
 
         if !changes.is_empty() {
-            let describe = |change: &FileChange| {
+            let changed = changes.iter().map(|change| {
                 let is_committed = [before, after]
                     .iter()
                     .any(|list| list.committed.contains(change.name()));
@@ -166,8 +166,8 @@ impl Code {
                     for_screen: change.for_report(false),
                     for_report: change.for_report(!is_committed),
                 }
-            };
-            return Sameness::OtherFiles(changes.iter().map(describe).collect());
+            });
+            return Sameness::OtherFiles(changed.collect());
         }
         // A subfolder gets a key of its own only if its command has found another node than that of the sweep.
         let is_set_apart = has_same_key == Some(false)
@@ -262,17 +262,19 @@ impl Code {
         let local = folder.local_names(changes.iter().map(FileChange::name), &listed);
         let is_local = |change: &FileChange| local.contains(change.name());
         changes.retain(|change| list.local.is_some() || !local.is_certain(change.name()));
-        let describe = |change: &FileChange| {
-            let is_listed_as_local = list
-                .local
-                .as_ref()
-                .is_some_and(|files| files.contains(change.name()));
-            ChangedFile {
-                for_screen: change.for_screen(&folder),
-                for_report: change.for_report(is_listed_as_local || is_local(change)),
-            }
-        };
-        changes.iter().map(describe).collect()
+        changes
+            .iter()
+            .map(|change| {
+                let is_listed_as_local = list
+                    .local
+                    .as_ref()
+                    .is_some_and(|files| files.contains(change.name()));
+                ChangedFile {
+                    for_screen: change.for_screen(&folder),
+                    for_report: change.for_report(is_listed_as_local || is_local(change)),
+                }
+            })
+            .collect()
     }
 
     /// Returns the files that today's node uses and the measured one did not, such as a module that hides another.

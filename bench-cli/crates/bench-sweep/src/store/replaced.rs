@@ -66,14 +66,10 @@ pub(crate) fn set_aside(directory: &Path, is_ok: bool) -> anyhow::Result<PathBuf
 
 /// Returns whether `aside` is where [`set_aside`] has put an attempt in `directory` that was ok.
 pub(crate) fn is_replaced_attempt(aside: &Path, directory: &Path) -> bool {
-    let name = |path: &Path| {
-        path.file_name()
-            .unwrap_or_default()
-            .to_string_lossy()
-            .into_owned()
-    };
+    let name = directory.file_name().unwrap_or_default().to_string_lossy();
+    let name_aside = aside.file_name().unwrap_or_default().to_string_lossy();
     aside.parent() == directory.parent()
-        && name(aside).starts_with(&(name(directory) + REPLACED_SUFFIX))
+        && name_aside.starts_with(&format!("{name}{REPLACED_SUFFIX}"))
 }
 
 fn with_suffix(path: &Path, suffix: &str) -> PathBuf {

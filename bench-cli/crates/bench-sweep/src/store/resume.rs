@@ -88,13 +88,16 @@ pub(crate) fn remaining(
         .into_iter()
         .filter(|run| !done.contains_key(&run.identity()))
         .collect();
-    let tried = |run: &RunSpec| {
-        stored
-            .get(&run.identity())
-            .map_or(0, |record| record.measured.attempts)
-    };
+    let tried = runs
+        .iter()
+        .map(|run| {
+            stored
+                .get(&run.identity())
+                .map_or(0, |record| record.measured.attempts)
+        })
+        .collect();
     Remaining {
-        tried: runs.iter().map(tried).collect(),
+        tried,
         done: planned - runs.len(),
         runs,
     }
@@ -167,10 +170,10 @@ fn ensure_extends(existing: &SweepSpec, wanted: &SweepSpec) -> anyhow::Result<()
         differing.insert(0, ("node", as_named(existing), as_named(wanted)));
     }
 
-    let line = |(name, stored, now): &(&str, String, String)| {
-        format!("  {name}: {stored} there, {now} now\n")
-    };
-    let lines: String = differing.iter().map(line).collect();
+    let lines: String = differing
+        .iter()
+        .map(|(name, stored, now)| format!("  {name}: {stored} there, {now} now\n"))
+        .collect();
     ensure!(lines.is_empty(), OtherSettings(lines));
     Ok(())
 }

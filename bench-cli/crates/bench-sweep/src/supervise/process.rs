@@ -47,11 +47,11 @@ pub(crate) async fn supervise(
     stop: StopSignal,
     mut on_tick: impl FnMut() + Send,
 ) -> io::Result<Exit> {
-    let mut is_hung = || {
+    supervise_until(command, deadline, stop, TICK, |_| {
         on_tick();
         false
-    };
-    supervise_until(command, deadline, stop, TICK, |_| is_hung()).await
+    })
+    .await
 }
 
 /// Like [`supervise`], but the process also times out once `is_hung` returns true, which is called once per `tick`.

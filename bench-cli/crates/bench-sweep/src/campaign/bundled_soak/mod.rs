@@ -27,12 +27,18 @@ pub fn run(
     strategies: &[StrategyKind],
     mut take: impl FnMut(Case, Result<Passed, CaseFailure>) -> bool,
 ) {
-    let check = |number| {
-        let case = Case::draw(number, strategies);
-        let verdict = case.check();
-        (case, verdict)
-    };
-    in_parallel(jobs, numbers, check, |(case, verdict)| take(case, verdict));
+    in_parallel(
+        jobs,
+        numbers,
+        |number| check_case(number, strategies),
+        |(case, verdict)| take(case, verdict),
+    );
+}
+
+fn check_case(number: u64, strategies: &[StrategyKind]) -> (Case, Result<Passed, CaseFailure>) {
+    let case = Case::draw(number, strategies);
+    let verdict = case.check();
+    (case, verdict)
 }
 
 /// Shrinks a failing case to a smaller one with the same kind of failure. Returns the original case if no

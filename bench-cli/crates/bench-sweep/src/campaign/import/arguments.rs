@@ -51,29 +51,28 @@ pub(super) fn designs(runs: &[&RunSpec]) -> Vec<String> {
         own.retain(|argument| !is_timeout[&argument.name] || !argument.value.is_empty());
         own.sort();
     }
-    let design = |(program, own): (String, &Vec<Argument>)| {
-        let differing = own
-            .iter()
-            .filter(|argument| !all.iter().all(|other| other.contains(argument)));
-        std::iter::once(program)
-            .chain(differing.map(Argument::shown))
-            .collect::<Vec<_>>()
-            .join(" ")
-    };
-    programs(runs).into_iter().zip(&all).map(design).collect()
+    programs(runs)
+        .into_iter()
+        .zip(&all)
+        .map(|(program, arguments)| design(program, arguments, &all))
+        .collect()
+}
+
+/// Joins `program` with those of its `arguments` that not all runs have.
+fn design(program: String, arguments: &[Argument], of_all_runs: &[Vec<Argument>]) -> String {
+    let differing = arguments
+        .iter()
+        .filter(|argument| !of_all_runs.iter().all(|other| other.contains(argument)));
+    std::iter::once(program)
+        .chain(differing.map(Argument::shown))
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 /// Names each run's program by the shortest end of its path that tells the programs apart. A program for each
 /// timeout, such as `node-100` and `node-200`, is one.
 fn programs(runs: &[&RunSpec]) -> Vec<String> {
-    let path = |run: &&RunSpec| match &run.node {
-        Node::Program(path) => path.clone(),
-        Node::Bundled => run.series().into(),
-    };
-    let paths: Vec<String> = runs
-        .iter()
-        .map(|run| Path::new(&path(run)).display().to_string())
-        .collect();
+    let paths: Vec<String> = runs.iter().map(|run| program_path(run)).collect();
     let general: Option<Vec<String>> = if paths.iter().any(|path| *path != paths[0]) {
         runs.iter()
             .zip(&paths)
@@ -82,38 +81,56 @@ fn programs(runs: &[&RunSpec]) -> Vec<String> {
     } else {
         None
     };
-    let parts = |path: &String| {
-        let named = Path::new(path)
-            .components()
-            .filter(|part| !matches!(part, Component::CurDir | Component::RootDir));
-        named
-            .map(|part| part.as_os_str().to_string_lossy().into_owned())
-            .collect::<Vec<_>>()
-    };
     let paths: Vec<Vec<String>> = general
         .as_ref()
         .unwrap_or(&paths)
         .iter()
-        .map(parts)
+        .map(|path| path_parts(path))
         .collect();
-    let stem = |path: &Vec<String>| {
-        let stem = path.last().and_then(|name| Path::new(name).file_stem());
-        stem.map_or("node".into(), |stem| stem.to_string_lossy().into_owned())
-    };
-    let ends = |length: usize| -> Vec<String> {
-        let end = |path: &Vec<String>| path[path.len().saturating_sub(length)..].join("/");
-        paths
-            .iter()
-            .map(|path| if length == 0 { stem(path) } else { end(path) })
-            .collect()
-    };
+
     let programs = paths.iter().collect::<BTreeSet<_>>().len();
     let longest = paths.iter().map(Vec::len).max().unwrap_or(0);
     let is_enough = |names: &Vec<String>| names.iter().collect::<BTreeSet<_>>().len() == programs;
     (0..longest)
-        .map(ends)
+        .map(|length| path_ends(&paths, length))
         .find(is_enough)
-        .unwrap_or_else(|| ends(longest))
+        .unwrap_or_else(|| path_ends(&paths, longest))
+}
+
+fn program_path(run: &RunSpec) -> String {
+    let path = match &run.node {
+        Node::Program(path) => path.clone(),
+        Node::Bundled => run.series().into(),
+    };
+    Path::new(&path).display().to_string()
+}
+
+/// Splits `path` into its components, without a leading `.` or `/`.
+fn path_parts(path: &str) -> Vec<String> {
+    Path::new(path)
+        .components()
+        .filter(|part| !matches!(part, Component::CurDir | Component::RootDir))
+        .map(|part| part.as_os_str().to_string_lossy().into_owned())
+        .collect()
+}
+
+/// Returns the last `length` components of each path, or the stem of its file if `length` is 0.
+fn path_ends(paths: &[Vec<String>], length: usize) -> Vec<String> {
+    paths
+        .iter()
+        .map(|path| {
+            if length == 0 {
+                stem(path)
+            } else {
+                path[path.len().saturating_sub(length)..].join("/")
+            }
+        })
+        .collect()
+}
+
+fn stem(path: &[String]) -> String {
+    let stem = path.last().and_then(|name| Path::new(name).file_stem());
+    stem.map_or("node".into(), |stem| stem.to_string_lossy().into_owned())
 }
 
 /// Removes the run's batch timeout from `text`, if that has it as a number of milliseconds or seconds.

@@ -175,18 +175,18 @@ impl StoredRun {
         if let Some(saved) = &self.saved {
             return Some(saved.workload);
         }
-        let from_results = || {
-            results::workload_of(
-                &results_edn::parse_results(&text::read_lossy(&self.results()).ok()?).ok()?,
-            )
-        };
-        let from_history = || {
-            history::file::workload_of(
-                &text::read_lossy(&self.folder()?.join("history.edn")).ok()?,
-                None,
-            )
-        };
-        from_results().or_else(from_history)
+        self.workload_from_results()
+            .or_else(|| self.workload_from_history())
+    }
+
+    fn workload_from_results(&self) -> Option<WorkloadKind> {
+        let text = text::read_lossy(&self.results()).ok()?;
+        results::workload_of(&results_edn::parse_results(&text).ok()?)
+    }
+
+    fn workload_from_history(&self) -> Option<WorkloadKind> {
+        let text = text::read_lossy(&self.folder()?.join("history.edn")).ok()?;
+        history::file::workload_of(&text, None)
     }
 
     /// Judges and measures the run. The record has no batch timeout yet.

@@ -35,15 +35,22 @@ pub fn other_than(given: &[Option<Duration>], paths: &[&Path]) -> Option<Order> 
 fn readings(numbers: &[Vec<Duration>], given: &[Option<Duration>]) -> Vec<Order> {
     let places = numbers.iter().map(Vec::len).max().unwrap_or_default();
     let at_place = |place: usize| numbers.iter().map(|own| own.get(place).copied()).collect();
-    let first_given = |own: &Vec<Duration>| {
-        own.iter()
-            .copied()
-            .find(|number| given.contains(&Some(*number)))
-    };
 
     let mut orders: Vec<Order> = (0..places).map(at_place).collect();
-    orders.push(numbers.iter().map(first_given).collect());
+    orders.push(
+        numbers
+            .iter()
+            .map(|of_name| first_given(of_name, given))
+            .collect(),
+    );
     orders
+}
+
+fn first_given(numbers: &[Duration], given: &[Option<Duration>]) -> Option<Duration> {
+    numbers
+        .iter()
+        .copied()
+        .find(|number| given.contains(&Some(*number)))
 }
 
 /// Reads the numbers in `name` as milliseconds, or as seconds if an `s` follows.

@@ -166,17 +166,23 @@ pub fn options(text: &str) -> Result<Vec<Vec<String>>, String> {
             }
         }
     }
-    // sbatch accepts values attached to short options (`-a1-4`), and abbreviated long options (`--chd`).
-    let is_own = |word: &str, (long, short): &(&str, &str)| match word.starts_with("--") {
-        true => long.starts_with(word.split('=').next().unwrap_or(word)),
-        false => word.starts_with(short),
-    };
-    let own = options
-        .iter()
-        .find_map(|option| OWN.iter().find(|own| is_own(&option[0], own)));
+    let own = options.iter().find_map(|option| {
+        OWN.iter()
+            .find(|(long, short)| is_option(&option[0], long, short))
+    });
     match own {
         Some((long, _)) => Err(format!("the sweep sets {long} itself; leave it out")),
         None => Ok(options),
+    }
+}
+
+/// Returns whether `word` names the option `long` or `short`. sbatch accepts values attached to short options (`-a1-4`),
+/// and abbreviated long options (`--chd`).
+fn is_option(word: &str, long: &str, short: &str) -> bool {
+    if word.starts_with("--") {
+        long.starts_with(word.split('=').next().unwrap_or(word))
+    } else {
+        word.starts_with(short)
     }
 }
 

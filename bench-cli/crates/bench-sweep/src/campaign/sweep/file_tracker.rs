@@ -83,13 +83,8 @@ impl FileTracker {
         folder: &NodeFolder<'_>,
         used: &UsedFiles,
     ) -> BTreeSet<PathBuf> {
-        let names = |paths: &BTreeSet<PathBuf>| -> BTreeSet<PathBuf> {
-            paths
-                .iter()
-                .filter_map(|path| folder.name_of(path))
-                .collect()
-        };
-        let (found, written) = (names(&used.found), names(&used.written));
+        let found = names_in(folder, &used.found);
+        let written = names_in(folder, &used.written);
 
         for name in &written {
             let is_listed = self.files.contains(name);
@@ -258,6 +253,13 @@ impl FileTracker {
         let mut names = self.files.inputs().map(|(name, _)| name);
         names.any(|name| name.is_relative() && name != program && !self.is_guessed(name))
     }
+}
+
+fn names_in(folder: &NodeFolder<'_>, paths: &BTreeSet<PathBuf>) -> BTreeSet<PathBuf> {
+    paths
+        .iter()
+        .filter_map(|path| folder.name_of(path))
+        .collect()
 }
 
 /// Returns the names of the files that `scripts` name.

@@ -238,13 +238,11 @@ pub(crate) fn expected_duration(engine: &Engine, runs: &[RunSpec]) -> Duration {
 /// Like [`expected_duration`], but calibrates the estimate with the measured durations of the successful runs
 /// in `records` that used this engine.
 pub fn measured_duration(engine: &Engine, runs: &[RunSpec], records: &[RunRecord]) -> Duration {
-    let usable = || {
-        records
-            .iter()
-            .filter(|record| record.is_ok() && record.run.engine == engine.kind())
-    };
-    let measured: Duration = usable().filter_map(|record| record.duration()).sum();
-    let modelled: Duration = usable()
+    let usable = records
+        .iter()
+        .filter(|record| record.is_ok() && record.run.engine == engine.kind());
+    let measured: Duration = usable.clone().filter_map(|record| record.duration()).sum();
+    let modelled: Duration = usable
         .map(|record| engine.expected_duration(&record.run))
         .sum();
     let expected = expected_duration(engine, runs);
@@ -347,12 +345,14 @@ fn list_jobs(
 ) -> anyhow::Result<Vec<Job>> {
     // Derive names from the whole sweep, so that they do not depend on which runs are pending.
     let names = Names::among(&spec.outline()?);
-    let job = |run: RunSpec| {
+
+    let mut jobs = Vec::with_capacity(runs.len());
+    for run in runs {
         let mut node = options.node_command(&run)?;
         if run.engine == EngineKind::Simulated {
             node.start_date = Some(start_date);
         }
-        Ok(Job {
+        jobs.push(Job {
             node,
             name: names.run(&run),
             directory: options
@@ -362,7 +362,7 @@ fn list_jobs(
             max_messages: None,
             has_long_partition: false,
             run,
-        })
-    };
-    runs.into_iter().map(job).collect()
+        });
+    }
+    Ok(jobs)
 }

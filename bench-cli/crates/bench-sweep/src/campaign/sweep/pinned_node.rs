@@ -199,15 +199,15 @@ impl PinnedNode {
     ) -> anyhow::Result<Current> {
         let edited = self.edited(folder);
         if !edited.is_empty() {
-            let describe = |name| {
+            let mut changed = Vec::new();
+            for name in edited {
                 let change = FileChange::Edited(name);
-                ChangedFile {
+                changed.push(ChangedFile {
                     for_screen: change.for_screen(folder),
                     for_report: change.for_report(true),
-                }
-            };
-            Sameness::OtherFiles(edited.into_iter().map(describe).collect())
-                .ensure_same(Occasion::Running)?;
+                });
+            }
+            Sameness::OtherFiles(changed).ensure_same(Occasion::Running)?;
         }
 
         let copy = if self.is_replaced {

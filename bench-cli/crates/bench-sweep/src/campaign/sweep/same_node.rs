@@ -45,8 +45,8 @@ pub(super) fn check_node(
     let build = options
         .shard
         .and_then(|_| bench_source::checksum(&options.programs.bench_cli).ok());
-    let origin = |key| Origin {
-        key,
+    let origin = Origin {
+        key: None,
         build: build.map(|checksum| format!("{checksum:08x}")),
         shard: options.shard,
         is_whole,
@@ -56,7 +56,7 @@ pub(super) fn check_node(
     // A sweep of the bundled node resumes after an upgrade. Each row records the node's revision.
     if spec.node == Node::Bundled {
         return Ok(CheckedNode {
-            origin: (!is_whole).then(|| origin(None)),
+            origin: (!is_whole).then_some(origin),
             is_rebuilt: false,
         });
     }
@@ -68,7 +68,10 @@ pub(super) fn check_node(
     }
     if is_empty {
         return Ok(CheckedNode {
-            origin: Some(origin(Some(key_for_new_runs(folder, &today, options)))),
+            origin: Some(Origin {
+                key: Some(key_for_new_runs(folder, &today, options)),
+                ..origin
+            }),
             is_rebuilt: false,
         });
     }
@@ -86,10 +89,10 @@ pub(super) fn check_node(
         sameness.ensure_same(Occasion::Resuming)?;
     }
     Ok(CheckedNode {
-        origin: code
-            .key()
-            .is_none()
-            .then(|| origin(Some(key_for_new_runs(folder, &today, options)))),
+        origin: code.key().is_none().then(|| Origin {
+            key: Some(key_for_new_runs(folder, &today, options)),
+            ..origin
+        }),
         is_rebuilt: sameness.is_other(),
     })
 }
@@ -119,20 +122,23 @@ pub(super) fn ensure_same_source(
 }
 
 fn ensure_same_shard(stored: Option<&Origin>, shard: Option<Shard>) -> anyhow::Result<()> {
-    let shown = |shard: Option<Shard>| match shard {
-        Some(shard) => format!("shard {shard}"),
-        None => "a whole sweep".to_owned(),
-    };
     match stored {
         None => bail!("the folder holds a sweep that is not a shard; give another --out"),
         Some(stored) if stored.shard != shard => {
             bail!(
                 "the folder holds {}, not {}; give another --out",
-                shown(stored.shard),
-                shown(shard)
+                describe_shard(stored.shard),
+                describe_shard(shard)
             )
         }
         Some(_) => Ok(()),
+    }
+}
+
+fn describe_shard(shard: Option<Shard>) -> String {
+    match shard {
+        Some(shard) => format!("shard {shard}"),
+        None => "a whole sweep".to_owned(),
     }
 }
 

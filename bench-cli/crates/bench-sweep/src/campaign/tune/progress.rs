@@ -56,20 +56,20 @@ pub(super) fn time_spent(
 
 /// Returns the wall-clock time during which at least one of the runs was executing.
 fn busy_time<'a>(records: impl Iterator<Item = &'a RunRecord>) -> Duration {
-    let began = |record: &RunRecord| {
-        let at = record.measured.started_at?.as_millisecond();
-        Some((
-            at,
-            at + i64::try_from(record.measured.duration?.as_millis()).ok()?,
-        ))
-    };
-    let mut times: Vec<(i64, i64)> = records.filter_map(began).collect();
+    let mut times: Vec<(i64, i64)> = records.filter_map(start_and_end).collect();
     times.sort_unstable();
     let mut busy = (0, i64::MIN);
     for (begin, end) in times {
         busy = (busy.0 + (end - begin.max(busy.1)).max(0), busy.1.max(end));
     }
     Duration::from_millis(busy.0 as u64)
+}
+
+/// Returns when the run began and ended, in milliseconds since the epoch.
+fn start_and_end(record: &RunRecord) -> Option<(i64, i64)> {
+    let start = record.measured.started_at?.as_millisecond();
+    let duration = i64::try_from(record.measured.duration?.as_millis()).ok()?;
+    Some((start, start + duration))
 }
 
 #[cfg(test)]

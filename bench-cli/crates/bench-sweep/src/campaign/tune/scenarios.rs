@@ -2,6 +2,7 @@
 //! so the easiest of them must not answer for the others.
 
 use bench_data::spec::{Parameter, RunSpec};
+use bench_runner::options::list::Choice;
 
 use super::{Budget, Ending, TuneResult, TuneSpec, search};
 use crate::campaign::sweep::{Existing, Observer, Options, StoredSweep, SweepResult, in_session};
@@ -18,6 +19,23 @@ pub struct Scenario {
     /// The flags that tell it from the other scenarios; empty if there are none.
     pub flags: String,
     pub spec: TuneSpec,
+}
+
+impl Scenario {
+    /// Narrows the scenario to one `value` of `parameter`.
+    fn with_value(&self, parameter: &Parameter, value: &Choice) -> Scenario {
+        let Scenario { flags, mut spec } = self.clone();
+        spec.sweep.grid.set(parameter.clone(), vec![value.clone()]);
+        let flags = format!(
+            "{flags} --{} {}",
+            parameter.name().replace('_', "-"),
+            value.text
+        );
+        Scenario {
+            flags: flags.trim_start().to_owned(),
+            spec,
+        }
+    }
 }
 
 /// More combinations of settings than this are one search, which chooses among them.
@@ -39,38 +57,32 @@ impl TuneSpec {
             flags: String::new(),
             spec: self.clone(),
         }];
-        let axes = || {
-            self.sweep
-                .grid
-                .axes
-                .iter()
-                .filter(|(parameter, values)| is_given(parameter) && values.len() > 1)
-        };
-        if axes()
+        let axes = self
+            .sweep
+            .grid
+            .axes
+            .iter()
+            .filter(|(parameter, values)| is_given(parameter) && values.len() > 1);
+        let combinations = axes
+            .clone()
             .map(|(_, values)| values.len())
-            .fold(1, usize::saturating_mul)
-            > MAX_SCENARIOS
-        {
+            .fold(1, usize::saturating_mul);
+        if combinations > MAX_SCENARIOS {
             return scenarios;
         }
-        for (parameter, values) in axes() {
-            let split = |scenario: Scenario| {
-                values.iter().map(move |value| {
-                    let Scenario { flags, mut spec } = scenario.clone();
-                    spec.sweep.grid.set(parameter.clone(), vec![value.clone()]);
-                    let flags = format!(
-                        "{flags} --{} {}",
-                        parameter.name().replace('_', "-"),
-                        value.text
-                    );
-                    Scenario {
-                        flags: flags.trim_start().to_owned(),
-                        spec,
-                    }
-                })
-            };
-            scenarios = scenarios.into_iter().flat_map(split).collect();
+
+        for (parameter, values) in axes {
+            let mut split = Vec::new();
+            for scenario in &scenarios {
+                split.extend(
+                    values
+                        .iter()
+                        .map(|value| scenario.with_value(parameter, value)),
+                );
+            }
+            scenarios = split;
         }
+
         let budget = self.budget.map(|budget| match budget {
             Budget::Runs(runs) => Budget::Runs(runs / scenarios.len()),
             Budget::Time(time) => Budget::Time(time.div_f64(scenarios.len() as f64)),

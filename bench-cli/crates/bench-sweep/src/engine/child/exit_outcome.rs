@@ -182,14 +182,11 @@ impl RunFiles {
     }
 
     fn recording(&self, settings: &Settings) -> Option<&Recording> {
-        let read = || {
-            Some(Recording::read(
-                &self.store,
-                self.history()?.clone(),
-                settings,
-            ))
-        };
-        self.recording.get_or_init(read).as_ref()
+        let recording = self.recording.get_or_init(|| {
+            let history = self.history()?.clone();
+            Some(Recording::read(&self.store, history, settings))
+        });
+        recording.as_ref()
     }
 
     fn traffic(&self) -> Option<Traffic> {
@@ -407,24 +404,21 @@ fn with_details(outcome: Outcome, files: &RunFiles, settings: &Settings) -> Outc
         return outcome;
     };
     let missing = checker::missing_values(history, settings.client_count(), settings.node_count);
-    let is_undecided = outcome.status() == Status::Unknown;
-    let note = || {
-        is_undecided.then(|| {
-            verdict::check(history, settings)
-                .workload
-                .notes
-                .into_iter()
-                .next()
-        })?
+    let detail = match missing {
+        None if outcome.status() == Status::Unknown => first_checker_note(history, settings),
+        missing => missing,
     };
-    let detail = missing
-        .or_else(note)
-        .unwrap_or_else(|| unanswered(history).join("; "));
+    let detail = detail.unwrap_or_else(|| unanswered(history).join("; "));
     if detail.is_empty() {
         outcome
     } else {
         outcome.with_detail(&detail)
     }
+}
+
+fn first_checker_note(history: &History, settings: &Settings) -> Option<String> {
+    let report = verdict::check(history, settings);
+    report.workload.notes.into_iter().next()
 }
 
 /// Computes the distribution of stable latencies, for an ok run of a set workload that has a history.
@@ -454,15 +448,16 @@ pub(super) fn prepend_reason(log: &Path, outcome: &Outcome) -> io::Result<()> {
 
 /// Extracts the reason for a failure from a log: the last crash report, the last exception, or else the last non-empty line.
 fn failure_reason(log: &str, store: &Path) -> String {
-    let last = || {
-        log.lines()
-            .rev()
-            .find(|line| !line.trim().is_empty())
-            .unwrap_or("it printed nothing")
-    };
     crash_in(log, store)
         .or_else(|| exception_in(log))
-        .unwrap_or_else(|| on_one_line(last()))
+        .unwrap_or_else(|| on_one_line(last_line(log)))
+}
+
+fn last_line(log: &str) -> &str {
+    log.lines()
+        .rev()
+        .find(|line| !line.trim().is_empty())
+        .unwrap_or("it printed nothing")
 }
 
 #[cfg(test)]

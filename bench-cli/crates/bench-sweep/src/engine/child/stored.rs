@@ -33,14 +33,14 @@ pub(crate) fn measure(
     if let Some(folder) = folder
         && !results.exists()
     {
-        let interrupted = || {
-            Outcome::failed(
+        let outcome = match recorded::crash(folder) {
+            Some(reason) => Outcome::failed(Status::Crashed, reason),
+            None => Outcome::failed(
                 Status::Unreadable,
                 "it has no results.edn; was it interrupted?",
-            )
+            ),
         };
-        let crash = recorded::crash(folder).map(|reason| Outcome::failed(Status::Crashed, reason));
-        return Ok(crash.unwrap_or_else(interrupted).into());
+        return Ok(outcome.into());
     }
     let mut metrics = match results::read(results, settings.workload) {
         Ok(metrics) => metrics,

@@ -85,21 +85,24 @@ pub(in crate::store) fn remove_source_toml(folder: &Path) -> std::io::Result<()>
 /// Reads the `source.toml` of the sweep with this `origin`, unless git has brought that of another. A merged sweep has
 /// that of its shards.
 fn source_toml(folder: &Path, origin: &Origin) -> Option<SourceToml> {
-    let read = |folder: &Path| read_toml::<SourceToml>(&folder.join(SOURCE_FILE)).ok()?;
-    let is_own_shard =
-        |shard: &&PathBuf| matches!(Origin::read(shard), Ok(Some(own)) if own.key == origin.key);
-    let of_shards = || {
-        files_in(&folder.join(SHARDS_FOLDER))
-            .iter()
-            .filter(is_own_shard)
-            .find_map(|shard| read(shard))
-    };
-
-    let source = read(folder).or_else(of_shards)?;
+    let source = read_source_toml(folder).or_else(|| source_toml_of_shards(folder, origin))?;
     let receipts = origin
         .node_digest()
         .and_then(|key| receipts::read(folder, &key));
     receipts
         .is_none_or(|known| known.contains(&source.key()))
         .then_some(source)
+}
+
+fn source_toml_of_shards(folder: &Path, origin: &Origin) -> Option<SourceToml> {
+    let is_own_shard =
+        |shard: &&PathBuf| matches!(Origin::read(shard), Ok(Some(own)) if own.key == origin.key);
+    files_in(&folder.join(SHARDS_FOLDER))
+        .iter()
+        .filter(is_own_shard)
+        .find_map(|shard| read_source_toml(shard))
+}
+
+fn read_source_toml(folder: &Path) -> Option<SourceToml> {
+    read_toml(&folder.join(SOURCE_FILE)).ok()?
 }

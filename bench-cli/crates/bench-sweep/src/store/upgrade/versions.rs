@@ -47,12 +47,12 @@ pub(in crate::store) fn unmarked_member(
 /// Returns whether `name` is one that a sweep without `--name` gets, such as `sweep-20260131-120000-2`.
 pub(in crate::store) fn is_generated_name(name: &str) -> bool {
     let mut numbers = name.strip_prefix("sweep-").unwrap_or_default().split('-');
-    let mut has_digits = |count: usize| {
-        numbers
-            .next()
-            .is_some_and(|digits| digits.len() == count && digits.parse::<u32>().is_ok())
-    };
-    has_digits(8) && has_digits(6)
+    numbers.next().is_some_and(|date| has_digits(date, 8))
+        && numbers.next().is_some_and(|time| has_digits(time, 6))
+}
+
+fn has_digits(text: &str, count: usize) -> bool {
+    text.len() == count && text.parse::<u32>().is_ok()
 }
 
 /// Returns whether the sweep in `folder` was made in a folder with this `name`. Those releases left the title of its

@@ -175,13 +175,15 @@ impl Suspect {
             Parameter::BatchTimeout => !spec.has_batcher,
             other => matches!(other, Parameter::User(_)),
         };
-        let suspect = |parameter: &Parameter| Suspect {
-            parameter: parameter.clone(),
-            has_differed: false,
-            effect: None,
-            examined: Examined::default(),
-        };
-        varying(spec).filter(of_node).map(suspect).collect()
+        varying(spec)
+            .filter(of_node)
+            .map(|parameter| Suspect {
+                parameter: parameter.clone(),
+                has_differed: false,
+                effect: None,
+                examined: Examined::default(),
+            })
+            .collect()
     }
 
     /// Returns the parameter if `records`, with control runs if need be, show that the node ignores it.
@@ -369,23 +371,33 @@ pub(super) enum Evidence {
 impl Evidence {
     pub(crate) fn new(spec: &SweepSpec, parameter: &Parameter, records: &[RunRecord]) -> Evidence {
         let axes: Vec<&Parameter> = varying(spec).collect();
-        let of_pair = |a: &RunRecord, b: &RunRecord| {
-            let is_pair = axes
-                .iter()
-                .all(|&axis| (axis.of(&a.run) != axis.of(&b.run)) == (axis == parameter));
-            match (a.is_ok(), b.is_ok()) {
-                _ if !is_pair => Evidence::None,
-                (false, false) => Evidence::None,
-                (true, true) if are_similar(&[a], &[b], 0.0) => Evidence::Similar,
-                _ => Evidence::Different,
-            }
-        };
         let results: Vec<&RunRecord> = records.iter().filter(|record| record.is_result()).collect();
         let pairs = (0..results.len()).flat_map(|a| (0..a).map(move |b| (a, b)));
         pairs
-            .map(|(a, b)| of_pair(results[a], results[b]))
+            .map(|(a, b)| Evidence::of_pair(results[a], results[b], parameter, &axes))
             .max()
             .unwrap_or(Evidence::None)
+    }
+
+    /// Compares two runs, if `parameter` is the only one of `axes` in which they differ.
+    fn of_pair(
+        a: &RunRecord,
+        b: &RunRecord,
+        parameter: &Parameter,
+        axes: &[&Parameter],
+    ) -> Evidence {
+        let is_pair = axes
+            .iter()
+            .all(|&axis| (axis.of(&a.run) != axis.of(&b.run)) == (axis == parameter));
+        if !is_pair {
+            return Evidence::None;
+        }
+
+        match (a.is_ok(), b.is_ok()) {
+            (false, false) => Evidence::None,
+            (true, true) if are_similar(&[a], &[b], 0.0) => Evidence::Similar,
+            _ => Evidence::Different,
+        }
     }
 }
 
@@ -418,11 +430,7 @@ pub(super) fn is_flat(spec: &SweepSpec, records: &[RunRecord]) -> bool {
     const MIN_SPAN_MS: f64 = 300.0;
     let timeout = Parameter::BatchTimeout;
     let passed = || records.iter().filter(|record| record.is_ok());
-    let span = |of: &dyn Fn(&RunRecord) -> Option<f64>| {
-        let values = || passed().filter_map(of);
-        values().fold(f64::NEG_INFINITY, f64::max) - values().fold(f64::INFINITY, f64::min)
-    };
-    let timeouts = span(&|record| timeout.number(&record.run));
+    let timeouts = span(passed().filter_map(|record| timeout.number(&record.run)));
     let is_measured =
         |value| passed().any(|record| timeout.of(&record.run).as_ref() == Some(value));
     matches!(spec.backend(), Backend::Runner(_))
@@ -432,13 +440,19 @@ pub(super) fn is_flat(spec: &SweepSpec, records: &[RunRecord]) -> bool {
             .values(&timeout)
             .iter()
             .all(|choice| is_measured(&choice.value))
-        && timeouts >= MIN_SPAN_MS.max(2.0 * span(&|record| Metric::Max.of(record)))
+        && timeouts
+            >= MIN_SPAN_MS.max(2.0 * span(passed().filter_map(|record| Metric::Max.of(record))))
         && passed().all(|record| {
             record.settings().workload.has_stable_latencies()
                 && Metric::P50
                     .of(record)
                     .is_some_and(|median| timeouts >= median)
         })
+}
+
+/// Returns the difference between the largest and the smallest of `values`.
+fn span(values: impl Iterator<Item = f64> + Clone) -> f64 {
+    values.clone().fold(f64::NEG_INFINITY, f64::max) - values.fold(f64::INFINITY, f64::min)
 }
 
 /// Returns whether the correct runs with the shortest timeout and those with the longest are similar on average.

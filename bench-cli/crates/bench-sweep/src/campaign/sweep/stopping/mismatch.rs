@@ -68,14 +68,10 @@ impl Mismatch {
         records: impl Iterator<Item = &'a RunRecord> + Clone,
         limits: &[Limits],
     ) -> Option<Mismatch> {
-        // A busy machine makes a node resend, so a late run counts only if it could confirm its timeout. An overloaded
-        // run cannot, and its few operations raise its msgs/op.
-        let counts = |record: &RunRecord| {
-            let meets_limits = limits.iter().any(|limits| limits.are_met_by(record));
-            !record.is_late() || meets_limits && !record.had_overloaded_machine()
-        };
         let records = records.filter(|record| {
-            record.is_ok() && record.run.batch_timeout.is_some() && counts(record)
+            record.is_ok()
+                && record.run.batch_timeout.is_some()
+                && has_reliable_count(record, limits)
         });
 
         let mut groups: HashMap<_, Vec<&RunRecord>> = HashMap::new();
@@ -108,6 +104,13 @@ impl Mismatch {
         later.is_ok()
             && Count::median(&[later]).is_some_and(|count| !count.is_far_from(self.simulated))
     }
+}
+
+/// Returns whether the messages of `record` can be compared. A busy machine makes a node resend, so a late run counts
+/// only if it could confirm its timeout. An overloaded run cannot, and its few operations raise its msgs/op.
+fn has_reliable_count(record: &RunRecord, limits: &[Limits]) -> bool {
+    let meets_limits = limits.iter().any(|limits| limits.are_met_by(record));
+    !record.is_late() || meets_limits && !record.had_overloaded_machine()
 }
 
 impl fmt::Display for Mismatch {
