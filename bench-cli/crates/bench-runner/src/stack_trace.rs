@@ -149,9 +149,11 @@ impl ErrorReport {
                     .collect(),
             )
         } else {
-            let message = lines
-                .get(1)
-                .filter(|_| is_rust_panic(first) && first.ends_with(':'));
+            let message = if is_rust_panic(first) && first.ends_with(':') {
+                lines.get(1)
+            } else {
+                None
+            };
             let cause = lines
                 .iter()
                 .rev()

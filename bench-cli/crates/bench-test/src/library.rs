@@ -126,9 +126,11 @@ fn arguments(bin: &Path, flags: &str) -> Vec<OsString> {
             .collect::<Vec<_>>()
     };
     let may_quote = flags.contains("--node-args") || flags.contains("--node-env");
-    let words = shlex::split(flags)
-        .filter(|_| may_quote)
-        .unwrap_or_else(|| plain(flags));
+    let words = if may_quote && let Some(words) = shlex::split(flags) {
+        words
+    } else {
+        plain(flags)
+    };
     ["--bin".into(), bin.into()]
         .into_iter()
         .chain(words.into_iter().map(OsString::from))

@@ -295,7 +295,9 @@ impl Member {
 
     fn transmit(&mut self, now: Time, peer: NodeId, request: Message, tries: u32) {
         let gives_up = self.design.repairs(Repair::GivesUp) && tries >= MAX_TRIES;
-        if let Some(ms) = self.design.retry_ms().filter(|_| !gives_up) {
+        if let Some(ms) = self.design.retry_ms()
+            && !gives_up
+        {
             let doublings = if self.design.repairs(Repair::DoublesWait) {
                 tries - 1
             } else {

@@ -249,11 +249,10 @@ impl Exceptions {
     pub(crate) fn of(history: &History) -> Exceptions {
         let mut exceptions = Exceptions::default();
         for (index, event) in history.events().iter().enumerate() {
-            let failure = event
-                .failure
-                .as_ref()
-                .filter(|_| event.kind == OpType::Info);
-            if failure.is_some_and(|failure| failure.exception.is_some()) {
+            if event.kind == OpType::Info
+                && let Some(failure) = &event.failure
+                && failure.exception.is_some()
+            {
                 exceptions.count += 1;
                 exceptions.example.get_or_insert(index as u32);
             }

@@ -39,7 +39,11 @@ impl Value {
         wrapped: Wrapped,
     ) -> fmt::Result {
         let column = column.filter(|column| column + self.to_string().chars().count() > MAX_WIDTH);
-        let items_column = column.filter(|_| wrapped == Wrapped::All);
+        let items_column = if wrapped == Wrapped::All {
+            column
+        } else {
+            None
+        };
         match self {
             Value::Nil => out.write_str("nil"),
             Value::Bool(value) => write!(out, "{value}"),

@@ -264,11 +264,13 @@ fn read_event(
     });
     let is_final = map.get(final_flag(function)) == Some(&Value::Bool(true));
     let value = read_value(history, map, function, process)?;
-    match open.remove(&process).filter(|_| kind != OpType::Invoke) {
-        Some(invocation) => history.complete(time, invocation, kind, Some(value), failure),
+    match open.remove(&process) {
+        Some(invocation) if kind != OpType::Invoke => {
+            history.complete(time, invocation, kind, Some(value), failure)
+        }
         // A nemesis operation has type `info` for both its invocation and its completion. Nemesis operations
         // never overlap, so if none is pending, this event is an invocation.
-        None if kind == OpType::Invoke || process == Process::Nemesis => {
+        _ if kind == OpType::Invoke || process == Process::Nemesis => {
             open.insert(
                 process,
                 history.invoke(
@@ -282,7 +284,7 @@ fn read_event(
                 ),
             );
         }
-        None => {
+        _ => {
             return Err(format!(
                 "process {process} completes an operation that it has not begun"
             ));

@@ -52,9 +52,10 @@ impl<M: Clone> Network<M> {
         &self,
         node: NodeId,
     ) -> impl Iterator<Item = (Time, u64, Address, &M)> {
-        self.inboxes[node.index()]
-            .scheduled()
-            .filter(|_| self.planned.is_none())
+        let inbox = self.planned.is_none().then(|| &self.inboxes[node.index()]);
+        inbox
+            .into_iter()
+            .flat_map(|inbox| inbox.scheduled())
             .map(|scheduled| {
                 let Scheduled {
                     at,

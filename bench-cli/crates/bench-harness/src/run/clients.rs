@@ -196,12 +196,10 @@ impl<P: Payload> Run<P> {
             self.network.count_sent(src, Address::Client(dest));
             return Ok(());
         };
-        let field = self
-            .settings
-            .workload
-            .elements_field()
-            .filter(|_| call.kind == "read");
-        let elements = field.and_then(|field| payload.elements(call.msg_id, field));
+        let elements = match self.settings.workload.elements_field() {
+            Some(field) if call.kind == "read" => payload.elements(call.msg_id, field),
+            _ => None,
+        };
         let is_answer = elements.is_some() || payload.in_reply_to() == Some(call.msg_id);
         if is_answer {
             client.waiting_for = None;

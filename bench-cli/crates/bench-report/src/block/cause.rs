@@ -52,10 +52,10 @@ pub(super) fn of_unmodified_code(
     limits: &Limits,
     conclusions: &Conclusions<'_>,
 ) -> Option<String> {
-    let as_written = recommended
-        .instead_of
-        .as_ref()
-        .filter(|_| remaining_bug(recommended).is_none())?;
+    let as_written = recommended.instead_of.as_ref()?;
+    if remaining_bug(recommended).is_some() {
+        return None;
+    }
     Some(at(
         as_written,
         of_candidate(as_written, limits)?,

@@ -237,10 +237,10 @@ impl EffectPanel<'_> {
     }
 
     fn x(&self, index: usize, level: &Level) -> f64 {
-        level
-            .x
-            .filter(|_| self.is_numeric())
-            .unwrap_or(index as f64)
+        match level.x {
+            Some(x) if self.is_numeric() => x,
+            _ => index as f64,
+        }
     }
 
     fn x_axis(&self) -> Axis {

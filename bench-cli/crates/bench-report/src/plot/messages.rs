@@ -252,9 +252,11 @@ impl<'a> MessageCurve<'a> {
             series,
             look,
             runs,
-            model: series
-                .message_model()
-                .filter(|_| metric == Metric::MsgsPerOp),
+            model: if metric == Metric::MsgsPerOp {
+                series.message_model()
+            } else {
+                None
+            },
         }
     }
 

@@ -451,8 +451,12 @@ impl<'a> Selection<'a> {
 
     /// Says how many latencies are 0, if the axis is logarithmic and so has no true place for them.
     pub fn note_on_zeros(&self) -> Option<String> {
+        if !self.page.has_log_y {
+            return None;
+        }
+
         let mut zeros = 0;
-        for shown in self.shown.iter().filter(|_| self.page.has_log_y) {
+        for shown in &self.shown {
             let latencies = self.page.latencies(&shown.curve);
             for run in shown.extended().records {
                 zeros += usize::from(latencies.iter().any(|latency| latency.of(run) == Some(0.0)));

@@ -58,9 +58,9 @@ pub(super) fn all(
     if conclusions.with_batcher().is_some() || !conclusions.today().changed_files.is_empty() {
         return steps;
     }
-    if let Some(command) = sweep
-        .filter(|_| conclusions.on_tree().is_none())
-        .and_then(|sweep| topology_command(decision, sweep))
+    if let Some(sweep) = sweep
+        && conclusions.on_tree().is_none()
+        && let Some(command) = topology_command(decision, sweep)
     {
         steps.push(("To see what a tree would give".to_owned(), command));
     }
@@ -347,13 +347,14 @@ fn topology_command(decision: &Decision<'_>, sweep: Described<'_>) -> Option<Com
 fn tune_command(decision: &Decision<'_>, sweep: Described<'_>) -> Option<CommandLine> {
     const MIN_GAIN: f64 = 1.1;
     let best = &decision.outcome().passed()?.best.assessed;
-    let beyond_reach = || Some((decision.limits().timeout_bound_ms()? as f64, false));
     let has_timeouts = sweep.spec.grid.values(&Parameter::BatchTimeout).len() > 1;
-    let crossing = decision
-        .crossing()
-        .map(|(_, crossing)| (crossing.timeout_ms, crossing.is_inside));
-    let (reach_ms, is_inside) =
-        crossing.or_else(|| beyond_reach().filter(|_| has_timeouts && decision.is_at_edge()))?;
+    let (reach_ms, is_inside) = match decision.crossing() {
+        Some((_, crossing)) => (crossing.timeout_ms, crossing.is_inside),
+        None if has_timeouts && decision.is_at_edge() => {
+            (decision.limits().timeout_bound_ms()? as f64, false)
+        }
+        None => return None,
+    };
     // If messages have stopped falling, a longer timeout is of no use.
     let is_last = decision
         .advice()

@@ -43,11 +43,12 @@ pub fn section(
         }
         for latency in latencies {
             let slopes = [0, 1].map(|side| {
-                slope(
-                    both[side]?,
-                    latency,
-                    ranges[side].as_deref().filter(|_| shows_ranges),
-                )
+                let range = if shows_ranges {
+                    ranges[side].as_deref()
+                } else {
+                    None
+                };
+                slope(both[side]?, latency, range)
             });
             if slopes.iter().any(Option::is_some) {
                 let [from, to] = slopes.map(|slope| slope.unwrap_or_else(|| "no line".to_owned()));

@@ -126,7 +126,9 @@ impl<'a> Exchanges<'a> {
                     .for_each(|index| exchanges.requests[index].answered = message.delivered);
                 continue;
             }
-            if let Some(id) = head.msg_id.filter(|_| message.delivered.is_some()) {
+            if let Some(id) = head.msg_id
+                && message.delivered.is_some()
+            {
                 open.entry((link, id))
                     .or_default()
                     .push_back(exchanges.requests.len());

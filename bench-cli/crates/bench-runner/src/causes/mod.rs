@@ -124,7 +124,11 @@ impl Causes {
         let loss = anomalies
             .iter()
             .find(|anomaly| !anomaly.lacking.is_empty() && journal.is_complete());
-        let gap = Gap::find(history).filter(|_| journal.is_complete());
+        let gap = if journal.is_complete() {
+            Gap::find(history)
+        } else {
+            None
+        };
         let run = Run {
             history,
             journal,
@@ -176,10 +180,12 @@ impl Causes {
                 .iter()
                 .find(|explanation| explanation.defect.explains_failure());
         }
-        let of_latency = self
-            .of(Defect::WaitsForReplies)
-            .filter(|_| miss.is_too_slow);
-        of_latency.or_else(|| self.of_messages(miss.load_of_messages))
+        if miss.is_too_slow
+            && let Some(waiting) = self.of(Defect::WaitsForReplies)
+        {
+            return Some(waiting);
+        }
+        self.of_messages(miss.load_of_messages)
     }
 
     /// Finds the costliest defect, if it is a bug or accounts for half of the messages above the limit.

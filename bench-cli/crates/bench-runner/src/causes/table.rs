@@ -219,9 +219,10 @@ fn sends_one_way(
 ) -> Option<Count> {
     let Gap {
         origin, unreached, ..
-    } = gap
-        .as_ref()
-        .filter(|_| exchanges.message_count == journal.messages().len())?;
+    } = gap.as_ref()?;
+    if exchanges.message_count != journal.messages().len() {
+        return None;
+    }
     let links: BTreeSet<(NodeId, NodeId)> = exchanges
         .requests
         .iter()

@@ -100,9 +100,11 @@ pub(crate) fn diagnose(history: &History, report: &Report, nodes: &NodeTails) ->
         .iter()
         .find(|(_, tail)| ErrorReport::first(&tail.stderr).is_some())
         .or(suspect);
-    let first = first_failed
-        .or(nodes.first())
-        .filter(|_| report.workload.stories.is_empty());
+    let first = if report.workload.stories.is_empty() {
+        first_failed.or(nodes.first())
+    } else {
+        None
+    };
     if report.validity() != Validity::Valid
         && let Some((name, OutputTail { stdout, stderr, .. })) = failed.or(first)
     {

@@ -42,7 +42,9 @@ impl Focus {
         // A register holds the same few values again and again.
         let has_unique_values = history.workload() != WorkloadKind::LinKv;
         let mut messages = Vec::new();
-        if let Some(journal) = journal.filter(|_| !is_of_loss) {
+        if let Some(journal) = journal
+            && !is_of_loss
+        {
             let search = Search::without_counters(history, journal);
             messages = serving(history, counterexample, journal, &search);
             if !has_unique_values && !counterexample.subjects.is_empty() {
@@ -51,14 +53,18 @@ impl Focus {
         }
 
         let of_proof = rows.into_iter().filter_map(|row| row.subject);
-        let followed = counterexample.subjects.iter().filter(|_| has_unique_values);
+        let followed = if has_unique_values {
+            counterexample.subjects.iter().map(plain).collect()
+        } else {
+            Vec::new()
+        };
         Focus {
             at,
             selected,
             named: of_proof
                 .chain(messages.into_iter().cloned().map(Subject::Message))
                 .collect(),
-            followed: followed.map(plain).collect(),
+            followed,
         }
     }
 }
@@ -78,8 +84,10 @@ fn serving<'a>(
     let mut messages = Vec::new();
     for witness in &counterexample.moments {
         let end = history.event(witness.operation);
-        let node = history.node_named(&history.node_at(witness.operation));
-        let Some(node) = node.filter(|_| end.kind == OpType::Ok) else {
+        if end.kind != OpType::Ok {
+            continue;
+        }
+        let Some(node) = history.node_named(&history.node_at(witness.operation)) else {
             continue;
         };
         let period = history.began(witness.operation)..=end.time;

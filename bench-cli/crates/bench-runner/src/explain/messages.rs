@@ -27,8 +27,9 @@ pub(crate) fn advice(
     // The messages between nodes say nothing about why a node has not served its client.
     let is_unserved =
         counterexample.claim() == Claim::Stuck || counterexample.kind == FAILED_OPERATIONS;
-    let Some(journal) = journal.filter(|_| !is_unserved) else {
-        return counterexample.advice.clone();
+    let journal = match journal {
+        Some(journal) if !is_unserved => journal,
+        _ => return counterexample.advice.clone(),
     };
     let cause = match history.workload() {
         _ if !journal.is_complete() => None,
@@ -134,7 +135,11 @@ fn in_words(
             .any(|it| it.src == node || it.dest == Address::Node(node))
     };
     let never = never.filter(|node| !is_involved(*node));
-    let never: Vec<&str> = never.filter(|_| journal.is_complete()).map(name).collect();
+    let never: Vec<&str> = if journal.is_complete() {
+        never.map(name).collect()
+    } else {
+        Vec::new()
+    };
     let mut sentences = Vec::new();
     if !arrived.is_empty() {
         sentences.push(format!(

@@ -36,7 +36,12 @@ fn performed<'a>(
     let answer = format!("{function}_ok\"");
     let (mut place, mut at) = (NodeId(asked as u32), end.time);
     // An error does not name its request, so it cannot be followed.
-    for _ in names.iter().filter(|_| end.kind == OpType::Ok) {
+    let max_hops = if end.kind == OpType::Ok {
+        names.len()
+    } else {
+        0
+    };
+    for _ in 0..max_hops {
         let answers = journal.messages().iter().filter(|message| {
             message.dest == Address::Node(place)
                 && message.sent >= begin

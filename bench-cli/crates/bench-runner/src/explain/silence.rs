@@ -66,16 +66,18 @@ impl Silence {
         let last_reply = replies()
             .rfind(|(index, op)| !answers_others || is_alike(op) && *index < first_timeout);
         // A node that answers none of these requests may simply lack their handler.
-        let last_reply = last_reply
-            .filter(|_| replies().any(|(_, op)| is_alike(op)))
-            .map(|(index, _)| *index);
-        let requests = timeouts
-            .iter()
-            .map(|(_, request)| *request)
-            .filter(|_| answers_others || last_reply.is_none());
+        let last_reply = match last_reply {
+            Some((index, _)) if replies().any(|(_, op)| is_alike(op)) => Some(*index),
+            _ => None,
+        };
+        let requests = if answers_others || last_reply.is_none() {
+            timeouts.iter().map(|(_, request)| *request).collect()
+        } else {
+            BTreeSet::new()
+        };
         Some(Silence {
             node,
-            requests: requests.collect(),
+            requests,
             last_reply,
             first_timeout,
         })
@@ -143,7 +145,10 @@ pub(crate) fn silenced(history: &History) -> Vec<Silence> {
             || timeouts
                 .iter()
                 .any(|(index, _)| history.event(*index).is_final);
-        Silence::new(history, node, &timeouts).filter(|_| is_silent)
+        if !is_silent {
+            return None;
+        }
+        Silence::new(history, node, &timeouts)
     };
     (0..history.nodes().len() as u32)
         .map(NodeId)

@@ -153,9 +153,10 @@ impl<'a, 'f> Trail<'a, 'f> {
             .carriers_to(node)
             .filter_map(|message| message.delivered)
             .min();
-        received
-            .filter(|_| self.origin != Some(node))
-            .unwrap_or(self.history.began(self.add))
+        match received {
+            Some(at) if self.origin != Some(node) => at,
+            _ => self.history.began(self.add),
+        }
     }
 
     /// Finds the message that shows where the sender to `node` probably dropped the value: a request that was still

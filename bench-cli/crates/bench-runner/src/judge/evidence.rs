@@ -50,14 +50,10 @@ impl Evidence {
     pub fn with_retrying_nodes(mut self, holds: bool) -> Evidence {
         let is_silence =
             |finding: &&mut Finding| matches!(finding.cause, Cause::Stuck | Cause::NeverAnswered);
-        for finding in self
-            .findings
-            .0
-            .iter_mut()
-            .filter(is_silence)
-            .filter(|_| holds)
-        {
-            finding.doubt.get_or_insert(Circumstance::SlowNetwork);
+        if holds {
+            for finding in self.findings.0.iter_mut().filter(is_silence) {
+                finding.doubt.get_or_insert(Circumstance::SlowNetwork);
+            }
         }
         self.under(Circumstance::SlowNetwork, holds)
     }

@@ -146,7 +146,8 @@ impl Findings {
             .collect();
         self.add_output(&nodes, &maelstrom_log::refusals(directory, history));
         self.add_data_race(directory);
-        let journal = journal.filter(|_| history.events().iter().any(Op::is_time_out));
+        let needs_journal = journal.is_some() && history.events().iter().any(Op::is_time_out);
+        let journal = if needs_journal { journal } else { None };
         let breaches = journal.map(Journal::unmatched_replies).unwrap_or_default();
         let mut silences = silence::silenced(history);
         if let Some(journal) = journal {

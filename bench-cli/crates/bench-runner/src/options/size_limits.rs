@@ -155,10 +155,12 @@ pub fn count<T: FromStr, const MAX: u64>(text: &str) -> Result<T, String> {
     let is_within = text
         .parse()
         .is_ok_and(|count: u64| (1..=MAX).contains(&count));
-    text.parse()
-        .ok()
-        .filter(|_| is_within)
-        .ok_or_else(|| format!("give a whole number of at least 1 and at most {MAX}"))
+    match text.parse::<T>() {
+        Ok(count) if is_within => Ok(count),
+        _ => Err(format!(
+            "give a whole number of at least 1 and at most {MAX}"
+        )),
+    }
 }
 
 fn ensure(flag: &str, size: f64, max: f64, unit: &str) -> Result<(), InvalidSetting> {

@@ -88,11 +88,12 @@ impl Value {
     /// Parses `text` as a finite number, or else keeps it as a word. `inf` and `nan` are words.
     pub fn typed(text: &str) -> Value {
         let digits = text.trim_start_matches(['-', '+', '.']);
-        let number = text
-            .parse()
+        if !digits.starts_with(|c: char| c.is_ascii_digit()) {
+            return Value::word(text);
+        }
+
+        text.parse()
             .ok()
-            .filter(|_| digits.starts_with(|c: char| c.is_ascii_digit()));
-        number
             .and_then(Number::new)
             .map_or_else(|| Value::word(text), Value::Number)
     }

@@ -101,7 +101,10 @@ fn count_by_type<'a>(
         if !is_empty && !is_reply && !before.insert((message.src, dest, hash)) {
             kind.repeated += 1;
         }
-        if let Some(at) = message.delivered.filter(|_| is_set && !is_empty) {
+        if let Some(at) = message.delivered
+            && is_set
+            && !is_empty
+        {
             arrivals.push((at, dest, &message.body, Some(index)));
         }
     }
@@ -120,7 +123,9 @@ fn count_by_type<'a>(
                 &BTreeSet::new()
             };
             let is_new = known[node.index()].add_all(body, counters);
-            if let Some(index) = index.filter(|_| !is_new) {
+            if let Some(index) = index
+                && !is_new
+            {
                 kinds[index].known += 1;
             }
         }

@@ -325,10 +325,18 @@ impl NodeProcess {
         const NOT_RUN: [i32; 2] = [126, 127];
         let status = self.status()?;
         let not_run = status.code().is_some_and(|code| NOT_RUN.contains(&code));
-        let reason = Unrunnable::explain(&self.bin, None).filter(|_| not_run);
         let failed = status.code().is_some_and(|code| code != 0);
-        let reason =
-            reason.or_else(|| Unrunnable::from_shell_fallback(&self.bin).filter(|_| failed));
+        let reason = if let Some(unrunnable) = Unrunnable::explain(&self.bin, None)
+            && not_run
+        {
+            Some(unrunnable)
+        } else if let Some(fallback) = Unrunnable::from_shell_fallback(&self.bin)
+            && failed
+        {
+            Some(fallback)
+        } else {
+            None
+        };
         let reason = reason.map(|reason| format!(" (its program {reason}; {})", reason.remedy));
         Some(format!(
             "{}{}",

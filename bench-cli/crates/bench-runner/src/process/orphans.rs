@@ -105,7 +105,10 @@ pub(crate) fn identity(process: u32) -> Option<String> {
     // is field 22.
     let mut fields = stat.rsplit_once(") ")?.1.split(' ');
     let has_ended = ["Z", "X"].contains(&fields.next()?);
-    let started = fields.nth(18).filter(|_| !has_ended)?;
+    if has_ended {
+        return None;
+    }
+    let started = fields.nth(18)?;
     Some(format!("{process}:{started}:{}", namespace()?))
 }
 

@@ -58,7 +58,11 @@ impl RealProcess {
 
     /// Returns the pipes to poll: stderr, stdout if `with_stdout` is set, and stdin if input is pending.
     pub(crate) fn pipes(&self, with_stdout: bool) -> impl Iterator<Item = PollFd<'_>> {
-        let stdin = self.stdin.as_ref().filter(|_| !self.outgoing.is_empty());
+        let stdin = if self.outgoing.is_empty() {
+            None
+        } else {
+            self.stdin.as_ref()
+        };
         let outputs = self.pipes.iter().skip(usize::from(!with_stdout)).flatten();
         let outputs = outputs.map(|pipe| PollFd::new(pipe, PollFlags::IN));
         stdin
@@ -77,7 +81,9 @@ impl RealProcess {
     /// Writes as much queued input as the pipe accepts, and returns the number of bytes left. Discards the
     /// input if the program has closed its stdin.
     pub(crate) fn flush(&mut self) -> usize {
-        while let Some(stdin) = self.stdin.as_ref().filter(|_| !self.outgoing.is_empty()) {
+        while let Some(stdin) = &self.stdin
+            && !self.outgoing.is_empty()
+        {
             match rustix::io::write(stdin, &self.outgoing) {
                 Ok(bytes) => drop(self.outgoing.drain(..bytes)),
                 Err(Errno::AGAIN) => break,

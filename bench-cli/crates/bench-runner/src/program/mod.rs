@@ -242,10 +242,10 @@ fn build_advice(file: &Path) -> Option<String> {
 pub fn build_instead(command: &str) -> Option<String> {
     let mut words = command.split_whitespace();
     let tool = words.next()?.rsplit('/').next()?;
-    let (.., build) = COMPILED
-        .iter()
-        .find(|(_, own, _)| tool == *own)
-        .filter(|_| words.next() == Some("run"))?;
+    let (.., build) = COMPILED.iter().find(|(_, own, _)| tool == *own)?;
+    if words.next() != Some("run") {
+        return None;
+    }
     Some(build.replace("{}", words.next().unwrap_or(".")))
 }
 

@@ -274,8 +274,8 @@ fn run_once(
         .arrived()
         .map_or(outcome, |signal| Err(RunError::Interrupted(signal)));
     let mut run = record(given, control, outcome, recording, &log, &store);
-    if let Some(error) =
-        why_discarded(&run, attempt, testbed).filter(|_| signals.arrived().is_none())
+    if let Some(error) = why_discarded(&run, attempt, testbed)
+        && signals.arrived().is_none()
     {
         std::fs::remove_dir_all(store.path())?;
         return Err(error);
@@ -315,18 +315,15 @@ fn run_once(
             .try_for_each(|first| log.quiet_line(&first.evidence))?,
     }
     // A signal that came while the files were written must not get lost.
-    match signals
-        .arrived()
-        .filter(|_| !matches!(run.result, Err(RunError::Interrupted(_))))
-    {
-        Some(signal) => {
+    match signals.arrived() {
+        Some(signal) if !matches!(run.result, Err(RunError::Interrupted(_))) => {
             let interrupted = ExecutedRun::aborted(given, control, RunError::Interrupted(signal));
             Ok(ExecutedRun {
                 directory: run.directory,
                 ..interrupted
             })
         }
-        None => Ok(run),
+        _ => Ok(run),
     }
 }
 
@@ -351,10 +348,11 @@ fn record(
     log: &Log,
     store: &Store,
 ) -> ExecutedRun {
-    let warning = log
-        .first_warning()
-        .filter(|_| outcome.is_err() || log.refused().is_empty())
-        .map(str::to_owned);
+    let warning = if outcome.is_err() || log.refused().is_empty() {
+        log.first_warning().map(str::to_owned)
+    } else {
+        None
+    };
     let stats = match outcome {
         Ok(stats) => stats,
         Err(error) => {
@@ -416,10 +414,10 @@ fn why_discarded(run: &ExecutedRun, attempt: Attempt<'_>, testbed: &Testbed) -> 
         return Some(RunError::NotSimulated(reason.clone()));
     }
     // The simulation advances the clock in large steps for a node that polls. Where it can, real time decides instead.
-    let poller = testbed
-        .machine
-        .first_poller()
-        .filter(|_| matches!(attempt, Attempt::First))?;
+    let poller = testbed.machine.first_poller()?;
+    if !matches!(attempt, Attempt::First) {
+        return None;
+    }
     let reason = "it polls without sleeping, and the time steps for that may be why the run failed";
     let error = RunError::of_node(
         &run.spec.names[poller],
@@ -431,10 +429,10 @@ fn why_discarded(run: &ExecutedRun, attempt: Attempt<'_>, testbed: &Testbed) -> 
 /// Adds to the evidence of a failure that the nodes met a file of an earlier run.
 fn add_leftovers(run: &mut ExecutedRun, spec: &TestConfig, testbed: &Testbed) {
     let judgement = judge(&run.evidence, Policy::STRICT_CHALLENGE);
-    let Some(lead) = judgement
-        .lead()
-        .filter(|_| !judgement.failures().is_empty())
-    else {
+    if judgement.failures().is_empty() {
+        return;
+    }
+    let Some(lead) = judgement.lead() else {
         return;
     };
     let Some(warning) = testbed.leftover_warning(spec) else {

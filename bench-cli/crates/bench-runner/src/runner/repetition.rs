@@ -47,11 +47,10 @@ impl ExecutedRun {
         }
         let is_about_node = !self.evidence.findings.has(&Cause::Runner);
         // Skip the check for runs that are part of a sweep, since nobody would see its result.
-        let Some(first) = self
-            .directory
-            .as_ref()
-            .filter(|_| is_about_node && !orphans::is_marked())
-        else {
+        if !is_about_node || orphans::is_marked() {
+            return Repetition::Unchecked;
+        }
+        let Some(first) = &self.directory else {
             return Repetition::Unchecked;
         };
         let checked = || -> Result<Repetition, RunError> {

@@ -31,10 +31,12 @@ pub(super) fn node(args: &NodeArgs, node: &NodeCommand) -> Vec<String> {
         .args
         .iter()
         .chain(node.env.iter().map(|(_, value)| value));
-    let placeholders = words
-        .filter(|_| !args.has_parameters())
-        .filter_map(|word| placeholder(word));
-    let placeholders = placeholders.map(|name| {
+    let unfilled: Vec<&str> = if args.has_parameters() {
+        Vec::new()
+    } else {
+        words.filter_map(|word| placeholder(word)).collect()
+    };
+    let placeholders = unfilled.into_iter().map(|name| {
         format!(
             "the node gets {{{name}}} as it is; give it a value with --batch-timeout or --param"
         )

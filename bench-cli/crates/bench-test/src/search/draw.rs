@@ -129,20 +129,13 @@ impl Explorer {
     /// returns a stage of the challenge, the hardest first.
     fn full_test(&self, number: u64, earlier: u64) -> Candidate {
         let search = &self.search;
-        let challenge =
-            self.challenge
-                .filter(|_| earlier > 0)
-                .and_then(|challenge: &'static Challenge| {
-                    Some((
-                        challenge,
-                        challenge
-                            .stages
-                            .iter()
-                            .rev()
-                            .cycle()
-                            .nth(earlier as usize - 1)?,
-                    ))
-                });
+        let challenge = self.challenge.and_then(|challenge: &'static Challenge| {
+            if earlier == 0 {
+                return None;
+            }
+            let mut stages = challenge.stages.iter().rev().cycle();
+            Some((challenge, stages.nth(earlier as usize - 1)?))
+        });
         // The first trial is the mildest.
         let mut trial = Trial {
             seed: search.seed.wrapping_add(number),

@@ -99,12 +99,9 @@ impl Session<'_> {
             .failure
             .take_if(|found| like.is_some_and(|like| !found.is_like(like)));
         // The time steps for a node that polls may have caused a failure, so real time decides that very run.
-        let doubt = checked
-            .judgement
-            .lead()
-            .and_then(|lead| lead.doubt)
-            .filter(|_| like.is_none());
-        if doubt == Some(Circumstance::Polling)
+        let doubt = checked.judgement.lead().and_then(|lead| lead.doubt);
+        if like.is_none()
+            && doubt == Some(Circumstance::Polling)
             && candidate.plan.is_none()
             && candidate.trial.output_kill.is_none()
         {
@@ -174,16 +171,15 @@ impl Session<'_> {
             Err(RunError::Limit { .. }) if self.coverage.is_none() => STORM_WEIGHT,
             Err(_) => 1,
         };
-        let passed = run.result.as_ref().ok().filter(|_| failure.is_none());
-        let follow_up =
-            passed.and_then(|result| candidate.probes.as_ref()?.added_to(candidate, result));
+        let follow_up = match (&run.result, &candidate.probes) {
+            (Ok(result), Some(probes)) if failure.is_none() => probes.added_to(candidate, result),
+            _ => None,
+        };
         let is_searching = self.coverage.is_some();
-        let observation = run
-            .result
-            .as_ref()
-            .ok()
-            .filter(|_| is_searching)
-            .map(|result| Observation::new(candidate, result));
+        let observation = match &run.result {
+            Ok(result) if is_searching => Some(Observation::new(candidate, result)),
+            _ => None,
+        };
         let exercised = run
             .history()
             .map(Exercised::from_history)

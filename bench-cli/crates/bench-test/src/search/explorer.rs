@@ -177,7 +177,9 @@ impl Explorer {
                 ledger.exercised.add(&checked.exercised);
                 ledger.add(&checked.judgement, &mut checked.run);
                 watch(Progress::Stage(SearchStage::Search));
-                if let Some(run) = checked.run.take_if(|_| checked.failure.is_some()) {
+                if checked.failure.is_some()
+                    && let Some(run) = checked.run.take()
+                {
                     let report = run.store(directory);
                     watch(Progress::Failed(
                         ledger.runs(),
@@ -226,12 +228,14 @@ impl Explorer {
                 (None, None)
             }
         };
+        let signal = session.signals.arrived();
+        let lines = LineCoverage::new(&coverage);
         Ok(Exploration {
             ledger,
             first,
             found,
-            signal: session.signals.arrived(),
-            coverage: LineCoverage::new(&coverage).filter(|_| !session.is_real_time()),
+            signal,
+            coverage: if session.is_real_time() { None } else { lines },
             untried: self.untried(&knowledge, &coverage, session.is_real_time()),
         })
     }

@@ -137,8 +137,9 @@ impl Failure {
     ) -> Option<Failure> {
         let mut failure = Failure::from_judgement(judgement)?;
         failure.is_of_register = run.spec.settings.workload == WorkloadKind::LinKv;
-        let history = run.history().filter(|_| !failure.is_crash());
-        if let Some(history) = history {
+        if let Some(history) = run.history()
+            && !failure.is_crash()
+        {
             let time_limit = run.spec.settings.time_limit.as_nanos() as u64;
             let is_operation = |event: &&Op| {
                 event.kind == OpType::Invoke && !event.is_final && event.time <= time_limit

@@ -65,9 +65,10 @@ impl Observation {
         let is_calm = candidate.plan.is_none() && faults.is_empty() && is_quick;
         Observation {
             messages: MessageTypes::from_journal(journal),
-            first_success: success
-                .filter(|_| is_calm)
-                .map(|event| Duration::from_nanos(event.time - first_request)),
+            first_success: match success {
+                Some(event) if is_calm => Some(Duration::from_nanos(event.time - first_request)),
+                _ => None,
+            },
             has_refuser: candidate.is_full_test
                 && is_calm
                 && !history.nodes().iter().all(has_succeeded),

@@ -21,11 +21,12 @@ const MAX_LONE_STALL: Duration = Duration::from_millis(200);
 /// stall at a nearby line then has the same effect, and shows where the race is.
 pub(super) fn single_stalls(plan: &Plan) -> impl Iterator<Item = Plan> {
     let duration = plan.stalls.iter().map(|stall| stall.duration).sum();
-    let stalls = plan
-        .stalls
-        .iter()
-        .filter(|_| (2..=MAX_REPLACED_STALLS).contains(&plan.stalls.len()));
-    stalls.flat_map(move |stall| {
+    let stalls: &[PlannedStall] = if (2..=MAX_REPLACED_STALLS).contains(&plan.stalls.len()) {
+        &plan.stalls
+    } else {
+        &[]
+    };
+    stalls.iter().flat_map(move |stall| {
         nearby(&stall.location)
             .into_iter()
             .flat_map(move |location| {
@@ -77,18 +78,19 @@ pub(super) fn lone_stalls(plan: &Plan, suspects: &[PlannedStall]) -> Vec<Plan> {
             };
             plan.operations.iter().step_by(2).map(stall).collect()
         });
-    let alone = suspects
-        .iter()
-        .filter(|_| plan.stalls.len() > 1)
-        .take(MAX_SUSPECTS)
-        .flat_map(|suspect| {
-            [suspect.duration, total.min(MAX_LONE_STALL)].map(|duration| {
-                vec![PlannedStall {
-                    duration,
-                    ..suspect.clone()
-                }]
-            })
-        });
+    let max_alone = if plan.stalls.len() > 1 {
+        MAX_SUSPECTS
+    } else {
+        0
+    };
+    let alone = suspects.iter().take(max_alone).flat_map(|suspect| {
+        [suspect.duration, total.min(MAX_LONE_STALL)].map(|duration| {
+            vec![PlannedStall {
+                duration,
+                ..suspect.clone()
+            }]
+        })
+    });
     let mut alone: Vec<Vec<PlannedStall>> = alone.collect();
     // The likeliest suspect alone is worth a try first.
     let rest = alone.split_off(alone.len().min(1));
@@ -162,6 +164,9 @@ pub(super) fn without_one_kind(plan: &Plan) -> Vec<Plan> {
         Trigger::Output { .. } => Some(String::new()),
     };
     let kinds: BTreeSet<_> = plan.faults.iter().map(kind).collect();
+    if kinds.len() < 2 {
+        return Vec::new();
+    }
     let without = |deleted: &Option<String>| {
         let faults = plan
             .faults
@@ -174,11 +179,7 @@ pub(super) fn without_one_kind(plan: &Plan) -> Vec<Plan> {
             ..plan.clone()
         }
     };
-    kinds
-        .iter()
-        .filter(|_| kinds.len() > 1)
-        .map(without)
-        .collect()
+    kinds.iter().map(without).collect()
 }
 
 /// Returns plans in which one power loss is a plain kill.

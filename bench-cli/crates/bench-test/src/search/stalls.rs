@@ -84,10 +84,10 @@ impl Explorer {
         plan.operations
             .truncate(if early.is_some() { 10 } else { OPERATIONS });
         // Nodes that elect a leader need their time, though a race may be in that very election.
-        let warm_up = known
-            .election_time()
-            .filter(|_| rng.chance(0.9))
-            .unwrap_or_default();
+        let warm_up = match known.election_time() {
+            Some(time) if rng.chance(0.9) => time,
+            _ => Duration::ZERO,
+        };
         let start = Duration::from_millis(2 * warm_up.as_millis() as u64);
         plan.operations
             .iter_mut()
@@ -146,9 +146,11 @@ fn draw_targets<'a>(known: &'a Knowledge, tactics: &mut Tactics) -> [(&'a [Strin
 /// Returns how many runs had stalls during the set-up, if the run after `earlier` ones is such a run. They get rarer as
 /// the search goes on.
 fn early_turn(earlier: u64, known: &Knowledge) -> Option<usize> {
-    let runs = earlier
-        .checked_sub(5)
-        .filter(|_| !known.idle_sites.is_empty())?;
+    if known.idle_sites.is_empty() {
+        return None;
+    }
+
+    let runs = earlier.checked_sub(5)?;
     let turn = (runs / 4).isqrt();
     (4 * turn * turn == runs).then_some(turn as usize)
 }

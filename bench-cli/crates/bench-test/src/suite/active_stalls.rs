@@ -90,16 +90,17 @@ impl Failure<'_> {
 
     /// Returns the nanoseconds between a stall and the failure.
     fn distance(&self, (node, stall): &NodeStall) -> u64 {
+        if self.node.is_some_and(|crashed| crashed != *node) {
+            return u64::MAX;
+        }
+
         let gap = |time: &RangeInclusive<u64>| {
             stall
                 .at
                 .saturating_sub(*time.end())
                 .max(time.start().saturating_sub(stall.at + stall.duration))
         };
-        let nearest = self.times.iter().map(gap).min();
-        nearest
-            .filter(|_| self.node.is_none_or(|crashed| crashed == *node))
-            .unwrap_or(u64::MAX)
+        self.times.iter().map(gap).min().unwrap_or(u64::MAX)
     }
 
     /// Returns whether the crash's stack trace has the line of a stall.

@@ -53,9 +53,10 @@ pub(super) fn is_newer(source: &Path, program: &Path) -> bool {
 
 /// Returns the lines from which `program` was compiled, without what a formatter or a comment changes.
 fn read_source(path: &Path, program: &Path) -> Option<Vec<String>> {
-    let source = bench_runner::text::read_lossy(path)
-        .ok()
-        .filter(|_| !is_newer(path, program))?;
+    let source = bench_runner::text::read_lossy(path).ok()?;
+    if is_newer(path, program) {
+        return None;
+    }
     Some(source.lines().map(code).collect())
 }
 

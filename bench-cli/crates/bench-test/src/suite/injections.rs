@@ -116,15 +116,11 @@ fn describe_stall(
         ..stall.clone()
     };
     let millis = (stall.duration as f64 / 1e6).ceil();
-    let mut text = match stall
-        .location
-        .line()
-        .filter(|_| stall.location.is_map_write())
-    {
-        Some((path, line)) => {
+    let mut text = match stall.location.line() {
+        Some((path, line)) if stall.location.is_map_write() => {
             format!("{name} was held for {millis} ms at {path}:{line}, inside the write to a map")
         }
-        None => format!("{name} was held for {millis} ms at {}", stall.location),
+        _ => format!("{name} was held for {millis} ms at {}", stall.location),
     };
     if !stall.function.is_empty() && stall.function != stall.location.to_string() {
         let _ = write!(text, ", in {}", stall.function);

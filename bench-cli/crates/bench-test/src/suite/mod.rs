@@ -75,10 +75,10 @@ impl TestSuite {
             }
             observer.case_started(index, case);
             for (done, config) in (0..).zip(case.configs()) {
-                let last = runs
-                    .last()
-                    .filter(|_| done > 0)
-                    .and_then(|run| run.directory.as_deref());
+                let last = match runs.last() {
+                    Some(run) if done > 0 => run.directory.as_deref(),
+                    _ => None,
+                };
                 disk.check(self, index, done, last);
                 let report = self.run_one(case, &config, observer);
                 let has_failed = report.verdict != Verdict::Passed;
@@ -108,9 +108,11 @@ impl TestSuite {
             observer.clock_decided(config, fallback)
         });
         let mut report = RunReport::new(case, &run);
-        let discarded = report
-            .directory
-            .take_if(|_| !self.keep.keeps(report.verdict));
+        let discarded = if self.keep.keeps(report.verdict) {
+            None
+        } else {
+            report.directory.take()
+        };
         report.write_files(
             &run,
             report.verdict != Verdict::Passed || self.pages_for_passing_runs,

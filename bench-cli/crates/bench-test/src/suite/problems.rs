@@ -124,7 +124,11 @@ pub(crate) fn warnings(run: &ExecutedRun, result: &TestResult) -> Vec<String> {
 /// Quotes the last line of stderr that looks like an error, for each node involved in the first anomaly.
 /// Returns an empty string if the cause of the failure is already known.
 fn logged_errors(result: &TestResult) -> String {
-    let first = result.stories.first().filter(|_| result.cause.is_empty());
+    let first = if result.cause.is_empty() {
+        result.stories.first()
+    } else {
+        None
+    };
     let witnesses = first.map_or(&[][..], |anomaly| &anomaly.moments);
     let asked = witnesses
         .iter()

@@ -108,11 +108,13 @@ impl Witness {
 impl RunReport {
     pub(crate) fn new(case: &TestCase, run: &ExecutedRun) -> RunReport {
         let mut evidence = case.evidence(run);
-        let idle = case
+        let mut idle = case
             .plan
             .as_ref()
             .and_then(|plan| idle_entries::finding(plan, run));
-        let idle = idle.filter(|_| judge(&evidence, case.policy()).failures().is_empty());
+        if idle.is_some() && !judge(&evidence, case.policy()).failures().is_empty() {
+            idle = None;
+        }
         evidence.findings.extend(idle.clone());
         let judgement = judge(&evidence, case.policy());
         let mut report = RunReport {
@@ -161,11 +163,11 @@ impl RunReport {
 
     /// Sets the headline, and makes the explanation fit the verdict.
     fn explain_verdict(&mut self) {
-        let missed_demand = self
-            .judgement
-            .failures()
-            .first()
-            .filter(|_| self.verdict == Verdict::ChallengeFailed);
+        let missed_demand = if self.verdict == Verdict::ChallengeFailed {
+            self.judgement.failures().first()
+        } else {
+            None
+        };
         let Some(lead) = missed_demand.or(self.judgement.lead()) else {
             // What is left explains why Maelstrom's checkers would reject so small a run.
             if self.validity != Some(Validity::Valid) {
@@ -252,15 +254,16 @@ impl RunReport {
 
     /// Returns the one cause of a failure or of a missed limit, unless the explanation has it already.
     pub fn cause(&self) -> Option<&str> {
+        if !self.verdict.blames_node() {
+            return None;
+        }
+
         let has_failed =
             self.miss.has_failed || self.judgement.findings().has(&Cause::MissingValues);
-        let lead = self
-            .causes
-            .lead(Miss {
-                has_failed,
-                ..self.miss
-            })
-            .filter(|_| self.verdict.blames_node())?;
+        let lead = self.causes.lead(Miss {
+            has_failed,
+            ..self.miss
+        })?;
         (!lead.defect.is_in_timeline()).then_some(&lead.text)
     }
 
@@ -528,10 +531,11 @@ impl RunReport {
         if let Some(plan) = &self.plan_file {
             return self.case.replay_command(plan);
         }
-        let challenge = self
-            .case
-            .challenge
-            .filter(|_| self.case.stage_number().is_none());
+        let challenge = if self.case.stage_number().is_none() {
+            self.case.challenge
+        } else {
+            None
+        };
         TestCase {
             challenge,
             ..self.case.clone()

@@ -74,10 +74,10 @@ fn placements(guesses: &Guesses) -> (Vec<Placement>, bool) {
     let mut all = vec![Placement::new()];
     for (from, places) in guesses() {
         let extended = |placement: &Placement| {
-            let shift = placement
-                .first_key_value()
-                .map(|(from, to)| line(to) - line(from))
-                .filter(|_| !is_whole);
+            let shift = match placement.first_key_value() {
+                Some((from, to)) if !is_whole => Some(line(to) - line(from)),
+                _ => None,
+            };
             let fitting = places
                 .iter()
                 .filter(|to| shift.is_none_or(|shift| line(to) - line(from) == shift));

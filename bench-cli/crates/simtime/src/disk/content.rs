@@ -173,16 +173,16 @@ impl Content {
         dice: &mut Dice,
     ) -> (Image, Vec<(&Change, bool)>) {
         // Few writes span two sectors, so one that does is torn more often than by chance.
-        let spanning = self
+        let mut spanning = self
             .unsynced
             .iter()
-            .position(|change| change.edit.spans_sectors())
-            .filter(|_| dice.below(2) == 0);
-        let spanning = if self.is_torn {
-            self.unsynced.len().checked_sub(1)
-        } else {
-            spanning
-        };
+            .position(|change| change.edit.spans_sectors());
+        if spanning.is_some() && dice.below(2) != 0 {
+            spanning = None;
+        }
+        if self.is_torn {
+            spanning = self.unsynced.len().checked_sub(1);
+        }
         let written_back =
             spanning.unwrap_or_else(|| dice.below(2) * dice.below(self.unsynced.len() + 1));
         let loses_all = spanning.is_some() || dice.below(3) == 0;

@@ -111,7 +111,9 @@ impl Disk {
             if is_own || file.is_shared_memory() {
                 file.catch_up(self.order);
             }
-            if let Some(path) = path.filter(|_| is_own) {
+            if let Some(path) = path
+                && is_own
+            {
                 file.verify(path);
                 file.path.clone_from(path);
                 has_synced |= file.is_synchronous;

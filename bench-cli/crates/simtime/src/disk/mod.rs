@@ -132,12 +132,10 @@ impl Disk {
 
     /// Returns the content of a file that a power loss can change.
     fn reachable(&mut self, file: FileId) -> Option<&mut Content> {
-        let is_inside = self.side_of(file) == Side::Inside;
-        self.files
-            .get_mut(&file)
-            .filter(|_| is_inside)?
-            .content
-            .as_mut()
+        if self.side_of(file) != Side::Inside {
+            return None;
+        }
+        self.files.get_mut(&file)?.content.as_mut()
     }
 
     /// Has the next power loss tear the latest write to a file, if that spans sectors. Returns whether it does.
@@ -278,10 +276,8 @@ impl Disk {
         let Ok(metadata) = path.metadata() else {
             return;
         };
-        let side = if let Some(file) = self
-            .files
-            .get_mut(&id(&metadata))
-            .filter(|_| metadata.is_file())
+        let side = if metadata.is_file()
+            && let Some(file) = self.files.get_mut(&id(&metadata))
         {
             file.sync(self.order);
             file.is_shared |= file.owner != program;

@@ -137,7 +137,10 @@ pub fn modules(tid: Pid) -> Vec<(PathBuf, u64)> {
         if hex(offset)? == 0 {
             base = hex(range.split_once('-')?.0);
         }
-        Some((path.into(), base.filter(|_| permissions.contains('x'))?))
+        if !permissions.contains('x') {
+            return None;
+        }
+        Some((path.into(), base?))
     });
     modules.collect()
 }
@@ -185,7 +188,10 @@ pub fn epoll_data(tid: Pid, epoll_fd: i32, fd: i32) -> Option<u64> {
         let ["tfd:", target, "events:", _, "data:", data, ..] = fields[..] else {
             return None;
         };
-        hex(data).filter(|_| target.parse() == Ok(fd))
+        if target.parse() != Ok(fd) {
+            return None;
+        }
+        hex(data)
     })
 }
 

@@ -34,12 +34,10 @@ pub(in crate::run) enum Effect {
 impl<P: Payload> Run<P> {
     /// Returns the time of the next effect or of the release of a delayed message, or [`Time::NEVER`].
     pub(in crate::run) fn next_effect(&self) -> Time {
-        let first = self
-            .faults
-            .effects
-            .first_key_value()
-            .filter(|_| self.is_nemesis_free());
-        let effect = first.map_or(Time::NEVER, |((at, _), _)| *at);
+        let effect = match self.faults.effects.first_key_value() {
+            Some(((at, _), _)) if self.is_nemesis_free() => *at,
+            _ => Time::NEVER,
+        };
         effect
             .min(self.network.next_release())
             .min(self.services.next_release())

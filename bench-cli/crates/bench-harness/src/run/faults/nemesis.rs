@@ -124,10 +124,11 @@ impl<P: Payload> Run<P> {
     /// Completes the `start` operation in progress, if all nodes have answered `init`.
     pub(super) fn complete_start(&mut self, now: Time) {
         let is_booting = self.faults.nodes.iter().any(NodeState::is_booting);
-        if let Some(Starting {
-            invocation,
-            results,
-        }) = self.faults.starting.take_if(|_| !is_booting)
+        if !is_booting
+            && let Some(Starting {
+                invocation,
+                results,
+            }) = self.faults.starting.take()
         {
             let results = self.results_value(self.nodes().zip(results));
             self.history.complete(

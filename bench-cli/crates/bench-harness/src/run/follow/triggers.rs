@@ -121,7 +121,11 @@ impl<P: Payload> Run<P> {
 
     /// Returns the delay that slow links add to a message. They are fast again after the main phase.
     fn slowness(&self, now: Time, src: NodeId, dest: Address) -> Duration {
-        let links = self.progress.slow_links.iter().filter(|_| self.is_armed());
+        if !self.is_armed() {
+            return Duration::ZERO;
+        }
+
+        let links = self.progress.slow_links.iter();
         let own = links.filter(|((from, to), time, _)| {
             (*from, Address::Node(*to)) == (src, dest) && time.contains(&now)
         });

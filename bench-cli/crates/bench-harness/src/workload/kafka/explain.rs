@@ -399,7 +399,11 @@ impl Explainer<'_> {
         operations: &[u32],
     ) -> Option<Counterexample> {
         let &last = operations.last()?;
-        let affected = skipped.first().filter(|_| delta > 1).copied();
+        let affected = if delta > 1 {
+            skipped.first().copied()
+        } else {
+            None
+        };
         let send = affected.and_then(|value| self.send_of(value));
         let (name, remark) = match affected {
             Some(_) => ("skipped-message", ""),

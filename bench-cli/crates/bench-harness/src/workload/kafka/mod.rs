@@ -400,7 +400,11 @@ fn huge_offsets_warning(operations: &LogOperations<'_>) -> Option<String> {
     let all = highest
         .iter()
         .fold(0_i64, |all, offset| all.saturating_add(*offset));
-    let highest = highest.into_iter().max().filter(|_| all > MAX_OFFSET_SUM)?;
+    if all <= MAX_OFFSET_SUM {
+        return None;
+    }
+
+    let highest = highest.into_iter().max()?;
     Some(format!(
         "offsets go up to {highest}: real Maelstrom needs memory for each offset from 0 on, and runs out of it. \
          Number the messages of each log consecutively instead"

@@ -95,13 +95,8 @@ pub(super) fn counterexample(
                     && action(write).is_some_and(|action| action.leaves == needed)
                     && write.function != Function::Read
             };
-            match history
-                .events()
-                .iter()
-                .rfind(is_refused)
-                .filter(|_| line.function == Function::Read)
-            {
-                Some(refused) => {
+            match history.events().iter().rfind(is_refused) {
+                Some(refused) if line.function == Function::Read => {
                     other = history.node_of(refused.process);
                     let name = if other == node {
                         "refused-write"
@@ -120,7 +115,7 @@ pub(super) fn counterexample(
                         ],
                     )
                 }
-                None => (
+                _ => (
                     "value-from-nowhere",
                     held.into_iter().chain([&last]).map(witness).collect(),
                 ),

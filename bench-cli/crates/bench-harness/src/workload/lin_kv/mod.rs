@@ -242,8 +242,12 @@ fn operations_by_key(history: &History) -> Result<BTreeMap<i64, Vec<RegisterOp>>
         let (key, _) = key_and_value(&event.value).ok_or(begin)?;
         let end = ends.get(&begin).copied();
         let last = end.map_or(event, |end| history.event(end));
-        let end = end.filter(|_| last.kind == OpType::Ok);
-        let happened = action(last).filter(|_| last.kind != OpType::Fail);
+        let end = if last.kind == OpType::Ok { end } else { None };
+        let happened = if last.kind == OpType::Fail {
+            None
+        } else {
+            action(last)
+        };
         keys.entry(key)
             .or_default()
             .extend(happened.map(|action| RegisterOp { begin, end, action }));

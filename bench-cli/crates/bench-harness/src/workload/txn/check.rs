@@ -92,7 +92,7 @@ pub(in super::super) fn check(
         .skip(asked.map_or(0, |place| place + 1))
         .find(is_possible);
     let is_empty = anomalies.contains_key("empty-transaction-graph");
-    let weaker = weaker.filter(|_| !is_valid && !is_empty);
+    let weaker = if is_valid || is_empty { None } else { weaker };
     let weaker = weaker.map(|weaker| {
         format!("transactions are not {models}; they would pass with --consistency-models {weaker}")
     });

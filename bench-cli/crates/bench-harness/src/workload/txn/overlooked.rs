@@ -63,10 +63,10 @@ fn value_from_nowhere(history: &History) -> Option<Counterexample> {
             if !is_read && event.kind == OpType::Invoke {
                 written.insert((id(key), id(value)));
             } else if is_read && event.kind == OpType::Ok && *value != Value::Nil {
-                let values = value
-                    .items()
-                    .filter(|_| is_list)
-                    .unwrap_or(std::slice::from_ref(value));
+                let values = match value.items() {
+                    Some(items) if is_list => items,
+                    _ => std::slice::from_ref(value),
+                };
                 let Some(found) = values
                     .iter()
                     .find(|value| !written.contains(&(id(key), id(value))))

@@ -139,11 +139,10 @@ fn lead(report: &SweepReport<'_>, records: &[RunRecord], conclusions: &Conclusio
     let default = || Parameter::default_axis(records.iter().map(|record| &record.run));
     let axis = report.sweep.axis.cloned().unwrap_or_else(default);
     let varying = Parameter::varying(records.iter().map(|record| &record.run));
-    let axis = varying
-        .first()
-        .filter(|_| !varying.contains(&axis))
-        .unwrap_or(&axis)
-        .words();
+    let axis = match varying.first() {
+        Some(first) if !varying.contains(&axis) => first.words(),
+        _ => axis.words(),
+    };
     if !records.iter().all(RunRecord::has_verdict) {
         return format!(
             "A table of {}, against {axis}.",

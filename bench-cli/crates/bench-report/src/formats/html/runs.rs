@@ -143,13 +143,11 @@ fn files(record: &RunRecord) -> Html {
 
 /// Returns the run's store directory, or `None` if the run has no metrics or its files were not kept.
 fn store(record: &RunRecord) -> Option<String> {
-    let (folder, name) = record
-        .measured
-        .log
-        .rsplit_once('/')
-        .filter(|_| record.metrics().is_some())?;
+    let (folder, name) = record.measured.log.rsplit_once('/')?;
+    let has_metrics = record.metrics().is_some();
     // An imported run has another log, and none of these files need lie beside it.
-    (name == "log.txt" && folder.contains("runs/")).then(|| format!("{folder}/store/latest"))
+    (has_metrics && name == "log.txt" && folder.contains("runs/"))
+        .then(|| format!("{folder}/store/latest"))
 }
 
 /// Returns the path of the page that explains a failed run, or else of its log. `None` if neither was kept.

@@ -78,9 +78,11 @@ fn results(ending: &Ending, conclusions: &Conclusions<'_>) -> Html {
 
 /// Renders the first failure if no run was correct, since nothing else on the page matters then.
 fn total_failure(conclusions: &Conclusions<'_>) -> Html {
-    let has_correct_run = conclusions.records().iter().any(|record| record.is_ok());
+    if conclusions.records().iter().any(|record| record.is_ok()) {
+        return Html::default();
+    }
     html! {
-        @if let Some(first) = conclusions.failures().first().filter(|_| !has_correct_run) {
+        @if let Some(first) = conclusions.failures().first() {
             div class="result" {
                 h2 { span class="verdict failed" { "No run was correct" } }
                 p { (prose(&first.attempt.record.measured.reason)) }

@@ -32,11 +32,10 @@ impl LineDoubt {
         for &latency in latencies {
             // Beside the median, the steady state has no remark of its own.
             let is_beside_median = latency == Metric::SteadyP50 && latencies.contains(&Metric::P50);
-            let Some((quantile, fit)) = latency
-                .quantile()
-                .zip(curve.line(latency))
-                .filter(|_| !is_beside_median)
-            else {
+            if is_beside_median {
+                continue;
+            }
+            let Some((quantile, fit)) = latency.quantile().zip(curve.line(latency)) else {
                 continue;
             };
             let (kind, caveat) = match Caveat::of(curve.series(), quantile, fit) {
@@ -83,7 +82,11 @@ pub(super) fn describe(doubts: &[(&Curve<'_>, &LineDoubt)], for_series: &str) ->
     let lines = enumeration(&labels);
 
     let is_only_line = doubts.len() == 1 && labels.len() == 1;
-    let caveat = first.caveat.as_ref().filter(|_| is_only_line);
+    let caveat = if is_only_line {
+        first.caveat.as_ref()
+    } else {
+        None
+    };
     let remedy = Caveat::remedy(curve.series());
     match (first.kind, caveat) {
         (Kind::NoTrend, _) => format!(

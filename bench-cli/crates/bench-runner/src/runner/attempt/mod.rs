@@ -120,7 +120,9 @@ impl Testbed {
         let machine = Machine::new(schedule, crate::signals::has_arrived);
         machine.set_start_date(spec.start_date().unix_seconds());
         machine.disable(precautions.is_stdin_blocking.then_some(Shortcut::GoStdin));
-        machine.disable(Shortcut::all().filter(|_| precautions.has_no_shortcuts));
+        if precautions.has_no_shortcuts {
+            machine.disable(Shortcut::all());
+        }
         Testbed {
             machine,
             directory: WorkingDirectory::new(&spec.node, spec.seed),

@@ -47,8 +47,9 @@ impl Testbed {
         let is_in_doubt = self.machine.has_changed_runtime()
             && !self.is_discarded()
             && !findings.has(&Cause::DataRace);
-        let Some(crash) = crash.filter(|_| is_in_doubt) else {
-            return Ok(());
+        let crash = match crash {
+            Some(crash) if is_in_doubt => crash,
+            _ => return Ok(()),
         };
         if self.record.shortcut_crash.get().is_none() {
             let elapsed =

@@ -34,12 +34,12 @@ impl Driver<'_> {
     /// a crash point after a restart; the command-line flag applies to the first process.
     pub(super) fn arm_restarted(&mut self, node: NodeId) -> Result<(), RunError> {
         let is_main = matches!(self.run.phase(), RunPhase::Main);
-        self.arm(
-            node,
-            self.run
-                .crash_point(node, self.restarts[node.index()])
-                .filter(|_| is_main),
-        )?;
+        let crash_point = if is_main {
+            self.run.crash_point(node, self.restarts[node.index()])
+        } else {
+            None
+        };
+        self.arm(node, crash_point)?;
         self.set_wall_clock(node)
     }
 

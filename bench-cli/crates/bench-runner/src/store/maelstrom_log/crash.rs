@@ -302,10 +302,10 @@ fn set_up_reason(mut error: SetupError, log: &str, directory: Option<&Path>) -> 
     }
     let stderr = stderr_of(node, directory);
     let refused = refused.map(|(_, refusal)| refusal);
-    let breach = recording
-        .filter(|_| is_silent)
-        .and_then(|it| it.unmatched_reply(node))
-        .map(Box::new);
+    let breach = match recording {
+        Some(recording) if is_silent => recording.unmatched_reply(node).map(Box::new),
+        _ => None,
+    };
     if refused.is_some() {
         error = SetupError::Unread {
             node: node.clone(),

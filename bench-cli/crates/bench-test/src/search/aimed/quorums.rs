@@ -61,14 +61,16 @@ pub(super) fn plan(clients: usize, scale: Scale, rng: &mut RngStream) -> Plan {
                 function,
                 value,
             });
-            for number in (0..3).filter(|_| (1..4).contains(&turn)) {
-                plan.faults.extend(bare_quorum(
-                    proposer,
-                    voter,
-                    at + round * number,
-                    scale,
-                    rng,
-                ));
+            if (1..4).contains(&turn) {
+                for number in 0..3 {
+                    plan.faults.extend(bare_quorum(
+                        proposer,
+                        voter,
+                        at + round * number,
+                        scale,
+                        rng,
+                    ));
+                }
             }
             if let (Some(voter), 2 | 3) = (voter, turn) {
                 let kill = FaultAction::kill(Target::Node(voter), quick_restart(rng));
@@ -91,9 +93,9 @@ fn request(turn: i64, written: &mut Vec<Value>, rng: &mut RngStream) -> (Functio
         .nth_back(rng.index(written.len().clamp(1, 2)))
         .cloned();
     written.push(Value::Int(turn));
-    match old.filter(|_| rng.chance(0.8)) {
-        Some(old) => (Function::Cas, Value::Vector(vec![old, Value::Int(turn)])),
-        None => (Function::Write, Value::Int(turn)),
+    match old {
+        Some(old) if rng.chance(0.8) => (Function::Cas, Value::Vector(vec![old, Value::Int(turn)])),
+        _ => (Function::Write, Value::Int(turn)),
     }
 }
 

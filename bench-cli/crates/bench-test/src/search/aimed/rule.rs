@@ -281,7 +281,11 @@ pub(super) fn lose_power(
 ) {
     let is_power_loss =
         allowed.has_power_loss() && (!allowed.has(FaultKind::Kill) || rng.chance(0.75));
-    for fault in faults.iter_mut().filter(|_| is_power_loss) {
+    if !is_power_loss {
+        return;
+    }
+
+    for fault in faults {
         if let FaultAction::Kill {
             loss: loss @ DataLoss::None,
             ..

@@ -147,9 +147,8 @@ impl Kernel {
             .threads
             .iter()
             .filter(|thread| !thread.watches().is_empty());
-        pollers
-            .next()
-            .filter(|_| is_idle && pollers.next().is_none())
+        let poller = pollers.next()?;
+        (is_idle && pollers.next().is_none()).then_some(poller)
     }
 
     /// Makes a thread that has been running for long stop at the end of its turn, so that its turns together do not

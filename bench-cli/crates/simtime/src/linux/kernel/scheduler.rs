@@ -242,7 +242,10 @@ impl Kernel {
             let thread = &mut self.threads[index];
             let own;
             (own, ready) = ready.split_at(thread.watches().len());
-            let Some(call) = thread.call.as_mut().filter(|_| !own.is_empty()) else {
+            if own.is_empty() {
+                continue;
+            }
+            let Some(call) = thread.call.as_mut() else {
                 continue;
             };
             let (tid, is_ready) = (thread.tid, own.contains(&true));

@@ -1,6 +1,6 @@
 //! The stalls of a program that have not begun, and the limit on their total.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, VecDeque, btree_map};
 
 use crate::mix;
 use crate::platform::clock::SECOND;
@@ -76,7 +76,11 @@ impl StallQueue {
     }
 
     pub fn armed(&self) -> impl Iterator<Item = &Location> {
-        self.due.keys().filter(|_| self.paused_until.is_none())
+        if self.paused_until.is_none() {
+            self.due.keys()
+        } else {
+            btree_map::Keys::default()
+        }
     }
 
     /// Handles a thread at an armed location. Returns the index and the duration of the stall that begins.

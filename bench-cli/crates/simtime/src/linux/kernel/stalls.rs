@@ -85,10 +85,10 @@ impl Kernel {
         let mut breakpoints = shared.borrow_mut();
         let registers = Registers::get(tid)?.before_breakpoint();
         let is_breakpoint = sys::siginfo(tid).is_ok_and(|info| info.code == BREAKPOINT_CODE);
-        let Some(site) = breakpoints
-            .site_at(registers.instruction_pointer())
-            .filter(|_| is_breakpoint)
-        else {
+        if !is_breakpoint {
+            return Ok(Trap::Foreign);
+        }
+        let Some(site) = breakpoints.site_at(registers.instruction_pointer()) else {
             return Ok(Trap::Foreign);
         };
         self.undo_fault(tid, libc::SIGTRAP, registers)?;

@@ -22,10 +22,11 @@ pub fn is_known<'a>(elf: &object::File<'a, &'a ReadCache<File>>) -> bool {
 
 /// Returns 27 for `go1.27.3` or `go1.27rc1`, and `None` for a development version.
 fn minor_version(build_info: &[u8]) -> Option<u32> {
-    let (length, rest) = build_info
-        .get(HEADER_SIZE..)
-        .filter(|_| build_info.starts_with(MAGIC))?
-        .split_first()?;
+    if !build_info.starts_with(MAGIC) {
+        return None;
+    }
+
+    let (length, rest) = build_info.get(HEADER_SIZE..)?.split_first()?;
     let version = str::from_utf8(rest.get(..usize::from(*length))?)
         .ok()
         .filter(|text| !text.contains("devel"))?;

@@ -93,7 +93,8 @@ impl<'a> InlineTrees<'a> {
             Some(InlineTrees { bytes, layout })
         });
         let mut consistent = candidates.filter(|trees| trees.agrees_with(table));
-        consistent.next().filter(|_| consistent.next().is_none())
+        let trees = consistent.next()?;
+        consistent.next().is_none().then_some(trees)
     }
 
     /// Checks that each record names a function, and that its call site belongs to an earlier record or to the

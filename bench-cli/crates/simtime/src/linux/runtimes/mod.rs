@@ -129,9 +129,8 @@ impl GoRuntime {
     pub fn attach(pid: Pid, machine: &Machine) -> Option<GoRuntime> {
         let functions = go_functions(format!("/proc/{pid}/exe").as_ref())?;
         let bias = procfs::auxiliary_vector(pid)(libc::AT_ENTRY)?.wrapping_sub(functions.entry);
-        if let Some(address) = functions
-            .starting_stack_size
-            .filter(|_| machine.allows(Shortcut::GoStack))
+        if let Some(address) = functions.starting_stack_size
+            && machine.allows(Shortcut::GoStack)
         {
             let _ = Memory(pid).write(Ptr::new(address.wrapping_add(bias)), &STACK_SIZE);
         }
@@ -218,7 +217,9 @@ pub fn on_epoll_wait(call: &mut Call) {
 
 /// Notes that a call closes or replaces descriptor `fd` and perhaps later ones, or changes its flags.
 pub fn on_descriptor_change(call: &mut Call, fd: u32) {
-    if let Some(go) = call.process().go.as_mut().filter(|_| fd <= 2) {
+    if let Some(go) = &mut call.process().go
+        && fd <= 2
+    {
         go.hooks.registration = None;
     }
 }

@@ -66,9 +66,8 @@ fn read_unit<'a>(
     let own_path = |index: u64| {
         let file = header.file(index)?;
         let mut path = PathBuf::from(unit.comp_dir.map(text).unwrap_or_default());
-        if let Some(directory) = file
-            .directory(header)
-            .filter(|_| file.directory_index() != 0)
+        if let Some(directory) = file.directory(header)
+            && file.directory_index() != 0
         {
             path.push(text(dwarf.attr_string(unit, directory).ok()?));
         }
@@ -103,7 +102,9 @@ fn read_unit<'a>(
         }
         // The linker moves the rows of discarded functions to address 0.
         let is_discarded = *sequence_start.get_or_insert(row.address()) == 0;
-        if let Some(line) = row.line().filter(|_| row.is_stmt() && !is_discarded)
+        if let Some(line) = row.line()
+            && row.is_stmt()
+            && !is_discarded
             && previous.replace((row.file_index(), line)) != Some((row.file_index(), line))
             && let Some(Some(path)) = paths.get(row.file_index() as usize)
         {

@@ -98,11 +98,10 @@ impl<'a> Lines<'a> {
                 }
                 // An inlined line is in several functions. Its own is the one that starts closest above it.
                 let is_own = first.address == range.start && first.path == row.path;
-                let distance = row
-                    .line
-                    .checked_sub(first.line)
-                    .filter(|_| is_own)
-                    .unwrap_or(u32::MAX);
+                let distance = match row.line.checked_sub(first.line) {
+                    Some(distance) if is_own => distance,
+                    _ => u32::MAX,
+                };
                 let new = Line {
                     function: name,
                     distance,

@@ -206,8 +206,10 @@ fn parse(file: File, path: &Path, included: &[String]) -> Option<SiteTable> {
     let elf = object::File::parse(&cache).ok()?;
     let section = elf
         .section_by_name(".text")
-        .filter(|text| text.size() <= MAX_TEXT_SIZE);
-    let section = section.filter(|_| !LAUNCHERS.contains(&name))?;
+        .filter(|text| text.size() <= MAX_TEXT_SIZE)?;
+    if LAUNCHERS.contains(&name) {
+        return None;
+    }
     let text = Text {
         address: section.address(),
         bytes: section.data().ok()?,
@@ -242,10 +244,11 @@ fn parse(file: File, path: &Path, included: &[String]) -> Option<SiteTable> {
         let is_go = go.is_some();
         let (functions, rows) =
             go.unwrap_or_else(|| (functions::read(&elf), dwarf::read(&elf, included)));
-        functions
-            .iter()
-            .filter(|_| is_go)
-            .for_each(|Function { name, range }| maps.add_function(name, range));
+        if is_go {
+            for Function { name, range } in &functions {
+                maps.add_function(name, range);
+            }
+        }
         own_lines.extend(rows.iter().filter_map(
             |Row {
                  address,

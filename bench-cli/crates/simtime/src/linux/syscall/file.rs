@@ -276,8 +276,10 @@ fn open_file(
             changes: flags & libc::O_ACCMODE == libc::O_WRONLY,
             claims: is_exclusive,
         };
-        unread = record_path(call, dirfd, &path, existing.as_ref(), intent)
-            .filter(|_| flags & libc::O_ACCMODE == libc::O_RDWR);
+        let recorded = record_path(call, dirfd, &path, existing.as_ref(), intent);
+        if flags & libc::O_ACCMODE == libc::O_RDWR {
+            unread = recorded;
+        }
     }
     if !is_virtual && flags & (libc::O_ACCMODE | libc::O_CREAT | libc::O_TRUNC) == libc::O_RDONLY {
         if let Some(file) = existing.filter(Metadata::is_file) {
@@ -319,7 +321,9 @@ fn open_file(
         disk::with_disk(call, |disk, program| {
             disk.create(program, &opened, call.now())
         });
-    } else if let Some(file) = on_disk.filter(|_| truncates) {
+    } else if let Some(file) = on_disk
+        && truncates
+    {
         disk::record(call, file, Edit::Resize(0));
     }
     // Writes to the standard streams are not traced.
