@@ -282,7 +282,7 @@ fn token_length(text: &str) -> usize {
 
 /// Parses a number, a keyword, a symbol, `nil` or a boolean.
 fn parse_token(token: &str) -> Option<Value> {
-    let unsigned = token.strip_prefix(['+', '-']).unwrap_or(token);
+    let unsigned = token.trim_prefix(['+', '-']);
     if unsigned.starts_with(|c: char| c.is_ascii_digit()) {
         return parse_number(token);
     }
@@ -311,9 +311,8 @@ fn parse_number(token: &str) -> Option<Value> {
     if let Ok(int) = token.parse() {
         return Some(Value::Int(int));
     }
-    let number = token.strip_suffix(['N', 'M']).unwrap_or(token);
-    let number = number.strip_prefix('+').unwrap_or(number);
-    let unsigned = number.strip_prefix('-').unwrap_or(number);
+    let number = token.trim_suffix(['N', 'M']).trim_prefix('+');
+    let unsigned = number.trim_prefix('-');
     let digits = |part: &str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
     if digits(unsigned)
         || unsigned

@@ -380,7 +380,7 @@ fn the_message(words: &mut Words<'_>) -> Result<(), String> {
 
 /// Parses a signed duration into milliseconds.
 fn parse_offset(word: &str) -> Option<i64> {
-    let offset = parse_duration(word.strip_prefix(['+', '-']).unwrap_or(word))?;
+    let offset = parse_duration(word.trim_prefix(['+', '-']))?;
     let millis = offset
         .subsec_nanos()
         .is_multiple_of(1_000_000)

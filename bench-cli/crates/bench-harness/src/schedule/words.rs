@@ -156,10 +156,7 @@ impl<'a> Words<'a> {
 pub(super) fn unquote(word: &str) -> Option<String> {
     if word.starts_with('"') {
         serde_json::from_str(word).ok()
-    } else if let Some(inner) = word
-        .strip_prefix(['“', '„', '‘'])
-        .and_then(|rest| rest.strip_suffix(['”', '“', '’']))
-    {
+    } else if let Some(inner) = word.strip_circumfix(['“', '„', '‘'], ['”', '“', '’']) {
         // A word processor has replaced the quotes.
         Some(inner.to_owned())
     } else {

@@ -119,7 +119,7 @@ impl Finding {
             doubt: (counterexample.kind == early_end::TOO_SHORT)
                 .then_some(Circumstance::ShortRecovery),
             evidence: explain::text(history, std::slice::from_ref(counterexample), journal),
-            ..Finding::new(cause, sentence.strip_suffix('.').unwrap_or(sentence))
+            ..Finding::new(cause, sentence.trim_suffix('.'))
         }
     }
 }

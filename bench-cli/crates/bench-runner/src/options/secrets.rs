@@ -35,10 +35,7 @@ fn values() -> MutexGuard<'static, BTreeMap<String, String>> {
 /// Returns whether `value` must be hidden. A placeholder alone, as in `FIRST_TOKEN={k}`, tells nothing, and
 /// a number of under four digits is a setting.
 fn is_secret(name: &str, value: &str) -> bool {
-    let is_placeholder = (value
-        .strip_prefix('{')
-        .and_then(|rest| rest.strip_suffix('}')))
-    .is_some_and(|name| {
+    let is_placeholder = value.strip_circumfix('{', '}').is_some_and(|name| {
         name.chars()
             .all(|letter| letter.is_alphanumeric() || letter == '_')
     });

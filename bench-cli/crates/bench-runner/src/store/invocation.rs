@@ -164,7 +164,7 @@ fn start_of_log(log: &Path) -> String {
     const MAX_BYTES: u64 = 64 << 10;
     let mut bytes = Vec::new();
     let _ = File::open(log).map(|file| file.take(MAX_BYTES).read_to_end(&mut bytes));
-    String::from_utf8_lossy(&bytes).into_owned()
+    String::from_utf8_lossy_owned(bytes)
 }
 
 /// Splits a command as Jepsen has logged it. That is no shell's syntax: only double quotes join words, with a backslash

@@ -64,7 +64,7 @@ fn explain(status: &str, yama_scope: &str) -> String {
 }
 
 fn read(path: &str) -> String {
-    String::from_utf8_lossy(&fs::read(path).unwrap_or_default()).into_owned()
+    String::from_utf8_lossy_owned(fs::read(path).unwrap_or_default())
 }
 
 #[cfg(test)]

@@ -37,11 +37,7 @@ pub fn in_brief(comparison: &Comparison<'_>, width: usize) -> String {
     let repeated_title = format!("{}: ", comparison.title());
     let lines = lines
         .iter()
-        .map(|line| {
-            line.strip_prefix(&repeated_title)
-                .unwrap_or(line)
-                .to_owned()
-        })
+        .map(|line| line.trim_prefix(&repeated_title).to_owned())
         .collect();
 
     let heading = format!(
