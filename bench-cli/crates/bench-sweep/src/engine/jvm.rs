@@ -47,7 +47,10 @@ fn java_of(launcher: &Launcher, environment: &Environment) -> Option<PathBuf> {
         return Some(launcher.program.clone());
     }
 
-    let script = fs::read_to_string(&launcher.program).ok()?;
+    let program = &launcher.program;
+    let script = fs::read_to_string(program)
+        .inspect_err(|error| log::debug!("{} is no readable script: {error}", program.display()))
+        .ok()?;
     if is_as_released(&script) {
         environment.on_path("java")
     } else {

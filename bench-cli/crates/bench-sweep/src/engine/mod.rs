@@ -160,7 +160,13 @@ impl Engine {
                 let launcher = programs.maelstrom()?;
                 let version = launcher
                     .jar()
-                    .and_then(|jar| locate::version(&jar).ok()?)
+                    .and_then(|jar| {
+                        locate::version(&jar)
+                            .inspect_err(|error| {
+                                log::debug!("{} cannot be read: {error}", jar.display())
+                            })
+                            .ok()?
+                    })
                     .unwrap_or_default();
                 return Ok(Engine {
                     kind,

@@ -42,7 +42,12 @@ pub fn lacks(launcher: &Launcher, faults: Faults) -> Option<Finding> {
     if others.is_empty() {
         return None;
     }
-    let help = String::from_utf8_lossy(&launcher.help().output().ok()?.stdout).into_owned();
+    let output = launcher
+        .help()
+        .output()
+        .inspect_err(|error| log::debug!("{} does not start: {error}", launcher.shown))
+        .ok()?;
+    let help = String::from_utf8_lossy(&output.stdout).into_owned();
     let known = help
         .lines()
         .find(|line| line.trim_start().starts_with("--nemesis "))?;

@@ -34,8 +34,12 @@ pub(crate) fn copy_file(from: &Path, to: &Path) -> io::Result<()> {
         .open(to)?;
     io::copy(&mut original, &mut copy)?;
 
-    let _ = copy.set_permissions(metadata.permissions());
-    let _ = metadata.modified().and_then(|time| copy.set_modified(time));
+    if let Err(error) = copy.set_permissions(metadata.permissions()) {
+        log::debug!("the mode of {} is not set: {error}", to.display());
+    }
+    if let Err(error) = metadata.modified().and_then(|time| copy.set_modified(time)) {
+        log::debug!("the time of {} is not set: {error}", to.display());
+    }
     Ok(())
 }
 

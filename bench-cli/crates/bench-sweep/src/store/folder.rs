@@ -281,12 +281,12 @@ pub(super) fn remove_temporary_files(folder: &Path) {
         if file.extension().is_some_and(|extension| extension == "new") && is_named_like_ours(&file)
         {
             // The next write replaces a file that cannot be removed.
-            let _ = fs::remove_file(file);
+            removal::try_remove_file(&file);
         }
     }
 }
 
-/// Reads a TOML file. Returns `None` if the file does not exist.
+/// Reads a TOML file. Returns `None` if the file does not exist. Logs an error, since many callers do without the file.
 pub(crate) fn read_toml<T: DeserializeOwned>(path: &Path) -> anyhow::Result<Option<T>> {
     let text = match text::read(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
@@ -295,6 +295,31 @@ pub(crate) fn read_toml<T: DeserializeOwned>(path: &Path) -> anyhow::Result<Opti
     let read = text.and_then(|text| Ok(toml::from_str(&text)?));
     read.map(Some)
         .with_context(|| format!("{} cannot be read", path.display()))
+        .inspect_err(|error| log::debug!("{error:#}"))
+}
+
+/// Reads a file that the caller can do without. Logs why it cannot be read, unless it is missing.
+pub(crate) fn read_optional(path: &Path) -> Option<Vec<u8>> {
+    match fs::read(path) {
+        Ok(bytes) => Some(bytes),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => None,
+        Err(error) => {
+            log::debug!("{} cannot be read: {error}", path.display());
+            None
+        }
+    }
+}
+
+/// Like [`read_optional`], and decodes the file as [`text::read_lossy`] does.
+pub(crate) fn read_optional_text(path: &Path) -> Option<String> {
+    read_optional(path).map(|bytes| text::decode_lossy(&bytes))
+}
+
+/// Returns the checksum of a program, or logs why it cannot be read.
+pub(crate) fn optional_checksum(program: &Path) -> Option<u32> {
+    bench_source::checksum(program)
+        .inspect_err(|error| log::debug!("{} has no checksum: {error}", program.display()))
+        .ok()
 }
 
 /// Replaces a file atomically, by writing a temporary file and renaming it.
@@ -311,7 +336,7 @@ pub(super) fn write_atomically(path: &Path, text: &str) -> anyhow::Result<()> {
     fresh.push(".new");
     let written: io::Result<()> = fs::write(&fresh, text).and_then(|()| fs::rename(&fresh, path));
     if written.is_err() {
-        let _ = fs::remove_file(&fresh);
+        removal::try_remove_file(Path::new(&fresh));
     }
     written.with_context(|| format!("cannot write {}", path.display()))
 }

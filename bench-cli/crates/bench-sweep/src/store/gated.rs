@@ -44,7 +44,11 @@ pub fn gated_sweep<'a>(name: &str, sweep: &'a StoredSweep, runs: &'a SweepRuns) 
             .flatten()
             .and_then(|origin| origin.shard),
         is_search: is_search(sweep),
-        plan: stored.folder().plan(spec).ok(),
+        plan: stored
+            .folder()
+            .plan(spec)
+            .inspect_err(|error| log::debug!("{} has no plan: {error:#}", folder.display()))
+            .ok(),
     };
     GatedSweep::new(name, runs, planned)
 }

@@ -47,13 +47,17 @@ pub(crate) fn hide_from_git(folder: &Path) {
     };
 
     // The sweep does not need it, so a full disk is no error here.
-    let _ = replace_file(&file, &wanted);
+    if let Err(error) = replace_file(&file, &wanted) {
+        log::debug!("{error:#}");
+    }
 }
 
 /// Brings the file up to date for a command that may measure nothing, and so must leave a committed one alone.
 pub fn renew_ignore_file(folder: &Path) {
     // The folder may be somebody else's, and a command that only reads must work there too.
-    let _ = local_list::hide(folder);
+    if let Err(error) = local_list::hide(folder) {
+        log::debug!("the list in {} is not hidden: {error:#}", folder.display());
+    }
 
     if !TrackedFiles::in_folder(folder).is_some_and(|files| files.unchanged.contains(IGNORE_FILE)) {
         hide_from_git(folder);

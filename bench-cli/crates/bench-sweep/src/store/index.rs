@@ -1,7 +1,6 @@
 //! The table `[attempts.record]` of `sweep.toml`, which has what `all-runs.csv` does not say about the parts.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::{Component, Path, PathBuf};
 
 use bench_analysis::runs::NodeVariant;
@@ -9,7 +8,7 @@ use bench_data::spec::file::SPEC_FILE;
 use serde::{Deserialize, Serialize};
 
 use super::document::{Table, Value, quote_seed, unquote_seed};
-use super::folder::files_in;
+use super::folder::{files_in, read_optional};
 use super::sweep_file::SweepFile;
 use super::upgrade::extension::EXTENSION_FILE;
 use super::{SweepFolder, manifest};
@@ -72,7 +71,7 @@ impl Index {
         let stored_patches = files_in(&root.root().join(NodeVariant::PATCHES_FOLDER));
         let patches = stored_patches
             .iter()
-            .filter_map(|file| Some((file_name(file), crc32fast::hash(&fs::read(file).ok()?))))
+            .filter_map(|file| Some((file_name(file), crc32fast::hash(&read_optional(file)?))))
             .collect();
         Ok(Index {
             checksum,
@@ -169,6 +168,8 @@ fn with_differences(mut base: Table, mut changed: Table) -> Table {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
 
     #[test]

@@ -137,6 +137,7 @@ fn replaced_file(folder: &Snapshot, committed: &Snapshot) -> Option<&'static str
     // Receipts are optional, since users need not commit them.
     let known = receipts::read(folder.path(), &claimed)?;
     let rows = csv_file::read(&committed.path().join(CSV_FILE))
+        .inspect_err(|error| log::debug!("the receipts are not checked: {error:#}"))
         .ok()?
         .records;
     rows.iter()

@@ -263,7 +263,10 @@ impl Reader<'_> {
     fn add_simulated(&mut self) {
         let part = self.folder.part(NodeVariant::SIMULATED_FOLDER);
         if part.exists() {
-            self.runs.set_simulated(part.runs().ok());
+            let runs = part.runs().inspect_err(|error| {
+                log::debug!("{} is left out: {error:#}", part.path().display())
+            });
+            self.runs.set_simulated(runs.ok());
         }
     }
 

@@ -11,14 +11,15 @@ use std::path::Path;
 
 use anyhow::Context as _;
 use bench_data::record::{RunRecord, attempts};
-use bench_runner::text;
 use siphasher::sip::SipHasher13;
+
+use super::folder::read_optional_text;
 
 pub(crate) const RECEIPTS_FILE: &str = ".measured";
 
 /// Returns the fingerprints that `folder` has for `node_digest`, or `None` if it has no receipts at all.
 pub(crate) fn read(folder: &Path, node_digest: &str) -> Option<HashSet<String>> {
-    let text = text::read_lossy(&folder.join(RECEIPTS_FILE)).ok()?;
+    let text = read_optional_text(&folder.join(RECEIPTS_FILE))?;
     let fingerprints = text
         .lines()
         .filter_map(|line| line.strip_prefix(node_digest));

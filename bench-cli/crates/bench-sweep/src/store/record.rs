@@ -114,7 +114,9 @@ pub(crate) fn add_recorded_figures(rows: &mut [RunRecord], root: &Path) {
     if is_bundled && has_all_latencies && root.join(LATENCIES_FILE).exists() {
         return;
     }
-    let Ok(Some(entries)) = all_runs::read(root) else {
+    let entries = all_runs::read(root)
+        .inspect_err(|error| log::debug!("the recorded figures are left out: {error:#}"));
+    let Ok(Some(entries)) = entries else {
         return;
     };
 

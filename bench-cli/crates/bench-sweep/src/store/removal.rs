@@ -1,8 +1,8 @@
 //! Removes parts of a sweep, each in one step, and tells whether its answer has files that the user has put there.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Once;
+use std::{fs, io};
 
 use anyhow::Context as _;
 use bench_analysis::runs::NodeVariant;
@@ -108,7 +108,10 @@ pub fn remove_entry(path: &Path) -> anyhow::Result<()> {
     let parent = path.with_file_name("");
     let trash = parent.join(LEFTOVERS_FOLDER).join(TRASH_FOLDER);
     let aside = free_folder_beside(&trash.join(path.file_name().unwrap_or_default()));
-    let is_aside = fs::create_dir_all(&trash).is_ok() && fs::rename(path, &aside).is_ok();
+    let is_aside = fs::create_dir_all(&trash)
+        .and_then(|()| fs::rename(path, &aside))
+        .inspect_err(|error| log::debug!("{} is not moved aside: {error}", path.display()))
+        .is_ok();
     if is_aside && let Err(error) = fs::remove_dir_all(&aside) {
         warn_once(&format!(
             "cannot delete all of {}: {error}; the rest is now in {}",
@@ -136,11 +139,34 @@ pub(crate) fn remove_logs(directory: &Path) {
 pub(super) fn empty_trash(parent: &Path) {
     let leftovers = parent.join(LEFTOVERS_FOLDER);
     let trash = leftovers.join(TRASH_FOLDER);
-    if trash.exists() && fs::remove_dir_all(&trash).is_err() {
-        let _ = fs::write(trash.join(IGNORE_FILE), "*\n");
+    if trash.exists()
+        && let Err(error) = fs::remove_dir_all(&trash)
+    {
+        log::debug!("{} is not removed: {error}", trash.display());
+        if let Err(error) = fs::write(trash.join(IGNORE_FILE), "*\n") {
+            log::debug!("{} is not hidden from git: {error}", trash.display());
+        }
     }
     // This fails if the folder has anything else.
     let _ = fs::remove_dir(leftovers);
+}
+
+/// Removes a file that does no harm if it stays.
+pub(crate) fn try_remove_file(file: &Path) {
+    log_failed_removal(file, fs::remove_file(file));
+}
+
+/// Removes a folder with its contents, which do no harm if they stay.
+pub(crate) fn try_remove_folder(folder: &Path) {
+    log_failed_removal(folder, fs::remove_dir_all(folder));
+}
+
+fn log_failed_removal(path: &Path, result: io::Result<()>) {
+    if let Err(error) = result
+        && error.kind() != io::ErrorKind::NotFound
+    {
+        log::debug!("{} is not removed: {error}", path.display());
+    }
 }
 
 /// Prints only the first warning, since the cause is usually the same for every run.

@@ -8,6 +8,7 @@ use bench_data::record::attempts::{self, ATTEMPTS_FILE, Replaced, is_same_attemp
 use bench_data::record::{ALL_RUNS_FILE, all_runs};
 
 use super::folder::replace_file;
+use super::removal::try_remove_file;
 
 const REPLACED_SUFFIX: &str = "-replaced";
 
@@ -31,10 +32,10 @@ pub(crate) fn store(folder: &Path, replaced: Vec<Replaced>) -> anyhow::Result<()
 /// Forgets the attempts and the receipts of a sweep whose runs are replaced.
 pub(crate) fn remove(folder: &Path) -> anyhow::Result<()> {
     // Most folders have none.
-    let _ = fs::remove_file(folder.join(super::receipts::RECEIPTS_FILE));
+    try_remove_file(&folder.join(super::receipts::RECEIPTS_FILE));
 
     if !all_runs::is_foreign(folder) {
-        let _ = fs::remove_file(folder.join(ALL_RUNS_FILE));
+        try_remove_file(&folder.join(ALL_RUNS_FILE));
     }
     let file = folder.join(ATTEMPTS_FILE);
     if is_ours(&file) {

@@ -22,6 +22,7 @@ use super::folder::{self, CONFIRM_FOLDER, CSV_FILE, IGNORE_FILE, files_in, repla
 use super::index::DESCRIPTIONS;
 use super::integrity::{Flaw, has_files_of_other_sweep};
 use super::record::{self, Record, fingerprint};
+use super::removal::try_remove_file;
 use super::sweep_folder::parts_on_disk;
 use super::{
     Index, LEFTOVERS_FOLDER, SESSION_FILE, Snapshot, SweepFolder, is_hidden_from_git, manifest,
@@ -85,8 +86,8 @@ impl Session {
         }
 
         let stored = record::write(stored, &sweep)?;
-        // Ignore errors, since a new sweep has no session file.
-        let _ = fs::remove_file(root.join(SESSION_FILE));
+        // A new sweep has no session file.
+        try_remove_file(&root.join(SESSION_FILE));
         Ok(stored)
     }
 }

@@ -248,7 +248,7 @@ impl Snapshot {
             folder::add_details(&mut rows, self);
             Ok(rows)
         });
-        Ok(rows?)
+        Ok(rows.inspect_err(|error| log::debug!("{error:#}"))?)
     }
 
     pub fn has_rows(&self) -> bool {

@@ -16,6 +16,7 @@ use super::attempts_table::{AttemptsTable, InSpecFile};
 use super::{Index, upgrade};
 
 /// The text of a `sweep.toml`. A damaged part is an error only for those who ask for it, so that the rest still opens.
+/// Each error is also logged, since many callers do without the part.
 #[derive(Debug, Default)]
 pub(crate) struct SweepFile {
     path: PathBuf,
@@ -68,7 +69,8 @@ impl SweepFile {
     pub(super) fn new(path: &Path, text: String) -> anyhow::Result<SweepFile> {
         // Whoever parses the rest reports any damage.
         let heading: Heading = toml::from_str(&text).unwrap_or_default();
-        upgrade::ensure_known(heading.format, path)?;
+        upgrade::ensure_known(heading.format, path)
+            .inspect_err(|error| log::debug!("{error:#}"))?;
         Ok(SweepFile {
             path: path.to_owned(),
             text: Some(Ok(text)),
@@ -104,7 +106,9 @@ impl SweepFile {
         if !self.exists() {
             return Ok(None);
         }
-        get_or_read(&self.description, || self.parse_description()).map(Some)
+        get_or_read(&self.description, || self.parse_description())
+            .inspect_err(|error| log::debug!("{error:#}"))
+            .map(Some)
     }
 
     fn parse_description(&self) -> anyhow::Result<Description> {
@@ -124,7 +128,7 @@ impl SweepFile {
             let spec = description.file.clone().resolve(EngineKind::Embedded, 0);
             spec.with_context(|| self.describes_no_sweep())
         });
-        spec.map(Some)
+        spec.inspect_err(|error| log::debug!("{error:#}")).map(Some)
     }
 
     fn describes_no_sweep(&self) -> String {
@@ -170,6 +174,7 @@ impl SweepFile {
     pub(super) fn parse<T: DeserializeOwned>(&self) -> anyhow::Result<T> {
         toml::from_str(self.text()?)
             .with_context(|| format!("{} cannot be read", self.path.display()))
+            .inspect_err(|error| log::debug!("{error:#}"))
     }
 }
 

@@ -1,6 +1,5 @@
 //! Reads the parts of a sweep, from its record or else from its working material.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -285,7 +284,7 @@ impl<'s> SweepFolder<'s> {
     pub fn patch(&self, run: &RunSpec) -> Option<Vec<u8>> {
         let stored = patch_file(self.root(), run);
         let Some(record) = self.record() else {
-            return fs::read(stored).ok();
+            return folder::read_optional(&stored);
         };
 
         // A clone has `best.patch`, but no working material.
@@ -297,7 +296,7 @@ impl<'s> SweepFolder<'s> {
         files.push(stored.clone());
         files
             .iter()
-            .filter_map(|file| fs::read(file).ok())
+            .filter_map(|file| folder::read_optional(file))
             .find(|patch| record.index.has_patch(&stored, patch))
     }
 }

@@ -173,5 +173,7 @@ fn open_source(runs: &SweepRuns, folder: &Path, spec: &SweepSpec, build: &Build)
         workload: runs.grid().first().map(|row| row.settings().workload),
         ..Purpose::default()
     };
-    Source::open(recipe, purpose, Profile::Release, Trust::default(), true).ok()
+    Source::open(recipe, purpose, Profile::Release, Trust::default(), true)
+        .inspect_err(|error| log::debug!("{} is not opened: {error:#}", program.display()))
+        .ok()
 }

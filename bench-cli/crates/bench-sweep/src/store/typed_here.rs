@@ -93,6 +93,7 @@ fn writable_folder() -> Option<PathBuf> {
         .recursive(true)
         .mode(0o700)
         .create(&folder)
+        .inspect_err(|error| log::debug!("{} is not created: {error}", folder.display()))
         .ok()?;
     Some(folder)
 }

@@ -128,8 +128,10 @@ async fn sleep_while_awake(duration: Duration) {
 pub(crate) fn deprioritise(leader: u32) {
     const NICENESS: i32 = 10;
 
-    if let Some(group) = to_pid(leader) {
-        let _ = rustix::process::setpriority_pgrp(Some(group), NICENESS);
+    if let Some(group) = to_pid(leader)
+        && let Err(error) = rustix::process::setpriority_pgrp(Some(group), NICENESS)
+    {
+        log::debug!("process group {leader} keeps its priority: {error}");
     }
 }
 

@@ -20,11 +20,11 @@ use bench_data::record::{
 use bench_data::spec::{Node, RunSpec};
 use bench_harness::history;
 use bench_harness::settings::WorkloadKind;
+use bench_runner::listing;
 use bench_runner::options::batcher;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::output::private::for_sharing;
 use bench_runner::store::invocation::Invocation;
-use bench_runner::{listing, text};
 use jiff::Timestamp;
 
 pub use self::arguments::logged_timeouts;
@@ -32,7 +32,7 @@ pub use self::earlier::{is_import, keep_as_version};
 use super::sweep::CSV_FILE;
 use crate::engine::EngineResult;
 use crate::engine::child::stored;
-use crate::store::folder::relocate_log;
+use crate::store::folder::{read_optional_text, relocate_log};
 
 const RESULTS_FILE: &str = "results.edn";
 const LOG_FILE: &str = "jepsen.log";
@@ -180,12 +180,17 @@ impl StoredRun {
     }
 
     fn workload_from_results(&self) -> Option<WorkloadKind> {
-        let text = text::read_lossy(&self.results()).ok()?;
-        results::workload_of(&results_edn::parse_results(&text).ok()?)
+        let file = self.results();
+        let Ok(parsed) = results_edn::parse_results(&read_optional_text(&file)?) else {
+            // The error may quote the file.
+            log::debug!("{} is not valid EDN", file.display());
+            return None;
+        };
+        results::workload_of(&parsed)
     }
 
     fn workload_from_history(&self) -> Option<WorkloadKind> {
-        let text = text::read_lossy(&self.folder()?.join("history.edn")).ok()?;
+        let text = read_optional_text(&self.folder()?.join("history.edn"))?;
         history::file::workload_of(&text, None)
     }
 
@@ -257,7 +262,11 @@ impl StoredRun {
             return None;
         }
         let log = folder.join(LOG_FILE);
-        let [run] = <[SavedRun; 1]>::try_from(saved_output::read(&log).ok()?).ok()?;
+        let Ok(runs) = saved_output::read(&log) else {
+            log::debug!("{} cannot replace the missing history", log.display());
+            return None;
+        };
+        let [run] = <[SavedRun; 1]>::try_from(runs).ok()?;
         run.store.is_some().then(|| StoredRun {
             saved: Some(run),
             ..self.clone()

@@ -38,9 +38,12 @@ impl ShardRows {
             let Some(now) = length_of(csv).filter(|now| now != length) else {
                 continue;
             };
-            if let Ok(rows) = csv_file::read(csv) {
-                *length = now;
-                new.extend(rows.records);
+            match csv_file::read(csv) {
+                Ok(rows) => {
+                    *length = now;
+                    new.extend(rows.records);
+                }
+                Err(error) => log::debug!("{} is skipped: {error:#}", csv.display()),
             }
         }
         new.retain(|record| {

@@ -14,6 +14,7 @@ use siphasher::sip::SipHasher13;
 
 use super::scheduler::{KnownCost, Pacing};
 use crate::engine::Engine;
+use crate::store::folder::optional_checksum;
 
 const FOLDER: &str = "maelstrom-costs";
 /// After this time, the cost is measured again, since Java or the machine's other load may have changed.
@@ -32,8 +33,8 @@ impl CostCache {
             Node::Program(path) => Some(path.canonicalize().unwrap_or_else(|_| path.clone())),
             Node::Bundled => None,
         };
-        let checksums = [program.as_ref(), Some(&launcher.program)]
-            .map(|file| bench_source::checksum(file?).ok());
+        let checksums =
+            [program.as_ref(), Some(&launcher.program)].map(|file| optional_checksum(file?));
         let mut parameters = spec.grid.axes.clone();
         parameters
             .retain(|(parameter, _)| matches!(parameter, Parameter::Strategy | Parameter::User(_)));

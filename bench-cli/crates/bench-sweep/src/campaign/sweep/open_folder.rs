@@ -94,7 +94,7 @@ impl OpenFolder {
             .inspect_err(|_| {
                 if is_new {
                     // Remove the CSV that was just created.
-                    let _ = fs::remove_file(&csv_path);
+                    removal::try_remove_file(&csv_path);
                 }
             })?;
 

@@ -21,6 +21,7 @@ use bench_source::{FileChange, NodeFiles, NodeFolder, Source, loaded_files};
 use super::file_tracker::{FileTracker, named_by};
 use crate::store::code::{Probe, Program};
 use crate::store::folder::COPY_FOLDER;
+use crate::store::removal::try_remove_folder;
 use crate::store::sameness::{ChangedFile, Occasion, Sameness};
 
 /// A configuration with which the node has been started, to see its files.
@@ -284,7 +285,7 @@ impl PinnedNode {
 impl Drop for PinnedNode {
     fn drop(&mut self) {
         if let Some(folder) = self.copy.as_deref().and_then(Path::parent) {
-            let _ = fs::remove_dir_all(folder);
+            try_remove_folder(folder);
         }
     }
 }
@@ -364,7 +365,7 @@ fn copy(program: &Path, folder: &Path) -> io::Result<Option<PathBuf>> {
         .map(|()| Some(copy))
         .inspect_err(|_| {
             // Remove a partial copy, to leave disk space for results.
-            let _ = fs::remove_dir_all(&folder);
+            try_remove_folder(&folder);
         })
 }
 

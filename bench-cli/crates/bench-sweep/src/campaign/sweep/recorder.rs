@@ -138,7 +138,7 @@ impl<O: Observer> Recorder<'_, O> {
         if leaves_files && kept && record.is_ok() {
             if !self.keeps_node_logs && record.warning().is_none() {
                 // Ignore errors, since the result is valid even if the node logs cannot be removed.
-                let _ = fs::remove_dir_all(latest_store(&job.directory).join("node-logs"));
+                removal::try_remove_folder(&latest_store(&job.directory).join("node-logs"));
             }
             self.check_space(&job.directory)?;
         }

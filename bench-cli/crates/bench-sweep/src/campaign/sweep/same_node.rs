@@ -12,6 +12,7 @@ use super::{Existing, Options, Script};
 use crate::campaign::slurm::submitted_code;
 use crate::store::Snapshot;
 use crate::store::code::{Code, TodaysCode};
+use crate::store::folder::optional_checksum;
 use crate::store::maelstrom_file::has_runs_of_other_script;
 use crate::store::origin::Origin;
 use crate::store::sameness::{Occasion, Sameness};
@@ -44,7 +45,7 @@ pub(super) fn check_node(
 
     let build = options
         .shard
-        .and_then(|_| bench_source::checksum(&options.programs.bench_cli).ok());
+        .and_then(|_| optional_checksum(&options.programs.bench_cli));
     let origin = Origin {
         key: None,
         build: build.map(|checksum| format!("{checksum:08x}")),

@@ -78,7 +78,12 @@ pub fn disk_warning(runs: &[RunSpec], options: &Options) -> Option<String> {
 
 /// Returns a warning if the disk has no room for `needed` bytes, the total size of `runs` runs.
 pub(super) fn warning(needed: u64, runs: usize, options: &Options) -> Option<String> {
-    let free = space::free_bytes(&options.directory).ok()?;
+    let directory = &options.directory;
+    let free = space::free_bytes(directory)
+        .inspect_err(|error| {
+            log::debug!("free space in {} is unknown: {error}", directory.display())
+        })
+        .ok()?;
     (options.keep == Keep::All && needed > free).then(|| {
         format!(
             "warning: {} would write about {} MB, but only {} MB are free for {}; add --keep failed to delete \
@@ -86,7 +91,7 @@ pub(super) fn warning(needed: u64, runs: usize, options: &Options) -> Option<Str
             count(runs, "run"),
             needed >> 20,
             free >> 20,
-            options.directory.display()
+            directory.display()
         )
     })
 }

@@ -247,8 +247,11 @@ impl<'h> Succession<'h> {
         }
 
         // Commands that name no sweep take the one whose rows are newest.
-        if let Ok(rows) = File::options().append(true).open(latest.join(CSV_FILE)) {
-            let _ = rows.set_modified(SystemTime::now());
+        let csv = latest.join(CSV_FILE);
+        if let Ok(rows) = File::options().append(true).open(&csv)
+            && let Err(error) = rows.set_modified(SystemTime::now())
+        {
+            log::debug!("{} keeps its old time: {error}", csv.display());
         }
         Ok(())
     }

@@ -19,6 +19,7 @@ use super::KeptNode;
 use crate::engine::programs::Programs;
 use crate::store::Snapshot;
 use crate::store::behaviour::Behaviour;
+use crate::store::folder::optional_checksum;
 use crate::store::witness_note::WitnessNote;
 
 const MIN_OPERATIONS: u64 = 100;
@@ -139,7 +140,7 @@ impl Witness {
     /// Hashes all that decides the figures, apart from the node itself.
     fn set_up(&self) -> String {
         static BUILD: LazyLock<Option<u32>> =
-            LazyLock::new(|| bench_source::checksum(&std::env::current_exe().ok()?).ok());
+            LazyLock::new(|| optional_checksum(&std::env::current_exe().ok()?));
 
         let NodeCommand {
             args,

@@ -9,6 +9,8 @@ use bench_analysis::runs::{NodeVariant, patch_file};
 use bench_data::record::RunRecord;
 use bench_source::{ChangedFile, Source, relative};
 
+use crate::store::folder::read_optional;
+
 /// How a patch stands to the source as it is now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PatchState {
@@ -20,7 +22,7 @@ pub enum PatchState {
 
 impl PatchState {
     pub fn read(patch: &Path, source: &Path) -> PatchState {
-        let patch = fs::read(patch).unwrap_or_default();
+        let patch = read_optional(patch).unwrap_or_default();
         let patch = String::from_utf8_lossy(&patch);
 
         if has_lines(source, &patch, '-') {
@@ -38,7 +40,7 @@ fn has_lines(source: &Path, patch: &str, sign: char) -> bool {
     let mut file = None;
     for line in patch.lines().filter(|line| !line.starts_with("+++ b/")) {
         if let Some(path) = line.strip_prefix("--- a/") {
-            file = fs::read(source.join(path)).ok();
+            file = read_optional(&source.join(path));
         } else if let Some((marked, file)) = line.strip_prefix(sign).zip(file.as_ref())
             && !String::from_utf8_lossy(file)
                 .lines()

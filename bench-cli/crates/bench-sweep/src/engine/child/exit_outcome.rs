@@ -28,6 +28,7 @@ use bench_runner::store::{METRICS_FILE, maelstrom_log, termination};
 
 use super::messages::{MessageFigures, Recording};
 use super::without_results;
+use crate::store::folder::read_optional_text;
 
 /// The exit status of an engine whose test has crashed.
 const CRASHED_STATUS: i32 = 255;
@@ -71,23 +72,32 @@ impl RunFiles {
     }
 
     pub(super) fn text(&self, name: &str) -> Option<String> {
-        bench_runner::text::read_lossy(&self.store.join(name)).ok()
+        read_optional_text(&self.store.join(name))
+    }
+
+    /// Parses the file `name`. Logs a failure without its error, which may quote the file.
+    fn parse<T, E>(&self, name: &str, parse: impl FnOnce(&str) -> Result<T, E>) -> Option<T> {
+        let parsed = parse(&self.text(name)?);
+        if parsed.is_err() {
+            log::debug!("{} cannot be parsed", self.store.join(name).display());
+        }
+        parsed.ok()
     }
 
     /// Returns the parsed history, or `None` if `history.edn` is missing or malformed.
     pub(super) fn history(&self) -> Option<&History> {
         self.history
-            .get_or_init(|| history::file::read_edn(&self.text("history.edn")?).ok())
+            .get_or_init(|| self.parse("history.edn", history::file::read_edn))
             .as_ref()
     }
 
     pub(super) fn results(&self) -> Option<edn::Value> {
-        results_edn::parse(&self.text("results.edn")?).ok()
+        self.parse("results.edn", results_edn::parse)
     }
 
     /// Parses the metrics file of `bench-cli test`. Maelstrom writes none.
     fn metrics(&self) -> Option<edn::Value> {
-        edn::parse(&self.text(METRICS_FILE)?).ok()
+        self.parse(METRICS_FILE, edn::parse)
     }
 
     /// Returns why the runner fell back to real time, if it did.

@@ -34,7 +34,7 @@ impl Recording {
     pub(super) fn read(store: &Path, mut history: History, settings: &Settings) -> Recording {
         node_logs::name_nodes(&mut history, store, settings);
         Recording {
-            journal: net_journal::read(store, &mut history),
+            journal: read_journal(store, &mut history),
             history,
         }
     }
@@ -89,9 +89,11 @@ impl Recording {
 
 /// Reads the traffic of a run whose settings are unknown. The journal in `store` names the nodes.
 pub(super) fn traffic(store: &Path, mut history: History) -> Option<Traffic> {
-    Some(
-        net_journal::read(store, &mut history)
-            .ok()?
-            .traffic(history.nodes()),
-    )
+    let journal = read_journal(store, &mut history).ok()?;
+    Some(journal.traffic(history.nodes()))
+}
+
+fn read_journal(store: &Path, history: &mut History) -> Result<Journal, net_journal::Error> {
+    net_journal::read(store, history)
+        .inspect_err(|error| log::debug!("{} has no journal, since {error}", store.display()))
 }

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use bench_data::spec::SweepSpec;
 
+use crate::store::folder::read_optional_text;
 use crate::store::versions::history::{file_name, settings_that_differ};
 use crate::store::versions::{History, Member, Version};
 
@@ -58,6 +59,6 @@ fn has_digits(text: &str, count: usize) -> bool {
 /// Returns whether the sweep in `folder` was made in a folder with this `name`. Those releases left the title of its
 /// report as it was. Returns `None` if it has no report.
 fn was_moved_from(folder: &Path, name: &str) -> Option<bool> {
-    let report = bench_runner::text::read_lossy(&folder.join("report.html")).ok()?;
+    let report = read_optional_text(&folder.join("report.html"))?;
     Some(report.contains(&format!(" – {name}</title>")))
 }

@@ -27,8 +27,13 @@ impl Lock {
         let created = missing.map(Path::to_owned).collect();
         let folder = fs::create_dir_all(directory)
             .and_then(|()| File::open(directory))
+            .inspect_err(|error| log::debug!("{} is not locked: {error}", directory.display()))
             .ok();
-        while let Some(Err(TryLockError::WouldBlock)) = folder.as_ref().map(File::try_lock) {
+        while let Some(Err(error)) = folder.as_ref().map(File::try_lock) {
+            if let TryLockError::Error(error) = error {
+                log::debug!("{} is not locked: {error}", directory.display());
+                break;
+            }
             // Otherwise a reader was asking just then.
             if Lock::is_held(directory) {
                 bail!(

@@ -87,7 +87,10 @@ impl Relocation {
         };
         match begun.finish(locked) {
             // The move was taken back, and this command may not need it.
-            Err(_) if !locked.join(JOURNAL_FILE).exists() => Ok(()),
+            Err(error) if !locked.join(JOURNAL_FILE).exists() => {
+                log::debug!("an earlier move is taken back: {error:#}");
+                Ok(())
+            }
             finished => finished,
         }
     }
@@ -107,7 +110,9 @@ impl Relocation {
             .and_then(|()| self.version.write(&to));
         if moved.is_err() {
             // If this fails too, the journal stays, and the next command tries again.
-            let _ = self.take_back(locked);
+            if let Err(error) = self.take_back(locked) {
+                log::debug!("the move to {} is not taken back: {error:#}", to.display());
+            }
         }
         moved.with_context(|| {
             format!(

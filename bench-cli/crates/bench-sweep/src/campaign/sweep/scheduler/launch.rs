@@ -12,7 +12,7 @@ use bench_runner::runner::{PLAN_FILE, budget, hold};
 
 use super::{Job, Schedule};
 use crate::engine::{Backend, Execute, RunRequest};
-use crate::store::remove_entry;
+use crate::store::{removal, remove_entry};
 
 /// Keeps a run from beginning its operations, until this value is dropped.
 pub(super) struct Hold(PathBuf);
@@ -27,7 +27,7 @@ impl Hold {
 
 impl Drop for Hold {
     fn drop(&mut self) {
-        let _ = fs::remove_file(&self.0);
+        removal::try_remove_file(&self.0);
     }
 }
 

@@ -79,7 +79,10 @@ impl Script {
 
         let launcher = programs.maelstrom().ok()?;
         if jvm::is_users_script(&launcher) {
-            digest(&launcher.program).ok()
+            let script = &launcher.program;
+            digest(script)
+                .inspect_err(|error| log::debug!("{} has no digest: {error}", script.display()))
+                .ok()
         } else {
             Some(NO_SCRIPT.to_owned())
         }
