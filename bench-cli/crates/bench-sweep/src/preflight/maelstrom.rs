@@ -47,7 +47,7 @@ pub fn lacks(launcher: &Launcher, faults: Faults) -> Option<Finding> {
         .output()
         .inspect_err(|error| log::debug!("{} does not start: {error}", launcher.shown))
         .ok()?;
-    let help = String::from_utf8_lossy(&output.stdout).into_owned();
+    let help = String::from_utf8_lossy_owned(output.stdout);
     let known = help
         .lines()
         .find(|line| line.trim_start().starts_with("--nemesis "))?;

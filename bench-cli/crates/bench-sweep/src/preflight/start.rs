@@ -208,9 +208,9 @@ fn output_if_failed(mut command: Command) -> Option<String> {
     log_command(&command);
     match command.stdin(Stdio::null()).output() {
         Ok(output) if output.status.success() => None,
-        Ok(output) => {
-            Some(String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned())
-        }
+        Ok(output) => Some(String::from_utf8_lossy_owned(
+            [output.stderr, output.stdout].concat(),
+        )),
         Err(error) => Some(error.to_string()),
     }
 }

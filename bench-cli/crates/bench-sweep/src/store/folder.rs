@@ -165,7 +165,7 @@ pub fn is_named_like_ours(file: &Path) -> bool {
         return !all_runs::is_foreign(&file.with_file_name(""));
     }
     // `replace_file` may have left a temporary `.new` file.
-    NAMES.contains(&name.strip_suffix(".new").unwrap_or(&name))
+    NAMES.contains(&name.trim_suffix(".new"))
 }
 
 /// Lists the entries of a folder, except `.leftovers`, `.DS_Store` and the like. Empty if the folder is missing or

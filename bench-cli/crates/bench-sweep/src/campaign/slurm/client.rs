@@ -251,7 +251,7 @@ fn output(program: &'static str, command: &mut Command) -> anyhow::Result<String
             words: words()
         }
     );
-    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    Ok(String::from_utf8_lossy_owned(output.stdout))
 }
 
 /// Joins Slurm's error lines with semicolons, dropping prefixes such as `sbatch: error: `.
