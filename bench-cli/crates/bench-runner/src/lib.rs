@@ -15,7 +15,7 @@
 //! A module imports only from the layers listed before its own.
 //!
 //! 1. [`text`], [`listing`], [`spacing`], [`parallel`], [`shrink`], [`signals`], [`system`] (what differs between Linux and macOS),
-//!    [`output`] (terminal, tables and HTML), [`wire`] (messages as lines of JSON), `quote`, `copies`,
+//!    [`output`] (terminal, tables and HTML), [`wire`] (messages as lines of JSON), `quote`, `copies`, `optional_file`,
 //!    [`stack_trace`] and `error_line` (the error in a node's stderr)
 //! 2. [`options`] (the table of settings), [`output_tail`] (a node's last lines)
 //! 3. [`config`] (what one run is to do), [`program`] (why a file does not start)
@@ -37,6 +37,7 @@ mod error_line;
 pub mod explain;
 pub mod judge;
 pub mod listing;
+mod optional_file;
 pub mod options;
 pub mod output;
 pub(crate) mod output_tail;

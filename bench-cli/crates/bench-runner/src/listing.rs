@@ -6,6 +6,8 @@ use std::path::{Path, PathBuf};
 
 use walkdir::WalkDir;
 
+use crate::optional_file;
+
 /// Returns whether Finder, Explorer or Dolphin writes a file of this name unasked. They also hide it, so the user
 /// can neither have meant it nor easily remove it.
 pub fn is_file_manager_metadata(name: &OsStr) -> bool {
@@ -24,8 +26,11 @@ pub fn is_file_manager_metadata(name: &OsStr) -> bool {
 
 /// Lists the entries of a folder, in no particular order. Empty if the folder is missing or unreadable.
 pub fn paths(folder: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+    let Some(entries) = optional_file::read(folder, fs::read_dir) else {
+        return Vec::new();
+    };
     entries
+        .flatten()
         .filter(|entry| !is_file_manager_metadata(&entry.file_name()))
         .map(|entry| entry.path())
         .collect()

@@ -35,6 +35,7 @@ pub use self::shortfall::few_operations;
 pub(crate) use self::shortfall::few_operations_in;
 pub use self::unanswered::has_healthy_network;
 use crate::error::{RunError, with_path};
+use crate::optional_file;
 
 /// The file in a run's directory that lists its findings.
 pub(crate) const FINDINGS_FILE: &str = "findings.json";
@@ -108,6 +109,8 @@ impl Findings {
 
     /// Reads the findings of the run in `directory`. Some stored runs have none, such as Maelstrom's.
     pub fn read(directory: &Path) -> Option<Findings> {
-        serde_json::from_str(&crate::text::read(&directory.join(FINDINGS_FILE)).ok()?).ok()
+        let path = directory.join(FINDINGS_FILE);
+        let json = optional_file::read(&path, crate::text::read)?;
+        optional_file::parsed(&path, serde_json::from_str(&json))
     }
 }

@@ -120,7 +120,9 @@ impl fmt::Display for ProcessGroup {
 impl Drop for ProcessGroup {
     fn drop(&mut self) {
         log::debug!("ending {self}");
-        let _ = self.signal(Signal::KILL);
+        if let Err(error) = self.signal(Signal::KILL) {
+            log::debug!("{self} is not killed: {error}");
+        }
         guard::report('-', self.0);
     }
 }

@@ -63,7 +63,10 @@ pub(crate) fn report(change: char, group: Pid) {
     if let Some(pipe) = lock().as_mut() {
         // Write each line in one call. An error means that the guard was killed, which only matters if this
         // process gets SIGKILL too.
-        let _ = pipe.write_all(format!("{change}{}\n", group.as_raw_nonzero()).as_bytes());
+        let line = format!("{change}{}\n", group.as_raw_nonzero());
+        if let Err(error) = pipe.write_all(line.as_bytes()) {
+            log::debug!("the guard cannot be reached: {error}");
+        }
     }
 }
 

@@ -261,9 +261,12 @@ impl NodeProcess {
     pub(crate) fn log_stdout(&mut self) -> Vec<String> {
         let mut lines = self.read_stdout();
         lines.retain(|line| !line.starts_with('{'));
-        let _ = lines
+        let copied = lines
             .iter()
             .try_for_each(|line| self.log.write(format!("{line}\n").as_bytes()).map(drop));
+        if let Err(error) = copied {
+            log::debug!("stdout is not copied to the node's log: {error}");
+        }
         lines
     }
 

@@ -8,6 +8,7 @@ use std::{fs, io};
 use super::folder::{TemporaryFolder, WORKING_PREFIX};
 use super::{executable, head, working_directory};
 use crate::error::RunError;
+use crate::optional_file;
 use crate::options::node::NodeCommand;
 
 /// A new, empty folder in the temporary directory, which is removed when this value is dropped. Under Maelstrom,
@@ -27,9 +28,15 @@ impl WorkingDirectory {
     /// can be created in it.
     pub(crate) fn new(node: &NodeCommand, seed: u64) -> WorkingDirectory {
         let shared = working_directory();
-        let folder = (!has_relative_path(node, &shared))
-            .then(|| create(&shared, seed).ok())
-            .flatten();
+        let folder = if has_relative_path(node, &shared) {
+            None
+        } else {
+            create(&shared, seed)
+                .inspect_err(|error| {
+                    log::debug!("no folder is created in {}: {error}", shared.display())
+                })
+                .ok()
+        };
         WorkingDirectory {
             shared,
             folder,
@@ -102,9 +109,15 @@ impl WorkingDirectory {
 fn create(parent: &Path, seed: u64) -> io::Result<TemporaryFolder> {
     let folder = TemporaryFolder::new(parent, WORKING_PREFIX, seed as u32)?;
     // A node that changes its user can write where it could under Maelstrom.
-    let _ = working_directory()
+    let copied = working_directory()
         .metadata()
         .and_then(|shared| fs::set_permissions(folder.path(), shared.permissions()));
+    if let Err(error) = copied {
+        log::debug!(
+            "the permissions of {} are not set: {error}",
+            folder.path().display()
+        );
+    }
     Ok(folder)
 }
 
@@ -191,7 +204,10 @@ fn shell_script(bin: &Path) -> Option<String> {
     let interpreter = head.lines().next()?.strip_prefix("#!");
     let is_shell =
         interpreter.is_none_or(|line| line.split_whitespace().any(|word| word.ends_with("sh")));
-    is_shell.then(|| fs::read_to_string(bin).ok())?
+    if !is_shell {
+        return None;
+    }
+    optional_file::read(bin, fs::read_to_string)
 }
 
 /// Moves the entries of a folder, also to another file system. There it leaves out sockets and named pipes.

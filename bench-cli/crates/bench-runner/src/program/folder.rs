@@ -12,6 +12,8 @@ use std::sync::{Mutex, PoisonError};
 
 use rustix::fs::statvfs;
 
+use crate::optional_file;
+
 /// The start of the name of the nodes' working directory.
 pub(super) const WORKING_PREFIX: &str = "bench-cli-";
 const SCRATCH_PREFIX: &str = "bench-tmp-";
@@ -37,12 +39,13 @@ pub fn scratch_folder() -> io::Result<TemporaryFolder> {
     const MIN_FREE_BYTES: u64 = 1 << 30;
     let has_room = statvfs(MEMORY)
         .is_ok_and(|stat| stat.f_bavail.saturating_mul(stat.f_frsize) > MIN_FREE_BYTES);
-    let in_memory =
-        || TemporaryFolder::new(Path::new(MEMORY), SCRATCH_PREFIX, std::process::id()).ok();
-    has_room
-        .then(in_memory)
-        .flatten()
-        .map_or_else(temporary_folder, Ok)
+    if has_room {
+        match TemporaryFolder::new(Path::new(MEMORY), SCRATCH_PREFIX, std::process::id()) {
+            Ok(folder) => return Ok(folder),
+            Err(error) => log::debug!("no folder is created in {MEMORY}: {error}"),
+        }
+    }
+    temporary_folder()
 }
 
 impl TemporaryFolder {
@@ -76,10 +79,12 @@ impl TemporaryFolder {
     fn create(path: PathBuf) -> io::Result<TemporaryFolder> {
         let lock_path = path.with_extension(LOCK_EXTENSION);
         let mut lock = File::create_new(&lock_path)?;
-        fs::create_dir(&path).inspect_err(|_| drop(fs::remove_file(&lock_path)))?;
+        fs::create_dir(&path).inspect_err(|_| remove_lock(&lock_path))?;
         // Only the name of the host allows others to remove the folder, so write it last.
-        if lock.try_lock().is_ok() {
-            let _ = lock.write_all(&host());
+        if let Err(error) = lock.try_lock() {
+            log::debug!("{} is not locked: {error}", lock_path.display());
+        } else if let Err(error) = lock.write_all(&host()) {
+            log::debug!("{} is not written: {error}", lock_path.display());
         }
         Ok(TemporaryFolder {
             path,
@@ -101,10 +106,18 @@ impl TemporaryFolder {
 
 impl Drop for TemporaryFolder {
     fn drop(&mut self) {
-        if !self.is_kept {
-            let _ = fs::remove_dir_all(&self.path);
+        if !self.is_kept
+            && let Err(error) = fs::remove_dir_all(&self.path)
+        {
+            log::debug!("{} is not removed: {error}", self.path.display());
         }
-        let _ = fs::remove_file(self.path.with_extension(LOCK_EXTENSION));
+        remove_lock(&self.path.with_extension(LOCK_EXTENSION));
+    }
+}
+
+fn remove_lock(path: &Path) {
+    if let Err(error) = fs::remove_file(path) {
+        log::debug!("{} is not removed: {error}", path.display());
     }
 }
 
@@ -127,19 +140,17 @@ fn remove_abandoned(parent: &Path) {
             .symlink_metadata()
             .ok()
             .filter(|file| file.is_file() && is_own(file))?;
-        let (mut lock, mut owner) = (
-            File::options()
-                .read(true)
-                .write(true)
-                .open(&lock_path)
-                .ok()?,
-            Vec::new(),
-        );
-        lock.read_to_end(&mut owner).ok()?;
+        let mut owner = Vec::new();
+        let lock = optional_file::read(&lock_path, |path| {
+            let mut lock = File::options().read(true).write(true).open(path)?;
+            lock.read_to_end(&mut owner)?;
+            Ok(lock)
+        })?;
         // Without a link, the lock was that of an earlier folder of the same name.
         let is_abandoned =
             owner == host() && lock.try_lock().is_ok() && lock.metadata().ok()?.nlink() > 0;
         is_abandoned.then(|| {
+            log::debug!("removing the abandoned folder of {}", lock_path.display());
             drop(TemporaryFolder {
                 path: lock_path.with_extension(""),
                 is_kept: false,

@@ -17,6 +17,7 @@ use std::sync::LazyLock;
 
 use rustix::io::Errno;
 
+use crate::optional_file;
 use crate::options::node::NodeCommand;
 use crate::options::shell;
 
@@ -75,6 +76,7 @@ pub static PATH_WITHOUT_PYENV: LazyLock<Option<OsString>> = LazyLock::new(|| {
         .arg("prefix")
         .current_dir(working_directory())
         .output()
+        .inspect_err(|error| log::debug!("pyenv does not start: {error}"))
         .ok()?;
     let version = PathBuf::from(OsString::from_vec(found.stdout.trim_ascii().to_vec()));
     let folders = std::env::split_paths(&path).map(|folder| {
@@ -281,13 +283,11 @@ pub fn is_native(file: &Path) -> bool {
 
 /// Reads the first [`HEAD_BYTES`] bytes of a file.
 pub fn head(bin: &Path) -> Option<Vec<u8>> {
-    let mut head = Vec::new();
-    File::open(bin)
-        .ok()?
-        .take(HEAD_BYTES)
-        .read_to_end(&mut head)
-        .ok()?;
-    Some(head)
+    optional_file::read(bin, |path| {
+        let mut head = Vec::new();
+        File::open(path)?.take(HEAD_BYTES).read_to_end(&mut head)?;
+        Ok(head)
+    })
 }
 
 /// Returns what follows `#!` in the first line of a file that begins with `head`.

@@ -17,6 +17,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::bodies::follow;
 pub use self::tracer::Tracer;
+use crate::optional_file;
 
 /// The file in a run's directory that holds its [`RoutesResult`].
 pub const ROUTES_FILE: &str = "routes.json";
@@ -157,7 +158,9 @@ pub fn unknown(why: &str) -> String {
 
 /// Reads the routes of the run in `directory`. Only valid runs of `broadcast` on several nodes have them.
 pub fn read(directory: &Path) -> Option<RoutesResult> {
-    serde_json::from_str(&crate::text::read(&directory.join(ROUTES_FILE)).ok()?).ok()
+    let path = directory.join(ROUTES_FILE);
+    let json = optional_file::read(&path, crate::text::read)?;
+    optional_file::parsed(&path, serde_json::from_str(&json))
 }
 
 #[cfg(test)]

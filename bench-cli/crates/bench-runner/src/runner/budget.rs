@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::RunControl;
 use crate::error::RunError;
+use crate::optional_file;
 use crate::process::orphans;
 
 /// If a run's directory has this file, the run ends once the nodes have sent the number of messages in it.
@@ -77,7 +78,9 @@ impl MessageCount {
 
     /// Reads the message count of the run that was started in `directory`, if it has left one.
     pub fn read(directory: &Path) -> Option<MessageCount> {
-        serde_json::from_slice(&std::fs::read(directory.join(MESSAGE_COUNT_FILE)).ok()?).ok()
+        let path = directory.join(MESSAGE_COUNT_FILE);
+        let bytes = optional_file::read(&path, std::fs::read)?;
+        optional_file::parsed(&path, serde_json::from_slice(&bytes))
     }
 
     pub(super) fn write(self, directory: &Path) -> std::io::Result<()> {
@@ -94,11 +97,9 @@ pub(super) fn max_messages(directory: &Path, control: &RunControl) -> Option<u64
     if !orphans::is_marked() && !control.is_disposable {
         return None;
     }
-    std::fs::read_to_string(directory.join(FILE))
-        .ok()?
-        .trim()
-        .parse()
-        .ok()
+    let path = directory.join(FILE);
+    let text = optional_file::read(&path, std::fs::read_to_string)?;
+    optional_file::parsed(&path, text.trim().parse::<u64>())
 }
 
 /// Tells the sweep, if there is one, how far the interrupted run in `directory` got.
@@ -111,6 +112,9 @@ pub(super) fn report_interruption(directory: &Path, messages: u64, history: &His
         .filter(|op| op.kind == OpType::Invoke && op.process != Process::Nemesis)
         .count();
     let line = format!("its nodes had sent {messages} messages for {operations} operations\n");
+    let path = directory.join(INTERRUPTED_FILE);
     // A failure to write must not hide the signal.
-    let _ = std::fs::write(directory.join(INTERRUPTED_FILE), line);
+    if let Err(error) = std::fs::write(&path, line) {
+        log::debug!("{} is not written: {error}", path.display());
+    }
 }

@@ -6,6 +6,8 @@ use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
 
+use crate::optional_file;
+
 /// The file in which a run leaves its [`UsedFiles`] for its sweep.
 const FILE: &str = "used-files.json";
 
@@ -31,8 +33,10 @@ impl UsedFiles {
     /// Reads and removes what a run has left in its `directory`. A run in real time leaves nothing.
     pub fn take_from(directory: &Path) -> Option<UsedFiles> {
         let path = directory.join(FILE);
-        let bytes = fs::read(&path).ok()?;
-        let _ = fs::remove_file(path);
-        serde_json::from_slice(&bytes).ok()
+        let bytes = optional_file::read(&path, fs::read)?;
+        if let Err(error) = fs::remove_file(&path) {
+            log::debug!("{} is not removed: {error}", path.display());
+        }
+        optional_file::parsed(&path, serde_json::from_slice(&bytes))
     }
 }

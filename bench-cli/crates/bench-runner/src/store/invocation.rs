@@ -10,6 +10,7 @@ use bench_harness::edn;
 use bench_harness::settings::{InvalidSetting, Settings, WorkloadKind};
 
 use super::{maelstrom_log, node_logs, recorded, settings};
+use crate::optional_file;
 use crate::options::engine::EngineKind;
 use crate::options::setting_table::SettingDef;
 use crate::options::{batcher, maelstrom};
@@ -163,7 +164,9 @@ impl Invocation {
 fn start_of_log(log: &Path) -> String {
     const MAX_BYTES: u64 = 64 << 10;
     let mut bytes = Vec::new();
-    let _ = File::open(log).map(|file| file.take(MAX_BYTES).read_to_end(&mut bytes));
+    optional_file::read(log, |path| {
+        File::open(path)?.take(MAX_BYTES).read_to_end(&mut bytes)
+    });
     String::from_utf8_lossy_owned(bytes)
 }
 

@@ -67,7 +67,9 @@ impl Log {
         if now > simulated && real.elapsed() >= Duration::from_secs(1) {
             self.heartbeat = (Instant::now(), now);
             // The run does not depend on it.
-            let _ = self.file.get_ref().set_modified(SystemTime::now());
+            if let Err(error) = self.file.get_ref().set_modified(SystemTime::now()) {
+                log::debug!("the modification time of the run's log is not set: {error}");
+            }
         }
     }
 

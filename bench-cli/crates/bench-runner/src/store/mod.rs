@@ -53,8 +53,8 @@ impl Store {
         let runs = root.join(workload.name());
         let is_new = !root.exists();
         fs::create_dir_all(&runs).map_err(|error| with_path("create", &runs, &error))?;
-        if is_new {
-            let _ = fs::write(root.join(".gitignore"), "*\n");
+        if is_new && let Err(error) = fs::write(root.join(".gitignore"), "*\n") {
+            ::log::debug!("{}/.gitignore is not written: {error}", root.display());
         }
         // The directory is named after the current millisecond. If another run has taken that name, try
         // again.
@@ -126,7 +126,9 @@ impl Store {
             .and_then(|()| fs::rename(&partial, self.file(name)))
             .map_err(|error| {
                 // It may be what has filled the disk.
-                let _ = fs::remove_file(&partial);
+                if let Err(error) = fs::remove_file(&partial) {
+                    ::log::debug!("{} is not removed: {error}", partial.display());
+                }
                 with_path("write", &self.file(name), &error)
             })
     }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use bench_harness::history::History;
 use bench_harness::settings::{Settings, node_names};
 
-use crate::listing;
+use crate::{listing, optional_file};
 
 /// The folder in a run's directory with each node's stderr, as `NAME.log`.
 pub(crate) const FOLDER: &str = "node-logs";
@@ -39,7 +39,7 @@ pub(crate) fn path(directory: &Path, name: &str) -> PathBuf {
 /// Iterates over each node's name and log, reading one log at a time.
 pub(crate) fn read(directory: &Path) -> impl Iterator<Item = (String, Vec<u8>)> {
     names(directory).into_iter().filter_map(|name| {
-        let log = fs::read(path(directory, &name)).ok()?;
+        let log = optional_file::read(&path(directory, &name), fs::read)?;
         Some((name, log))
     })
 }

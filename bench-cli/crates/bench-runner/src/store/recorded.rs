@@ -14,7 +14,7 @@ use crate::store::invocation::Invocation;
 use crate::store::maelstrom_log::{self, reported_crash};
 use crate::store::net_journal::{self, Recording};
 use crate::store::{METRICS_FILE, node_logs};
-use crate::{listing, text};
+use crate::{listing, optional_file, text};
 
 pub struct RecordedRun {
     pub folder: PathBuf,
@@ -170,7 +170,9 @@ fn is_interrupted(folder: &Path) -> bool {
 }
 
 pub(super) fn metrics(folder: &Path) -> Option<edn::Value> {
-    edn::parse(&fs::read_to_string(folder.join(METRICS_FILE)).ok()?).ok()
+    let path = folder.join(METRICS_FILE);
+    let content = optional_file::read(&path, fs::read_to_string)?;
+    optional_file::parsed(&path, edn::parse(&content))
 }
 
 /// Returns why the run in `folder` was aborted, if it was.

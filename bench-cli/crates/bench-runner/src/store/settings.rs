@@ -8,6 +8,7 @@ use bench_harness::edn::{self, Value};
 
 use super::Store;
 use crate::config::TestConfig;
+use crate::optional_file;
 use crate::options::setting_table::SettingDef;
 
 const FILE: &str = "settings.edn";
@@ -31,5 +32,7 @@ pub(crate) fn write(store: &Store, config: &TestConfig) -> io::Result<()> {
 
 /// Reads the settings in `folder`. Returns `None` if it has none, as in a run of Maelstrom.
 pub(super) fn read(folder: &Path) -> Option<Value> {
-    edn::parse(&fs::read_to_string(folder.join(FILE)).ok()?).ok()
+    let path = folder.join(FILE);
+    let text = optional_file::read(&path, fs::read_to_string)?;
+    optional_file::parsed(&path, edn::parse(&text))
 }

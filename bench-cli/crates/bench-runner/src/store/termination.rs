@@ -24,8 +24,11 @@ fn is_termination_code(code: i32) -> bool {
 pub(crate) fn note(directory: &Path, status: ExitStatus) {
     let code = status.code().or(status.signal().map(|signal| 128 + signal));
     if code.is_some_and(is_termination_code) {
+        let path = directory.join(FILE);
         // A failure to write must not hide the crash.
-        let _ = fs::write(directory.join(FILE), "");
+        if let Err(error) = fs::write(&path, "") {
+            log::debug!("{} is not written: {error}", path.display());
+        }
     }
 }
 

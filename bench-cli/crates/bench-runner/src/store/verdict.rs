@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::recorded;
 use crate::judge::{Answer, Evidence, Findings, Policy, judge};
-use crate::{page, text};
+use crate::{optional_file, page, text};
 
 pub const FILE: &str = "verdict.json";
 
@@ -42,9 +42,9 @@ impl StoredVerdict {
     /// Reads the verdict of the run in `folder`. Runs without `verdict.json`, such as Maelstrom's, are judged
     /// by their results and findings.
     pub fn read(folder: &Path) -> StoredVerdict {
-        let stored = text::read(&folder.join(FILE))
-            .ok()
-            .and_then(|text| serde_json::from_str(&text).ok());
+        let path = folder.join(FILE);
+        let stored = optional_file::read(&path, text::read)
+            .and_then(|json| optional_file::parsed(&path, serde_json::from_str(&json)));
         stored.unwrap_or_else(|| StoredVerdict::from_results(folder))
     }
 
@@ -93,7 +93,9 @@ impl StoredVerdict {
 }
 
 fn validity(folder: &Path) -> Option<Validity> {
-    let results = edn::parse(&text::read(&folder.join("results.edn")).ok()?).ok()?;
+    let path = folder.join("results.edn");
+    let content = optional_file::read(&path, text::read)?;
+    let results = optional_file::parsed(&path, edn::parse(&content))?;
     Some(match results.get(":valid?")? {
         Value::Bool(true) => Validity::Valid,
         Value::Bool(false) => Validity::Invalid,

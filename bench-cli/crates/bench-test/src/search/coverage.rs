@@ -38,10 +38,10 @@ struct Source {
 
 impl Source {
     fn read(path: &Path) -> Source {
-        Source::new(
-            &path.to_string_lossy(),
-            &bench_runner::text::read_lossy(path).unwrap_or_default(),
-        )
+        let text = bench_runner::text::read_lossy(path)
+            .inspect_err(|error| log::debug!("{} is not read: {error}", path.display()))
+            .unwrap_or_default();
+        Source::new(&path.to_string_lossy(), &text)
     }
 
     fn new(path: &str, text: &str) -> Source {

@@ -112,7 +112,10 @@ impl Session<'_> {
 
     /// Returns whether a second run of `candidate` fails in the same way, or `None` if that cannot be told.
     pub(super) fn recurs(&self, candidate: &Candidate, failure: &Failure) -> Option<bool> {
-        let again = self.execute(candidate, ClockKind::Simulated).ok()?;
+        let again = self
+            .execute(candidate, ClockKind::Simulated)
+            .inspect_err(|error| log::debug!("a failed run is not repeated: {}", error.headline()))
+            .ok()?;
         Some(again.failure.is_some_and(|again| again.is_like(failure)))
     }
 

@@ -161,7 +161,9 @@ impl Session<'_> {
         });
         tried.extend(checked.iter().map(|(_, fingerprint)| *fingerprint));
         // A runner error counts as not reproducing the failure.
-        *smallest = found.ok()??;
+        *smallest = found
+            .inspect_err(|error| log::debug!("a smaller run has no result: {}", error.headline()))
+            .ok()??;
         checked.last().map(|(index, _)| *index)
     }
 

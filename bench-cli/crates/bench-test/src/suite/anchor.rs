@@ -53,7 +53,9 @@ pub(super) fn is_newer(source: &Path, program: &Path) -> bool {
 
 /// Returns the lines from which `program` was compiled, without what a formatter or a comment changes.
 fn read_source(path: &Path, program: &Path) -> Option<Vec<String>> {
-    let source = bench_runner::text::read_lossy(path).ok()?;
+    let source = bench_runner::text::read_lossy(path)
+        .inspect_err(|error| log::debug!("{} is not read: {error}", path.display()))
+        .ok()?;
     if is_newer(path, program) {
         return None;
     }
@@ -256,10 +258,10 @@ fn use_names_of_plan(sites: &mut [Site], anchors: &[Anchor], coverage: &Coverage
 /// Starts the nodes once to list their sites, since `--bin` may be a script that starts the program. Returns `None` if
 /// that fails, which the run itself will report.
 fn sites(config: &TestConfig, plan: &Plan, anchors: &[Anchor]) -> Option<Vec<Site>> {
-    let (folder, coverage) = (
-        temporary_folder().ok()?,
-        Coverage::including(runner::stalled_dependencies(plan)),
-    );
+    let folder = temporary_folder()
+        .inspect_err(|error| log::debug!("no temporary folder is created: {error}"))
+        .ok()?;
+    let coverage = Coverage::including(runner::stalled_dependencies(plan));
     let verbosity = Verbosity {
         silent: true,
         ..Verbosity::default()

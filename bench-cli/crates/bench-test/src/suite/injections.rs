@@ -178,7 +178,9 @@ fn source_line(stall: &StallEvent, program: &Path) -> Option<String> {
         .source
         .as_ref()
         .filter(|(path, _)| !anchor::is_newer(path, program))?;
-    let source = bench_runner::text::read_lossy(path).ok()?;
+    let source = bench_runner::text::read_lossy(path)
+        .inspect_err(|error| log::debug!("{} is not read: {error}", path.display()))
+        .ok()?;
     let line = source.lines().nth(number.checked_sub(1)? as usize)?;
     Some(format!(
         "\n  {number} | {}",

@@ -138,7 +138,10 @@ fn logged_errors(result: &TestResult) -> String {
         .filter_map(|op| performer::node(&result.history, &result.journal, op));
     let nodes: BTreeSet<_> = asked.chain(deciders.map(Cow::Borrowed)).collect();
     let last_error = |node: &Cow<'_, str>| {
-        let log = std::fs::read(result.directory.join(format!("node-logs/{node}.log"))).ok()?;
+        let path = result.directory.join(format!("node-logs/{node}.log"));
+        let log = std::fs::read(&path)
+            .inspect_err(|error| log::debug!("{} is not read: {error}", path.display()))
+            .ok()?;
         // Skip lines with JSON: some libraries log every message, and a message may contain an error word.
         let is_error = |line: &&str| {
             let line = line.to_lowercase();

@@ -81,7 +81,9 @@ mod platform {
             if let Some(core) = &core {
                 let mut only = CpuSet::new();
                 only.set(core.number);
-                let _ = sched_setaffinity(None, &only);
+                if let Err(error) = sched_setaffinity(None, &only) {
+                    log::debug!("the thread is not pinned to core {}: {error}", core.number);
+                }
             }
             Pinned {
                 _core: core,
@@ -92,8 +94,10 @@ mod platform {
 
     impl Drop for Pinned {
         fn drop(&mut self) {
-            if let Some(previous) = &self.previous {
-                let _ = sched_setaffinity(None, previous);
+            if let Some(previous) = &self.previous
+                && let Err(error) = sched_setaffinity(None, previous)
+            {
+                log::debug!("the thread's affinity is not restored: {error}");
             }
         }
     }

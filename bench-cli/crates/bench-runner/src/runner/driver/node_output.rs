@@ -36,7 +36,9 @@ impl Driver<'_> {
                     .simulated(node)
                     .into_iter()
                     .for_each(|process| process.reveal_stderr(now));
-                let _ = self.read_stderr(node);
+                if let Err(error) = self.read_stderr(node) {
+                    log::debug!("the stderr of node {} is not read: {error}", node.index());
+                }
             }
         }
     }

@@ -25,9 +25,11 @@ impl Driver<'_> {
             let node = silence.node;
             if self.nodes.has_started(node) {
                 let simulated = self.nodes.simulated(node);
-                tails[node.index()].stacks = simulated
-                    .and_then(|process| process.stacks().ok())
-                    .unwrap_or_default();
+                let stacks = simulated.map(|process| process.stacks());
+                if let Some(Err(error)) = &stacks {
+                    log::debug!("the stacks of node {} are not read: {error}", node.index());
+                }
+                tails[node.index()].stacks = stacks.and_then(Result::ok).unwrap_or_default();
                 tails[node.index()].thread_dump = self.thread_dump(node);
             }
         }

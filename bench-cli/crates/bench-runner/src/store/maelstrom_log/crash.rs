@@ -11,6 +11,7 @@ use bench_harness::run::SetupError;
 use super::refusals::refusals_in_text;
 use super::{FILE, refusals, tail, without_class};
 use crate::error::RunError;
+use crate::optional_file;
 use crate::output_tail::OutputTail;
 use crate::store::abort::on_one_line;
 use crate::store::net_journal::Recording;
@@ -23,7 +24,8 @@ const UNNAMED: &str = "?";
 
 /// Returns the crash that a Maelstrom log reports, if any.
 pub(crate) fn reported_crash(log: &Path) -> Option<String> {
-    crash_in(&tail(log).ok()?.replace("\r\n", "\n"), log.parent()?)
+    let text = optional_file::read(log, tail)?;
+    crash_in(&text.replace("\r\n", "\n"), log.parent()?)
 }
 
 /// Returns the last crash that the text of a log reports, on one line. The run's files are in `directory`.
@@ -179,7 +181,7 @@ fn split_crash(report: &str) -> Option<(&str, i32, &str)> {
 
 /// Reads what `node` has written to stderr, if the run's files are at hand.
 fn stderr_of(node: &str, directory: Option<&Path>) -> Option<Vec<u8>> {
-    fs::read(node_logs::path(directory?, node)).ok()
+    optional_file::read(&node_logs::path(directory?, node), fs::read)
 }
 
 /// Returns the stderr of `node`, whose crash has this `report`. The report has only the last lines, which may lack the
@@ -278,7 +280,11 @@ fn set_up_reason(mut error: SetupError, log: &str, directory: Option<&Path>) -> 
     let refused = refusals
         .into_iter()
         .find(|(name, refusal)| is_cause(refusal) && [name, UNNAMED].contains(&&**node));
-    let recording = directory.and_then(|directory| Recording::read(directory).ok());
+    let recording = directory.and_then(|directory| {
+        Recording::read(directory)
+            .inspect_err(|error| log::debug!("{} has no journal: {error}", directory.display()))
+            .ok()
+    });
     if node == UNNAMED {
         let from_journal = || {
             let reply = (!is_silent).then_some("error");

@@ -12,6 +12,7 @@ use serde_json::Value as Json;
 
 use super::{FILE, without_class};
 use crate::explain::failures::was_stopped;
+use crate::optional_file;
 use crate::wire::message::parse_line;
 use crate::wire::protocol_error::{ProtocolError, shortened};
 
@@ -19,7 +20,7 @@ const NOT_JSON: &str = " printed a line to STDOUT which was not well-formed JSON
 
 /// Returns each node whose output Maelstrom refused in the run in `directory`, with the reason.
 pub(crate) fn refusals(directory: &Path, history: &History) -> Vec<(String, ProtocolError)> {
-    let Ok(file) = File::open(directory.join(FILE)) else {
+    let Some(file) = optional_file::read(&directory.join(FILE), File::open) else {
         return Vec::new();
     };
     refusals_in(BufReader::new(file), history)

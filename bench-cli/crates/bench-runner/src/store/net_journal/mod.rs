@@ -18,7 +18,7 @@ use rustc_hash::FxHashMap;
 use self::fressian::Decoder;
 use super::journal::{Journal, MAX_BYTES};
 use super::maelstrom_log;
-use crate::{listing, text};
+use crate::{listing, optional_file, text};
 
 pub(super) const FOLDER: &str = "net-journal";
 
@@ -136,7 +136,9 @@ impl Recording {
 }
 
 fn sent_according_to_results(run: &Path) -> Option<i64> {
-    let results = edn::parse(&text::read_lossy(&run.join("results.edn")).ok()?).ok()?;
+    let path = run.join("results.edn");
+    let content = optional_file::read(&path, text::read_lossy)?;
+    let results = optional_file::parsed(&path, edn::parse(&content))?;
     results.at(&[":net", ":all", ":send-count"])?.as_int()
 }
 
