@@ -7,7 +7,7 @@ use bench_harness::settings::{Availability, Concurrency, LatencyDistribution, To
 use bench_runner::options::durations::{DefaultUnit, parse_duration};
 use bench_runner::options::list;
 use bench_runner::options::setting_table::SettingDef;
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 use bench_data::spec::names::plain_name;
 use bench_data::spec::template::ArgsTemplate;
 use libfuzzer_sys::fuzz_target;
@@ -26,7 +26,7 @@ fuzz_target!(|text: &str| {
         }
     }
     if let Ok(template) = text.parse::<ArgsTemplate>() {
-        let timeout = Value::Duration(Duration::from_millis(50));
+        let timeout = ParameterValue::Duration(Duration::from_millis(50));
         drop(template.fill(&[("batch_timeout", timeout, "50ms".to_owned())]));
     }
     for setting in SettingDef::ALL {

@@ -2,7 +2,7 @@
 #![no_main]
 
 use bench_harness::history::History;
-use bench_runner::page::Traffic;
+use bench_runner::page::SentMessages;
 use bench_runner::routes;
 use bench_runner::store::net_journal;
 use libfuzzer_sys::fuzz_target;
@@ -11,6 +11,6 @@ fuzz_target!(|bytes: &[u8]| {
     let mut history = History::default();
     if let Ok(journal) = net_journal::decode(&[bytes], &mut history) {
         let _ = routes::follow(&history, &journal);
-        let _ = Traffic::of(&history, &journal).in_words();
+        let _ = SentMessages::of(&history, &journal).in_words();
     }
 });

@@ -2,7 +2,7 @@
 #![no_main]
 
 use bench_data::record::Validity;
-use bench_data::record::saved_output::{self, Content};
+use bench_data::record::saved_output::{self, SavedContent};
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|text: &str| {
@@ -12,7 +12,7 @@ fuzz_target!(|text: &str| {
         .any(|word| text.contains(word));
     for run in saved_output::parse(text).unwrap_or_default() {
         drop(run.invocation.settings());
-        if let Content::Results(metrics) | Content::WithoutVerdict(metrics) = run.content {
+        if let SavedContent::Results(metrics) | SavedContent::WithoutVerdict(metrics) = run.content {
             assert!(may_be_valid || metrics.validity != Validity::Valid);
         }
     }

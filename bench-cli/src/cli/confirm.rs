@@ -13,7 +13,7 @@ use bench_data::record::RunRecord;
 use bench_data::spec::command;
 use bench_data::spec::description::Build;
 use bench_data::spec::{Limits, RunSpec, SweepSpec};
-use bench_report::block::{Block, Ending, Part, Step};
+use bench_report::block::{Block, BlockPart, Ending, Step};
 use bench_report::formats::markdown;
 use bench_report::sentences;
 use bench_report::tables::confirmation::{self, LEGEND};
@@ -445,7 +445,7 @@ fn without_advice(mut ending: Ending) -> Ending {
         block.parts.retain(|part| {
             matches!(
                 part,
-                Part::Figures(_) | Part::Cause(_) | Part::Step(Step::Replay(_))
+                BlockPart::Figures(_) | BlockPart::Cause(_) | BlockPart::Step(Step::Replay(_))
             )
         });
     }

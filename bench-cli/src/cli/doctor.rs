@@ -16,7 +16,7 @@ use bench_runner::{out, outln};
 use bench_sweep::campaign::sweep::{KeptNode, ensure_runnable};
 use bench_sweep::engine::locate::Places;
 use bench_sweep::engine::programs::Programs;
-use bench_sweep::preflight::{Finding, Severity, machine, maelstrom, node, tools};
+use bench_sweep::preflight::{CheckResult, Severity, machine, maelstrom, node, tools};
 use bench_test::flags::settings_args::{self, SettingsArgs};
 use bench_test::flags::shared::BuildArgs;
 use clap::{Arg, Args};
@@ -162,7 +162,7 @@ fn check_node(
     run: RunSpec,
     kept: &KeptNode,
     workload: Option<WorkloadKind>,
-) -> anyhow::Result<Vec<Finding>> {
+) -> anyhow::Result<Vec<CheckResult>> {
     // The checks need a process, even for the bundled node, which the simulated engine runs in-process.
     let run = RunSpec {
         engine: EngineKind::Embedded,
@@ -172,7 +172,7 @@ fn check_node(
     let command = match command.and_then(|programs| kept.command(&programs, &run)) {
         Ok(command) => command,
         Err(error) => {
-            return Ok(vec![Finding::fault(
+            return Ok(vec![CheckResult::fault(
                 "node",
                 format!("{error:#}"),
                 "--bin PATH",
@@ -192,7 +192,7 @@ fn check_node(
 }
 
 /// Checks whether the node can run in simulated time, and whether its runs are reproducible there.
-fn simulated_time(node: &NodeCommand, settings: &Settings) -> anyhow::Result<Vec<Finding>> {
+fn simulated_time(node: &NodeCommand, settings: &Settings) -> anyhow::Result<Vec<CheckResult>> {
     let simulated = match probe::can_simulate() {
         Ok(()) => probe::simulates_workload(node, settings)?.map(drop),
         Err(reason) => Err(format!("it cannot be simulated: {reason}")),
@@ -201,7 +201,7 @@ fn simulated_time(node: &NodeCommand, settings: &Settings) -> anyhow::Result<Vec
         Ok(()) => {
             let text = "this node runs in simulated time; test --real-time uses the real one";
             let notice = probe::address_notice().map(|notice| clock_note(notice.to_owned()));
-            [Finding::fine("clock", text)]
+            [CheckResult::fine("clock", text)]
                 .into_iter()
                 .chain(notice)
                 .collect()
@@ -212,16 +212,19 @@ fn simulated_time(node: &NodeCommand, settings: &Settings) -> anyhow::Result<Vec
     })
 }
 
-fn clock_note(text: String) -> Finding {
-    Finding {
+fn clock_note(text: String) -> CheckResult {
+    CheckResult {
         severity: Severity::Note,
-        ..Finding::fine("clock", text)
+        ..CheckResult::fine("clock", text)
     }
 }
 
 /// Checks Maelstrom and the tools that it needs, unless another engine is selected. If no engine is selected,
 /// a missing Maelstrom is fine.
-fn check_maelstrom(args: &EngineArgs, engine: Option<EngineKind>) -> anyhow::Result<Vec<Finding>> {
+fn check_maelstrom(
+    args: &EngineArgs,
+    engine: Option<EngineKind>,
+) -> anyhow::Result<Vec<CheckResult>> {
     if let Some(EngineKind::Embedded | EngineKind::Simulated) = engine {
         // Called only to reject a --maelstrom that would have no effect.
         return args.choose(engine, |_| None).map(|_| Vec::new());
@@ -237,11 +240,11 @@ fn check_maelstrom(args: &EngineArgs, engine: Option<EngineKind>) -> anyhow::Res
         Ok(None) => {
             const TEXT: &str = "not found in MAELSTROM, on PATH or in ./maelstrom";
             match engine {
-                Some(_) => [Finding::fault("maelstrom", TEXT, maelstrom::download())]
+                Some(_) => [CheckResult::fault("maelstrom", TEXT, maelstrom::download())]
                     .into_iter()
                     .chain(tools)
                     .collect(),
-                None => vec![Finding::fine(
+                None => vec![CheckResult::fine(
                     "maelstrom",
                     "not installed; only --engine maelstrom needs it",
                 )],
@@ -249,13 +252,13 @@ fn check_maelstrom(args: &EngineArgs, engine: Option<EngineKind>) -> anyhow::Res
         }
         Err(error) => {
             let remedy = "--maelstrom PATH, or unset MAELSTROM";
-            vec![Finding::fault("maelstrom", error.to_string(), remedy)]
+            vec![CheckResult::fault("maelstrom", error.to_string(), remedy)]
         }
     };
 
-    let passed_over = places.passed_over().map(|note| Finding {
+    let passed_over = places.passed_over().map(|note| CheckResult {
         severity: Severity::Note,
-        ..Finding::fine("maelstrom", note)
+        ..CheckResult::fine("maelstrom", note)
     });
     Ok(passed_over.into_iter().chain(findings).collect())
 }

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use bench_analysis::Today;
-use bench_analysis::gate::{self, Condition, Doubt, Gate, GatedSweep, Required, Task};
+use bench_analysis::gate::{self, Condition, Gate, GateDoubt, GatedSweep, Required, Task};
 use bench_analysis::{Conclusions, SweepRuns};
 use bench_data::record::RunRecord;
 use bench_harness::plural::{count, were};
@@ -225,10 +225,10 @@ fn sentences(gate: &Gate) -> Vec<String> {
             .iter()
             .map(|one| format!("FAILED, since {one}"))
             .collect(),
-        Gate::Undecided(Doubt { missing, commands }) if commands.is_empty() => {
+        Gate::Undecided(GateDoubt { missing, commands }) if commands.is_empty() => {
             vec![format!("undecided: {missing}")]
         }
-        Gate::Undecided(Doubt { missing, .. }) => {
+        Gate::Undecided(GateDoubt { missing, .. }) => {
             vec![format!("undecided: {missing}; to decide, run:")]
         }
     }

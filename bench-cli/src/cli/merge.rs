@@ -11,7 +11,7 @@ use bench_harness::plural::count;
 use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::{errln, outln};
 use bench_sweep::campaign::merge;
-use bench_sweep::campaign::merge::Missing;
+use bench_sweep::campaign::merge::MissingRuns;
 use bench_sweep::store::Snapshot;
 use bench_sweep::store::{Session, folder};
 use clap::Args;
@@ -139,7 +139,7 @@ pub fn run(args: &MergeArgs) -> anyhow::Result<ExitCode> {
 }
 
 /// Lists the missing runs, with the command that executes them if they belong to a known shard.
-fn describe(Missing { shard, runs }: &Missing, out: &Path) -> String {
+fn describe(MissingRuns { shard, runs }: &MissingRuns, out: &Path) -> String {
     let (names, lacking) = (first_names(runs, 5), count(runs.len(), "run"));
     match shard {
         Some(shard) => {

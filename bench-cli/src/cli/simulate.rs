@@ -17,7 +17,7 @@ use bench_runner::options::durations::{DefaultUnit, parse_duration};
 use bench_runner::options::size_limits::{ensure_size_can_run, ensure_strategy_can_run};
 use bench_runner::options::usage::UsageError;
 use bench_runner::output::wrap;
-use bench_runner::page::{FILE, Highlights, RunPage, Traffic};
+use bench_runner::page::{FILE, Highlights, RunPage, SentMessages};
 use bench_runner::store::space;
 use bench_runner::{out, outln};
 use bench_sweep::campaign::bundled_soak::{Case, CaseFailure};
@@ -158,7 +158,7 @@ pub fn run(args: &SimulateArgs) -> anyhow::Result<ExitCode> {
         let sent = finished
             .journal
             .as_ref()
-            .map(|journal| Traffic::of(&finished.history, journal));
+            .map(|journal| SentMessages::of(&finished.history, journal));
         let page = RunPage {
             title: &case.command().render(Reader::Anyone),
             validity: finished.report.validity(),

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use bench_analysis::Today;
-use bench_analysis::conclusions::combined::{Combined, Part};
+use bench_analysis::conclusions::combined::{Combined, CombinedSweep};
 use bench_analysis::{Conditions, SweepRuns, View};
 use bench_data::record::RunRecord;
 use bench_data::spec::{Limits, Parameter};
@@ -115,7 +115,7 @@ impl Sweeps {
     pub fn combine(&self, view: View<'_>) -> Combined<'_> {
         let mut parts = Vec::new();
         for (index, runs) in self.runs.iter().enumerate() {
-            parts.push(Part {
+            parts.push(CombinedSweep {
                 label: &self.labels[index],
                 runs,
                 today: &self.today[index],

@@ -8,8 +8,8 @@ use bench_harness::address::Address;
 use bench_harness::checker::Validity;
 use bench_harness::history::History;
 use bench_harness::network::Loss;
-use bench_runner::page::{RunPage, Traffic};
-use bench_runner::store::net_journal::{self, Error};
+use bench_runner::page::{RunPage, SentMessages};
+use bench_runner::store::net_journal::{self, JournalError};
 use bench_runner::store::recorded::RecordedRun;
 use bench_runner::{listing, routes};
 use proptest::prelude::*;
@@ -157,19 +157,19 @@ fn a_bad_journal_costs_one_line_and_an_interrupted_run_is_named() {
     );
     let error = || net_journal::read(&run, &mut History::default()).unwrap_err();
     fs::File::create(&file).unwrap().set_len(1 << 30).unwrap();
-    assert_eq!(error(), Error::TooLarge);
-    let unknown = Error::Unknown("net-journal/12.fressian".to_owned());
+    assert_eq!(error(), JournalError::TooLarge);
+    let unknown = JournalError::Unknown("net-journal/12.fressian".to_owned());
     for (bytes, expected) in [
         (&b"text"[..], unknown),
-        (b"", Error::Incomplete),
-        (&whole[..99], Error::Incomplete),
+        (b"", JournalError::Incomplete),
+        (&whole[..99], JournalError::Incomplete),
     ] {
         fs::write(&file, bytes).unwrap();
         assert_eq!(error(), expected);
     }
     assert_eq!(
         net_journal::decode(&[b""], &mut History::default()).unwrap_err(),
-        Error::Empty
+        JournalError::Empty
     );
 
     let output = bench(place.0.path(), "check run");
@@ -271,7 +271,7 @@ proptest! {
         let files: Vec<&[u8]> = files.iter().map(Vec::as_slice).collect();
         if let Ok(journal) = net_journal::decode(&files, &mut history) {
             let _ = routes::follow(&history, &journal);
-            let (history, sent) = (&history, Some(&Traffic::of(&history, &journal)));
+            let (history, sent) = (&history, Some(&SentMessages::of(&history, &journal)));
             RunPage { title: "", validity: Validity::Valid, history, stories: &[], sent, problems: "" }.html();
         }
     }

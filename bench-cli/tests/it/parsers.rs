@@ -13,7 +13,7 @@ use bench_harness::settings::Settings;
 use bench_report::formats::terminal;
 use bench_runner::options::durations::{DefaultUnit, parse_duration};
 use bench_runner::options::list;
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 use proptest::prelude::*;
 
 use crate::{common, props};
@@ -23,7 +23,7 @@ fn fixture(name: &str) -> String {
 }
 
 /// Replaces or inserts a few characters of a text, or truncates it.
-fn damaged(text: String) -> impl Strategy<Value = String> {
+fn damaged(text: String) -> impl Strategy<ParameterValue = String> {
     let edit = (any::<prop::sample::Index>(), 0..3_usize, any::<char>());
     prop::collection::vec(edit, 1..5).prop_map(move |edits| {
         let mut characters: Vec<char> = text.chars().collect();
@@ -81,7 +81,7 @@ proptest! {
             }
         }
         if let Ok(template) = text.parse::<ArgsTemplate>() {
-            let timeout = Value::Duration(Duration::from_millis(50));
+            let timeout = ParameterValue::Duration(Duration::from_millis(50));
             let _ = template.fill(&[("batch_timeout", timeout, "50ms".to_owned())]);
         }
     }
@@ -105,7 +105,7 @@ proptest! {
 }
 
 /// Generates lines that resemble messages, and random bytes.
-fn any_line() -> impl Strategy<Value = Vec<u8>> {
+fn any_line() -> impl Strategy<ParameterValue = Vec<u8>> {
     let field = "(\"(type|msg_id|in_reply_to|message|node_id|node_ids|values|seq|ack|messages)\":\
                  (null|-?[0-9]{1,20}(\\.5)?|\"(init|read|broadcast|topology|n0|é)\"|\\[\\]|\\[\"n0\",\"n1\"\\]|\\{\\}),?){0,5}";
     let message = ("(c1|n0|n1|)", field).prop_map(|(src, fields)| {

@@ -28,7 +28,7 @@ use bench_data::stats::groups::Group;
 pub use self::bytes::{BytesChange, compare_bytes};
 pub use self::pairing::{Configuration, name, pairs};
 pub(crate) use self::pairing::{Pair, by_settings, configurations};
-pub use self::standing::{Standing, VerdictChange, standings};
+pub use self::standing::{ComparedResults, VerdictChange, standings};
 use self::t_test::TTest;
 pub use crate::advice::NEGLIGIBLE;
 use crate::lateness::lowest_if_punctual;

@@ -17,7 +17,7 @@ use bench_data::stats::distribution::f_tail;
 use bench_data::stats::groups::Group;
 use bench_data::stats::median::Spread;
 use bench_data::stats::regression::{Explained, NormalEquations};
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 
 use crate::series::Series;
 
@@ -75,24 +75,24 @@ pub struct Term {
     /// The share of the variance, from 0 to 1.
     pub share: f64,
     /// The result of the term's F test.
-    pub verdict: Significance,
+    pub verdict: FTest,
 }
 
 impl Term {
     /// Annotates `share`, the formatted share of the variance, with the result of the F test.
     pub fn explained(&self, share: &str) -> String {
         match self.verdict {
-            Significance::Effect => share.to_owned(),
-            Significance::Noise => format!("noise ({share})"),
-            Significance::Untested => format!("{share}, not tested"),
-            Significance::Confounded => "not separable".to_owned(),
+            FTest::Effect => share.to_owned(),
+            FTest::Noise => format!("noise ({share})"),
+            FTest::Untested => format!("{share}, not tested"),
+            FTest::Confounded => "not separable".to_owned(),
         }
     }
 }
 
 /// The result of a term's F test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Significance {
+pub enum FTest {
     /// The effect is significant.
     Effect,
     /// The effect is not significant.
@@ -151,7 +151,7 @@ impl Effects {
         {
             return None;
         }
-        let keys: Vec<Vec<&Option<Value>>> = values
+        let keys: Vec<Vec<&Option<ParameterValue>>> = values
             .iter()
             .map(|values| values.keys().collect())
             .collect();
@@ -216,7 +216,7 @@ impl Effects {
 }
 
 /// The values of a parameter in ascending order, each with an example run.
-type Levels<'a> = BTreeMap<Option<Value>, &'a RunSpec>;
+type Levels<'a> = BTreeMap<Option<ParameterValue>, &'a RunSpec>;
 
 fn values<'a>(parameter: &Parameter, runs: &[&'a RunSpec]) -> Levels<'a> {
     runs.iter().map(|run| (parameter.of(run), *run)).collect()
@@ -443,16 +443,12 @@ fn effect_code(own: usize, level: usize, last: usize) -> f64 {
 
 /// Runs an F test of a sum of squares against `error`, with a Bonferroni correction for `tests` tests. Each
 /// sum of squares comes with its degrees of freedom.
-fn verdict(
-    (squares, freedom): (f64, usize),
-    error: Option<(f64, usize)>,
-    tests: usize,
-) -> Significance {
+fn verdict((squares, freedom): (f64, usize), error: Option<(f64, usize)>, tests: usize) -> FTest {
     if freedom == 0 {
-        return Significance::Confounded;
+        return FTest::Confounded;
     }
     let Some((within, degrees_of_freedom)) = error else {
-        return Significance::Untested;
+        return FTest::Untested;
     };
     let (freedom, degrees_of_freedom) = (freedom as f64, degrees_of_freedom as f64);
     let ratio = (squares / freedom) / (within / degrees_of_freedom);
@@ -463,16 +459,16 @@ fn verdict(
         0.0
     };
     if p * (tests as f64) < SIGNIFICANCE && squares > f64::EPSILON {
-        Significance::Effect
+        FTest::Effect
     } else {
-        Significance::Noise
+        FTest::Noise
     }
 }
 
 #[cfg(test)]
 mod tests {
     use bench_data::examples::example;
-    use bench_runner::options::value::Value;
+    use bench_runner::options::value::ParameterValue;
     use chacha20::ChaCha8Rng;
     use rand::{RngExt as _, SeedableRng as _};
 
@@ -483,7 +479,7 @@ mod tests {
         example(100, repetition).with(|record| {
             let named = [("a", a), ("b", b), ("c", c)];
             record.run.parameters = named
-                .map(|(name, value)| (name.to_owned(), Value::count(value)))
+                .map(|(name, value)| (name.to_owned(), ParameterValue::count(value)))
                 .to_vec();
             record.metrics_mut().msgs_per_op = Some(log.exp());
         })
@@ -534,7 +530,7 @@ mod tests {
         let terms = effects
             .terms
             .iter()
-            .filter(|term| term.verdict == Significance::Effect);
+            .filter(|term| term.verdict == FTest::Effect);
         terms.map(|term| effects.name(term)).collect()
     }
 
@@ -578,8 +574,8 @@ mod tests {
     fn a_grid_with_gaps_is_fitted() {
         let mut records = planted(1, |a, b, _| 0.5 * a + 0.4 * b, 2);
         records.retain(|record| {
-            record.run.parameters[0].1 != Value::count(3)
-                || record.run.parameters[1].1 == Value::count(2)
+            record.run.parameters[0].1 != ParameterValue::count(3)
+                || record.run.parameters[1].1 == ParameterValue::count(2)
         });
         let effects = effects(&records);
         assert_eq!(found(&effects), ["a", "b"]);
@@ -621,12 +617,12 @@ mod tests {
         let twins: Vec<RunRecord> = (1..=3)
             .flat_map(|a| [1, 2].map(|repetition| run([a, a, 1], repetition, a as f64)))
             .collect();
-        let verdicts: Vec<Significance> = effects(&twins)
+        let verdicts: Vec<FTest> = effects(&twins)
             .terms
             .iter()
             .map(|term| term.verdict)
             .collect();
-        assert_eq!(verdicts[..2], [Significance::Confounded; 2]);
+        assert_eq!(verdicts[..2], [FTest::Confounded; 2]);
     }
 
     #[test]
@@ -640,7 +636,7 @@ mod tests {
             levels[0].x < Some(10.0) && levels[124].x > Some(590.0),
             "{levels:?}"
         );
-        assert!(effects.terms[0].share > 0.99 && effects.terms[0].verdict == Significance::Effect);
+        assert!(effects.terms[0].share > 0.99 && effects.terms[0].verdict == FTest::Effect);
         assert_eq!(max_levels(&[6, 3, 2]), 6);
     }
 

@@ -195,7 +195,7 @@ mod tests {
     use bench_runner::options::engine::EngineKind;
 
     use super::*;
-    use crate::advice::{Verdict, assess};
+    use crate::advice::{LimitVerdict, assess};
     use crate::{Series, Warning};
 
     /// Returns runs under Maelstrom, each with its max latency and its lateness in ms. They are marked as late from
@@ -212,7 +212,7 @@ mod tests {
     }
 
     /// Judges by the limits of 3d, among them a max latency of 600 ms.
-    fn verdict(records: &[RunRecord]) -> Verdict {
+    fn verdict(records: &[RunRecord]) -> LimitVerdict {
         assess(&Series::group(records)[0], &Limits::of_3d())[0].verdict
     }
 
@@ -220,7 +220,7 @@ mod tests {
     fn what_maelstrom_measures_on_a_laptop_is_the_result() {
         for late in [3, 8, 18] {
             let records = runs(&[(601, late); 3]);
-            assert_eq!(verdict(&records), Verdict::Fail);
+            assert_eq!(verdict(&records), LimitVerdict::Fail);
             assert!(!is_late(&records[0].run, Duration::from_millis(late)));
             assert_eq!(Warning::lateness(&Series::group(&records)), []);
         }
@@ -228,48 +228,48 @@ mod tests {
 
     #[test]
     fn lateness_puts_in_doubt_only_a_miss_that_it_can_explain() {
-        assert_eq!(verdict(&runs(&[(650, 40); 3])), Verdict::Unclear);
-        assert_eq!(verdict(&runs(&[(950, 40); 3])), Verdict::Fail);
+        assert_eq!(verdict(&runs(&[(650, 40); 3])), LimitVerdict::Unclear);
+        assert_eq!(verdict(&runs(&[(950, 40); 3])), LimitVerdict::Fail);
         assert_eq!(
             verdict(&runs(&[(650, 40), (950, 40), (650, 40)])),
-            Verdict::Fail
+            LimitVerdict::Fail
         );
-        assert_eq!(verdict(&runs(&[(400, 40); 3])), Verdict::Pass);
+        assert_eq!(verdict(&runs(&[(400, 40); 3])), LimitVerdict::Pass);
         assert_eq!(
             verdict(&runs(&[(400, 1), (400, 1), (650, 40)])),
-            Verdict::Pass
+            LimitVerdict::Pass
         );
         assert_eq!(
             verdict(&runs(&[(400, 1), (400, 1), (950, 40)])),
-            Verdict::Unclear
+            LimitVerdict::Unclear
         );
         assert_eq!(
             verdict(&runs(&[(590, 40), (590, 40), (610, 40)])),
-            Verdict::Unclear
+            LimitVerdict::Unclear
         );
         let chatty = |run: RunRecord| run.with(|run| run.metrics_mut().msgs_per_op = Some(30.1));
         assert_eq!(
             verdict(&Vec::from_iter(
                 runs(&[(650, 40); 3]).into_iter().map(chatty)
             )),
-            Verdict::Fail
+            LimitVerdict::Fail
         );
     }
 
     #[test]
     fn a_run_on_an_overloaded_machine_misses_only_by_more_than_its_lateness() {
-        assert_eq!(verdict(&runs(&[(400, 125); 3])), Verdict::Unclear);
-        assert_eq!(verdict(&runs(&[(1200, 125); 3])), Verdict::Unclear);
-        assert_eq!(verdict(&runs(&[(9000, 125); 3])), Verdict::Fail);
+        assert_eq!(verdict(&runs(&[(400, 125); 3])), LimitVerdict::Unclear);
+        assert_eq!(verdict(&runs(&[(1200, 125); 3])), LimitVerdict::Unclear);
+        assert_eq!(verdict(&runs(&[(9000, 125); 3])), LimitVerdict::Fail);
         assert_eq!(
             verdict(&runs(&[(400, 1), (400, 1), (1200, 125)])),
-            Verdict::Pass
+            LimitVerdict::Pass
         );
 
         for (late, msgs_per_op, expected) in [
-            (40, 33.0, Verdict::Unclear),
-            (40, 900.0, Verdict::Fail),
-            (1, 33.0, Verdict::Fail),
+            (40, 33.0, LimitVerdict::Unclear),
+            (40, 900.0, LimitVerdict::Fail),
+            (1, 33.0, LimitVerdict::Fail),
         ] {
             let mut records = runs(&[(400, late); 3]);
             for record in &mut records {
@@ -296,7 +296,7 @@ mod tests {
             for others in [(400, 1), (400, 900), (650, 900)] {
                 let mut records = runs(&[others, others, others, (400, 900)]);
                 records[3].measured.status = status;
-                assert_eq!(verdict(&records), Verdict::Fail);
+                assert_eq!(verdict(&records), LimitVerdict::Fail);
             }
         }
     }

@@ -9,7 +9,7 @@ use bench_data::spec::names::distinct;
 use bench_harness::settings::Settings;
 use bench_runner::options::durations::milliseconds;
 use bench_runner::options::setting_table::{SettingDef, ValueKind};
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 
 /// Compares the series, settings and parameters of two sweeps. For each one that differs, returns the
 /// formatted values of both sweeps.
@@ -47,7 +47,7 @@ fn parameter_label(parameter: &Parameter, record: &RunRecord) -> String {
 fn differing(
     sweeps: [&[RunRecord]; 2],
     name: &dyn Fn(&RunRecord) -> String,
-    order: &dyn Fn(&RunRecord) -> Option<Value>,
+    order: &dyn Fn(&RunRecord) -> Option<ParameterValue>,
 ) -> Option<(String, String)> {
     let [one, other] = sweeps.map(|records| {
         // Records are in the order in which runs finished. Sort them so that the values are listed in

@@ -77,7 +77,7 @@ impl Fronts {
 
 /// A configuration and its position relative to the Pareto fronts.
 #[derive(Clone, Debug)]
-pub struct Standing<'a> {
+pub struct ParetoStanding<'a> {
     /// The name of the configuration's series.
     pub series: String,
     /// The configuration's axis value and metrics.
@@ -94,7 +94,7 @@ pub struct Standing<'a> {
 
 /// Computes the standing of every configuration, in series order. Only configurations with the same engine,
 /// network, workload and faults compete with each other.
-pub fn standings<'a>(series: &[Series<'a>]) -> Vec<Standing<'a>> {
+pub fn standings<'a>(series: &[Series<'a>]) -> Vec<ParetoStanding<'a>> {
     let mut all = Vec::new();
     // Group the competing configurations, each with its index in `all`.
     let mut comparable: HashMap<_, Vec<(usize, Sample)>> = HashMap::new();
@@ -108,7 +108,7 @@ pub fn standings<'a>(series: &[Series<'a>]) -> Vec<Standing<'a>> {
                     .push((all.len(), sample));
             }
             let series = one.name.clone();
-            all.push(Standing {
+            all.push(ParetoStanding {
                 series,
                 point,
                 run: runs[0],
@@ -414,7 +414,7 @@ mod tests {
             let expected = brute_force(&settings);
             let found = standings(&Series::group(&records));
             // Noise may keep a configuration on the front of the maximum alone.
-            let is_on_front = |one: &&Standing<'_>| one.fronts.is_some_and(|fronts| fronts.median);
+            let is_on_front = |one: &&ParetoStanding<'_>| one.fronts.is_some_and(|fronts| fronts.median);
             let kept = found.iter().filter(is_on_front).filter(|one| one.is_kept_by_noise).count();
             let found = found.iter().map(|one| one.fronts.unwrap().median).collect::<Vec<_>>();
             prop_assert_eq!(&found, &expected);

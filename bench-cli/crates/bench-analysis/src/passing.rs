@@ -20,7 +20,7 @@ use crate::{SweepRuns, lateness};
 
 /// Whether a configuration meets limits. Tables, advice, report and summary all show this verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Verdict {
+pub enum LimitVerdict {
     /// Every run met the limits, and left room for their noise.
     Pass,
     /// The runs so far are inconclusive.
@@ -29,15 +29,15 @@ pub enum Verdict {
     Fail,
 }
 
-named!(Verdict, "verdict", Pass => "pass", Unclear => "unclear", Fail => "fail");
+named!(LimitVerdict, "verdict", Pass => "pass", Unclear => "unclear", Fail => "fail");
 
-impl Verdict {
+impl LimitVerdict {
     /// Returns the word used in tables and sentences. Files for programs have the verdict's name.
     pub const fn label(self) -> &'static str {
         match self {
-            Verdict::Pass => "passed",
-            Verdict::Unclear => "undecided",
-            Verdict::Fail => "failed",
+            LimitVerdict::Pass => "passed",
+            LimitVerdict::Unclear => "undecided",
+            LimitVerdict::Fail => "failed",
         }
     }
 }
@@ -224,27 +224,27 @@ impl ConfigurationVerdict {
     }
 
     /// Returns the three-valued verdict that files and the library have.
-    pub fn verdict(self) -> Verdict {
+    pub fn verdict(self) -> LimitVerdict {
         match self {
-            ConfigurationVerdict::Passed => Verdict::Pass,
+            ConfigurationVerdict::Passed => LimitVerdict::Pass,
             ConfigurationVerdict::WithinSoFar
             | ConfigurationVerdict::NoEvidence
             | ConfigurationVerdict::NoEffect
             | ConfigurationVerdict::BeyondDelay
             | ConfigurationVerdict::ServesLess
             | ConfigurationVerdict::Mixed
-            | ConfigurationVerdict::Flaky => Verdict::Unclear,
-            ConfigurationVerdict::Missed | ConfigurationVerdict::Failed => Verdict::Fail,
+            | ConfigurationVerdict::Flaky => LimitVerdict::Unclear,
+            ConfigurationVerdict::Missed | ConfigurationVerdict::Failed => LimitVerdict::Fail,
         }
     }
 }
 
-impl From<Verdict> for NextRun {
-    fn from(verdict: Verdict) -> NextRun {
+impl From<LimitVerdict> for NextRun {
+    fn from(verdict: LimitVerdict) -> NextRun {
         match verdict {
-            Verdict::Pass => NextRun::Within,
-            Verdict::Unclear => NextRun::Unknown,
-            Verdict::Fail => NextRun::Beyond,
+            LimitVerdict::Pass => NextRun::Within,
+            LimitVerdict::Unclear => NextRun::Unknown,
+            LimitVerdict::Fail => NextRun::Beyond,
         }
     }
 }

@@ -11,7 +11,7 @@ use bench_data::stats::median::Spread;
 use bench_harness::settings::WorkloadKind;
 use bench_runner::options::durations::milliseconds;
 use bench_runner::options::setting_table::SettingDef;
-use bench_runner::options::value::{Number, Value};
+use bench_runner::options::value::{Number, ParameterValue};
 use node::StrategyKind;
 
 use crate::conditions;
@@ -459,7 +459,7 @@ fn order(record: &RunRecord) -> impl Ord + use<> {
 }
 
 /// Returns a key for natural sorting, in which `2n` comes before `10n`.
-fn natural_key(value: Value) -> (u64, Value) {
+fn natural_key(value: ParameterValue) -> (u64, ParameterValue) {
     let leading = value
         .as_word()
         .and_then(|word| {
@@ -622,8 +622,11 @@ mod tests {
 
     #[test]
     fn words_are_in_the_order_of_their_numbers() {
-        assert!(natural_key(Value::word("2n")) < natural_key(Value::word("10n")));
-        assert!(natural_key(Value::word("none")) < natural_key(Value::word("partition")));
+        assert!(natural_key(ParameterValue::word("2n")) < natural_key(ParameterValue::word("10n")));
+        assert!(
+            natural_key(ParameterValue::word("none"))
+                < natural_key(ParameterValue::word("partition"))
+        );
     }
 
     #[test]

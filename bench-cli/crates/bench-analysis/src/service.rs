@@ -10,7 +10,7 @@ use bench_data::record::{RunRecord, deviation_of_operations};
 use bench_data::spec::RunSpec;
 use bench_data::stats::median::Spread;
 use bench_runner::judge::has_healthy_network;
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 
 use crate::SweepRuns;
 
@@ -22,14 +22,14 @@ const MAX_DROP_OF_OPERATIONS: f64 = 0.1;
 
 /// What clients get from a node, as the medians of its runs.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Service {
+pub struct ServiceLevel {
     pub operations: f64,
     pub failed_share: f64,
 }
 
-impl Service {
+impl ServiceLevel {
     /// Returns `None` unless one of `runs` is correct and on time, and has counted its operations.
-    fn from_runs<'a>(runs: impl IntoIterator<Item = &'a RunRecord>) -> Option<Service> {
+    fn from_runs<'a>(runs: impl IntoIterator<Item = &'a RunRecord>) -> Option<ServiceLevel> {
         let mut operations = Vec::new();
         let mut failed_shares = Vec::new();
         for run in runs.into_iter().filter(|run| run.is_ok() && !run.is_late()) {
@@ -38,7 +38,7 @@ impl Service {
             failed_shares.extend(run.failed_share());
         }
 
-        Some(Service {
+        Some(ServiceLevel {
             operations: Spread::of(operations)?.median,
             failed_share: Spread::of(failed_shares)?.median,
         })
@@ -48,8 +48,8 @@ impl Service {
 /// The service of a configuration, beside that of the code as it is written.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct ServiceChange {
-    pub before: Service,
-    pub after: Service,
+    pub before: ServiceLevel,
+    pub after: ServiceLevel,
 }
 
 impl ServiceChange {
@@ -90,7 +90,7 @@ impl ServiceChange {
 /// The runs of the code as it is written, with which other configurations are compared.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Baseline {
-    source_values: Vec<(String, Value)>,
+    source_values: Vec<(String, ParameterValue)>,
     runs: Vec<RunRecord>,
 }
 
@@ -113,8 +113,8 @@ impl Baseline {
         }
 
         Some(ServiceChange {
-            before: Service::from_runs(self.counterparts(tried))?,
-            after: Service::from_runs(runs.iter().copied())?,
+            before: ServiceLevel::from_runs(self.counterparts(tried))?,
+            after: ServiceLevel::from_runs(runs.iter().copied())?,
         })
     }
 

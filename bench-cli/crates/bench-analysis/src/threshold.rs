@@ -12,7 +12,7 @@ use bench_data::record::columns::{Cell, Column};
 use bench_data::record::{Metric, RunRecord, columns};
 use bench_data::stats::median::Spread;
 use bench_harness::plural::count;
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 
 use crate::Series;
 
@@ -22,7 +22,7 @@ pub struct Threshold {
     scope: Aggregation,
     figure: Figure,
     comparison: Operator,
-    value: Value,
+    value: ParameterValue,
 }
 
 /// What a threshold compares.
@@ -92,7 +92,7 @@ impl Threshold {
         }
     }
 
-    fn show(&self, value: &Value) -> String {
+    fn show(&self, value: &ParameterValue) -> String {
         let unit = match self.figure {
             Figure::Column(_) => "",
             Figure::Metric(metric) => metric.unit(),
@@ -106,7 +106,7 @@ impl Threshold {
     }
 
     /// Returns the values to test, one per point or per run, each with a label for messages.
-    fn values(&self, series: &Series<'_>) -> Vec<(String, Value)> {
+    fn values(&self, series: &Series<'_>) -> Vec<(String, ParameterValue)> {
         let name =
             |record: &RunRecord| format!("{} at {}", series.name, series.axis.label(&record.run));
         if self.scope == Aggregation::EveryRun {
@@ -132,28 +132,28 @@ impl Threshold {
                     name(point.first()?),
                     count(numbers.len(), "run")
                 );
-                Some((runs, Value::number(Spread::of(numbers)?.median)))
+                Some((runs, ParameterValue::number(Spread::of(numbers)?.median)))
             })
             .collect()
     }
 
-    fn value_of(&self, record: &RunRecord) -> Option<Value> {
+    fn value_of(&self, record: &RunRecord) -> Option<ParameterValue> {
         match self.cell(record) {
             Cell::Empty => None,
-            Cell::Count(count) => Some(Value::number(count as f64)),
-            Cell::Number(number) => Some(Value::number(number)),
-            Cell::Flag(flag) => Some(Value::word(flag)),
-            Cell::Text(text) | Cell::Arguments(text) => Some(Value::Word(text)),
+            Cell::Count(count) => Some(ParameterValue::number(count as f64)),
+            Cell::Number(number) => Some(ParameterValue::number(number)),
+            Cell::Flag(flag) => Some(ParameterValue::word(flag)),
+            Cell::Text(text) | Cell::Arguments(text) => Some(ParameterValue::Word(text)),
         }
     }
 
-    fn holds(&self, value: &Value) -> bool {
+    fn holds(&self, value: &ParameterValue) -> bool {
         let (sign, holds) = self.comparison;
         match (value, &self.value) {
-            (Value::Word(own), Value::Word(other)) => {
+            (ParameterValue::Word(own), ParameterValue::Word(other)) => {
                 holds(own.to_lowercase().cmp(&other.to_lowercase()))
             }
-            (Value::Number(own), Value::Number(other)) => holds(own.cmp(other)),
+            (ParameterValue::Number(own), ParameterValue::Number(other)) => holds(own.cmp(other)),
             // A number and a word are never equal, and have no order.
             _ => sign == UNEQUAL,
         }
@@ -164,7 +164,7 @@ impl Threshold {
         const FRACTIONS: [&str; 3] = ["ok_fraction", "message_loss", "message_duplication"];
         const CHOICES: [&str; 6] = ["engine", "strategy", "status", "valid", "late", "clock"];
         let (name, sign) = (self.name(), self.comparison.0);
-        let Value::Word(word) = &self.value else {
+        let ParameterValue::Word(word) = &self.value else {
             let (most, range) = if FRACTIONS.contains(&name) {
                 (1.0, "between 0 and 1")
             } else {
@@ -173,7 +173,7 @@ impl Threshold {
             let nearest = self.value.as_number().unwrap_or_default().clamp(0.0, most);
             let can_hold = [0.0, nearest, most]
                 .into_iter()
-                .any(|number| self.holds(&Value::number(number)));
+                .any(|number| self.holds(&ParameterValue::number(number)));
             return if can_hold {
                 Ok(())
             } else {
@@ -256,7 +256,7 @@ impl FromStr for Threshold {
             Figure::Metric(_) => true,
         };
         let value = match value.parse::<f64>() {
-            Ok(number) if number.is_finite() && is_number => Value::number(number),
+            Ok(number) if number.is_finite() && is_number => ParameterValue::number(number),
             _ if is_number => {
                 return Err(format!(
                     "{value:?} is not a number, but {name} is numeric; {example}"
@@ -267,7 +267,7 @@ impl FromStr for Threshold {
                     "{name} has no median; compare every run: '{EVERY_RUN}{name} != {value}'"
                 ));
             }
-            _ => Value::word(value),
+            _ => ParameterValue::word(value),
         };
         let threshold = Threshold {
             scope,
@@ -280,7 +280,7 @@ impl FromStr for Threshold {
 }
 
 /// Puts quotes around a word that would otherwise be invisible, or read back as another.
-fn quoted(value: &Value) -> String {
+fn quoted(value: &ParameterValue) -> String {
     match value.as_word() {
         Some(word) if word.is_empty() || word.trim() != word || word.starts_with(['"', '\'']) => {
             format!("\"{word}\"")

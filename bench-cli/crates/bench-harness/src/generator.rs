@@ -14,7 +14,7 @@ use node::Time;
 use crate::nemesis::partition::PartitionKind;
 use crate::nemesis::targets::Targets;
 use crate::network::delays::{DISPATCH_LATENESS, dispatch_lateness_share};
-use crate::rng_streams::{Purpose, RngStream};
+use crate::rng_streams::{RngStream, StreamPurpose};
 use crate::settings::{Fault, Settings};
 
 /// What [`Generator::step`] tells the run to do next.
@@ -123,10 +123,10 @@ impl Generator {
             processes: stagger(!process_faults.is_empty(), interval),
             time_limit: settings.time_limit,
             cutoff: None,
-            rng: RngStream::new(seed, Purpose::Generator),
-            nemesis_rng: RngStream::new(seed, Purpose::Nemesis),
-            process_rng: RngStream::new(seed, Purpose::ProcessFaults),
-            dispatch_rng: RngStream::new(seed, Purpose::Dispatch),
+            rng: RngStream::new(seed, StreamPurpose::Generator),
+            nemesis_rng: RngStream::new(seed, StreamPurpose::Nemesis),
+            process_rng: RngStream::new(seed, StreamPurpose::ProcessFaults),
+            dispatch_rng: RngStream::new(seed, StreamPurpose::Dispatch),
             lateness_share: dispatch_lateness_share(settings.rate),
             blocked: true,
             partitioned: false,

@@ -15,7 +15,7 @@
 use std::time::Duration;
 
 use crate::address::NodeId;
-use crate::rng_streams::{Purpose, RngStream};
+use crate::rng_streams::{RngStream, StreamPurpose};
 
 /// One recorded launch per line: the start times of nodes `n0` to `n24` relative to the earliest, in units of
 /// 0.1 ms. Recorded with Maelstrom v0.2.4 on a 2-core machine.
@@ -34,7 +34,7 @@ const RECORDED: &str = include_str!("../data/launches.csv");
 /// For node counts other than 25, the recorded times are interpolated. They are also scaled in proportion to
 /// the node count, because every node takes the same processor time to launch.
 pub fn schedule(nodes: usize, seed: u64) -> Vec<(Duration, NodeId)> {
-    let chosen = RngStream::new(seed, Purpose::Launch).index(RECORDED.lines().count());
+    let chosen = RngStream::new(seed, StreamPurpose::Launch).index(RECORDED.lines().count());
     let recorded = RECORDED.lines().nth(chosen).unwrap_or_default().split(',');
     let recorded: Vec<usize> = recorded
         .map(|time| time.parse().expect("a whole number"))

@@ -23,7 +23,7 @@ pub trait Payload: Clone {
     fn in_reply_to(&self) -> Option<u64>;
 
     /// Interprets the message as a reply to a client.
-    fn reply(self) -> Reply;
+    fn reply(self) -> WorkloadReply;
 
     /// Returns the set elements in `field` if this is a well-formed reply to the read `msg_id`.
     ///
@@ -80,7 +80,7 @@ impl Call {
 
 /// A node's reply.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Reply {
+pub enum WorkloadReply {
     /// A successful reply from an in-process node, which needs no validation. Holds the operation's result,
     /// or `None` if the result is the same as the invocation's value.
     Done(Option<OpValue>),

@@ -6,7 +6,7 @@ use chacha20::rand_core::{Rng, SeedableRng};
 /// What a stream is used for. Each purpose has its own stream, so that using more numbers for one purpose
 /// does not change the others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Purpose {
+pub enum StreamPurpose {
     /// Message latencies.
     Network,
     /// The next operation and its time.
@@ -31,7 +31,7 @@ pub enum Purpose {
     Services,
 }
 
-/// A reproducible stream of random numbers, determined by a seed and a [`Purpose`].
+/// A reproducible stream of random numbers, determined by a seed and a [`StreamPurpose`].
 #[derive(Debug)]
 pub struct RngStream(ChaCha8Rng);
 
@@ -42,7 +42,7 @@ impl Clone for RngStream {
 }
 
 impl RngStream {
-    pub fn new(seed: u64, purpose: Purpose) -> RngStream {
+    pub fn new(seed: u64, purpose: StreamPurpose) -> RngStream {
         let mut generator = ChaCha8Rng::seed_from_u64(seed);
         generator.set_stream(purpose as u64);
         RngStream(generator)
@@ -96,7 +96,7 @@ mod tests {
 
     #[test]
     fn numbers_stay_below_the_bound_and_reach_all_values() {
-        let mut rng = RngStream::new(1, Purpose::Generator);
+        let mut rng = RngStream::new(1, StreamPurpose::Generator);
         let mut seen = [0_u32; 7];
         for _ in 0..7_000 {
             seen[rng.index(7)] += 1;
@@ -110,7 +110,7 @@ mod tests {
 
     #[test]
     fn a_seed_gives_the_same_numbers_forever() {
-        let mut rng = RngStream::new(42, Purpose::Network);
+        let mut rng = RngStream::new(42, StreamPurpose::Network);
         let numbers: Vec<u64> = (0..4).map(|_| rng.below(1_000_000)).collect();
         assert_eq!(numbers, PINNED);
     }
@@ -120,7 +120,7 @@ mod tests {
 
     #[test]
     fn a_clone_goes_on_like_its_original() {
-        let mut original = RngStream::new(42, Purpose::Nemesis);
+        let mut original = RngStream::new(42, StreamPurpose::Nemesis);
         for _ in 0..100 {
             assert_eq!(original.clone().bits(), original.bits());
         }
@@ -129,14 +129,20 @@ mod tests {
     #[test]
     fn purposes_are_independent() {
         let first = |purpose| RngStream::new(7, purpose).bits();
-        assert_ne!(first(Purpose::Network), first(Purpose::Generator));
-        assert_ne!(first(Purpose::Generator), first(Purpose::Nemesis));
+        assert_ne!(
+            first(StreamPurpose::Network),
+            first(StreamPurpose::Generator)
+        );
+        assert_ne!(
+            first(StreamPurpose::Generator),
+            first(StreamPurpose::Nemesis)
+        );
     }
 
     #[test]
     fn a_shuffle_keeps_every_item() {
         let mut items: Vec<u32> = (0..50).collect();
-        RngStream::new(3, Purpose::Nemesis).shuffle(&mut items);
+        RngStream::new(3, StreamPurpose::Nemesis).shuffle(&mut items);
         assert_ne!(items, (0..50).collect::<Vec<_>>());
         items.sort_unstable();
         assert_eq!(items, (0..50).collect::<Vec<_>>());

@@ -5,7 +5,7 @@ use bench_harness::edn::Value as Edn;
 use bench_harness::history::{Element, History, LogId, OpValue, ReadValue};
 use bench_harness::json;
 use bench_harness::json::Object;
-use bench_harness::payload::{Call, Payload, Reply as Answer};
+use bench_harness::payload::{Call, Payload, WorkloadReply as Answer};
 use bench_runner::routes::Tracer;
 use node::{PeerMessage, Reply, Time, Value};
 use serde_json::{Value as Json, json};

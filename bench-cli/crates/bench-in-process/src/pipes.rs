@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use bench_harness::address::{Address, NodeId};
 use bench_harness::network::delays::StageDelays;
-use bench_harness::rng_streams::{Purpose, RngStream};
+use bench_harness::rng_streams::{RngStream, StreamPurpose};
 use node::{Time, TimerQueue};
 
 use super::payload::TypedBody;
@@ -47,7 +47,7 @@ impl Pipes {
         Pipes {
             pipes: (0..nodes).map(|_| pipe()).collect(),
             timers: TimerQueue::new(nodes),
-            rng: RngStream::new(seed, Purpose::Stdout),
+            rng: RngStream::new(seed, StreamPurpose::Stdout),
         }
     }
 

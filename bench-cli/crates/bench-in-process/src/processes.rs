@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 
 use bench_harness::address::{Address, NodeId};
 use bench_harness::network::delays::{HostDelays, RecentDeliveries, StageDelays};
-use bench_harness::rng_streams::{Purpose, RngStream};
+use bench_harness::rng_streams::{RngStream, StreamPurpose};
 use node::{Node, STALL, Time, TimerQueue};
 
 use super::payload::TypedBody;
@@ -91,7 +91,7 @@ impl Processes {
             timers,
             delays,
             recent: RecentDeliveries::default(),
-            rng: RngStream::new(seed, Purpose::Stdin),
+            rng: RngStream::new(seed, StreamPurpose::Stdin),
         }
     }
 

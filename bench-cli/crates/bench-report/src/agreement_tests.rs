@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use bench_analysis::advice::Verdict;
-use bench_analysis::compare::answers::{Basis, changes, side_by_side};
+use bench_analysis::advice::LimitVerdict;
+use bench_analysis::compare::answers::{ComparisonBasis, changes, side_by_side};
 use bench_analysis::compare::standings;
 use bench_analysis::compare::versions::{NamedVersion, VersionAnswer};
 use bench_analysis::conclusions::RowVerdict;
-use bench_analysis::conclusions::combined::{Combined, Part};
+use bench_analysis::conclusions::combined::{Combined, CombinedSweep};
 use bench_analysis::conclusions::ranking::Ranking;
 use bench_analysis::runs::{PartitionKind, Purpose};
 use bench_analysis::{Series, SweepRuns, Today, View, conclude};
@@ -16,7 +16,7 @@ use bench_data::record::{RunRecord, Status};
 use bench_data::spec::Limits;
 use bench_data::spec::parameter::BATCH_TIMEOUT;
 use bench_runner::options::engine::EngineKind;
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 use node::StrategyKind;
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -36,7 +36,7 @@ struct Configuration {
     is_correct_with_partitions: Option<bool>,
 }
 
-fn configuration() -> impl Strategy<Value = Configuration> {
+fn configuration() -> impl Strategy<ParameterValue = Configuration> {
     // Challenge 3e allows 2000 ms.
     let max_ms = prop_oneof![12 => 1100..1110_u64, 2 => 1900..2100_u64, 1 => 3000..3010_u64];
     let run = prop::option::weighted(0.98, max_ms);
@@ -98,7 +98,7 @@ fn steady(max_ms: u64, is_correct_with_partitions: bool) -> [Configuration; 1] {
 }
 
 fn rankings<'a>(runs: &'a SweepRuns, limits: &[Limits]) -> Vec<Ranking<'a>> {
-    let part = Part {
+    let part = CombinedSweep {
         label: "mine",
         runs,
         today: Today::UNCHANGED,
@@ -115,9 +115,9 @@ fn assert_agreement(runs: &SweepRuns) {
     let json = &serde_json::from_str::<serde_json::Value>(&json).unwrap()[0];
     let result = json["result"].as_str().unwrap();
     let verdict = match result {
-        "passed" => Verdict::Pass,
-        "undecided" => Verdict::Unclear,
-        _ => Verdict::Fail,
+        "passed" => LimitVerdict::Pass,
+        "undecided" => LimitVerdict::Unclear,
+        _ => LimitVerdict::Fail,
     };
     let best_ms = json["batch_timeout_ms"].as_f64();
 
@@ -160,7 +160,7 @@ fn assert_agreement(runs: &SweepRuns) {
     let best = standing.best[0].as_ref().map(|best| best.x);
     assert_eq!(
         best,
-        if verdict == Verdict::Pass {
+        if verdict == LimitVerdict::Pass {
             best_ms
         } else {
             None
@@ -174,12 +174,12 @@ fn assert_agreement(runs: &SweepRuns) {
             .changes
             .iter()
             .find(|change| change.configuration == name);
-        let compared = change.map_or(Verdict::Fail, |change| change.before);
+        let compared = change.map_or(LimitVerdict::Fail, |change| change.before);
         let expected = if row.is_recommended() {
             verdict
         } else if runs.has_source_values(&row.runs[0].run) && json["current"]["result"] == "passed"
         {
-            Verdict::Pass
+            LimitVerdict::Pass
         } else {
             row.verdicts[0].verdict()
         };
@@ -197,7 +197,7 @@ proptest! {
     ) {
         let mut runs = sweep(&configurations, EngineKind::Embedded);
         if has_source {
-            let timeout = Value::Duration(Duration::from_millis(TIMEOUTS_MS[0]));
+            let timeout = ParameterValue::Duration(Duration::from_millis(TIMEOUTS_MS[0]));
             runs.notes_mut().source_values = vec![(BATCH_TIMEOUT.to_owned(), timeout)];
         }
         assert_agreement(&runs);
@@ -249,7 +249,7 @@ fn two_best_timeouts_are_compared_whatever_else_the_sweeps_have() {
     let timeouts = [&change.before, &change.after].map(|side| side.batch_timeout_ms());
     assert_eq!(
         (change.basis, timeouts),
-        (Basis::Answers, [Some(650), Some(400)])
+        (ComparisonBasis::Answers, [Some(650), Some(400)])
     );
 }
 
@@ -264,6 +264,6 @@ fn the_gate_pairs_two_nodes_at_a_timeout_that_they_share() {
     let timeouts = [&change.before, &change.after].map(|side| side.batch_timeout_ms());
     assert_eq!(
         (change.basis, timeouts),
-        (Basis::EqualTimeouts, [Some(200); 2])
+        (ComparisonBasis::EqualTimeouts, [Some(200); 2])
     );
 }

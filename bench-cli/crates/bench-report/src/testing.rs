@@ -15,7 +15,7 @@ use crate::block::Block;
 use crate::formats::{data, html, markdown, terminal};
 use crate::plot::page::Page;
 use crate::plot::{Choices, Recommended, Selection};
-use crate::sentences::findings::{self, Answer};
+use crate::sentences::findings::{self, RecommendationText};
 use crate::sentences::next_steps::Described;
 use crate::tables::{self};
 use crate::{Sweep, SweepReport};
@@ -64,7 +64,7 @@ pub(crate) fn answers(
     series: &[Series<'_>],
     limits: &[Limits],
     sweep: Option<Described<'_>>,
-) -> Vec<Answer> {
+) -> Vec<RecommendationText> {
     let conclusions = of_series(series, limits);
     let mut sections = findings::all(&conclusions, sweep);
     for (section, answer) in sections.iter_mut().zip(conclusions.answers()) {

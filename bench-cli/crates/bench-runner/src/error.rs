@@ -127,14 +127,14 @@ fn is_exhausted(error: &io::Error) -> bool {
 
 impl RunError {
     /// Converts a `simtime` error that occurred in the node `name`.
-    pub(crate) fn of_node(name: &str, error: simtime::Error) -> RunError {
+    pub(crate) fn of_node(name: &str, error: simtime::SimulationError) -> RunError {
         match error {
-            simtime::Error::Start(error) => RunError::Io(error),
+            simtime::SimulationError::Start(error) => RunError::Io(error),
             // If the system lacks simulated time, no node is to blame.
-            simtime::Error::NotSimulated(reason) if simtime::check().is_err() => {
+            simtime::SimulationError::NotSimulated(reason) if simtime::check().is_err() => {
                 RunError::NotSimulated(reason)
             }
-            simtime::Error::NotSimulated(reason) => RunError::NotSimulated(format!(
+            simtime::SimulationError::NotSimulated(reason) => RunError::NotSimulated(format!(
                 "node {name} cannot run in simulated time: {reason}"
             )),
         }

@@ -8,14 +8,14 @@ use std::time::Duration;
 
 use anyhow::ensure;
 use bench_runner::errln;
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 use bench_runner::output::terminal;
 use bench_runner::parallel::{cores, in_parallel};
 use bench_runner::signals;
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 
 use super::toolchain::Build;
-use super::{Edit, Profile, Source, Values, cache, tree};
+use super::{BuildProfile, Edit, ParameterValues, Source, cache, tree};
 
 /// The builds of this command.
 #[derive(Debug, Default)]
@@ -29,14 +29,14 @@ pub(crate) struct Builds {
 
 impl Source {
     /// Returns the path of a configuration's program, which exists after [`Source::build`].
-    pub fn program(&self, values: &Values) -> anyhow::Result<PathBuf> {
+    pub fn program(&self, values: &ParameterValues) -> anyhow::Result<PathBuf> {
         let edits = self.edits(values)?;
         Ok(self.path(&edits, self.is_tested_in_place(&edits)))
     }
 
     /// Stack traces and stalls then name the user's own files.
     fn is_tested_in_place(&self, edits: &[Edit]) -> bool {
-        self.profile == Profile::Debug
+        self.profile == BuildProfile::Debug
             && edits.is_empty()
             && self.project.toolchain.works_in_place()
     }
@@ -52,11 +52,11 @@ impl Source {
     }
 
     /// Builds the programs of `configurations`, unless this command has done so.
-    pub fn build(&self, configurations: &[Vec<(String, Value)>]) -> anyhow::Result<()> {
+    pub fn build(&self, configurations: &[Vec<(String, ParameterValue)>]) -> anyhow::Result<()> {
         signals::interruptible(|| self.build_all(configurations))
     }
 
-    fn build_all(&self, configurations: &[Vec<(String, Value)>]) -> anyhow::Result<()> {
+    fn build_all(&self, configurations: &[Vec<(String, ParameterValue)>]) -> anyhow::Result<()> {
         let mut all = configurations
             .iter()
             .map(|values| self.edits(values))

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{bail, ensure};
 use bench_runner::options::durations::{DefaultUnit, milliseconds, parse_duration};
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 
 use super::tokens::{Kind, Language, split_suffix, tokens};
 use super::units::{Code, Program, Unit, is_among, words};
@@ -269,18 +269,20 @@ impl Constant {
     }
 
     /// Returns the constant as a value of the same type as `like`. Durations are whole milliseconds.
-    pub(crate) fn get(&self, like: &Value) -> Option<Value> {
+    pub(crate) fn get(&self, like: &ParameterValue) -> Option<ParameterValue> {
         match (&self.form, like) {
             (Form::Word(text), _) if text.ends_with(['"', '\'', '`']) => {
-                Some(Value::typed(text.trim_matches(['"', '\'', '`'])))
+                Some(ParameterValue::typed(text.trim_matches(['"', '\'', '`'])))
             }
-            (Form::Word(truth), _) => Some(Value::word(truth.to_lowercase())),
-            (Form::Number { value, .. }, Value::Number(_)) => Some(Value::number(*value)),
+            (Form::Word(truth), _) => Some(ParameterValue::word(truth.to_lowercase())),
+            (Form::Number { value, .. }, ParameterValue::Number(_)) => {
+                Some(ParameterValue::number(*value))
+            }
             // 0.07 s is not exactly 70 ms.
             _ => self
                 .ms()
                 .filter(|ms| (ms - ms.round()).abs() < 1e-6)
-                .map(|ms| Value::Duration(Duration::from_millis(ms.round() as u64))),
+                .map(|ms| ParameterValue::Duration(Duration::from_millis(ms.round() as u64))),
         }
     }
 
@@ -311,7 +313,7 @@ impl Constant {
         match (&self.form, self.ms()) {
             (Form::Number { value, .. }, ms) if factor >= 1.0 || ms.is_none() => {
                 let scaled = factor * value;
-                self.set(&Value::number(if value.fract() == 0.0 {
+                self.set(&ParameterValue::number(if value.fract() == 0.0 {
                     scaled.ceil()
                 } else {
                     scaled
@@ -319,7 +321,9 @@ impl Constant {
             }
             (_, ms) => {
                 let scaled_ms = (factor * ms.unwrap_or_default()).max(1.0);
-                self.set(&Value::Duration(Duration::from_millis(scaled_ms as u64)))
+                self.set(&ParameterValue::Duration(Duration::from_millis(
+                    scaled_ms as u64,
+                )))
             }
         }
     }
@@ -328,7 +332,7 @@ impl Constant {
     ///
     /// # Errors
     /// If the constant's type cannot hold the value exactly.
-    pub(crate) fn set(&self, value: &Value) -> anyhow::Result<Vec<Edit>> {
+    pub(crate) fn set(&self, value: &ParameterValue) -> anyhow::Result<Vec<Edit>> {
         let edit = |text: String| Edit {
             file: self.file,
             span: self.span.clone(),
@@ -340,14 +344,14 @@ impl Constant {
                     around: [before, after],
                     ..
                 },
-                Value::Duration(duration),
+                ParameterValue::Duration(duration),
             ) => {
                 format!("{before}{}{after}", milliseconds(*duration))
             }
             (Form::Duration { .. }, _) => {
                 bail!("it is a duration, and {value} is none; write a unit, as in 50ms")
             }
-            (Form::Word(old), Value::Word(word))
+            (Form::Word(old), ParameterValue::Word(word))
                 if is_among("true false", &word.to_lowercase())
                     && !old.ends_with(['"', '\'', '`']) =>
             {
@@ -362,7 +366,7 @@ impl Constant {
                 serde_json::Value::from(value.to_string()).to_string()
             }
             (Form::Word(_), _) => bail!("it is true or false, and cannot be {value}"),
-            (Form::Number { .. }, Value::Word(word)) => {
+            (Form::Number { .. }, ParameterValue::Word(word)) => {
                 bail!("it is a number, and cannot be {word}")
             }
             (
@@ -377,7 +381,7 @@ impl Constant {
             ) => {
                 let size = value.size().unwrap_or_default();
                 let unit = match value {
-                    Value::Duration(_) => unit.clone().ok_or_else(|| {
+                    ParameterValue::Duration(_) => unit.clone().ok_or_else(|| {
                         let name = self.name.as_deref().unwrap_or("NAME");
                         anyhow::anyhow!(
                             "its unit is unknown; add :ms or :s to its --vary. If it is a count, such as a \
@@ -429,13 +433,14 @@ mod tests {
     /// Returns the code once for each candidate, with that one set to 250 ms.
     fn rewritten(name: &str, code: &str) -> Vec<String> {
         let files = [File::new(name.into(), code.into()).unwrap()];
-        let set =
-            |constant: Constant| match constant.set(&Value::Duration(Duration::from_millis(250))) {
-                Ok(edits) => {
-                    String::from_utf8(files[0].edited(&edits.iter().collect::<Vec<_>>())).unwrap()
-                }
-                Err(error) => error.to_string(),
-            };
+        let set = |constant: Constant| match constant
+            .set(&ParameterValue::Duration(Duration::from_millis(250)))
+        {
+            Ok(edits) => {
+                String::from_utf8(files[0].edited(&edits.iter().collect::<Vec<_>>())).unwrap()
+            }
+            Err(error) => error.to_string(),
+        };
         scan(&files)
             .into_iter()
             .filter(Constant::is_candidate)

@@ -54,14 +54,15 @@ use anyhow::Context as _;
 use bench_runner::options::source_flags::SourceFlags;
 use bench_runner::options::template::BATCH_TIMEOUT;
 use bench_runner::options::usage::UsageError;
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 use bench_runner::{errln, signals};
 
 pub use self::cache::{checksum, clean_up};
 pub use self::commit::{Commit, TrackedFiles};
 use self::constant::Constant;
 pub use self::experiment::{
-    Conditions, CorrectTrial, Effort, Found, RepeatedCrash, StoppedTrial, Timer, TimerVariable,
+    CorrectTrial, Effort, Found, RepeatedCrash, StoppedTrial, TimeoutRole, TimerVariable,
+    TrialSettings,
 };
 pub use self::git_log::GitLog;
 pub use self::loaded::{Loaded, loaded_files, named_files};
@@ -70,7 +71,7 @@ pub use self::node_files::{FileChange, NodeFiles};
 pub use self::node_folder::NodeFolder;
 use self::other_files::Survey;
 use self::project::{Choice, Project};
-pub use self::purpose::Purpose;
+pub use self::purpose::WantedNode;
 pub use self::repository::Repository;
 pub use self::source_toml::SourceToml;
 pub use self::suggestion::NeedsBuild;
@@ -81,10 +82,10 @@ use self::vary::Varied;
 pub use self::vary::{Anchor, Vary};
 
 /// The values of a configuration's parameters, by name.
-pub type Values = [(String, Value)];
+pub type ParameterValues = [(String, ParameterValue)];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Profile {
+pub enum BuildProfile {
     /// For measuring.
     Release,
     /// For finding bugs: with debug information and overflow checks.
@@ -125,7 +126,7 @@ impl Recipe<'_> {
 #[derive(Debug)]
 pub struct Source {
     project: Project,
-    profile: Profile,
+    profile: BuildProfile,
     files: Vec<File>,
     constants: Vec<Constant>,
     varied: Vec<Varied>,
@@ -147,7 +148,7 @@ pub struct Source {
 
 /// A file of the source, before and after its constants are edited.
 #[derive(Debug)]
-pub struct ChangedFile<'a> {
+pub struct EditedFile<'a> {
     pub path: &'a Path,
     pub old: &'a [u8],
     pub new: Vec<u8>,
@@ -197,8 +198,8 @@ impl Source {
     /// Reads the source. No constant is varied yet.
     pub fn open(
         recipe: Recipe<'_>,
-        purpose: Purpose<'_>,
-        profile: Profile,
+        purpose: WantedNode<'_>,
+        profile: BuildProfile,
         trust: Trust,
         is_quiet: bool,
     ) -> anyhow::Result<Source> {
@@ -213,7 +214,7 @@ impl Source {
                 ""
             };
             errln!("node: {}{why}", path.display());
-        } else if !is_quiet && matches!(profile, Profile::Release) {
+        } else if !is_quiet && matches!(profile, BuildProfile::Release) {
             errln!("node: {}, from {}", project.name, recipe.path.display());
         }
         let chosen = choice
@@ -354,7 +355,7 @@ impl Source {
     }
 
     /// Returns the edits for a configuration. A constant whose parameter has no value stays as it is.
-    fn edits(&self, values: &Values) -> anyhow::Result<Vec<Edit>> {
+    fn edits(&self, values: &ParameterValues) -> anyhow::Result<Vec<Edit>> {
         let mut edits = Vec::new();
         for varied in &self.varied {
             let Some((_, value)) = values.iter().find(|(name, _)| *name == varied.parameter) else {
@@ -400,13 +401,13 @@ impl Source {
     }
 
     /// Returns each file that changes if the source gets `values`.
-    pub fn changed_files(&self, values: &Values) -> anyhow::Result<Vec<ChangedFile<'_>>> {
+    pub fn changed_files(&self, values: &ParameterValues) -> anyhow::Result<Vec<EditedFile<'_>>> {
         let edits = self.edits(values)?;
         let changed = self
             .contents(&edits)
             .filter(|(file, new)| file.bytes != *new);
         Ok(changed
-            .map(|(file, new)| ChangedFile {
+            .map(|(file, new)| EditedFile {
                 path: &file.path,
                 old: &file.bytes,
                 new,

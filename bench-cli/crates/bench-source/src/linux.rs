@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::project::Project;
 use super::tree::{parent, surroundings};
-use super::{Purpose, Recipe, Trust};
+use super::{Recipe, Trust, WantedNode};
 
 /// What a container needs to build or run a node.
 #[derive(Debug, Default, PartialEq)]
@@ -31,7 +31,7 @@ impl Needs {
                 ..
             },
             _,
-        ) = Project::open(recipe, Purpose::default(), trust)?;
+        ) = Project::open(recipe, WantedNode::default(), trust)?;
         let mut all: BTreeSet<&Path> = snapshot.files().map(|(file, _)| parent(file)).collect();
         // Versions are named after their commits.
         all.extend(surroundings(&folder).find(|above| above.join(".git").exists()));

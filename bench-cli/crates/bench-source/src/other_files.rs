@@ -246,7 +246,7 @@ mod tests {
     use super::*;
     use crate::cache::within;
     use crate::copy::{Edited, Times};
-    use crate::{Purpose, Recipe};
+    use crate::{Recipe, WantedNode};
 
     /// A folder with the script `app/node.sh`, in which a shell has run `layout`.
     struct Node {
@@ -288,7 +288,7 @@ mod tests {
                 command,
                 bin: bin.map(Path::new),
             };
-            Project::open(recipe, Purpose::default(), crate::Trust::Trusted)
+            Project::open(recipe, WantedNode::default(), crate::Trust::Trusted)
                 .unwrap()
                 .0
         }

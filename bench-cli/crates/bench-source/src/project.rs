@@ -10,7 +10,7 @@ use super::suggestion::TsConfig;
 use super::tokens::Language;
 use super::toolchain::{Cargo, Go, Script, Toolchain, UserCommand};
 use super::tree::parent;
-use super::{NeedsBuild, Purpose, Recipe, Repository, Trust};
+use super::{NeedsBuild, Recipe, Repository, Trust, WantedNode};
 
 #[derive(Debug)]
 pub(crate) struct Project {
@@ -35,7 +35,7 @@ impl Project {
     /// Opens the program of `recipe`. Also returns which that is, if `recipe` names only a folder above it.
     pub(crate) fn open(
         Recipe { path, command, bin }: Recipe<'_>,
-        purpose: Purpose<'_>,
+        purpose: WantedNode<'_>,
         trust: Trust,
     ) -> anyhow::Result<(Project, Option<Choice>)> {
         let unknown = |error| {

@@ -18,14 +18,14 @@ const WORKLOADS: [(&str, &str); 6] = [
 
 /// What the node is to do, which tells it from the other programs of a repository.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Purpose<'a> {
+pub struct WantedNode<'a> {
     pub challenge: Option<&'a str>,
     pub workload: Option<WorkloadKind>,
     /// The canonical paths of the code that a resumed sweep measured, so that the same program is chosen again.
     pub measured: &'a [PathBuf],
 }
 
-impl<'a> Purpose<'a> {
+impl<'a> WantedNode<'a> {
     /// Keeps the programs whose paths below `folder` name the challenge, or else its workload.
     pub(crate) fn narrowed<'p>(self, programs: &'p [PathBuf], folder: &Path) -> Vec<&'p PathBuf> {
         let mut shortlist = Shortlist(
@@ -288,10 +288,10 @@ mod tests {
         ] {
             let root = Path::new("/broadcast-3e");
 
-            let purpose = Purpose {
+            let purpose = WantedNode {
                 challenge: Some("3e"),
                 workload: Some(WorkloadKind::Broadcast),
-                ..Purpose::default()
+                ..WantedNode::default()
             };
             assert_eq!(
                 purpose.narrowed(&paths(root, all), root),
@@ -303,10 +303,10 @@ mod tests {
     #[test]
     fn the_number_of_an_attempt_is_not_that_of_a_challenge() {
         let root = Path::new("/");
-        let purpose = Purpose {
+        let purpose = WantedNode {
             challenge: Some("2"),
             workload: Some(WorkloadKind::UniqueIds),
-            ..Purpose::default()
+            ..WantedNode::default()
         };
         assert_eq!(
             purpose
@@ -335,10 +335,10 @@ mod tests {
         ] {
             let root = Path::new("/");
             let programs: Vec<PathBuf> = names.split(' ').map(|name| root.join(name)).collect();
-            let purpose = Purpose {
+            let purpose = WantedNode {
                 challenge: Some(challenge),
                 workload: Some(WorkloadKind::Broadcast),
-                ..Purpose::default()
+                ..WantedNode::default()
             };
             assert_eq!(purpose.narrowed(&programs, root), [&root.join(expected)]);
         }

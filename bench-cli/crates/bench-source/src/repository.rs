@@ -11,7 +11,7 @@ use crate::purpose::Naming;
 use crate::suggestion::TsConfig;
 use crate::toolchain::{Go, Script, Toolchain as _, cargo};
 use crate::tree::{self, parent};
-use crate::{Purpose, Trust, relative, shown};
+use crate::{Trust, WantedNode, relative, shown};
 
 /// The folder of `--source`, with the programs that bench-cli can build by itself.
 #[derive(Debug)]
@@ -43,7 +43,7 @@ impl Repository {
     }
 
     /// Lists the programs that fit `purpose` best, as values of `--source`. There may be none.
-    pub fn programs_for(&self, purpose: Purpose<'_>) -> Vec<PathBuf> {
+    pub fn programs_for(&self, purpose: WantedNode<'_>) -> Vec<PathBuf> {
         self.choose(purpose)
             .iter()
             .map(|program| self.as_typed(program))
@@ -51,7 +51,7 @@ impl Repository {
     }
 
     /// Selects, among the programs that may serve `purpose`, those whose names fit best. Every command chooses so.
-    pub(crate) fn choose(&self, purpose: Purpose<'_>) -> Vec<PathBuf> {
+    pub(crate) fn choose(&self, purpose: WantedNode<'_>) -> Vec<PathBuf> {
         let mut measured = self.programs.clone();
         // A program in Go is a folder.
         measured.retain(|program| {
@@ -72,7 +72,7 @@ impl Repository {
             .collect()
     }
 
-    fn may_serve(&self, program: &Path, purpose: Purpose<'_>) -> bool {
+    fn may_serve(&self, program: &Path, purpose: WantedNode<'_>) -> bool {
         let is_only_program = self.programs.len() == 1;
         match purpose.naming(program, &self.folder) {
             Naming::ThisWorkload => true,
@@ -89,7 +89,7 @@ impl Repository {
     pub(crate) fn best_named<'p>(
         &self,
         programs: &'p [PathBuf],
-        purpose: Purpose<'_>,
+        purpose: WantedNode<'_>,
     ) -> Vec<&'p PathBuf> {
         let mut best = purpose.narrowed(programs, &self.folder);
         let binaries = self.folder.join("src/bin");

@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 
 use super::cache::digest;
 use super::constant::{self, Constant};
@@ -15,7 +15,7 @@ use super::other_files::{Survey, digest_of_link, digest_of_live_file};
 use super::references::is_build_file;
 use super::tokens::Language;
 use super::tree::parent;
-use super::{Anchor, Edit, File, NodeFiles, NodeFolder, Source, Values, relative};
+use super::{Anchor, Edit, File, NodeFiles, NodeFolder, ParameterValues, Source, relative};
 
 /// The folders of other people's code. Scanning it for constants would take far longer than the rest of a command.
 const LIBRARY_FOLDERS: [&str; 3] = ["vendor", "node_modules", "site-packages"];
@@ -140,7 +140,11 @@ impl NodeFolder<'_> {
 
     /// Reads the values that the varied constants have now, with the types of the `stored` ones. Returns `None` if the
     /// value of any constant cannot be read.
-    pub fn values(&self, listed: &NodeFiles, stored: &Values) -> Option<Vec<(String, Value)>> {
+    pub fn values(
+        &self,
+        listed: &NodeFiles,
+        stored: &ParameterValues,
+    ) -> Option<Vec<(String, ParameterValue)>> {
         let code = self.code_among(listed);
         let constants = constant::scan(&code);
 
@@ -225,7 +229,7 @@ fn neutral(constant: &Constant) -> Vec<Edit> {
     // A patch may change the unit too, as from `from_secs` to `from_millis`.
     let edits = constant.ms().and_then(|_| {
         constant
-            .set(&Value::Duration(Duration::from_millis(1)))
+            .set(&ParameterValue::Duration(Duration::from_millis(1)))
             .ok()
     });
     edits.unwrap_or_else(|| {

@@ -18,7 +18,7 @@ mod tests {
 
     use super::*;
     use crate::project::Project;
-    use crate::{Purpose, Recipe};
+    use crate::{Recipe, WantedNode};
 
     #[test]
     fn the_interpreter_of_a_project_is_not_started_by_default() {
@@ -35,7 +35,7 @@ mod tests {
         };
 
         for (trust, is_started) in [(Trust::default(), false), (Trust::Trusted, true)] {
-            Project::open(recipe, Purpose::default(), trust).unwrap();
+            Project::open(recipe, WantedNode::default(), trust).unwrap();
             assert_eq!(mark.exists(), is_started, "{trust:?}");
         }
     }

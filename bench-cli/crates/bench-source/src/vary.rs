@@ -11,7 +11,7 @@ use bench_runner::options::usage::UsageError;
 use serde::{Deserialize, Serialize};
 
 use super::constant::{Constant, Form};
-use super::{File, Source, Values};
+use super::{File, ParameterValues, Source};
 
 const UNITS: [(&str, f64); 4] = [("ns", 1e-6), ("us", 1e-3), ("ms", 1.0), ("s", 1e3)];
 
@@ -388,7 +388,7 @@ impl Source {
     }
 
     /// Returns what finds the varied constants again. Their values get the types of `like`.
-    pub fn anchors(&self, like: &Values) -> Vec<Anchor> {
+    pub fn anchors(&self, like: &ParameterValues) -> Vec<Anchor> {
         let anchor = |Varied {
                           parameter,
                           constant,

@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 
 use bench_runner::errln;
 use bench_runner::options::command_line::Reader;
-use bench_runner::runner::Repetition;
+use bench_runner::runner::Reproducibility;
 use clap::Parser;
 
 use crate::flags::refusal;
 use crate::flags::search_args::SearchArgs;
-use crate::flags::test_args::{Invocation, ensure_complete};
+use crate::flags::test_args::{TestInvocation, ensure_complete};
 use crate::search::{Exploration, SearchAnswer};
 use crate::suite::{Keep, RunReport, TestSuite};
 
@@ -30,8 +30,9 @@ const STACK_BYTES: usize = 16 << 20;
 /// If the command would exit with a status other than 0. The error explains the failure, and names the folder
 /// with the files of the run.
 pub fn test_node(bin: impl AsRef<Path>, flags: &str) -> Result<(), NodeFailure> {
-    let invocation = Invocation::prepare(&arguments(bin.as_ref(), flags)).and_then(ensure_complete);
-    let Invocation {
+    let invocation =
+        TestInvocation::prepare(&arguments(bin.as_ref(), flags)).and_then(ensure_complete);
+    let TestInvocation {
         suite, warnings, ..
     } = invocation.map_err(|exit| NodeFailure(exit.text))?;
     warnings
@@ -188,7 +189,7 @@ impl NodeFailure {
             .as_ref()
             .map(|reason| format!("Nodes ran in real time, since {reason}\n"));
         let advice = match run.repetition {
-            Some(Repetition::Exact) => {
+            Some(Reproducibility::Exact) => {
                 format!("To repeat it: {}", run.command().render(Reader::Anyone))
             }
             _ => run.repeat_advice(),

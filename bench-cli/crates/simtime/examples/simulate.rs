@@ -6,7 +6,7 @@
 use std::io::{self, Write as _};
 use std::process::{Command, ExitCode, ExitStatus};
 
-use simtime::{Error, Program, Stream};
+use simtime::{Program, SimulationError, Stream};
 
 const USAGE: u8 = 2;
 const STUCK: u8 = 124;
@@ -24,7 +24,9 @@ fn main() -> ExitCode {
     let (message, code) = match simulate(command) {
         Ok(Some(status)) => return exit_code(status),
         Ok(None) => ("stuck".to_owned(), STUCK),
-        Err(Error::NotSimulated(reason)) => (format!("not simulated: {reason}"), NOT_SIMULATED),
+        Err(SimulationError::NotSimulated(reason)) => {
+            (format!("not simulated: {reason}"), NOT_SIMULATED)
+        }
         Err(error) => (
             format!("cannot run {}: {error}", path.to_string_lossy()),
             NOT_STARTED,
@@ -35,7 +37,7 @@ fn main() -> ExitCode {
 }
 
 /// Jumps from deadline to deadline until the program ends. Returns `None` if nothing can ever wake it.
-fn simulate(command: Command) -> Result<Option<ExitStatus>, Error> {
+fn simulate(command: Command) -> Result<Option<ExitStatus>, SimulationError> {
     let mut now = 0;
     let mut program = Program::start(command, now, 1, false)?;
     loop {

@@ -14,7 +14,7 @@
 //! - *Passed* through, because it involves neither time nor waiting.
 //! - *Refused* with `ENOSYS`, as by an older kernel: `io_uring_setup` and `futex_waitv`. Most programs then use
 //!   another call. If the thread ends instead, the call counts as unsupported.
-//! - *Unsupported.* The simulation ends with [`Error::NotSimulated`], which names the call.
+//! - *Unsupported.* The simulation ends with [`SimulationError::NotSimulated`], which names the call.
 //!
 //! The simulation also ends if a passed call blocks after all, or if a thread computes for
 //! [`LONGEST_COMPUTATION`] without a system call.
@@ -101,7 +101,7 @@ pub type StartupTime = Arc<dyn Fn(&Path, bool) -> Duration + Send + Sync>;
 
 /// How a [`Program`] starts.
 #[derive(Clone, Default)]
-pub struct Options {
+pub struct LaunchOptions {
     /// The start time, in simulated nanoseconds.
     pub now: u64,
     /// Decides random numbers, the order of threads, and process IDs. Programs with consecutive seeds get
@@ -145,7 +145,7 @@ pub struct Lookahead<'a, I> {
 
 /// How far [`Program::run_ahead`] has come.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Progress {
+pub struct LookaheadProgress {
     /// When the program last woke.
     pub now: u64,
     /// How many inputs it has been given.
@@ -178,7 +178,7 @@ pub struct Output {
 
 /// Why a program does not run under a simulated clock.
 #[derive(Debug, thiserror::Error)]
-pub enum Error {
+pub enum SimulationError {
     /// The program cannot be run at all.
     #[error("{0}")]
     Start(io::Error),

@@ -2,7 +2,10 @@
 
 use std::process::{Command, ExitStatus};
 
-use crate::{Error, Input, Lookahead, Options, Output, Progress, Stack, Stall, StallEvent};
+use crate::{
+    Input, LaunchOptions, Lookahead, LookaheadProgress, Output, SimulationError, Stack, Stall,
+    StallEvent,
+};
 
 /// A stand-in for a simulated program. It has no values, since no program can be simulated on this system.
 #[derive(Debug)]
@@ -12,8 +15,8 @@ pub enum Program {}
 ///
 /// # Errors
 /// Always fails, since this system is not supported.
-pub fn check() -> Result<(), Error> {
-    Err(Error::NotSimulated(
+pub fn check() -> Result<(), SimulationError> {
+    Err(SimulationError::NotSimulated(
         "simulated time needs Linux with glibc, on x86-64 or aarch64".to_owned(),
     ))
 }
@@ -26,12 +29,12 @@ pub fn has_fixed_addresses() -> bool {
 #[allow(missing_docs, clippy::missing_errors_doc)]
 impl Program {
     /// Fails, since programs cannot be simulated on this system.
-    pub fn start(_: Command, _: u64, _: u64, _: bool) -> Result<Program, Error> {
+    pub fn start(_: Command, _: u64, _: u64, _: bool) -> Result<Program, SimulationError> {
         Err(check().expect_err("there is no simulation here"))
     }
 
     /// Fails, since programs cannot be simulated on this system.
-    pub fn with_options(_: Command, _: Options) -> Result<Program, Error> {
+    pub fn with_options(_: Command, _: LaunchOptions) -> Result<Program, SimulationError> {
         Err(check().expect_err("there is no simulation here"))
     }
 
@@ -80,7 +83,7 @@ impl Program {
     }
 
     /// Sets the time, runs the program until all its threads block, and returns what it wrote.
-    pub fn run(&mut self, _: u64) -> Result<Vec<Output>, Error> {
+    pub fn run(&mut self, _: u64) -> Result<Vec<Output>, SimulationError> {
         match *self {}
     }
 
@@ -89,7 +92,7 @@ impl Program {
         &mut self,
         _: u64,
         _: Lookahead<'_, impl Iterator<Item = Input<'a>>>,
-    ) -> Result<Progress, Error> {
+    ) -> Result<LookaheadProgress, SimulationError> {
         match *self {}
     }
 

@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::sync::LazyLock;
 
-use simtime::{Error, Machine, Options, Output, Program, Stream};
+use simtime::{LaunchOptions, Machine, Output, Program, SimulationError, Stream};
 
 const MS: u64 = 1_000_000;
 
@@ -32,7 +32,7 @@ fn start(way: &str, seed: u64) -> Program {
 }
 
 /// Runs a program until this time. It gets a line every 250 ms.
-fn run(program: &mut Program, until: u64) -> Result<Vec<Output>, Error> {
+fn run(program: &mut Program, until: u64) -> Result<Vec<Output>, SimulationError> {
     let mut output = program.run(0)?;
     let mut inputs = (0..).map(|line| (line * 250 + 50) * MS).peekable();
     loop {
@@ -113,7 +113,7 @@ fn a_bounded_busy_wait_takes_the_time_that_it_waits_for() {
 fn slow_a_program_that_spins_without_a_system_call_is_not_simulated() {
     let error = run(&mut start("flag", 1), 2_000 * MS).expect_err("a spinning thread");
     assert!(
-        matches!(&error, Error::NotSimulated(text) if text.contains("without waiting")),
+        matches!(&error, SimulationError::NotSimulated(text) if text.contains("without waiting")),
         "{error}"
     );
 }
@@ -149,9 +149,9 @@ fn a_cancelled_machine_stops_a_thread_that_computes() {
     let machine = Machine::default();
     let mut command = Command::new(&*WAITS);
     command.arg("flag");
-    let options = Options {
+    let options = LaunchOptions {
         machine: machine.clone(),
-        ..Options::default()
+        ..LaunchOptions::default()
     };
     let mut program = Program::with_options(command, options).expect("a simulated program");
     std::thread::spawn(move || machine.cancel());
@@ -177,7 +177,7 @@ fn unsupported_calls_are_named() {
     ] {
         let error = run(&mut start(way, 1), 100 * MS).expect_err(way);
         assert!(
-            matches!(&error, Error::NotSimulated(text) if text.starts_with(reason)),
+            matches!(&error, SimulationError::NotSimulated(text) if text.starts_with(reason)),
             "{error}"
         );
     }
@@ -262,7 +262,7 @@ fn a_program_can_be_killed_between_any_two_outputs() {
 fn a_program_that_cannot_run_is_an_error_of_its_own() {
     let error = Program::start(Command::new("/nowhere/node"), 0, 1, false).expect_err("no program");
     assert!(
-        matches!(&error, Error::Start(error) if error.kind() == std::io::ErrorKind::NotFound),
+        matches!(&error, SimulationError::Start(error) if error.kind() == std::io::ErrorKind::NotFound),
         "{error}"
     );
 }

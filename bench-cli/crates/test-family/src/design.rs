@@ -6,7 +6,7 @@ use bench_runner::causes::Defect;
 pub struct Design {
     pub peers: Peers,
     pub sends: Sends,
-    pub content: Content,
+    pub content: BatchContent,
     pub replies: Replies,
     pub bug: Option<Bug>,
 }
@@ -35,7 +35,7 @@ pub enum Sends {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Content {
+pub enum BatchContent {
     New,
     Unconfirmed,
     WholeState,
@@ -108,10 +108,10 @@ impl Design {
                 Sends::AfterDelay,
             ] {
                 for content in [
-                    Content::New,
-                    Content::Unconfirmed,
-                    Content::WholeState,
-                    Content::InReplies,
+                    BatchContent::New,
+                    BatchContent::Unconfirmed,
+                    BatchContent::WholeState,
+                    BatchContent::InReplies,
                 ] {
                     for replies in [Replies::None, Replies::AtOnce, Replies::WithNextBatch] {
                         let bugs = BUGS.map(Some).into_iter().chain([None]);
@@ -131,7 +131,10 @@ impl Design {
     }
 
     fn is_consistent(self) -> bool {
-        let needs_replies = matches!(self.content, Content::Unconfirmed | Content::InReplies);
+        let needs_replies = matches!(
+            self.content,
+            BatchContent::Unconfirmed | BatchContent::InReplies
+        );
         !(needs_replies && self.replies == Replies::None)
     }
 
@@ -140,18 +143,18 @@ impl Design {
             Some(Bug::Has(defect)) => defect,
             Some(Bug::Repairs(Repair::WithNextValue)) => return self.resends(),
             Some(Bug::Repairs(_)) => {
-                return self.content == Content::New && self.replies == Replies::AtOnce;
+                return self.content == BatchContent::New && self.replies == Replies::AtOnce;
             }
             _ => return true,
         };
-        let sends_new = self.content == Content::New;
+        let sends_new = self.content == BatchContent::New;
         let is_prompt = self.sends == Sends::AtOnce;
         match defect {
             Defect::Hangs | Defect::Crashes | Defect::PrintsInvalidLine => false,
             Defect::ClientWaits => {
-                self.replies != Replies::None && self.content != Content::InReplies
+                self.replies != Replies::None && self.content != BatchContent::InReplies
             }
-            Defect::SendsOneWay => self.content != Content::InReplies,
+            Defect::SendsOneWay => self.content != BatchContent::InReplies,
             Defect::OmitsValue => !self.resends(),
             Defect::ForwardsKnown => sends_new && is_prompt,
             Defect::NeverAnswers => sends_new && self.replies == Replies::None,
@@ -175,15 +178,17 @@ impl Design {
 
     pub fn has_timer(self) -> bool {
         self.sends != Sends::AtOnce
-            || self.content != Content::New
+            || self.content != BatchContent::New
             || self.peers == Peers::InTurn
             || self.replies == Replies::WithNextBatch
     }
 
     /// Returns whether a value that a partition has dropped is sent again.
     pub fn resends(self) -> bool {
-        matches!(self.content, Content::Unconfirmed | Content::WholeState)
-            || self.retry_ms().is_some()
+        matches!(
+            self.content,
+            BatchContent::Unconfirmed | BatchContent::WholeState
+        ) || self.retry_ms().is_some()
     }
 
     /// Returns after how long an unanswered request is repeated. A round trip takes 200 ms.

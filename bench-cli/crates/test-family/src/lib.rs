@@ -8,4 +8,4 @@ mod design;
 mod member;
 
 pub use self::cluster::{Files, Recording, Timers, run};
-pub use self::design::{Bug, Content, Design, Peers, Repair, Replies, Sends};
+pub use self::design::{BatchContent, Bug, Design, Peers, Repair, Replies, Sends};

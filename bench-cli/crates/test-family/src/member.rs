@@ -10,7 +10,7 @@ use bench_runner::causes::Defect;
 use node::Time;
 use serde::{Deserialize, Serialize};
 
-use crate::design::{Bug, Content, Design, Peers, Repair, Replies, Sends};
+use crate::design::{BatchContent, Bug, Design, Peers, Repair, Replies, Sends};
 
 const FULL_BATCH: usize = 4;
 const CAP: usize = 16;
@@ -245,7 +245,7 @@ impl Member {
 
     fn send_to(&mut self, now: Time, peer: NodeId) {
         let design = self.design;
-        let is_polling = design.peers == Peers::Star && design.content == Content::InReplies;
+        let is_polling = design.peers == Peers::Star && design.content == BatchContent::InReplies;
         let waits = design.has(Defect::WaitsForReplies);
         let link = self.links.get_mut(&peer).expect("a peer");
         if is_polling && self.id == NodeId(0)
@@ -261,9 +261,9 @@ impl Member {
         };
         let unsent = link.unsent.drain(..cap.min(link.unsent.len())).collect();
         let values: Vec<u64> = match design.content {
-            Content::New | Content::InReplies => unsent,
-            Content::Unconfirmed => link.unconfirmed.iter().copied().take(cap).collect(),
-            Content::WholeState => self.values(),
+            BatchContent::New | BatchContent::InReplies => unsent,
+            BatchContent::Unconfirmed => link.unconfirmed.iter().copied().take(cap).collect(),
+            BatchContent::WholeState => self.values(),
         };
         if values.is_empty() && is_polling {
             self.request(now, peer, &[]);
@@ -315,7 +315,7 @@ impl Member {
 
     fn answer_peer(&mut self, peer: NodeId, request: &Message) {
         let values = match self.links.get_mut(&peer) {
-            Some(link) if self.design.content == Content::InReplies => {
+            Some(link) if self.design.content == BatchContent::InReplies => {
                 Some(std::mem::take(&mut link.unsent))
             }
             _ => None,

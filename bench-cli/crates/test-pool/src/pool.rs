@@ -15,15 +15,15 @@ use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
 
 use crate::list::Test;
-use crate::verdict::Verdict;
+use crate::verdict::TestVerdict;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// A test that has ended.
 #[derive(Default)]
-pub struct Outcome {
+pub struct EndedTest {
     pub name: String,
-    pub verdict: Verdict,
+    pub verdict: TestVerdict,
     /// Its stdout and stderr.
     pub output: String,
     pub elapsed: Duration,
@@ -44,7 +44,7 @@ struct Running {
 ///
 /// The slowest tests come first. So that there is progress to show meanwhile, one of several slots takes its tests from
 /// the end of the list.
-pub fn run(tests: Vec<Test>, width: usize, timeout: Duration) -> anyhow::Result<Vec<Outcome>> {
+pub fn run(tests: Vec<Test>, width: usize, timeout: Duration) -> anyhow::Result<Vec<EndedTest>> {
     // A terminal sends these only to the pool's own group.
     let mut signals = Signals::new([SIGINT, SIGTERM, SIGHUP])?;
     let total = tests.len();
@@ -124,7 +124,7 @@ fn kill_overdue(running: &mut HashMap<Pid, Running>, timeout: Duration) {
 }
 
 /// Returns the outcome of a test that has ended, without waiting for one.
-fn collect_one(running: &mut HashMap<Pid, Running>) -> anyhow::Result<Option<Outcome>> {
+fn collect_one(running: &mut HashMap<Pid, Running>) -> anyhow::Result<Option<EndedTest>> {
     let before = processor_time_of_ended_children()?;
     let Some((pid, status)) = wait(WaitOptions::NOHANG)? else {
         return Ok(None);
@@ -137,11 +137,11 @@ fn collect_one(running: &mut HashMap<Pid, Running>) -> anyhow::Result<Option<Out
     test.output.read_to_end(&mut bytes)?;
     let output = String::from_utf8_lossy(&bytes).into_owned();
     let verdict = if test.has_timed_out {
-        Verdict::TimedOut
+        TestVerdict::TimedOut
     } else {
-        Verdict::from_exit(status.exit_status() == Some(0), &output)
+        TestVerdict::from_exit(status.exit_status() == Some(0), &output)
     };
-    Ok(Some(Outcome {
+    Ok(Some(EndedTest {
         name: test.name,
         verdict,
         output,
@@ -150,7 +150,7 @@ fn collect_one(running: &mut HashMap<Pid, Running>) -> anyhow::Result<Option<Out
     }))
 }
 
-fn print_outcome(outcome: &Outcome, number: usize, total: usize) {
+fn print_outcome(outcome: &EndedTest, number: usize, total: usize) {
     let seconds = outcome.processor_time.as_secs_f64();
     println!(
         "{number:4}/{total} {:7} {seconds:5.1} s  {}",

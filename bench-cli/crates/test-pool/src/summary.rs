@@ -4,24 +4,24 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::pool::Outcome;
-use crate::verdict::Verdict;
+use crate::pool::EndedTest;
+use crate::verdict::TestVerdict;
 
 const MAX_SHOWN: usize = 10;
 /// The other tests are so short that their order does not matter.
 const MAX_RECORDED: usize = 100;
 
-pub fn render(outcomes: &[Outcome], ignored: usize, elapsed: Duration) -> String {
+pub fn render(outcomes: &[EndedTest], ignored: usize, elapsed: Duration) -> String {
     let mut text = slowest(outcomes);
-    let mut skipped: BTreeMap<&str, Vec<&Outcome>> = BTreeMap::new();
+    let mut skipped: BTreeMap<&str, Vec<&EndedTest>> = BTreeMap::new();
     let mut failed = Vec::new();
     let mut timed_out = Vec::new();
     for outcome in outcomes {
         match &outcome.verdict {
-            Verdict::Passed => {}
-            Verdict::Skipped(tool) => skipped.entry(tool).or_default().push(outcome),
-            Verdict::Failed => failed.push(outcome),
-            Verdict::TimedOut => timed_out.push(outcome),
+            TestVerdict::Passed => {}
+            TestVerdict::Skipped(tool) => skipped.entry(tool).or_default().push(outcome),
+            TestVerdict::Failed => failed.push(outcome),
+            TestVerdict::TimedOut => timed_out.push(outcome),
         }
     }
     for (tool, tests) in &skipped {
@@ -51,7 +51,7 @@ pub fn render(outcomes: &[Outcome], ignored: usize, elapsed: Duration) -> String
 }
 
 /// Lists the tests that took longest, one on each line.
-pub fn slowest_names(outcomes: &[Outcome]) -> String {
+pub fn slowest_names(outcomes: &[EndedTest]) -> String {
     let mut outcomes = Vec::from_iter(outcomes);
     outcomes.sort_by_key(|outcome| Reverse(outcome.elapsed));
     outcomes
@@ -61,7 +61,7 @@ pub fn slowest_names(outcomes: &[Outcome]) -> String {
         .collect()
 }
 
-fn slowest(outcomes: &[Outcome]) -> String {
+fn slowest(outcomes: &[EndedTest]) -> String {
     let mut outcomes = Vec::from_iter(outcomes);
     outcomes.sort_by_key(|outcome| Reverse(outcome.processor_time));
     let mut text = "\nSlowest, in processor seconds:\n".to_owned();
@@ -75,7 +75,7 @@ fn slowest(outcomes: &[Outcome]) -> String {
     text
 }
 
-fn section(heading: &str, outcomes: &[&Outcome]) -> String {
+fn section(heading: &str, outcomes: &[&EndedTest]) -> String {
     let names: String = outcomes
         .iter()
         .flat_map(|outcome| ["  ", &outcome.name, "\n"])
@@ -89,17 +89,17 @@ mod tests {
 
     #[test]
     fn each_test_that_has_not_passed_is_named_and_counted() {
-        let skipped = Verdict::Skipped("Go".to_owned());
+        let skipped = TestVerdict::Skipped("Go".to_owned());
         let outcomes = [
-            ("a", Verdict::Passed),
+            ("a", TestVerdict::Passed),
             ("b", skipped),
-            ("c", Verdict::Failed),
-            ("d", Verdict::TimedOut),
+            ("c", TestVerdict::Failed),
+            ("d", TestVerdict::TimedOut),
         ]
-        .map(|(name, verdict)| Outcome {
+        .map(|(name, verdict)| EndedTest {
             name: name.to_owned(),
             verdict,
-            ..Outcome::default()
+            ..EndedTest::default()
         });
         let text = render(&outcomes, 0, Duration::ZERO);
         assert!(

@@ -1,7 +1,7 @@
 //! How a test has ended.
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum Verdict {
+pub enum TestVerdict {
     #[default]
     Passed,
     /// For lack of this tool.
@@ -11,28 +11,28 @@ pub enum Verdict {
     TimedOut,
 }
 
-impl Verdict {
+impl TestVerdict {
     /// To its binary, a skipped test has passed. Only the line that `tests/common/skip.rs` prints tells them apart.
-    pub fn from_exit(is_success: bool, output: &str) -> Verdict {
+    pub fn from_exit(is_success: bool, output: &str) -> TestVerdict {
         if !is_success {
-            return Verdict::Failed;
+            return TestVerdict::Failed;
         }
         match output.lines().find_map(missing_tool) {
-            Some(tool) => Verdict::Skipped(tool.to_owned()),
-            None => Verdict::Passed,
+            Some(tool) => TestVerdict::Skipped(tool.to_owned()),
+            None => TestVerdict::Passed,
         }
     }
 
     pub fn is_failure(&self) -> bool {
-        matches!(self, Verdict::Failed | Verdict::TimedOut)
+        matches!(self, TestVerdict::Failed | TestVerdict::TimedOut)
     }
 
     pub fn word(&self) -> &'static str {
         match self {
-            Verdict::Passed => "ok",
-            Verdict::Skipped(_) => "skipped",
-            Verdict::Failed => "FAILED",
-            Verdict::TimedOut => "TIMEOUT",
+            TestVerdict::Passed => "ok",
+            TestVerdict::Skipped(_) => "skipped",
+            TestVerdict::Failed => "FAILED",
+            TestVerdict::TimedOut => "TIMEOUT",
         }
     }
 }
@@ -50,11 +50,14 @@ mod tests {
     #[test]
     fn a_skipped_test_has_not_passed_and_a_failed_one_is_not_skipped() {
         const SKIPS: &str = "test x ... skipped x, which needs Go\n";
-        assert_eq!(Verdict::from_exit(true, "test x ... ok\n"), Verdict::Passed);
         assert_eq!(
-            Verdict::from_exit(true, SKIPS),
-            Verdict::Skipped("Go".to_owned())
+            TestVerdict::from_exit(true, "test x ... ok\n"),
+            TestVerdict::Passed
         );
-        assert_eq!(Verdict::from_exit(false, SKIPS), Verdict::Failed);
+        assert_eq!(
+            TestVerdict::from_exit(true, SKIPS),
+            TestVerdict::Skipped("Go".to_owned())
+        );
+        assert_eq!(TestVerdict::from_exit(false, SKIPS), TestVerdict::Failed);
     }
 }

@@ -7,7 +7,7 @@ use bench_analysis::{Series, Warning, lateness};
 use bench_data::record::{Metrics, Quantile, RunRecord, results};
 use bench_data::spec::{Limits, RunSpec};
 use bench_harness::checker::Validity;
-use bench_runner::challenge::{Challenge, ChallengeOutcome, ChallengeVerdict};
+use bench_runner::challenge::{Challenge, ChallengeVerdict, StageVerdict};
 use bench_runner::errln;
 use bench_runner::options::durations::milliseconds;
 use bench_runner::store::recorded::folder_of_run;
@@ -107,13 +107,13 @@ impl Stored {
         let verdict = ChallengeVerdict {
             challenge,
             outcome: match challenge.limits {
-                Some(limits) => ChallengeOutcome::Efficiency {
+                Some(limits) => StageVerdict::Efficiency {
                     limits,
                     msgs_per_op,
                     median_ms,
                     max_ms,
                 },
-                None => ChallengeOutcome::Passed,
+                None => StageVerdict::Passed,
             },
         };
         let deviations = challenge.last_stage().deviations(&run.settings, None);
@@ -124,7 +124,7 @@ impl Stored {
                 "{}",
                 ChallengeVerdict {
                     challenge,
-                    outcome: ChallengeOutcome::Deviates(deviations)
+                    outcome: StageVerdict::Deviates(deviations)
                 }
             );
         } else {

@@ -20,7 +20,7 @@ use bench_runner::judge::{
     Answer, Cause, Circumstance, Evidence, Finding, Findings, Policy, judge,
 };
 use bench_runner::output::terminal;
-use bench_runner::page::{RunPage, Traffic};
+use bench_runner::page::{RunPage, SentMessages};
 use bench_runner::routes::{self, Routes};
 use bench_runner::store::net_journal;
 use bench_runner::store::recorded::RecordedRun;
@@ -163,7 +163,7 @@ pub(super) fn check(
     on_results(&results)?;
     let journal = match &journal {
         Ok(journal) => Some(journal),
-        Err(net_journal::Error::Missing) => None,
+        Err(net_journal::JournalError::Missing) => None,
         Err(why) => {
             errln!("\nNote: the messages are left out, since {why}.");
             None
@@ -180,7 +180,7 @@ pub(super) fn check(
             return Ok(());
         };
         let title = format!("{} in {}", history.workload(), args.history.display());
-        let traffic = journal.map(|journal| Traffic::of(history, journal));
+        let traffic = journal.map(|journal| SentMessages::of(history, journal));
         let sent = traffic.as_ref();
         let page = RunPage {
             title: &title,

@@ -10,7 +10,7 @@ use bench_analysis::gate::GatedSweep;
 use bench_analysis::{Series, SweepRuns, View, Warning, conclude, names};
 use bench_data::record::RunRecord;
 use bench_data::spec::{Limits, Parameter};
-use bench_report::sentences::standings::Unfinished;
+use bench_report::sentences::standings::UnfinishedSweep;
 use bench_report::sentences::{failures, unfinished};
 use bench_runner::errln;
 use bench_runner::options::command_line::Reader;
@@ -140,7 +140,7 @@ pub(crate) fn warn_of_runs(combined: &Combined<'_>) {
     }
 }
 
-pub(super) fn unfinished(sweep: &GatedSweep<'_>, label: &str) -> Option<Unfinished> {
+pub(super) fn unfinished(sweep: &GatedSweep<'_>, label: &str) -> Option<UnfinishedSweep> {
     // `describe_missing_data` names a sweep that nobody can finish, or should.
     if sweep.has_ignored_parameter() {
         return None;
@@ -149,7 +149,7 @@ pub(super) fn unfinished(sweep: &GatedSweep<'_>, label: &str) -> Option<Unfinish
         .unfinished()
         .filter(|unfinished| unfinished.command.obstacle.is_none())?;
     let command = unfinished.command.line.render(Reader::User);
-    Some(Unfinished {
+    Some(UnfinishedSweep {
         sweep: label.to_owned(),
         done: unfinished.done,
         planned: unfinished.planned,
@@ -212,7 +212,7 @@ mod tests {
         );
         let size = (
             "max_batch".to_owned(),
-            bench_runner::options::value::Value::Duration(Default::default()),
+            bench_runner::options::value::ParameterValue::Duration(Default::default()),
         );
         let delta = [run(25, 50).with(|record| record.run.parameters.push(size))];
         let said = nothing_to_compare([("a", &one), ("b", &delta)]);

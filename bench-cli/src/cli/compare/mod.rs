@@ -11,7 +11,7 @@ use std::process::ExitCode;
 use bench_analysis::{View, conclude};
 use bench_report::block::Ending;
 use bench_report::plot;
-use bench_report::plot::{Choices, Figures, Selection};
+use bench_report::plot::{Choices, Selection, SelectionPlots};
 use bench_report::tables::comparison::Shown;
 use bench_runner::output::wrap::wrapped;
 use bench_runner::{errln, out, outln};
@@ -110,7 +110,7 @@ pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
         report(args, &sweeps, &combined, args.output.is_some()).inspect_err(print_error)?;
     if let Some(file) = &args.output {
         let selection = Selection::from_combined(&combined, Choices::ALL)?;
-        write_picture(&Figures::new(&selection).draw_comparison()?, file)?;
+        write_picture(&SelectionPlots::new(&selection).draw_comparison()?, file)?;
         args.format.note(&format!("drew {}\n", file.display()));
     }
     print_latest_result(args, &sweeps);

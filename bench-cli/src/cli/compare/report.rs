@@ -5,9 +5,9 @@ use std::process::ExitCode;
 
 use anyhow::bail;
 use bench_analysis::Series;
-use bench_analysis::compare::answers::{Basis, have_comparable_rows, side_by_side};
+use bench_analysis::compare::answers::{ComparisonBasis, have_comparable_rows, side_by_side};
 use bench_analysis::compare::{
-    BytesChange, CompareOptions, Difference, NEGLIGIBLE, NewFailure, Standing, compare,
+    BytesChange, CompareOptions, ComparedResults, Difference, NEGLIGIBLE, NewFailure, compare,
     compare_bytes, new_failures, standings,
 };
 use bench_analysis::conclusions::combined::Combined;
@@ -15,7 +15,7 @@ use bench_analysis::gate::{Gate, regression};
 use bench_data::record::Metric;
 use bench_data::spec::Names;
 use bench_report::plot::Selection;
-use bench_report::sentences::standings::{Overview, Unfinished};
+use bench_report::sentences::standings::{Overview, UnfinishedSweep};
 use bench_report::sentences::{bytes, change};
 use bench_report::tables::cells;
 use bench_report::tables::comparison::Comparison;
@@ -91,7 +91,7 @@ pub(super) struct Report<'r, 'a> {
     pub later: Vec<LaterSweep<'r>>,
     /// With `--fail-on-regression`, the answer for each later sweep.
     pub gates: Vec<Gate>,
-    pub unfinished: Vec<Unfinished>,
+    pub unfinished: Vec<UnfinishedSweep>,
     /// The sentences on failed and missing runs.
     pub failed: Vec<String>,
     pub has_limit_on_bytes: bool,
@@ -114,7 +114,7 @@ pub(super) struct LaterSweep<'r> {
     has_answers: bool,
     differences: Vec<Difference>,
     failures: Vec<NewFailure>,
-    standings: Vec<Standing>,
+    standings: Vec<ComparedResults>,
 }
 
 impl LaterSweep<'_> {
@@ -252,13 +252,13 @@ impl<'r, 'a> Report<'r, 'a> {
             .collect()
     }
 
-    pub fn standings(&self) -> Vec<Vec<Standing>> {
+    pub fn standings(&self) -> Vec<Vec<ComparedResults>> {
         self.tested().map(|later| later.standings.clone()).collect()
     }
 
     /// Returns the standings that prose lists. The sentence on the answers has their figures, and a sweep owes none within
     /// the limits of another.
-    pub fn listed_standings(&self) -> Vec<Vec<Standing>> {
+    pub fn listed_standings(&self) -> Vec<Vec<ComparedResults>> {
         self.tested()
             .map(|later| match later.change_at_answers {
                 Some(_) => Vec::new(),
@@ -268,7 +268,7 @@ impl<'r, 'a> Report<'r, 'a> {
     }
 
     /// Returns the unfinished sweeps that prose lists. An undecided gate has already named them.
-    pub fn listed_unfinished(&self) -> &[Unfinished] {
+    pub fn listed_unfinished(&self) -> &[UnfinishedSweep] {
         match self.gates[..] {
             [Gate::Undecided(_)] => &[],
             _ => &self.unfinished,
@@ -375,7 +375,9 @@ fn test_later_sweeps<'r>(
             has_comparable_rows,
             sizes: compare_bytes(question.threshold, first, other),
             change_at_answers,
-            has_answers: changes.iter().any(|change| change.basis == Basis::Answers),
+            has_answers: changes
+                .iter()
+                .any(|change| change.basis == ComparisonBasis::Answers),
             differences,
             failures: new_failures(first, other),
             standings: standings(&limits, [first, other], runs),

@@ -152,7 +152,7 @@ impl Extent {
 
 /// How much progress to show.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Detail {
+pub enum ProgressDetail {
     /// No progress.
     Quiet,
     /// A bar on a terminal, with a line for each run that does not pass. Elsewhere, a line for each finished run.

@@ -13,7 +13,7 @@ use bench_runner::options::engine::{ClockKind, EngineKind};
 use bench_runner::options::usage::UsageError;
 use bench_runner::output::terminal;
 use bench_runner::runner::probe;
-use bench_sweep::campaign::sweep::{KeptNode, Obstacle, ensure_runnable};
+use bench_sweep::campaign::sweep::{KeptNode, SimulationObstacle, ensure_runnable};
 use bench_sweep::engine::Backend;
 use bench_sweep::engine::locate::Places;
 use bench_sweep::engine::programs::Programs;
@@ -181,7 +181,7 @@ impl EngineArgs {
             EngineSource::EarlierRuns => None,
             _ if is_dry_run => probe::can_simulate().err(),
             _ => match node.find_obstacle(&self.programs()?, spec, stored)? {
-                Some(Obstacle {
+                Some(SimulationObstacle {
                     reason,
                     is_blocked: true,
                 }) => bail!(

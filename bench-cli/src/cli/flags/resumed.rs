@@ -11,7 +11,7 @@ use bench_runner::options::command_line::Reader;
 use bench_runner::options::engine::EngineKind;
 use bench_source::Source;
 use bench_sweep::campaign::sweep::{CSV_FILE, CannotResume, Existing};
-use bench_sweep::store::versions::{History, Version};
+use bench_sweep::store::versions::{Version, VersionHistory};
 use bench_sweep::store::{
     Snapshot, compare_program, compare_source, measured_code, read_defaults, typed_here,
 };
@@ -27,7 +27,7 @@ pub(crate) struct Resumed {
     /// The engine of its recorded runs.
     pub engine: Option<EngineKind>,
     /// Present if an edit of the node starts a new version of the sweep.
-    pub history: Option<History>,
+    pub history: Option<VersionHistory>,
     /// The challenge that it was made for.
     challenge: Option<String>,
     /// Whether the screen says what the command takes from the sweep.
@@ -41,7 +41,7 @@ impl Resumed {
     pub(crate) fn read(
         folders: &[&Snapshot],
         existing: Existing,
-        history: Option<History>,
+        history: Option<VersionHistory>,
     ) -> anyhow::Result<Resumed> {
         let mut resumed = Resumed::default();
         if existing == Existing::Replace {
@@ -49,7 +49,11 @@ impl Resumed {
         }
 
         let mut folders = folders.to_vec();
-        folders.extend(history.as_ref().and_then(History::version_being_replaced));
+        folders.extend(
+            history
+                .as_ref()
+                .and_then(VersionHistory::version_being_replaced),
+        );
         resumed.engine = folders.iter().find_map(|folder| folder.engine());
         for folder in folders {
             if let Some(defaults) = read_defaults(folder)? {

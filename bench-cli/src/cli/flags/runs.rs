@@ -19,7 +19,7 @@ use bench_test::flags::shared::VerbosityArgs;
 use clap::Args;
 
 use super::cargo_workspace;
-use super::display::{Detail, Extent};
+use super::display::{Extent, ProgressDetail};
 use super::engine::EngineArgs;
 use super::new_folder::NewFolder;
 use super::no_effect;
@@ -244,11 +244,11 @@ impl RunArgs {
         Extent::from_verbose(self.verbosity.verbose)
     }
 
-    pub(crate) fn detail(&self) -> Detail {
+    pub(crate) fn detail(&self) -> ProgressDetail {
         match (self.verbosity.quiet, self.verbosity.verbose) {
-            (true, _) => Detail::Quiet,
-            (false, true) => Detail::Phases,
-            (false, false) => Detail::Runs,
+            (true, _) => ProgressDetail::Quiet,
+            (false, true) => ProgressDetail::Phases,
+            (false, false) => ProgressDetail::Runs,
         }
     }
 }

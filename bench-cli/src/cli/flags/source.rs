@@ -17,11 +17,11 @@ use bench_runner::options::usage::UsageError;
 use bench_runner::options::value_list::ValueList;
 use bench_runner::{errln, signals};
 use bench_source::{
-    Conditions, Effort, Found, Profile, Purpose, RepeatedCrash, Repository, Source, Timer,
-    TimerVariable, Trust, Vary,
+    BuildProfile, Effort, Found, RepeatedCrash, Repository, Source, TimeoutRole, TimerVariable,
+    TrialSettings, Trust, Vary, WantedNode,
 };
 use bench_sweep::campaign::sweep::KeptNode;
-use bench_sweep::store::versions::History;
+use bench_sweep::store::versions::VersionHistory;
 
 use super::limits::LimitArgs;
 use super::taken_names;
@@ -53,7 +53,7 @@ pub(crate) struct Given<'a> {
     /// The file of `--spec`.
     pub spec: Option<&'a Path>,
     /// Present if an edit of the node starts a new version of the sweep.
-    pub history: Option<&'a History>,
+    pub history: Option<&'a VersionHistory>,
     /// The `--source` of the resumed sweep, and the code that it has measured. The sweep keeps that program.
     pub measured: Option<(&'a Path, Vec<PathBuf>)>,
 }
@@ -79,7 +79,7 @@ pub(crate) fn read(
     {
         errln!("build command: {command}");
     }
-    let purpose = Purpose {
+    let purpose = WantedNode {
         challenge: given
             .challenges
             .last()
@@ -96,7 +96,7 @@ pub(crate) fn read(
     let mut source = Source::open(
         recipe,
         purpose,
-        Profile::Release,
+        BuildProfile::Release,
         Trust::Trusted,
         mode.is_quiet,
     )?;
@@ -194,10 +194,10 @@ pub(crate) fn prepare(
             Effort::Experiment
         };
         if is_resumed && lacked_timeout {
-            found.timer = Timer::None;
+            found.timer = TimeoutRole::None;
         } else {
             found = find_timeout(&mut source, &spec, &path, file.dates, effort, mode)?;
-            if found.timer == Timer::None {
+            if found.timer == TimeoutRole::None {
                 for variable in source.timer_variables() {
                     found.notes.push(offer_variable(&variable, &spec));
                 }
@@ -208,7 +208,7 @@ pub(crate) fn prepare(
         found.notes.extend(source.fixed_timeout_note());
     }
     // The timeout is then passed in the environment, which the description does not show.
-    if adds_timeout && found.timer == Timer::Batch && !source.varies(BATCH_TIMEOUT) {
+    if adds_timeout && found.timer == TimeoutRole::Batch && !source.varies(BATCH_TIMEOUT) {
         list_default_timeouts(file);
     }
     source.announce(&found);
@@ -225,7 +225,7 @@ pub(crate) fn prepare(
                 .collect();
         }
         table.other_timers = other_timers;
-        if found.timer == Timer::None && !adds_timeout {
+        if found.timer == TimeoutRole::None && !adds_timeout {
             let listed = file.parameters.insert(
                 BATCH_TIMEOUT.to_owned(),
                 ValueList(NO_BATCH_TIMEOUT.to_owned()),
@@ -268,7 +268,7 @@ fn ensure_one_program(
     folder: &Path,
     flag: &str,
     challenges: &[String],
-    purpose: Purpose<'_>,
+    purpose: WantedNode<'_>,
 ) -> anyhow::Result<()> {
     let Some(repository) = (challenges.len() > 1)
         .then(|| Repository::open(folder, Trust::Trusted))
@@ -278,7 +278,7 @@ fn ensure_one_program(
     };
     let mut programs = Vec::new();
     for challenge in challenges {
-        if let [program] = &repository.programs_for(Purpose {
+        if let [program] = &repository.programs_for(WantedNode {
             challenge: Some(challenge),
             ..purpose
         })[..]
@@ -356,7 +356,7 @@ fn find_timeout(
     let is_typical = varies_only_timeout(spec) && run.settings.nemesis.faults.is_empty();
     let limits = LimitArgs::default().for_spec(spec)?;
 
-    let conditions = Conditions {
+    let conditions = TrialSettings {
         settings: &run.settings,
         node: &node,
         values: &run.values(),
@@ -368,7 +368,7 @@ fn find_timeout(
     });
     match found {
         Err(error) if mode.measures_crash && error.is::<RepeatedCrash>() => Ok(Found {
-            timer: Timer::None,
+            timer: TimeoutRole::None,
             notes: vec!["Your code crashes in short runs, so it is measured as it is.".to_owned()],
             ..Found::default()
         }),

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use bench_analysis::Conclusions;
 use bench_data::spec::RunSpec;
-use bench_report::block::{Ending, Part, Step};
+use bench_report::block::{BlockPart, Ending, Step};
 use bench_report::formats::terminal::block::{self, Style};
 use bench_report::sentences::answer::values;
 use bench_runner::options::command_line::Reader;
@@ -46,7 +46,7 @@ pub(crate) fn pin(question: String, ending: Ending, conclusions: &Conclusions<'_
     for block in &mut summary.blocks {
         block
             .parts
-            .retain(|part| matches!(part, Part::Step(Step::Apply(_))));
+            .retain(|part| matches!(part, BlockPart::Step(Step::Apply(_))));
     }
     let [block, summary] = [ending, summary].map(|ending| {
         text(
@@ -164,11 +164,11 @@ fn add_undo(ending: &mut Ending, conclusions: &Conclusions<'_>, folder: &Path) {
     }
 
     let undo = [
-        Part::Text(format!(
+        BlockPart::Text(format!(
             "Your code now has {}, which is no longer recommended.",
             values(applied)
         )),
-        Part::Step(Step::Literal(
+        BlockPart::Step(Step::Literal(
             "Undo",
             git("apply -R", &patch_file(folder, applied), source),
         )),
@@ -176,7 +176,7 @@ fn add_undo(ending: &mut Ending, conclusions: &Conclusions<'_>, folder: &Path) {
     let apply = block
         .parts
         .iter()
-        .position(|part| matches!(part, Part::Step(Step::Apply(_))));
+        .position(|part| matches!(part, BlockPart::Step(Step::Apply(_))));
     let index = apply.unwrap_or(block.parts.len());
     block.parts.splice(index..index, undo);
 }

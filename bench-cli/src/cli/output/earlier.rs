@@ -3,15 +3,17 @@
 use std::path::Path;
 
 use bench_analysis::Proof;
-use bench_analysis::compare::answers::{Basis, DesignAtBest, NoAnswer, Unpaired, changes};
+use bench_analysis::compare::answers::{
+    ComparisonBasis, DesignAtBest, NoAnswer, Unpaired, changes,
+};
 use bench_analysis::compare::versions::GridChange;
 use bench_analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_data::spec::{Limits, SweepSpec};
-use bench_report::block::{Ending, Part, Step};
+use bench_report::block::{BlockPart, Ending, Step};
 use bench_report::sentences::{answer, change};
 use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_sweep::campaign::sweep::succession::WantedRuns;
-use bench_sweep::store::versions::{Flaw, History, Member};
+use bench_sweep::store::versions::{Flaw, Member, VersionHistory};
 
 use super::progress::Screen;
 
@@ -48,7 +50,7 @@ impl Version {
 impl Earlier {
     /// Leaves out what cannot be read, since the new sweep does not need it. If that sweep `replaces` the last
     /// version, no other is called so.
-    pub fn read(history: &History, wanted: WantedRuns<'_>, replaces: bool) -> Earlier {
+    pub fn read(history: &VersionHistory, wanted: WantedRuns<'_>, replaces: bool) -> Earlier {
         Earlier::new(
             history,
             wanted.spec,
@@ -58,13 +60,13 @@ impl Earlier {
     }
 
     /// Reads the versions before the stored sweep of `spec`.
-    pub fn of_stored(history: &History, spec: &SweepSpec) -> Earlier {
+    pub fn of_stored(history: &VersionHistory, spec: &SweepSpec) -> Earlier {
         let repeats = |member: &Member| member.is_like(spec) && history.has_same_code(member);
         Earlier::new(history, spec, repeats, false)
     }
 
     fn new(
-        history: &History,
+        history: &VersionHistory,
         spec: &SweepSpec,
         repeats: impl Fn(&Member) -> bool,
         replaces: bool,
@@ -165,7 +167,7 @@ impl Earlier {
         let command = CommandLine::new("plot")
             .with_operand(directory)
             .with_switch("--versions");
-        ending.closing.push(Part::Step(Step::Literal(
+        ending.closing.push(BlockPart::Step(Step::Literal(
             "Compare",
             command.render(Reader::User),
         )));
@@ -187,7 +189,7 @@ impl Earlier {
             let changes = changes(&version.runs, now.runs(), now.limits());
             let is_best = changes
                 .as_ref()
-                .is_ok_and(|changes| changes[0].basis == Basis::Answers);
+                .is_ok_and(|changes| changes[0].basis == ComparisonBasis::Answers);
             // A storm has no pair, but it is what the edit has ended.
             let is_storm = matches!(changes, Err(Unpaired::Before(NoAnswer::Storm(_))));
             pairs.push((version, changes));

@@ -17,14 +17,14 @@ use bench_data::spec::Node;
 use bench_harness::results::Plots;
 use bench_report::formats::data::{self, benchmark};
 use bench_report::formats::{html, markdown};
-use bench_report::plot::{Figures, Selection};
+use bench_report::plot::{Selection, SelectionPlots};
 use bench_report::{Picture, Sweep, SweepReport, plot};
 use bench_runner::output::wrap;
 use bench_runner::{errln, out, text};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
 use bench_sweep::store::Snapshot;
 use bench_sweep::store::folder::replace_file;
-use bench_sweep::store::versions::{History, read_named};
+use bench_sweep::store::versions::{VersionHistory, read_named};
 use bench_sweep::store::{is_hidden_from_git, renew_ignore_file};
 
 use super::artifacts::{
@@ -172,7 +172,9 @@ pub fn write_all(
     let history = history(sweep, outputs);
     let mut shown = pictures.clone();
     if plots != Plots::Skipped {
-        shown.extend(Figures::new(&Selection::whole(conclusions)).draw_for_phone(conclusions));
+        shown.extend(
+            SelectionPlots::new(&Selection::whole(conclusions)).draw_for_phone(conclusions),
+        );
         shown.extend(
             history
                 .as_ref()
@@ -269,18 +271,21 @@ fn draw(
         return Ok(Vec::new());
     }
     let selection = Selection::whole(conclusions);
-    let figures = Figures::new(&selection);
+    let figures = SelectionPlots::new(&selection);
     Ok(outputs.prefixed([figures.draw_all(on_left_out), figures.draw_separately()?].concat()))
 }
 
 /// Finds the earlier versions of a sweep of the user's node.
-fn history(sweep: Sweep<'_>, outputs: &Outputs) -> Option<History> {
+fn history(sweep: Sweep<'_>, outputs: &Outputs) -> Option<VersionHistory> {
     let has_versions = sweep.spec?.node != Node::Bundled && outputs.prefix.is_empty();
-    has_versions.then(|| History::read(&outputs.stored, true, None))
+    has_versions.then(|| VersionHistory::read(&outputs.stored, true, None))
 }
 
 /// Returns what the terminal says of an edit, once the sweep has finished.
-fn change_since_last_version(history: &History, conclusions: &Conclusions<'_>) -> Option<String> {
+fn change_since_last_version(
+    history: &VersionHistory,
+    conclusions: &Conclusions<'_>,
+) -> Option<String> {
     let spec = conclusions.runs().spec()?;
     if history.earlier.is_empty() || Tally::new(conclusions.runs()).left != RunsLeft::Exactly(0) {
         return None;
@@ -290,7 +295,7 @@ fn change_since_last_version(history: &History, conclusions: &Conclusions<'_>) -
 
 /// Draws the versions up to this one, if there are several. Only the report has the figure, since a file of that name
 /// may be the user's.
-fn draw_versions(history: &History, sweep: Sweep<'_>) -> Option<Picture> {
+fn draw_versions(history: &VersionHistory, sweep: Sweep<'_>) -> Option<Picture> {
     /// Each takes time to read, at the end of every sweep.
     const MAX_VERSIONS: usize = 20;
     let folders = history.distinct();
@@ -454,7 +459,10 @@ fn warn_of_custom_plots(outputs: &Outputs, configurations: &str) {
 
 /// Draws publication figures into the `figures` subfolder, leaving the report's plots untouched. Returns a note
 /// that names them.
-pub(crate) fn draw_figures(figures: &Figures<'_, '_>, outputs: &Outputs) -> anyhow::Result<String> {
+pub(crate) fn draw_figures(
+    figures: &SelectionPlots<'_, '_>,
+    outputs: &Outputs,
+) -> anyhow::Result<String> {
     let folder = figures_folder(outputs)?;
     let pictures = outputs.prefixed(figures.draw_all(warn_left_out));
     write_pictures(&pictures, &folder, &FIGURE_FORMATS)?;
@@ -467,7 +475,7 @@ pub(crate) fn draw_figures(figures: &Figures<'_, '_>, outputs: &Outputs) -> anyh
 
 /// Draws every plot of several sweeps into a subfolder of `parent`, which keeps them apart from a sweep's own.
 pub(crate) fn draw_combined(
-    figures: &Figures<'_, '_>,
+    figures: &SelectionPlots<'_, '_>,
     parent: &Path,
     formats: &[&str],
 ) -> anyhow::Result<String> {

@@ -203,9 +203,9 @@ pub(super) fn print_size(stored: &Snapshot, records: &[RunRecord], options: &Opt
 /// Prints the failed attempts, for a command that prints no tables.
 pub(crate) fn print_failures(conclusions: &Conclusions<'_>, folder: &Path, extent: Extent) {
     let detail = if extent == Extent::Full {
-        failures::Detail::Full
+        failures::FailureDetail::Full
     } else {
-        failures::Detail::Short
+        failures::FailureDetail::Short
     };
     out!("{}", failures::render(conclusions, folder, width(), detail));
 }

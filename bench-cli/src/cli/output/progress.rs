@@ -11,7 +11,7 @@ use bench_data::record::{Metric, RunRecord};
 use bench_harness::plural::{are, count};
 use bench_runner::errln;
 use bench_runner::output::terminal;
-use bench_sweep::campaign::sweep::{Event, Jobs, Observer, Pace, Plan};
+use bench_sweep::campaign::sweep::{Event, Jobs, Observer, Pace, PlannedWork};
 use bench_sweep::engine::Phase;
 use indicatif::{ProgressBar, ProgressState, ProgressStyle};
 
@@ -19,11 +19,11 @@ use super::estimate::{Estimate, time_left};
 use super::live::LiveReport;
 use super::ticker::Ticker;
 use super::{artifacts, status_area};
-use crate::cli::flags::display::Detail;
+use crate::cli::flags::display::ProgressDetail;
 
 /// Shows a sweep's progress on the terminal.
 pub struct Screen {
-    detail: Detail,
+    detail: ProgressDetail,
     live: Option<LiveReport>,
     /// Takes the notes of a search, which is a series of small sweeps.
     ticker: Option<Ticker>,
@@ -60,7 +60,7 @@ pub struct Screen {
 }
 
 impl Screen {
-    pub fn new(detail: Detail) -> Screen {
+    pub fn new(detail: ProgressDetail) -> Screen {
         let (sweep, runs) = (ProgressBar::hidden(), BTreeMap::new());
         Screen {
             detail,
@@ -124,7 +124,7 @@ impl Screen {
 
     /// Returns whether a run that is ok leaves no line of its own.
     pub(crate) fn hides_runs(&self) -> bool {
-        self.has_bars() && self.detail == Detail::Runs
+        self.has_bars() && self.detail == ProgressDetail::Runs
     }
 
     /// Removes the bar of the whole plan.
@@ -150,7 +150,7 @@ impl Screen {
 
     /// Formats the estimated duration of `plan`. Returns `None` if an estimate needs a finished run and there
     /// is none yet.
-    fn estimate(&self, plan: &Plan<'_>) -> Option<String> {
+    fn estimate(&self, plan: &PlannedWork<'_>) -> Option<String> {
         (!self.needs_measurement || plan.done > 0).then(|| rounded(plan.duration()))
     }
 
@@ -161,7 +161,7 @@ impl Screen {
 
     /// Prints a line on stderr, unless `--quiet` was given.
     pub fn note(&self, text: &str) {
-        if self.detail != Detail::Quiet {
+        if self.detail != ProgressDetail::Quiet {
             errln!("{text}");
         }
     }
@@ -176,10 +176,10 @@ impl Screen {
     }
 
     fn has_bars(&self) -> bool {
-        self.detail != Detail::Quiet && !terminal::bars().is_hidden()
+        self.detail != ProgressDetail::Quiet && !terminal::bars().is_hidden()
     }
 
-    fn planned(&mut self, plan: &Plan<'_>) -> anyhow::Result<()> {
+    fn planned(&mut self, plan: &PlannedWork<'_>) -> anyhow::Result<()> {
         if plan.replaced {
             artifacts::remove(plan.directory)?;
         }
@@ -229,8 +229,8 @@ impl Screen {
     }
 
     /// Prints how many runs are about to start, and their estimated duration.
-    fn announce(&self, plan: &Plan<'_>) {
-        let Plan {
+    fn announce(&self, plan: &PlannedWork<'_>) {
+        let PlannedWork {
             runs, done, jobs, ..
         } = *plan;
         let done = done.max(self.done_before);
@@ -386,7 +386,7 @@ impl Screen {
             Some(message_count) => {
                 format!("{start}: stopped after {} messages", message_count.messages)
             }
-            None if !record.is_ok() && self.detail != Detail::Phases => {
+            None if !record.is_ok() && self.detail != ProgressDetail::Phases => {
                 format!("{start}: {}", brief_failure(record))
             }
             // The figures of a short run are far from those of a full one.
@@ -437,7 +437,7 @@ impl Observer for Screen {
                 }
                 let bar = &self.runs[&index];
                 bar.set_message(phase.to_string());
-                if self.detail == Detail::Phases && !self.has_bars() {
+                if self.detail == ProgressDetail::Phases && !self.has_bars() {
                     errln!("{}: {phase}", bar.prefix());
                 }
             }

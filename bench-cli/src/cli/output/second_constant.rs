@@ -7,7 +7,7 @@ use bench_analysis::Conclusions;
 use bench_analysis::conclusions::TuningHint;
 use bench_data::spec::{Parameter, command};
 use bench_harness::plural::enumeration;
-use bench_report::block::{Part, Step};
+use bench_report::block::{BlockPart, Step};
 use bench_runner::options::command_line::Reader;
 use bench_source::Source;
 
@@ -22,7 +22,7 @@ const FAN_OUT_WORDS: &[&str] = &[
 const BATCH_SIZE_WORDS: &[&str] = &["batch", "flush", "threshold", "pending"];
 
 /// Returns nothing unless the runs have shown a [`TuningHint`].
-pub(crate) fn advice(conclusions: &Conclusions<'_>, source: &Source) -> Vec<Part> {
+pub(crate) fn advice(conclusions: &Conclusions<'_>, source: &Source) -> Vec<BlockPart> {
     let answers = conclusions.answers();
     let Some((tuning_hint, answer)) = answers
         .iter()
@@ -67,17 +67,17 @@ pub(crate) fn advice(conclusions: &Conclusions<'_>, source: &Source) -> Vec<Part
     // The result becomes the next version of the sweep, if that can have versions.
     let base = conclusions.runs().notes().patch_base.as_ref();
     let keeps_folder = base.is_some_and(|base| base.sweep.file_name().is_some());
-    vec![Part::Text(text), try_with(flags, keeps_folder)]
+    vec![BlockPart::Text(text), try_with(flags, keeps_folder)]
 }
 
 /// Offers to give the batch timeout's values to the other timer that matters most, too.
-fn both_timers(conclusions: &Conclusions<'_>, source: &Source) -> Vec<Part> {
+fn both_timers(conclusions: &Conclusions<'_>, source: &Source) -> Vec<BlockPart> {
     let other = conclusions.runs().notes().other_timers.iter().take(1);
     let places = source.varied().into_iter().map(|vary| vary.to_string());
     let places = places.chain(other.map(|timer| timer.place.clone()));
     let flags = places.flat_map(|place| ["--vary".to_owned(), place]);
     vec![
-        Part::Text(
+        BlockPart::Text(
             "To search for one value for both timers, which may or may not be better:".to_owned(),
         ),
         // Its batch timeout means something else, so it is no version of this sweep.
@@ -86,7 +86,7 @@ fn both_timers(conclusions: &Conclusions<'_>, source: &Source) -> Vec<Part> {
 }
 
 /// Returns the command that adds the runs for the plots after `--param … --answer-only`.
-pub(crate) fn runs_for_plots(conclusions: &Conclusions<'_>, folder: &Path) -> Option<Part> {
+pub(crate) fn runs_for_plots(conclusions: &Conclusions<'_>, folder: &Path) -> Option<BlockPart> {
     let sweep = conclusions.runs();
     let has_pass = conclusions
         .answers()
@@ -97,14 +97,14 @@ pub(crate) fn runs_for_plots(conclusions: &Conclusions<'_>, folder: &Path) -> Op
     }
 
     let command = command::resume(sweep.spec(), folder);
-    Some(Part::Step(Step::Literal(
+    Some(BlockPart::Step(Step::Literal(
         "Plots",
         command.render(Reader::User),
     )))
 }
 
 /// Adds `flags` to the user's command.
-fn try_with(flags: impl IntoIterator<Item = String>, keeps_folder: bool) -> Part {
+fn try_with(flags: impl IntoIterator<Item = String>, keeps_folder: bool) -> BlockPart {
     let mut command = invocation::typed().without(&[
         "--batch-timeout",
         "--drop-timeout",
@@ -117,5 +117,5 @@ fn try_with(flags: impl IntoIterator<Item = String>, keeps_folder: bool) -> Part
     }
 
     let command = command.with_flags(flags).with_switch("--answer-only");
-    Part::Step(Step::Literal("Try", command.render(Reader::User)))
+    BlockPart::Step(Step::Literal("Try", command.render(Reader::User)))
 }

@@ -6,9 +6,9 @@ use bench_analysis::Conclusions;
 use bench_analysis::conclusions::Grade;
 use bench_analysis::conditions::Conditions;
 use bench_data::spec::Limits;
-use bench_report::block::{Ending, MAX_BLOCKS, Part, Step, grid};
+use bench_report::block::{BlockPart, Ending, MAX_BLOCKS, Step, grid};
 use bench_report::formats::terminal::full;
-use bench_report::formats::terminal::short::{self, Content};
+use bench_report::formats::terminal::short::{self, SummaryContent};
 use bench_report::plot::{Selection, is_about_slopes};
 use bench_report::sentences::next_steps::{self, Described};
 use bench_report::sentences::{findings, heading};
@@ -73,10 +73,10 @@ impl<'c, 'a> Summary<'c, 'a> {
             short::measurements(self.conclusions, selection, self.folder, width(), content)
         };
         let tables = match self.layout {
-            Layout::Fits => short(Content::Fits),
-            Layout::Slopes => short(Content::FailedRowsAndFits),
-            Layout::Grid => short(Content::TableAndFits),
-            Layout::Results => short(Content::Explained),
+            Layout::Fits => short(SummaryContent::Fits),
+            Layout::Slopes => short(SummaryContent::FailedRowsAndFits),
+            Layout::Grid => short(SummaryContent::TableAndFits),
+            Layout::Results => short(SummaryContent::Explained),
             Layout::Full => full::render(self.conclusions, self.folder, prose_width()),
         };
 
@@ -151,10 +151,12 @@ impl<'c, 'a> Summary<'c, 'a> {
             let command = command.in_directory(start).render(Reader::User);
             ending
                 .closing
-                .push(Part::Step(Step::Literal("Confirm", command)));
+                .push(BlockPart::Step(Step::Literal("Confirm", command)));
         }
         for (label, path) in written.iter().flat_map(|written| written.main_files()) {
-            ending.closing.push(Part::Step(Step::Literal(label, path)));
+            ending
+                .closing
+                .push(BlockPart::Step(Step::Literal(label, path)));
         }
         answer::print(ending, self.conclusions, self.folder);
     }
@@ -196,7 +198,7 @@ impl<'c, 'a> Summary<'c, 'a> {
         if self.conclusions.limits().is_empty() {
             ending
                 .closing
-                .extend(limits::why_no_verdict(self.conclusions.records()).map(Part::Text));
+                .extend(limits::why_no_verdict(self.conclusions.records()).map(BlockPart::Text));
         }
     }
 
@@ -215,8 +217,8 @@ impl<'c, 'a> Summary<'c, 'a> {
         if let Some(next) = next {
             let command = next.command.in_directory(start).render(Reader::User);
             let advice = [
-                Part::Text(format!("{}:", next.purpose)),
-                Part::Step(Step::Literal("Next", command)),
+                BlockPart::Text(format!("{}:", next.purpose)),
+                BlockPart::Step(Step::Literal("Next", command)),
             ];
             ending.advise(&next.question, advice);
         }

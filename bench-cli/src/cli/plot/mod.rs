@@ -18,7 +18,7 @@ use bench_harness::results::Plots;
 use bench_report::formats::markdown;
 use bench_report::formats::terminal::fits;
 use bench_report::plot::SlopeAxis;
-use bench_report::plot::{Choices, Figures, Selection};
+use bench_report::plot::{Choices, Selection, SelectionPlots};
 use bench_report::{Sweep, plot};
 use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::options::usage::UsageError;
@@ -363,7 +363,7 @@ fn redraw(
     } else {
         selection.judge_shown_series(&conclusions)
     };
-    let figures = Figures::new(&selection);
+    let figures = SelectionPlots::new(&selection);
     // A figure that is refused must not follow a table that looks like success.
     let picture = match &args.plot {
         _ if output_file == OutputFile::HasVersions || !has_figures(&conclusions) => None,
@@ -545,7 +545,7 @@ fn compare_all(
         fit_notes::note_stored_ranges(&in_folders);
     }
     let selection = Selection::from_combined(&combined, choices)?.with_slopes_against(of_slopes);
-    let figures = Figures::new(&selection);
+    let figures = SelectionPlots::new(&selection);
     let svg = match (&args.plot, of_versions) {
         (Some(name), _) => figures.draw(name)?,
         (None, Some(figure)) => figure.svg,

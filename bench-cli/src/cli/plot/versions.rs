@@ -14,7 +14,7 @@ use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::store::Snapshot;
 use bench_sweep::store::folder::{csv_of, has_rows};
-use bench_sweep::store::versions::{Flaw, History, read_named_with_paths};
+use bench_sweep::store::versions::{Flaw, VersionHistory, read_named_with_paths};
 
 use super::PlotArgs;
 use crate::cli::sweeps::{Sweeps, labels};
@@ -71,7 +71,7 @@ impl Versions {
     /// Adds the versions of `sweep`, and says what those without rows lack.
     fn add(&mut self, sweep: &Path) -> anyhow::Result<Vec<Arc<Snapshot>>> {
         let latest = Snapshot::read(&csv_of(sweep).with_file_name(""))?;
-        let history = History::read(&latest, true, None);
+        let history = VersionHistory::read(&latest, true, None);
         let distinct = history.distinct();
         let folders = Vec::from_iter(distinct.iter().map(|stored| stored.path().to_owned()));
         note_omissions(&history, &folders, sweep);
@@ -148,7 +148,7 @@ impl Versions {
 }
 
 /// Says which versions of `sweep` are not `shown`, and why.
-fn note_omissions(history: &History, shown: &[PathBuf], sweep: &Path) {
+fn note_omissions(history: &VersionHistory, shown: &[PathBuf], sweep: &Path) {
     let earlier = history.earlier.iter().map(|member| &member.stored);
     let mixed: Vec<String> = earlier
         .chain([&history.stored])

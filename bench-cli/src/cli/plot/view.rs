@@ -4,7 +4,7 @@ use bench_data::record::Metric;
 use bench_report::plot::clipping::ViewRange;
 use bench_report::plot::page::{Height, Page, Width};
 use bench_report::plot::rename::Rename;
-use bench_report::plot::{Choices, Metrics};
+use bench_report::plot::{Choices, MetricSelection};
 use bench_runner::errln;
 use bench_runner::options::usage::UsageError;
 use clap::Args;
@@ -17,7 +17,7 @@ pub(super) struct ViewArgs {
     /// steady is the steady-state median. One metric gives one chart, or a grid of charts if further parameters vary.
     /// [default: median,max; with msgs in trade-off and in tables; steady or else median in slopes]
     #[arg(long, value_name = "LIST", conflicts_with = "all_quantiles")]
-    #[arg(value_delimiter = ',', value_parser = Metrics::parse_item)]
+    #[arg(value_delimiter = ',', value_parser = MetricSelection::parse_item)]
     pub y: Vec<Metric>,
     /// Show only these series, such as hub,tree
     ///
@@ -148,7 +148,7 @@ impl ViewArgs {
             .with_limits(!self.no_limits)
             .with_log_x(self.log_x)
             .with_log_y(self.log_y)
-            .with_metrics(Metrics::new(&self.y))
+            .with_metrics(MetricSelection::new(&self.y))
             .with_ranges(
                 self.x_range.unwrap_or_default(),
                 self.y_range.unwrap_or_default(),

@@ -18,10 +18,10 @@ use bench_runner::runner::ExecutedRun;
 use bench_runner::{errln, out, outln};
 use bench_test::flags::search_args::SearchArgs;
 use bench_test::search::{
-    Exploration, Explorer, FailedTrial, FirstFailure, Progress, SearchAnswer, SearchStage,
-    ShrunkFailure, Tally,
+    Exploration, Explorer, FailedTrial, FirstFailure, RunGroup, SearchAnswer, SearchProgress,
+    SearchStage, ShrunkFailure,
 };
-use bench_test::suite::{Observer, RunReport};
+use bench_test::suite::{RunReport, SuiteObserver};
 use indicatif::{ProgressBar, ProgressStyle};
 
 use crate::cli::flags::cargo_workspace;
@@ -66,11 +66,11 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
     let started = Instant::now();
     let took = || node::durations::format(Duration::from_secs(started.elapsed().as_secs()));
     let ended = explorer.run(Path::new("."), &mut |progress| match progress {
-        Progress::Stage(SearchStage::Search) => bar.inc(1),
-        Progress::Stage(SearchStage::Reduce(failing)) => {
+        SearchProgress::Stage(SearchStage::Search) => bar.inc(1),
+        SearchProgress::Stage(SearchStage::Reduce(failing)) => {
             bar.set_message(format!("; shrinking a failure: {}", size(failing)))
         }
-        Progress::Failed(number, report, tactics) => bar.suspend(|| {
+        SearchProgress::Failed(number, report, tactics) => bar.suspend(|| {
             let lead = report
                 .judgement
                 .lead()
@@ -82,7 +82,7 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
                 .for_each(|_| outln!("Its tactics: {}", tactics.join(" ")));
             ending::print_step("Rerun", &report.command().render(Reader::User));
         }),
-        Progress::RealTime(reason) => bar.suspend(|| {
+        SearchProgress::RealTime(reason) => bar.suspend(|| {
             outln!("Searching in real time, since {reason}");
             outln!("That is slower, has no stalls or aimed faults, and a failure may not repeat.");
             container::advice(bin, search.node.source.as_ref())
@@ -193,7 +193,7 @@ fn print_account(
 }
 
 /// Prints the `sentence` about the number of runs and their first finding, if there is one, and how to rerun it.
-fn print_tally(tally: &Tally, sentence: impl Fn(String, String) -> String) {
+fn print_tally(tally: &RunGroup, sentence: impl Fn(String, String) -> String) {
     let Some(first) = tally.finding() else { return };
     outln!(
         "{}",
@@ -305,7 +305,7 @@ struct FailurePrinter {
     spinner: ProgressBar,
 }
 
-impl Observer for FailurePrinter {
+impl SuiteObserver for FailurePrinter {
     fn clock_decided(&mut self, _config: &TestConfig, fallback: Option<&str>) {
         fallback.inspect(|reason| outln!("Nodes run in real time, since {reason}\n"));
     }

@@ -12,7 +12,7 @@ use bench_runner::parallel::cores;
 use bench_runner::runner::probe;
 use bench_runner::{errln, outln};
 use bench_sweep::campaign::sweep::{Existing, Jobs, Options};
-use bench_sweep::campaign::waves::simulation::Simulation;
+use bench_sweep::campaign::waves::simulation::SimulatedSearch;
 use bench_sweep::campaign::{sweep, waves};
 use bench_sweep::engine::{Backend, Engine};
 use bench_sweep::store::Snapshot;
@@ -66,7 +66,9 @@ fn print_remaining_runs(
         return print_plan(stored, spec, left, None, options);
     }
     let plan = plan(&request, &waves::attempts_so_far(stored, options))?;
-    if Simulation::before(stored, &request, options)?.is_some() && probe::can_simulate().is_ok() {
+    if SimulatedSearch::before(stored, &request, options)?.is_some()
+        && probe::can_simulate().is_ok()
+    {
         errln!(
             "if the node can run in simulated time, the search happens there first, and Maelstrom skips the short runs"
         );

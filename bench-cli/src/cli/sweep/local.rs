@@ -20,7 +20,7 @@ use bench_sweep::campaign::sweep::succession::ignored_parameter;
 use bench_sweep::campaign::sweep::{self, Existing, Options, SweepResult};
 use bench_sweep::campaign::waves::{self, LastWave};
 use bench_sweep::store::shrink::{DroppedTimeouts, note_addition};
-use bench_sweep::store::versions::{History, Lock, Version};
+use bench_sweep::store::versions::{Lock, Version, VersionHistory};
 use bench_sweep::store::{Snapshot, folder};
 use bench_sweep::supervise::stop::Stop;
 
@@ -99,7 +99,7 @@ impl OutputFolder {
 
     /// Reads the stored versions of the sweep (`NAME`, `NAME.v1` and so on). Returns `None` unless this command may
     /// archive the current version or restore an earlier one.
-    fn movable_versions(&self, stored: &Snapshot, args: &SweepArgs) -> Option<History> {
+    fn movable_versions(&self, stored: &Snapshot, args: &SweepArgs) -> Option<VersionHistory> {
         let existing = args.existing();
         let resumes = existing == Existing::Resume && !args.description.has_spec();
         // If the stored sweep found that the node ignores a parameter, the user is probably correcting the command.
@@ -107,7 +107,7 @@ impl OutputFolder {
         if self.shard.is_some() || existing == Existing::Replace {
             return None;
         }
-        let history = History::read(stored, args.place.given(), None);
+        let history = VersionHistory::read(stored, args.place.given(), None);
         (resumes || ignored_parameter(stored).is_some() || history.needs_new_version())
             .then_some(history)
     }
@@ -486,7 +486,7 @@ fn read_versions(
         return None;
     }
 
-    let history = History::read(stored, args.place.given(), Some(spec));
+    let history = VersionHistory::read(stored, args.place.given(), Some(spec));
     let version = versions::version(&history, args, options);
     let wanted = versions::wanted_runs(args, spec, options);
     let earlier = Earlier::read(&history, wanted, args.existing() == Existing::Replace);

@@ -29,7 +29,7 @@ use bench_sweep::engine::Backend;
 use bench_sweep::store::OtherSettings;
 use bench_sweep::store::Snapshot;
 use bench_sweep::store::shrink::TimeoutSelection;
-use bench_sweep::store::versions::{History, Lock};
+use bench_sweep::store::versions::{Lock, VersionHistory};
 use bench_test::flags::settings_args;
 use bench_test::flags::settings_args::SettingsArgs;
 use bench_test::flags::shared::BuildArgs;
@@ -40,7 +40,7 @@ use self::report::SweepReport;
 use self::shard::ShardChoice;
 use self::slurm::ClusterArgs;
 use super::flags::description::DescriptionArgs;
-use super::flags::display::{Detail, FormatArgs, PlotsArgs};
+use super::flags::display::{FormatArgs, PlotsArgs, ProgressDetail};
 use super::flags::limits::LimitArgs;
 use super::flags::resolve::Resolver;
 use super::flags::resumed::Resumed;
@@ -274,7 +274,7 @@ impl SweepArgs {
     fn read_resumed(
         &self,
         folders: &[&Snapshot],
-        history: Option<History>,
+        history: Option<VersionHistory>,
     ) -> anyhow::Result<Resumed> {
         let mut resumed = Resumed::read(folders, self.existing(), history)?;
         resumed.is_announced = !self.runs.verbosity.quiet;
@@ -317,7 +317,7 @@ impl SweepArgs {
 
     /// Returns whether the progress is drawn in place.
     fn has_status_area(&self) -> bool {
-        self.runs.detail() == Detail::Runs && !self.dry_run && self.shard.is_none()
+        self.runs.detail() == ProgressDetail::Runs && !self.dry_run && self.shard.is_none()
     }
 
     pub(super) fn existing(&self) -> Existing {

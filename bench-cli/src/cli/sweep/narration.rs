@@ -1,7 +1,7 @@
 //! What a sweep says while it runs: its progress, each answer as soon as it is known, and any change of an answer.
 
 use bench_analysis::conclusions::best_timeouts::BestTimeouts;
-use bench_analysis::conclusions::{Basis, ChallengeOutcome, ChallengeResult};
+use bench_analysis::conclusions::{ChallengeOutcome, ChallengeResult, SupportingRuns};
 use bench_analysis::plan::provisional::first_estimate;
 use bench_analysis::plan::{NextSteps, SweepRequest, plan};
 use bench_analysis::runs::{Length, NodeVariant, Purpose};
@@ -14,7 +14,7 @@ use bench_report::block::{self, Block, Ending};
 use bench_report::sentences;
 use bench_runner::options::engine::EngineKind;
 use bench_sweep::campaign::sweep::{Event, Existing, Observer};
-use bench_sweep::campaign::waves::{Narrator, Stage, patch_file};
+use bench_sweep::campaign::waves::{Narrator, SweepStage, patch_file};
 use bench_sweep::store::Snapshot;
 use bench_sweep::store::folder;
 
@@ -66,7 +66,10 @@ impl Announced {
         Some(Announced {
             limits: answer.limits.clone(),
             run: best.run().clone(),
-            awaits_maelstrom: matches!(answer.basis, Basis::AwaitsMaelstrom | Basis::Unchecked(_)),
+            awaits_maelstrom: matches!(
+                answer.basis,
+                SupportingRuns::AwaitsMaelstrom | SupportingRuns::Unchecked(_)
+            ),
         })
     }
 
@@ -418,10 +421,10 @@ impl Observer for Narration<'_> {
 }
 
 impl Narrator for Narration<'_> {
-    fn begins(&mut self, stage: Stage<'_>) -> anyhow::Result<()> {
-        self.is_simulated_part = matches!(stage, Stage::Simulation);
+    fn begins(&mut self, stage: SweepStage<'_>) -> anyhow::Result<()> {
+        self.is_simulated_part = matches!(stage, SweepStage::Simulation);
         match stage {
-            Stage::Simulation => {
+            SweepStage::Simulation => {
                 if self.sweep.options.existing == Existing::Replace {
                     artifacts::remove(&self.sweep.options.directory)?;
                 }
@@ -430,7 +433,7 @@ impl Narrator for Narration<'_> {
                 self.screen
                     .progress("Searching in simulated time first, which takes seconds");
             }
-            Stage::Check {
+            SweepStage::Check {
                 attempts,
                 runs,
                 duration,
@@ -448,7 +451,7 @@ impl Narrator for Narration<'_> {
                     self.screen.note(&check);
                 }
             }
-            Stage::OnlyMaelstrom { obstacle } => {
+            SweepStage::OnlyMaelstrom { obstacle } => {
                 if let Some(reason) = obstacle {
                     self.screen
                         .note(&format!("Maelstrom searches by itself, since {reason}"));

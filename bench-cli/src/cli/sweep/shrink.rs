@@ -11,7 +11,7 @@ use bench_sweep::store::Snapshot;
 use bench_sweep::store::shrink::{
     DroppedTimeouts, TimeoutSelection, is_selection, left_out_timeouts,
 };
-use bench_sweep::store::versions::History;
+use bench_sweep::store::versions::VersionHistory;
 
 use super::{SweepArgs, versions};
 use crate::cli::output::artifacts;
@@ -32,7 +32,7 @@ pub(super) fn find_dropped(
 
     // The command can be repeated, as after Ctrl-C.
     if stored.spec()?.is_some_and(|spec| !selection.overlaps(spec)) {
-        let history = History::read(stored, args.place.given(), None);
+        let history = VersionHistory::read(stored, args.place.given(), None);
         if let Some(version) = history
             .earlier
             .iter()
@@ -85,7 +85,7 @@ pub(super) fn drop_timeouts(
     dropped: &DroppedTimeouts,
     mut stored: Snapshot,
 ) -> anyhow::Result<Snapshot> {
-    let history = History::read(&stored, args.place.given(), None);
+    let history = VersionHistory::read(&stored, args.place.given(), None);
     let what = format!("{} ms ({})", dropped.list(), count(dropped.rows, "run"));
     if args.dry_run {
         errln!(

@@ -8,18 +8,18 @@ use bench_runner::options::engine::EngineKind;
 use bench_source::Source;
 use bench_source::go_stamp::has_go_stamp;
 use bench_sweep::campaign::sweep::succession::{
-    Archival, Reason, Succession, WantedRuns, has_script_lost_parameter, ignored_parameter,
+    Archival, ArchiveReason, Succession, WantedRuns, has_script_lost_parameter, ignored_parameter,
 };
 use bench_sweep::campaign::sweep::{Existing, Options};
 use bench_sweep::store::folder;
-use bench_sweep::store::versions::{History, Version};
+use bench_sweep::store::versions::{Version, VersionHistory};
 
 use super::SweepArgs;
 use crate::cli::output::progress::Screen;
 use crate::cli::output::{artifacts, files};
 
 /// Returns what the folder of this command is to store about its version.
-pub(super) fn version(history: &History, args: &SweepArgs, options: &Options) -> Version {
+pub(super) fn version(history: &VersionHistory, args: &SweepArgs, options: &Options) -> Version {
     Version {
         series: history.series.clone(),
         challenge: args.description.challenge().map(str::to_owned),
@@ -53,7 +53,7 @@ pub(super) fn wanted_runs<'a>(
 ///    the last version in its place.
 /// 4. Reports are rewritten after the move, because they name their folder.
 pub(super) fn make_way(
-    history: &History,
+    history: &VersionHistory,
     args: &SweepArgs,
     spec: &mut SweepSpec,
     options: &mut Options,
@@ -109,7 +109,7 @@ pub(super) fn make_way(
     succession.execute(artifacts::is_own)?;
     if let Some(Archival { reason, folder }) = &succession.archival {
         errln!("{}", describe(reason, folder));
-        if let Reason::Node(bench_sweep::store::Sameness::OtherFiles(files)) = reason
+        if let ArchiveReason::Node(bench_sweep::store::Sameness::OtherFiles(files)) = reason
             && files
                 .iter()
                 .any(|file| has_go_stamp(Path::new(&file.for_screen)))
@@ -118,7 +118,7 @@ pub(super) fn make_way(
                 "Go writes the commit into a program. To keep a sweep across commits, build with -buildvcs=false, as --build does."
             );
         }
-        if !matches!(reason, Reason::Flaw(_)) {
+        if !matches!(reason, ArchiveReason::Flaw(_)) {
             rewrite_reports(folder, &options.directory);
         }
     }
@@ -169,18 +169,18 @@ fn pretend(succession: &Succession<'_>, options: &mut Options) {
     }
 }
 
-fn describe(reason: &Reason, archive: &Path) -> String {
+fn describe(reason: &ArchiveReason, archive: &Path) -> String {
     let archive = archive.display();
     let change = match reason {
-        Reason::Flaw(flaw) => {
+        ArchiveReason::Flaw(flaw) => {
             return format!("{flaw}; the files of that sweep are now in {archive}");
         }
-        Reason::Node(sameness) => sameness.describe(""),
-        Reason::Launch => "the node is now started in another way".to_owned(),
-        Reason::Constants => "other constants of the node are now varied".to_owned(),
-        Reason::Ignored(parameter) => format!("the node ignored the {}", parameter.words()),
-        Reason::Engine => "the node now runs on another engine".to_owned(),
-        Reason::Challenge => "the node is now measured for another challenge".to_owned(),
+        ArchiveReason::Node(sameness) => sameness.describe(""),
+        ArchiveReason::Launch => "the node is now started in another way".to_owned(),
+        ArchiveReason::Constants => "other constants of the node are now varied".to_owned(),
+        ArchiveReason::Ignored(parameter) => format!("the node ignored the {}", parameter.words()),
+        ArchiveReason::Engine => "the node now runs on another engine".to_owned(),
+        ArchiveReason::Challenge => "the node is now measured for another challenge".to_owned(),
     };
     format!("{change}; its earlier sweep is now {archive}")
 }

@@ -8,7 +8,7 @@ use bench_runner::options::engine::ClockKind;
 use bench_runner::output::{terminal, wrap};
 use bench_runner::runner::ExecutedRun;
 use bench_runner::{out, outln};
-use bench_test::suite::{Observer, RunReport, TestCase, TestReport, TestSuite, Verdict};
+use bench_test::suite::{RunReport, SuiteObserver, SuiteVerdict, TestCase, TestReport, TestSuite};
 use indicatif::ProgressBar;
 
 use super::ending::{self, Headline};
@@ -54,7 +54,7 @@ struct Printer {
     spinner: ProgressBar,
 }
 
-impl Observer for Printer {
+impl SuiteObserver for Printer {
     fn case_started(&mut self, index: usize, case: &TestCase) {
         (self.cases_left, self.runs_left) = (self.cases - index - 1, case.count);
     }
@@ -78,7 +78,7 @@ impl Observer for Printer {
             .ok()
             .and_then(|result| text::draw_plots(report, result));
         self.spinner.finish_and_clear();
-        let has_passed = report.verdict == Verdict::Passed;
+        let has_passed = report.verdict == SuiteVerdict::Passed;
         if !has_passed {
             // Drop the warnings of earlier runs, which the user could mistake for causes of this failure.
             self.notes.clear();
@@ -207,7 +207,7 @@ impl Printer {
 
     /// Prints the evidence, and then the headline, which a long explanation must not push off the screen.
     fn print_failure(&self, report: &RunReport, run: &ExecutedRun) {
-        if report.verdict == Verdict::Interrupted {
+        if report.verdict == SuiteVerdict::Interrupted {
             Headline::of_run(report).print();
             return print_interrupted(run);
         }
@@ -235,8 +235,9 @@ impl Printer {
     }
 
     fn container_advice(&self, report: &RunReport) -> Option<String> {
-        let is_useful =
-            report.fallback.is_some() && !self.is_quiet && report.verdict != Verdict::NotStarted;
+        let is_useful = report.fallback.is_some()
+            && !self.is_quiet
+            && report.verdict != SuiteVerdict::NotStarted;
         is_useful.then(|| container_advice(&report.case.config.node))?
     }
 }

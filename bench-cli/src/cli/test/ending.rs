@@ -3,12 +3,12 @@
 //! JSON, JUnit and `run.html` have [`RunReport::sentence`] instead, on whose words scripts rely.
 
 use bench_report::formats::terminal::block::step_line;
-use bench_runner::challenge::ChallengeOutcome;
+use bench_runner::challenge::StageVerdict;
 use bench_runner::judge::Cause;
 use bench_runner::options::command_line::Reader;
 use bench_runner::output::{terminal, wrap};
 use bench_runner::{out, outln};
-use bench_test::suite::{RunReport, Verdict};
+use bench_test::suite::{RunReport, SuiteVerdict};
 
 use super::text::page_line;
 use crate::cli::output::answer::highlight;
@@ -34,17 +34,19 @@ impl Headline {
             .all(|finding| finding.cause == Cause::Limits);
         let finding = format!(" – {}", report.headline);
         let (result, reason) = match report.verdict {
-            Verdict::Passed => of_valid_run(report),
-            Verdict::ChallengeFailed if misses_limits => (
+            SuiteVerdict::Passed => of_valid_run(report),
+            SuiteVerdict::ChallengeFailed if misses_limits => (
                 "missed",
                 format!(" with {}{}", report.headline, report.deviation()),
             ),
-            Verdict::ChallengeFailed | Verdict::Invalid | Verdict::Crashed => {
+            SuiteVerdict::ChallengeFailed | SuiteVerdict::Invalid | SuiteVerdict::Crashed => {
                 ("failed", report.with_maelstroms_verdict(finding))
             }
-            Verdict::Unknown => ("undecided", finding),
-            Verdict::NotStarted | Verdict::RunnerFailed | Verdict::Stale => ("no result", finding),
-            Verdict::Interrupted => ("interrupted", String::new()),
+            SuiteVerdict::Unknown => ("undecided", finding),
+            SuiteVerdict::NotStarted | SuiteVerdict::RunnerFailed | SuiteVerdict::Stale => {
+                ("no result", finding)
+            }
+            SuiteVerdict::Interrupted => ("interrupted", String::new()),
         };
         Headline {
             title,
@@ -75,14 +77,14 @@ impl Headline {
 fn of_valid_run(report: &RunReport) -> (&'static str, String) {
     let outcome = report.challenge.as_ref().map(|verdict| &verdict.outcome);
     let (mut result, mut reason) = match outcome {
-        Some(ChallengeOutcome::Deviates(flags)) => (
+        Some(StageVerdict::Deviates(flags)) => (
             "valid",
             format!(
                 ", but this run is not challenge {}, which has {flags}",
                 report.case.challenge_name().unwrap_or_default()
             ),
         ),
-        Some(ChallengeOutcome::PassedWithoutMessages) => (
+        Some(StageVerdict::PassedWithoutMessages) => (
             "passed",
             ", although no node sent a message to another one".to_owned(),
         ),
@@ -109,7 +111,7 @@ fn of_valid_run(report: &RunReport) -> (&'static str, String) {
         result = "within the limits";
         reason.insert_str(0, " (partitions not tested)");
     }
-    if let Some(figures) = outcome.and_then(ChallengeOutcome::figures) {
+    if let Some(figures) = outcome.and_then(StageVerdict::figures) {
         reason += &format!(" with {figures}");
     }
     if let Some(finding) = report.reservation() {
@@ -136,7 +138,7 @@ pub(in crate::cli) fn print_repetition(report: &RunReport) {
         .repetition_caveat()
         .iter()
         .for_each(|caveat| outln!("{caveat}"));
-    let is_exact = report.repetition == Some(bench_runner::runner::Repetition::Exact);
+    let is_exact = report.repetition == Some(bench_runner::runner::Reproducibility::Exact);
     print_step(
         if is_exact { "Replay" } else { "Rerun" },
         &report.command().render(Reader::User),

@@ -4,11 +4,11 @@ use bench_runner::config::TestConfig;
 use bench_runner::options::command_line::Reader;
 use bench_runner::options::usage::PROGRAM;
 use bench_runner::output::terminal;
-use bench_runner::runner::Repetition;
+use bench_runner::runner::Reproducibility;
 use bench_runner::{errln, out};
 use bench_test::flags::test_args::EarlyExit;
-use bench_test::suite::roster::{Obstacle, Roster};
-use bench_test::suite::{Observer, RunReport, TestReport, TestSuite, Verdict};
+use bench_test::suite::roster::{ProgramObstacle, Roster};
+use bench_test::suite::{RunReport, SuiteObserver, SuiteVerdict, TestReport, TestSuite};
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus};
 use serde_json::{Value as Json, json};
 
@@ -56,7 +56,7 @@ pub(super) fn junit_of_early_exit(exit: &EarlyExit) -> String {
 /// An observer that prints warnings on stderr, since stdout is reserved for the machine-readable report.
 struct Warnings;
 
-impl Observer for Warnings {
+impl SuiteObserver for Warnings {
     fn clock_decided(&mut self, _config: &TestConfig, fallback: Option<&str>) {
         if fallback.is_none() {
             with_address_notice(|notice| errln!("warning: {notice}"));
@@ -97,12 +97,12 @@ fn json_line(verdict: &str, fields: &Json) -> String {
 
 fn json(run: &RunReport) -> Json {
     let repeats = match run.repetition {
-        Some(Repetition::Exact) => Some(true),
-        Some(Repetition::Differs | Repetition::RealTime) => Some(false),
-        Some(Repetition::Unchecked | Repetition::Interrupted(_)) | None => None,
+        Some(Reproducibility::Exact) => Some(true),
+        Some(Reproducibility::Differs | Reproducibility::RealTime) => Some(false),
+        Some(Reproducibility::Unchecked | Reproducibility::Interrupted(_)) | None => None,
     };
     json!({
-        "passed": run.verdict == Verdict::Passed,
+        "passed": run.verdict == SuiteVerdict::Passed,
         "challenge": run.case.challenge_name(),
         "test": run.case.name,
         "seed": run.case.config.seed,
@@ -128,7 +128,7 @@ pub(super) fn junit(runs: &[RunReport], roster: &Roster) -> String {
     junit_document(runs.iter().map(junit_case).chain(untested))
 }
 
-fn untested_case(challenge: &str, obstacle: &Obstacle) -> TestCase {
+fn untested_case(challenge: &str, obstacle: &ProgramObstacle) -> TestCase {
     let mut status = TestCaseStatus::non_success(NonSuccessKind::Failure);
     status.set_message(terminal::plain(&obstacle.sentence(challenge)).into_owned());
 
@@ -142,7 +142,7 @@ fn junit_case(run: &RunReport) -> TestCase {
     // why a reply is wrong.
     let plain = |text: &str| terminal::plain(text).into_owned();
     let mut status = TestCaseStatus::success();
-    if run.verdict != Verdict::Passed {
+    if run.verdict != SuiteVerdict::Passed {
         status = TestCaseStatus::non_success(NonSuccessKind::Failure);
         status.set_message(plain(&run.sentence()));
         status.set_description(plain(

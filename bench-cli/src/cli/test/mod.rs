@@ -19,7 +19,7 @@ use bench_runner::options::node::NodeCommand;
 use bench_runner::process::orphans;
 use bench_runner::runner::probe;
 use bench_runner::{errln, out};
-use bench_test::flags::test_args::{EarlyExit, Invocation, TestFormat};
+use bench_test::flags::test_args::{EarlyExit, TestFormat, TestInvocation};
 use bench_test::suite::roster::Roster;
 
 use super::flags::cargo_workspace;
@@ -47,21 +47,21 @@ pub fn main(arguments: impl Iterator<Item = OsString>) -> ExitCode {
     })
 }
 
-fn prepare(arguments: &[OsString]) -> Result<(Invocation, Roster), EarlyExit> {
-    let prepared = Invocation::prepare(arguments)?;
+fn prepare(arguments: &[OsString]) -> Result<(TestInvocation, Roster), EarlyExit> {
+    let prepared = TestInvocation::prepare(arguments)?;
     cargo_workspace::ensure_no_member(Path::new(STORE)).map_err(anyhow::Error::from)?;
     prepared.0.suite.ensure_room()?;
     Ok(prepared)
 }
 
 fn run(
-    Invocation {
+    TestInvocation {
         suite,
         format,
         is_quiet,
         is_verbose,
         warnings,
-    }: Invocation,
+    }: TestInvocation,
     roster: &Roster,
 ) -> u8 {
     // Skip this if a sweep started the test: the sweep has already checked the flags and killed any leftover

@@ -1,11 +1,11 @@
 //! The table that ends a test of several challenges with `--source`.
 
-use bench_runner::challenge::ChallengeOutcome;
+use bench_runner::challenge::StageVerdict;
 use bench_runner::output::sheet::Sheet;
 use bench_runner::output::terminal;
 use bench_runner::{out, outln};
-use bench_test::suite::roster::{Entry, Obstacle, Roster};
-use bench_test::suite::{RunReport, TestReport, Verdict};
+use bench_test::suite::roster::{ProgramObstacle, Roster, RosterEntry};
+use bench_test::suite::{RunReport, SuiteVerdict, TestReport};
 
 use super::ending::Headline;
 
@@ -38,16 +38,16 @@ pub(super) fn print(roster: &Roster, report: &TestReport) {
     );
 }
 
-fn verdict(entry: &Entry, report: &TestReport) -> &'static str {
+fn verdict(entry: &RosterEntry, report: &TestReport) -> &'static str {
     // A challenge stops at its first failure, so its last run decides.
     let last_run = report
         .runs
         .iter()
         .rfind(|run| run.case.challenge_name() == Some(entry.challenge));
     match (&entry.obstacle, last_run) {
-        (Some(Obstacle::NoProgram), _) => "not tested: no program fits",
-        (Some(Obstacle::SeveralPrograms(_)), _) => "not tested: several programs fit",
-        (Some(Obstacle::BuildFailed(_)), _) => "not tested: the build failed",
+        (Some(ProgramObstacle::NoProgram), _) => "not tested: no program fits",
+        (Some(ProgramObstacle::SeveralPrograms(_)), _) => "not tested: several programs fit",
+        (Some(ProgramObstacle::BuildFailed(_)), _) => "not tested: the build failed",
         (None, None) => "not tested",
         (None, Some(run)) => verdict_of_run(run),
     }
@@ -56,11 +56,11 @@ fn verdict(entry: &Entry, report: &TestReport) -> &'static str {
 fn verdict_of_run(run: &RunReport) -> &'static str {
     let outcome = run.challenge.as_ref().map(|verdict| &verdict.outcome);
     match (run.verdict, outcome) {
-        (Verdict::Passed, Some(ChallengeOutcome::Deviates(_))) => "valid, but with other flags",
-        (Verdict::Passed, Some(ChallengeOutcome::PassedWithoutMessages)) => {
+        (SuiteVerdict::Passed, Some(StageVerdict::Deviates(_))) => "valid, but with other flags",
+        (SuiteVerdict::Passed, Some(StageVerdict::PassedWithoutMessages)) => {
             "passed, with a warning"
         }
-        (Verdict::Passed, _) if run.reservation().is_some() => "passed, with a warning",
+        (SuiteVerdict::Passed, _) if run.reservation().is_some() => "passed, with a warning",
         _ => Headline::of_run(run).result,
     }
 }

@@ -11,17 +11,17 @@ use bench_harness::results::Plots;
 use bench_harness::settings::WorkloadKind;
 use bench_report::formats::terminal::block::step_line;
 use bench_report::plot;
-use bench_runner::challenge::ChallengeOutcome;
+use bench_runner::challenge::StageVerdict;
 use bench_runner::config::TestConfig;
 use bench_runner::error::RunError;
 use bench_runner::options::command_line::Reader;
 use bench_runner::options::engine::ClockKind;
-use bench_runner::page::Traffic;
+use bench_runner::page::SentMessages;
 use bench_runner::process::orphans;
 use bench_runner::runner::{ExecutedRun, TestResult};
 use bench_runner::{out, outln};
 use bench_test::suite::roster::Roster;
-use bench_test::suite::{Observer, RunReport, TestCase, TestReport, TestSuite, Verdict};
+use bench_test::suite::{RunReport, SuiteObserver, SuiteVerdict, TestCase, TestReport, TestSuite};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 
 use super::ending::{self, Headline};
@@ -46,12 +46,12 @@ pub(super) fn run(suite: &TestSuite, roster: &Roster) -> TestReport {
         && report
             .runs
             .last()
-            .is_some_and(|last| last.verdict == Verdict::Passed)
+            .is_some_and(|last| last.verdict == SuiteVerdict::Passed)
     {
         let others = report
             .runs
             .iter()
-            .filter(|run| run.verdict != Verdict::Passed);
+            .filter(|run| run.verdict != SuiteVerdict::Passed);
         let names: Vec<&str> = others.filter_map(|run| run.case.challenge_name()).collect();
         outln!();
         Headline {
@@ -75,7 +75,7 @@ struct Printer {
     spinner: ProgressBar,
 }
 
-impl Observer for Printer {
+impl SuiteObserver for Printer {
     fn case_started(&mut self, index: usize, case: &TestCase) {
         (self.cases_left, self.runs_left) = (self.cases - index - 1, case.count);
         if self.cases > 1
@@ -131,7 +131,7 @@ impl Observer for Printer {
         {
             out!("\n{advice}\n");
         }
-        self.has_failure |= report.verdict != Verdict::Passed;
+        self.has_failure |= report.verdict != SuiteVerdict::Passed;
         let ends_challenge = is_last && report.case.challenge.is_some();
         if ends_challenge {
             print_challenge_notes(report);
@@ -145,21 +145,27 @@ impl Observer for Printer {
         }
         // These are Maelstrom's last lines, which scripts look for.
         match report.verdict {
-            Verdict::Passed if is_last && self.cases_left == 0 && !self.has_failure => {
+            SuiteVerdict::Passed if is_last && self.cases_left == 0 && !self.has_failure => {
                 outln!("\n\nEverything looks good! ヽ(‘ー`)ノ");
             }
-            Verdict::Invalid => outln!("\n\nAnalysis invalid! (ﾉಥ益ಥ）ﾉ ┻━┻"),
-            Verdict::Unknown => {
+            SuiteVerdict::Invalid => outln!("\n\nAnalysis invalid! (ﾉಥ益ಥ）ﾉ ┻━┻"),
+            SuiteVerdict::Unknown => {
                 outln!("\n\nErrors occurred during analysis, but no anomalies found. ಠ~ಠ")
             }
-            Verdict::Crashed | Verdict::NotStarted | Verdict::RunnerFailed | Verdict::Stale => {
+            SuiteVerdict::Crashed
+            | SuiteVerdict::NotStarted
+            | SuiteVerdict::RunnerFailed
+            | SuiteVerdict::Stale => {
                 outln!("The run broke: {}", explanation(report));
             }
-            Verdict::Passed | Verdict::ChallengeFailed | Verdict::Interrupted => {}
+            SuiteVerdict::Passed | SuiteVerdict::ChallengeFailed | SuiteVerdict::Interrupted => {}
         }
         if ends_challenge
             && report.signal.is_none()
-            && !matches!(report.verdict, Verdict::RunnerFailed | Verdict::Stale)
+            && !matches!(
+                report.verdict,
+                SuiteVerdict::RunnerFailed | SuiteVerdict::Stale
+            )
         {
             outln!();
             Headline::of_run(report).print();
@@ -170,11 +176,11 @@ impl Observer for Printer {
 /// Returns whether the verdict's sentence says something that Maelstrom's results and the explanation do not.
 fn adds_to_results(report: &RunReport) -> bool {
     match report.verdict {
-        Verdict::Passed => report.reservation().is_some(),
-        Verdict::Invalid => {
+        SuiteVerdict::Passed => report.reservation().is_some(),
+        SuiteVerdict::Invalid => {
             report.witnesses.is_empty() || report.validity != Some(Validity::Invalid)
         }
-        Verdict::Unknown => report.validity != Some(Validity::Unknown),
+        SuiteVerdict::Unknown => report.validity != Some(Validity::Unknown),
         _ => false,
     }
 }
@@ -186,27 +192,26 @@ pub(super) fn is_last_of_challenge(report: &RunReport, runs_left: u64) -> bool {
         .case
         .stage_number()
         .is_none_or(|(stage, stages)| stage == stages);
-    report.verdict != Verdict::Passed || runs_left == 0 && is_last_stage
+    report.verdict != SuiteVerdict::Passed || runs_left == 0 && is_last_stage
 }
 
 /// Suggests running `soak` after a test has passed in simulated time. Each simulated run tries only one
 /// thread schedule, so it can miss race conditions.
 pub(super) fn soak_advice(report: &RunReport) -> Option<String> {
-    (report.verdict == Verdict::Passed && report.case.config.clock == ClockKind::Simulated).then(
-        || {
+    (report.verdict == SuiteVerdict::Passed && report.case.config.clock == ClockKind::Simulated)
+        .then(|| {
             format!(
                 "To search for races: {}",
                 report.case.soak_command().render(Reader::User)
             )
-        },
-    )
+        })
 }
 
 /// Returns the run's explanation. If `--bin` was given a whole command instead of a file, returns advice on
 /// the correct flags instead.
 pub(super) fn explanation(report: &RunReport) -> String {
     let node = &report.case.config.node;
-    if report.verdict == Verdict::NotStarted
+    if report.verdict == SuiteVerdict::NotStarted
         && let Some(advice) = usage::advice(&node.bin.to_string_lossy(), &node.args)
     {
         return advice;
@@ -276,7 +281,7 @@ pub(super) fn traffic(result: &TestResult) -> Option<String> {
         return None;
     }
 
-    let description = Traffic::describe(&result.history, &result.journal);
+    let description = SentMessages::describe(&result.history, &result.journal);
     let description = description.trim_end();
     (!description.is_empty()).then(|| description.to_owned())
 }
@@ -327,10 +332,13 @@ fn print_challenge_notes(report: &RunReport) {
         .chain(&unchecked_demand(report))
         .for_each(|note| outln!("{note}"));
     let has_verdict = report.signal.is_none()
-        && !matches!(report.verdict, Verdict::RunnerFailed | Verdict::Stale);
+        && !matches!(
+            report.verdict,
+            SuiteVerdict::RunnerFailed | SuiteVerdict::Stale
+        );
     if let Some(name) = report.case.challenge_name()
         && has_verdict
-        && report.verdict != Verdict::Passed
+        && report.verdict != SuiteVerdict::Passed
     {
         // Scripts look for this line.
         outln!("Challenge {name} is not passed.");
@@ -340,7 +348,7 @@ fn print_challenge_notes(report: &RunReport) {
 /// Names what the text of a passed challenge demands beyond its run, with the command that checks it.
 pub(super) fn unchecked_demand(report: &RunReport) -> Option<String> {
     let (challenge, _) = report.case.challenge?;
-    (report.verdict == Verdict::Passed && challenge.demands_partitions()).then(|| {
+    (report.verdict == SuiteVerdict::Passed && challenge.demands_partitions()).then(|| {
         let check = match soak_advice(report) {
             Some(_) => "The search for races checks that too.".to_owned(),
             None => format!(
@@ -358,7 +366,7 @@ pub(super) fn ranking(report: &RunReport) -> Option<String> {
         .challenge
         .as_ref()
         .filter(|verdict| verdict.is_passed())?;
-    let ChallengeOutcome::Efficiency { msgs_per_op, .. } = verdict.outcome else {
+    let StageVerdict::Efficiency { msgs_per_op, .. } = verdict.outcome else {
         return None;
     };
     Some(published::compared(

@@ -18,7 +18,7 @@ use bench_runner::options::durations::DefaultUnit;
 use bench_runner::options::engine::{ClockKind, EngineKind};
 use bench_runner::options::size_limits::{MAX_RUNS, count};
 use bench_runner::{errln, outln};
-use bench_sweep::campaign::sweep::{CSV_FILE, Existing, Watch};
+use bench_sweep::campaign::sweep::{CSV_FILE, EarlyStopWatch, Existing};
 use bench_sweep::campaign::tune::{self, Searches};
 use bench_sweep::campaign::waves;
 use bench_sweep::engine::Backend;
@@ -213,7 +213,7 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
     if has_unknown_speed(&spec.sweep) {
         screen.await_measurement();
     }
-    let mut watch = Watch::new(&spec.sweep, &options, &mut screen);
+    let mut watch = EarlyStopWatch::new(&spec.sweep, &options, &mut screen);
     watch.ensure_rows_are_usable(&stored)?;
     let searches = tune::run_each(stored, &spec, given.as_ref(), &options, &mut watch);
     if let Err(error) = &searches {

@@ -19,7 +19,7 @@ use bench_runner::output::wrap;
 use bench_runner::{out, outln};
 use bench_sweep::campaign::sweep::{Options, StoredSweep};
 use bench_sweep::campaign::tune::{
-    Budget, Edge, Ending, Recommendation, Scenario, TuneResult, TuneSpec,
+    Budget, Edge, ScenarioSearch, SearchEnd, TuneResult, TuneSpec, TunedConfiguration,
 };
 
 use super::{MINIMIZE, has_unknown_speed};
@@ -71,7 +71,7 @@ fn with_engine(engine: EngineKind) -> &'static str {
     }
 }
 
-pub(super) fn print_heading(Scenario { flags, .. }: &Scenario) {
+pub(super) fn print_heading(ScenarioSearch { flags, .. }: &ScenarioSearch) {
     if !flags.is_empty() {
         outln!("\nwith {flags}:");
     }
@@ -127,16 +127,16 @@ pub(super) fn print_run_counts(found: &TuneResult, given: Option<&StoredSweep>) 
         count(found.checks, "run")
     ));
     let why = match found.ending {
-        Ending::Settled if std::io::stdout().is_terminal() => return,
-        Ending::Settled => "further runs are unlikely to confirm a clearly better configuration",
-        Ending::Budget => BUDGET_USED_UP,
-        Ending::Interrupted => "it was interrupted",
+        SearchEnd::Settled if std::io::stdout().is_terminal() => return,
+        SearchEnd::Settled => "further runs are unlikely to confirm a clearly better configuration",
+        SearchEnd::Budget => BUDGET_USED_UP,
+        SearchEnd::Interrupted => "it was interrupted",
     };
     outln!("ended: {why}");
 }
 
 /// Prints what the table of best timeouts lacks: the line for scripts, and that a search was cut short.
-pub(super) fn print_beside_table(scenario: &Scenario, found: &TuneResult) {
+pub(super) fn print_beside_table(scenario: &ScenarioSearch, found: &TuneResult) {
     let mut lines = Vec::new();
     if !std::io::stdout().is_terminal() {
         lines.push(match &found.recommended {
@@ -148,7 +148,7 @@ pub(super) fn print_beside_table(scenario: &Scenario, found: &TuneResult) {
             None => format!("no configuration reliably meets {}", scenario.spec.limits),
         });
     }
-    if matches!(found.ending, Ending::Budget) {
+    if matches!(found.ending, SearchEnd::Budget) {
         lines.push(format!("ended: {BUDGET_USED_UP}"));
     }
     if !lines.is_empty() {
@@ -269,13 +269,13 @@ fn print_results(found: &TuneResult, conclusions: &Conclusions<'_>, directory: &
 
 /// Prints the recommendation, its evidence, and the command that repeats it.
 fn print_recommendation(
-    recommendation: &Recommendation,
+    recommendation: &TunedConfiguration,
     series: &[Series<'_>],
     searched: &SweepSpec,
     limits: &Limits,
     extent: Extent,
 ) {
-    let Recommendation {
+    let TunedConfiguration {
         configuration,
         sweep,
         ..
@@ -314,7 +314,7 @@ fn print_recommendation(
 
 /// Says if a recommended value is the highest or the lowest that was tried, with the command that searches beyond.
 fn print_edge(
-    recommendation: &Recommendation,
+    recommendation: &TunedConfiguration,
     searched: &SweepSpec,
     spec: &TuneSpec,
     directory: &Path,
@@ -352,7 +352,7 @@ fn print_edge(
 /// Prints the best near miss: a configuration that beats the recommended one and met the limits in several
 /// runs, but by too small a margin to be confirmed.
 fn print_near_miss(
-    recommendation: &Recommendation,
+    recommendation: &TunedConfiguration,
     series: &[Series<'_>],
     searched: &SweepSpec,
     spec: &TuneSpec,

@@ -11,7 +11,7 @@ use bench_analysis::runs::PartitionKind;
 use bench_analysis::{View, conclude};
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::store::Snapshot;
-use bench_sweep::store::versions::{Flaw, History, read_named_with_paths};
+use bench_sweep::store::versions::{Flaw, VersionHistory, read_named_with_paths};
 
 use super::grid::Grid;
 use super::screen::{Advice, Screen, claims_change};
@@ -433,7 +433,7 @@ impl Desk {
             "an empty folder has another verdict"
         );
         if let Some((version, line)) = self.screen.change() {
-            let history = History::read(
+            let history = VersionHistory::read(
                 &Snapshot::read(&self.place.0.path().join(&self.latest)).unwrap(),
                 true,
                 None,
@@ -658,7 +658,7 @@ impl Desk {
         let cells: Vec<Vec<&str>> = rows
             .map(|row| row.split('|').map(str::trim).collect())
             .collect();
-        let history = History::read(
+        let history = VersionHistory::read(
             &Snapshot::read(&self.place.0.path().join(&self.latest)).unwrap(),
             true,
             None,
@@ -712,7 +712,7 @@ impl Desk {
     }
 
     fn compare(&mut self) {
-        let history = History::read(
+        let history = VersionHistory::read(
             &Snapshot::read(&self.place.0.path().join(&self.latest)).unwrap(),
             true,
             None,

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use bench_data::examples::{example, with_bytes};
-use bench_data::record::{Details, Outcome, StableLatencies, Status};
+use bench_data::record::{Details, RunOutcome, StableLatencies, Status};
 use bench_data::spec::RunSpec;
 use bench_harness::settings::Topology;
 use bench_runner::causes::{Causes, Defect, Explanation};
@@ -79,7 +79,8 @@ impl Bug {
             percent: 0,
             text: LOSS.to_owned(),
         });
-        EngineResult::from(Outcome::failed(status, LOSS)).with_causes(Causes(Vec::from_iter(cause)))
+        EngineResult::from(RunOutcome::failed(status, LOSS))
+            .with_causes(Causes(Vec::from_iter(cause)))
     }
 }
 
@@ -156,7 +157,7 @@ impl Cluster {
                 Mishap::NoStart(first)
                     if index >= first && request.run.engine == EngineKind::Maelstrom =>
                 {
-                    return Outcome::failed(Status::RunnerFailed, "Java did not start").into();
+                    return RunOutcome::failed(Status::RunnerFailed, "Java did not start").into();
                 }
                 Mishap::Breaks(broken, bug)
                     if index == broken || history.repeats_failed(&request.run) =>
@@ -171,7 +172,7 @@ impl Cluster {
                 return measure(node, &request.run);
             }
             history.failed.get_or_insert_with(|| request.clone());
-            Outcome::failed(Status::LostValues, LOSS).into()
+            RunOutcome::failed(Status::LostValues, LOSS).into()
         };
         stand_in::with(run, || command(StopSignal::new(signal)))
     }
@@ -252,7 +253,7 @@ fn measure(node: Node, run: &RunSpec) -> EngineResult {
             routes: routes.map(Box::new),
             ..Details::default()
         },
-        ..Outcome::of(metrics, Duration::MAX, || None).into()
+        ..RunOutcome::of(metrics, Duration::MAX, || None).into()
     }
 }
 
@@ -271,7 +272,7 @@ fn overloaded() -> EngineResult {
     });
     EngineResult {
         timer_p99: Some(Duration::from_secs(2)),
-        ..Outcome::of(metrics, Duration::MAX, || None).into()
+        ..RunOutcome::of(metrics, Duration::MAX, || None).into()
     }
 }
 

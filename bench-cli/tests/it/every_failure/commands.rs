@@ -13,7 +13,7 @@ use bench_data::spec::file::{DEFAULT_BATCH_TIMEOUTS, SpecFile};
 use bench_data::spec::{Limits, RunSpec, SweepSpec};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::value_list::ValueList;
-use bench_source::{Profile, Purpose, Recipe, Source, Trust};
+use bench_source::{BuildProfile, Recipe, Source, Trust, WantedNode};
 use bench_sweep::campaign::sweep::{
     self, Event, Existing, KeptNode, Observer, Options, StoredSweep,
 };
@@ -86,8 +86,8 @@ impl Project {
         };
         let mut source = Source::open(
             recipe,
-            Purpose::default(),
-            Profile::Release,
+            WantedNode::default(),
+            BuildProfile::Release,
             Trust::Trusted,
             true,
         )
@@ -182,8 +182,8 @@ impl Project {
     fn node_with_timer(&self, recipe: Recipe<'_>) -> KeptNode {
         let mut source = Source::open(
             recipe,
-            Purpose::default(),
-            Profile::Release,
+            WantedNode::default(),
+            BuildProfile::Release,
             Trust::Trusted,
             true,
         )

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use bench_analysis::compare::CompareOptions;
-use bench_analysis::conclusions::combined::{Combined, Part};
+use bench_analysis::conclusions::combined::{Combined, CombinedSweep};
 use bench_analysis::gate::{self, Gate, Required};
 use bench_analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_data::record::Metric;
@@ -144,7 +144,7 @@ impl Folder {
 
     /// Returns what `compare` and `plot out rival` say, and this sweep's configuration if it is ranked first.
     pub fn beside(&self, rival: &Folder) -> (Reading, Option<Configuration>) {
-        let parts = [("out", self), ("rival", rival)].map(|(label, folder)| Part {
+        let parts = [("out", self), ("rival", rival)].map(|(label, folder)| CombinedSweep {
             today: bench_analysis::Today::UNCHANGED,
             label,
             runs: &folder.runs,

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use bench_analysis::conclusions::Basis;
+use bench_analysis::conclusions::SupportingRuns;
 use bench_analysis::{View, conclude};
 use bench_data::spec::RunSpec;
 use bench_report::formats::terminal::short;
@@ -37,7 +37,7 @@ impl Found {
             .unwrap();
         let conclusions = conclude(&runs, View::new(&*LIMITS));
         let answer = conclusions.answers().remove(0);
-        if let Basis::Unchecked(_) = answer.basis {
+        if let SupportingRuns::Unchecked(_) = answer.basis {
             assert!(
                 conclusions
                     .decisions()
@@ -52,7 +52,7 @@ impl Found {
                 .passed()
                 .and_then(|best| best.run().batch_timeout_ms()),
             has_patch: !answer.patches.is_empty(),
-            is_unchecked: matches!(answer.basis, Basis::Unchecked(_)),
+            is_unchecked: matches!(answer.basis, SupportingRuns::Unchecked(_)),
         }
     }
 }

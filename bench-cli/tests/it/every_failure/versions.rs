@@ -5,7 +5,7 @@ use std::path::Path;
 use bench_sweep::campaign::sweep::Existing;
 use bench_sweep::campaign::sweep::succession::{Succession, WantedRuns};
 use bench_sweep::store::Snapshot;
-use bench_sweep::store::versions::{History, Relocation};
+use bench_sweep::store::versions::{Relocation, VersionHistory};
 
 use super::cluster::{Cluster, Mishap, Node};
 use super::commands::{Command, Project};
@@ -14,7 +14,7 @@ use crate::common::{folder_in_memory, records};
 /// Makes the moves that a sweep begins with, but is killed after so many `files`. Returns whether it was.
 fn make_way(project: &Project, folder: &Path, mut files: usize) -> bool {
     Relocation::complete(folder).unwrap();
-    let history = History::read(&Snapshot::read(folder).unwrap(), true, None);
+    let history = VersionHistory::read(&Snapshot::read(folder).unwrap(), true, None);
     let wanted = WantedRuns {
         spec: &project.spec,
         options: &project.options(folder),
@@ -65,7 +65,7 @@ fn slow_a_kill_between_any_two_renames_loses_no_sweep() {
         project.edit("");
         let was_killed = make_way(&project, &folder, files_before_kill);
         assert_eq!(before_edit + sweep(&project, &folder, Mishap::None), whole);
-        let [_, earlier] = History::read(&Snapshot::read(&folder).unwrap(), true, None)
+        let [_, earlier] = VersionHistory::read(&Snapshot::read(&folder).unwrap(), true, None)
             .earlier
             .try_into()
             .unwrap();

@@ -15,7 +15,7 @@ use bench_data::record::Metric;
 use bench_data::spec::Limits;
 use bench_runner::causes::Defect;
 use bench_runner::parallel::{cores, in_parallel};
-use test_family::{Bug, Content, Design, Replies, Sends};
+use test_family::{BatchContent, Bug, Design, Replies, Sends};
 
 use self::checks::Examination;
 use self::subject::Size;
@@ -149,8 +149,8 @@ fn statistical_verdicts_hold_at_the_size_of_3e() {
     let mut designs = sample::shuffled(5);
     // The plain sweeps of the others have gigabytes of messages.
     designs.retain(|design| {
-        let is_light = design.content == Content::New
-            || design.content != Content::WholeState && design.sends != Sends::AtOnce;
+        let is_light = design.content == BatchContent::New
+            || design.content != BatchContent::WholeState && design.sends != Sends::AtOnce;
         is_light && matches!(design.bug, None | Some(Bug::LosesLate))
     });
     examine(&designs[..8], |_| &CHALLENGE, 5, MISS_PERCENT);

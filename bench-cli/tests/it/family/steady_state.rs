@@ -6,7 +6,7 @@ use bench_analysis::Line;
 use bench_harness::settings::Settings;
 use bench_runner::options::durations::milliseconds;
 use bench_sweep::engine::stand_in;
-use test_family::{Content, Design, Files, Peers, Replies, Sends, Timers};
+use test_family::{BatchContent, Design, Files, Peers, Replies, Sends, Timers};
 
 /// Returns the slopes of Maelstrom's median and of the steady-state median, in runs of `seconds`.
 fn slopes(design: Design, node_count: usize, seconds: u64) -> [f64; 2] {
@@ -51,7 +51,7 @@ fn slopes(design: Design, node_count: usize, seconds: u64) -> [f64; 2] {
     [plain, steady].map(|points| Line::fit(&points).unwrap().slope)
 }
 
-fn assert_steady_slope_holds(peers: Peers, content: Content, node_count: usize) {
+fn assert_steady_slope_holds(peers: Peers, content: BatchContent, node_count: usize) {
     let design = Design {
         peers,
         sends: Sends::OnTick,
@@ -71,10 +71,10 @@ fn assert_steady_slope_holds(peers: Peers, content: Content, node_count: usize) 
 
 #[test]
 fn slow_a_flood_along_the_grid() {
-    assert_steady_slope_holds(Peers::Suggested, Content::New, 25);
+    assert_steady_slope_holds(Peers::Suggested, BatchContent::New, 25);
 }
 
 #[test]
 fn slow_gossip_with_one_peer_at_a_time() {
-    assert_steady_slope_holds(Peers::InTurn, Content::WholeState, 9);
+    assert_steady_slope_holds(Peers::InTurn, BatchContent::WholeState, 9);
 }

@@ -2,10 +2,10 @@
 
 use bench_analysis::compare::NEGLIGIBLE;
 use bench_analysis::compare::answers::pair;
-use bench_analysis::compare::step::{MAX_SEARCH_SPREAD, Significance};
+use bench_analysis::compare::step::{ChangeSignificance, MAX_SEARCH_SPREAD};
 use bench_analysis::plan::PlanningOptions;
 use bench_data::record::Metric;
-use test_family::{Content, Design, Replies, Sends};
+use test_family::{BatchContent, Design, Replies, Sends};
 
 use super::SMALL;
 use super::subject::{Subject, Swept};
@@ -28,7 +28,7 @@ fn differ_in(metrics: &[Metric], before: &Swept, after: &Swept) -> bool {
         .unwrap()
         .steps(&[Metric::MsgsPerOp, Metric::P50], NEGLIGIBLE);
     steps.iter().any(|step| {
-        metrics.contains(&step.metric) && step.significance == Significance::BeyondNoise
+        metrics.contains(&step.metric) && step.significance == ChangeSignificance::BeyondNoise
     })
 }
 
@@ -44,8 +44,9 @@ fn are_near(before: &Swept, after: &Swept) -> bool {
 fn statistical_equal_code_is_rarely_called_different_and_twice_the_messages_are_found() {
     let mut designs = Design::all();
     designs.retain(|design| design.bug.is_none() && design.sends != Sends::AtOnce);
-    designs
-        .retain(|design| design.content == Content::WholeState && design.replies == Replies::None);
+    designs.retain(|design| {
+        design.content == BatchContent::WholeState && design.replies == Replies::None
+    });
     let [mut pairs, mut near, mut alarms, mut found] = [0_u32; 4];
     for design in designs {
         for seed in 1..=SEEDS {

@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 
 use crate::common::scripts::write_shell_node;
 use crate::common::tool::{Tool, has};
@@ -49,7 +49,7 @@ fn slow_a_node_without_a_batch_timeout_is_swept_by_its_own_parameters() {
     let args: Vec<String> = rows.iter().map(|row| row.run.args_shown()).collect();
     assert!(args.contains(&"2 100 500".to_owned()), "{args:?}");
     // Records are in the order in which runs ended.
-    let fanouts = [1, 2].map(|fanout| ("fanout".to_owned(), Value::count(fanout)));
+    let fanouts = [1, 2].map(|fanout| ("fanout".to_owned(), ParameterValue::count(fanout)));
     assert!(
         rows.iter()
             .all(|row| fanouts.contains(&row.run.parameters[0]))

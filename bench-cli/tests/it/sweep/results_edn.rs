@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use bench_data::record::results::Metrics;
-use bench_data::record::{Outcome, Status, Validity, results};
+use bench_data::record::{RunOutcome, Status, Validity, results};
 use bench_harness::settings::WorkloadKind;
 use clojure_reader::edn::{Edn, read_string};
 
@@ -126,7 +126,7 @@ fn an_independent_parser_finds_the_same_metrics() {
 fn recorded_runs_have_the_status_with_which_they_ended() {
     let outcome = |name: &str| {
         let path = recorded().into_iter().find(|run| run.0 == name).unwrap().1;
-        Outcome::of(
+        RunOutcome::of(
             results::read(&path, WorkloadKind::Broadcast).unwrap(),
             TEN,
             || None,
@@ -172,20 +172,20 @@ fn values_that_only_final_reads_miss_are_lost() {
         ..metrics.clone()
     };
     assert_eq!(
-        Outcome::of(at(Some(TEN)), TEN, || None).status(),
+        RunOutcome::of(at(Some(TEN)), TEN, || None).status(),
         Status::LostValues
     );
     assert_eq!(
-        Outcome::of(at(Some(TEN)), TEN, || Some(3)).status(),
+        RunOutcome::of(at(Some(TEN)), TEN, || Some(3)).status(),
         Status::LostValues
     );
     // A partition delayed the value for that long, but the final reads saw it.
     assert_eq!(
-        Outcome::of(at(Some(TEN)), TEN, || Some(0)).status(),
+        RunOutcome::of(at(Some(TEN)), TEN, || Some(0)).status(),
         Status::Ok
     );
     assert_eq!(
-        Outcome::of(at(Some(TEN - Duration::from_millis(1))), TEN, || None).status(),
+        RunOutcome::of(at(Some(TEN - Duration::from_millis(1))), TEN, || None).status(),
         Status::Ok
     );
 }

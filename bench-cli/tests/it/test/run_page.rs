@@ -8,9 +8,9 @@ use bench_harness::address::{Address, NodeId};
 use bench_harness::checker::Validity;
 use bench_harness::history::History;
 use bench_harness::settings::WorkloadKind;
-use bench_runner::page::{Highlights, RunPage, Traffic};
+use bench_runner::page::{Highlights, RunPage, SentMessages};
 use bench_runner::store::journal::Journal;
-use bench_runner::store::verdict::{Outcome, StoredVerdict};
+use bench_runner::store::verdict::{StoredOutcome, StoredVerdict};
 use node::Time;
 use serde_json::{Value as Json, json};
 
@@ -264,7 +264,7 @@ fn slow_the_page_of_a_run_that_fails_only_a_sweep_does_not_say_that_it_passed() 
     assert!(page.contains("<h1>Run failed: Node stuck: n1"));
     assert!(!page.contains("Test passed"));
     let verdict = StoredVerdict::read(&log.with_file_name("store/latest"));
-    assert_eq!(verdict.outcome, Outcome::Failed, "{verdict:?}");
+    assert_eq!(verdict.outcome, StoredOutcome::Failed, "{verdict:?}");
 }
 
 /// Each batch has a number, which soon equals a value that it does not carry.
@@ -511,7 +511,7 @@ fn a_large_run_has_a_small_page_and_a_diagram() {
     }
     let mut history = History::new(WorkloadKind::Echo);
     history.set_nodes(&["n0".to_owned(), "n1".to_owned()], 1);
-    let sent = Some(&Traffic::of(&history, &journal));
+    let sent = Some(&SentMessages::of(&history, &journal));
     let page = RunPage {
         title: "",
         validity: Validity::Valid,
@@ -562,7 +562,7 @@ fn slow_messages_and_names_of_nodes_are_escaped() {
         validity: Validity::Valid,
         history: &history,
         stories: &[],
-        sent: Some(&Traffic::of(&history, &journal)),
+        sent: Some(&SentMessages::of(&history, &journal)),
         problems: "<script>",
     };
     for (name, content) in page.files(page.verdict(), Highlights::default()) {

@@ -110,7 +110,7 @@ fn slow_only_a_sweeps_run_stops_at_its_budget_and_then_has_no_result() {
         "{said}"
     );
     assert!(
-        message_count.ending == budget::Ending::OverBudget
+        message_count.ending == budget::RunEnd::OverBudget
             && (200..220).contains(&message_count.messages),
         "{message_count:?}"
     );

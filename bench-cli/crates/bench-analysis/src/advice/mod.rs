@@ -7,7 +7,7 @@ mod next_sweep;
 mod verdict;
 
 pub(crate) use self::verdict::next_after_single_run;
-pub use crate::passing::{PROOF, Verdict};
+pub use crate::passing::{LimitVerdict, PROOF};
 use bench_data::record::Metric;
 use bench_data::spec::{Limits, Parameter};
 pub use next_sweep::NextSweep;
@@ -97,7 +97,7 @@ impl Advice {
     pub fn meeting(&self) -> impl Iterator<Item = &Assessed> {
         self.assessed
             .iter()
-            .filter(|assessed| assessed.verdict == Verdict::Pass)
+            .filter(|assessed| assessed.verdict == LimitVerdict::Pass)
     }
 
     /// Returns two passing configurations: the one with the fewest messages and the one with the lowest
@@ -135,7 +135,7 @@ impl Advice {
     pub fn contender(&self, series: &[Series<'_>], metric: Metric) -> Option<&Assessed> {
         let bar = self.best(metric)?.mean(metric) * (1.0 - NEGLIGIBLE);
         let open = self.assessed.iter().filter(|one| {
-            one.verdict == Verdict::Unclear
+            one.verdict == LimitVerdict::Unclear
                 && one.mean(metric) < bar
                 && one
                     .runs(series)
@@ -173,7 +173,7 @@ mod tests {
         Advice::on(&Series::group(records), &Limits::of_3d())
     }
 
-    fn verdicts(advice: &Advice) -> Vec<(u64, Verdict)> {
+    fn verdicts(advice: &Advice) -> Vec<(u64, LimitVerdict)> {
         advice
             .assessed
             .iter()
@@ -188,10 +188,10 @@ mod tests {
         assert_eq!(
             verdicts(&advice),
             [
-                (100, Verdict::Pass),
-                (300, Verdict::Pass),
-                (380, Verdict::Unclear),
-                (800, Verdict::Fail)
+                (100, LimitVerdict::Pass),
+                (300, LimitVerdict::Pass),
+                (380, LimitVerdict::Unclear),
+                (800, LimitVerdict::Fail)
             ]
         );
         let max = advice.assessed[1].predicted(Metric::Max).unwrap();
@@ -264,13 +264,13 @@ mod tests {
         records[5].measured.status = Status::LostValues;
         assert_eq!(
             verdicts(&advice(&records)),
-            [(100, Verdict::Pass), (200, Verdict::Fail)]
+            [(100, LimitVerdict::Pass), (200, LimitVerdict::Fail)]
         );
         let single: Vec<RunRecord> = records.iter().step_by(3).cloned().collect();
         assert!(
             verdicts(&advice(&single))
                 .iter()
-                .all(|(_, verdict)| *verdict == Verdict::Unclear)
+                .all(|(_, verdict)| *verdict == LimitVerdict::Unclear)
         );
     }
 
@@ -296,9 +296,9 @@ mod tests {
         assert_eq!(
             all,
             [
-                (300, Verdict::Pass),
-                (350, Verdict::Unclear),
-                (400, Verdict::Pass)
+                (300, LimitVerdict::Pass),
+                (350, LimitVerdict::Unclear),
+                (400, LimitVerdict::Pass)
             ]
         );
     }
@@ -322,7 +322,10 @@ mod tests {
                 .collect();
             verdicts(&self::advice(&records))[0].1
         };
-        assert_eq!((advice(8), advice(10)), (Verdict::Unclear, Verdict::Pass));
+        assert_eq!(
+            (advice(8), advice(10)),
+            (LimitVerdict::Unclear, LimitVerdict::Pass)
+        );
     }
 
     #[test]
@@ -335,7 +338,7 @@ mod tests {
         };
         assert_eq!(
             (verdict(18), verdict(19)),
-            (Verdict::Unclear, Verdict::Pass)
+            (LimitVerdict::Unclear, LimitVerdict::Pass)
         );
     }
 
@@ -346,8 +349,8 @@ mod tests {
             let runs = [(1, lowest), (2, 700), (3, 900)].map(|(run, max)| with_max(350, run, max));
             verdicts(&advice(&runs))[0].1
         };
-        assert_eq!(noisy(600), Verdict::Fail);
-        assert_eq!(noisy(599), Verdict::Unclear);
+        assert_eq!(noisy(600), LimitVerdict::Fail);
+        assert_eq!(noisy(599), LimitVerdict::Unclear);
     }
 
     #[test]
@@ -398,11 +401,11 @@ mod tests {
     #[test]
     fn a_latency_of_zero_passes_and_so_does_its_neighbour() {
         let zeros = [1, 2, 3].map(|repetition| with_max(0, repetition, 0));
-        assert_eq!(verdicts(&advice(&zeros)), [(0, Verdict::Pass)]);
+        assert_eq!(verdicts(&advice(&zeros)), [(0, LimitVerdict::Pass)]);
         let both = [zeros.to_vec(), records(&[100])].concat();
         assert_eq!(
             verdicts(&advice(&both)),
-            [(0, Verdict::Pass), (100, Verdict::Pass)]
+            [(0, LimitVerdict::Pass), (100, LimitVerdict::Pass)]
         );
     }
 

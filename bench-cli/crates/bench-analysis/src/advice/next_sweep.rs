@@ -4,7 +4,7 @@ use bench_data::record::Metric;
 use bench_data::spec::Limits;
 use bench_runner::spacing::round_down;
 
-use super::{Assessed, Verdict};
+use super::{Assessed, LimitVerdict};
 
 /// A suggested follow-up sweep, to resolve an unclear verdict or find a better timeout.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,13 +33,14 @@ fn is_wide(low: u64, high: u64) -> bool {
 pub(super) fn next_sweep(assessed: &[Assessed], limits: &Limits) -> Option<NextSweep> {
     let unclear = assessed
         .iter()
-        .filter(|assessed| assessed.verdict == Verdict::Unclear);
+        .filter(|assessed| assessed.verdict == LimitVerdict::Unclear);
     let mut timeouts: Vec<u64> = unclear.map(|assessed| assessed.timeout_ms()).collect();
     timeouts.extend([shorter(assessed, limits), longer(assessed, limits)].concat());
     for pair in assessed.windows(2) {
         let (low, high) = (pair[0].timeout_ms(), pair[1].timeout_ms());
         let high = crossing(&pair[0], &pair[1], limits).unwrap_or(high);
-        let has_one_pass = (pair[0].verdict == Verdict::Pass) != (pair[1].verdict == Verdict::Pass);
+        let has_one_pass =
+            (pair[0].verdict == LimitVerdict::Pass) != (pair[1].verdict == LimitVerdict::Pass);
         let is_boundary = has_one_pass || may_pass_between(&pair[0], &pair[1], limits);
         if is_boundary && is_wide(low, high) {
             timeouts.extend(between(low, high));
@@ -62,7 +63,7 @@ pub(super) fn next_sweep(assessed: &[Assessed], limits: &Limits) -> Option<NextS
 fn cheapest_pass(assessed: &[Assessed]) -> Option<&Assessed> {
     let passing = assessed
         .iter()
-        .filter(|assessed| assessed.verdict == Verdict::Pass);
+        .filter(|assessed| assessed.verdict == LimitVerdict::Pass);
     let with_messages = passing
         .filter_map(|assessed| Some((assessed.predicted(Metric::MsgsPerOp)?.mean, assessed)));
     let cheapest = with_messages.min_by(|a, b| a.0.total_cmp(&b.0));
@@ -72,7 +73,7 @@ fn cheapest_pass(assessed: &[Assessed]) -> Option<&Assessed> {
 /// Interpolates the timeout at which a latency first reaches its limit, between a timeout that is fast
 /// enough and a longer one that fails. Measuring beyond it would only find more failures.
 fn crossing(passing: &Assessed, failing: &Assessed, limits: &Limits) -> Option<u64> {
-    if failing.verdict != Verdict::Fail {
+    if failing.verdict != LimitVerdict::Fail {
         return None;
     }
     let (low, high) = (passing.timeout_ms() as f64, failing.timeout_ms() as f64);
@@ -92,9 +93,9 @@ fn crossing(passing: &Assessed, failing: &Assessed, limits: &Limits) -> Option<u
 /// latency limit, since longer is then always better.
 fn longer(assessed: &[Assessed], limits: &Limits) -> Vec<u64> {
     let longest = assessed.last().filter(|last| {
-        last.verdict == Verdict::Pass || last.x > 0.0 && may_only_be_costly(last, limits)
+        last.verdict == LimitVerdict::Pass || last.x > 0.0 && may_only_be_costly(last, limits)
     });
-    let has_passed = longest.is_some_and(|last| last.verdict == Verdict::Pass);
+    let has_passed = longest.is_some_and(|last| last.verdict == LimitVerdict::Pass);
     match longest
         .map(Assessed::timeout_ms)
         .zip(limits.timeout_bound_ms())
@@ -122,7 +123,7 @@ fn shorter(assessed: &[Assessed], limits: &Limits) -> Vec<u64> {
 fn may_pass_between(shorter: &Assessed, longer: &Assessed, limits: &Limits) -> bool {
     let may_be_slow =
         latency_bounds(limits).any(|(metric, limit)| may_exceed(longer, metric, limit));
-    let may_miss = longer.verdict == Verdict::Fail || may_be_slow;
+    let may_miss = longer.verdict == LimitVerdict::Fail || may_be_slow;
     may_only_be_costly(shorter, limits) && may_miss && !is_costly(longer, limits)
 }
 

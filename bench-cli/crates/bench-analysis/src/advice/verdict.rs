@@ -27,7 +27,7 @@ use bench_data::stats::groups::Groups;
 use bench_data::stats::least_squares::CONFIDENCE;
 
 use crate::lateness;
-use crate::passing::{Judge, NextRun, Verdict};
+use crate::passing::{Judge, LimitVerdict, NextRun};
 use crate::series::{Point, Series};
 
 /// One timeout of one series, with its verdict.
@@ -41,7 +41,7 @@ pub struct Assessed {
     pub label: String,
     /// The number of runs, including failed ones.
     pub runs: usize,
-    pub verdict: Verdict,
+    pub verdict: LimitVerdict,
     /// The prediction for each metric, in the order of [`Metric::PREDICTED`]. `None` if no ok run has the metric.
     pub figures: [Option<Predicted>; Metric::PREDICTED.len()],
 }
@@ -254,7 +254,7 @@ mod tests {
 
     use super::*;
 
-    fn verdict_with(max_ms: u64, runs: u32, change: fn(&mut RunRecord)) -> Verdict {
+    fn verdict_with(max_ms: u64, runs: u32, change: fn(&mut RunRecord)) -> LimitVerdict {
         let mut records: Vec<RunRecord> =
             (1..=runs).map(|run| with_max(100, run, max_ms)).collect();
         records.push(example(100, runs + 1).with(change));
@@ -266,9 +266,9 @@ mod tests {
         let killed = |record: &mut RunRecord| record.measured.status = Status::RunnerFailed;
         assert_eq!(
             [0, 3, 20].map(|runs| verdict_with(301, runs, killed)),
-            [Verdict::Unclear; 3]
+            [LimitVerdict::Unclear; 3]
         );
-        assert_eq!(verdict_with(700, 3, killed), Verdict::Fail);
+        assert_eq!(verdict_with(700, 3, killed), LimitVerdict::Fail);
     }
 
     #[test]
@@ -283,10 +283,17 @@ mod tests {
         let records =
             [(1, 198.0), (2, 200.0), (3, 202.0)].map(|(run, bytes)| with_bytes(100, run, bytes));
         let verdicts = [250.0, 203.0, 198.0].map(|limit| verdict(&records, limit));
-        assert_eq!(verdicts, [Verdict::Pass, Verdict::Unclear, Verdict::Fail]);
+        assert_eq!(
+            verdicts,
+            [
+                LimitVerdict::Pass,
+                LimitVerdict::Unclear,
+                LimitVerdict::Fail
+            ]
+        );
         assert_eq!(
             verdict(&[example(100, 1), example(100, 2)], 250.0),
-            Verdict::Unclear
+            LimitVerdict::Unclear
         );
     }
 
@@ -295,12 +302,12 @@ mod tests {
         let blank = |record: &mut RunRecord| record.metrics_mut().msgs_per_op = None;
         assert_eq!(
             [0, 3, 20].map(|runs| verdict_with(301, runs, blank)),
-            [Verdict::Unclear; 3]
+            [LimitVerdict::Unclear; 3]
         );
         assert_eq!(
             verdict_with(700, 3, |record| record.metrics_mut().stable = None),
-            Verdict::Fail
+            LimitVerdict::Fail
         );
-        assert_eq!(verdict_with(301, 3, |_| ()), Verdict::Pass);
+        assert_eq!(verdict_with(301, 3, |_| ()), LimitVerdict::Pass);
     }
 }

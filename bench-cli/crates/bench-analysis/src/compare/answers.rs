@@ -6,7 +6,7 @@
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{Limits, RunSpec};
 
-use super::step::Step;
+use super::step::MedianChange;
 use crate::Proof;
 pub use crate::conclusions::no_answer::NoAnswer;
 use crate::conclusions::no_answer::{Scope, lack_of_answer, scope};
@@ -46,7 +46,7 @@ pub enum Unpaired {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Basis {
+pub enum ComparisonBasis {
     Answers,
     EqualTimeouts,
 }
@@ -64,7 +64,7 @@ enum Pairing {
 #[derive(Clone, Debug)]
 pub struct Change<'a> {
     pub limits: Limits,
-    pub basis: Basis,
+    pub basis: ComparisonBasis,
     pub before: Side<'a>,
     pub after: Side<'a>,
     /// Both designs at a timeout that they share. It tells whether the code or the timeouts make two answers differ.
@@ -197,7 +197,7 @@ fn pair_by<'a>(
             {
                 return Ok(Change {
                     limits: limits.clone(),
-                    basis: Basis::Answers,
+                    basis: ComparisonBasis::Answers,
                     before: old.side,
                     after: new.side,
                     control,
@@ -211,7 +211,7 @@ fn pair_by<'a>(
     let [before, after] = control.ok_or(unpaired)?;
     Ok(Change {
         limits: limits.clone(),
-        basis: Basis::EqualTimeouts,
+        basis: ComparisonBasis::EqualTimeouts,
         before,
         after,
         control: None,
@@ -239,8 +239,11 @@ pub fn changes<'a>(
             Err(reason) => unpaired = reason,
         }
     }
-    if changes.iter().any(|change| change.basis == Basis::Answers) {
-        changes.retain(|change| change.basis == Basis::Answers);
+    if changes
+        .iter()
+        .any(|change| change.basis == ComparisonBasis::Answers)
+    {
+        changes.retain(|change| change.basis == ComparisonBasis::Answers);
     }
     if changes.is_empty() {
         Err(unpaired)
@@ -262,14 +265,17 @@ pub fn side_by_side<'a>(
     } else if have_paired_rows {
         return paired;
     }
-    if paired.iter().any(|change| change.basis == Basis::Answers) {
+    if paired
+        .iter()
+        .any(|change| change.basis == ComparisonBasis::Answers)
+    {
         return paired;
     }
 
     let at_best: Vec<Change<'a>> = limits
         .iter()
         .filter_map(|limits| pair_by(Pairing::Passes, before, after, limits).ok())
-        .filter(|change| change.basis == Basis::Answers)
+        .filter(|change| change.basis == ComparisonBasis::Answers)
         .collect();
     if at_best.is_empty() { paired } else { at_best }
 }
@@ -347,7 +353,7 @@ impl Unpaired {
 
 impl Change<'_> {
     /// Tests each of the `metrics` that both sides have. A change up to `threshold` counts as noise.
-    pub fn steps(&self, metrics: &[Metric], threshold: f64) -> Vec<Step> {
-        Step::all(self, metrics, threshold)
+    pub fn steps(&self, metrics: &[Metric], threshold: f64) -> Vec<MedianChange> {
+        MedianChange::all(self, metrics, threshold)
     }
 }

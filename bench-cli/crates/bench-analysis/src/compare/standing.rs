@@ -6,13 +6,13 @@ use std::collections::HashMap;
 use bench_data::spec::{Limits, RunSpec};
 
 use super::{by_settings, name, pairs};
-use crate::advice::{Assessed, Verdict};
+use crate::advice::{Assessed, LimitVerdict};
 use crate::conclusions::{Candidate, Decision, Grade, RowVerdict};
 use crate::{Conclusions, Series, SweepRuns, View, conclude};
 
 /// The results of two sweeps against one set of limits, for one combination of settings.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Standing {
+pub struct ComparedResults {
     pub limits: Limits,
     /// The settings that these results apply to. Empty if each sweep has only one combination of settings.
     pub settings: String,
@@ -27,8 +27,8 @@ pub struct Standing {
 pub struct VerdictChange {
     /// A display name such as `hub at 100 ms`.
     pub configuration: String,
-    pub before: Verdict,
-    pub after: Verdict,
+    pub before: LimitVerdict,
+    pub after: LimitVerdict,
 }
 
 /// Returns a standing for each of `limits` and each combination of settings. The `series` only say which rows are
@@ -37,7 +37,7 @@ pub fn standings(
     limits: &[Limits],
     series: [&[Series<'_>]; 2],
     sweeps: [&SweepRuns; 2],
-) -> Vec<Standing> {
+) -> Vec<ComparedResults> {
     let conclusions = sweeps.map(|sweep| conclude(sweep, View::new(limits)));
     let groups = by_settings(series);
 
@@ -45,7 +45,7 @@ pub fn standings(
     for (index, limits) in limits.iter().enumerate() {
         let verdicts = conclusions.each_ref().map(|sweep| verdicts(sweep, index));
         for (settings, series) in &groups {
-            standings.push(Standing {
+            standings.push(ComparedResults {
                 limits: limits.clone(),
                 settings: settings.clone(),
                 best: [0, 1].map(|side| best(&conclusions[side], index, &series[side])),
@@ -57,7 +57,7 @@ pub fn standings(
 }
 
 /// The verdict on the configuration of each run.
-type Verdicts<'a> = HashMap<&'a RunSpec, Verdict>;
+type Verdicts<'a> = HashMap<&'a RunSpec, LimitVerdict>;
 
 /// Collects the verdicts within the limits at `index`.
 fn verdicts<'a>(conclusions: &Conclusions<'a>, index: usize) -> Verdicts<'a> {
@@ -76,13 +76,13 @@ fn verdict<'a>(
     candidate: &Candidate<'a>,
     decision: &Decision<'a>,
     conclusions: &Conclusions<'a>,
-) -> Verdict {
+) -> LimitVerdict {
     let row = RowVerdict::new(candidate, decision);
     let is_as_written = conclusions.runs().has_source_values(candidate.run());
     if row.is_recommended {
         RowVerdict::of_subject(candidate, decision, &conclusions.result_of(decision)).verdict()
     } else if is_as_written && candidate.grade() == Grade::Passed {
-        Verdict::Pass
+        LimitVerdict::Pass
     } else {
         row.verdict()
     }

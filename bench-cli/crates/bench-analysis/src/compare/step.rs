@@ -19,17 +19,17 @@ const MAX_STANDARD_ERRORS: f64 = 3.0;
 
 /// The medians of one metric on both sides.
 #[derive(Clone, Copy, Debug)]
-pub struct Step {
+pub struct MedianChange {
     pub metric: Metric,
     pub before: f64,
     pub after: f64,
-    pub significance: Significance,
+    pub significance: ChangeSignificance,
     /// The largest relative rise that the runs leave possible, if they have repetitions.
     pub(crate) upper_bound: Option<f64>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Significance {
+pub enum ChangeSignificance {
     BeyondNoise,
     WithinNoise,
     /// The same code could differ as much at these two timeouts.
@@ -38,26 +38,30 @@ pub enum Significance {
     Unknown,
 }
 
-impl Step {
-    pub(super) fn all(change: &Change<'_>, metrics: &[Metric], threshold: f64) -> Vec<Step> {
+impl MedianChange {
+    pub(super) fn all(
+        change: &Change<'_>,
+        metrics: &[Metric],
+        threshold: f64,
+    ) -> Vec<MedianChange> {
         // All tests together must keep the level.
         let level = SIGNIFICANCE / metrics.len() as f64;
-        let mut steps: Vec<Step> = metrics
+        let mut steps: Vec<MedianChange> = metrics
             .iter()
-            .filter_map(|metric| Step::new(*metric, change, threshold, level))
+            .filter_map(|metric| MedianChange::new(*metric, change, threshold, level))
             .collect();
         let Some(stretch) = stretch(change) else {
             return steps;
         };
         let is_near = stretch.max(1.0 / stretch) <= MAX_SEARCH_SPREAD;
-        let median = Step::new(Metric::P50, change, threshold, level);
+        let median = MedianChange::new(Metric::P50, change, threshold, level);
         let is_trade = median.is_some_and(|median| median.pays_for(stretch, change, threshold));
         let is_same_design = [Metric::MsgsPerOp, Metric::P50]
             .iter()
             .all(|metric| is_alike_at_control(*metric, change, threshold).unwrap_or(false));
         for step in steps
             .iter_mut()
-            .filter(|step| step.significance == Significance::BeyondNoise)
+            .filter(|step| step.significance == ChangeSignificance::BeyondNoise)
         {
             let is_explained = match step.metric {
                 _ if is_same_design => true,
@@ -73,23 +77,28 @@ impl Step {
                 }
             };
             if is_explained {
-                step.significance = Significance::OfTimeouts;
+                step.significance = ChangeSignificance::OfTimeouts;
             }
         }
         steps
     }
 
-    fn new(metric: Metric, change: &Change<'_>, threshold: f64, level: f64) -> Option<Step> {
+    fn new(
+        metric: Metric,
+        change: &Change<'_>,
+        threshold: f64,
+        level: f64,
+    ) -> Option<MedianChange> {
         let before = metric.spread(change.before.runs.iter().copied())?.median;
         let after = metric.spread(change.after.runs.iter().copied())?.median;
         let test = test(metric, change, 1.0);
         let significance = match test {
-            _ if (after - before).abs() <= threshold * before => Significance::WithinNoise,
-            Some(test) if test.p() < level => Significance::BeyondNoise,
-            Some(_) => Significance::WithinNoise,
-            None => Significance::Unknown,
+            _ if (after - before).abs() <= threshold * before => ChangeSignificance::WithinNoise,
+            Some(test) if test.p() < level => ChangeSignificance::BeyondNoise,
+            Some(_) => ChangeSignificance::WithinNoise,
+            None => ChangeSignificance::Unknown,
         };
-        Some(Step {
+        Some(MedianChange {
             metric,
             before,
             after,
@@ -101,7 +110,7 @@ impl Step {
     /// Returns whether this step of the median is the price of a timeout that is `stretch` times as long. A design that
     /// allows a far longer timeout at about the same latency is better.
     fn pays_for(&self, stretch: f64, change: &Change<'_>, threshold: f64) -> bool {
-        let follows = self.significance == Significance::BeyondNoise
+        let follows = self.significance == ChangeSignificance::BeyondNoise
             && (self.after > self.before) == (stretch > 1.0);
         let is_slight = (self.after / self.before).ln().abs() < stretch.ln().abs() / 2.0;
         let is_other_design = is_alike_at_control(self.metric, change, threshold) == Some(false);
@@ -119,7 +128,7 @@ impl Step {
     }
 
     pub(crate) fn is_regression(&self) -> bool {
-        self.significance == Significance::BeyondNoise && self.after > self.before
+        self.significance == ChangeSignificance::BeyondNoise && self.after > self.before
     }
 }
 
@@ -182,11 +191,11 @@ mod tests {
     use bench_data::examples::example;
     use bench_data::spec::Limits;
 
-    use super::Significance::{BeyondNoise, OfTimeouts, WithinNoise};
+    use super::ChangeSignificance::{BeyondNoise, OfTimeouts, WithinNoise};
     use super::*;
     use crate::SweepRuns;
     use crate::compare::NEGLIGIBLE;
-    use crate::compare::answers::{Basis, DesignAtBest};
+    use crate::compare::answers::{ComparisonBasis, DesignAtBest};
 
     /// Returns four runs that differ by 1 %.
     fn runs((timeout_ms, messages, median_ms): (u64, f64, f64)) -> SweepRuns {
@@ -219,7 +228,7 @@ mod tests {
                 [&before, &later].map(|sweep| DesignAtBest::new(sweep, &limits).unwrap().side);
             let change = Change {
                 limits: limits.clone(),
-                basis: Basis::Answers,
+                basis: ComparisonBasis::Answers,
                 before,
                 after: later,
                 control: None,
@@ -251,7 +260,7 @@ mod tests {
             let control = Some([own.clone(), later_own.clone()]);
             let change = Change {
                 limits: limits.clone(),
-                basis: Basis::Answers,
+                basis: ComparisonBasis::Answers,
                 before: before.clone(),
                 after: after.clone(),
                 control,
@@ -280,7 +289,7 @@ mod tests {
             .map(|sweep| DesignAtBest::new(sweep, &limits).unwrap().side);
         let change = Change {
             limits,
-            basis: Basis::Answers,
+            basis: ComparisonBasis::Answers,
             before,
             after,
             control: Some([tree, star]),

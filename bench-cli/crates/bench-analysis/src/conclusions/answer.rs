@@ -24,7 +24,7 @@ pub struct ChallengeResult<'c, 'a> {
     /// Any run of the scenario, for its settings and its engine.
     pub scenario: RunSpec,
     pub outcome: ChallengeOutcome<'a>,
-    pub basis: Basis<'a>,
+    pub basis: SupportingRuns<'a>,
     /// Those of the sweep, or of its part in simulated time if the answer rests on that.
     pub conclusions: &'c Conclusions<'a>,
     /// `None` if the node itself has no row.
@@ -37,7 +37,7 @@ pub struct ChallengeResult<'c, 'a> {
 
 /// Which runs an answer rests on.
 #[derive(Clone, Copy, Debug)]
-pub enum Basis<'a> {
+pub enum SupportingRuns<'a> {
     /// The runs of the sweep's engine.
     Measured,
     /// Maelstrom's runs, which agree with the value that simulated time has found.
@@ -146,7 +146,7 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
             limits: decision.limits().clone(),
             scenario: scenario.clone(),
             outcome: decision.outcome().clone(),
-            basis: Basis::Measured,
+            basis: SupportingRuns::Measured,
             conclusions,
             decision: Some(decision),
             forecast,
@@ -154,7 +154,7 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
         };
 
         if answer.confirming_engine() == Some(EngineKind::Maelstrom) {
-            answer.basis = Basis::Confirmed;
+            answer.basis = SupportingRuns::Confirmed;
         }
         if scenario.has_batcher() && !matches!(answer.outcome, ChallengeOutcome::Incorrect { .. }) {
             answer.outcome = ChallengeOutcome::Undecided(Doubt::OnlyForecast);
@@ -177,7 +177,7 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
             limits: limits.at([&scenario.settings]),
             scenario,
             outcome: ChallengeOutcome::without_rows(Proof::new(sweep), limits),
-            basis: Basis::Measured,
+            basis: SupportingRuns::Measured,
             conclusions,
             decision: None,
             forecast: None,
@@ -207,7 +207,7 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
                 .map(|(_, best)| best.run().configuration());
             if self.outcome.passed().is_some() && proposed == Some(confirmed.run().configuration())
             {
-                self.basis = Basis::Confirmed;
+                self.basis = SupportingRuns::Confirmed;
             }
             return;
         }
@@ -227,9 +227,9 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
                 ChallengeOutcome::Missed(Miss::Storm(_))
                 | ChallengeOutcome::Undecided(Doubt::Storm(_)),
                 _,
-            ) => Basis::OnlySimulated,
-            (_, Some(trouble)) => Basis::Unchecked(trouble),
-            (_, None) => Basis::AwaitsMaelstrom,
+            ) => SupportingRuns::OnlySimulated,
+            (_, Some(trouble)) => SupportingRuns::Unchecked(trouble),
+            (_, None) => SupportingRuns::AwaitsMaelstrom,
         };
         *self = ChallengeResult { basis, ..simulated };
     }

@@ -16,7 +16,8 @@ use bench_runner::options::engine::EngineKind;
 
 use super::no_answer::{NoAnswer, Scope, lack_of_answer, scope};
 use super::{
-    Basis, Candidate, ChallengeOutcome, ChallengeResult, Conclusions, Decision, Doubt, Miss, Remedy,
+    Candidate, ChallengeOutcome, ChallengeResult, Conclusions, Decision, Doubt, Miss, Remedy,
+    SupportingRuns,
 };
 use crate::decision::Choice;
 use crate::series::{has_idle_timer, in_place_of_timeout};
@@ -385,7 +386,10 @@ impl BestTimeout {
 }
 
 fn support_of_pass(best: &Candidate<'_>, answer: &ChallengeResult<'_, '_>) -> Support {
-    if matches!(answer.basis, Basis::AwaitsMaelstrom | Basis::Unchecked(_)) {
+    if matches!(
+        answer.basis,
+        SupportingRuns::AwaitsMaelstrom | SupportingRuns::Unchecked(_)
+    ) {
         return Support::Unconfirmed;
     }
     match scope(answer.conclusions.runs()) {

@@ -11,7 +11,7 @@ use crate::{Series, SweepRuns};
 
 /// One of several sweeps.
 #[derive(Clone, Copy, Debug)]
-pub struct Part<'a> {
+pub struct CombinedSweep<'a> {
     /// A name that no other part has.
     pub label: &'a str,
     pub runs: &'a SweepRuns,
@@ -20,7 +20,7 @@ pub struct Part<'a> {
     pub axis: Option<&'a Parameter>,
 }
 
-impl<'a> Part<'a> {
+impl<'a> CombinedSweep<'a> {
     fn grid(&self) -> Vec<&'a RunSpec> {
         self.runs.grid().iter().map(|record| &record.run).collect()
     }
@@ -54,8 +54,8 @@ pub struct Combined<'a> {
 impl<'a> Combined<'a> {
     /// Concludes from `parts`. A sweep that lacks the axis of `view` keeps its own. Unless `view` has a range, each
     /// series keeps the line that its own sweep shows.
-    pub fn new(parts: &[Part<'a>], view: View<'_>) -> Combined<'a> {
-        let all_runs: Vec<&RunSpec> = parts.iter().flat_map(Part::grid).collect();
+    pub fn new(parts: &[CombinedSweep<'a>], view: View<'_>) -> Combined<'a> {
+        let all_runs: Vec<&RunSpec> = parts.iter().flat_map(CombinedSweep::grid).collect();
         let all_names = Names::among_sweeps(all_runs.iter().copied());
         let mut sweeps = Vec::new();
         let mut on_words = Vec::new();
@@ -160,7 +160,7 @@ mod tests {
     use bench_data::spec::Limits;
     use bench_harness::settings::Topology;
     use bench_runner::challenge::RunLimits;
-    use bench_runner::options::value::Value;
+    use bench_runner::options::value::ParameterValue;
 
     use super::*;
     use crate::conclusions::ranking::COSTS;
@@ -170,8 +170,8 @@ mod tests {
         [a, b].map(SweepRuns::from_rows)
     }
 
-    fn parts([a, b]: &[SweepRuns; 2]) -> [Part<'_>; 2] {
-        [("a", a), ("b", b)].map(|(label, runs)| Part {
+    fn parts([a, b]: &[SweepRuns; 2]) -> [CombinedSweep<'_>; 2] {
+        [("a", a), ("b", b)].map(|(label, runs)| CombinedSweep {
             today: Today::UNCHANGED,
             label,
             runs,
@@ -206,7 +206,7 @@ mod tests {
                 record.run.batch_timeout = None;
                 record.run.parameters = vec![(
                     "period".to_owned(),
-                    Value::Duration(Duration::from_millis(ms)),
+                    ParameterValue::Duration(Duration::from_millis(ms)),
                 )];
                 record.metrics_mut().msgs_per_op = Some(msgs);
             })

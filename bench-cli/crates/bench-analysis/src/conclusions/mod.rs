@@ -31,7 +31,7 @@ use bench_data::record::RunRecord;
 use bench_data::spec::{FitRange, Limits, Parameter};
 use bench_harness::settings::Settings;
 
-pub use self::answer::{Basis, ChallengeResult};
+pub use self::answer::{ChallengeResult, SupportingRuns};
 pub use self::reason::Reason;
 pub use self::tuning_hint::TuningHint;
 pub use super::lateness::Trouble;
@@ -43,8 +43,8 @@ pub use crate::decision::{
     is_near_limit,
 };
 use crate::effects::Effects;
-use crate::pareto::{self, Standing};
-use crate::plan::Missing;
+use crate::pareto::{self, ParetoStanding};
+use crate::plan::UnfinishedStep;
 use crate::proof::Blame;
 use crate::proof::Failure;
 use crate::runs::NodeVariant;
@@ -96,9 +96,9 @@ pub struct Conclusions<'a> {
     forecasts: Vec<Conclusions<'a>>,
     has_foreign_limits: bool,
     // These two take long for a large grid, and a gate needs neither.
-    standings: OnceCell<Vec<Standing<'a>>>,
+    standings: OnceCell<Vec<ParetoStanding<'a>>>,
     effects: OnceCell<Vec<Effects>>,
-    missing: OnceCell<Vec<Missing>>,
+    missing: OnceCell<Vec<UnfinishedStep>>,
     simulated: OnceCell<Box<Conclusions<'a>>>,
     best_of_designs: OnceCell<Vec<best_timeouts::Entry>>,
 }
@@ -359,9 +359,9 @@ impl<'a> Conclusions<'a> {
     }
 
     /// Lists the steps that the sweep has yet to make.
-    pub fn missing(&self) -> &[Missing] {
+    pub fn missing(&self) -> &[UnfinishedStep] {
         self.missing
-            .get_or_init(|| Missing::all(self.runs, &self.limits))
+            .get_or_init(|| UnfinishedStep::all(self.runs, &self.limits))
     }
 
     pub fn warnings(&self) -> &[Warning] {
@@ -369,7 +369,7 @@ impl<'a> Conclusions<'a> {
     }
 
     /// Returns where each configuration stands against the Pareto fronts of its scenario.
-    pub fn standings(&self) -> &[Standing<'a>] {
+    pub fn standings(&self) -> &[ParetoStanding<'a>] {
         self.standings.get_or_init(|| {
             let series: Vec<Series<'a>> = self
                 .series

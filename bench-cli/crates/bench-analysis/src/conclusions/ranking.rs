@@ -6,7 +6,7 @@ use bench_harness::settings::Settings;
 
 use super::no_answer::{NoAnswer, lack_of_answer};
 use super::{Conclusions, RowVerdict, Scenario};
-use crate::advice::Verdict;
+use crate::advice::LimitVerdict;
 use crate::decision;
 use crate::passing::Judge;
 use crate::proof::ProofResult;
@@ -23,12 +23,12 @@ pub struct Ranking<'a> {
     /// The limits and the scenario. Without limits only the scenario, which is empty if there is no other.
     pub title: String,
     /// For each sweep, its answer. Without limits, its cheapest configuration by each of [`COSTS`].
-    pub entries: Vec<Entry<'a>>,
+    pub entries: Vec<RankedConfiguration<'a>>,
 }
 
 /// A configuration of one sweep.
 #[derive(Clone, Debug)]
-pub struct Entry<'a> {
+pub struct RankedConfiguration<'a> {
     pub sweep: &'a str,
     /// A name such as `hub at 100 ms`.
     pub name: String,
@@ -82,7 +82,7 @@ pub(super) fn all<'a>(
                 &field[0].scenario.run().settings
             };
             let (title, _) = decision::title(limits, vec![settings], &names.setting_labels(run));
-            let mut entries: Vec<Entry<'a>> = field
+            let mut entries: Vec<RankedConfiguration<'a>> = field
                 .iter()
                 .filter_map(|competitor| answer_entry(competitor, (index, limits), field))
                 .collect();
@@ -160,7 +160,7 @@ fn answer_entry<'a>(
     competitor: &Competitor<'_, 'a>,
     (index, limits): (usize, &Limits),
     field: &[Competitor<'_, 'a>],
-) -> Option<Entry<'a>> {
+) -> Option<RankedConfiguration<'a>> {
     let decision = &competitor.scenario.decisions()[index];
     let sweep = competitor.conclusions.runs();
     let candidate = decision.subject(sweep)?;
@@ -178,7 +178,7 @@ fn answer_entry<'a>(
     } else {
         candidate.assessed.configuration()
     };
-    Some(Entry {
+    Some(RankedConfiguration {
         sweep: competitor.sweep,
         name: competitor.name(configuration, field),
         runs: candidate.runs.clone(),
@@ -201,14 +201,14 @@ fn run_with_partitions<'a>(sweep: &'a SweepRuns, run: &RunSpec) -> Option<&'a Ru
 fn cheapest_entries<'a>(
     competitor: &Competitor<'_, 'a>,
     field: &[Competitor<'_, 'a>],
-) -> Vec<Entry<'a>> {
-    let entries: Vec<Entry<'a>> = competitor
+) -> Vec<RankedConfiguration<'a>> {
+    let entries: Vec<RankedConfiguration<'a>> = competitor
         .scenario
         .series()
         .iter()
         .flat_map(|series| entries_of(series, competitor, field))
         .collect();
-    let mut best: Vec<&Entry<'a>> = COSTS
+    let mut best: Vec<&RankedConfiguration<'a>> = COSTS
         .iter()
         .filter_map(|cost| cheapest(&entries, *cost))
         .collect();
@@ -224,11 +224,11 @@ fn entries_of<'a>(
     series: &Series<'a>,
     competitor: &Competitor<'_, 'a>,
     field: &[Competitor<'_, 'a>],
-) -> Vec<Entry<'a>> {
+) -> Vec<RankedConfiguration<'a>> {
     let judge = Judge::new(competitor.conclusions.failures());
     let points = series.by_x().into_iter();
     points
-        .map(|point| Entry {
+        .map(|point| RankedConfiguration {
             sweep: competitor.sweep,
             name: competitor.name(configuration(series, &point.label), field),
             runs: series.at(point.x).collect(),
@@ -252,12 +252,12 @@ fn configuration(series: &Series<'_>, value: &str) -> String {
 
 impl<'a> Ranking<'a> {
     /// Returns the configuration with the lowest `cost` among those that pass, or else among those that may.
-    pub fn winner(&self, cost: Metric) -> Option<&Entry<'a>> {
+    pub fn winner(&self, cost: Metric) -> Option<&RankedConfiguration<'a>> {
         cheapest(&self.entries, cost).filter(|entry| entry.is_eligible())
     }
 }
 
-impl Entry<'_> {
+impl RankedConfiguration<'_> {
     /// Returns whether its node has a timer that holds no value back.
     pub fn has_idle_timer(&self) -> bool {
         has_idle_timer(&self.runs)
@@ -281,16 +281,18 @@ impl Entry<'_> {
 
     /// Returns a key that is lower for configurations that are more certain to pass.
     fn tier(&self) -> (bool, bool) {
-        let is_undecided = self
-            .verdict
-            .as_ref()
-            .is_some_and(|verdict| !verdict.is_recommended && verdict.verdict() != Verdict::Pass);
+        let is_undecided = self.verdict.as_ref().is_some_and(|verdict| {
+            !verdict.is_recommended && verdict.verdict() != LimitVerdict::Pass
+        });
         (!self.is_eligible(), is_undecided)
     }
 }
 
 /// Finds the lowest `cost` within the best tier that has measured it.
-fn cheapest<'e, 'a>(entries: &'e [Entry<'a>], cost: Metric) -> Option<&'e Entry<'a>> {
+fn cheapest<'e, 'a>(
+    entries: &'e [RankedConfiguration<'a>],
+    cost: Metric,
+) -> Option<&'e RankedConfiguration<'a>> {
     let measured = entries
         .iter()
         .filter_map(|entry| Some((entry, entry.median(cost)?)));

@@ -8,7 +8,7 @@ use bench_runner::challenge::RunLimits;
 use proptest::prelude::*;
 
 use super::*;
-use crate::advice::Verdict;
+use crate::advice::LimitVerdict;
 use crate::decision::Choice;
 use crate::runs::{Confirmation, Purpose};
 
@@ -194,7 +194,7 @@ proptest! {
             let runs = SweepRuns::from_rows(&records);
             let conclusions = conclude(&runs, View { axis, ..View::new(&limits) });
             let rows = conclusions.curves().iter().flat_map(Curve::rows);
-            let mut rows: Vec<(usize, Option<u64>, Verdict)> = rows
+            let mut rows: Vec<(usize, Option<u64>, LimitVerdict)> = rows
                 .map(|row| (row.runs[0].settings().node_count, row.runs[0].batch_timeout_ms(), row.verdicts[0].verdict()))
                 .collect();
             rows.sort();

@@ -12,7 +12,7 @@ use bench_data::stats::median::Spread;
 pub use self::no_line::NoLine;
 use crate::breakdown::Breakdown;
 use crate::passing::ConfigurationVerdict;
-use crate::passing::Verdict;
+use crate::passing::LimitVerdict;
 use crate::proof::Blame;
 use crate::proof::Failure;
 use crate::round_trips::default_range;
@@ -78,9 +78,9 @@ impl RowVerdict {
         is_too_close: false,
     };
 
-    pub fn verdict(&self) -> Verdict {
+    pub fn verdict(&self) -> LimitVerdict {
         if self.has_unfit_design {
-            Verdict::Fail
+            LimitVerdict::Fail
         } else {
             self.judgement.verdict()
         }

@@ -14,7 +14,7 @@ use crate::advice::{Assessed, assess, next_after_single_run};
 use crate::check::predicts_next_run;
 use crate::passing::{ConfigurationVerdict, Judge, NextRun};
 use crate::proof::CLEAR_MISS;
-use crate::proof::{Blame, CleanRuns, Delays, ProofResult, Prover};
+use crate::proof::{Blame, CleanRuns, LateValues, ProofResult, Prover};
 use crate::runs::Confirmation;
 use crate::service::ServiceChange;
 use crate::{Series, SweepRuns};
@@ -56,7 +56,7 @@ impl<'a> Candidate<'a> {
         limits: &Limits,
         evidence: &Evidence<'_, 'a>,
         prover: &Prover<'a>,
-        delays: &Delays<'a>,
+        delays: &LateValues<'a>,
     ) -> Vec<Candidate<'a>> {
         let (sweep, failures) = (evidence.proof.runs(), evidence.failures);
         let further: HashSet<RunId> = sweep.further().into_iter().map(RunRecord::id).collect();

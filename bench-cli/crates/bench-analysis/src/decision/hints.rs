@@ -6,7 +6,7 @@ use bench_harness::settings::Settings;
 use bench_runner::runner::message_storm;
 
 use super::{Candidate, Choice, Decision, MIN_GAIN, Remedy, remedy};
-use crate::advice::{Assessed, FEWEST_MESSAGES, Verdict};
+use crate::advice::{Assessed, FEWEST_MESSAGES, LimitVerdict};
 use crate::{Conditions, SweepRuns};
 
 /// The fewest operations among seven runs of the challenges that three authors published from Macs. The other engines
@@ -85,7 +85,7 @@ impl<'a> Decision<'a> {
         let passing = self
             .candidates()
             .iter()
-            .filter(|candidate| candidate.assessed.verdict == Verdict::Pass);
+            .filter(|candidate| candidate.assessed.verdict == LimitVerdict::Pass);
         let with_bytes = passing
             .filter_map(|candidate| Some((candidate, candidate.median(Metric::BytesPerOp)?)));
         let (leanest, bytes) = with_bytes.min_by(|a, b| a.1.total_cmp(&b.1))?;

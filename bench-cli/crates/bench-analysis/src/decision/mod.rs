@@ -28,13 +28,13 @@ pub(crate) use self::remedy::could_use_tree;
 pub use self::remedy::{Remedy, Shortfall};
 pub(crate) use self::scenario::Decisions;
 pub use self::scenario::Scenario;
-use crate::advice::{Assessed, Verdict, is_evidence};
+use crate::advice::{Assessed, LimitVerdict, is_evidence};
 use crate::check::FRESH_RUNS;
 use crate::crossing::Crossing;
 use crate::curve::Curve;
 use crate::passing::ConfigurationVerdict;
 use crate::proof::Failure;
-use crate::proof::{Delay, Delays, Proof, Prover};
+use crate::proof::{Delay, LateValues, Proof, Prover};
 use crate::runs::SkipReason;
 use crate::{Advice, Series, SweepRuns};
 
@@ -89,7 +89,7 @@ pub struct Decision<'a> {
     crossing: Option<(String, Crossing)>,
     recommendation: Option<Recommendation<'a>>,
     rejections: Vec<Rejection<'a>>,
-    delays: Delays<'a>,
+    delays: LateValues<'a>,
     hopeless_delay: Option<Delay<'a>>,
     remedy: Option<Remedy<'a>>,
     is_as_it_is: bool,
@@ -111,7 +111,7 @@ impl<'a> Decision<'a> {
             .map(|record| record.settings());
         let (title, other_settings) = title(limits, settings.clone().collect(), labels);
         let limits = limits.at(settings);
-        let delays = Delays::new(proof, sweep.variant(), &limits);
+        let delays = LateValues::new(proof, sweep.variant(), &limits);
         let prover = Prover::new(proof);
         let by_series: Vec<Vec<Candidate<'a>>> = series
             .iter()
@@ -388,7 +388,7 @@ impl<'a> Decision<'a> {
 
     /// Returns whether `candidate` is rejected by a check, a delay or a nearby failure, although its runs alone do not rule it out.
     pub fn has_only_rejected(&self, candidate: &Candidate<'_>) -> bool {
-        let is_rejected_by_check = candidate.judgement.verdict() == Verdict::Unclear
+        let is_rejected_by_check = candidate.judgement.verdict() == LimitVerdict::Unclear
             && self
                 .rejections()
                 .iter()
@@ -481,7 +481,7 @@ impl<'a> Decision<'a> {
                 let undecided = self
                     .candidates
                     .iter()
-                    .filter(|candidate| candidate.assessed.verdict == Verdict::Unclear);
+                    .filter(|candidate| candidate.assessed.verdict == LimitVerdict::Unclear);
                 undecided
                     .min_by(|a, b| a.cmp_cost_within_limits(b))
                     .map_or(Choice::None, Choice::Undecided)

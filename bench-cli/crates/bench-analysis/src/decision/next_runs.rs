@@ -4,9 +4,9 @@ use bench_data::record::Metric;
 use bench_data::spec::Limits;
 
 use super::Candidate;
-use crate::advice::{NextSweep, Verdict, shorter_than};
+use crate::advice::{LimitVerdict, NextSweep, shorter_than};
 use crate::passing::ConfigurationVerdict;
-use crate::proof::{CLEAN_RUNS, Delay, Delays};
+use crate::proof::{CLEAN_RUNS, Delay, LateValues};
 use bench_runner::spacing::round_down;
 
 /// Keeps `next` from asking for runs of its `series` that cannot pass. If `has_no_answer` and the shortest timeout was too
@@ -14,7 +14,7 @@ use bench_runner::spacing::round_down;
 pub(super) fn drop_futile(
     next: &mut NextSweep,
     (series, below_delay): (&[Candidate<'_>], Option<BelowDelay<'_>>),
-    (delays, limits): (&Delays<'_>, &Limits),
+    (delays, limits): (&LateValues<'_>, &Limits),
     has_no_answer: bool,
 ) {
     let Some(shortest) = series.first() else {
@@ -67,7 +67,7 @@ pub(super) fn hopeless_delay<'a>(
             Some(BelowDelay::Hopeless(delay)) => first = first.or(Some(delay)),
             None if series
                 .iter()
-                .all(|one| one.assessed.verdict == Verdict::Fail) => {}
+                .all(|one| one.assessed.verdict == LimitVerdict::Fail) => {}
             _ => return None,
         }
     }
@@ -89,7 +89,7 @@ impl<'a> BelowDelay<'a> {
     /// Examines one `series`, by ascending timeout. Returns `None` unless single values were late in it.
     pub(super) fn new(
         series: &[Candidate<'a>],
-        delays: &Delays<'a>,
+        delays: &LateValues<'a>,
         limits: &Limits,
     ) -> Option<BelowDelay<'a>> {
         let run = series.first()?.run();

@@ -6,8 +6,8 @@ use bench_data::spec::Limits;
 use super::{Checks, Command, Gate, GatedSweep};
 use crate::advice::PROOF;
 use crate::compare::CompareOptions;
-use crate::compare::answers::{Basis, Change, Side, Unpaired, changes};
-use crate::compare::step::{MAX_SEARCH_SPREAD, Significance};
+use crate::compare::answers::{Change, ComparisonBasis, Side, Unpaired, changes};
+use crate::compare::step::{ChangeSignificance, MAX_SEARCH_SPREAD};
 use crate::runs::SkipReason;
 
 struct Sweeps<'s, 'a> {
@@ -55,7 +55,10 @@ impl Sweeps<'_, '_> {
         let place = format!("from {} to {}", timeout(before), timeout(after));
         let has_passed =
             before.verdict.judgement.is_within_limits() && !before.verdict.has_unfit_design;
-        if change.basis == Basis::Answers && has_passed && after.verdict.judgement.is_ruled_out() {
+        if change.basis == ComparisonBasis::Answers
+            && has_passed
+            && after.verdict.judgement.is_ruled_out()
+        {
             checks
                 .failures
                 .push(format!("{name} no longer meets {}", change.limits));
@@ -86,7 +89,8 @@ impl Sweeps<'_, '_> {
                 _ if step.is_regression() => checks.failures.push(worse),
                 None => checks.doubt("single runs show no noise".to_owned(), self.more_runs()),
                 Some(bound)
-                    if bound >= intolerable && step.significance == Significance::WithinNoise =>
+                    if bound >= intolerable
+                        && step.significance == ChangeSignificance::WithinNoise =>
                 {
                     let noisy = format!(
                         "the runs are so noisy that twice the {} could go unnoticed",

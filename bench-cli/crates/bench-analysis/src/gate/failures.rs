@@ -11,7 +11,7 @@ use bench_harness::plural::count;
 use super::{Checks, Gate, GatedSweep, MAX_NAMED};
 use crate::Proof;
 use crate::SweepRuns;
-use crate::plan::Missing;
+use crate::plan::UnfinishedStep;
 use crate::proof::Blame;
 use crate::proof::{Chooser, Failure};
 use crate::runs::{Attempt, NodeVariant, PartitionKind, Purpose};
@@ -173,7 +173,7 @@ impl<'a> GatedSweep<'a> {
         let limits = self.runs.spec().map_or(&[][..], |spec| &spec.limits);
         self.runs.missing_data().may_lack_answer
             || !self.runs.has_tried(PartitionKind::of(run))
-                && Missing::all(self.runs, limits).contains(&Missing::Partitions)
+                && UnfinishedStep::all(self.runs, limits).contains(&UnfinishedStep::Partitions)
     }
 
     /// Fails if the node fails with partitions, unless it does in `baseline` too.

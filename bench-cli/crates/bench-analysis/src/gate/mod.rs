@@ -27,7 +27,7 @@ pub use self::failures::{has_failed, unexplained_failure};
 pub use self::parity::parity;
 pub use self::regression::regression;
 pub use self::status::{Task, exit_status};
-pub use self::sweep::{GatedSweep, Planned, Unfinished};
+pub use self::sweep::{GatedSweep, GridProgress, Planned};
 
 /// The answer of a gate.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,7 +35,7 @@ pub enum Gate {
     Pass(Covered),
     /// The reasons, each of which completes `FAILED, since …`.
     Fail(Vec<String>),
-    Undecided(Doubt),
+    Undecided(GateDoubt),
 }
 
 impl Gate {
@@ -63,7 +63,7 @@ impl Covered {
 
 /// Evidence that a gate lacks.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Doubt {
+pub struct GateDoubt {
     /// What is missing.
     pub missing: String,
     /// The commands that supply it. Empty if the sweep does not say how it was made.
@@ -92,7 +92,7 @@ struct Checks {
     passed: usize,
     failures: Vec<String>,
     /// Only the first doubt is kept, since later ones often follow from it.
-    doubt: Option<Doubt>,
+    doubt: Option<GateDoubt>,
     /// What does not decide the gate, such as `2 failed runs of the search`.
     uncovered: Vec<String>,
     /// Those of them that are failures, which even an undecided gate names.
@@ -110,7 +110,7 @@ impl Checks {
             .chain(obstacles)
             .collect::<Vec<_>>()
             .join("; ");
-        self.doubt.get_or_insert(Doubt { missing, commands });
+        self.doubt.get_or_insert(GateDoubt { missing, commands });
     }
 
     /// Answers. A failure stands whatever is missing; a pass needs a value that passed, and no doubt.
@@ -131,7 +131,7 @@ impl Checks {
                 }
                 Gate::Undecided(doubt)
             }
-            Checks { passed: 0, .. } => Gate::Undecided(Doubt {
+            Checks { passed: 0, .. } => Gate::Undecided(GateDoubt {
                 missing: "no run has a value to check".to_owned(),
                 commands: Vec::new(),
             }),

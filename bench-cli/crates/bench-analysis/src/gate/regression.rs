@@ -14,7 +14,7 @@ use bench_harness::plural::count;
 
 use super::baseline::Sweeps;
 use super::{Checks, Gate, GatedSweep, Required, answers};
-use crate::advice::{PROOF, Verdict, assess};
+use crate::advice::{LimitVerdict, PROOF, assess};
 use crate::compare::answers::have_comparable_rows;
 use crate::compare::{
     CompareOptions, Conclusion, Difference, Tested, by_settings, compare_bytes, name, pairs, tests,
@@ -257,8 +257,8 @@ fn check_limits(sweeps: &Sweeps<'_>, limits: &[Limits], checks: &mut Checks) {
             for row in assess(after, limits) {
                 let has_passed = earlier
                     .iter()
-                    .any(|old| old.x == row.x && old.verdict == Verdict::Pass);
-                if has_passed && row.verdict == Verdict::Fail {
+                    .any(|old| old.x == row.x && old.verdict == LimitVerdict::Pass);
+                if has_passed && row.verdict == LimitVerdict::Fail {
                     let series = name(before, after);
                     checks.failures.push(format!(
                         "{series} at {} no longer meets {limits}",

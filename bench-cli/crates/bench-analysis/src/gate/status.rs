@@ -1,7 +1,7 @@
 //! The one table that turns a command and its result into an exit status.
 
 use bench_data::record::RunRecord;
-use bench_runner::runner::budget::Ending;
+use bench_runner::runner::budget::RunEnd;
 
 use super::{Gate, has_failed};
 use crate::Proof;
@@ -80,7 +80,7 @@ pub fn exit_status(task: Task<'_>, conclusions: &Conclusions<'_>) -> u8 {
             FAILURE
         }
         // A whole run would have failed in the same storm. After a budget, nobody knows.
-        Task::Measure { .. } if rows.is_empty() && storm(&results) == Some(Ending::Storm) => {
+        Task::Measure { .. } if rows.is_empty() && storm(&results) == Some(RunEnd::Storm) => {
             FAILURE
         }
         Task::Measure { gate: None, .. } if rows.is_empty() && storm(&results).is_some() => {
@@ -123,7 +123,7 @@ fn is_blocked(result: &ChallengeResult<'_, '_>) -> bool {
 }
 
 /// Returns how the run has ended whose messages have decided one of the `results`.
-fn storm(results: &[ChallengeResult<'_, '_>]) -> Option<Ending> {
+fn storm(results: &[ChallengeResult<'_, '_>]) -> Option<RunEnd> {
     results.iter().find_map(|result| match result.outcome {
         ChallengeOutcome::Missed(Miss::Storm(run))
         | ChallengeOutcome::Undecided(Doubt::Storm(run)) => Some(run.storm()?.ending),

@@ -68,7 +68,7 @@ pub struct Planned<'a> {
 #[derive(Clone, Debug)]
 pub(super) enum Progress {
     Finished,
-    Unfinished(Unfinished),
+    Unfinished(GridProgress),
     /// The folder has only this shard's part of the plan.
     Shard(Shard),
     /// A CSV without a `sweep.toml` does not say what was planned.
@@ -79,7 +79,7 @@ pub(super) enum Progress {
 
 /// How far a sweep got that lacks some of its planned runs.
 #[derive(Clone, Debug)]
-pub struct Unfinished {
+pub struct GridProgress {
     pub done: usize,
     pub planned: usize,
     /// The command that executes the missing runs.
@@ -177,7 +177,7 @@ impl<'a> GatedSweep<'a> {
         Proof::new(self.runs).ignored_parameter().is_some()
     }
 
-    pub fn unfinished(&self) -> Option<&Unfinished> {
+    pub fn unfinished(&self) -> Option<&GridProgress> {
         if let Progress::Unfinished(unfinished) = &self.progress {
             Some(unfinished)
         } else {
@@ -225,7 +225,7 @@ impl<'a> GatedSweep<'a> {
         let Some(RunCount { done, planned }) = plan.unfinished(self.records)? else {
             return Ok(Progress::Finished);
         };
-        Ok(Progress::Unfinished(Unfinished {
+        Ok(Progress::Unfinished(GridProgress {
             done,
             planned,
             command: self.resume(),
@@ -272,7 +272,7 @@ impl<'a> GatedSweep<'a> {
                     [],
                 );
             }
-            Progress::Unfinished(Unfinished {
+            Progress::Unfinished(GridProgress {
                 done,
                 planned,
                 command,

@@ -146,7 +146,7 @@ fn assert_says(gate: &Gate, expected: &str) {
     let said = match gate {
         Gate::Pass(covered) => format!("pass: {}", covered.sentences().join("; ")),
         Gate::Fail(reasons) => format!("fail: {}", reasons.join("; ")),
-        Gate::Undecided(Doubt { missing, commands }) => {
+        Gate::Undecided(GateDoubt { missing, commands }) => {
             let commands: Vec<String> = commands
                 .iter()
                 .map(|command| command.line.render(Reader::Anyone))
@@ -368,7 +368,7 @@ fn the_commands_for_noisy_runs_decide_in_one_step() {
         &gate,
         "undecided: the runs of hub are so noisy that +100 % median…--out new…--out old",
     );
-    let Gate::Undecided(Doubt { commands, .. }) = gate else {
+    let Gate::Undecided(GateDoubt { commands, .. }) = gate else {
         unreachable!()
     };
     let runs = |command: &Command| {

@@ -5,11 +5,11 @@ use std::path::Path;
 use bench_data::record::RunRecord;
 use bench_data::spec::{Limits, RunSpec, SweepSpec};
 
-use super::{Batch, Halt, Wave};
+use super::{Halt, RunBatch, Wave};
 use crate::Proof;
 use crate::check::{FRESH_RUNS, Room, Ruling, is_inconclusive, rule};
 use crate::passing::{ConfigurationVerdict, Judge, NextRun};
-use crate::proof::{CLEAN_RUNS, CleanRuns, Delay, Delays};
+use crate::proof::{CLEAN_RUNS, CleanRuns, Delay, LateValues};
 use crate::runs::{Check, NodeVariant, Purpose, Searcher};
 
 pub(super) struct Checker<'a> {
@@ -43,7 +43,7 @@ pub(super) enum Outcome<'a> {
     Confirmed,
     /// The results are so close to a limit that more runs are needed to decide.
     TooFewRuns,
-    /// The runs would confirm the configuration, but a [rare delay](Delays::clean_runs) asks for more.
+    /// The runs would confirm the configuration, but a [rare delay](LateValues::clean_runs) asks for more.
     TooFewCleanRuns,
     /// Runs within the limits are luck, since a shorter timeout has had this delay.
     BeyondDelay(Delay<'a>),
@@ -76,7 +76,8 @@ impl<'a> Checker<'a> {
     /// Judges `check` by the runs that it has.
     pub(super) fn outcome(&self, check: &Check, room: Room) -> anyhow::Result<Outcome<'a>> {
         let run = check.planned()?;
-        if let Some(delay) = Delays::new(self.proof, self.variant, self.limits).ruling_out(&run) {
+        if let Some(delay) = LateValues::new(self.proof, self.variant, self.limits).ruling_out(&run)
+        {
             return Ok(Outcome::BeyondDelay(delay));
         }
         if self.is_contradicted(&run) {
@@ -103,7 +104,7 @@ impl<'a> Checker<'a> {
     }
 
     fn clean_runs(&self, run: &RunSpec) -> CleanRuns {
-        Delays::new(self.proof, self.variant, self.limits).clean_runs(run)
+        LateValues::new(self.proof, self.variant, self.limits).clean_runs(run)
     }
 
     /// Returns whether a somewhat shorter timeout than that of `run` was too slow. The code's own needs no such margin.
@@ -209,11 +210,11 @@ impl Check {
                 .all(|done| done.run.repetition != run.repetition)
         });
         let note = format!("Confirming {} ms{}", self.timeout_ms(), variant.suffix());
-        let batch = Batch {
+        let batch = RunBatch {
             folder: variant.folder().join(&self.folder),
             // The race of `tune` takes all runs, which must not depend on how many ran at a time.
             ends_at_miss: (self.owner == Searcher::Sweep).then(|| self.limits.clone()),
-            ..Batch::new(variant, Purpose::Check, self.spec.clone(), runs)
+            ..RunBatch::new(variant, Purpose::Check, self.spec.clone(), runs)
         };
         Ok(Wave::new(note, batch))
     }

@@ -11,7 +11,7 @@ use super::listed::missing_rows;
 use super::search::Search;
 use super::steps::Planner;
 use super::wave::at_timeouts;
-use super::{Batch, Halt, proposal};
+use super::{Halt, RunBatch, proposal};
 use crate::SweepRuns;
 use crate::check::{FRESH_RUNS, MAX_CHECKS, Ruling, rule};
 use crate::passing::Judge;
@@ -287,7 +287,7 @@ impl<'a> Planner<'a> {
         if runs.is_empty() {
             return Ok(());
         }
-        let batch = Batch::new(NodeVariant::BATCHER, Purpose::Grid, spec.clone(), runs);
+        let batch = RunBatch::new(NodeVariant::BATCHER, Purpose::Grid, spec.clone(), runs);
         Halt::run("Estimating what batching would gain", batch)
     }
 
@@ -327,7 +327,7 @@ impl<'a> Planner<'a> {
         let mut run = start.run.clone();
         run.settings.topology = Topology::Tree4;
         let spec = self.batched.as_ref().unwrap_or(&self.request.spec);
-        let mut spec = Batch::like(base, Purpose::Grid, spec, vec![run])?.spec;
+        let mut spec = RunBatch::like(base, Purpose::Grid, spec, vec![run])?.spec;
         spec.grid.repetitions = FRESH_RUNS;
         let search = Search::new(self.proof, base.on_tree(), spec, decision.limits())?;
         // An earlier command may have started from another answer.

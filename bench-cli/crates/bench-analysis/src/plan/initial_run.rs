@@ -8,7 +8,7 @@ use super::line::Sample;
 use super::search::Search;
 use super::short_runs::{FAR_OFF, ShortRun, max_messages, run_from_trial, saves_time};
 use super::steps::Planner;
-use super::{Batch, Halt, SkipReason, SweepRequest};
+use super::{Halt, RunBatch, SkipReason, SweepRequest};
 use crate::check::{FRESH_RUNS, MAX_FRESH_RUNS};
 use crate::decision::Decisions;
 use crate::proof::CLEAR_MISS;
@@ -102,9 +102,9 @@ impl<'a> Planner<'a> {
                 .and_then(|(length, seed)| run_from_trial(&whole, length, seed));
             let short = trial.unwrap_or(short);
             let max_messages = Some(max_messages(&short, &whole, limits));
-            Batch {
+            RunBatch {
                 max_messages,
-                ..Batch::like(NodeVariant::ORIGINAL, Purpose::Probe, spec, vec![short])?
+                ..RunBatch::like(NodeVariant::ORIGINAL, Purpose::Probe, spec, vec![short])?
             }
         };
         Halt::run("Measuring your node", batch)
@@ -172,7 +172,7 @@ impl<'a> Planner<'a> {
                 .iter()
                 .all(|done| done.run.repetition != run.repetition)
         });
-        let batch = Batch::like(NodeVariant::ORIGINAL, Purpose::Search, &spec, runs)?;
+        let batch = RunBatch::like(NodeVariant::ORIGINAL, Purpose::Search, &spec, runs)?;
         Halt::run(
             "Adding runs, because the first results are close to a limit",
             batch,

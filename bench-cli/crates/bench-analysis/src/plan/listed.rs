@@ -7,7 +7,7 @@ use bench_data::spec::{RunSpec, SweepSpec};
 use bench_runner::options::list::Choice;
 
 use super::steps::Planner;
-use super::{Batch, Halt, SkipReason, SweepRequest};
+use super::{Halt, RunBatch, SkipReason, SweepRequest};
 use crate::SweepRuns;
 use crate::runs::{NodeVariant, Purpose};
 
@@ -79,14 +79,14 @@ impl<'a> Planner<'a> {
         }
     }
 
-    pub(super) fn rows(&self, runs: Vec<RunSpec>) -> Batch {
-        let batch = Batch::new(
+    pub(super) fn rows(&self, runs: Vec<RunSpec>) -> RunBatch {
+        let batch = RunBatch::new(
             NodeVariant::ORIGINAL,
             Purpose::Grid,
             self.request.spec.clone(),
             runs,
         );
-        Batch {
+        RunBatch {
             is_for_answer: self.request.planning.answer_only,
             ..batch
         }
@@ -99,7 +99,7 @@ impl<'a> Planner<'a> {
     }
 
     /// Returns a listed run if there is no row yet: the node as it is written, unless that would hold up a check.
-    pub(super) fn cheap_row(&self, is_checking: bool) -> anyhow::Result<Option<Batch>> {
+    pub(super) fn cheap_row(&self, is_checking: bool) -> anyhow::Result<Option<RunBatch>> {
         if !self.sweep.grid().is_empty() {
             return Ok(None);
         }
@@ -123,7 +123,7 @@ impl<'a> Planner<'a> {
         if runs.is_empty() || !self.sweep.grid().iter().any(RunRecord::is_ok) {
             return Ok(());
         }
-        let batch = Batch::like(
+        let batch = RunBatch::like(
             NodeVariant::ORIGINAL,
             Purpose::AsWritten,
             &self.request.spec,

@@ -63,16 +63,16 @@ use std::time::Duration;
 use bench_data::spec::defaults::are_default_timeouts;
 use bench_data::spec::file::DEFAULT_BATCH_TIMEOUTS;
 use bench_data::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 
 pub use self::forecast::TIMER;
 pub use self::line::{AIMED_LOAD, leave_room, room_for_maelstrom, timeout_step};
-pub use self::outlook::Missing;
+pub use self::outlook::UnfinishedStep;
 pub(crate) use self::proposal::has_objection;
 
 use self::steps::Planner;
 pub use self::tally::{RunsLeft, Tally};
-pub use self::wave::{Batch, Wave};
+pub use self::wave::{RunBatch, Wave};
 use crate::grid_plan::PlanChange;
 use crate::proof::Proof;
 use crate::runs::{Length, NodeVariant, is_tried_with_partitions};
@@ -91,7 +91,7 @@ pub struct SweepRequest {
     pub limits: Vec<Limits>,
     pub planning: PlanningOptions,
     /// The values of the varied constants in the node's source.
-    pub source_values: Vec<(String, Value)>,
+    pub source_values: Vec<(String, ParameterValue)>,
     /// Whether the search may recommend a timeout that is not in the grid. That requires a source to patch, a
     /// batcher, or `--answer-only`.
     pub can_search: bool,
@@ -113,7 +113,7 @@ pub struct NextSteps {
     /// `None` if the sweep is finished or blocked.
     pub wave: Option<Wave>,
     /// The unfinished steps of the sweep: that of `wave`, and those of the waves expected after it.
-    pub(crate) missing: Vec<Missing>,
+    pub(crate) missing: Vec<UnfinishedStep>,
     /// The number of runs of full length that are expected after `wave`.
     pub runs_after: usize,
     /// How many runs the sweep has ended on its engine.
@@ -159,7 +159,7 @@ enum Halt {
 
 impl Halt {
     /// Asks for a wave of one batch. `note` tells the user what it is for.
-    fn run<T>(note: impl Into<String>, batch: Batch) -> Result<T, Halt> {
+    fn run<T>(note: impl Into<String>, batch: RunBatch) -> Result<T, Halt> {
         Err(Halt::Run(Wave::new(note, batch)))
     }
 }

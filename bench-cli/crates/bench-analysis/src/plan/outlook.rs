@@ -4,7 +4,7 @@ use bench_data::spec::{Limits, Parameter};
 
 use super::forecast::{LINE_RUNS, LINE_TIMEOUTS};
 use super::steps::Planner;
-use super::{Batch, NextSteps, SweepRequest, Wave};
+use super::{NextSteps, RunBatch, SweepRequest, Wave};
 use crate::SweepRuns;
 use crate::check::FRESH_RUNS;
 use crate::decision::could_use_tree;
@@ -14,7 +14,7 @@ use crate::runs::{
 
 /// A step that is unfinished.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Missing {
+pub enum UnfinishedStep {
     Listed(RunCount),
     /// The listed timeouts with a batcher.
     Forecast(RunCount),
@@ -28,9 +28,9 @@ pub enum Missing {
     Confirm(RunCount),
 }
 
-impl Missing {
-    /// Lists what `sweep` lacks for an answer within `limits`. Resuming it supplies all but [`Missing::Confirm`].
-    pub(crate) fn all(sweep: &SweepRuns, limits: &[Limits]) -> Vec<Missing> {
+impl UnfinishedStep {
+    /// Lists what `sweep` lacks for an answer within `limits`. Resuming it supplies all but [`UnfinishedStep::Confirm`].
+    pub(crate) fn all(sweep: &SweepRuns, limits: &[Limits]) -> Vec<UnfinishedStep> {
         let missing_data = &sweep.missing_data();
         let request = if missing_data.deleted_files.is_empty() {
             SweepRequest::stored(sweep, limits)
@@ -45,27 +45,27 @@ impl Missing {
             missing_data.unfinished_search,
             request.and_then(|request| request.next_steps(sweep)),
         ) {
-            (Some(Searcher::Tune), _) => vec![Missing::Search],
+            (Some(Searcher::Tune), _) => vec![UnfinishedStep::Search],
             (_, Some(plan)) if plan.wave.is_some() => plan.missing,
-            (_, Some(plan)) if plan.is_blocked => vec![Missing::Search],
+            (_, Some(plan)) if plan.is_blocked => vec![UnfinishedStep::Search],
             // Without the source, the forecast for a node with a timer cannot be planned.
             (Some(Searcher::Sweep), _) if answer_only && !sweep.forecasts().is_empty() => {
-                vec![Missing::Rest]
+                vec![UnfinishedStep::Rest]
             }
             _ if missing_data.unfinished_grid.is_some() => {
-                Vec::from_iter(missing_data.unfinished_grid.map(Missing::Listed))
+                Vec::from_iter(missing_data.unfinished_grid.map(UnfinishedStep::Listed))
             }
-            (Some(Searcher::Sweep), _) => vec![Missing::Rest],
+            (Some(Searcher::Sweep), _) => vec![UnfinishedStep::Rest],
             (None, _) => Vec::new(),
         };
-        missing.extend(missing_data.unfinished_confirm.map(Missing::Confirm));
+        missing.extend(missing_data.unfinished_confirm.map(UnfinishedStep::Confirm));
         missing
     }
 }
 
 impl Planner<'_> {
     pub(super) fn into_next_steps(self, wave: Option<Wave>) -> NextSteps {
-        let mut steps: Vec<(Missing, usize)> = Vec::new();
+        let mut steps: Vec<(UnfinishedStep, usize)> = Vec::new();
         if let Some(wave) = &wave {
             steps.extend(wave.batches.iter().map(|batch| (self.step_of(batch), 0)));
             steps.extend(self.steps_after(wave));
@@ -90,24 +90,24 @@ impl Planner<'_> {
         }
     }
 
-    fn step_of(&self, batch: &Batch) -> Missing {
+    fn step_of(&self, batch: &RunBatch) -> UnfinishedStep {
         match batch.purpose {
-            _ if batch.variant.tree4 => Missing::Tree,
+            _ if batch.variant.tree4 => UnfinishedStep::Tree,
             Purpose::Grid if batch.variant.batcher => {
                 let planned = batch.spec.run_count();
-                Missing::Forecast(RunCount {
+                UnfinishedStep::Forecast(RunCount {
                     done: planned - batch.runs.len(),
                     planned,
                 })
             }
             Purpose::Grid => self.listed_step().0,
-            Purpose::AsWritten => Missing::AsWritten,
-            Purpose::Partitions => Missing::Partitions,
-            _ => Missing::Search,
+            Purpose::AsWritten => UnfinishedStep::AsWritten,
+            Purpose::Partitions => UnfinishedStep::Partitions,
+            _ => UnfinishedStep::Search,
         }
     }
 
-    fn listed_step(&self) -> (Missing, usize) {
+    fn listed_step(&self) -> (UnfinishedStep, usize) {
         let mut left = self.missing_listed().map_or(0, |runs| runs.len());
         let done = self.sweep.grid().len();
         let is_skipped =
@@ -122,7 +122,7 @@ impl Planner<'_> {
             self.sweep.missing_data().unfinished_grid
         };
         (
-            Missing::Listed(count.unwrap_or(RunCount {
+            UnfinishedStep::Listed(count.unwrap_or(RunCount {
                 done,
                 planned: done + left,
             })),
@@ -131,7 +131,7 @@ impl Planner<'_> {
     }
 
     /// Guesses the later steps, each with its runs of full length.
-    fn steps_after(&self, wave: &Wave) -> Vec<(Missing, usize)> {
+    fn steps_after(&self, wave: &Wave) -> Vec<(UnfinishedStep, usize)> {
         let SweepRequest {
             planning,
             can_search,
@@ -139,7 +139,7 @@ impl Planner<'_> {
             ..
         } = self.request;
         let runs_in_wave =
-            |step: fn(&Batch) -> bool| wave.runs().filter(|(batch, _)| step(batch)).count();
+            |step: fn(&RunBatch) -> bool| wave.runs().filter(|(batch, _)| step(batch)).count();
         let is_checking = runs_in_wave(|batch| batch.purpose == Purpose::Check) > 0;
         let mut steps = Vec::new();
         let may_batch = self.batched.is_some()
@@ -158,27 +158,29 @@ impl Planner<'_> {
         let lists_source_values = self.run_as_written().is_ok_and(|run| run.is_some());
         if !lists_source_values && runs_in_wave(|batch| batch.purpose == Purpose::AsWritten) == 0 {
             let left = self.unmeasured_as_written().map_or(0, |runs| runs.len());
-            steps.extend((left > 0).then_some((Missing::AsWritten, left)));
+            steps.extend((left > 0).then_some((UnfinishedStep::AsWritten, left)));
         }
 
         if will_search && !self.has_finished_searching() && !is_checking && !follows_check {
             // The last runs are those with partitions, or stand for the probes.
             let of_search = FRESH_RUNS as usize + PartitionKind::ALL.len();
-            steps.push((Missing::Search, self.searches_left() * of_search));
+            steps.push((UnfinishedStep::Search, self.searches_left() * of_search));
         } else if will_search && self.searches_each_series() && is_checking {
             let later = self.searches_left().saturating_sub(1);
-            steps.extend((later > 0).then_some((Missing::Search, later * FRESH_RUNS as usize)));
+            steps.extend(
+                (later > 0).then_some((UnfinishedStep::Search, later * FRESH_RUNS as usize)),
+            );
         }
         if self.has_timeouts() && !self.begins_with_answer() && !self.is_answered {
             let left = self.partitions_left(will_search);
             let left =
                 left.saturating_sub(runs_in_wave(|batch| batch.purpose == Purpose::Partitions));
-            steps.extend((left > 0).then_some((Missing::Partitions, left)));
+            steps.extend((left > 0).then_some((UnfinishedStep::Partitions, left)));
         }
 
         let postponed = self.postponed_partitions(wave);
         if postponed > 0 {
-            steps.push((Missing::Partitions, postponed));
+            steps.push((UnfinishedStep::Partitions, postponed));
         }
         let (listed, left) = self.listed_step();
         let left = left.saturating_sub(runs_in_wave(|batch| {
@@ -209,12 +211,15 @@ impl Planner<'_> {
             } else {
                 batched.run_count()
             };
-            steps.push((Missing::Forecast(RunCount { done: 0, planned }), planned));
+            steps.push((
+                UnfinishedStep::Forecast(RunCount { done: 0, planned }),
+                planned,
+            ));
         }
         if self.expects_tree()
             && runs_in_wave(|batch| batch.variant.tree4 && batch.purpose == Purpose::Grid) == 0
         {
-            steps.push((Missing::Tree, FRESH_RUNS as usize));
+            steps.push((UnfinishedStep::Tree, FRESH_RUNS as usize));
         }
         steps
     }

@@ -4,7 +4,7 @@ use bench_data::spec::{Limits, RunSpec, SweepSpec};
 use bench_runner::options::engine::EngineKind;
 
 use super::steps::Planner;
-use super::{Batch, Halt, SweepRequest, Wave};
+use super::{Halt, RunBatch, SweepRequest, Wave};
 use crate::Proof;
 use crate::decision::Decisions;
 use crate::plan::proof_runs::{self, batches};
@@ -16,7 +16,7 @@ const NOTE: &str = "Testing with network partitions";
 impl<'a> Planner<'a> {
     /// Fills a wave of whole runs with those that the answer needs too, which saves a round.
     pub(super) fn add_further_runs(&self, wave: &mut Wave) -> anyhow::Result<()> {
-        let Batch {
+        let RunBatch {
             variant,
             purpose,
             spec,
@@ -50,7 +50,7 @@ impl<'a> Planner<'a> {
 
     /// Returns whether the runs with partitions can wait until `check` has confirmed its timeout. They can if the search
     /// has already rejected a timeout that passed them: this one may be rejected too, and is unlikely to fail them.
-    fn can_postpone_partitions(&self, check: &Batch) -> bool {
+    fn can_postpone_partitions(&self, check: &RunBatch) -> bool {
         // A confirmed forecast is announced at once, so its runs with partitions must be done by then. Under Maelstrom,
         // they come first, because they are much quicker than the check.
         if check.variant != NodeVariant::ORIGINAL || check.spec.engine == EngineKind::Maelstrom {

@@ -10,7 +10,7 @@ use bench_runner::options::engine::EngineKind;
 
 use crate::SweepRuns;
 use crate::check::FRESH_RUNS;
-use crate::plan::{Batch, Wave};
+use crate::plan::{RunBatch, Wave};
 use crate::proof::{Proof, ProofResult, at_timeout};
 use crate::runs::is_tried_with_partitions;
 use crate::runs::{NodeVariant, PartitionKind, Purpose};
@@ -38,9 +38,9 @@ pub fn control(proof: Proof<'_>, spec: &SweepSpec) -> anyhow::Result<Option<Wave
         ..spec.clone()
     };
     let has_partitions = !run.settings.nemesis.faults.is_empty();
-    let batch = Batch {
+    let batch = RunBatch {
         partition_kind: has_partitions.then(|| PartitionKind::of(&run)),
-        ..Batch::like(NodeVariant::ORIGINAL, Purpose::Control, &spec, runs)?
+        ..RunBatch::like(NodeVariant::ORIGINAL, Purpose::Control, &spec, runs)?
     };
     Ok(Some(Wave::new(note, batch)))
 }
@@ -230,7 +230,7 @@ pub(crate) fn batches(
     variant: NodeVariant,
     spec: &SweepSpec,
     runs: &[RunSpec],
-) -> anyhow::Result<Vec<Batch>> {
+) -> anyhow::Result<Vec<RunBatch>> {
     let mut batches = Vec::new();
     // The long partition finds more losses, and so comes first.
     for partition_kind in [PartitionKind::Long, PartitionKind::Short] {
@@ -249,7 +249,7 @@ pub(crate) fn batches(
             }
             PartitionKind::Short => NodeVariant::PARTITIONS_FOLDER,
         };
-        let batch = Batch::like(
+        let batch = RunBatch::like(
             variant,
             Purpose::Partitions,
             &SweepSpec {
@@ -258,7 +258,7 @@ pub(crate) fn batches(
             },
             runs,
         )?;
-        batches.push(Batch {
+        batches.push(RunBatch {
             folder: variant.folder().join(folder),
             partition_kind: Some(partition_kind),
             ..batch

@@ -2,7 +2,7 @@
 
 use bench_data::spec::parameter::BATCH_TIMEOUT;
 use bench_data::spec::{Limits, Parameter, RunSpec, SweepSpec};
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 
 use super::line::{Aim, Line, Sample};
 use super::listed::missing_rows;
@@ -194,7 +194,7 @@ impl<'a> Planner<'a> {
             .source_values
             .iter()
             .find_map(|(name, value)| match value {
-                Value::Duration(timeout) if name == BATCH_TIMEOUT => {
+                ParameterValue::Duration(timeout) if name == BATCH_TIMEOUT => {
                     Some(timeout.as_millis() as u64)
                 }
                 _ => None,

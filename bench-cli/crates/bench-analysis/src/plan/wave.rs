@@ -13,12 +13,12 @@ use crate::runs::{NodeVariant, PartitionKind, Purpose};
 pub struct Wave {
     /// Tells the user what the runs are for. Empty for the listed values.
     pub note: String,
-    pub batches: Vec<Batch>,
+    pub batches: Vec<RunBatch>,
 }
 
 /// The runs of a wave that share a folder.
 #[derive(Clone, Debug)]
-pub struct Batch {
+pub struct RunBatch {
     pub variant: NodeVariant,
     pub purpose: Purpose,
     /// Relative to the sweep's folder.
@@ -40,29 +40,29 @@ impl Wave {
     /// Ends the name of a short run in progress events.
     pub const SHORT_RUN_REMARK: &str = ", short run";
 
-    pub fn new(note: impl Into<String>, batch: Batch) -> Wave {
+    pub fn new(note: impl Into<String>, batch: RunBatch) -> Wave {
         Wave {
             note: note.into(),
             batches: vec![batch],
         }
     }
 
-    pub fn runs(&self) -> impl Iterator<Item = (&Batch, &RunSpec)> {
+    pub fn runs(&self) -> impl Iterator<Item = (&RunBatch, &RunSpec)> {
         self.batches
             .iter()
             .flat_map(|batch| batch.runs.iter().map(move |run| (batch, run)))
     }
 }
 
-impl Batch {
+impl RunBatch {
     /// Creates a batch of some `runs` of `spec`, in the usual folder of their purpose.
     pub fn new(
         variant: NodeVariant,
         purpose: Purpose,
         spec: SweepSpec,
         runs: Vec<RunSpec>,
-    ) -> Batch {
-        Batch {
+    ) -> RunBatch {
+        RunBatch {
             variant,
             purpose,
             folder: variant.folder_of(purpose),
@@ -79,16 +79,16 @@ impl Batch {
         self.purpose == Purpose::Probe
     }
 
-    /// Like [`Batch::new`], for runs that differ from those of `spec` in their values or settings.
+    /// Like [`RunBatch::new`], for runs that differ from those of `spec` in their values or settings.
     pub(crate) fn like(
         variant: NodeVariant,
         purpose: Purpose,
         spec: &SweepSpec,
         runs: Vec<RunSpec>,
-    ) -> anyhow::Result<Batch> {
+    ) -> anyhow::Result<RunBatch> {
         let like = SweepSpec::like(Some(spec), &runs.iter().collect::<Vec<_>>())
             .context("a batch has no run")?;
-        Ok(Batch::new(
+        Ok(RunBatch::new(
             variant,
             purpose,
             SweepSpec { axis: None, ..like },

@@ -11,7 +11,7 @@ use bench_runner::causes::{Causes, Defect, Explanation};
 use super::Symptom;
 use crate::Proof;
 use crate::plan::examples::models::{go_node, measure, normal, with_lost_values};
-use crate::plan::examples::rows::{Measure, Sweep};
+use crate::plan::examples::rows::{ExampleSweep, Measure};
 use crate::runs::Purpose;
 
 const SYMPTOMS: [Symptom; 4] = [
@@ -70,7 +70,7 @@ fn with_delay(run: RunSpec, delay: Duration) -> RunRecord {
 }
 
 /// Sweeps a node that fails on a healthy network with the probability that `risk` gives for its timeout.
-fn sweep(seed: u64, symptom: Symptom, risk: impl Fn(f64) -> f64) -> Sweep {
+fn sweep(seed: u64, symptom: Symptom, risk: impl Fn(f64) -> f64) -> ExampleSweep {
     let node = |run: RunSpec| {
         let fails = is_struck(&run, risk(run.batch_timeout_ms().unwrap() as f64));
         let record = measure(run, go_node, 0.003);
@@ -83,18 +83,18 @@ fn sweep(seed: u64, symptom: Symptom, risk: impl Fn(f64) -> f64) -> Sweep {
     sweep_of(seed, &node)
 }
 
-fn sweep_of(seed: u64, node: Measure<'_>) -> Sweep {
+fn sweep_of(seed: u64, node: Measure<'_>) -> ExampleSweep {
     sweep_with_timer(OWN_MS, seed, node)
 }
 
-fn sweep_with_timer(own_ms: u64, seed: u64, node: Measure<'_>) -> Sweep {
-    let mut sweep = Sweep::with_timer(own_ms, 1000 * seed);
+fn sweep_with_timer(own_ms: u64, seed: u64, node: Measure<'_>) -> ExampleSweep {
+    let mut sweep = ExampleSweep::with_timer(own_ms, 1000 * seed);
     // One sweep in four also measures the listed timeouts.
     sweep.request.planning.answer_only = !seed.is_multiple_of(4);
     sweep.searched(node)
 }
 
-fn has_passed(sweep: &Sweep) -> bool {
+fn has_passed(sweep: &ExampleSweep) -> bool {
     let blames_only_values = Proof::new(&sweep.attempts)
         .failures()
         .iter()
@@ -106,7 +106,7 @@ fn assert_chance_is_not_excused(seeds: u64) {
     for symptom in SYMPTOMS {
         for risk in [0.05, 0.1, 0.3] {
             let sweeps = (0..seeds).map(|seed| sweep(seed, symptom, |_| risk));
-            let met: Vec<Sweep> = sweeps
+            let met: Vec<ExampleSweep> = sweeps
                 .filter(|sweep| !Proof::new(&sweep.attempts).failures().is_empty())
                 .collect();
             let passed = met.iter().filter(|sweep| has_passed(sweep)).count();
@@ -167,7 +167,7 @@ fn sweeps_of_rare_delay(seeds: u64, risk: f64) -> (usize, usize) {
         let seconds = if is_struck(&run, risk) { 30 } else { 0 };
         with_delay(run, Duration::from_secs(seconds))
     };
-    let met: Vec<Sweep> = (0..seeds)
+    let met: Vec<ExampleSweep> = (0..seeds)
         .map(|seed| sweep_of(seed, &node))
         .filter(|sweep| !Proof::new(&sweep.attempts).failures().is_empty())
         .collect();
@@ -252,7 +252,7 @@ fn an_own_timeout_near_a_failure_passes_only_if_it_survives_the_same_seed() {
             );
 
             // The blame stays if the user then edits the timeout.
-            sweep.attempts.notes_mut().source_values = Sweep::with_timer(OWN_MS, 0)
+            sweep.attempts.notes_mut().source_values = ExampleSweep::with_timer(OWN_MS, 0)
                 .attempts
                 .notes()
                 .source_values

@@ -42,7 +42,7 @@ pub use self::blame::{Blame, Symptom};
 pub(crate) use self::controls::at_timeout;
 pub use self::controls::is_variation_of;
 pub(crate) use self::delays::Cause;
-pub use self::delays::{CLEAN_RUNS, CleanRuns, Delay, Delays};
+pub use self::delays::{CLEAN_RUNS, CleanRuns, Delay, LateValues};
 use self::distance::Exclusion;
 pub use self::distance::SAFETY_FACTOR;
 pub use self::failure::{Chooser, Failure};

@@ -8,7 +8,7 @@ use bench_data::record::Status;
 use bench_data::spec::{Node, SweepSpec};
 use bench_runner::causes::{Causes, Defect, Explanation};
 use bench_runner::options::engine::EngineKind;
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 
 use super::*;
 use crate::Proof;
@@ -21,7 +21,7 @@ const OWN_FANOUT: u64 = 4;
 fn with_fanout(fanout: u64, ms: u64, status: Status) -> RunRecord {
     of_program("node", ms).with(|record| {
         record.run.engine = EngineKind::Simulated;
-        record.run.parameters = vec![("fanout".to_owned(), Value::number(fanout as f64))];
+        record.run.parameters = vec![("fanout".to_owned(), ParameterValue::number(fanout as f64))];
         record.run.seed = Some(ms + fanout);
         record.measured.status = status;
     })

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 
 use bench_data::record::attempts::{Replaced, RetryReason};
 use bench_data::record::{RunRecord, Validity};
-use bench_data::spec::test_command::Repetition;
+use bench_data::spec::test_command::ReplayFlags;
 use bench_data::spec::{FitRange, Limits, Parameter, RunSpec, SweepSpec};
 use bench_harness::settings::Topology;
 use bench_runner::options::command_line::CommandLine;
@@ -608,7 +608,7 @@ impl SweepRuns {
         }
         .repeating_test_command(
             &Limits::default(),
-            Repetition {
+            ReplayFlags {
                 seed: record.run.seed,
                 start_date: self
                     .notes

@@ -8,7 +8,7 @@ use bench_data::record::RunId;
 use bench_data::spec::clock_dates::ClockDates;
 use bench_data::spec::description::OtherTimer;
 use bench_data::spec::{FitRange, Limits, Parameter, SweepSpec};
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 use bench_runner::options::value_list::ValueList;
 use serde::{Deserialize, Serialize};
 
@@ -27,7 +27,7 @@ pub struct Notes {
     /// The sweep's folder, as seen from the directory in which its node is.
     pub folder: PathBuf,
     /// The values of the varied constants in the node's source.
-    pub source_values: Vec<(String, Value)>,
+    pub source_values: Vec<(String, ParameterValue)>,
     pub ignored: Option<IgnoredFinding>,
     /// The limits of `tune`, if the grid is its search. Only what it has confirmed is recommended for these limits.
     pub tuned: Option<Limits>,

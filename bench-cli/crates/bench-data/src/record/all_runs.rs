@@ -30,7 +30,7 @@ const OWN_COLUMNS: [&str; 5] = [
 
 /// One attempt.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Entry {
+pub struct AttemptRow {
     /// Its log is relative to the first of `stored_in`. In the file, it is relative to the sweep's folder.
     pub record: RunRecord,
     /// This and `forecast` are for the reader. They follow from `stored_in`.
@@ -54,7 +54,7 @@ fn own_columns() -> Vec<String> {
 }
 
 /// Formats the file. The columns of `rows`, which are those of `sweep.csv`, come first.
-pub fn to_csv(entries: &[Entry], rows: &[RunRecord]) -> String {
+pub fn to_csv(entries: &[AttemptRow], rows: &[RunRecord]) -> String {
     let of_rows = ParameterColumns::of(rows.iter().map(|row| &row.run));
     let mut names: Vec<String> = columns::names(&of_rows).collect();
     // A forecast may have a parameter of its own.
@@ -89,7 +89,7 @@ pub fn to_csv(entries: &[Entry], rows: &[RunRecord]) -> String {
     String::from_utf8_lossy(&text).into_owned()
 }
 
-fn own_fields(entry: &Entry) -> Vec<String> {
+fn own_fields(entry: &AttemptRow) -> Vec<String> {
     let record = &entry.record;
     let folders: Vec<String> = entry
         .stored_in
@@ -126,7 +126,7 @@ fn side_fields<R: SideRow>(record: &RunRecord) -> Vec<String> {
 ///
 /// # Errors
 /// If it is damaged.
-pub fn read(folder: &Path) -> anyhow::Result<Option<Vec<Entry>>> {
+pub fn read(folder: &Path) -> anyhow::Result<Option<Vec<AttemptRow>>> {
     let path = folder.join(ALL_RUNS_FILE);
     let entries = match text::read(&path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
@@ -162,7 +162,7 @@ pub fn ensure_notes_are_text(folder: &Path) -> anyhow::Result<()> {
     }
 }
 
-/// Returns the [`Entry::notes`] of each row, or nothing if the table has only our columns.
+/// Returns the [`AttemptRow::notes`] of each row, or nothing if the table has only our columns.
 fn notes_in(table: &Table<'_>) -> Vec<Vec<(String, String)>> {
     let mut rows = table.verbatim_rows();
     let header = rows.next().unwrap_or_default();
@@ -193,7 +193,7 @@ fn notes_in(table: &Table<'_>) -> Vec<Vec<(String, String)>> {
         .collect()
 }
 
-fn parse(text: &str) -> Result<Vec<Entry>, String> {
+fn parse(text: &str) -> Result<Vec<AttemptRow>, String> {
     let table = Table::find(text, &layout::REQUIRED)
         .map_err(|column| format!("there is no column {column:?}"))?;
     let lines = Lines::parse(&table, &own_columns(), parse_own_fields, false);
@@ -215,7 +215,7 @@ fn parse(text: &str) -> Result<Vec<Entry>, String> {
         {
             record.measured.log = log.display().to_string();
         }
-        entries.push(Entry {
+        entries.push(AttemptRow {
             record,
             notes: notes.next().unwrap_or_default(),
             ..entry
@@ -225,7 +225,7 @@ fn parse(text: &str) -> Result<Vec<Entry>, String> {
 }
 
 /// Returns an entry whose record has only the figures of the side tables.
-fn parse_own_fields(fields: &[&str]) -> Result<Entry, String> {
+fn parse_own_fields(fields: &[&str]) -> Result<AttemptRow, String> {
     let [purpose, forecast, retried, stored_in, percentiles] =
         std::array::from_fn(|index| fields[index].trim().to_lowercase());
     let mut rest = &fields[OWN_COLUMNS.len()..];
@@ -249,7 +249,7 @@ fn parse_own_fields(fields: &[&str]) -> Result<Entry, String> {
         .split_whitespace()
         .map(|folder| folder.trim_start_matches("./").into())
         .collect();
-    Ok(Entry {
+    Ok(AttemptRow {
         record,
         purpose,
         forecast,

@@ -501,7 +501,7 @@ named!(Status, "status",
 
 /// A run's status, with its metrics and the reason for a failure.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Outcome {
+pub struct RunOutcome {
     status: Status,
     reason: String,
     metrics: Option<Metrics>,
@@ -512,7 +512,7 @@ pub struct Outcome {
     cause: Option<Cause>,
 }
 
-impl Outcome {
+impl RunOutcome {
     /// Classifies a run that produced metrics.
     ///
     /// Final reads happen `recovery` after the last operation, so a value that is missing from them has a
@@ -523,7 +523,7 @@ impl Outcome {
         metrics: Metrics,
         recovery: Duration,
         missed: impl FnOnce() -> Option<usize>,
-    ) -> Outcome {
+    ) -> RunOutcome {
         let (status, reason) = match metrics.validity {
             Validity::Invalid => (Status::Invalid, metrics.complaint()),
             Validity::Unknown => (Status::Unknown, metrics.complaint()),
@@ -535,7 +535,7 @@ impl Outcome {
                 _ => (Status::Ok, String::new()),
             },
         };
-        Outcome {
+        RunOutcome {
             status,
             reason,
             metrics: Some(metrics),
@@ -547,7 +547,7 @@ impl Outcome {
 
     /// Judges the findings of a run whose verdict under Maelstrom this outcome has. The findings of a run that is ok
     /// become the `complaints` of its metrics.
-    pub fn judged(mut self, findings: Findings, settings: &Settings) -> Outcome {
+    pub fn judged(mut self, findings: Findings, settings: &Settings) -> RunOutcome {
         let validity = self.metrics.as_ref().map(|metrics| metrics.validity);
         let judgement = judge(
             &Evidence {
@@ -617,14 +617,14 @@ impl Outcome {
             .chain(failure)
             .filter(|part| !part.is_empty());
         let parts: Vec<String> = parts.map(|part| on_one_line(&part)).collect();
-        Outcome {
+        RunOutcome {
             reason: parts.join("; ").replace(".; ", "; "),
             ..self
         }
     }
 
     /// Fails a run that the checker accepts although a node has stopped answering: such a node lacks no value in any read.
-    pub fn with_silent_node(self) -> Outcome {
+    pub fn with_silent_node(self) -> RunOutcome {
         let is_accepted = self
             .metrics()
             .is_some_and(|metrics| metrics.validity == Validity::Valid);
@@ -635,7 +635,7 @@ impl Outcome {
         let mut parts: Vec<&str> = complaints.map(String::as_str).collect();
         parts.extend((!self.reason.is_empty()).then_some(self.reason.as_str()));
         parts.push("Maelstrom's checker would accept this run");
-        Outcome {
+        RunOutcome {
             status: Status::Invalid,
             reason: parts.join("; "),
             cause: Some(Cause::Stuck),
@@ -648,9 +648,9 @@ impl Outcome {
     }
 
     /// Creates the outcome of a run that failed without metrics.
-    pub fn failed(status: Status, reason: impl Into<String>) -> Outcome {
+    pub fn failed(status: Status, reason: impl Into<String>) -> RunOutcome {
         assert_ne!(status, Status::Ok, "a run without figures cannot be ok");
-        Outcome {
+        RunOutcome {
             status,
             reason: reason.into(),
             metrics: None,
@@ -661,8 +661,8 @@ impl Outcome {
     }
 
     /// Marks the failure as [`Status::RunnerFailed`] and worth retrying.
-    pub fn transient(self) -> Outcome {
-        Outcome {
+    pub fn transient(self) -> RunOutcome {
+        RunOutcome {
             transient: true,
             status: Status::RunnerFailed,
             ..self
@@ -670,8 +670,8 @@ impl Outcome {
     }
 
     /// Marks the failure as one of an engine that did not get as far as launching a node.
-    pub fn before_start(self) -> Outcome {
-        Outcome {
+    pub fn before_start(self) -> RunOutcome {
+        RunOutcome {
             is_before_start: true,
             ..self
         }
@@ -682,7 +682,7 @@ impl Outcome {
     }
 
     /// Appends `detail` to the reason.
-    pub fn with_detail(mut self, detail: &str) -> Outcome {
+    pub fn with_detail(mut self, detail: &str) -> RunOutcome {
         if !self.reason.is_empty() {
             if self.reason.ends_with('.') {
                 self.reason.pop();
@@ -693,9 +693,9 @@ impl Outcome {
         self
     }
 
-    /// Marks the failure as [transient](Outcome::transient) and replaces its reason.
-    pub fn excused(self, reason: String) -> Outcome {
-        Outcome {
+    /// Marks the failure as [transient](RunOutcome::transient) and replaces its reason.
+    pub fn excused(self, reason: String) -> RunOutcome {
+        RunOutcome {
             reason,
             ..self.transient()
         }

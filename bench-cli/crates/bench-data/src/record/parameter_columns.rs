@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 
 use super::cell::Cell;
 use super::{RunRecord, cell, localized};
@@ -51,22 +51,22 @@ impl ParameterColumn {
             .map(|(_, value)| value)
         {
             None => Cell::Empty,
-            Some(Value::Duration(duration)) => Cell::count(Some(duration.as_millis())),
-            Some(value @ Value::Number(number)) => match value.as_count() {
+            Some(ParameterValue::Duration(duration)) => Cell::count(Some(duration.as_millis())),
+            Some(value @ ParameterValue::Number(number)) => match value.as_count() {
                 Some(count) => Cell::Count(count as u64),
                 None => Cell::Number(number.get()),
             },
-            Some(Value::Word(word)) => Cell::Text(word.clone()),
+            Some(ParameterValue::Word(word)) => Cell::Text(word.clone()),
         }
     }
 
-    fn value(&self, text: &str) -> Result<Value, String> {
+    fn value(&self, text: &str) -> Result<ParameterValue, String> {
         if self.in_ms {
             let ms = cell::number(text)?.parse();
             let ms: u64 = ms.map_err(|_| format!("{text:?} is not a number of milliseconds"))?;
-            return Ok(Value::Duration(Duration::from_millis(ms)));
+            return Ok(ParameterValue::Duration(Duration::from_millis(ms)));
         }
-        Ok(Value::typed(text))
+        Ok(ParameterValue::typed(text))
     }
 }
 
@@ -125,7 +125,7 @@ pub(super) fn restore_flags(record: &mut RunRecord) {
     for (_, value) in &mut record.run.parameters {
         // Spreadsheets capitalise booleans. A lowercase word such as `faux` (French for false) must therefore
         // be the user's own value, and is left unchanged.
-        if let Value::Word(word) = value
+        if let ParameterValue::Word(word) = value
             && let Some(flag) = localized::flag(word)
             && *word != word.to_lowercase()
         {
@@ -143,13 +143,13 @@ mod tests {
     #[test]
     fn parameters_come_after_the_warning_and_read_back() {
         let parameters = vec![
-            ("fanout".to_owned(), Value::count(3)),
-            ("mode".to_owned(), Value::word("push, \"pull\"")),
+            ("fanout".to_owned(), ParameterValue::count(3)),
+            ("mode".to_owned(), ParameterValue::word("push, \"pull\"")),
             (
                 "period".to_owned(),
-                Value::Duration(Duration::from_millis(1500)),
+                ParameterValue::Duration(Duration::from_millis(1500)),
             ),
-            ("share".to_owned(), Value::number(0.25)),
+            ("share".to_owned(), ParameterValue::number(0.25)),
         ];
         let record = example(50, 1).with(|record| record.run.parameters = parameters);
         let own = ParameterColumns::of([&record.run]);

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use bench_runner::options::engine::EngineKind;
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 use bench_runner::options::value_list::ValueList;
 use bench_source::{Anchor, Recipe};
 use serde::de::IgnoredAny;
@@ -123,7 +123,7 @@ impl Build {
 
     /// Returns the configuration that the source is as it is written. There is none if two constants of one parameter
     /// differ, or the parameter cannot have the constant's value.
-    pub fn source_values(&self) -> Vec<(String, Value)> {
+    pub fn source_values(&self) -> Vec<(String, ParameterValue)> {
         let value = |same: &[(&str, &str)]| {
             let [(name, text)] = *same else { return None };
             let [only] = Parameter::named(name)

@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use bench_harness::settings::Settings;
-use bench_runner::challenge::{Challenge, EfficiencyLimits, RunLimits, Stage};
+use bench_runner::challenge::{Challenge, ChallengeStage, EfficiencyLimits, RunLimits};
 use bench_runner::options::durations::milliseconds;
 use bench_runner::options::setting_table::SettingDef;
 use serde::de::Error as _;
@@ -217,7 +217,7 @@ impl Limits {
         }
     }
 
-    fn stage(&self) -> Option<&'static Stage> {
+    fn stage(&self) -> Option<&'static ChallengeStage> {
         Challenge::find(self.challenge?).map(Challenge::last_stage)
     }
 

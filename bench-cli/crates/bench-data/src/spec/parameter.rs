@@ -9,7 +9,7 @@ use bench_runner::options::list;
 use bench_runner::options::list::Choice;
 use bench_runner::options::setting_table::{SettingDef, ValueKind, spaced};
 use bench_runner::options::usage::UsageError;
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 use node::StrategyKind;
 
 use super::run::RunSpec;
@@ -112,7 +112,8 @@ impl Parameter {
             Parameter::Strategy => {
                 let mut values: Vec<Choice> = Vec::new();
                 for name in list.split(',') {
-                    let value = Value::word(strategy(name).map_err(Error::msg)?.name()).into();
+                    let value =
+                        ParameterValue::word(strategy(name).map_err(Error::msg)?.name()).into();
                     if !values.contains(&value) {
                         values.push(value);
                     }
@@ -129,7 +130,7 @@ impl Parameter {
     }
 
     /// Pairs `value` with its command-line spelling.
-    pub(crate) fn choice(&self, value: Value) -> Choice {
+    pub(crate) fn choice(&self, value: ParameterValue) -> Choice {
         match self {
             Parameter::Setting(setting) => Choice {
                 text: setting.text(&value),
@@ -289,16 +290,18 @@ impl Parameter {
         match (self, self.of(run)) {
             (Parameter::Setting(setting), _) if setting.kind == ValueKind::Seconds => "s",
             (Parameter::Setting(setting), _) if setting.unit == "1/s" => "1/s",
-            (_, Some(Value::Duration(_))) => "ms",
+            (_, Some(ParameterValue::Duration(_))) => "ms",
             _ => "",
         }
     }
 
     /// Returns this parameter's value in `run`, if the run has it.
-    pub fn of(&self, run: &RunSpec) -> Option<Value> {
+    pub fn of(&self, run: &RunSpec) -> Option<ParameterValue> {
         match self {
-            Parameter::BatchTimeout => run.batch_timeout.map(Value::Duration),
-            Parameter::Strategy => run.strategy.map(|strategy| Value::word(strategy.name())),
+            Parameter::BatchTimeout => run.batch_timeout.map(ParameterValue::Duration),
+            Parameter::Strategy => run
+                .strategy
+                .map(|strategy| ParameterValue::word(strategy.name())),
             Parameter::Setting(setting) => run.has_settings().then(|| (setting.get)(&run.settings)),
             Parameter::User(name) => run
                 .parameters
@@ -312,7 +315,7 @@ impl Parameter {
     /// for settings that Maelstrom takes in seconds.
     pub fn number(&self, run: &RunSpec) -> Option<f64> {
         match self.of(run)? {
-            Value::Duration(duration) if self.unit(run) == "s" => {
+            ParameterValue::Duration(duration) if self.unit(run) == "s" => {
                 Some(bench_runner::options::durations::seconds(duration))
             }
             value => value.size(),
@@ -338,7 +341,7 @@ impl Parameter {
     /// Formats the value in `run` without the parameter's name: `50 ms`, `3`, `grid`.
     pub fn shown(&self, run: &RunSpec) -> String {
         match (self, self.of(run)) {
-            (Parameter::Setting(setting), Some(value @ Value::Duration(_))) => {
+            (Parameter::Setting(setting), Some(value @ ParameterValue::Duration(_))) => {
                 spaced(&setting.text(&value))
             }
             (_, value) => value.as_ref().map_or_else(|| "–".to_owned(), shown),
@@ -347,9 +350,9 @@ impl Parameter {
 }
 
 /// Formats a value for display, with a space before `ms`.
-fn shown(value: &Value) -> String {
+fn shown(value: &ParameterValue) -> String {
     match value {
-        Value::Duration(duration) => format!("{} ms", milliseconds(*duration)),
+        ParameterValue::Duration(duration) => format!("{} ms", milliseconds(*duration)),
         _ => value.to_string(),
     }
 }

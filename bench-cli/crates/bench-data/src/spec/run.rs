@@ -10,7 +10,7 @@ use bench_runner::options::shell;
 use bench_runner::options::size_limits;
 use bench_runner::options::source_flags::SourceFlags;
 use bench_runner::options::usage::{BATCH_TIMEOUT_VARIABLE, UsageError};
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 use node::StrategyKind;
 
 use crate::spec::backend::Backend;
@@ -27,7 +27,7 @@ pub struct RunSpec {
     /// The node's batch timeout, a whole number of milliseconds; `None` if it has none.
     pub batch_timeout: Option<Duration>,
     /// The values of the user's parameters, by name.
-    pub parameters: Vec<(String, Value)>,
+    pub parameters: Vec<(String, ParameterValue)>,
     /// Network, workload and faults.
     pub settings: Settings,
     /// The node's arguments.
@@ -48,7 +48,7 @@ pub struct RunSpec {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct ConfigurationId {
     strategy: Option<StrategyKind>,
-    values: Vec<(String, Value)>,
+    values: Vec<(String, ParameterValue)>,
     settings: Settings,
     has_batcher: bool,
 }
@@ -85,7 +85,7 @@ impl RunSpec {
     }
 
     /// Returns whether the node's parameters have all of `values`, and there are any.
-    pub fn has_values(&self, values: &[(String, Value)]) -> bool {
+    pub fn has_values(&self, values: &[(String, ParameterValue)]) -> bool {
         let own = self.values();
         !values.is_empty() && values.iter().all(|value| own.contains(value))
     }
@@ -184,11 +184,11 @@ impl RunSpec {
     }
 
     /// Returns the values of the node's own parameters, by name.
-    pub fn values(&self) -> Vec<(String, Value)> {
+    pub fn values(&self) -> Vec<(String, ParameterValue)> {
         let timeout = self.batch_timeout.map(|timeout| {
             (
                 super::parameter::BATCH_TIMEOUT.to_owned(),
-                Value::Duration(timeout),
+                ParameterValue::Duration(timeout),
             )
         });
         timeout

@@ -10,7 +10,7 @@ use bench_runner::options::list::Choice;
 use bench_runner::options::node::Node;
 use bench_runner::options::setting_table::SettingDef;
 use bench_runner::options::source_flags::SourceFlags;
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 use bench_runner::options::value_list::ValueList;
 use node::StrategyKind;
 
@@ -147,7 +147,7 @@ impl Grid {
     pub fn set_timeouts(&mut self, timeouts: impl IntoIterator<Item = Duration>) {
         let values = timeouts
             .into_iter()
-            .map(|timeout| Value::Duration(timeout).into());
+            .map(|timeout| ParameterValue::Duration(timeout).into());
         self.set(Parameter::BatchTimeout, values.collect());
     }
 
@@ -167,7 +167,7 @@ impl Grid {
     /// Replaces the values of each axis with those that occur in `runs`, in order of first appearance.
     pub fn among(mut self, runs: &[&RunSpec]) -> Grid {
         for (parameter, typed) in self.axes.clone() {
-            let choice = |value: Value| {
+            let choice = |value: ParameterValue| {
                 let same = typed.iter().find(|choice| choice.value == value);
                 same.cloned().unwrap_or_else(|| parameter.choice(value))
             };
@@ -272,7 +272,7 @@ impl SweepSpec {
             Parameter::Strategy,
             strategies
                 .iter()
-                .map(|one| Value::word(one.name()).into())
+                .map(|one| ParameterValue::word(one.name()).into())
                 .collect(),
         );
         grid.set_timeouts(batch_timeouts.iter().copied());

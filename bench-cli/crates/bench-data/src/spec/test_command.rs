@@ -17,7 +17,7 @@ use super::{Limits, SweepSpec};
 
 /// What a command needs to repeat one run.
 #[derive(Clone, Debug, Default)]
-pub struct Repetition {
+pub struct ReplayFlags {
     pub seed: Option<u64>,
     /// The date on which the run's simulated clocks have started.
     pub start_date: Option<StartDate>,
@@ -33,20 +33,20 @@ impl SweepSpec {
     /// Returns a command that tests the sweep's first configuration, or `None` for the bundled node. If `limits` belong
     /// to a challenge, the command runs that challenge.
     pub fn test_command(&self, limits: &Limits) -> Option<CommandLine> {
-        self.repeating_test_command(limits, Repetition::default())
+        self.repeating_test_command(limits, ReplayFlags::default())
     }
 
     /// Like [`SweepSpec::test_command`], for one run.
     pub fn repeating_test_command(
         &self,
         limits: &Limits,
-        Repetition {
+        ReplayFlags {
             seed,
             start_date,
             is_strict,
             plan,
             variable,
-        }: Repetition,
+        }: ReplayFlags,
     ) -> Option<CommandLine> {
         let Node::Program(bin) = &self.node else {
             return None;

@@ -113,10 +113,10 @@ fn woven_majorities(nodes: usize, rng: &mut RngStream) -> Grudge {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::rng_streams::Purpose;
+    use crate::rng_streams::StreamPurpose;
 
     fn rng() -> RngStream {
-        RngStream::new(11, Purpose::Nemesis)
+        RngStream::new(11, StreamPurpose::Nemesis)
     }
 
     /// Returns, in ascending order, how many senders each node drops messages from.

@@ -60,11 +60,11 @@ impl Targets {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::rng_streams::Purpose;
+    use crate::rng_streams::StreamPurpose;
 
     #[test]
     fn each_choice_has_its_number_of_different_nodes() {
-        let mut rng = RngStream::new(1, Purpose::ProcessFaults);
+        let mut rng = RngStream::new(1, StreamPurpose::ProcessFaults);
         for (nodes, counts) in [
             (1, [1, 0, 0, 1, 1]),
             (3, [1, 0, 1, 2, 3]),

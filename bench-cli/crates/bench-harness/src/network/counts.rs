@@ -12,7 +12,7 @@ pub struct MessageCounts {
     /// Messages between nodes, and between nodes and services.
     pub servers: Count,
     /// How long clients' requests waited behind messages between nodes.
-    pub request_delays: Delays,
+    pub request_delays: DeliveryDelays,
 }
 
 /// The number of messages of one kind.
@@ -27,7 +27,7 @@ pub struct Count {
 /// Statistics on how long messages were queued before delivery. Extra time caused by the driver polling late
 /// is not counted.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Delays {
+pub struct DeliveryDelays {
     /// The number of messages.
     pub count: u64,
     /// The sum of their delays, in nanoseconds.
@@ -53,7 +53,7 @@ impl Count {
     }
 }
 
-impl Delays {
+impl DeliveryDelays {
     /// Returns the mean delay, or zero if there were no messages.
     pub fn mean(&self) -> Duration {
         Duration::from_nanos(self.total / self.count.max(1))

@@ -207,10 +207,10 @@ pub(crate) fn dispatch_lateness_share(rate: f64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::rng_streams::Purpose;
+    use crate::rng_streams::StreamPurpose;
 
     fn sample(distribution: &DelayDistribution) -> Vec<Duration> {
-        let mut rng = RngStream::new(1, Purpose::Dispatch);
+        let mut rng = RngStream::new(1, StreamPurpose::Dispatch);
         let mut sample: Vec<Duration> = (0..100_000)
             .map(|_| Duration::from_nanos(distribution.nanos(&mut rng)))
             .collect();

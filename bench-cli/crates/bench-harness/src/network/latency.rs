@@ -75,7 +75,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::rng_streams::Purpose;
+    use crate::rng_streams::StreamPurpose;
 
     const N: u32 = 100_000;
 
@@ -88,7 +88,7 @@ mod tests {
             mean: Duration::from_millis(100),
             distribution,
         };
-        let mut rng = RngStream::new(5, Purpose::Network);
+        let mut rng = RngStream::new(5, StreamPurpose::Network);
         (0..N).map(|_| millis(latency, &mut rng) as f64).collect()
     }
 
@@ -136,7 +136,7 @@ mod tests {
             };
             let arrival = latency.after(
                 Time::from_nanos(1),
-                &mut RngStream::new(1, Purpose::Network),
+                &mut RngStream::new(1, StreamPurpose::Network),
             );
             assert!(
                 arrival > Time::from_nanos(u64::MAX / 1_000),
@@ -152,7 +152,10 @@ mod tests {
                 mean: Duration::ZERO,
                 distribution,
             };
-            assert_eq!(millis(latency, &mut RngStream::new(1, Purpose::Network)), 0);
+            assert_eq!(
+                millis(latency, &mut RngStream::new(1, StreamPurpose::Network)),
+                0
+            );
         }
     }
 }

@@ -8,13 +8,13 @@ use node::Time;
 
 use super::{InFlight, Network, Scheduled};
 use crate::address::{Address, NodeId};
-use crate::rng_streams::{Purpose, RngStream};
+use crate::rng_streams::{RngStream, StreamPurpose};
 
 impl<M: Clone> Network<M> {
     /// Gives each delivery thread a random stream of its own, so that the order in which deliveries are decided
     /// does not matter.
     pub(crate) fn enable_lookahead(&mut self) {
-        let stream = |_| RngStream::new(self.overshoot_rng.bits(), Purpose::Overshoot);
+        let stream = |_| RngStream::new(self.overshoot_rng.bits(), StreamPurpose::Overshoot);
         self.inbox_rngs = self.inboxes.iter().map(stream).collect();
     }
 

@@ -26,7 +26,7 @@ use self::counts::MessageCounts;
 use self::delays::DeliveryTiming;
 use self::planned::PlannedTraffic;
 use crate::address::{Address, NodeId};
-use crate::rng_streams::{Purpose, RngStream};
+use crate::rng_streams::{RngStream, StreamPurpose};
 use crate::settings::{Latency, MessageFaults};
 
 /// A message that is due at a node.
@@ -161,8 +161,8 @@ impl<M: Clone> Network<M> {
             latency,
             faults: MessageFaults::default(),
             timing,
-            rng: RngStream::new(seed, Purpose::Network),
-            overshoot_rng: RngStream::new(seed, Purpose::Overshoot),
+            rng: RngStream::new(seed, StreamPurpose::Network),
+            overshoot_rng: RngStream::new(seed, StreamPurpose::Overshoot),
             inbox_rngs: Vec::new(),
             next_id: 0,
             counts: MessageCounts::default(),
@@ -431,9 +431,12 @@ impl<M: Clone> Network<M> {
                     .get_mut(node.index())
                     .unwrap_or(&mut self.overshoot_rng);
                 if let Some(planned) = &mut self.planned {
-                    *rng = planned
-                        .streams
-                        .next(Purpose::Overshoot, now, (message.src, node), "");
+                    *rng = planned.streams.next(
+                        StreamPurpose::Overshoot,
+                        now,
+                        (message.src, node),
+                        "",
+                    );
                 }
                 overshoot.after(wakes_from, rng)
             }

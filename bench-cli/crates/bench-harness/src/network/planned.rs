@@ -9,7 +9,7 @@ use node::Time;
 use super::stable_streams::StableStreams;
 use super::{Delivery, InFlight, Loss, Network};
 use crate::address::{Address, NodeId};
-use crate::rng_streams::Purpose;
+use crate::rng_streams::StreamPurpose;
 
 /// The combined effect of a plan's faults on one message. By default, the message is unaffected.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -59,7 +59,7 @@ impl<M: Clone> Network<M> {
             return self.send(now, src, dest, payload);
         };
         self.rng = planned.streams.next(
-            Purpose::Network,
+            StreamPurpose::Network,
             now,
             (src, dest),
             &kind(&payload).unwrap_or_default(),

@@ -4,7 +4,7 @@ use node::Time;
 use rustc_hash::FxHashMap;
 
 use crate::address::{Address, NodeId};
-use crate::rng_streams::{Purpose, RngStream};
+use crate::rng_streams::{RngStream, StreamPurpose};
 
 /// Gives each message a stream of its own, so that adding or removing other messages does not change its
 /// random choices.
@@ -30,7 +30,7 @@ impl StableStreams {
     /// the time only through the millisecond that contains `now`.
     pub(crate) fn next(
         &mut self,
-        purpose: Purpose,
+        purpose: StreamPurpose,
         now: Time,
         link: (Address, NodeId),
         kind: &str,

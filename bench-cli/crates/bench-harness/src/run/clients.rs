@@ -7,7 +7,7 @@ use node::Time;
 use super::{Run, RunPhase, SetupError, Undeliverable};
 use crate::address::{Address, ClientId, NodeId};
 use crate::json::Object;
-use crate::payload::{Payload, Reply, fields, short};
+use crate::payload::{Payload, WorkloadReply, fields, short};
 
 /// The RPC state of one client, such as `c7`.
 #[derive(Debug)]
@@ -255,7 +255,7 @@ impl<P: Payload> Run<P> {
     }
 
     /// Handles a reply during set-up.
-    fn set_up(&mut self, now: Time, node: NodeId, request: &'static str, reply: Reply) {
+    fn set_up(&mut self, now: Time, node: NodeId, request: &'static str, reply: WorkloadReply) {
         if let Some(answer) = setup_failure(request, reply) {
             let node = self.names[node.index()].clone();
             return self.fail(SetupError::Refused {
@@ -274,14 +274,14 @@ impl<P: Payload> Run<P> {
 }
 
 /// Describes a set-up reply that is an error or malformed. Returns `None` if the request succeeded.
-fn setup_failure(request: &str, reply: Reply) -> Option<String> {
+fn setup_failure(request: &str, reply: WorkloadReply) -> Option<String> {
     match reply {
-        Reply::Done(_) => None,
-        Reply::Error { code, text } => {
+        WorkloadReply::Done(_) => None,
+        WorkloadReply::Error { code, text } => {
             let code = code.map_or("no code".to_owned(), |code| format!("code {code}"));
             Some(format!("an error ({code}): {text}"))
         }
-        Reply::Body(mut body) => {
+        WorkloadReply::Body(mut body) => {
             if request == "init" {
                 // Real Maelstrom checks only the type here.
                 body = Object::from_iter(body.remove_entry("type"));

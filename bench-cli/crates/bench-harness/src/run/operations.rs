@@ -12,7 +12,7 @@ use crate::history::{
     Element, Invocation, MalformedReply, Op, OpType, OpValue, OperationError, Process, TIMED_OUT,
 };
 use crate::json;
-use crate::payload::{Call, Payload, Reply, error_meaning, short};
+use crate::payload::{Call, Payload, WorkloadReply, error_meaning, short};
 use crate::workload::{Caller, ErrorPolicy, FinalTurn, Step, Threads, Turn};
 
 /// A Jepsen client thread. It performs one operation at a time, always on the same node.
@@ -274,18 +274,24 @@ impl<P: Payload> Run<P> {
     }
 
     /// Continues or completes the thread's operation with the reply to a request of type `request`.
-    pub(super) fn answer(&mut self, now: Time, thread: usize, request: &'static str, reply: Reply) {
+    pub(super) fn answer(
+        &mut self,
+        now: Time,
+        thread: usize,
+        request: &'static str,
+        reply: WorkloadReply,
+    ) {
         let Some(invocation) = self.threads[thread].pending else {
             return;
         };
         match reply {
-            Reply::Done(value) => self.end(now, thread, OpType::Ok, value, None),
-            Reply::Error { code, text } => {
+            WorkloadReply::Done(value) => self.end(now, thread, OpType::Ok, value, None),
+            WorkloadReply::Error { code, text } => {
                 let (name, is_definite) = error_meaning(code);
                 let error = Value::Vector(vec![Value::keyword(name), text]);
                 self.fail_operation(now, thread, is_definite, error);
             }
-            Reply::Body(body) => {
+            WorkloadReply::Body(body) => {
                 let Op {
                     function,
                     ref value,

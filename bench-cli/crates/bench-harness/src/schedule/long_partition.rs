@@ -5,11 +5,11 @@
 use std::time::Duration;
 
 use super::PlanOption;
-use super::{FaultAction, Plan, PlannedFault, PlannedOperation, Target, Trigger};
+use super::{FaultAction, FaultTarget, Plan, PlannedFault, PlannedOperation, Trigger};
 use crate::address::NodeId;
 use crate::function::Function;
 use crate::history::{Element, OpValue};
-use crate::rng_streams::{Purpose, RngStream};
+use crate::rng_streams::{RngStream, StreamPurpose};
 use crate::settings::Settings;
 
 /// Clients only read for so long before the cut heals. By then, no node within the limits of 3e has a new value to send,
@@ -44,14 +44,14 @@ impl Plan {
 
 fn cuts(settings: &Settings, seed: u64) -> Vec<PlannedFault> {
     let mut nodes: Vec<NodeId> = (0..settings.node_count as u32).map(NodeId).collect();
-    RngStream::new(seed, Purpose::Nemesis).shuffle(&mut nodes);
+    RngStream::new(seed, StreamPurpose::Nemesis).shuffle(&mut nodes);
     nodes.truncate(MAX_CUT_NODES.min(settings.node_count / 2));
     let gap = settings.time_limit / (2 * nodes.len().max(1) as u32);
     let mut cuts = Vec::new();
     for (index, node) in (0..).zip(nodes) {
         let start = whole_ms(gap * index);
         let isolate = FaultAction::Isolate {
-            node: Target::Node(node),
+            node: FaultTarget::Node(node),
             duration: settings.time_limit - start,
         };
         cuts.push(PlannedFault::new(Trigger::At(start), isolate));
@@ -60,7 +60,7 @@ fn cuts(settings: &Settings, seed: u64) -> Vec<PlannedFault> {
 }
 
 fn operations(settings: &Settings, seed: u64) -> Vec<PlannedOperation> {
-    let mut rng = RngStream::new(seed, Purpose::Generator);
+    let mut rng = RngStream::new(seed, StreamPurpose::Generator);
     let count = (settings.rate * settings.time_limit.as_secs_f64()) as usize;
     let last_broadcast = settings.time_limit - MAX_QUIET_END.min(settings.time_limit / 3);
     let mut operations = Vec::new();

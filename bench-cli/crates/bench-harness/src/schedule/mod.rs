@@ -146,7 +146,7 @@ impl PlannedFault {
         else {
             return false;
         };
-        [Target::Subject, Target::Node(*node)].contains(target)
+        [FaultTarget::Subject, FaultTarget::Node(*node)].contains(target)
     }
 
     /// Returns a fault that acts as soon as it is triggered.
@@ -211,7 +211,7 @@ pub enum Direction {
 
 /// The node that a fault affects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Target {
+pub enum FaultTarget {
     Node(NodeId),
     /// The node that sent or received the triggering message.
     Subject,
@@ -223,9 +223,15 @@ pub enum Target {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FaultAction {
     /// Cuts the links between one node and all others.
-    Isolate { node: Target, duration: Duration },
+    Isolate {
+        node: FaultTarget,
+        duration: Duration,
+    },
     /// Heals all cuts, and then isolates one node. A series of these moves a partition from node to node.
-    IsolateOnly { node: Target, duration: Duration },
+    IsolateOnly {
+        node: FaultTarget,
+        duration: Duration,
+    },
     /// Cuts the links between `side` and the other nodes.
     Partition {
         side: Vec<NodeId>,
@@ -233,25 +239,28 @@ pub enum FaultAction {
     },
     /// Cuts one link in one direction.
     Cut {
-        src: Target,
-        dest: Target,
+        src: FaultTarget,
+        dest: FaultTarget,
         duration: Duration,
     },
     /// Adds `delay` to the latency of one link in one direction.
     Slow {
-        src: Target,
-        dest: Target,
+        src: FaultTarget,
+        dest: FaultTarget,
         delay: Duration,
         duration: Duration,
     },
     /// Kills a node, and restarts it after `downtime`.
     Kill {
-        node: Target,
+        node: FaultTarget,
         downtime: Duration,
         loss: DataLoss,
     },
     /// Suspends a node's process.
-    Pause { node: Target, duration: Duration },
+    Pause {
+        node: FaultTarget,
+        duration: Duration,
+    },
     /// Delays the triggering message, so that later messages can overtake it. Messages to or from clients
     /// cannot be delayed.
     Delay(Duration),
@@ -260,7 +269,7 @@ pub enum FaultAction {
     /// Delivers the triggering message twice. Applies only to messages between two nodes.
     Duplicate,
     /// Offsets a node's wall clock. The run passes this on to the driver.
-    Clock { node: Target, offset_ms: i64 },
+    Clock { node: FaultTarget, offset_ms: i64 },
 }
 
 /// What a killed node's files may lose.
@@ -276,7 +285,7 @@ pub enum DataLoss {
 
 impl FaultAction {
     /// Returns a kill that leaves the node's files as they are.
-    pub fn kill(node: Target, downtime: Duration) -> FaultAction {
+    pub fn kill(node: FaultTarget, downtime: Duration) -> FaultAction {
         FaultAction::Kill {
             node,
             downtime,
@@ -309,18 +318,20 @@ impl FaultAction {
             || self
                 .targets()
                 .iter()
-                .any(|target| !matches!(target, Target::Node(_)))
+                .any(|target| !matches!(target, FaultTarget::Node(_)))
     }
 
     /// Returns the nodes that the action names, in order.
-    pub(crate) fn targets(&self) -> Vec<Target> {
+    pub(crate) fn targets(&self) -> Vec<FaultTarget> {
         match self {
             FaultAction::Isolate { node, .. }
             | FaultAction::IsolateOnly { node, .. }
             | FaultAction::Kill { node, .. }
             | FaultAction::Pause { node, .. }
             | FaultAction::Clock { node, .. } => vec![*node],
-            FaultAction::Partition { side, .. } => side.iter().copied().map(Target::Node).collect(),
+            FaultAction::Partition { side, .. } => {
+                side.iter().copied().map(FaultTarget::Node).collect()
+            }
             FaultAction::Cut { src, dest, .. } | FaultAction::Slow { src, dest, .. } => {
                 vec![*src, *dest]
             }

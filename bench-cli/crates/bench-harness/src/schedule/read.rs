@@ -5,8 +5,8 @@ use std::time::Duration;
 use super::operations::OperationReader;
 use super::words::{Words, parse_duration, unquote};
 use super::{
-    DataLoss, Direction, FaultAction, Flag, Plan, PlanOption, PlannedFault, PlannedOperation,
-    PlannedStall, Target, Trigger,
+    DataLoss, Direction, FaultAction, FaultTarget, Flag, Plan, PlanOption, PlannedFault,
+    PlannedOperation, PlannedStall, Trigger,
 };
 use crate::address::NodeId;
 use crate::settings::Settings;
@@ -288,20 +288,20 @@ impl Reader<'_> {
     }
 
     /// Parses `from TARGET to TARGET`.
-    fn link(&self, words: &mut Words<'_>) -> Result<(Target, Target), String> {
+    fn link(&self, words: &mut Words<'_>) -> Result<(FaultTarget, FaultTarget), String> {
         words.require("from")?;
         let src = self.target(words)?;
         words.require("to")?;
         Ok((src, self.target(words)?))
     }
 
-    fn target(&self, words: &mut Words<'_>) -> Result<Target, String> {
+    fn target(&self, words: &mut Words<'_>) -> Result<FaultTarget, String> {
         if words.accept("it") {
-            Ok(Target::Subject)
+            Ok(FaultTarget::Subject)
         } else if words.accept("peer") {
-            Ok(Target::Peer)
+            Ok(FaultTarget::Peer)
         } else {
-            self.node(words).map(Target::Node)
+            self.node(words).map(FaultTarget::Node)
         }
     }
 

@@ -226,9 +226,9 @@ fn fault() -> impl Strategy<Value = PlannedFault> {
     ];
     let target = || {
         prop_oneof![
-            node().prop_map(Target::Node),
-            Just(Target::Subject),
-            Just(Target::Peer)
+            node().prop_map(FaultTarget::Node),
+            Just(FaultTarget::Subject),
+            Just(FaultTarget::Peer)
         ]
     };
     let action = prop_oneof![

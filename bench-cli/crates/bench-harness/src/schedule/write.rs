@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::words::{duration, word};
 use super::{
-    DataLoss, Direction, FaultAction, Plan, PlannedFault, PlannedOperation, PlannedStall, Target,
-    Trigger,
+    DataLoss, Direction, FaultAction, FaultTarget, Plan, PlannedFault, PlannedOperation,
+    PlannedStall, Trigger,
 };
 use crate::address::{Address, NodeId};
 use crate::history::OpValue;
@@ -135,10 +135,10 @@ fn trigger(trigger: &Trigger, names: &[String]) -> String {
 }
 
 fn action(action: &FaultAction, names: &[String]) -> String {
-    let target = |target: &Target| match target {
-        Target::Node(node) => name(*node, names),
-        Target::Subject => "it".to_owned(),
-        Target::Peer => "peer".to_owned(),
+    let target = |target: &FaultTarget| match target {
+        FaultTarget::Node(node) => name(*node, names),
+        FaultTarget::Subject => "it".to_owned(),
+        FaultTarget::Peer => "peer".to_owned(),
     };
     let (fault, length) = match action {
         FaultAction::Isolate { node, duration } => (format!("isolate {}", target(node)), duration),

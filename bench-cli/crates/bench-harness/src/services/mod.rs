@@ -39,7 +39,7 @@ use crate::network::planned::Fate;
 use crate::network::stable_streams::StableStreams;
 use crate::network::{Delivery, Lost, Network};
 use crate::payload::Payload;
-use crate::rng_streams::{Purpose, RngStream};
+use crate::rng_streams::{RngStream, StreamPurpose};
 use crate::settings::Latency;
 
 /// The state of all four services.
@@ -142,7 +142,7 @@ pub struct Services<P> {
 
 impl<P: Payload> Services<P> {
     pub(crate) fn new(latency: Latency, timing: DeliveryTiming, seed: u64) -> Services<P> {
-        let mut rng = RngStream::new(seed, Purpose::Services);
+        let mut rng = RngStream::new(seed, StreamPurpose::Services);
         let network = Network::new(Service::ALL.len(), latency, timing, rng.bits());
         Services {
             stores: Stores::new(rng),
@@ -156,7 +156,7 @@ impl<P: Payload> Services<P> {
     pub(crate) fn stabilise(&mut self, seed: u64) {
         // The services' queues are numbered from 0, just like the nodes. Derive a separate seed, so that a
         // service does not get the same random streams as the node with the same number.
-        let seed = RngStream::new(seed, Purpose::Services).bits();
+        let seed = RngStream::new(seed, StreamPurpose::Services).bits();
         self.network.stabilise(seed);
         self.streams = Some(StableStreams::new(seed));
     }
@@ -237,7 +237,7 @@ impl<P: Payload> Services<P> {
         let service = Service::ALL[dest.index()];
         if let Some(streams) = &mut self.streams {
             self.stores.rng = streams.next(
-                Purpose::Services,
+                StreamPurpose::Services,
                 now,
                 (src, dest),
                 &payload.kind().unwrap_or_default(),

@@ -4,7 +4,7 @@ use super::*;
 use crate::json::first_value;
 
 fn stores(seed: u64) -> Stores {
-    Stores::new(RngStream::new(seed, Purpose::Services))
+    Stores::new(RngStream::new(seed, StreamPurpose::Services))
 }
 
 fn node(number: u32) -> Address {

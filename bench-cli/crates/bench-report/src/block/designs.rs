@@ -1,10 +1,10 @@
 //! The result of a sweep with several designs or settings: one table of best timeouts for each challenge.
 
 use bench_analysis::conclusions::best_timeouts::BestTimeouts;
-use bench_analysis::conclusions::{Basis, ChallengeResult, Conclusions, Grade};
+use bench_analysis::conclusions::{ChallengeResult, Conclusions, Grade, SupportingRuns};
 use bench_data::spec::names::distinct;
 
-use super::{Block, Ending, MAX_BLOCKS, Part, Step, cause, closing, engine, grid, title};
+use super::{Block, BlockPart, Ending, MAX_BLOCKS, Step, cause, closing, engine, grid, title};
 use crate::tables::best_timeouts;
 
 /// The most rows and patches on a screen. `summary.md` has all of them.
@@ -35,8 +35,8 @@ impl Ending {
         let bug = answers
             .iter()
             .find_map(|answer| cause::remaining_bug(answer.outcome.passed()?));
-        ending.closing.extend(bug.map(Part::Cause));
-        ending.closing.push(Part::Text(
+        ending.closing.extend(bug.map(BlockPart::Cause));
+        ending.closing.push(BlockPart::Text(
             "-v and summary.md explain each result.".to_owned(),
         ));
         ending.closing.extend(closing(&answers, conclusions));
@@ -74,7 +74,9 @@ impl Ending {
                 && let Some(block) = self.block_of(&table)
             {
                 if block.verdict == Grade::Passed.name() {
-                    block.parts.retain(|part| !matches!(part, Part::Figures(_)));
+                    block
+                        .parts
+                        .retain(|part| !matches!(part, BlockPart::Figures(_)));
                 }
                 block.parts.splice(..0, parts(&table));
             }
@@ -119,7 +121,7 @@ impl Block {
         table.rows.truncate(max_rows);
         let mut parts = parts(&table);
         if settings > max_rows {
-            parts.push(Part::Text(format!(
+            parts.push(BlockPart::Text(format!(
                 "These are {max_rows} of {settings} settings."
             )));
         }
@@ -134,18 +136,22 @@ impl Block {
     }
 }
 
-fn parts(table: &BestTimeouts) -> Vec<Part> {
-    let mut parts = vec![Part::Table(best_timeouts::sheet(table, &[]))];
-    parts.extend(best_timeouts::legend(table).map(Part::Text));
+fn parts(table: &BestTimeouts) -> Vec<BlockPart> {
+    let mut parts = vec![BlockPart::Table(best_timeouts::sheet(table, &[]))];
+    parts.extend(best_timeouts::legend(table).map(BlockPart::Text));
     parts
 }
 
 /// Lists the steps that apply the patch of each setting. Their names tell them apart.
-fn patches(block: &Block, answers: &[ChallengeResult<'_, '_>]) -> Vec<Part> {
+fn patches(block: &Block, answers: &[ChallengeResult<'_, '_>]) -> Vec<BlockPart> {
     answers
         .iter()
         .filter(|answer| answer.limits.bounds == block.limits.bounds)
-        .filter_map(|answer| Some(Part::Step(Step::Apply(answer.patches.first()?.clone()))))
+        .filter_map(|answer| {
+            Some(BlockPart::Step(Step::Apply(
+                answer.patches.first()?.clone(),
+            )))
+        })
         .take(MAX_ROWS)
         .collect()
 }
@@ -159,5 +165,5 @@ pub fn has_several_settings(conclusions: &Conclusions<'_>) -> bool {
 
 /// Returns whether something has gone wrong that a cell cannot tell.
 pub(super) fn needs_block(answer: &ChallengeResult<'_, '_>) -> bool {
-    grid::is_failure(answer) || matches!(answer.basis, Basis::Unchecked(_))
+    grid::is_failure(answer) || matches!(answer.basis, SupportingRuns::Unchecked(_))
 }

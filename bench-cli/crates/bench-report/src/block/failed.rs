@@ -10,7 +10,7 @@ use bench_data::record::{RunRecord, Status, Validity};
 use bench_data::spec::Limits;
 
 use super::figures::table;
-use super::{Part, Step, forecast, late, missed, sentence, the_node};
+use super::{BlockPart, Step, forecast, late, missed, sentence, the_node};
 use crate::sentences::answer::values;
 use crate::sentences::failures::brief_reason;
 
@@ -18,12 +18,12 @@ pub(super) fn describe(
     failure: &RunRecord,
     partition_kind: Option<PartitionKind>,
     answer: &ChallengeResult<'_, '_>,
-) -> (String, Vec<Part>) {
+) -> (String, Vec<BlockPart>) {
     if has_nothing_to_check(failure) {
         let remedy = "Raise --rate or --time-limit.".to_owned();
         return (
             ", because no client has sent a value".to_owned(),
-            vec![Part::Text(remedy)],
+            vec![BlockPart::Text(remedy)],
         );
     }
 
@@ -62,11 +62,11 @@ pub(super) fn describe(
         explanation += " The network was healthy, and the timeout does not explain this, so another timeout would only hide it.";
     }
 
-    let mut parts = vec![Part::Cause(explanation)];
+    let mut parts = vec![BlockPart::Cause(explanation)];
     parts.extend(
         sweep
             .test_command(failure)
-            .map(|command| Part::Step(Step::Replay(command))),
+            .map(|command| BlockPart::Step(Step::Replay(command))),
     );
 
     if partition_kind.is_some() {
@@ -153,9 +153,9 @@ pub(super) fn explain(failure: &RunRecord) -> String {
 }
 
 /// Says how the node would stand once it survives partitions.
-fn without_partitions(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
+fn without_partitions(answer: &ChallengeResult<'_, '_>) -> Vec<BlockPart> {
     if let Some(best) = answer.outcome.within_limits() {
-        let mut parts = vec![Part::Text("Without partitions, the node can meet the limits. Measure it again after your fix, which may change these figures:".to_owned())];
+        let mut parts = vec![BlockPart::Text("Without partitions, the node can meet the limits. Measure it again after your fix, which may change these figures:".to_owned())];
         parts.extend(table(
             [&best.best].into_iter().chain(&best.instead_of),
             answer,
@@ -173,7 +173,7 @@ fn without_partitions(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
         )),
         None => "These are the figures without partitions.".to_owned(),
     };
-    let mut parts = vec![Part::Text(lead)];
+    let mut parts = vec![BlockPart::Text(lead)];
     parts.extend(table(
         [subject].into_iter().chain(forecast::best(answer)),
         answer,

@@ -4,14 +4,14 @@ use bench_analysis::conclusions::{Candidate, ChallengeResult, Decision};
 use bench_data::record::{Metric, RunRecord};
 use bench_runner::output::sheet::Sheet;
 
-use super::{Part, the_node};
+use super::{BlockPart, the_node};
 use crate::sentences::answer::values;
 
 /// Builds a column for each of `candidates`. Returns `None` if none of them has a figure.
 pub(super) fn table<'c, 'a: 'c>(
     candidates: impl IntoIterator<Item = &'c Candidate<'a>>,
     answer: &ChallengeResult<'_, '_>,
-) -> Option<Part> {
+) -> Option<BlockPart> {
     let mut candidates = Vec::from_iter(candidates);
     candidates.dedup_by(|a, b| a.is(b));
     let columns = candidates
@@ -24,7 +24,7 @@ pub(super) fn table<'c, 'a: 'c>(
 pub(super) fn table_of_runs(
     mut columns: Vec<(String, &[&RunRecord])>,
     answer: &ChallengeResult<'_, '_>,
-) -> Option<Part> {
+) -> Option<BlockPart> {
     let limits = &answer.limits;
     let mut metrics = vec![Metric::MsgsPerOp, Metric::P50, Metric::Max];
     if limits.bound(Metric::BytesPerOp).is_some() {
@@ -59,7 +59,7 @@ pub(super) fn table_of_runs(
                 .collect(),
         );
     }
-    Some(Part::Figures(sheet))
+    Some(BlockPart::Figures(sheet))
 }
 
 /// Shows the median of `runs`, and the worst of them if that differs, since a limit holds for each run.

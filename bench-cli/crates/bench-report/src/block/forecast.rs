@@ -6,7 +6,7 @@ use bench_analysis::{Conclusions, SweepRuns};
 use bench_data::record::Metric;
 use bench_data::spec::RunSpec;
 
-use super::{Part, Step, cause, failed, missed, rejections, undecided};
+use super::{BlockPart, Step, cause, failed, missed, rejections, undecided};
 use crate::sentences::answer::{medians, values};
 
 /// Returns the configuration with a batcher that would meet the limits.
@@ -15,7 +15,7 @@ pub(super) fn best<'c, 'a>(answer: &ChallengeResult<'c, 'a>) -> Option<&'c Candi
 }
 
 /// Words the forecast with a batcher, below the table that has its figures.
-pub(super) fn describe(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
+pub(super) fn describe(answer: &ChallengeResult<'_, '_>) -> Vec<BlockPart> {
     let Some(forecast) = answer.forecast else {
         return Vec::new();
     };
@@ -26,20 +26,20 @@ pub(super) fn describe(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
 
     let mut parts = Vec::new();
     match best(answer) {
-        Some(best) => parts.push(Part::Text(how_to_batch(
+        Some(best) => parts.push(BlockPart::Text(how_to_batch(
             best,
             forecast,
             answer.conclusions.runs(),
         ))),
         None => {
-            parts.extend(why_none(forecast, conclusions, answer).map(Part::Text));
+            parts.extend(why_none(forecast, conclusions, answer).map(BlockPart::Text));
             if !matches!(forecast.outcome(), ChallengeOutcome::Incorrect { .. }) {
-                parts.extend(cause::of_miss(forecast, conclusions).map(Part::Cause));
+                parts.extend(cause::of_miss(forecast, conclusions).map(BlockPart::Cause));
             }
         }
     }
 
-    parts.extend(rejections::near_misses(forecast).map(Part::Text));
+    parts.extend(rejections::near_misses(forecast).map(BlockPart::Text));
 
     if let ChallengeOutcome::Incorrect {
         failure,
@@ -53,7 +53,7 @@ pub(super) fn describe(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
         } else {
             ""
         };
-        parts.push(Part::Cause(format!(
+        parts.push(BlockPart::Cause(format!(
             "With its messages batched, the node {}{circumstance}{}. {}",
             failed::symptom(failure),
             failed::tried_values(failure, conclusions.runs()),
@@ -63,7 +63,7 @@ pub(super) fn describe(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
             conclusions
                 .runs()
                 .test_command(failure)
-                .map(|command| Part::Step(Step::Replay(command))),
+                .map(|command| BlockPart::Step(Step::Replay(command))),
         );
     }
     parts
@@ -147,7 +147,7 @@ fn why_none(
 }
 
 /// Says what a tree would give, and how to get the forecasts that the sweep has not made.
-pub(super) fn further_designs(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
+pub(super) fn further_designs(answer: &ChallengeResult<'_, '_>) -> Vec<BlockPart> {
     let conclusions = answer.conclusions;
     let mut parts = Vec::new();
     if conclusions.with_batcher().is_none()
@@ -158,14 +158,14 @@ pub(super) fn further_designs(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
 
     let base = conclusions.with_batcher().unwrap_or(conclusions);
     match base.on_tree() {
-        Some(forecast) => parts.extend(on_tree(forecast).map(Part::Text)),
+        Some(forecast) => parts.extend(on_tree(forecast).map(BlockPart::Text)),
         None if matches!(answer.outcome, ChallengeOutcome::Incorrect { .. }) => {}
         None => parts.extend(offer_tree(base)),
     }
     parts
 }
 
-fn offer_batcher(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
+fn offer_batcher(answer: &ChallengeResult<'_, '_>) -> Vec<BlockPart> {
     let sweep = answer.conclusions.runs();
     let Some((decision, node)) = answer.decision.zip(answer.subject()) else {
         return Vec::new();
@@ -178,7 +178,7 @@ fn offer_batcher(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
 
     let has_passed = answer.outcome.passed().is_some();
     if !has_passed && let Some(why) = cause::of_no_forecast(answer.conclusions) {
-        return vec![Part::Text(why)];
+        return vec![BlockPart::Text(why)];
     }
 
     // Batching would only hide a bug.
@@ -198,16 +198,16 @@ fn offer_batcher(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
         return Vec::new();
     }
     vec![
-        Part::Text(
+        BlockPart::Text(
             "bench-cli can forecast what batching would save, without a change to your code."
                 .to_owned(),
         ),
-        Part::Step(Step::Repeat(vec!["--batcher".to_owned()])),
+        BlockPart::Step(Step::Repeat(vec!["--batcher".to_owned()])),
     ]
 }
 
 /// In real time, a sweep does not measure `tree4` by itself.
-fn offer_tree(conclusions: &Conclusions<'_>) -> Vec<Part> {
+fn offer_tree(conclusions: &Conclusions<'_>) -> Vec<BlockPart> {
     let start = conclusions
         .decisions()
         .last()
@@ -224,11 +224,11 @@ fn offer_tree(conclusions: &Conclusions<'_>) -> Vec<Part> {
         flags.push("--batcher".to_owned());
     }
     vec![
-        Part::Text(
+        BlockPart::Text(
             "The node follows the topology that Maelstrom suggests. A tree would need fewer hops."
                 .to_owned(),
         ),
-        Part::Step(Step::Repeat(flags)),
+        BlockPart::Step(Step::Repeat(flags)),
     ]
 }
 
@@ -296,7 +296,7 @@ mod tests {
     use std::time::Duration;
 
     use bench_runner::options::template::BATCH_TIMEOUT;
-    use bench_runner::options::value::Value;
+    use bench_runner::options::value::ParameterValue;
 
     use super::*;
 
@@ -306,7 +306,7 @@ mod tests {
         sweep.notes_mut().timer = Some("main.go:3".to_owned());
         sweep.notes_mut().source_values = vec![(
             BATCH_TIMEOUT.to_owned(),
-            Value::Duration(Duration::from_millis(500)),
+            ParameterValue::Duration(Duration::from_millis(500)),
         )];
 
         assert_eq!(

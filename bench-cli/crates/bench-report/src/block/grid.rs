@@ -7,7 +7,9 @@ use bench_analysis::conclusions::Curve;
 use bench_analysis::conclusions::{Candidate, ChallengeOutcome, ChallengeResult, Doubt, Miss};
 use bench_data::record::Metric;
 
-use super::{Ending, MAX_BLOCKS, Part, cause, caveats, figures, undecided, untested_partitions};
+use super::{
+    BlockPart, Ending, MAX_BLOCKS, cause, caveats, figures, undecided, untested_partitions,
+};
 
 /// Returns a line for each result that has no block in the [`ending`], and one on what was not tested.
 pub fn lines(conclusions: &Conclusions<'_>) -> Vec<String> {
@@ -42,7 +44,7 @@ pub fn ending(conclusions: &Conclusions<'_>) -> Ending {
     let bug = answers
         .iter()
         .find_map(|answer| cause::remaining_bug(answer.outcome.passed()?));
-    ending.closing.extend(bug.map(Part::Cause));
+    ending.closing.extend(bug.map(BlockPart::Cause));
     ending.closing.extend(caveats(&answers, conclusions));
     ending
 }

@@ -9,14 +9,14 @@ use bench_analysis::plan::SkipReason;
 use bench_data::record::{Metric, RunRecord};
 use bench_harness::plural::count;
 use bench_runner::error::RunError;
-use bench_runner::runner::budget::Ending;
+use bench_runner::runner::budget::RunEnd;
 use bench_runner::runner::early_count::FLOOD_MSGS_PER_OP;
 
 use super::figures::{table, table_of_runs};
-use super::{Part, Step, cause, forecast, rejections, sentence, the_node};
+use super::{BlockPart, Step, cause, forecast, rejections, sentence, the_node};
 use crate::sentences::answer::values;
 
-pub(super) fn describe(answer: &ChallengeResult<'_, '_>) -> (String, Vec<Part>) {
+pub(super) fn describe(answer: &ChallengeResult<'_, '_>) -> (String, Vec<BlockPart>) {
     if let Some(delay) = answer.hopeless_delay() {
         return describe_delays(delay.record, answer);
     }
@@ -43,10 +43,13 @@ pub(super) fn describe(answer: &ChallengeResult<'_, '_>) -> (String, Vec<Part>) 
 }
 
 /// Shows the `delayed` run, which has the shortest of the timeouts at which a value was late.
-fn describe_delays(delayed: &RunRecord, answer: &ChallengeResult<'_, '_>) -> (String, Vec<Part>) {
+fn describe_delays(
+    delayed: &RunRecord,
+    answer: &ChallengeResult<'_, '_>,
+) -> (String, Vec<BlockPart>) {
     let heading = format!("a run at {}", values(&delayed.run));
     let mut parts = Vec::from_iter(table_of_runs(vec![(heading, &[delayed])], answer));
-    parts.push(Part::Cause(
+    parts.push(BlockPart::Cause(
         "Values were this late at several timeouts, on a healthy network, and no timeout that is left could pass. Look \
          for what holds a value back, such as a batch that waits for a retry."
             .to_owned(),
@@ -59,10 +62,10 @@ fn describe_delays(delayed: &RunRecord, answer: &ChallengeResult<'_, '_>) -> (St
 }
 
 /// Returns the command that repeats a `delayed` run, and shows the route of its slowest value.
-pub(super) fn replay(delayed: &RunRecord, answer: &ChallengeResult<'_, '_>) -> Option<Part> {
+pub(super) fn replay(delayed: &RunRecord, answer: &ChallengeResult<'_, '_>) -> Option<BlockPart> {
     let command = answer.conclusions.runs().test_command(delayed)?;
     let limit_ms = answer.limits.bound(Metric::Max)?;
-    Some(Part::Step(Step::Replay(
+    Some(BlockPart::Step(Step::Replay(
         command.with("--max-latency", format!("{limit_ms}ms")),
     )))
 }
@@ -87,13 +90,14 @@ pub(super) fn shortcoming(missed: &[Metric]) -> Option<String> {
 }
 
 /// Says why nothing meets the limits, and what would.
-pub(super) fn remedies(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
+pub(super) fn remedies(answer: &ChallengeResult<'_, '_>) -> Vec<BlockPart> {
     let Some(decision) = answer.decision else {
         return forecast::describe(answer);
     };
 
-    let mut parts = Vec::from_iter(cause::of_miss(decision, answer.conclusions).map(Part::Cause));
-    parts.extend(flood_of_own_value(answer.conclusions.runs()).map(Part::Cause));
+    let mut parts =
+        Vec::from_iter(cause::of_miss(decision, answer.conclusions).map(BlockPart::Cause));
+    parts.extend(flood_of_own_value(answer.conclusions.runs()).map(BlockPart::Cause));
 
     let mut sentences = on_timeouts(decision, answer.conclusions.runs());
     if let Some(remedy) = decision.remedy()
@@ -102,11 +106,11 @@ pub(super) fn remedies(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
         sentences.extend(on_hops(remedy, decision));
     }
     if !sentences.is_empty() {
-        parts.push(Part::Text(sentences.join(" ")));
+        parts.push(BlockPart::Text(sentences.join(" ")));
     }
 
-    parts.extend(rejections::unsafe_zone(decision, answer).map(Part::Text));
-    parts.extend(rejections::near_misses(decision).map(Part::Text));
+    parts.extend(rejections::unsafe_zone(decision, answer).map(BlockPart::Text));
+    parts.extend(rejections::near_misses(decision).map(BlockPart::Text));
     parts.extend(forecast::describe(answer));
     parts
 }
@@ -254,7 +258,7 @@ const FLOOD_ADVICE: &str =
 pub(super) fn describe_storm(
     storm: &RunRecord,
     answer: &ChallengeResult<'_, '_>,
-) -> (String, Vec<Part>) {
+) -> (String, Vec<BlockPart>) {
     let node = the_node(answer);
     let reason = if has_few_messages(storm, answer) {
         format!(", because the traffic of {node} keeps growing")
@@ -289,7 +293,7 @@ pub(super) fn describe_storm(
 
     let advice = match (storm.causes().bug(), message_count.ending) {
         (Some(bug), _) => bug.text.clone(),
-        (None, Ending::Storm) => {
+        (None, RunEnd::Storm) => {
             let preamble = RunError::Limit {
                 what: String::new(),
             }
@@ -299,7 +303,7 @@ pub(super) fn describe_storm(
         (None, _) => FLOOD_ADVICE.to_owned(),
     };
 
-    let mut parts = vec![Part::Text(finding), Part::Cause(advice)];
+    let mut parts = vec![BlockPart::Text(finding), BlockPart::Cause(advice)];
     parts.extend(table(forecast::best(answer), answer));
     parts.extend(forecast::describe(answer));
     (reason, parts)
@@ -309,7 +313,7 @@ pub(super) fn describe_storm(
 fn has_few_messages(storm: &RunRecord, answer: &ChallengeResult<'_, '_>) -> bool {
     let ending = storm.storm().map(|message_count| message_count.ending);
     let msgs_per_op = rate(answer.conclusions.runs(), storm);
-    ending == Some(Ending::Storm) && msgs_per_op.is_some_and(|rate| rate < FLOOD_MSGS_PER_OP)
+    ending == Some(RunEnd::Storm) && msgs_per_op.is_some_and(|rate| rate < FLOOD_MSGS_PER_OP)
 }
 
 /// Returns the messages of a stopped run for each operation that was due until then.

@@ -33,7 +33,7 @@ mod unpatched;
 
 use bench_analysis::Conclusions;
 use bench_analysis::conclusions::{
-    Basis, ChallengeOutcome, ChallengeResult, Doubt, Miss, TuningHint,
+    ChallengeOutcome, ChallengeResult, Doubt, Miss, SupportingRuns, TuningHint,
 };
 use bench_analysis::runs::PartitionKind;
 use bench_data::record::RunRecord;
@@ -57,7 +57,7 @@ pub const MAX_BLOCKS: usize = 6;
 #[derive(Clone, Debug, Default)]
 pub struct Ending {
     pub blocks: Vec<Block>,
-    pub closing: Vec<Part>,
+    pub closing: Vec<BlockPart>,
 }
 
 /// The result for one challenge: a headline, and the parts below it.
@@ -70,11 +70,11 @@ pub struct Block {
     pub verdict: &'static str,
     /// Begins with a space or a comma, unless it or the verdict is empty.
     pub(crate) reason: String,
-    pub parts: Vec<Part>,
+    pub parts: Vec<BlockPart>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub enum Part {
+pub enum BlockPart {
     Text(String),
     /// A paragraph about the node, which the block of another challenge does not repeat.
     Cause(String),
@@ -121,7 +121,7 @@ impl Ending {
                 shown.len(),
                 answers.len()
             );
-            ending.closing.insert(0, Part::Text(omitted));
+            ending.closing.insert(0, BlockPart::Text(omitted));
         }
         ending
     }
@@ -134,7 +134,7 @@ impl Ending {
     }
 
     /// Adds advice below the block of `question`. That on the last block follows the closing remarks.
-    pub fn advise(&mut self, question: &str, advice: impl IntoIterator<Item = Part>) {
+    pub fn advise(&mut self, question: &str, advice: impl IntoIterator<Item = BlockPart>) {
         let mut earlier = self.blocks.iter_mut().rev().skip(1);
         match earlier.find(|block| block.question == question) {
             Some(block) => block.parts.extend(advice),
@@ -146,7 +146,7 @@ impl Ending {
     #[must_use]
     pub fn without_resume(mut self) -> Ending {
         self.closing
-            .retain(|part| !matches!(part, Part::Step(Step::Resume(_))));
+            .retain(|part| !matches!(part, BlockPart::Step(Step::Resume(_))));
         self
     }
 
@@ -156,10 +156,12 @@ impl Ending {
         if let Some(change) = change {
             let last = self.blocks.last_mut();
             let parts = last.map_or(&mut self.closing, |block| &mut block.parts);
-            let first_step = parts.iter().position(|part| matches!(part, Part::Step(_)));
+            let first_step = parts
+                .iter()
+                .position(|part| matches!(part, BlockPart::Step(_)));
             parts.insert(
                 first_step.unwrap_or(parts.len()),
-                Part::Text(change.to_owned()),
+                BlockPart::Text(change.to_owned()),
             );
         }
         self
@@ -168,7 +170,8 @@ impl Ending {
     fn add(&mut self, answer: &ChallengeResult<'_, '_>) {
         let mut block = Block::new(answer);
         block.parts.retain(|part| {
-            let is_about_node = matches!(part, Part::Cause(_) | Part::Step(Step::Replay(_)));
+            let is_about_node =
+                matches!(part, BlockPart::Cause(_) | BlockPart::Step(Step::Replay(_)));
             !is_about_node
                 || !self
                     .blocks
@@ -193,20 +196,20 @@ impl Block {
             ChallengeOutcome::Undecided(doubt) => undecided::describe(doubt, answer),
         };
 
-        parts.extend(rejections::delay_by_chance(answer).map(Part::Text));
-        parts.extend(service::rejection(answer).map(Part::Text));
-        parts.extend(rejections::refutations(answer).map(Part::Text));
+        parts.extend(rejections::delay_by_chance(answer).map(BlockPart::Text));
+        parts.extend(service::rejection(answer).map(BlockPart::Text));
+        parts.extend(rejections::refutations(answer).map(BlockPart::Text));
         parts.extend(
             answer
                 .tuning_hint()
-                .map(|tuning_hint| Part::Cause(describe_tuning_hint(tuning_hint, answer))),
+                .map(|tuning_hint| BlockPart::Cause(describe_tuning_hint(tuning_hint, answer))),
         );
-        parts.extend(note_on_maelstrom(answer).map(Part::Text));
+        parts.extend(note_on_maelstrom(answer).map(BlockPart::Text));
         parts.extend(
             answer
                 .patches
                 .first()
-                .map(|name| Part::Step(Step::Apply(name.clone()))),
+                .map(|name| BlockPart::Step(Step::Apply(name.clone()))),
         );
 
         Block {
@@ -254,7 +257,7 @@ fn explained_runs<'a>(answer: &ChallengeResult<'_, 'a>) -> Vec<&'a RunRecord> {
             _,
         ) => vec![run],
         (&ChallengeOutcome::Undecided(Doubt::Machine(trouble)), _)
-        | (_, Basis::Unchecked(trouble)) => {
+        | (_, SupportingRuns::Unchecked(trouble)) => {
             vec![trouble.example]
         }
         (ChallengeOutcome::Passed(pass), _) => {
@@ -282,7 +285,7 @@ fn engine(answer: &ChallengeResult<'_, '_>) -> &'static str {
     };
 
     match (answer.basis, record.run.engine) {
-        (Basis::Confirmed, _) => " (confirmed by Maelstrom)",
+        (SupportingRuns::Confirmed, _) => " (confirmed by Maelstrom)",
         (_, EngineKind::Maelstrom) => " (measured by Maelstrom)",
         _ if record.is_simulated() => " (simulated)",
         _ => " (measured in real time)",
@@ -313,13 +316,15 @@ fn describe_tuning_hint(tuning_hint: TuningHint, answer: &ChallengeResult<'_, '_
 
 fn note_on_maelstrom(answer: &ChallengeResult<'_, '_>) -> Option<String> {
     match answer.basis {
-        Basis::Measured | Basis::Confirmed | Basis::AwaitsMaelstrom => None,
-        Basis::Unchecked(trouble) => Some(format!(
+        SupportingRuns::Measured | SupportingRuns::Confirmed | SupportingRuns::AwaitsMaelstrom => {
+            None
+        }
+        SupportingRuns::Unchecked(trouble) => Some(format!(
             "Maelstrom could not check this result, because {}. {}",
             undecided::trouble(trouble),
             undecided::way_out(trouble)
         )),
-        Basis::OnlySimulated => Some(
+        SupportingRuns::OnlySimulated => Some(
             "Maelstrom was not started, because it would take minutes to show the same flood."
                 .to_owned(),
         ),
@@ -364,8 +369,8 @@ fn is_confirmed(answer: &ChallengeResult<'_, '_>) -> bool {
         .is_some_and(|(_, best)| best.confirmation.is_some())
 }
 
-fn closing(answers: &[ChallengeResult<'_, '_>], conclusions: &Conclusions<'_>) -> Vec<Part> {
-    let mut parts = Vec::from_iter(value_for_all_limits(answers, conclusions).map(Part::Text));
+fn closing(answers: &[ChallengeResult<'_, '_>], conclusions: &Conclusions<'_>) -> Vec<BlockPart> {
+    let mut parts = Vec::from_iter(value_for_all_limits(answers, conclusions).map(BlockPart::Text));
     if let Some(last) = answers.last() {
         parts.extend(forecast::further_designs(last));
     }
@@ -374,18 +379,18 @@ fn closing(answers: &[ChallengeResult<'_, '_>], conclusions: &Conclusions<'_>) -
 }
 
 /// Says what the results do not cover: the challenge's settings, today's code, or the runs that are still to be made.
-fn caveats(answers: &[ChallengeResult<'_, '_>], conclusions: &Conclusions<'_>) -> Vec<Part> {
-    let mut parts = Vec::from_iter(disclaimers(conclusions).into_iter().map(Part::Text));
+fn caveats(answers: &[ChallengeResult<'_, '_>], conclusions: &Conclusions<'_>) -> Vec<BlockPart> {
+    let mut parts = Vec::from_iter(disclaimers(conclusions).into_iter().map(BlockPart::Text));
 
     let changed = first_names(&conclusions.today().changed_files, 3);
     if !changed.is_empty() {
-        parts.push(Part::Text(format!("The node has changed since this sweep began ({changed}). These results are for the earlier code.")));
+        parts.push(BlockPart::Text(format!("The node has changed since this sweep began ({changed}). These results are for the earlier code.")));
     }
 
     // More runs cannot help, whether the sweep is finished or not.
     if let Some(parameter) = conclusions.proof().ignored_parameter() {
         let words = parameter.words();
-        parts.push(Part::Text(if conclusions.runs().has_script_lost_parameter() {
+        parts.push(BlockPart::Text(if conclusions.runs().has_script_lost_parameter() {
             format!("The script for Maelstrom has not passed on the {words}, so no row can pass. Repair the script, and repeat the sweep's command.")
         } else if conclusions.runs().stopping_parameter().is_some() {
             format!("The node ignores the {words}, so the figures at its values differ only by chance. Repeat the sweep's command to see the remedies.")
@@ -397,25 +402,25 @@ fn caveats(answers: &[ChallengeResult<'_, '_>], conclusions: &Conclusions<'_>) -
 
     let is_final = answers
         .iter()
-        .any(|answer| matches!(answer.basis, Basis::OnlySimulated));
+        .any(|answer| matches!(answer.basis, SupportingRuns::OnlySimulated));
     if let Some(sentence) = unfinished::sentence("The sweep", conclusions)
         && !is_final
     {
         let awaits_maelstrom = answers.iter().any(|answer| {
-            matches!(answer.basis, Basis::AwaitsMaelstrom)
+            matches!(answer.basis, SupportingRuns::AwaitsMaelstrom)
                 && !matches!(answer.outcome, ChallengeOutcome::Undecided(_))
         });
         if awaits_maelstrom {
-            parts.push(Part::Text(
+            parts.push(BlockPart::Text(
                 "The sweep is unfinished: Maelstrom has not checked the result yet.".to_owned(),
             ));
         } else if !answers
             .iter()
-            .any(|answer| matches!(answer.basis, Basis::Unchecked(_)))
+            .any(|answer| matches!(answer.basis, SupportingRuns::Unchecked(_)))
         {
-            parts.push(Part::Text(sentence));
+            parts.push(BlockPart::Text(sentence));
         }
-        parts.push(Part::Step(Step::to_finish(conclusions)));
+        parts.push(BlockPart::Step(Step::to_finish(conclusions)));
     }
     parts
 }

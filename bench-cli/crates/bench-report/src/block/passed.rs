@@ -9,7 +9,7 @@ use bench_harness::plural::count;
 
 use super::figures::{name, table};
 use super::{
-    Part, cause, failed, grid, missed, rejections, service, undecided, untested_partitions,
+    BlockPart, cause, failed, grid, missed, rejections, service, undecided, untested_partitions,
 };
 use crate::sentences::answer::values;
 
@@ -19,7 +19,7 @@ const TIGHT: f64 = 0.98;
 pub(super) fn describe<'a>(
     best: &Recommendation<'a>,
     answer: &ChallengeResult<'_, 'a>,
-) -> (String, Vec<Part>) {
+) -> (String, Vec<BlockPart>) {
     let mut parts = Vec::from_iter(table(
         [&best.best].into_iter().chain(&best.instead_of),
         answer,
@@ -36,21 +36,22 @@ pub(super) fn describe<'a>(
         sentences.extend(room_to_save(best, decision, answer));
         sentences.extend(reservations(best, decision, answer));
     }
-    parts.push(Part::Text(sentences.join(" ")));
+    parts.push(BlockPart::Text(sentences.join(" ")));
 
-    parts.extend(cause::remaining_bug(best).map(Part::Cause));
-    parts.extend(fault_of_own_value(best, answer).map(Part::Cause));
+    parts.extend(cause::remaining_bug(best).map(BlockPart::Cause));
+    parts.extend(fault_of_own_value(best, answer).map(BlockPart::Cause));
     parts.extend(
-        rejections::failures(&rejections::failed_elsewhere(best, answer), answer).map(Part::Cause),
+        rejections::failures(&rejections::failed_elsewhere(best, answer), answer)
+            .map(BlockPart::Cause),
     );
-    parts.extend(rejections::unsafe_timeout(answer).map(Part::Text));
+    parts.extend(rejections::unsafe_timeout(answer).map(BlockPart::Text));
     parts.extend(
         answer
             .decision
             .and_then(rejections::near_misses)
-            .map(Part::Text),
+            .map(BlockPart::Text),
     );
-    parts.extend(rejections::cheaper_choice(answer).map(Part::Text));
+    parts.extend(rejections::cheaper_choice(answer).map(BlockPart::Text));
     (configuration(best, answer), parts)
 }
 

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use bench_analysis::Conclusions;
-use bench_analysis::plan::Missing;
+use bench_analysis::plan::UnfinishedStep;
 use bench_analysis::runs::Searcher;
 use bench_data::spec::{Limits, command};
 use bench_runner::options::command_line::{CommandLine, Reader};
@@ -30,7 +30,7 @@ impl Step {
         let flags = Limits::flags(conclusions.limits());
         let spec = conclusions.runs().spec();
         match conclusions.missing() {
-            [Missing::Confirm(_)] => Step::ResumeConfirm,
+            [UnfinishedStep::Confirm(_)] => Step::ResumeConfirm,
             _ if spec.is_some_and(|spec| Limits::flags(&spec.limits) == flags) => {
                 Step::Resume(Vec::new())
             }

@@ -6,13 +6,13 @@ use bench_data::spec::Parameter;
 use bench_harness::plural::count;
 
 use super::figures::{name, table, table_of_runs};
-use super::{Part, failed, forecast, missed, rejections, the_node};
+use super::{BlockPart, failed, forecast, missed, rejections, the_node};
 use crate::sentences::answer::values;
 
 pub(super) fn describe<'a>(
     doubt: &Doubt<'a>,
     answer: &ChallengeResult<'_, 'a>,
-) -> (String, Vec<Part>) {
+) -> (String, Vec<BlockPart>) {
     let mut parts = Vec::from_iter(table(
         answer.subject().into_iter().chain(forecast::best(answer)),
         answer,
@@ -22,10 +22,10 @@ pub(super) fn describe<'a>(
         Doubt::Storm(storm) => return missed::describe_storm(storm, answer),
         Doubt::Unfinished => "the sweep has not finished".to_owned(),
         Doubt::NoPartitions(best) => {
-            parts.push(Part::Text("These figures meet the limits, but the challenge also requires that no value is lost under partitions.".to_owned()));
+            parts.push(BlockPart::Text("These figures meet the limits, but the challenge also requires that no value is lost under partitions.".to_owned()));
             let stopped = best.partitioned.iter().find(|run| !run.is_ok());
             parts.extend(stopped.map(|run| {
-                Part::Cause(failed::explain_with_controls(
+                BlockPart::Cause(failed::explain_with_controls(
                     run,
                     answer.conclusions.runs(),
                 ))
@@ -36,11 +36,11 @@ pub(super) fn describe<'a>(
             )
         }
         Doubt::Unexplained(run) => {
-            parts.push(Part::Cause(failed::explain_with_controls(
+            parts.push(BlockPart::Cause(failed::explain_with_controls(
                 run,
                 answer.conclusions.runs(),
             )));
-            parts.push(Part::Text(
+            parts.push(BlockPart::Text(
                 "No run has shown that the timeout or the machine explains this.".to_owned(),
             ));
             format!(
@@ -53,11 +53,11 @@ pub(super) fn describe<'a>(
         Doubt::FarTooSlow(runs) => {
             let heading = format!("{} under Maelstrom", values(&runs[0].run));
             parts = Vec::from_iter(table_of_runs(vec![(heading, runs)], answer));
-            parts.push(Part::Text("These runs were late, so the machine may have been too busy. But the node may be the cause, since simulated time does not count its computation. Repeat the command when the machine is idle.".to_owned()));
+            parts.push(BlockPart::Text("These runs were late, so the machine may have been too busy. But the node may be the cause, since simulated time does not count its computation. Repeat the command when the machine is idle.".to_owned()));
             "every run of Maelstrom was far too slow".to_owned()
         }
         Doubt::Machine(runs) => {
-            parts = vec![Part::Text(format!(
+            parts = vec![BlockPart::Text(format!(
                 "That says nothing about {}. {}",
                 the_node(answer),
                 way_out(*runs)
@@ -82,7 +82,7 @@ pub(super) fn describe<'a>(
                 answer
                     .decision
                     .and_then(rejections::near_misses)
-                    .map(Part::Text),
+                    .map(BlockPart::Text),
             );
             parts.extend(missed::replay(delay.record, answer));
             format!(
@@ -95,7 +95,7 @@ pub(super) fn describe<'a>(
                 answer
                     .decision
                     .and_then(rejections::near_misses)
-                    .map(Part::Text),
+                    .map(BlockPart::Text),
             );
             "further runs did not confirm any configuration".to_owned()
         }

@@ -18,7 +18,7 @@ use super::legend::{Entry, Legend, Symbol};
 use super::side_by_side::Columns;
 use super::style::{Colour, INK, LIGHT, Look, MUTED, WHITE};
 use super::trade_off::{MIN_SIDE_BY_SIDE, WIDE};
-use super::{Content, shapes};
+use super::{PlotInput, shapes};
 
 /// The height of each chart in pixels.
 const CHART_HEIGHT: i32 = 280;
@@ -58,7 +58,7 @@ fn parts(bar: &Breakdown) -> Vec<(Colour, &'static str, f64)> {
 ///
 /// # Errors
 /// If no run has routes.
-pub(crate) fn draw(Content { series, page, .. }: Content<'_>) -> anyhow::Result<String> {
+pub(crate) fn draw(PlotInput { series, page, .. }: PlotInput<'_>) -> anyhow::Result<String> {
     let panels = panels(series);
     ensure!(
         !panels.is_empty(),

@@ -9,7 +9,7 @@ use bench_data::record::Distribution;
 use bench_data::stats::median::Spread;
 use bench_runner::spacing::evenly_spaced;
 
-use super::Content;
+use super::PlotInput;
 use super::axes::{self, Axes, Axis};
 use super::canvas::{bold, shortened};
 use super::chart::Chart;
@@ -30,12 +30,12 @@ const MAX_CURVES: usize = 7;
 /// # Errors
 /// If no run has a latency distribution.
 pub(crate) fn draw(
-    Content {
+    PlotInput {
         series,
         recommended,
         page,
         ..
-    }: Content<'_>,
+    }: PlotInput<'_>,
 ) -> anyhow::Result<String> {
     let panel = |series| DistributionPanel::new(series, recommended);
     let panels: Vec<DistributionPanel<'_>> = series
@@ -232,7 +232,7 @@ mod tests {
                 [1, 2].map(|run| with_latencies(timeout, run, &[timeout, 2 * timeout]))
             })
             .collect();
-        let svg = draw(Content::of(&Series::group(&records))).unwrap();
+        let svg = draw(PlotInput::of(&Series::group(&records))).unwrap();
         for word in [
             ">50 ms</text>",
             ">200 ms</text>",
@@ -241,7 +241,7 @@ mod tests {
         ] {
             assert!(svg.replace('\n', "").contains(word), "{word}");
         }
-        let none = draw(Content::of(&Series::group(&[example(50, 1)])))
+        let none = draw(PlotInput::of(&Series::group(&[example(50, 1)])))
             .unwrap_err()
             .to_string();
         assert!(none.contains("latencies.csv"), "{none}");

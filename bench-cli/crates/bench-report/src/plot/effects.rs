@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use anyhow::{bail, ensure};
 use bench_analysis::Series;
-use bench_analysis::effects::{Effects, Level, Main, Significance, Term};
+use bench_analysis::effects::{Effects, FTest, Level, Main, Term};
 use bench_data::record::Metric;
 use bench_data::spec::{Parameter, RunSpec};
 
-use super::Content;
+use super::PlotInput;
 use super::axes::{self, Axes, Axis};
 use super::canvas::{Canvas, RADIUS, bold, regular, text_width};
 use super::chart::Chart;
@@ -33,7 +33,7 @@ const MEDIAN_RADIUS: f64 = 2.0;
 ///
 /// # Errors
 /// If no run is ok, or fewer than two parameters vary.
-pub(crate) fn draw(Content { series, page, .. }: Content<'_>) -> anyhow::Result<String> {
+pub(crate) fn draw(PlotInput { series, page, .. }: PlotInput<'_>) -> anyhow::Result<String> {
     let rows = Effects::all(series);
     let Some(first) = rows.first() else {
         if series
@@ -218,7 +218,7 @@ impl EffectPanel<'_> {
             return Default::default();
         };
         let size = match high.mean / low.mean {
-            _ if self.term.verdict == Significance::Noise => {
+            _ if self.term.verdict == FTest::Noise => {
                 return ["no significant effect", "noise"].map(str::to_owned);
             }
             _ if low.mean <= 0.0 => format!("{:.1} higher", high.mean - low.mean),
@@ -258,7 +258,7 @@ mod tests {
     use bench_analysis::Series;
     use bench_data::examples::{example, with_nodes};
     use bench_data::record::RunRecord;
-    use bench_runner::options::value::Value;
+    use bench_runner::options::value::ParameterValue;
 
     use super::*;
 
@@ -266,7 +266,7 @@ mod tests {
     fn each_parameter_has_a_panel_for_each_metric() {
         let run = |nodes: usize, topology: &str| {
             with_nodes(nodes, 100, 1).with(|record| {
-                record.run.parameters = vec![("mode".to_owned(), Value::word(topology))];
+                record.run.parameters = vec![("mode".to_owned(), ParameterValue::word(topology))];
                 record.metrics_mut().msgs_per_op = Some(nodes as f64);
             })
         };
@@ -274,7 +274,7 @@ mod tests {
             .into_iter()
             .flat_map(|nodes| ["push", "pull"].map(|mode| run(nodes, mode)))
             .collect();
-        let svg = draw(Content::of(&Series::group(&records))).unwrap();
+        let svg = draw(PlotInput::of(&Series::group(&records))).unwrap();
         for word in [
             "5.0× higher for 25 than for 5",
             "log scale",
@@ -287,7 +287,7 @@ mod tests {
         ] {
             assert!(svg.contains(word), "{word}\n{svg}");
         }
-        let alone = draw(Content::of(&Series::group(&[
+        let alone = draw(PlotInput::of(&Series::group(&[
             example(50, 1),
             example(100, 1),
         ])))

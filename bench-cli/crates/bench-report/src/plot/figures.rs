@@ -18,9 +18,9 @@ use super::palette::Palette;
 use super::selection::{Selection, figure_series};
 use super::trade_off::{Charts, several};
 use super::{
-    BREAKDOWN, BYTES, Content, DISTRIBUTION, EFFECTS, FRONTIER, HEAT_MAP, LATENCY_FIT, MESSAGES,
-    PLOTS, SLOPES, STACKED, TRADE_OFF, axes, heat_map, height, is_about_slopes, latency, limits,
-    messages, ranges, slopes, trade_off,
+    BREAKDOWN, BYTES, DISTRIBUTION, EFFECTS, FRONTIER, HEAT_MAP, LATENCY_FIT, MESSAGES, PLOTS,
+    PlotInput, SLOPES, STACKED, TRADE_OFF, axes, heat_map, height, is_about_slopes, latency,
+    limits, messages, ranges, slopes, trade_off,
 };
 use crate::Picture;
 use crate::sentences::fitted_lines::has_many_lines;
@@ -33,7 +33,7 @@ const MAX_ASPECT: i32 = 3;
 
 /// The plots of a [`Selection`].
 #[derive(Clone, Debug)]
-pub struct Figures<'s, 'a> {
+pub struct SelectionPlots<'s, 'a> {
     selection: &'s Selection<'a>,
     curves: Vec<Curve<'a>>,
     /// The series of the curves, under the user's names.
@@ -42,8 +42,8 @@ pub struct Figures<'s, 'a> {
     extended: Vec<Series<'a>>,
 }
 
-impl<'s, 'a> Figures<'s, 'a> {
-    pub fn new(selection: &'s Selection<'a>) -> Figures<'s, 'a> {
+impl<'s, 'a> SelectionPlots<'s, 'a> {
+    pub fn new(selection: &'s Selection<'a>) -> SelectionPlots<'s, 'a> {
         let extended = figure_series(&selection.shown);
         let mut series = Vec::new();
         for (shown, in_figure) in selection.shown.iter().zip(&extended) {
@@ -52,7 +52,7 @@ impl<'s, 'a> Figures<'s, 'a> {
                 ..shown.series.clone()
             });
         }
-        Figures {
+        SelectionPlots {
             selection,
             curves: (selection.shown.iter())
                 .map(|shown| shown.curve.clone())
@@ -75,7 +75,7 @@ impl<'s, 'a> Figures<'s, 'a> {
 
         self.ensure_ranges_suit(TRADE_OFF)?;
         height::fitted(self.selection.page, |page| {
-            let content = Content {
+            let content = PlotInput {
                 series: &series,
                 ..self.content_of_trade_off(page)
             };
@@ -123,7 +123,7 @@ impl<'s, 'a> Figures<'s, 'a> {
         ranges::ensure_suitable(name, self.selection.page, &self.extended)
     }
 
-    fn draw_content(&self, name: &str, whole: Content<'_>) -> anyhow::Result<String> {
+    fn draw_content(&self, name: &str, whole: PlotInput<'_>) -> anyhow::Result<String> {
         let on_words = &self.selection.on_words;
         let (_, _, draw) = PLOTS
             .iter()
@@ -136,17 +136,17 @@ impl<'s, 'a> Figures<'s, 'a> {
                 if [LATENCY_FIT, MESSAGES, BYTES].contains(&name)
                     && !Series::are_alternatives(&self.series) =>
             {
-                Content {
+                PlotInput {
                     series,
                     recommended: &[],
                     ..whole
                 }
             }
-            _ if [MESSAGES, FRONTIER].contains(&name) => Content {
+            _ if [MESSAGES, FRONTIER].contains(&name) => PlotInput {
                 series: &with_unmodified_code,
                 ..whole
             },
-            _ if [BYTES, DISTRIBUTION, HEAT_MAP].contains(&name) => Content {
+            _ if [BYTES, DISTRIBUTION, HEAT_MAP].contains(&name) => PlotInput {
                 series: &self.extended,
                 ..whole
             },
@@ -156,7 +156,7 @@ impl<'s, 'a> Figures<'s, 'a> {
             LATENCY_FIT if on_words.is_none() => {
                 let (series, curves, levels) = self.split_levels();
                 latency::render(
-                    Content {
+                    PlotInput {
                         series: &series,
                         ..content
                     },
@@ -181,18 +181,18 @@ impl<'s, 'a> Figures<'s, 'a> {
         (series, curves, levels)
     }
 
-    fn draw_trade_off(&self, whole: Content<'_>, screen_width: i32) -> anyhow::Result<String> {
+    fn draw_trade_off(&self, whole: PlotInput<'_>, screen_width: i32) -> anyhow::Result<String> {
         let (series, curves, levels) = self.split_levels();
-        let content = Content {
+        let content = PlotInput {
             series: &series,
             ..whole
         };
         trade_off::render(content, self.lines(&curves, &levels), screen_width)
     }
 
-    fn draw_slopes(&self, whole: Content<'_>, screen_width: i32) -> anyhow::Result<String> {
+    fn draw_slopes(&self, whole: PlotInput<'_>, screen_width: i32) -> anyhow::Result<String> {
         let (series, curves, _) = self.split_levels();
-        let content = Content {
+        let content = PlotInput {
             series: &series,
             ..whole
         };
@@ -284,7 +284,7 @@ impl<'s, 'a> Figures<'s, 'a> {
                 name,
                 caption,
                 svg: latency::render(
-                    Content {
+                    PlotInput {
                         series,
                         ..self.content_of_fits(self.selection.page)
                     },
@@ -307,8 +307,8 @@ impl<'s, 'a> Figures<'s, 'a> {
         }
     }
 
-    fn content(&self, page: Page) -> Content<'_> {
-        Content {
+    fn content(&self, page: Page) -> PlotInput<'_> {
+        PlotInput {
             series: &self.series,
             limits: &self.selection.limits,
             recommended: &self.selection.recommended,
@@ -319,12 +319,12 @@ impl<'s, 'a> Figures<'s, 'a> {
         }
     }
 
-    /// Like [`Figures::content`], without the limits that apply by default. The fit is a figure in its own right.
-    fn content_of_fits(&self, page: Page) -> Content<'_> {
+    /// Like [`SelectionPlots::content`], without the limits that apply by default. The fit is a figure in its own right.
+    fn content_of_fits(&self, page: Page) -> PlotInput<'_> {
         if self.selection.are_limits_named {
             return self.content(page);
         }
-        Content {
+        PlotInput {
             limits: &[],
             recommended: &[],
             ..self.content(page)
@@ -332,12 +332,12 @@ impl<'s, 'a> Figures<'s, 'a> {
     }
 
     /// The trade-off of one sweep illustrates its table, which has the default limits. That of several has no such table.
-    fn content_of_trade_off(&self, page: Page) -> Content<'_> {
+    fn content_of_trade_off(&self, page: Page) -> PlotInput<'_> {
         if self.selection.is_combined || self.selection.are_limits_named {
             return self.content_of_fits(page);
         }
         let content = self.content(page);
-        Content {
+        PlotInput {
             limits: limits::prefer_3e(content.limits, content.recommended),
             ..content
         }

@@ -7,17 +7,17 @@ use proptest::sample::{select, subsequence};
 
 use super::clipping::ViewRange;
 use super::page::Page;
-use super::{FRONTIER, Figures, LATENCY_FIT, MESSAGES, Metrics, SLOPES, TRADE_OFF};
+use super::{FRONTIER, LATENCY_FIT, MESSAGES, MetricSelection, SLOPES, SelectionPlots, TRADE_OFF};
 use crate::testing::{grid, with_selection};
 
 fn draw(records: &[RunRecord], plot: &str, page: Page) -> anyhow::Result<String> {
     with_selection(records, page, |selection| {
-        Figures::new(selection).draw(plot)
+        SelectionPlots::new(selection).draw(plot)
     })
 }
 
 fn showing(metrics: &[Metric]) -> Page {
-    Page::SCREEN.with_metrics(Metrics::new(metrics))
+    Page::SCREEN.with_metrics(MetricSelection::new(metrics))
 }
 
 fn clipped(page: Page, x: &str, y: &str) -> Page {
@@ -176,7 +176,7 @@ proptest! {
         plot in select(vec![TRADE_OFF, TRADE_OFF, SLOPES, FRONTIER, MESSAGES]),
         page in pages(),
     ) {
-        let page = page.with_metrics(Metrics::new(&[metric]));
+        let page = page.with_metrics(MetricSelection::new(&[metric]));
         match draw(&grid(&strategies, &node_counts, &latencies_ms), plot, page) {
             Ok(svg) => prop_assert!(!svg.contains("NaN")),
             Err(error) => prop_assert!(error.to_string().contains("--y") || error.to_string().contains("--x"), "{error}"),

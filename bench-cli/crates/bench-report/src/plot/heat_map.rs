@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use anyhow::ensure;
 use bench_analysis::Series;
-use bench_analysis::advice::Verdict;
+use bench_analysis::advice::LimitVerdict;
 use bench_analysis::conclusions::{Curve, Row};
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::Limits;
@@ -18,7 +18,7 @@ use super::layout::{self, CHART_TITLE, Layout, MARGIN};
 use super::legend::{Entry, Legend, Symbol};
 use super::runs::nothing_to_draw;
 use super::style::{self, Colour, GRID, INK, Look, MUTED, VERMILION};
-use super::{Content, effects};
+use super::{PlotInput, effects};
 
 /// The maximum number of rows, and also of columns, in a heat map.
 const MAX_SIDE: usize = 40;
@@ -48,7 +48,7 @@ pub(crate) fn has_heat_map(series: &[Series<'_>]) -> bool {
             .all(|side| (2..=MAX_SIDE).contains(side))
 }
 
-pub(super) fn draw(content: Content<'_>) -> anyhow::Result<String> {
+pub(super) fn draw(content: PlotInput<'_>) -> anyhow::Result<String> {
     render(content, content.conclusions().curves())
 }
 
@@ -57,12 +57,12 @@ pub(super) fn draw(content: Content<'_>) -> anyhow::Result<String> {
 /// # Errors
 /// If no run is ok, or [`has_heat_map`] is false.
 pub(crate) fn render(
-    Content {
+    PlotInput {
         series,
         limits,
         page,
         ..
-    }: Content<'_>,
+    }: PlotInput<'_>,
     curves: &[Curve<'_>],
 ) -> anyhow::Result<String> {
     ensure!(
@@ -225,8 +225,8 @@ impl<'a> HeatMap<'a> {
                 point, verdicts, ..
             } in curve.rows()
             {
-                unclear += usize::from(verdicts[index].verdict() == Verdict::Unclear);
-                if verdicts[index].verdict() == Verdict::Pass {
+                unclear += usize::from(verdicts[index].verdict() == LimitVerdict::Unclear);
+                if verdicts[index].verdict() == LimitVerdict::Pass {
                     cells.insert((self.xs.partition_point(|&x| x < point.x) as i32, row));
                 }
             }
@@ -376,7 +376,7 @@ mod tests {
     use bench_analysis::Conclusions;
     use bench_data::examples::{example, with_max};
     use bench_data::spec::FitRange;
-    use bench_runner::options::value::Value;
+    use bench_runner::options::value::ParameterValue;
 
     use super::*;
 
@@ -384,7 +384,8 @@ mod tests {
     fn the_region_has_the_configurations_that_pass() {
         let run = |fanout: u64, timeout: u64, repetition| {
             with_max(timeout, repetition, 200 + timeout * fanout).with(|record| {
-                record.run.parameters = vec![("fanout".to_owned(), Value::count(fanout as usize))]
+                record.run.parameters =
+                    vec![("fanout".to_owned(), ParameterValue::count(fanout as usize))]
             })
         };
         let grid = [(1, 100), (1, 300), (2, 100), (2, 300)];
@@ -398,9 +399,9 @@ mod tests {
         let region =
             HeatMap::new(&series, 800).region(conclusions.curves(), (0, &limits[0]), OUTLINES[0]);
         assert_eq!(region.cells, BTreeSet::from([(0, 0), (1, 0), (0, 1)]));
-        let svg = draw(Content {
+        let svg = draw(PlotInput {
             limits,
-            ..Content::of(&series)
+            ..PlotInput::of(&series)
         })
         .unwrap();
         for text in [">fanout 2<", ">800<", ">passes 3d<", ">batch timeout (ms)<"] {
@@ -410,7 +411,7 @@ mod tests {
 
     #[test]
     fn one_parameter_has_no_heat_map() {
-        let error = draw(Content::of(&Series::group(&[
+        let error = draw(PlotInput::of(&Series::group(&[
             example(50, 1),
             example(100, 1),
         ])))

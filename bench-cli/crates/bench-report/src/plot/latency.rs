@@ -7,14 +7,14 @@ use super::fitted::Lines;
 use super::levels::Levels;
 use super::palette::Palette;
 use super::trade_off::{self, Charts};
-use super::{Content, side_by_side};
+use super::{PlotInput, side_by_side};
 
 /// Draws the plot as SVG.
 ///
 /// # Errors
 /// If no run is ok.
-pub(crate) fn render(content: Content<'_>, lines: Lines<'_>) -> anyhow::Result<String> {
-    let Content { series, page, .. } = content;
+pub(crate) fn render(content: PlotInput<'_>, lines: Lines<'_>) -> anyhow::Result<String> {
+    let PlotInput { series, page, .. } = content;
     if side_by_side::applies(series) {
         let usual = vec![Metric::P50, Metric::P95, Metric::Max];
         let mut metrics = page.metrics.chosen().unwrap_or(usual);
@@ -28,7 +28,7 @@ pub(crate) fn render(content: Content<'_>, lines: Lines<'_>) -> anyhow::Result<S
 ///
 /// # Errors
 /// If no run is ok.
-pub(crate) fn draw(content: Content<'_>) -> anyhow::Result<String> {
+pub(crate) fn draw(content: PlotInput<'_>) -> anyhow::Result<String> {
     let conclusions = content.conclusions();
     let lines = Lines {
         curves: conclusions.curves(),
@@ -54,8 +54,8 @@ mod tests {
     fn the_same_rows_give_the_same_picture() {
         let records: Vec<RunRecord> = (1..8).map(|step| example(step * 50, 1)).collect();
         let series = Series::group(&records);
-        let svg = draw(Content::of(&series)).unwrap();
-        assert_eq!(svg, draw(Content::of(&series)).unwrap());
+        let svg = draw(PlotInput::of(&series)).unwrap();
+        assert_eq!(svg, draw(PlotInput::of(&series)).unwrap());
         assert!(svg.starts_with("<svg width=\"840\""), "{}", &svg[..80]);
         for word in [
             "median = 0.500 · timeout + 200 ms",
@@ -98,9 +98,9 @@ mod tests {
             let conclusions =
                 Conclusions::from_series(series.clone(), "200..600".parse().unwrap(), &[]);
             let svg = render(
-                Content {
+                PlotInput {
                     page,
-                    ..Content::of(&series)
+                    ..PlotInput::of(&series)
                 },
                 Lines {
                     curves: conclusions.curves(),
@@ -126,7 +126,7 @@ mod tests {
                 (400, 2101),
             ]
             .map(|(timeout, ms)| with_max(timeout, 1, ms));
-            draw(Content::of(&Series::group(&records)))
+            draw(PlotInput::of(&Series::group(&records)))
                 .unwrap()
                 .matches("<polygon")
                 .count()
@@ -143,7 +143,7 @@ mod tests {
                     with_max(timeout, 2, ms + noise_ms),
                 ]
             });
-            draw(Content::of(&Series::group(records.as_flattened()))).unwrap()
+            draw(PlotInput::of(&Series::group(records.as_flattened()))).unwrap()
         };
         let shade = format!(
             "fill=\"{}\" fill-opacity=\"0.14\"",
@@ -162,7 +162,7 @@ mod tests {
     #[test]
     fn a_line_that_fits_nowhere_has_its_r_squared_and_no_apology() {
         let zigzag = swept(|timeout| 500 + timeout / 200 % 2 * 1000);
-        let svg = draw(Content::of(&Series::group(&zigzag))).unwrap();
+        let svg = draw(PlotInput::of(&Series::group(&zigzag))).unwrap();
         assert!(svg.contains(">R² = 0.000<") && !svg.contains("poor"));
     }
 
@@ -172,9 +172,9 @@ mod tests {
         let series = Series::group(&records);
         for has_log_x in [false, true] {
             let page = Page::SCREEN.with_log_x(has_log_x);
-            let svg = draw(Content {
+            let svg = draw(PlotInput {
                 page,
-                ..Content::of(&series)
+                ..PlotInput::of(&series)
             })
             .unwrap();
             assert_eq!(svg.contains("log scale"), has_log_x);
@@ -187,9 +187,9 @@ mod tests {
         let series = Series::group(&records);
         for has_all in [false, true] {
             let page = Page::SCREEN.with_all_quantiles(has_all);
-            let svg = draw(Content {
+            let svg = draw(PlotInput {
                 page,
-                ..Content::of(&series)
+                ..PlotInput::of(&series)
             })
             .unwrap();
             assert_eq!(
@@ -206,7 +206,7 @@ mod tests {
             example(100, 1),
             failed(600, 1, Status::Crashed),
         ];
-        let svg = draw(Content::of(&Series::group(&records))).unwrap();
+        let svg = draw(PlotInput::of(&Series::group(&records))).unwrap();
         assert!(svg.contains(">a run failed<"));
         assert!(svg.contains(">600<"));
     }
@@ -215,7 +215,7 @@ mod tests {
     fn a_constant_latency_is_named() {
         let records = [50, 100, 200].map(|timeout| with_max(timeout, 1, 99));
         assert!(
-            draw(Content::of(&Series::group(&records)))
+            draw(PlotInput::of(&Series::group(&records)))
                 .unwrap()
                 .contains(">max: 99 ms in every run<")
         );
@@ -223,7 +223,7 @@ mod tests {
 
     #[test]
     fn the_remarks_of_the_legend_form_a_column() {
-        let svg = draw(Content::of(&Series::group(&swept(|timeout| {
+        let svg = draw(PlotInput::of(&Series::group(&swept(|timeout| {
             12 * timeout + 2000
         }))))
         .unwrap();
@@ -238,9 +238,9 @@ mod tests {
     #[test]
     fn limits_are_drawn_or_named() {
         let records = [50, 100, 200].map(|timeout| example(timeout, 1));
-        let svg = draw(Content {
+        let svg = draw(PlotInput {
             limits: Limits::challenges(),
-            ..Content::of(&Series::group(&records))
+            ..PlotInput::of(&Series::group(&records))
         })
         .unwrap();
         for text in [
@@ -256,10 +256,10 @@ mod tests {
         let records = swept(|timeout| 3 * timeout);
         let (series, limits) = (Series::group(&records), &[Limits::of_3e()]);
         let recommended = Recommended::all(&series, limits);
-        let svg = draw(Content {
+        let svg = draw(PlotInput {
             limits,
             recommended: &recommended,
-            ..Content::of(&series)
+            ..PlotInput::of(&series)
         })
         .unwrap();
         assert_eq!(svg.matches(">200 ms for 3e<").count(), 1);
@@ -267,7 +267,10 @@ mod tests {
 
     #[test]
     fn the_maximum_is_drawn_over_all_else() {
-        let svg = draw(Content::of(&Series::group(&swept(|timeout| timeout + 200)))).unwrap();
+        let svg = draw(PlotInput::of(&Series::group(&swept(|timeout| {
+            timeout + 200
+        }))))
+        .unwrap();
         let colour = |quantile: Quantile| style::of(quantile.into()).colour.to_string();
         // The last marker of each colour is the one in the caption.
         let last = |quantile| {
@@ -286,7 +289,7 @@ mod tests {
             failed,
             of_strategy(StrategyKind::Tree, 50),
         ];
-        let svg = draw(Content::of(&Series::group(&records))).unwrap();
+        let svg = draw(PlotInput::of(&Series::group(&records))).unwrap();
         assert_eq!(svg.matches("stable latency (ms)<").count(), 2);
         assert!(svg.contains(">hub: a run failed at 400 ms<") && svg.contains(">tree<"));
         assert!(svg.contains("a fit needs at least 3 usable runs; there are 2"));
@@ -294,7 +297,7 @@ mod tests {
 
     #[test]
     fn runs_that_failed_are_nothing_to_draw() {
-        let error = draw(Content::of(&Series::group(&[failed(
+        let error = draw(PlotInput::of(&Series::group(&[failed(
             50,
             1,
             Status::Crashed,
@@ -311,11 +314,11 @@ mod tests {
             example(100, 1),
             bench_data::examples::late(200, 1),
         ];
-        let svg = draw(Content::of(&Series::group(&records))).unwrap();
+        let svg = draw(PlotInput::of(&Series::group(&records))).unwrap();
         assert!(svg.contains("1 of 3 runs was late"));
         assert!(svg.contains(">late run<"));
 
-        let svg = draw(Content::of(&Series::group(&records[..2]))).unwrap();
+        let svg = draw(PlotInput::of(&Series::group(&records[..2]))).unwrap();
         assert!(!svg.contains(" late "));
     }
 }

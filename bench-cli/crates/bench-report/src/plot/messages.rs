@@ -20,7 +20,7 @@ use super::palette::Palette;
 use super::recommended::{self, Recommended};
 use super::runs::{self, RunPoint, note, nothing_to_draw};
 use super::style::{INK, Look, MUTED};
-use super::{Content, side_by_side};
+use super::{PlotInput, side_by_side};
 
 const CHART_HEIGHT: i32 = 380;
 /// Line segments per model curve.
@@ -30,7 +30,7 @@ const STEPS: u32 = 200;
 ///
 /// # Errors
 /// If no run is ok.
-pub(crate) fn draw(content: Content<'_>) -> anyhow::Result<String> {
+pub(crate) fn draw(content: PlotInput<'_>) -> anyhow::Result<String> {
     let costs = content.page.metrics.costs();
     render(content, costs.first().copied().unwrap_or(Metric::MsgsPerOp))
 }
@@ -39,7 +39,7 @@ pub(crate) fn draw(content: Content<'_>) -> anyhow::Result<String> {
 ///
 /// # Errors
 /// If no run has them.
-pub(crate) fn draw_bytes(content: Content<'_>) -> anyhow::Result<String> {
+pub(crate) fn draw_bytes(content: PlotInput<'_>) -> anyhow::Result<String> {
     ensure!(
         !content.series.iter().all(Series::is_forecast),
         "bytes are not forecast, since a batcher changes no body"
@@ -55,7 +55,7 @@ pub(crate) fn draw_bytes(content: Content<'_>) -> anyhow::Result<String> {
         .cloned()
         .collect();
     render(
-        Content {
+        PlotInput {
             series: &measured,
             ..content
         },
@@ -75,9 +75,9 @@ pub(super) fn has_bytes(series: &[Series<'_>]) -> bool {
     })
 }
 
-fn render(content: Content<'_>, metric: Metric) -> anyhow::Result<String> {
+fn render(content: PlotInput<'_>, metric: Metric) -> anyhow::Result<String> {
     let what = &axes::cost_subject(metric);
-    let Content {
+    let PlotInput {
         limits,
         recommended,
         palette,
@@ -87,7 +87,7 @@ fn render(content: Content<'_>, metric: Metric) -> anyhow::Result<String> {
     let (levels, series) = Levels::split(content.series);
     let series = &series[..];
     if side_by_side::applies(series) {
-        return side_by_side::draw(Content { series, ..content }, what, &[metric]);
+        return side_by_side::draw(PlotInput { series, ..content }, what, &[metric]);
     }
     let panels: Vec<Vec<MessageCurve<'_>>> = multiples(series)
         .into_iter()
@@ -317,9 +317,9 @@ mod tests {
             Series::group(&records),
             [Limits::default().with(Metric::BytesPerOp, Some(300.0))],
         );
-        let svg = draw_bytes(Content {
+        let svg = draw_bytes(PlotInput {
             limits: &limits,
-            ..Content::of(&series)
+            ..PlotInput::of(&series)
         })
         .unwrap();
         assert!(
@@ -327,14 +327,14 @@ mod tests {
                 && svg.contains(">limit: bytes/op &lt; 300<")
         );
         assert!(!svg.contains("model"));
-        assert!(draw_bytes(Content::of(&Series::group(&[example(50, 1)]))).is_err());
+        assert!(draw_bytes(PlotInput::of(&Series::group(&[example(50, 1)]))).is_err());
     }
 
     #[test]
     fn only_strategies_with_a_model_have_a_curve() {
         let tree = |timeout| of_strategy(StrategyKind::Tree, timeout);
         let records = [example(50, 1), example(400, 1), tree(50), tree(400)];
-        let svg = draw(Content::of(&Series::group(&records))).unwrap();
+        let svg = draw(PlotInput::of(&Series::group(&records))).unwrap();
         for word in [
             "two hops, one period for all",
             "no model",
@@ -343,7 +343,7 @@ mod tests {
         ] {
             assert!(svg.contains(word), "{word}");
         }
-        let without = draw(Content::of(&Series::group(&records[2..]))).unwrap();
+        let without = draw(PlotInput::of(&Series::group(&records[2..]))).unwrap();
         assert!(!without.contains("two hops, one period for all"));
     }
 }

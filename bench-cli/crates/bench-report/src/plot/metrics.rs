@@ -7,17 +7,17 @@ use crate::sentences::equation;
 
 /// A set of metrics, or the usual ones of each figure and table.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Metrics(Option<[bool; Metric::EVERY.len()]>);
+pub struct MetricSelection(Option<[bool; Metric::EVERY.len()]>);
 
-impl Metrics {
-    pub(super) const USUAL: Metrics = Metrics(None);
+impl MetricSelection {
+    pub(super) const USUAL: MetricSelection = MetricSelection(None);
 
     /// Creates the set of the `chosen` metrics. Without any, it stands for the usual ones.
-    pub fn new(chosen: &[Metric]) -> Metrics {
+    pub fn new(chosen: &[Metric]) -> MetricSelection {
         if chosen.is_empty() {
-            return Metrics::USUAL;
+            return MetricSelection::USUAL;
         }
-        Metrics(Some(Metric::EVERY.map(|metric| chosen.contains(&metric))))
+        MetricSelection(Some(Metric::EVERY.map(|metric| chosen.contains(&metric))))
     }
 
     /// Parses one item of `--y`.
@@ -35,7 +35,7 @@ impl Metrics {
         Some(chosen.map(|(metric, _)| metric).collect())
     }
 
-    /// Returns the latencies among the [chosen](Metrics::chosen) metrics.
+    /// Returns the latencies among the [chosen](MetricSelection::chosen) metrics.
     pub(crate) fn chosen_latencies(self) -> Option<Vec<Metric>> {
         let mut chosen = self.chosen()?;
         chosen.retain(|metric| metric.is_latency());
@@ -82,7 +82,7 @@ impl Metrics {
     pub(crate) fn or_one_slope<'c>(
         self,
         curves: impl IntoIterator<Item = &'c Curve<'c>>,
-    ) -> Metrics {
+    ) -> MetricSelection {
         let mut fitted = Vec::from_iter(curves);
         fitted.retain(|curve| curve.lines().next().is_some());
         let first = fitted
@@ -92,9 +92,9 @@ impl Metrics {
         match first {
             Some(_) if self.chosen().is_some() => self,
             Some(_) if fitted.iter().all(|curve| curve.steady_fit().is_some()) => {
-                Metrics::new(&[Metric::SteadyP50])
+                MetricSelection::new(&[Metric::SteadyP50])
             }
-            Some(latency) => Metrics::new(&[latency]),
+            Some(latency) => MetricSelection::new(&[latency]),
             None => self,
         }
     }
@@ -127,12 +127,12 @@ mod tests {
 
     #[test]
     fn a_list_has_names_of_metrics_in_any_order_and_case() {
-        let items = ["msgs", " Median"].map(|item| Metrics::parse_item(item).unwrap());
-        let metrics = Metrics::new(&items);
+        let items = ["msgs", " Median"].map(|item| MetricSelection::parse_item(item).unwrap());
+        let metrics = MetricSelection::new(&items);
         assert_eq!(metrics.chosen().unwrap(), [Metric::MsgsPerOp, Metric::P50]);
-        assert!(!metrics.allows(Metric::Max) && Metrics::USUAL.allows(Metric::Max));
+        assert!(!metrics.allows(Metric::Max) && MetricSelection::USUAL.allows(Metric::Max));
 
-        let error = Metrics::parse_item("mean").unwrap_err();
+        let error = MetricSelection::parse_item("mean").unwrap_err();
         assert!(
             error.contains("\"mean\"") && error.contains("p99"),
             "{error}"

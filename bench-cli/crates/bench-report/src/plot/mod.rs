@@ -83,9 +83,9 @@ pub mod versions;
 use bench_analysis::{Conclusions, Series};
 use bench_data::spec::{FitRange, Limits};
 
-pub use self::figures::Figures;
+pub use self::figures::SelectionPlots;
 pub use self::file::{check_output, font_warning, is_written, write};
-pub use self::metrics::Metrics;
+pub use self::metrics::MetricSelection;
 use self::page::Page;
 use self::palette::Palette;
 pub(crate) use self::recommended::Recommended;
@@ -98,7 +98,7 @@ use crate::sentences::fitted_lines::{has_many_lines, has_skipped_lines};
 
 /// The input of a plot.
 #[derive(Clone, Copy, Debug)]
-pub struct Content<'a> {
+pub struct PlotInput<'a> {
     /// The runs, grouped into series.
     pub(crate) series: &'a [Series<'a>],
     /// The limits on messages and latency to show.
@@ -115,16 +115,16 @@ pub struct Content<'a> {
     failure: Option<&'a str>,
 }
 
-impl<'a> Content<'a> {
+impl<'a> PlotInput<'a> {
     /// Creates content for a screen, without limits or recommendations.
     #[cfg(test)]
-    pub(crate) fn of(series: &'a [Series<'a>]) -> Content<'a> {
+    pub(crate) fn of(series: &'a [Series<'a>]) -> PlotInput<'a> {
         use std::sync::LazyLock;
 
         static NO_PALETTE: LazyLock<Palette> = LazyLock::new(Palette::default);
         static NO_PARAMETERS: LazyLock<FurtherParameters> =
             LazyLock::new(FurtherParameters::default);
-        Content {
+        PlotInput {
             series,
             limits: &[],
             recommended: &[],
@@ -145,7 +145,7 @@ impl<'a> Content<'a> {
 pub type PlotKind = (
     &'static str,
     &'static str,
-    fn(Content<'_>) -> anyhow::Result<String>,
+    fn(PlotInput<'_>) -> anyhow::Result<String>,
 );
 
 /// The file name of the plot with the fitted lines. A plot of only one series has `-SERIES` appended.

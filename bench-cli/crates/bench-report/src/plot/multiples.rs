@@ -75,7 +75,7 @@ fn prefix(name: &str, count: usize) -> Vec<&str> {
 mod tests {
     use bench_data::examples::example;
     use bench_data::record::RunRecord;
-    use bench_runner::options::value::Value;
+    use bench_runner::options::value::ParameterValue;
 
     use super::*;
 
@@ -83,7 +83,7 @@ mod tests {
         let run = |(a, b): (usize, usize)| {
             example(100, 1).with(|record| {
                 let parameters = [("a", a), ("b", b)]
-                    .map(|(name, value)| (name.to_owned(), Value::count(value)));
+                    .map(|(name, value)| (name.to_owned(), ParameterValue::count(value)));
                 record.run.parameters = parameters.to_vec();
             })
         };

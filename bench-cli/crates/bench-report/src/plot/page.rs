@@ -8,7 +8,7 @@ use bench_analysis::conclusions::Curve;
 use bench_data::record::Metric;
 
 use super::clipping::ViewRange;
-use super::metrics::{Metrics, with_steady_state};
+use super::metrics::{MetricSelection, with_steady_state};
 use super::style::LINE;
 
 /// The font size of most text, in pixels.
@@ -57,7 +57,7 @@ pub struct Page {
     pub(super) layout_width: Option<i32>,
     /// Whether the user wants the metrics on logarithmic axes.
     pub(super) has_log_y: bool,
-    pub(super) metrics: Metrics,
+    pub(super) metrics: MetricSelection,
     /// The part of the horizontal axis that the user wants to see.
     pub(super) x_range: ViewRange,
     pub(super) y_range: ViewRange,
@@ -90,7 +90,7 @@ impl Page {
             chart_height: None,
             layout_width: None,
             has_log_y: false,
-            metrics: Metrics::USUAL,
+            metrics: MetricSelection::USUAL,
             x_range: ViewRange::ALL,
             y_range: ViewRange::ALL,
         }
@@ -114,7 +114,7 @@ impl Page {
         Page { has_log_y, ..self }
     }
 
-    pub const fn with_metrics(self, metrics: Metrics) -> Page {
+    pub const fn with_metrics(self, metrics: MetricSelection) -> Page {
         Page { metrics, ..self }
     }
 

@@ -327,7 +327,7 @@ mod tests {
 
     use super::*;
     use crate::plot::{
-        BREAKDOWN, BYTES, Content, EFFECTS, HEAT_MAP, LATENCY_FIT, PLOTS, SLOPES, TRADE_OFF,
+        BREAKDOWN, BYTES, EFFECTS, HEAT_MAP, LATENCY_FIT, PLOTS, PlotInput, SLOPES, TRADE_OFF,
     };
 
     /// Two runs per timeout; longer timeouts cost fewer messages.
@@ -353,10 +353,10 @@ mod tests {
                 .iter()
                 .filter(|(name, ..)| ![BREAKDOWN, BYTES, EFFECTS, HEAT_MAP, SLOPES].contains(name));
             let recommended = Recommended::all(&series, limits);
-            let content = Content {
+            let content = PlotInput {
                 limits,
                 recommended: &recommended,
-                ..Content::of(&series)
+                ..PlotInput::of(&series)
             };
             pictures
                 .map(|(name, _, draw)| (name, draw(content).unwrap()))
@@ -418,9 +418,9 @@ mod tests {
             .iter()
             .filter(|(name, ..)| ["msgs-per-op", "frontier"].contains(name))
         {
-            let svg = draw(Content {
+            let svg = draw(PlotInput {
                 recommended: &recommended,
-                ..Content::of(&series)
+                ..PlotInput::of(&series)
             })
             .unwrap();
             for label in [

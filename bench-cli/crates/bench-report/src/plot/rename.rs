@@ -363,7 +363,7 @@ mod tests {
     use bench_data::examples::{example, of_program, with_nodes};
     use bench_data::record::RunRecord;
     use bench_data::spec::Names;
-    use bench_runner::options::value::Value;
+    use bench_runner::options::value::ParameterValue;
 
     use super::*;
 
@@ -469,7 +469,7 @@ mod tests {
     fn the_label_of_a_row_is_accepted() {
         let records: Vec<RunRecord> = [(5, 2), (5, 3), (9, 2)]
             .map(|(nodes, fanout)| {
-                let parameters = vec![("fanout".to_owned(), Value::count(fanout))];
+                let parameters = vec![("fanout".to_owned(), ParameterValue::count(fanout))];
                 with_nodes(nodes, 50, 1).with(|record| record.run.parameters = parameters)
             })
             .into();

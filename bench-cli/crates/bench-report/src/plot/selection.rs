@@ -14,7 +14,7 @@ use bench_harness::plural::count;
 use bench_runner::options::usage::UsageError;
 
 use super::Recommended;
-use super::metrics::Metrics;
+use super::metrics::MetricSelection;
 use super::page::Page;
 use super::palette::Palette;
 use super::rename::{self, Rename};
@@ -390,12 +390,12 @@ impl<'a> Selection<'a> {
         ))
     }
 
-    pub(crate) fn metrics(&self) -> Metrics {
+    pub(crate) fn metrics(&self) -> MetricSelection {
         self.page.metrics
     }
 
     /// Returns the metrics whose slopes are printed. Many series have one slope each, unless the user has chosen.
-    pub(crate) fn metrics_of_slopes(&self) -> Metrics {
+    pub(crate) fn metrics_of_slopes(&self) -> MetricSelection {
         let curves = || self.shown.iter().map(|shown| &shown.curve);
         if has_many_lines(curves()) {
             self.metrics().or_one_slope(curves())
@@ -533,11 +533,11 @@ fn failure_with_partitions(sweep: &Conclusions<'_>) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use bench_analysis::conclusions::combined::Part;
+    use bench_analysis::conclusions::combined::CombinedSweep;
     use bench_analysis::{SweepRuns, View, conclude};
     use bench_data::examples::{example, of_program, with_nodes};
     use bench_data::spec::Parameter;
-    use bench_runner::options::value::Value;
+    use bench_runner::options::value::ParameterValue;
     use node::StrategyKind;
 
     use super::*;
@@ -587,7 +587,7 @@ mod tests {
     #[test]
     fn the_value_of_a_parameter_chooses_and_renames_its_series() {
         let rows = ["star", "tree"].map(|shape| {
-            let parameters = vec![("shape".to_owned(), Value::word(shape))];
+            let parameters = vec![("shape".to_owned(), ParameterValue::word(shape))];
             example(50, 1).with(|record| record.run.parameters = parameters)
         });
         let runs = SweepRuns::from_rows(&rows);
@@ -620,7 +620,7 @@ mod tests {
         let mut rows = Vec::new();
         for timeout in [50, 100] {
             for mode in ["lazy", "eager"] {
-                let parameters = vec![("mode".to_owned(), Value::word(mode))];
+                let parameters = vec![("mode".to_owned(), ParameterValue::word(mode))];
                 rows.push(example(timeout, 1).with(|record| record.run.parameters = parameters));
             }
         }
@@ -642,12 +642,13 @@ mod tests {
     #[test]
     fn the_table_of_designs_follows_a_rename_of_the_name_in_the_figure() {
         let sweeps = [50, 100].map(|timeout| SweepRuns::from_rows(&[of_program("node", timeout)]));
-        let parts = [("old.csv", &sweeps[0]), ("new.csv", &sweeps[1])].map(|(label, runs)| Part {
-            today: bench_analysis::Today::UNCHANGED,
-            label,
-            runs,
-            axis: None,
-        });
+        let parts =
+            [("old.csv", &sweeps[0]), ("new.csv", &sweeps[1])].map(|(label, runs)| CombinedSweep {
+                today: bench_analysis::Today::UNCHANGED,
+                label,
+                runs,
+                axis: None,
+            });
         let combined = Combined::new(&parts, View::new(&[]));
         let renames = ["old=Go".parse().unwrap()];
         let choices = Choices {

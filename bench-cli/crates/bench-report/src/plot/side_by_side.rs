@@ -6,7 +6,7 @@ use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::names::distinct;
 use bench_data::spec::{Limits, Parameter};
 
-use super::Content;
+use super::PlotInput;
 use super::axes::{self, Axes, Axis};
 use super::canvas::RADIUS;
 use super::chart::Chart;
@@ -141,8 +141,12 @@ fn look(metric: Metric) -> Look {
 ///
 /// # Errors
 /// If no run is ok.
-pub(super) fn draw(content: Content<'_>, what: &str, metrics: &[Metric]) -> anyhow::Result<String> {
-    let Content { series, page, .. } = content;
+pub(super) fn draw(
+    content: PlotInput<'_>,
+    what: &str,
+    metrics: &[Metric],
+) -> anyhow::Result<String> {
+    let PlotInput { series, page, .. } = content;
     let groups = Columns::all(series);
     let records = series.iter().flat_map(|one| &one.records);
     let mut metrics = metrics.to_vec();
@@ -266,7 +270,7 @@ pub(super) fn draw(content: Content<'_>, what: &str, metrics: &[Metric]) -> anyh
 /// Returns the limits up to `ceiling`, and the stars. If only some limits fit, both are those of one challenge, so
 /// that no star seems to miss its limit.
 fn limits_and_stars(
-    content: Content<'_>,
+    content: PlotInput<'_>,
     metrics: &[Metric],
     ceiling: f64,
 ) -> (Vec<LimitLine>, Vec<Recommended>) {
@@ -295,7 +299,7 @@ fn limit_lines(limits: &[Limits], metrics: &[Metric]) -> Vec<LimitLine> {
 #[cfg(test)]
 mod tests {
     use bench_data::examples::example;
-    use bench_runner::options::value::Value;
+    use bench_runner::options::value::ParameterValue;
 
     use super::super::{latency, messages};
     use super::*;
@@ -303,8 +307,9 @@ mod tests {
     #[test]
     fn words_are_on_the_horizontal_axis() {
         let run = |timeout, mode| {
-            example(timeout, 1)
-                .with(|record| record.run.parameters = vec![("mode".to_owned(), Value::word(mode))])
+            example(timeout, 1).with(|record| {
+                record.run.parameters = vec![("mode".to_owned(), ParameterValue::word(mode))]
+            })
         };
         let records = [
             run(50, "lazy"),
@@ -315,7 +320,7 @@ mod tests {
         let asked = Series::group_on_words(&Parameter::User("mode".to_owned()), &records).unwrap();
         for (series, charts) in [(Series::group(&records[..2]), 1), (asked, 2)] {
             for svg in
-                [latency::draw, messages::draw].map(|draw| draw(Content::of(&series)).unwrap())
+                [latency::draw, messages::draw].map(|draw| draw(PlotInput::of(&series)).unwrap())
             {
                 assert!(
                     svg.contains(" against mode<") && !svg.contains("fit"),

@@ -1,8 +1,8 @@
 //! How a design has changed.
 
-use bench_analysis::advice::Verdict;
-use bench_analysis::compare::answers::{Basis, Change, Side};
-use bench_analysis::compare::step::{Significance, Step};
+use bench_analysis::advice::LimitVerdict;
+use bench_analysis::compare::answers::{Change, ComparisonBasis, Side};
+use bench_analysis::compare::step::{ChangeSignificance, MedianChange};
 use bench_analysis::compare::{Difference, NEGLIGIBLE};
 use bench_analysis::series::in_place_of_timeout;
 use bench_data::record::Metric;
@@ -105,7 +105,7 @@ fn verdicts(changes: &[Change<'_>], has_figures: bool) -> Vec<String> {
         // At one timeout, the number of runs can make the difference between undecided and passed.
         let has_begun_to_fail = change.after.has_failed() && !change.before.has_failed();
         let is_mended = change.before.has_failed() && change.after.verdict.is_recommended;
-        let is_decided = change.basis == Basis::Answers || has_begun_to_fail || is_mended;
+        let is_decided = change.basis == ComparisonBasis::Answers || has_begun_to_fail || is_mended;
         if change.has_harder_check
             && change.after.verdict.has_unfit_design
             && !change.before.has_failed()
@@ -129,7 +129,8 @@ pub fn sentence([first, other]: [&str; 2], changes: &[Change<'_>]) -> Option<Str
         .steps(&METRICS, NEGLIGIBLE)
         .into_iter()
         .find(|step| step.metric == Metric::MsgsPerOp);
-    let finding = match messages.filter(|step| step.significance == Significance::BeyondNoise) {
+    let finding = match messages.filter(|step| step.significance == ChangeSignificance::BeyondNoise)
+    {
         Some(step) if step.after > step.before => {
             format!("{other} needs more messages than {first}")
         }
@@ -137,8 +138,8 @@ pub fn sentence([first, other]: [&str; 2], changes: &[Change<'_>]) -> Option<Str
         None => format!("from {first} to {other}"),
     };
     let basis = match last.basis {
-        Basis::Answers => "With each at its best timeout",
-        Basis::EqualTimeouts => "At the same timeout",
+        ComparisonBasis::Answers => "With each at its best timeout",
+        ComparisonBasis::EqualTimeouts => "At the same timeout",
     };
     let Some(figures) = figures(changes) else {
         return Some(format!("{basis}, {finding}: {}.", line(changes)?));
@@ -186,12 +187,12 @@ fn timeouts(change: &Change<'_>) -> Option<String> {
 }
 
 fn figure(
-    &Step {
+    &MedianChange {
         metric,
         before,
         after,
         ..
-    }: &Step,
+    }: &MedianChange,
 ) -> String {
     match metric {
         Metric::MsgsPerOp => format!("{before:.2} → {after:.2} msgs/op"),
@@ -200,13 +201,13 @@ fn figure(
 }
 
 /// Says in brackets which of the figures prove no change.
-fn reservation(change: &Change<'_>, steps: &[Step]) -> String {
+fn reservation(change: &Change<'_>, steps: &[MedianChange]) -> String {
     /// A reader would not believe that a change by this share is noise. It only chooses the words.
     const LARGE_CHANGE: f64 = 0.25;
 
     if steps
         .iter()
-        .any(|step| step.significance == Significance::Unknown)
+        .any(|step| step.significance == ChangeSignificance::Unknown)
     {
         return " (single runs)".to_owned();
     }
@@ -216,8 +217,8 @@ fn reservation(change: &Change<'_>, steps: &[Step]) -> String {
         2 => LARGE_CHANGE,
         _ => f64::INFINITY,
     };
-    let is_unproven = |step: &Step| {
-        step.significance == Significance::WithinNoise
+    let is_unproven = |step: &MedianChange| {
+        step.significance == ChangeSignificance::WithinNoise
             && (step.after - step.before).abs() > largest_noise * step.before
     };
     if steps.iter().any(is_unproven) {
@@ -225,8 +226,8 @@ fn reservation(change: &Change<'_>, steps: &[Step]) -> String {
     }
     let mut remarks = Vec::new();
     for (significance, remark) in [
-        (Significance::WithinNoise, "within the noise"),
-        (Significance::OfTimeouts, "explained by the timeouts"),
+        (ChangeSignificance::WithinNoise, "within the noise"),
+        (ChangeSignificance::OfTimeouts, "explained by the timeouts"),
     ] {
         match Vec::from_iter(
             steps
@@ -249,7 +250,7 @@ fn reservation(change: &Change<'_>, steps: &[Step]) -> String {
 /// A failure matters more than a missed limit.
 fn verdict(side: &Side<'_>) -> &'static str {
     if side.has_failed() {
-        return Verdict::Fail.label();
+        return LimitVerdict::Fail.label();
     }
     medians::verdict_in_a_word(&side.verdict, side.run().has_batcher())
 }

@@ -17,7 +17,7 @@ use crate::tables::cells;
 /// The recommendation for one set of limits and one combination of settings, as text. The terminal,
 /// `report.html` and `summary.md` share it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Answer {
+pub struct RecommendationText {
     /// The heading, such as `What meets 3d (…)`.
     pub(crate) question: String,
     /// The best configurations, then one line per series with the x values that pass, fail or are unclear.
@@ -29,10 +29,10 @@ pub struct Answer {
 }
 
 /// Returns the section of each decision. `sweep` is the measured sweep, if its spec is known.
-pub fn all(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) -> Vec<Answer> {
+pub fn all(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) -> Vec<RecommendationText> {
     let mut sections = Vec::new();
     for (scenario, decision) in conclusions.decisions() {
-        sections.push(Answer {
+        sections.push(RecommendationText {
             question: question(scenario, decision),
             findings: findings(scenario, decision, conclusions),
             is_met: decision.outcome().passed().is_some(),
@@ -120,7 +120,7 @@ fn medians(candidate: &Candidate<'_>) -> String {
     answer::medians(&candidate.assessed.configuration(), &candidate.runs)
 }
 
-impl Answer {
+impl RecommendationText {
     /// Wraps the prose to `width`, but not the commands, which run in the directory `start`.
     pub fn to_text(&self, width: usize, start: Option<&Path>, reader: Reader) -> String {
         let mut text = wrapped(&format!("{}:", self.question), width);
@@ -137,7 +137,7 @@ impl Answer {
 }
 
 #[cfg(test)]
-impl std::fmt::Display for Answer {
+impl std::fmt::Display for RecommendationText {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(&self.to_text(usize::MAX, None, Reader::Anyone))
     }

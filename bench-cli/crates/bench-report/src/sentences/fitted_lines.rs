@@ -9,7 +9,7 @@ use bench_data::record::{Metric, Quantile};
 use bench_harness::plural::count;
 
 use super::equation;
-use crate::plot::{Metrics, Selection};
+use crate::plot::{MetricSelection, Selection};
 
 /// The most series whose lines are explained.
 const MAX_SERIES: usize = 3;
@@ -38,7 +38,7 @@ impl<'a> Lines<'a> {
             None if has_others => equation::no_line(curve, latency),
             None => equation::constant(series, latency),
         };
-        let latencies = Metrics::default().latencies(curve);
+        let latencies = MetricSelection::default().latencies(curve);
         let mut equations: Vec<String> = if latencies.is_empty() {
             Vec::from_iter(equation::of_cost(curve, Metric::MsgsPerOp))
         } else {

@@ -1,8 +1,8 @@
 //! The overview at the top of a comparison of sweeps. It lists unfinished sweeps, the best passing
 //! configurations, and the verdicts that changed.
 
-use bench_analysis::advice::{Assessed, Verdict};
-use bench_analysis::compare::{Standing, VerdictChange};
+use bench_analysis::advice::{Assessed, LimitVerdict};
+use bench_analysis::compare::{ComparedResults, VerdictChange};
 use bench_data::spec::names::distinct;
 use bench_harness::plural::count;
 
@@ -10,7 +10,7 @@ use crate::tables::comparison::Comparison;
 
 /// A sweep that lacks some of its planned runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Unfinished {
+pub struct UnfinishedSweep {
     /// The sweep's name.
     pub sweep: String,
     pub done: usize,
@@ -19,7 +19,7 @@ pub struct Unfinished {
     pub command: String,
 }
 
-impl Unfinished {
+impl UnfinishedSweep {
     pub(crate) fn sentence(&self) -> String {
         format!(
             "{} is unfinished: {} of {} runs are done.",
@@ -33,28 +33,29 @@ impl Unfinished {
 pub struct Overview<'a> {
     pub comparisons: &'a [Comparison<'a>],
     /// For each of `comparisons`, how its two sweeps perform against each set of limits.
-    pub standings: &'a [Vec<Standing>],
-    pub unfinished: &'a [Unfinished],
+    pub standings: &'a [Vec<ComparedResults>],
+    pub unfinished: &'a [UnfinishedSweep],
 }
 
 impl Overview<'_> {
     /// Returns one sentence for each comparison, which says whether the other sweep is better or worse.
     /// `can_repeat` is whether a sweep could add runs, which it cannot to a typed table.
     pub fn verdicts(&self, can_repeat: bool) -> Vec<String> {
-        let verdict = |(comparison, standings): (&Comparison<'_>, &Vec<Standing>)| match standings
-            .iter()
-            .map(|standing| standing.changes.len())
-            .sum()
-        {
-            0 => format!("{}.", comparison.verdict(can_repeat)),
-            changes => {
-                format!(
-                    "{}; {} on the limits changed.",
-                    comparison.verdict(can_repeat),
-                    count(changes, "verdict")
-                )
-            }
-        };
+        let verdict =
+            |(comparison, standings): (&Comparison<'_>, &Vec<ComparedResults>)| match standings
+                .iter()
+                .map(|standing| standing.changes.len())
+                .sum()
+            {
+                0 => format!("{}.", comparison.verdict(can_repeat)),
+                changes => {
+                    format!(
+                        "{}; {} on the limits changed.",
+                        comparison.verdict(can_repeat),
+                        count(changes, "verdict")
+                    )
+                }
+            };
         self.comparisons
             .iter()
             .zip(self.standings)
@@ -91,9 +92,9 @@ impl Overview<'_> {
 }
 
 fn heading(
-    Standing {
+    ComparedResults {
         limits, settings, ..
-    }: &Standing,
+    }: &ComparedResults,
 ) -> String {
     if settings.is_empty() {
         format!("Fewest messages within {limits}")
@@ -139,8 +140,8 @@ fn list_configurations<'a>(names: impl Iterator<Item = &'a str>) -> String {
 }
 
 /// Words a verdict that does not tell a missed limit from a run that was not correct.
-fn in_words(verdict: Verdict) -> &'static str {
-    if verdict == Verdict::Fail {
+fn in_words(verdict: LimitVerdict) -> &'static str {
+    if verdict == LimitVerdict::Fail {
         "did not pass"
     } else {
         verdict.label()

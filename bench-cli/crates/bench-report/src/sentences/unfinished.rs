@@ -3,7 +3,7 @@
 use bench_analysis::Conclusions;
 use bench_analysis::Proof;
 use bench_analysis::conclusions::default_limits_at;
-use bench_analysis::plan::Missing;
+use bench_analysis::plan::UnfinishedStep;
 use bench_analysis::runs::RunCount;
 use bench_data::record::RunRecord;
 use bench_data::spec::names::distinct;
@@ -35,7 +35,9 @@ pub fn sentence(label: &str, conclusions: &Conclusions<'_>) -> Option<String> {
         missing.retain(|step| {
             matches!(
                 step,
-                Missing::Listed(_) | Missing::Forecast(_) | Missing::Confirm(_)
+                UnfinishedStep::Listed(_)
+                    | UnfinishedStep::Forecast(_)
+                    | UnfinishedStep::Confirm(_)
             )
         });
     }
@@ -55,17 +57,17 @@ fn has_own_limits(conclusions: &Conclusions<'_>) -> bool {
     spec.is_none_or(|spec| !spec.limits.is_empty()) || !default_limits_at(settings).is_empty()
 }
 
-fn name(step: Missing, skips_plots: bool) -> String {
+fn name(step: UnfinishedStep, skips_plots: bool) -> String {
     match step {
-        Missing::Listed(_) if skips_plots => "the full runs of your code".to_owned(),
-        Missing::Listed(runs) => format!("{} for the table and the plots", share(runs)),
-        Missing::Forecast(runs) => format!("{} of the forecast", share(runs)),
-        Missing::AsWritten => "the runs of your unmodified code".to_owned(),
-        Missing::Search => "the search for the best timeout".to_owned(),
-        Missing::Partitions => "the runs with partitions".to_owned(),
-        Missing::Tree => "the forecast for tree4".to_owned(),
-        Missing::Rest => "the runs of a forecast".to_owned(),
-        Missing::Confirm(runs) => format!("{} of confirm", share(runs)),
+        UnfinishedStep::Listed(_) if skips_plots => "the full runs of your code".to_owned(),
+        UnfinishedStep::Listed(runs) => format!("{} for the table and the plots", share(runs)),
+        UnfinishedStep::Forecast(runs) => format!("{} of the forecast", share(runs)),
+        UnfinishedStep::AsWritten => "the runs of your unmodified code".to_owned(),
+        UnfinishedStep::Search => "the search for the best timeout".to_owned(),
+        UnfinishedStep::Partitions => "the runs with partitions".to_owned(),
+        UnfinishedStep::Tree => "the forecast for tree4".to_owned(),
+        UnfinishedStep::Rest => "the runs of a forecast".to_owned(),
+        UnfinishedStep::Confirm(runs) => format!("{} of confirm", share(runs)),
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use bench_analysis::pareto::Standing;
+use bench_analysis::pareto::ParetoStanding;
 use bench_analysis::{Conclusions, pareto};
 use bench_data::record::Quantile;
 use bench_harness::plural::are;
@@ -22,8 +22,8 @@ pub(super) fn front(conclusions: &Conclusions<'_>) -> Option<Part> {
     }
     let legend = front_legend(standings);
     let is_on_a_front =
-        |one: &Standing<'_>| one.fronts.is_some_and(|fronts| fronts.median || fronts.max);
-    let mut front: Vec<Standing<'_>> = standings
+        |one: &ParetoStanding<'_>| one.fronts.is_some_and(|fronts| fronts.median || fronts.max);
+    let mut front: Vec<ParetoStanding<'_>> = standings
         .iter()
         .filter(|standing| is_on_a_front(standing))
         .cloned()
@@ -47,7 +47,8 @@ pub(super) fn front(conclusions: &Conclusions<'_>) -> Option<Part> {
             remarks: vec![remark],
         });
     }
-    let messages = |one: &Standing<'_>| one.point.msgs_per_op.map_or(0.0, |spread| spread.median);
+    let messages =
+        |one: &ParetoStanding<'_>| one.point.msgs_per_op.map_or(0.0, |spread| spread.median);
     front.sort_by(|a, b| messages(a).total_cmp(&messages(b)));
     let mut sheet = Sheet::new(&[&axis_title(series), "msgs/op", "median", "max", "front of"]);
     let further = FurtherParameters::of_sweep(series);
@@ -55,7 +56,7 @@ pub(super) fn front(conclusions: &Conclusions<'_>) -> Option<Part> {
     let keys: HashMap<&str, Vec<String>> = (series.iter())
         .map(|series| (series.name.as_str(), further.cells(series)))
         .collect();
-    for Standing {
+    for ParetoStanding {
         series,
         point,
         fronts,
@@ -81,7 +82,7 @@ pub(super) fn front(conclusions: &Conclusions<'_>) -> Option<Part> {
     })
 }
 
-fn front_legend(standings: &[Standing<'_>]) -> String {
+fn front_legend(standings: &[ParetoStanding<'_>]) -> String {
     let noise = if standings.iter().any(|one| one.point.runs > 1) {
         "by t tests at 95 % confidence"
     } else {

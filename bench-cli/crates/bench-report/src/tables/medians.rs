@@ -14,7 +14,7 @@ use bench_runner::output::sheet::Sheet;
 
 use super::cells::axis_title;
 use crate::further::FurtherParameters;
-use crate::plot::{Metrics, Selection};
+use crate::plot::{MetricSelection, Selection};
 
 /// The title of the column that compares measured messages with the message model.
 pub(crate) const ABOVE_MODEL: &str = "vs. theory";
@@ -41,7 +41,7 @@ pub(crate) fn medians(
         rows.collect(),
         &FurtherParameters::of_sweep(conclusions.series()),
         conclusions.limits(),
-        Metrics::default(),
+        MetricSelection::default(),
         format_metric,
     )
 }
@@ -67,7 +67,7 @@ fn build(
     curves: Vec<(&Series<'_>, &Curve<'_>, bool)>,
     further: &FurtherParameters,
     limits: &[Limits],
-    chosen: Metrics,
+    chosen: MetricSelection,
     format_metric: fn(Option<Spread>, usize) -> String,
 ) -> Sheet {
     let series: Vec<Series<'_>> = curves

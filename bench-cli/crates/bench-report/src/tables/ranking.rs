@@ -1,7 +1,7 @@
 //! The table of several sweeps, each at its own answer.
 
-use bench_analysis::advice::Verdict;
-use bench_analysis::conclusions::ranking::{COSTS, Entry, Ranking};
+use bench_analysis::advice::LimitVerdict;
+use bench_analysis::conclusions::ranking::{COSTS, RankedConfiguration, Ranking};
 use bench_analysis::series::in_place_of_timeout;
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::RunSpec;
@@ -58,7 +58,7 @@ pub(crate) fn sheet(Ranking { entries, .. }: &Ranking<'_>) -> Sheet {
     sheet
 }
 
-fn figure(entry: &Entry<'_>, metric: Metric) -> Option<String> {
+fn figure(entry: &RankedConfiguration<'_>, metric: Metric) -> Option<String> {
     match entry.median(metric) {
         Some(_) if metric == Metric::BytesPerOp && is_forecast(entry) => None,
         Some(median) => Some(metric.show(median)),
@@ -76,7 +76,7 @@ fn figure(entry: &Entry<'_>, metric: Metric) -> Option<String> {
 
 /// Puts all `rankings` into one narrow table, which `plot` can read back. If they have titles, a column tells them apart.
 pub(crate) fn joined(rankings: &[Ranking<'_>]) -> Sheet {
-    let entries: Vec<Entry<'_>> = rankings
+    let entries: Vec<RankedConfiguration<'_>> = rankings
         .iter()
         .flat_map(|ranking| ranking.entries.iter().cloned())
         .collect();
@@ -125,7 +125,7 @@ fn insert_column(sheet: &mut Sheet, title: &str, cells: impl IntoIterator<Item =
 }
 
 /// Returns `None` for a node that has other parameters in place of a timeout.
-fn timeout(entry: &Entry<'_>) -> Option<String> {
+fn timeout(entry: &RankedConfiguration<'_>) -> Option<String> {
     let run = &entry.runs.first()?.run;
     let no_timeout = in_place_of_timeout(&entry.runs);
     match run.batch_timeout_ms() {
@@ -136,7 +136,7 @@ fn timeout(entry: &Entry<'_>) -> Option<String> {
 }
 
 /// Returns whether the timeouts alone would hide a parameter, a batcher or a topology.
-fn needs_configurations(entries: &[Entry<'_>]) -> bool {
+fn needs_configurations(entries: &[RankedConfiguration<'_>]) -> bool {
     let runs: Vec<&RunSpec> = entries
         .iter()
         .filter_map(|entry| Some(&entry.runs.first()?.run))
@@ -148,16 +148,16 @@ fn needs_configurations(entries: &[Entry<'_>]) -> bool {
     })
 }
 
-fn is_forecast(entry: &Entry<'_>) -> bool {
+fn is_forecast(entry: &RankedConfiguration<'_>) -> bool {
     entry.runs.iter().any(|record| record.run.has_batcher())
 }
 
-fn verdict(entry: &Entry<'_>) -> Option<String> {
+fn verdict(entry: &RankedConfiguration<'_>) -> Option<String> {
     match &entry.verdict {
-        _ if entry.has_failed_elsewhere => Some(Verdict::Fail.label().to_owned()),
+        _ if entry.has_failed_elsewhere => Some(LimitVerdict::Fail.label().to_owned()),
         Some(_) if entry.lack.is_some() => Some("unfinished".to_owned()),
         Some(verdict) => Some(medians::verdict_or_forecast(verdict, is_forecast(entry))),
-        None => (!entry.is_eligible()).then(|| Verdict::Fail.label().to_owned()),
+        None => (!entry.is_eligible()).then(|| LimitVerdict::Fail.label().to_owned()),
     }
 }
 
@@ -194,7 +194,7 @@ fn winner(ranking: &Ranking<'_>, cost: Metric) -> Option<String> {
     let is_undecided = best
         .verdict
         .as_ref()
-        .is_some_and(|verdict| verdict.verdict() == Verdict::Unclear);
+        .is_some_and(|verdict| verdict.verdict() == LimitVerdict::Unclear);
     let doubt = if is_undecided { ", but undecided" } else { "" };
     Some(format!(
         "fewest {}: {} ({}){doubt}",

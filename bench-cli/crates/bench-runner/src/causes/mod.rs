@@ -71,7 +71,7 @@ pub struct Causes(pub Vec<Explanation>);
 
 /// What is wrong with a run.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Miss {
+pub struct RunProblems {
     pub has_failed: bool,
     /// Its msgs/op as a multiple of their limit, or 0 without one.
     pub load_of_messages: f64,
@@ -173,7 +173,7 @@ impl Causes {
     }
 
     /// Returns the one cause that explains most of `miss`, if any is proven.
-    pub fn lead(&self, miss: Miss) -> Option<&Explanation> {
+    pub fn lead(&self, miss: RunProblems) -> Option<&Explanation> {
         if miss.has_failed {
             return self
                 .0

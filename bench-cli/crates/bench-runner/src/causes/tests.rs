@@ -15,15 +15,15 @@ fn causes(defects: &[(Defect, u8)]) -> Causes {
     )
 }
 
-fn lead(causes: &Causes, miss: Miss) -> Option<Defect> {
+fn lead(causes: &Causes, miss: RunProblems) -> Option<Defect> {
     causes.lead(miss).map(|explanation| explanation.defect)
 }
 
 #[test]
 fn a_defect_leads_only_if_it_explains_half_of_the_excess_or_is_a_bug() {
-    let at = |load_of_messages| Miss {
+    let at = |load_of_messages| RunProblems {
         load_of_messages,
-        ..Miss::default()
+        ..RunProblems::default()
     };
     let to_itself = causes(&[(Defect::SendsToItself, 20)]);
     assert_eq!(
@@ -41,13 +41,13 @@ fn a_defect_leads_only_if_it_explains_half_of_the_excess_or_is_a_bug() {
 fn messages_explain_neither_a_failure_nor_a_latency() {
     let all = causes(&[(Defect::WaitsForReplies, 0), (Defect::RepeatsEarly, 50)]);
     for miss in [
-        Miss {
+        RunProblems {
             has_failed: true,
-            ..Miss::default()
+            ..RunProblems::default()
         },
-        Miss {
+        RunProblems {
             is_too_slow: true,
-            ..Miss::default()
+            ..RunProblems::default()
         },
     ] {
         assert_eq!(lead(&all, miss), Some(Defect::WaitsForReplies));

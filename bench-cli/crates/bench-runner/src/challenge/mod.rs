@@ -9,7 +9,7 @@ use bench_harness::settings::{
     Availability, Concurrency, ConsistencyModels, Faults, Latency, Nemesis, Settings, WorkloadKind,
 };
 
-pub use self::verdict::{ChallengeOutcome, ChallengeVerdict, RunLimits};
+pub use self::verdict::{ChallengeVerdict, RunLimits, StageVerdict};
 use crate::options::setting_table::SettingDef;
 use crate::options::usage::UsageError;
 
@@ -17,13 +17,13 @@ use crate::options::usage::UsageError;
 #[derive(Debug, PartialEq)]
 pub struct Challenge {
     pub name: &'static str,
-    pub stages: &'static [Stage],
+    pub stages: &'static [ChallengeStage],
     pub limits: Option<EfficiencyLimits>,
 }
 
 /// One `maelstrom test` command of a challenge. Challenge 6b has two stages, and all others have one.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Stage {
+pub struct ChallengeStage {
     workload: WorkloadKind,
     nodes: usize,
     clients_per_node: usize,
@@ -68,20 +68,20 @@ impl fmt::Display for EfficiencyLimits {
     }
 }
 
-const EFFICIENT_BROADCAST: Stage = Stage {
+const EFFICIENT_BROADCAST: ChallengeStage = ChallengeStage {
     latency_ms: 100,
-    ..Stage::new(WorkloadKind::Broadcast, 25, 100)
+    ..ChallengeStage::new(WorkloadKind::Broadcast, 25, 100)
 };
-const LOG: Stage = Stage {
+const LOG: ChallengeStage = ChallengeStage {
     clients_per_node: 2,
-    ..Stage::new(WorkloadKind::Kafka, 2, 1000)
+    ..ChallengeStage::new(WorkloadKind::Kafka, 2, 1000)
 };
-const TRANSACTIONS: Stage = Stage {
+const TRANSACTIONS: ChallengeStage = ChallengeStage {
     workload: WorkloadKind::TxnRwRegister,
     consistency_model: Some("read-uncommitted"),
     ..LOG
 };
-const AVAILABLE_TRANSACTIONS: Stage = Stage {
+const AVAILABLE_TRANSACTIONS: ChallengeStage = ChallengeStage {
     total_availability: true,
     partitions: true,
     ..TRANSACTIONS
@@ -91,28 +91,28 @@ impl Challenge {
     pub const ALL: &[Challenge] = &[
         Challenge::new(
             "1",
-            &[Stage {
+            &[ChallengeStage {
                 seconds: 10,
                 rate: None,
-                ..Stage::new(WorkloadKind::Echo, 1, 0)
+                ..ChallengeStage::new(WorkloadKind::Echo, 1, 0)
             }],
         ),
         Challenge::new(
             "2",
-            &[Stage {
+            &[ChallengeStage {
                 seconds: 30,
                 total_availability: true,
                 partitions: true,
-                ..Stage::new(WorkloadKind::UniqueIds, 3, 1000)
+                ..ChallengeStage::new(WorkloadKind::UniqueIds, 3, 1000)
             }],
         ),
-        Challenge::new("3a", &[Stage::new(WorkloadKind::Broadcast, 1, 10)]),
-        Challenge::new("3b", &[Stage::new(WorkloadKind::Broadcast, 5, 10)]),
+        Challenge::new("3a", &[ChallengeStage::new(WorkloadKind::Broadcast, 1, 10)]),
+        Challenge::new("3b", &[ChallengeStage::new(WorkloadKind::Broadcast, 5, 10)]),
         Challenge::new(
             "3c",
-            &[Stage {
+            &[ChallengeStage {
                 partitions: true,
-                ..Stage::new(WorkloadKind::Broadcast, 5, 10)
+                ..ChallengeStage::new(WorkloadKind::Broadcast, 5, 10)
             }],
         ),
         Challenge {
@@ -127,17 +127,17 @@ impl Challenge {
         },
         Challenge::new(
             "4",
-            &[Stage {
+            &[ChallengeStage {
                 partitions: true,
-                ..Stage::new(WorkloadKind::GCounter, 3, 100)
+                ..ChallengeStage::new(WorkloadKind::GCounter, 3, 100)
             }],
         ),
-        Challenge::new("5a", &[Stage { nodes: 1, ..LOG }]),
+        Challenge::new("5a", &[ChallengeStage { nodes: 1, ..LOG }]),
         Challenge::new("5b", &[LOG]),
         Challenge::new("5c", &[LOG]),
         Challenge::new(
             "6a",
-            &[Stage {
+            &[ChallengeStage {
                 nodes: 1,
                 total_availability: true,
                 ..TRANSACTIONS
@@ -146,14 +146,14 @@ impl Challenge {
         Challenge::new("6b", &[TRANSACTIONS, AVAILABLE_TRANSACTIONS]),
         Challenge::new(
             "6c",
-            &[Stage {
+            &[ChallengeStage {
                 consistency_model: Some("read-committed"),
                 ..AVAILABLE_TRANSACTIONS
             }],
         ),
     ];
 
-    const fn new(name: &'static str, stages: &'static [Stage]) -> Challenge {
+    const fn new(name: &'static str, stages: &'static [ChallengeStage]) -> Challenge {
         Challenge {
             name,
             stages,
@@ -208,14 +208,14 @@ impl Challenge {
     }
 
     /// Returns the hardest stage, which sweeps and searches use.
-    pub fn last_stage(&self) -> &'static Stage {
+    pub fn last_stage(&self) -> &'static ChallengeStage {
         self.stages.last().expect("every challenge has a stage")
     }
 }
 
-impl Stage {
-    const fn new(workload: WorkloadKind, nodes: usize, rate: u32) -> Stage {
-        Stage {
+impl ChallengeStage {
+    const fn new(workload: WorkloadKind, nodes: usize, rate: u32) -> ChallengeStage {
+        ChallengeStage {
             workload,
             nodes,
             clients_per_node: 1,

@@ -6,7 +6,7 @@ use std::time::Duration;
 use bench_harness::address::{Address, Service};
 use bench_harness::checker;
 
-use super::{Challenge, EfficiencyLimits, Stage};
+use super::{Challenge, ChallengeStage, EfficiencyLimits};
 use crate::config::TestConfig;
 use crate::judge::{Cause, Finding};
 use crate::options::durations;
@@ -18,11 +18,11 @@ const TOO_SHORT: &str = "the run is too short to tell, since its end has cut off
 #[derive(Clone, Debug, PartialEq)]
 pub struct ChallengeVerdict {
     pub challenge: &'static Challenge,
-    pub outcome: ChallengeOutcome,
+    pub outcome: StageVerdict,
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub enum ChallengeOutcome {
+pub enum StageVerdict {
     Passed,
     /// Passed, but probably by accident: the nodes never communicated.
     PassedWithoutMessages,
@@ -49,7 +49,7 @@ pub enum ChallengeOutcome {
 impl ChallengeVerdict {
     /// Judges a run. Where the user's `own` limits are looser, they count, and the run proves nothing about the challenge.
     pub fn new(
-        (challenge, stage): (&'static Challenge, &Stage),
+        (challenge, stage): (&'static Challenge, &ChallengeStage),
         own: RunLimits,
         config: &TestConfig,
         result: &TestResult,
@@ -59,7 +59,7 @@ impl ChallengeVerdict {
         let outcome = match in_force {
             Some(limits) => efficiency(limits, measured),
             None if challenge.name == "5c" => log_cost(result, measured),
-            None => ChallengeOutcome::Passed,
+            None => StageVerdict::Passed,
         };
         let mut deviations = stage.deviations(&config.settings, config.max_operations);
         let flags = |limits: Option<EfficiencyLimits>| {
@@ -77,14 +77,12 @@ impl ChallengeVerdict {
         let outcome = match outcome {
             // A latency that is cut off can only be longer, so a miss stands.
             failed if !failed.is_passed() => failed,
-            ChallengeOutcome::Efficiency { .. }
-                if is_shortened && measured.are_latencies_cut_off =>
-            {
-                ChallengeOutcome::TooShort
+            StageVerdict::Efficiency { .. } if is_shortened && measured.are_latencies_cut_off => {
+                StageVerdict::TooShort
             }
-            _ if !deviations.is_empty() => ChallengeOutcome::Deviates(deviations),
+            _ if !deviations.is_empty() => StageVerdict::Deviates(deviations),
             _ if measured.never_communicated(&config.settings) => {
-                ChallengeOutcome::PassedWithoutMessages
+                StageVerdict::PassedWithoutMessages
             }
             passed => passed,
         };
@@ -97,7 +95,7 @@ impl ChallengeVerdict {
 
     /// Returns the finding of a run that misses a limit, or cannot tell.
     pub fn finding(&self) -> Option<Finding> {
-        if self.outcome == ChallengeOutcome::TooShort {
+        if self.outcome == StageVerdict::TooShort {
             return Some(Finding::new(Cause::Undecided, TOO_SHORT));
         }
         (!self.is_passed()).then(|| Finding::new(Cause::Limits, self.outcome.shown_metrics()))
@@ -112,17 +110,17 @@ fn loosened(limits: EfficiencyLimits, own: RunLimits) -> EfficiencyLimits {
     }
 }
 
-impl ChallengeOutcome {
+impl StageVerdict {
     fn is_passed(&self) -> bool {
-        *self != ChallengeOutcome::TooShort
+        *self != StageVerdict::TooShort
             && self.limited_metrics().iter().all(Metric::is_within_limit)
     }
 
     /// Words the figures that the challenge asks about, if it has any.
     pub fn figures(&self) -> Option<String> {
         match self {
-            ChallengeOutcome::Efficiency { .. } => Some(self.shown_metrics()),
-            ChallengeOutcome::LogCost {
+            StageVerdict::Efficiency { .. } => Some(self.shown_metrics()),
+            StageVerdict::LogCost {
                 msgs_per_op,
                 lin_kv_per_op,
                 median_ms,
@@ -148,7 +146,7 @@ impl ChallengeOutcome {
     }
 
     fn limited_metrics(&self) -> Vec<Metric> {
-        let ChallengeOutcome::Efficiency {
+        let StageVerdict::Efficiency {
             limits,
             msgs_per_op,
             median_ms,
@@ -300,9 +298,9 @@ fn figures(measured: &Measurements) -> [f64; 3] {
     ]
 }
 
-fn efficiency(limits: EfficiencyLimits, measured: &Measurements) -> ChallengeOutcome {
+fn efficiency(limits: EfficiencyLimits, measured: &Measurements) -> StageVerdict {
     let [msgs_per_op, median_ms, max_ms] = figures(measured);
-    ChallengeOutcome::Efficiency {
+    StageVerdict::Efficiency {
         limits,
         msgs_per_op,
         median_ms,
@@ -310,7 +308,7 @@ fn efficiency(limits: EfficiencyLimits, measured: &Measurements) -> ChallengeOut
     }
 }
 
-fn log_cost(result: &TestResult, measured: &Measurements) -> ChallengeOutcome {
+fn log_cost(result: &TestResult, measured: &Measurements) -> StageVerdict {
     let lin_kv = Address::Service(Service::LinKv);
     let to_lin_kv = result
         .journal
@@ -322,7 +320,7 @@ fn log_cost(result: &TestResult, measured: &Measurements) -> ChallengeOutcome {
         .map_or([0.0; 2], |all| {
             [all.median, all.p95].map(|ns| ns as f64 / 1e6)
         });
-    ChallengeOutcome::LogCost {
+    StageVerdict::LogCost {
         msgs_per_op: measured.msgs_per_op().unwrap_or_default(),
         lin_kv_per_op: to_lin_kv as f64 / measured.operations.max(1) as f64,
         median_ms,
@@ -334,21 +332,21 @@ impl fmt::Display for ChallengeVerdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let name = self.challenge.name;
         match &self.outcome {
-            ChallengeOutcome::Passed => write!(f, "Challenge {name} is passed."),
-            ChallengeOutcome::PassedWithoutMessages => {
+            StageVerdict::Passed => write!(f, "Challenge {name} is passed."),
+            StageVerdict::PassedWithoutMessages => {
                 write!(
                     f,
                     "Challenge {name} is passed, although no node sent a message to another one."
                 )
             }
-            ChallengeOutcome::TooShort => write!(f, "Challenge {name} is undecided: {TOO_SHORT}"),
-            ChallengeOutcome::Deviates(flags) => {
+            StageVerdict::TooShort => write!(f, "Challenge {name} is undecided: {TOO_SHORT}"),
+            StageVerdict::Deviates(flags) => {
                 write!(
                     f,
                     "This run is valid, but it is not challenge {name}, which has {flags}."
                 )
             }
-            ChallengeOutcome::Efficiency { .. } => {
+            StageVerdict::Efficiency { .. } => {
                 let verb = if self.is_passed() {
                     "is passed"
                 } else {
@@ -360,7 +358,7 @@ impl fmt::Display for ChallengeVerdict {
                     self.outcome.shown_metrics()
                 )
             }
-            ChallengeOutcome::LogCost { .. } => write!(
+            StageVerdict::LogCost { .. } => write!(
                 f,
                 "Challenge {name} is passed: {}",
                 self.outcome.figures().unwrap_or_default()

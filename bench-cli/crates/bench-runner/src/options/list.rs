@@ -10,7 +10,7 @@ use std::time::Duration;
 use anyhow::{Context as _, bail, ensure};
 
 use super::durations::{DefaultUnit, parse_duration};
-use super::value::Value;
+use super::value::ParameterValue;
 use crate::spacing::round_down;
 
 /// The limit on the length of a list. A range with more values is almost certainly a typo.
@@ -19,7 +19,7 @@ const MAX_VALUES: usize = 10_000;
 /// A parameter value with its original spelling. Equality ignores the spelling.
 #[derive(Clone, Debug)]
 pub struct Choice {
-    pub value: Value,
+    pub value: ParameterValue,
     /// The value as it was typed.
     pub text: String,
 }
@@ -32,8 +32,8 @@ impl PartialEq for Choice {
 
 impl Eq for Choice {}
 
-impl From<Value> for Choice {
-    fn from(value: Value) -> Choice {
+impl From<ParameterValue> for Choice {
+    fn from(value: ParameterValue) -> Choice {
         Choice {
             text: value.to_string(),
             value,
@@ -60,7 +60,7 @@ pub fn choices(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choi
             Some(unit) => {
                 ensure_no_dash_range(part, ":STEP, such as :50")?;
                 ensure_no_colon_range(part)?;
-                vec![Value::Duration(parse_duration(part, unit)?).into()]
+                vec![ParameterValue::Duration(parse_duration(part, unit)?).into()]
             }
             None => vec![typed(part)?],
         };
@@ -88,7 +88,7 @@ pub fn choices(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choi
         }
         choices
             .iter_mut()
-            .for_each(|choice| choice.value = Value::word(&choice.text));
+            .for_each(|choice| choice.value = ParameterValue::word(&choice.text));
     }
     Ok(choices)
 }
@@ -118,9 +118,9 @@ fn typed(text: &str) -> anyhow::Result<Choice> {
     {
         bail!("{text:?} has an unmatched quote; a comma always ends a value, even inside quotes");
     }
-    let value = match Value::typed(text) {
-        Value::Word(_) if node::durations::parse(text).is_some() => {
-            Value::Duration(parse_duration(text, DefaultUnit::Milliseconds)?)
+    let value = match ParameterValue::typed(text) {
+        ParameterValue::Word(_) if node::durations::parse(text).is_some() => {
+            ParameterValue::Duration(parse_duration(text, DefaultUnit::Milliseconds)?)
         }
         value => value,
     };
@@ -151,7 +151,7 @@ fn range(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choice>> {
     let numbers = [from, to]
         .into_iter()
         .chain(factor.or(step))
-        .map(|part| Value::typed(part.trim()).as_number());
+        .map(|part| ParameterValue::typed(part.trim()).as_number());
     if unit.is_none()
         && let Some(numbers) = numbers.collect::<Option<Vec<f64>>>()
     {
@@ -160,7 +160,7 @@ fn range(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choice>> {
         let step = step.with_context(|| missing_step_message(text, [numbers[0], numbers[1]]))?;
         return Ok(steps(numbers[0], numbers[1], step)?
             .into_iter()
-            .map(|one| Value::number(one).into())
+            .map(|one| ParameterValue::number(one).into())
             .collect());
     }
     // Work in whole milliseconds, which `f64` represents exactly.
@@ -179,7 +179,7 @@ fn range(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choice>> {
     };
     Ok(all
         .into_iter()
-        .map(|ms| Value::Duration(Duration::from_millis(ms.round() as u64)).into())
+        .map(|ms| ParameterValue::Duration(Duration::from_millis(ms.round() as u64)).into())
         .collect())
 }
 
@@ -436,7 +436,7 @@ mod tests {
         assert_eq!(numbers("1e-3,0.5"), ["1e-3", "0.5"]);
     }
 
-    fn read(text: &str) -> Result<Vec<(Value, String)>, String> {
+    fn read(text: &str) -> Result<Vec<(ParameterValue, String)>, String> {
         let choices = choices(text, None).map_err(|error| error.to_string())?;
         Ok(choices
             .into_iter()
@@ -446,9 +446,14 @@ mod tests {
 
     #[test]
     fn a_choice_is_a_number_a_duration_or_a_word() {
-        let number = |number, text: &str| (Value::number(number), text.to_owned());
-        let ms = |ms, text: &str| (Value::Duration(Duration::from_millis(ms)), text.to_owned());
-        let word = |text: &str| (Value::word(text), text.to_owned());
+        let number = |number, text: &str| (ParameterValue::number(number), text.to_owned());
+        let ms = |ms, text: &str| {
+            (
+                ParameterValue::Duration(Duration::from_millis(ms)),
+                text.to_owned(),
+            )
+        };
+        let word = |text: &str| (ParameterValue::word(text), text.to_owned());
         assert_eq!(
             read("1..=3,0.50, 2").unwrap(),
             [

@@ -11,7 +11,7 @@ use bench_harness::settings::{Availability, InvalidSetting, Settings, WorkloadKi
 use super::durations::{DefaultUnit, parse_duration};
 use super::engine::EngineKind;
 use super::size_limits::{ensure_each_can_run, ensure_within_limits};
-use super::value::Value;
+use super::value::ParameterValue;
 use super::{durations, list};
 
 /// The definition of one setting: its names, syntax, help and accessors.
@@ -36,9 +36,9 @@ pub struct SettingDef {
     /// The runs that the setting affects.
     pub scope: Scope,
     /// Reads the value from a run's settings.
-    pub get: fn(&Settings) -> Value,
+    pub get: fn(&Settings) -> ParameterValue,
     /// Validates a value and stores it in a run's settings.
-    set: fn(&mut Settings, &Value) -> Result<(), Problem>,
+    set: fn(&mut Settings, &ParameterValue) -> Result<(), Problem>,
     /// Formats a value's text for a series name, such as `25 nodes`.
     label: fn(&str) -> String,
 }
@@ -133,13 +133,13 @@ macro_rules! setting {
         }
     };
     (@value Word, $settings:ident.availability) => {
-        $settings.availability.map_or_else(|| Value::word("none"), Value::word)
+        $settings.availability.map_or_else(|| ParameterValue::word("none"), ParameterValue::word)
     };
-    (@value Count, $value:expr) => { Value::count($value) };
-    (@value Number, $value:expr) => { Value::number($value) };
-    (@value Word, $value:expr) => { Value::word($value) };
-    (@value Set, $value:expr) => { Value::word($value.cell()) };
-    (@value $duration:ident, $value:expr) => { Value::Duration($value) };
+    (@value Count, $value:expr) => { ParameterValue::count($value) };
+    (@value Number, $value:expr) => { ParameterValue::number($value) };
+    (@value Word, $value:expr) => { ParameterValue::word($value) };
+    (@value Set, $value:expr) => { ParameterValue::word($value.cell()) };
+    (@value $duration:ident, $value:expr) => { ParameterValue::Duration($value) };
 }
 
 impl ValueKind {
@@ -232,9 +232,9 @@ impl SettingDef {
     }
 
     /// Formats `value` for a command line.
-    pub fn text(&self, value: &Value) -> String {
+    pub fn text(&self, value: &ParameterValue) -> String {
         match (value, self.kind) {
-            (Value::Duration(duration), ValueKind::Seconds) => durations::typed(*duration),
+            (ParameterValue::Duration(duration), ValueKind::Seconds) => durations::typed(*duration),
             _ => value.to_string(),
         }
     }
@@ -258,13 +258,13 @@ impl SettingDef {
     ///
     /// # Errors
     /// If a part cannot be read or is out of range.
-    pub fn parse_list(&self, text: &str) -> Result<Vec<Value>, InvalidSetting> {
-        let values: Vec<Value> = match self.kind {
+    pub fn parse_list(&self, text: &str) -> Result<Vec<ParameterValue>, InvalidSetting> {
+        let values: Vec<ParameterValue> = match self.kind {
             ValueKind::Word => text
                 .split(',')
-                .map(|word| Value::word(word.trim()))
+                .map(|word| ParameterValue::word(word.trim()))
                 .collect(),
-            ValueKind::Set => vec![Value::word(text.replace(',', "+"))],
+            ValueKind::Set => vec![ParameterValue::word(text.replace(',', "+"))],
             _ => {
                 let read = list::choices(text, self.default_unit()).and_then(|choices| {
                     // `choices` rejects a range written as `50-200` only in a list of durations. In other
@@ -313,12 +313,12 @@ impl SettingDef {
         let may_differ =
             self.engines.contains(&EngineKind::Maelstrom) && self.scope.includes(settings);
         let text = match (&value, self.kind) {
-            (Value::Duration(duration), ValueKind::Seconds) => {
+            (ParameterValue::Duration(duration), ValueKind::Seconds) => {
                 durations::seconds(*duration).to_string()
             }
-            (Value::Duration(duration), _) => duration.as_millis().to_string(),
+            (ParameterValue::Duration(duration), _) => duration.as_millis().to_string(),
             // For some options, Maelstrom splits a list only at commas that are surrounded by spaces.
-            (Value::Word(set), ValueKind::Set) => set.replace('+', " , "),
+            (ParameterValue::Word(set), ValueKind::Set) => set.replace('+', " , "),
             // Maelstrom divides by the mean of a random latency, and a mean of 0 is no latency.
             _ if self.name == "latency_dist" && settings.latency.mean.is_zero() => {
                 "constant".to_owned()
@@ -334,12 +334,14 @@ impl SettingDef {
     /// If the field is not a valid value of this setting.
     pub fn apply_cell(&self, settings: &mut Settings, cell: &str) -> Result<(), InvalidSetting> {
         let value = match (self.kind, self.default_unit()) {
-            (ValueKind::Word | ValueKind::Set, _) => Value::word(cell),
+            (ValueKind::Word | ValueKind::Set, _) => ParameterValue::word(cell),
             (_, Some(unit)) => {
                 let duration = parse_duration(cell, unit);
-                Value::Duration(duration.map_err(|error| InvalidSetting(error.to_string()))?)
+                ParameterValue::Duration(
+                    duration.map_err(|error| InvalidSetting(error.to_string()))?,
+                )
             }
-            _ => Value::typed(cell),
+            _ => ParameterValue::typed(cell),
         };
         self.apply(settings, &value)
     }
@@ -348,7 +350,11 @@ impl SettingDef {
     ///
     /// # Errors
     /// If the value is out of range or of another kind.
-    pub fn apply(&self, settings: &mut Settings, value: &Value) -> Result<(), InvalidSetting> {
+    pub fn apply(
+        &self,
+        settings: &mut Settings,
+        value: &ParameterValue,
+    ) -> Result<(), InvalidSetting> {
         (self.set)(settings, value).map_err(|problem| match problem {
             Problem::Parse(error) => error,
             Problem::Remedy(remedy) => InvalidSetting(format!(
@@ -379,7 +385,7 @@ enum Problem {
 }
 
 /// Parses a word with the `FromStr` of the setting's type.
-fn named<T: std::str::FromStr<Err = InvalidSetting>>(value: &Value) -> Result<T, Problem> {
+fn named<T: std::str::FromStr<Err = InvalidSetting>>(value: &ParameterValue) -> Result<T, Problem> {
     value
         .as_word()
         .unwrap_or_default()
@@ -387,7 +393,7 @@ fn named<T: std::str::FromStr<Err = InvalidSetting>>(value: &Value) -> Result<T,
         .map_err(Problem::Parse)
 }
 
-fn availability(value: &Value) -> Result<Option<Availability>, Problem> {
+fn availability(value: &ParameterValue) -> Result<Option<Availability>, Problem> {
     match value.as_word() {
         Some(word) if word.is_empty() || word.eq_ignore_ascii_case("none") => Ok(None),
         word => word
@@ -399,27 +405,27 @@ fn availability(value: &Value) -> Result<Option<Availability>, Problem> {
     }
 }
 
-fn at_least_one(value: &Value) -> Result<usize, Problem> {
+fn at_least_one(value: &ParameterValue) -> Result<usize, Problem> {
     value
         .as_count()
         .filter(|&count| count > 0)
         .ok_or(Problem::Remedy("give a whole number of at least 1"))
 }
 
-fn at_least_zero(value: &Value) -> Result<f64, Problem> {
+fn at_least_zero(value: &ParameterValue) -> Result<f64, Problem> {
     let rate = value.as_number().filter(|&rate| rate >= 0.0);
     rate.ok_or(Problem::Remedy(
         "give operations per second as a number of at least 0, such as 100",
     ))
 }
 
-fn duration(value: &Value) -> Result<Duration, Problem> {
+fn duration(value: &ParameterValue) -> Result<Duration, Problem> {
     value
         .as_duration()
         .ok_or(Problem::Remedy("give a duration, such as 50ms"))
 }
 
-fn positive(value: &Value) -> Result<Duration, Problem> {
+fn positive(value: &ParameterValue) -> Result<Duration, Problem> {
     let duration = duration(value)?;
     if duration.is_zero() {
         Err(Problem::Remedy("it must be more than 0"))
@@ -428,7 +434,7 @@ fn positive(value: &Value) -> Result<Duration, Problem> {
     }
 }
 
-fn whole_seconds(value: &Value) -> Result<Duration, Problem> {
+fn whole_seconds(value: &ParameterValue) -> Result<Duration, Problem> {
     let limit = positive(value)?;
     if limit.subsec_nanos() == 0 {
         Ok(limit)
@@ -439,7 +445,7 @@ fn whole_seconds(value: &Value) -> Result<Duration, Problem> {
     }
 }
 
-fn fraction(value: &Value) -> Result<f64, Problem> {
+fn fraction(value: &ParameterValue) -> Result<f64, Problem> {
     let fraction = value
         .as_number()
         .filter(|fraction| (0.0..1.0).contains(fraction));

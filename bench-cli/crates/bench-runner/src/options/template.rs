@@ -8,13 +8,13 @@ use anyhow::{Context as _, bail};
 use super::durations::seconds;
 use super::secrets;
 use super::shell;
-use super::value::Value;
+use super::value::ParameterValue;
 
 /// The name of the batch timeout as a parameter.
 pub const BATCH_TIMEOUT: &str = "batch_timeout";
 
 /// A parameter's name, its value, and the value's original spelling.
-pub type Binding<'a> = (&'a str, Value, String);
+pub type Binding<'a> = (&'a str, ParameterValue, String);
 
 /// The placeholder values of one run.
 pub type Bindings<'a> = [Binding<'a>];
@@ -266,7 +266,7 @@ mod tests {
     use super::*;
 
     fn fill(text: &str) -> anyhow::Result<Vec<String>> {
-        let timeout = Value::Duration(Duration::from_millis(1500));
+        let timeout = ParameterValue::Duration(Duration::from_millis(1500));
         text.parse::<ArgsTemplate>()?
             .fill(&[("batch_timeout", timeout, "1500ms".to_owned())])
     }
@@ -313,7 +313,7 @@ mod tests {
 
     #[test]
     fn a_variable_is_a_name_and_a_template() {
-        let timeout = Value::Duration(Duration::from_millis(1500));
+        let timeout = ParameterValue::Duration(Duration::from_millis(1500));
         let variable: EnvTemplate = "FLUSH=every {batch_timeout_s}=x".parse().unwrap();
         let filled = variable
             .fill(&[("batch_timeout", timeout, "1500ms".to_owned())])

@@ -56,7 +56,7 @@ impl fmt::Display for Number {
 
 /// One value of a parameter. Ordered as on a plot's axis: numbers and durations by size, words lexically.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Value {
+pub enum ParameterValue {
     /// A number without a unit.
     Number(Number),
     Duration(Duration),
@@ -65,41 +65,41 @@ pub enum Value {
 }
 
 /// Formats the value for a command line.
-impl fmt::Display for Value {
+impl fmt::Display for ParameterValue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Value::Number(number) => number.fmt(f),
-            Value::Duration(duration) => write!(f, "{}ms", duration.as_millis()),
-            Value::Word(word) => f.write_str(word),
+            ParameterValue::Number(number) => number.fmt(f),
+            ParameterValue::Duration(duration) => write!(f, "{}ms", duration.as_millis()),
+            ParameterValue::Word(word) => f.write_str(word),
         }
     }
 }
 
-impl Value {
-    pub fn count(count: usize) -> Value {
-        Value::Number(Number(count as f64))
+impl ParameterValue {
+    pub fn count(count: usize) -> ParameterValue {
+        ParameterValue::Number(Number(count as f64))
     }
 
     /// Creates a numeric value. Infinity and NaN, which never occur in settings, become zero.
-    pub fn number(number: f64) -> Value {
-        Value::Number(Number::new(number).unwrap_or(Number(0.0)))
+    pub fn number(number: f64) -> ParameterValue {
+        ParameterValue::Number(Number::new(number).unwrap_or(Number(0.0)))
     }
 
     /// Parses `text` as a finite number, or else keeps it as a word. `inf` and `nan` are words.
-    pub fn typed(text: &str) -> Value {
+    pub fn typed(text: &str) -> ParameterValue {
         let digits = text.trim_start_matches(['-', '+', '.']);
         if !digits.starts_with(|c: char| c.is_ascii_digit()) {
-            return Value::word(text);
+            return ParameterValue::word(text);
         }
 
         text.parse()
             .ok()
             .and_then(Number::new)
-            .map_or_else(|| Value::word(text), Value::Number)
+            .map_or_else(|| ParameterValue::word(text), ParameterValue::Number)
     }
 
-    pub fn word(word: impl ToString) -> Value {
-        Value::Word(word.to_string())
+    pub fn word(word: impl ToString) -> ParameterValue {
+        ParameterValue::Word(word.to_string())
     }
 
     /// Returns the number if it is a non-negative integer below 10^15.
@@ -109,7 +109,7 @@ impl Value {
     }
 
     pub fn as_number(&self) -> Option<f64> {
-        if let Value::Number(number) = self {
+        if let ParameterValue::Number(number) = self {
             Some(number.get())
         } else {
             None
@@ -123,7 +123,7 @@ impl Value {
     }
 
     pub fn as_duration(&self) -> Option<Duration> {
-        if let Value::Duration(duration) = self {
+        if let ParameterValue::Duration(duration) = self {
             Some(*duration)
         } else {
             None
@@ -131,7 +131,7 @@ impl Value {
     }
 
     pub fn as_word(&self) -> Option<&str> {
-        if let Value::Word(word) = self {
+        if let ParameterValue::Word(word) = self {
             Some(word)
         } else {
             None
@@ -155,16 +155,20 @@ mod tests {
     #[test]
     fn values_have_the_type_of_their_text() {
         assert_eq!(
-            (Value::count(5).as_count(), Value::number(0.5).as_count()),
+            (
+                ParameterValue::count(5).as_count(),
+                ParameterValue::number(0.5).as_count()
+            ),
             (Some(5), None)
         );
         assert_eq!(
-            (Value::typed("1e2"), Value::typed("x")),
-            (Value::number(100.0), Value::word("x"))
+            (ParameterValue::typed("1e2"), ParameterValue::typed("x")),
+            (ParameterValue::number(100.0), ParameterValue::word("x"))
         );
-        assert_eq!(Value::word("grid").as_number(), None);
+        assert_eq!(ParameterValue::word("grid").as_number(), None);
         assert!(
-            Value::Duration(Duration::from_millis(50)) < Value::Duration(Duration::from_secs(1))
+            ParameterValue::Duration(Duration::from_millis(50))
+                < ParameterValue::Duration(Duration::from_secs(1))
         );
     }
 }

@@ -26,7 +26,7 @@ use serde::Serialize;
 use serde_json::{Value as Json, json};
 use simtime::StallEvent;
 
-use super::{Highlights, Traffic};
+use super::{Highlights, SentMessages};
 use crate::explain::{Focus, Subject};
 use crate::store::journal::{Journal, LogLine, Message, plain};
 
@@ -137,7 +137,7 @@ impl<'a> Scene<'a> {
     pub(super) fn new(
         history: &History,
         counterexamples: &[Counterexample],
-        sent: Option<&'a Traffic<'a>>,
+        sent: Option<&'a SentMessages<'a>>,
         Highlights {
             stalls,
             slowest,

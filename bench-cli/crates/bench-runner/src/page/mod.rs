@@ -22,7 +22,7 @@ use maud::{DOCTYPE, Html, html};
 use simtime::StallEvent;
 
 use self::data::Scene;
-pub use self::sent::Traffic;
+pub use self::sent::SentMessages;
 use crate::explain;
 use crate::output::html;
 use crate::output::html::prose;
@@ -43,7 +43,7 @@ pub struct RunPage<'a> {
     pub stories: &'a [Counterexample],
     /// The run's messages, or `None` if only its history is known. With `Some`, the page also links to
     /// other files in its own folder.
-    pub sent: Option<&'a Traffic<'a>>,
+    pub sent: Option<&'a SentMessages<'a>>,
     /// Problems of the nodes that the checker does not report, as preformatted text.
     pub problems: &'a str,
 }

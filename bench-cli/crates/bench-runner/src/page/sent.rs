@@ -20,7 +20,7 @@ use crate::store::journal::Journal;
 
 /// Statistics of the messages that nodes sent to other nodes and to services.
 #[derive(Debug)]
-pub struct Traffic<'a> {
+pub struct SentMessages<'a> {
     pub(super) journal: &'a Journal,
     nodes: &'a [String],
     /// The fields of the nodes' messages that carry no values.
@@ -144,15 +144,15 @@ fn is_heavy(journal: &Journal, nodes: &[String], operations: f64) -> bool {
     nodes.len() >= 2 && journal.messages().len() as f64 / operations >= 0.8 * nodes.len() as f64
 }
 
-impl<'a> Traffic<'a> {
+impl<'a> SentMessages<'a> {
     /// Counts the messages of a run.
-    pub fn of(history: &'a History, journal: &'a Journal) -> Traffic<'a> {
+    pub fn of(history: &'a History, journal: &'a Journal) -> SentMessages<'a> {
         let operations = operations(history);
         let set = history
             .workload()
             .is_set()
             .then(|| ValueFields::of(history, journal));
-        Traffic {
+        SentMessages {
             journal,
             nodes: history.nodes(),
             counters: set
@@ -164,10 +164,10 @@ impl<'a> Traffic<'a> {
         }
     }
 
-    /// Returns [`Traffic::in_words`] for a run. The messages are only parsed if there is something to say.
+    /// Returns [`SentMessages::in_words`] for a run. The messages are only parsed if there is something to say.
     pub fn describe(history: &History, journal: &Journal) -> String {
         match is_heavy(journal, history.nodes(), operations(history)) {
-            true => Traffic::of(history, journal).in_words(),
+            true => SentMessages::of(history, journal).in_words(),
             false => String::new(),
         }
     }
@@ -230,11 +230,11 @@ impl MessageType<'_> {
 }
 
 /// Renders the tables of messages by type and by pair of nodes, or nothing if the nodes sent no messages.
-pub(super) fn section(sent: &Traffic<'_>) -> Html {
+pub(super) fn section(sent: &SentMessages<'_>) -> Html {
     /// The maximum number of message types in the table. Without a limit, a node that puts a counter into its
     /// type names would get one row per message.
     const MAX_TYPES: usize = 20;
-    let Traffic {
+    let SentMessages {
         journal,
         nodes,
         kinds,
@@ -526,11 +526,11 @@ mod tests {
             lost: 0,
         };
         assert_eq!(
-            Traffic::of(&history, &journal).kinds,
+            SentMessages::of(&history, &journal).kinds,
             [kind("gossip", 3, 1, 2, 0), kind("gossip_ok", 2, 0, 0, 2)]
         );
         assert_eq!(
-            Traffic::of(&history, &journal).in_words(),
+            SentMessages::of(&history, &journal).in_words(),
             "The nodes sent 5.0 messages per operation. Most of them were:\n\
              - gossip: 3.0 per operation; 67 % had only values that the receiver knew; \
              33 % were retransmissions\n\

@@ -162,7 +162,7 @@ impl NodeProcess {
                     command.envs(mark.clone());
                     RealProcess::start(command)
                         .map(Execution::Real)
-                        .map_err(simtime::Error::Start)
+                        .map_err(simtime::SimulationError::Start)
                 }
                 // Do not set the variable that marks orphans. Traced processes cannot outlive the run, and
                 // their environment must be the same in every run.
@@ -184,17 +184,17 @@ impl NodeProcess {
             }
         };
         let execution = execute(Command::new(program)).or_else(|error| match &error {
-            simtime::Error::Start(cause) => {
+            simtime::SimulationError::Start(cause) => {
                 program::shell_command(bin, cause).map_or(Err(error), execute)
             }
-            simtime::Error::NotSimulated(_) => Err(error),
+            simtime::SimulationError::NotSimulated(_) => Err(error),
         });
         let execution = execution.map_err(|error| match error {
-            simtime::Error::Start(error) => RunError::Launch {
+            simtime::SimulationError::Start(error) => RunError::Launch {
                 bin: bin.to_owned(),
                 error,
             },
-            simtime::Error::NotSimulated(_) => RunError::of_node(name, error),
+            simtime::SimulationError::NotSimulated(_) => RunError::of_node(name, error),
         })?;
         let (stdout, stderr) = Default::default();
         Ok(NodeProcess {
@@ -363,9 +363,15 @@ impl NodeProcess {
     }
 
     /// Sends a signal to the node and its child processes. It is not an error if the node has just exited.
-    pub(crate) fn signal(&mut self, now: Time, signal: Signal) -> Result<(), simtime::Error> {
+    pub(crate) fn signal(
+        &mut self,
+        now: Time,
+        signal: Signal,
+    ) -> Result<(), simtime::SimulationError> {
         match &mut self.execution {
-            Execution::Real(process) => process.signal(signal).map_err(simtime::Error::Start),
+            Execution::Real(process) => process
+                .signal(signal)
+                .map_err(simtime::SimulationError::Start),
             Execution::Simulated(process) => process.signal(now, signal),
         }
     }

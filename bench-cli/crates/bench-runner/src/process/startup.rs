@@ -20,7 +20,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use bench_harness::network::delays::DelayDistribution;
-use bench_harness::rng_streams::{Purpose, RngStream};
+use bench_harness::rng_streams::{RngStream, StreamPurpose};
 use node::Time;
 use serde::Deserialize;
 
@@ -53,7 +53,7 @@ pub(crate) fn delay(executable: &Path, nodes: usize, seed: u64) -> Duration {
     let mean = (f64::from(cpu_ms) / 1e3 * (nodes as f64 / CORES).max(1.0)).min(MAX_MEAN);
     let drawn = MEASURED
         .spread
-        .after(Time::ZERO, &mut RngStream::new(seed, Purpose::Launch));
+        .after(Time::ZERO, &mut RngStream::new(seed, StreamPurpose::Launch));
     let deviation = drawn.saturating_since(Time::ZERO).as_secs_f64() - 1.0;
     Duration::from_secs_f64((mean + deviation * mean.sqrt()).max(0.0))
 }

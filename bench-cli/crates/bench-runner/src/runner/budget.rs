@@ -29,7 +29,7 @@ pub const MIN_MESSAGES: u64 = 50_000;
 /// The messages between nodes in a run that is short, or has ended early.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MessageCount {
-    pub ending: Ending,
+    pub ending: RunEnd,
     pub messages: u64,
     pub messages_before_recovery: u64,
     /// The time since the first operation.
@@ -38,7 +38,7 @@ pub struct MessageCount {
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Ending {
+pub enum RunEnd {
     #[default]
     Complete,
     /// The nodes have used up their budget. Without one, the run would have gone on.
@@ -64,7 +64,7 @@ impl MessageCount {
         if budget.is_none_or(|budget| messages < budget) {
             return Ok(());
         }
-        self.ending = Ending::OverBudget;
+        self.ending = RunEnd::OverBudget;
         let what = format!(
             "stopped after {messages} messages in {:.1} s",
             elapsed.as_secs_f64()
@@ -73,7 +73,7 @@ impl MessageCount {
     }
 
     pub fn has_ended_early(self) -> bool {
-        self.ending != Ending::Complete
+        self.ending != RunEnd::Complete
     }
 
     /// Reads the message count of the run that was started in `directory`, if it has left one.

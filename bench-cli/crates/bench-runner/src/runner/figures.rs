@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 /// Totals over a run that has ended before its recovery. The text of messages is left out, since it may have paths or IDs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Figures {
+pub struct ShortRunTotals {
     /// The messages between nodes, and between nodes and services.
     pub messages: u64,
     pub bytes: u64,
@@ -20,13 +20,13 @@ pub struct Figures {
     pub has_failed: bool,
 }
 
-impl Figures {
-    pub(super) fn new(history: &History, traffic: Traffic, has_failed: bool) -> Figures {
-        let mut figures = Figures {
+impl ShortRunTotals {
+    pub(super) fn new(history: &History, traffic: Traffic, has_failed: bool) -> ShortRunTotals {
+        let mut figures = ShortRunTotals {
             messages: traffic.messages,
             bytes: traffic.bytes,
             has_failed,
-            ..Figures::default()
+            ..ShortRunTotals::default()
         };
 
         let events = history.events();

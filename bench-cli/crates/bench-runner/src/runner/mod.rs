@@ -55,7 +55,7 @@ pub use self::control::{Injections, PLAN_FILE, RunControl, stalled_dependencies}
 use self::examined::Examined;
 pub use self::lateness::Lateness;
 pub use self::measurements::Measurements;
-pub use self::repetition::Repetition;
+pub use self::repetition::Reproducibility;
 use crate::config::{DATA_VARIABLE, TestConfig, empty_data_folder};
 use crate::error::RunError;
 use crate::judge::{Circumstance, Evidence, Findings, Policy, judge};
@@ -421,7 +421,7 @@ fn why_discarded(run: &ExecutedRun, attempt: Attempt<'_>, testbed: &Testbed) -> 
     let reason = "it polls without sleeping, and the time steps for that may be why the run failed";
     let error = RunError::of_node(
         &run.spec.names[poller],
-        simtime::Error::NotSimulated(reason.to_owned()),
+        simtime::SimulationError::NotSimulated(reason.to_owned()),
     );
     (!judge(&run.evidence, Policy::STRICT).failures().is_empty()).then_some(error)
 }

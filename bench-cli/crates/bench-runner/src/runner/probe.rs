@@ -10,9 +10,9 @@ use bench_harness::payload::Payload as _;
 use bench_harness::settings::{Settings, node_names};
 
 pub use super::attempt::FirstStart;
-use super::figures::Figures;
-pub use super::refusal::Refusal;
-use super::short_run::{EarlyEnd, Interrupted, ShortOutcome, ShortRun};
+use super::figures::ShortRunTotals;
+pub use super::refusal::InitFailure;
+use super::short_run::{EarlyEnd, ShortOutcome, ShortRun, ShortRunInterrupted};
 use super::used_files::UsedFiles;
 use super::{RunControl, attempt};
 use crate::config::TestConfig;
@@ -34,14 +34,14 @@ const MAX_OPERATIONS: u64 = 2_000;
 pub fn probe(
     node: &NodeCommand,
     settings: &Settings,
-) -> Result<Result<Duration, Box<Refusal>>, Interrupted> {
+) -> Result<Result<Duration, Box<InitFailure>>, ShortRunInterrupted> {
     let start = ShortRun::new(node, settings, ClockKind::Real).without_faults();
     let outcome = start.until(EarlyEnd::FirstInit).execute()?;
     // The other nodes were never launched, so messages to them are sent but not received.
     let servers = outcome.counts.servers;
     Ok(match outcome.error {
         None => Ok(outcome.set_up),
-        Some(error) => Err(Box::new(Refusal {
+        Some(error) => Err(Box::new(InitFailure {
             error,
             warning: outcome.last_warning,
             may_await_others: servers.sent > servers.received,
@@ -50,7 +50,7 @@ pub fn probe(
 }
 
 /// Lets `node` build itself before a simulated run with `settings` in another process, if it may be a wrapper.
-pub fn start_wrapper(node: &NodeCommand, settings: &Settings) -> Result<(), Interrupted> {
+pub fn start_wrapper(node: &NodeCommand, settings: &Settings) -> Result<(), ShortRunInterrupted> {
     let run = TestConfig::silent(
         node.clone(),
         settings.clone(),
@@ -70,7 +70,7 @@ pub fn first_start_was(node: &NodeCommand, ending: FirstStart) -> bool {
 pub fn warm_up<'a>(
     nodes: impl IntoIterator<Item = &'a NodeCommand>,
     settings: &Settings,
-) -> Result<(), Interrupted> {
+) -> Result<(), ShortRunInterrupted> {
     static WARM: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
 
     for node in nodes {
@@ -85,7 +85,7 @@ pub fn warm_up<'a>(
     Ok(())
 }
 
-fn starts_slowly(node: &NodeCommand, settings: &Settings) -> Result<bool, Interrupted> {
+fn starts_slowly(node: &NodeCommand, settings: &Settings) -> Result<bool, ShortRunInterrupted> {
     Ok(probe(node, settings)?.is_err_and(|refusal| refusal.error.is_slow_start()))
 }
 
@@ -99,7 +99,7 @@ pub fn can_simulate() -> Result<(), String> {
 pub struct Observation {
     pub files: UsedFiles,
     /// The error says why the nodes have not started, for which simulated time is not the cause.
-    pub figures: Result<Figures, String>,
+    pub figures: Result<ShortRunTotals, String>,
     /// See [`ShortOutcome::working_date`].
     pub working_date: Option<StartDate>,
 }
@@ -111,9 +111,13 @@ impl Observation {
     pub fn from_outcome(outcome: ShortOutcome) -> Simulated {
         let has_begun = !outcome.history.events().is_empty();
         let figures = match outcome.error {
-            None => Ok(Figures::new(&outcome.history, outcome.traffic, false)),
+            None => Ok(ShortRunTotals::new(
+                &outcome.history,
+                outcome.traffic,
+                false,
+            )),
             Some(RunError::Node { .. } | RunError::Limit { .. }) if has_begun => {
-                Ok(Figures::new(&outcome.history, outcome.traffic, true))
+                Ok(ShortRunTotals::new(&outcome.history, outcome.traffic, true))
             }
             Some(RunError::NotSimulated(reason)) => return Err(reason),
             Some(error) => Err(error.brief()),
@@ -137,7 +141,7 @@ impl Observation {
 pub fn simulates_workload(
     node: &NodeCommand,
     settings: &Settings,
-) -> Result<Simulated, Interrupted> {
+) -> Result<Simulated, ShortRunInterrupted> {
     let mut observation = match simulate_pair(node, settings, MIN_SIMULATED_TIME)? {
         Ok(observation) if !observation.has_run() => observation,
         simulated => return Ok(simulated),
@@ -154,7 +158,7 @@ pub fn simulates_workload(
 pub fn simulates_long_run(
     node: &NodeCommand,
     settings: &Settings,
-) -> Result<Simulated, Interrupted> {
+) -> Result<Simulated, ShortRunInterrupted> {
     let time = settings.time_limit.min(Duration::from_secs(30));
     simulate_pair(node, settings, time)
 }
@@ -164,12 +168,16 @@ fn simulate_pair(
     node: &NodeCommand,
     settings: &Settings,
     time: Duration,
-) -> Result<Simulated, Interrupted> {
+) -> Result<Simulated, ShortRunInterrupted> {
     let pair = ShortRun::new(node, settings, ClockKind::Simulated).with_max_nodes(2);
     simulate(pair, time, MAX_OPERATIONS)
 }
 
-fn simulate(run: ShortRun, time: Duration, max_operations: u64) -> Result<Simulated, Interrupted> {
+fn simulate(
+    run: ShortRun,
+    time: Duration,
+    max_operations: u64,
+) -> Result<Simulated, ShortRunInterrupted> {
     let run = run.without_faults().with_max_operations(max_operations);
     let outcome = run
         .until(EarlyEnd::After {

@@ -4,7 +4,7 @@ use crate::error::RunError;
 
 /// Why a node did not answer `init`.
 #[derive(Debug)]
-pub struct Refusal {
+pub struct InitFailure {
     pub error: RunError,
     /// The last warning about the node's output.
     pub warning: Option<String>,

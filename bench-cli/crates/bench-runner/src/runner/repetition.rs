@@ -26,7 +26,7 @@ const MAX_DURATION: Duration = Duration::from_secs(20);
 
 /// Whether running again with the same seed reproduced a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Repetition {
+pub enum Reproducibility {
     /// A second run had the same history.
     Exact,
     /// A second run had a different history or outcome.
@@ -41,19 +41,19 @@ pub enum Repetition {
 
 impl ExecutedRun {
     /// Executes the run again, silently, and compares the histories. Leaves the store as it was.
-    pub fn check_repetition(&self) -> Repetition {
+    pub fn check_repetition(&self) -> Reproducibility {
         if self.spec.clock == ClockKind::Real {
-            return Repetition::RealTime;
+            return Reproducibility::RealTime;
         }
         let is_about_node = !self.evidence.findings.has(&Cause::Runner);
         // Skip the check for runs that are part of a sweep, since nobody would see its result.
         if !is_about_node || orphans::is_marked() {
-            return Repetition::Unchecked;
+            return Reproducibility::Unchecked;
         }
         let Some(first) = &self.directory else {
-            return Repetition::Unchecked;
+            return Reproducibility::Unchecked;
         };
-        let checked = || -> Result<Repetition, RunError> {
+        let checked = || -> Result<Reproducibility, RunError> {
             // Catch signals until the temporary run directory is removed.
             let signals = CaughtSignals::catch()?;
             // Use a sibling of the first run's directory: a DATA_DIR of another length would shift the node's
@@ -67,12 +67,12 @@ impl ExecutedRun {
             });
             signals
                 .arrived()
-                .map(Repetition::Interrupted)
+                .map(Reproducibility::Interrupted)
                 .map_or(repetition, Ok)
         };
         checked().unwrap_or_else(|error| {
             log::warn!("cannot check that the run repeats: {error}");
-            Repetition::Unchecked
+            Reproducibility::Unchecked
         })
     }
 
@@ -81,7 +81,7 @@ impl ExecutedRun {
         first: &Path,
         store: &Store,
         testbed: &Testbed,
-    ) -> Result<Repetition, RunError> {
+    ) -> Result<Reproducibility, RunError> {
         let verbosity = Verbosity {
             silent: true,
             ..Verbosity::default()
@@ -108,8 +108,8 @@ impl ExecutedRun {
         );
         orphans::end_run(store.path());
         let is_cut = match &again {
-            Err(RunError::Interrupted(signal)) => return Ok(Repetition::Interrupted(*signal)),
-            Err(RunError::NotSimulated(_)) => return Ok(Repetition::Differs),
+            Err(RunError::Interrupted(signal)) => return Ok(Reproducibility::Interrupted(*signal)),
+            Err(RunError::NotSimulated(_)) => return Ok(Reproducibility::Differs),
             again => again
                 .as_ref()
                 .is_err_and(|error| Findings::from_error(error).has(&Cause::Runner)),
@@ -119,9 +119,9 @@ impl ExecutedRun {
         })?;
         Ok(
             match overlap(&first.join(HISTORY_FILE), &store.file(HISTORY_FILE))? {
-                Overlap::Whole | Overlap::Prefix if is_cut => Repetition::Unchecked,
-                Overlap::Whole if again.is_ok() == self.result.is_ok() => Repetition::Exact,
-                _ => Repetition::Differs,
+                Overlap::Whole | Overlap::Prefix if is_cut => Reproducibility::Unchecked,
+                Overlap::Whole if again.is_ok() == self.result.is_ok() => Reproducibility::Exact,
+                _ => Reproducibility::Differs,
             },
         )
     }

@@ -43,16 +43,16 @@ const QUIET_WAIT: Duration = Duration::from_secs(3);
 
 /// A signal has ended a short run, and must end the command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Interrupted(pub Signal);
+pub struct ShortRunInterrupted(pub Signal);
 
-impl From<Interrupted> for RunError {
-    fn from(Interrupted(signal): Interrupted) -> RunError {
+impl From<ShortRunInterrupted> for RunError {
+    fn from(ShortRunInterrupted(signal): ShortRunInterrupted) -> RunError {
         RunError::Interrupted(signal)
     }
 }
 
-impl From<Interrupted> for anyhow::Error {
-    fn from(interrupted: Interrupted) -> anyhow::Error {
+impl From<ShortRunInterrupted> for anyhow::Error {
+    fn from(interrupted: ShortRunInterrupted) -> anyhow::Error {
         RunError::from(interrupted).into()
     }
 }
@@ -192,7 +192,7 @@ impl ShortRun {
     }
 
     /// Makes the run. If its nodes crash at their start in simulated time, also finds out whether the date is the cause.
-    pub fn execute(&self) -> Result<ShortOutcome, Interrupted> {
+    pub fn execute(&self) -> Result<ShortOutcome, ShortRunInterrupted> {
         let mut outcome = self.start()?;
         if let Some(error) = &mut outcome.error {
             outcome.working_date = attempt::blame_date(&self.config, &outcome.history, error)?;
@@ -201,7 +201,7 @@ impl ShortRun {
     }
 
     /// Starts the nodes, and waits for the end of the run.
-    pub(super) fn start(&self) -> Result<ShortOutcome, Interrupted> {
+    pub(super) fn start(&self) -> Result<ShortOutcome, ShortRunInterrupted> {
         let signals = match CaughtSignals::catch() {
             Ok(signals) => signals,
             Err(error) => return Ok(ShortOutcome::failed(error.into())),
@@ -225,7 +225,7 @@ impl ShortRun {
 
         // The signal may have caused the error.
         if let Some(signal) = signals.arrived() {
-            return Err(Interrupted(signal));
+            return Err(ShortRunInterrupted(signal));
         }
         if let Some(error) = &outcome.error {
             log::info!("{} has failed: {}", self.description(), error.brief());

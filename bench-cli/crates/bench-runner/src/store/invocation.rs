@@ -19,7 +19,7 @@ use crate::options::{batcher, maelstrom};
 pub const COMMAND_HEADING: &str = "Command line:";
 
 #[derive(Clone, Debug, Default)]
-pub struct Invocation {
+pub struct StoredCommand {
     /// The words of `maelstrom test`, up to `--`. Empty if our runner wrote the folder.
     command: Vec<String>,
     /// The words after `--`.
@@ -31,8 +31,8 @@ pub struct Invocation {
     logged_nodes: usize,
 }
 
-impl Invocation {
-    pub fn read(folder: &Path) -> Invocation {
+impl StoredCommand {
+    pub fn read(folder: &Path) -> StoredCommand {
         let metrics = recorded::metrics(folder);
         // The folder does not name its clock, but only a real one fires timers late.
         let lateness = metrics
@@ -40,7 +40,7 @@ impl Invocation {
             .and_then(|metrics| metrics.at(&[":timer-lateness-us", ":max"])?.as_int());
         let is_simulated = lateness.is_none_or(|micros| micros == 0);
         let settings = settings::read(folder).or(metrics);
-        Invocation {
+        StoredCommand {
             engine: settings.as_ref().map(|_| {
                 if is_simulated {
                     EngineKind::Simulated
@@ -50,26 +50,26 @@ impl Invocation {
             }),
             settings,
             logged_nodes: node_logs::names(folder).len(),
-            ..Invocation::read_log(folder)
+            ..StoredCommand::read_log(folder)
         }
     }
 
     /// Reads only what Maelstrom's log in `folder` says.
-    pub fn read_log(folder: &Path) -> Invocation {
-        Invocation::from_log(&start_of_log(&folder.join(maelstrom_log::FILE)))
+    pub fn read_log(folder: &Path) -> StoredCommand {
+        StoredCommand::from_log(&start_of_log(&folder.join(maelstrom_log::FILE)))
     }
 
     /// Reads the words of `maelstrom test` from the text of a run's log.
-    pub fn from_log(log: &str) -> Invocation {
+    pub fn from_log(log: &str) -> StoredCommand {
         let line = log
             .split_once(COMMAND_HEADING)
             .and_then(|(_, rest)| rest.trim_start().lines().next());
         let words = line.map(logged_words).unwrap_or_default();
         let mut parts = words.splitn(2, |word| word == "--").map(<[String]>::to_vec);
-        let mut invocation = Invocation {
+        let mut invocation = StoredCommand {
             command: parts.next().unwrap_or_default(),
             trailing: parts.next().unwrap_or_default(),
-            ..Invocation::default()
+            ..StoredCommand::default()
         };
         invocation.logged_nodes = invocation
             .flag("nodes")

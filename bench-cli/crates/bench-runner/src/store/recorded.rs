@@ -10,7 +10,7 @@ use bench_harness::settings::WorkloadKind;
 use bench_harness::{edn, history};
 
 use crate::store::abort::AbortReason;
-use crate::store::invocation::Invocation;
+use crate::store::invocation::StoredCommand;
 use crate::store::maelstrom_log::{self, reported_crash};
 use crate::store::net_journal::{self, Recording};
 use crate::store::{METRICS_FILE, node_logs};
@@ -18,7 +18,7 @@ use crate::{listing, optional_file, text};
 
 pub struct RecordedRun {
     pub folder: PathBuf,
-    invocation: Invocation,
+    invocation: StoredCommand,
     pub history: History,
     /// Why the run was aborted. An aborted run has no results.
     pub crash: Option<String>,
@@ -46,7 +46,7 @@ impl RecordedRun {
 
         let folder = file.parent().unwrap_or(Path::new("")).to_owned();
         let mut run = RecordedRun {
-            invocation: Invocation::read(&folder),
+            invocation: StoredCommand::read(&folder),
             history: History::default(),
             crash: crash(&folder),
             folder,
@@ -165,7 +165,7 @@ fn is_interrupted(folder: &Path) -> bool {
     !folder.join("results.edn").exists()
         && matches!(
             Recording::read(folder),
-            Err(net_journal::Error::Empty | net_journal::Error::Incomplete)
+            Err(net_journal::JournalError::Empty | net_journal::JournalError::Incomplete)
         )
 }
 

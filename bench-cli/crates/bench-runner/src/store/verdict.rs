@@ -16,25 +16,25 @@ pub const FILE: &str = "verdict.json";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Outcome {
+pub enum StoredOutcome {
     Passed,
     Failed,
     Undecided,
 }
 
-impl From<&Answer> for Outcome {
-    fn from(answer: &Answer) -> Outcome {
+impl From<&Answer> for StoredOutcome {
+    fn from(answer: &Answer) -> StoredOutcome {
         match answer {
-            Answer::Pass(_) => Outcome::Passed,
-            Answer::Fail(_) => Outcome::Failed,
-            Answer::Undecided(_) => Outcome::Undecided,
+            Answer::Pass(_) => StoredOutcome::Passed,
+            Answer::Fail(_) => StoredOutcome::Failed,
+            Answer::Undecided(_) => StoredOutcome::Undecided,
         }
     }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoredVerdict {
-    pub outcome: Outcome,
+    pub outcome: StoredOutcome,
     pub sentence: String,
 }
 
@@ -59,9 +59,9 @@ impl StoredVerdict {
 
     fn from_results(folder: &Path) -> StoredVerdict {
         let (outcome, reason) = match (validity(folder), recorded::crash(folder)) {
-            (None, Some(crash)) => (Outcome::Failed, crash),
+            (None, Some(crash)) => (StoredOutcome::Failed, crash),
             (None, None) => (
-                Outcome::Undecided,
+                StoredOutcome::Undecided,
                 "it has no results; it is running or was interrupted".to_owned(),
             ),
             (validity, _) => {
@@ -84,9 +84,9 @@ impl StoredVerdict {
             }
         };
         let sentence = match outcome {
-            Outcome::Passed => "Test passed.".to_owned(),
-            Outcome::Failed => format!("Test failed: {reason}"),
-            Outcome::Undecided => format!("Test is undecided: {reason}"),
+            StoredOutcome::Passed => "Test passed.".to_owned(),
+            StoredOutcome::Failed => format!("Test failed: {reason}"),
+            StoredOutcome::Undecided => format!("Test is undecided: {reason}"),
         };
         StoredVerdict { outcome, sentence }
     }
@@ -112,16 +112,20 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         assert_eq!(
             StoredVerdict::read(folder.path()).outcome,
-            Outcome::Undecided
+            StoredOutcome::Undecided
         );
         for (file, text, outcome) in [
-            ("results.edn", "{:valid? false}", Outcome::Failed),
-            ("results.edn", "{:valid? :unknown}", Outcome::Undecided),
-            ("results.edn", "{:valid? true}", Outcome::Passed),
+            ("results.edn", "{:valid? false}", StoredOutcome::Failed),
+            (
+                "results.edn",
+                "{:valid? :unknown}",
+                StoredOutcome::Undecided,
+            ),
+            ("results.edn", "{:valid? true}", StoredOutcome::Passed),
             (
                 FILE,
                 r#"{"outcome":"failed","sentence":"Test failed: x"}"#,
-                Outcome::Failed,
+                StoredOutcome::Failed,
             ),
         ] {
             std::fs::write(folder.path().join(file), text).unwrap();

@@ -13,7 +13,7 @@ use bench_harness::edn::Value;
 use bench_harness::history::Element;
 use bench_harness::json::{NotJson, Object, first_value, may_be_too_deep, quoted, to_edn};
 use bench_harness::network::traffic::compact_len;
-use bench_harness::payload::{Call, Payload, Reply, short};
+use bench_harness::payload::{Call, Payload, WorkloadReply, short};
 use serde::Deserialize;
 use serde_json::Value as Json;
 use serde_json::value::RawValue;
@@ -177,7 +177,7 @@ impl Payload for Body {
         self.body().get("in_reply_to")?.as_u64()
     }
 
-    fn reply(self) -> Reply {
+    fn reply(self) -> WorkloadReply {
         let mut body = self.body();
         if self.0.len() > MAX_TEXT_BYTES {
             body = body
@@ -186,10 +186,10 @@ impl Payload for Body {
                 .collect();
         }
         if body.get("type").and_then(Json::as_str) != Some("error") {
-            return Reply::Body(body);
+            return WorkloadReply::Body(body);
         }
         let code = body.get("code").and_then(Json::as_i64);
-        Reply::Error {
+        WorkloadReply::Error {
             code,
             text: body.get("text").map_or(Value::Nil, to_edn),
         }
@@ -294,7 +294,7 @@ mod tests {
         let reply = |body: &str| Body::from(body).reply();
         assert_eq!(
             reply(r#"{"type":"error","in_reply_to":1,"code":11,"text":"later"}"#),
-            Reply::Error {
+            WorkloadReply::Error {
                 code: Some(11),
                 text: Value::Str("later".into())
             }
@@ -302,14 +302,14 @@ mod tests {
         let without = reply(r#"{"type":"error","in_reply_to":1,"code":"x"}"#);
         assert_eq!(
             without,
-            Reply::Error {
+            WorkloadReply::Error {
                 code: None,
                 text: Value::Nil
             }
         );
         assert!(matches!(
             reply(r#"{"type":"read_ok","messages":[1]}"#),
-            Reply::Body(_)
+            WorkloadReply::Body(_)
         ));
     }
 
@@ -317,7 +317,8 @@ mod tests {
     fn long_texts_in_replies_are_cut_and_stay_different() {
         let reply = |last: char| {
             let long = "é".repeat(MAX_TEXT_BYTES) + &last.to_string();
-            let Reply::Body(body) = Body::from(&*format!(r#"{{"value":["{long}",1]}}"#)).reply()
+            let WorkloadReply::Body(body) =
+                Body::from(&*format!(r#"{{"value":["{long}",1]}}"#)).reply()
             else {
                 panic!("not a body")
             };

@@ -3,7 +3,7 @@ use std::process::Command;
 use super::*;
 use crate::copy::{Edited, Times};
 use crate::project::Project;
-use crate::{Purpose, Recipe, Trust};
+use crate::{Recipe, Trust, WantedNode};
 
 /// `package FOLDER` writes a package with a small and a large file.
 const PRELUDE: &str = r#"
@@ -53,7 +53,7 @@ impl Copied {
             command,
             bin: command.and(Some(Path::new("node.sh"))),
         };
-        let (project, _) = Project::open(recipe, Purpose::default(), Trust::Trusted).unwrap();
+        let (project, _) = Project::open(recipe, WantedNode::default(), Trust::Trusted).unwrap();
         let snapshot = project.snapshot;
         snapshot.write(&copy, &Edited::new(), Times::Kept).unwrap();
         Copied {

@@ -20,7 +20,7 @@ use bench_runner::runner::budget::MessageCount;
 use bench_runner::runner::estimate::{self, Estimate};
 use bench_runner::runner::{ExecutedRun, RunControl, TestResult, budget, early_count, execute};
 
-use super::{Conditions, OnEstimate};
+use super::{OnEstimate, TrialSettings};
 use crate::{Source, tree};
 
 /// Trials share their seed, so that only the changed constant tells them apart.
@@ -228,7 +228,7 @@ impl Source {
         &self,
         node: NodeCommand,
         settings: &Settings,
-        conditions: &Conditions<'_>,
+        conditions: &TrialSettings<'_>,
         clock: ClockKind,
     ) -> anyhow::Result<Figures> {
         self.measure_and_watch(node, settings, conditions, clock, None)
@@ -250,7 +250,7 @@ impl Source {
         &self,
         node: NodeCommand,
         settings: &Settings,
-        conditions: &Conditions<'_>,
+        conditions: &TrialSettings<'_>,
         clock: ClockKind,
         on_early_count: Option<OnEstimate<'_>>,
     ) -> anyhow::Result<Figures> {

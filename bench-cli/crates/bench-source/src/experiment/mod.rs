@@ -24,7 +24,7 @@ pub use self::variables::TimerVariable;
 use super::constant::Constant;
 use super::tokens::{Kind, Language, Token, tokens};
 use super::vary::Varied;
-use super::{Source, Values};
+use super::{ParameterValues, Source};
 
 /// Each costs a build and a run.
 const MAX_CANDIDATES: usize = 16;
@@ -43,17 +43,17 @@ const TIE: f64 = 0.85;
 type OnEstimate<'a> = &'a (dyn Fn(Estimate) + Sync);
 
 /// How the node will be run.
-pub struct Conditions<'a> {
+pub struct TrialSettings<'a> {
     pub settings: &'a Settings,
     /// Its program is ignored.
     pub node: &'a NodeCommand,
     /// The values of the other parameters.
-    pub values: &'a Values,
+    pub values: &'a ParameterValues,
 }
 
 /// What the parameter `batch_timeout` is for a node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Timer {
+pub enum TimeoutRole {
     /// A constant, or the variable.
     #[default]
     Batch,
@@ -62,7 +62,7 @@ pub enum Timer {
 
 /// The result of the search for a node's batch timeout.
 pub struct Found {
-    pub timer: Timer,
+    pub timer: TimeoutRole,
     /// For the user. Without a timer, they are the evidence.
     pub notes: Vec<String>,
     /// Whether values wait for the timer. That is assumed of a constant that `--vary` or a stored sweep names.
@@ -80,7 +80,7 @@ impl Default for Found {
 impl Found {
     fn batch_timer(notes: Vec<String>) -> Found {
         Found {
-            timer: Timer::Batch,
+            timer: TimeoutRole::Batch,
             notes,
             delays_values: true,
             other_timers: Vec::new(),
@@ -89,7 +89,7 @@ impl Found {
 
     fn no_timer(evidence: String) -> Found {
         Found {
-            timer: Timer::None,
+            timer: TimeoutRole::None,
             notes: vec![evidence],
             delays_values: false,
             other_timers: Vec::new(),
@@ -217,7 +217,7 @@ impl Source {
     /// `on_estimate` as soon as the unmodified node has had its short run.
     pub fn find_timeout(
         &mut self,
-        conditions: &Conditions<'_>,
+        conditions: &TrialSettings<'_>,
         effort: Effort,
         on_estimate: OnEstimate<'_>,
     ) -> anyhow::Result<Found> {
@@ -247,7 +247,7 @@ impl Source {
             }
         };
         self.varied.extend(varied);
-        if found.timer == Timer::None {
+        if found.timer == TimeoutRole::None {
             found.notes.extend(self.possible_timers());
         }
         Ok(found)
@@ -255,7 +255,7 @@ impl Source {
 
     fn find_by_experiment(
         &self,
-        conditions: &Conditions<'_>,
+        conditions: &TrialSettings<'_>,
         on_estimate: OnEstimate<'_>,
     ) -> anyhow::Result<(Found, Option<Varied>)> {
         let experiment = self.experiment(conditions, on_estimate)?;
@@ -283,7 +283,7 @@ impl Source {
         }
         Ok((
             Found {
-                timer: Timer::Batch,
+                timer: TimeoutRole::Batch,
                 notes,
                 delays_values: best.adds_latency(),
                 other_timers,
@@ -343,7 +343,7 @@ impl Source {
         constants: &[&'a Constant],
         wait_ms: u64,
         baseline: &Baseline<'_>,
-        conditions: &Conditions<'_>,
+        conditions: &TrialSettings<'_>,
     ) -> anyhow::Result<Vec<Effect<'a>>> {
         const MAX_FACTOR: f64 = 0.25;
         let mut trials = Vec::new();
@@ -367,7 +367,7 @@ impl Source {
     /// Tries each candidate, unless the node reads the variable. Fails if the user has to choose.
     fn experiment(
         &self,
-        conditions: &Conditions<'_>,
+        conditions: &TrialSettings<'_>,
         on_estimate: OnEstimate<'_>,
     ) -> anyhow::Result<Experiment<'_>> {
         let mut all = self.candidates();

@@ -15,7 +15,7 @@ use bench_runner::runner::probe;
 use bench_runner::signals;
 
 use super::measurement::{Cost, Figures};
-use super::{Conditions, OnEstimate};
+use super::{OnEstimate, TrialSettings};
 use crate::builds::unreached;
 use crate::constant::Constant;
 use crate::{Edit, Source};
@@ -123,7 +123,7 @@ impl Source {
     pub(super) fn baseline<'a>(
         &self,
         trial: Trial<'a>,
-        conditions: &Conditions<'_>,
+        conditions: &TrialSettings<'_>,
         clock: ClockKind,
         on_early_count: Option<OnEstimate<'_>>,
     ) -> anyhow::Result<Baseline<'a>> {
@@ -165,7 +165,7 @@ impl Source {
         &self,
         baseline: &Baseline<'_>,
         variants: &[Trial<'_>],
-        conditions: &Conditions<'_>,
+        conditions: &TrialSettings<'_>,
     ) -> anyhow::Result<Vec<anyhow::Result<Cost>>> {
         let stretch = variants.iter().map(Trial::stretch).fold(1.0, f64::max);
         let short = short_settings(conditions.settings);
@@ -223,7 +223,7 @@ impl Source {
     fn run_trials(
         &self,
         plan: &[Planned<'_>],
-        conditions: &Conditions<'_>,
+        conditions: &TrialSettings<'_>,
         clock: ClockKind,
     ) -> anyhow::Result<Vec<anyhow::Result<Figures>>> {
         let edits = self.edits(conditions.values)?;
@@ -308,7 +308,7 @@ impl Source {
         &self,
         trial: Trial<'_>,
         edits: &[Edit],
-        conditions: &Conditions<'_>,
+        conditions: &TrialSettings<'_>,
     ) -> anyhow::Result<NodeCommand> {
         let base = self.built(edits, false)?;
         let mut node = NodeCommand {
@@ -342,7 +342,7 @@ impl Source {
         &self,
         error: anyhow::Error,
         node: NodeCommand,
-        conditions: &Conditions<'_>,
+        conditions: &TrialSettings<'_>,
         clock: ClockKind,
     ) -> anyhow::Error {
         let short = short_settings(conditions.settings);
@@ -358,7 +358,7 @@ impl Source {
         &self,
         error: anyhow::Error,
         node: NodeCommand,
-        conditions: &Conditions<'_>,
+        conditions: &TrialSettings<'_>,
         clock: ClockKind,
     ) -> anyhow::Error {
         const WAY_ON: &str = "let it read BATCH_TIMEOUT_MS, and give only --bin";

@@ -22,7 +22,7 @@ use bench_runner::options::usage::UsageError;
 pub(crate) use self::typescript::TsConfig;
 use crate::toolchain::{Script, Toolchain as _, UserCommand};
 use crate::tree::{self, parent};
-use crate::{Purpose, kinds, relative, shown};
+use crate::{WantedNode, kinds, relative, shown};
 
 /// The context of the usage error for a folder without a script, and without a program in Go or Rust.
 #[derive(Debug)]
@@ -46,7 +46,7 @@ struct Suggestion {
 }
 
 impl NeedsBuild {
-    pub(crate) fn new(folder: &Path, purpose: Purpose<'_>) -> anyhow::Result<NeedsBuild> {
+    pub(crate) fn new(folder: &Path, purpose: WantedNode<'_>) -> anyhow::Result<NeedsBuild> {
         let root = UserCommand::working_directory(folder)?;
         let files = if tree::is_shared(folder) {
             listing::paths(folder)

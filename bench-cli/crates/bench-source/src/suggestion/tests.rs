@@ -3,7 +3,7 @@ use std::fs;
 use bench_harness::settings::WorkloadKind;
 
 use super::*;
-use crate::{Profile, Recipe, Source};
+use crate::{BuildProfile, Recipe, Source};
 
 /// Checks the only command that is suggested for challenge 3e in a folder `repo` with these files.
 #[track_caller]
@@ -15,10 +15,10 @@ fn assert_suggests(files: &[(&str, &str)], build: &str, bin: &str) {
         fs::write(folder.join(name), text).unwrap();
     }
 
-    let purpose = Purpose {
+    let purpose = WantedNode {
         challenge: Some("3e"),
         workload: Some(WorkloadKind::Broadcast),
-        ..Purpose::default()
+        ..WantedNode::default()
     };
     let advice = NeedsBuild::new(&folder, purpose)
         .unwrap()
@@ -43,8 +43,8 @@ fn a_folder_without_a_program_is_a_usage_error_for_a_library_caller() {
 
     let opened = Source::open(
         recipe,
-        Purpose::default(),
-        Profile::Release,
+        WantedNode::default(),
+        BuildProfile::Release,
         crate::Trust::Trusted,
         true,
     );

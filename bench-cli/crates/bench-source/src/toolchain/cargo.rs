@@ -17,7 +17,7 @@ use crate::linux::Needs;
 use crate::project::Project;
 use crate::snapshot::Snapshot;
 use crate::tree::{self, parent, read};
-use crate::{Profile, Trust, cache, references, shown};
+use crate::{BuildProfile, Trust, cache, references, shown};
 
 const WITHOUT_GIT: &str = "Cargo ran in a copy of the source, which has no .git. If build.rs needs that, let it go on \
     without, or let the node read BATCH_TIMEOUT_MS and give --bin instead of --source.";
@@ -384,12 +384,12 @@ impl Toolchain for Cargo {
         );
         snapshot.prune(&copy, Path::new("/"), &|file| file.ends_with("Cargo.lock"))?;
         snapshot.write(&copy, &build.edited, Times::OfCopy)?;
-        let profile = if build.profile == Profile::Release {
+        let profile = if build.profile == BuildProfile::Release {
             "release"
         } else {
             "dev"
         };
-        if build.profile == Profile::Release
+        if build.profile == BuildProfile::Release
             && let Err(error) =
                 copy_dependencies(&self.build_directory.join(profile), &target.join(profile))
         {

@@ -15,7 +15,7 @@ use crate::linux::Needs;
 use crate::project::Project;
 use crate::snapshot::Snapshot;
 use crate::tree::{parent, read, stem};
-use crate::{Profile, shown};
+use crate::{BuildProfile, shown};
 
 #[derive(Debug)]
 pub(crate) struct Go {
@@ -289,7 +289,8 @@ impl Toolchain for Go {
             .arg(build.program);
         // Linking without debug information takes half the time.
         go.args(
-            (build.profile == Profile::Release && !self.has_linker_flags).then_some("-ldflags=-w"),
+            (build.profile == BuildProfile::Release && !self.has_linker_flags)
+                .then_some("-ldflags=-w"),
         );
         let built = output(go.args(&self.arguments), Some(scratch.path()));
         // Go names files relative to the package, or to the overlay.

@@ -26,7 +26,7 @@ pub(crate) use self::cargo::Cargo;
 pub(crate) use self::command::UserCommand;
 pub(crate) use self::go::Go;
 pub(crate) use self::script::{Script, imported_modules};
-use super::Profile;
+use super::BuildProfile;
 use super::copy::Edited;
 use super::linux::Needs;
 use super::project::Project;
@@ -73,7 +73,7 @@ pub(crate) trait Toolchain: Debug + Send + Sync {
 /// One build of a project.
 pub(crate) struct Build<'a> {
     pub(crate) project: &'a Project,
-    pub(crate) profile: Profile,
+    pub(crate) profile: BuildProfile,
     pub(crate) cache: &'a Path,
     pub(crate) edited: Edited<'a>,
     /// Whether the program should run from the user's own files. Nothing is edited then.

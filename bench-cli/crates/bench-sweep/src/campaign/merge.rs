@@ -43,14 +43,14 @@ pub struct Merged {
     /// The path and line number of each truncated last line. These lines are ignored.
     pub torn: Vec<(PathBuf, usize)>,
     /// The planned runs that none of the shards has recorded.
-    pub missing: Vec<Missing>,
+    pub missing: Vec<MissingRuns>,
     /// The number of distinct builds that the shards' `origin.toml` files name.
     pub builds: usize,
 }
 
 /// Planned runs that have no record.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Missing {
+pub struct MissingRuns {
     /// The shard that should have executed the runs; `None` if the inputs do not agree on a shard count.
     pub shard: Option<Shard>,
     /// The names of the runs.
@@ -438,18 +438,18 @@ fn missing(
     grid: &[RunSpec],
     records: &[RunRecord],
     count: Option<u32>,
-) -> anyhow::Result<Vec<Missing>> {
+) -> anyhow::Result<Vec<MissingRuns>> {
     let stored = recorded(records);
     let names = Names::among(grid);
     let mut missing = match count {
-        None => vec![Missing {
+        None => vec![MissingRuns {
             shard: None,
             runs: unrecorded(grid, &stored, &names),
         }],
         Some(count) => spec
             .shards(count)?
             .into_iter()
-            .map(|(shard, runs)| Missing {
+            .map(|(shard, runs)| MissingRuns {
                 shard: Some(shard),
                 runs: unrecorded(&runs, &stored, &names),
             })

@@ -8,7 +8,7 @@ use anyhow::ensure;
 use bench_data::record::{RunRecord, csv_file};
 use bench_data::spec::{Node, Parameter, RunSpec, SweepSpec};
 use bench_runner::options::engine::EngineKind;
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 use node::StrategyKind;
 
 use super::sweep::StoredSweep;
@@ -56,7 +56,7 @@ impl Reference {
                 .run
                 .parameters
                 .iter()
-                .all(|(_, value)| *value != Value::word(other))
+                .all(|(_, value)| *value != ParameterValue::word(other))
         });
         // Both nodes implement the same protocol, so treat them as one series.
         records

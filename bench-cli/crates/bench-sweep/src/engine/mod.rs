@@ -1,4 +1,4 @@
-//! Executes single runs: an [`Engine`] turns a [`RunRequest`] into an [`Outcome`].
+//! Executes single runs: an [`Engine`] turns a [`RunRequest`] into an [`RunOutcome`].
 //!
 //! The [`Backend`] selects the mechanism. [`child`] spawns `maelstrom test` or `bench-cli test` (which is
 //! [`bench_runner::runner`], in real or simulated time). [`in_process`] simulates the bundled node in this
@@ -21,7 +21,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use bench_data::record::{Details, Load, Outcome, Status};
+use bench_data::record::{Details, Load, RunOutcome, Status};
 pub use bench_data::spec::backend::Backend;
 use bench_data::spec::{RunSpec, SweepSpec};
 use bench_harness::named;
@@ -53,12 +53,12 @@ pub struct RunRequest {
 
 /// The error for a run that was stopped on request before it measured anything.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Interrupted;
+pub struct RunInterrupted;
 
 /// The result of a run that was not interrupted.
 #[derive(Clone, Debug)]
 pub struct EngineResult {
-    pub outcome: Outcome,
+    pub outcome: RunOutcome,
     /// The 99th percentile of how late the engine's timers fired, if the engine reports it.
     pub timer_p99: Option<Duration>,
     /// Whether a node timed out on a setup request (`init` or `topology`).
@@ -98,8 +98,8 @@ impl EngineResult {
     }
 }
 
-impl From<Outcome> for EngineResult {
-    fn from(outcome: Outcome) -> EngineResult {
+impl From<RunOutcome> for EngineResult {
+    fn from(outcome: RunOutcome) -> EngineResult {
         EngineResult {
             outcome,
             timer_p99: None,
@@ -118,7 +118,7 @@ pub(crate) trait Execute: Send + Sync + 'static {
     /// Returns the deadline for `run` when `--run-timeout` is not given.
     fn default_deadline(&self, run: &RunSpec) -> Duration;
 
-    /// Executes one run, and leaves none of its processes behind. A failure is reported as an [`Outcome`].
+    /// Executes one run, and leaves none of its processes behind. A failure is reported as an [`RunOutcome`].
     ///
     /// # Errors
     /// Only if `stop` interrupted the run.
@@ -127,7 +127,7 @@ pub(crate) trait Execute: Send + Sync + 'static {
         request: RunRequest,
         progress: Progress,
         stop: StopSignal,
-    ) -> impl Future<Output = Result<EngineResult, Interrupted>> + Send;
+    ) -> impl Future<Output = Result<EngineResult, RunInterrupted>> + Send;
 }
 
 /// An engine, ready to execute runs.
@@ -277,7 +277,7 @@ impl Execute for Engine {
         request: RunRequest,
         progress: Progress,
         stop: StopSignal,
-    ) -> Result<EngineResult, Interrupted> {
+    ) -> Result<EngineResult, RunInterrupted> {
         #[cfg(any(test, feature = "test-support"))]
         if let Some(result) = stand_in::run(&request) {
             return Ok(result);

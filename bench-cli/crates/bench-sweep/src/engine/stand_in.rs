@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::time::Duration;
 
-use bench_data::record::{Outcome, Status};
+use bench_data::record::{RunOutcome, Status};
 use bench_harness::history::History;
 use bench_harness::network::counts::MessageCounts;
 use bench_harness::settings::Settings;
@@ -52,7 +52,7 @@ pub fn measure(
     message_count: Option<MessageCount>,
 ) -> EngineResult {
     if message_count.is_some_and(MessageCount::has_ended_early) {
-        let stopped = EngineResult::from(Outcome::failed(Status::RunnerFailed, "stopped"));
+        let stopped = EngineResult::from(RunOutcome::failed(Status::RunnerFailed, "stopped"));
         return stopped
             .with_causes(Causes::find(&history, journal, None, &[]))
             .with_message_count(message_count);
@@ -68,7 +68,7 @@ pub fn measure(
     } = &run;
     let anomalies = &report.workload.stories;
     let findings = Findings::from_history(history, settings, report, anomalies, None);
-    let outcome = Outcome::of(
+    let outcome = RunOutcome::of(
         run.metrics(settings, batch_timeout),
         settings.recovery,
         || Some(0),

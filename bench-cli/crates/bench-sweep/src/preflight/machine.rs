@@ -9,7 +9,7 @@ use bench_runner::parallel;
 use bench_runner::store::space::free_bytes;
 use bench_runner::system::IS_LINUX;
 
-use super::{Finding, Severity};
+use super::{CheckResult, Severity};
 
 /// The approximate size of the files that one Maelstrom run writes.
 const BYTES_PER_RUN: u64 = 15 << 20;
@@ -17,13 +17,13 @@ const BYTES_PER_RUN: u64 = 15 << 20;
 const MAX_TIMER_LATENESS: Duration = Duration::from_millis(2);
 
 /// Checks that the file system of `directory`, which need not exist yet, has space for `runs` runs.
-pub fn disk(directory: &Path, runs: usize) -> Finding {
+pub fn disk(directory: &Path, runs: usize) -> CheckResult {
     let shown = directory.display();
     let free = match free_bytes(directory) {
         Ok(free) => free,
         Err(error) => {
             let text = format!("cannot find out how much space {shown} has: {error}");
-            return Finding::fault("disk", text, format!("df -h {shown}")).softened();
+            return CheckResult::fault("disk", text, format!("df -h {shown}")).softened();
         }
     };
     let needed = BYTES_PER_RUN.saturating_mul(runs as u64);
@@ -35,27 +35,27 @@ pub fn disk(directory: &Path, runs: usize) -> Finding {
         needed >> 20
     );
     if free < needed {
-        Finding::fault(
+        CheckResult::fault(
             "disk",
             text,
             "free some space, or use another --out or --keep failed",
         )
     } else {
-        Finding::fine("disk", text)
+        CheckResult::fine("disk", text)
     }
 }
 
 /// Checks that the machine has a core for each parallel run.
-pub fn cores(jobs: NonZeroUsize) -> Finding {
+pub fn cores(jobs: NonZeroUsize) -> CheckResult {
     let cores = parallel::cores().get();
     if jobs.get() > cores {
         let text = format!(
             "{} for {jobs} parallel runs, which would slow each other down",
             count(cores, "core")
         );
-        Finding::fault("cores", text, format!("--jobs {cores}")).softened()
+        CheckResult::fault("cores", text, format!("--jobs {cores}")).softened()
     } else {
-        Finding::fine(
+        CheckResult::fine(
             "cores",
             format!("{cores} for {}", count(jobs.get(), "parallel run")),
         )
@@ -63,7 +63,7 @@ pub fn cores(jobs: NonZeroUsize) -> Finding {
 }
 
 /// Checks that timers fire on time, by measuring the median overshoot of 21 short sleeps.
-pub fn timers() -> Finding {
+pub fn timers() -> CheckResult {
     const SLEEP: Duration = Duration::from_millis(1);
     let mut lateness: Vec<Duration> = (0..21).map(|_| measure_overshoot(SLEEP)).collect();
     lateness.sort_unstable();
@@ -77,26 +77,26 @@ fn measure_overshoot(duration: Duration) -> Duration {
     begun.elapsed().saturating_sub(duration)
 }
 
-fn assess_timers(median: Duration) -> Finding {
+fn assess_timers(median: Duration) -> CheckResult {
     let text = format!("timers are {} µs late (median)", median.as_micros());
     if median <= MAX_TIMER_LATENESS {
-        return Finding::fine("timers", text);
+        return CheckResult::fine("timers", text);
     }
     let text = format!("{text}; measured latencies include that delay");
     let remedy = match bench_runner::runner::probe::can_simulate() {
         Ok(()) => "stop other programs on this machine, or use --engine simulated",
         Err(_) => "stop other programs on this machine",
     };
-    Finding {
+    CheckResult {
         severity: Severity::Note,
-        ..Finding::fault("timers", text, remedy)
+        ..CheckResult::fault("timers", text, remedy)
     }
 }
 
 /// Checks that the wall clock shows a plausible date and advances as fast as the monotonic clock.
 ///
 /// The wall clock timestamps rows and logs; latencies use the monotonic clock.
-pub fn clock() -> Finding {
+pub fn clock() -> CheckResult {
     const SAMPLE_PERIOD: Duration = Duration::from_millis(100);
     let (begun, wall) = (Instant::now(), SystemTime::now());
     std::thread::sleep(SAMPLE_PERIOD);
@@ -107,7 +107,7 @@ pub fn clock() -> Finding {
 
 /// Checks a sample of the wall clock. While the monotonic clock advanced by `elapsed`, the wall clock
 /// advanced by `wall` (`None` if it went backwards) and ended at `now`.
-fn assess_clock(elapsed: Duration, wall: Option<Duration>, now: SystemTime) -> Finding {
+fn assess_clock(elapsed: Duration, wall: Option<Duration>, now: SystemTime) -> CheckResult {
     /// The maximum difference between the two clocks. Gradual adjustment by NTP causes far less.
     const MAX_DRIFT: Duration = Duration::from_millis(10);
     /// The earliest plausible time: 2025-01-01 UTC, which is before this program was written.
@@ -117,7 +117,7 @@ fn assess_clock(elapsed: Duration, wall: Option<Duration>, now: SystemTime) -> F
     } else {
         "sudo sntp -sS time.apple.com"
     };
-    let fault = |text: String| Finding::fault("clock", text, remedy).softened();
+    let fault = |text: String| CheckResult::fault("clock", text, remedy).softened();
     if now
         .duration_since(SystemTime::UNIX_EPOCH)
         .is_ok_and(|since| since < MIN_UNIX_TIME)
@@ -127,7 +127,7 @@ fn assess_clock(elapsed: Duration, wall: Option<Duration>, now: SystemTime) -> F
         );
     }
     match wall {
-        Some(wall) if wall.abs_diff(elapsed) <= MAX_DRIFT => Finding::fine(
+        Some(wall) if wall.abs_diff(elapsed) <= MAX_DRIFT => CheckResult::fine(
             "clock",
             "the wall clock is as fast as the monotonic clock".to_owned(),
         ),

@@ -2,7 +2,7 @@
 
 use bench_harness::settings::{Fault, Faults};
 
-use super::Finding;
+use super::CheckResult;
 use crate::engine::locate;
 use crate::engine::locate::Launcher;
 
@@ -10,9 +10,9 @@ use crate::engine::locate::Launcher;
 pub(crate) const EXPECTED: &str = "0.2.4";
 
 /// Checks that Maelstrom's jar is readable and has the [`EXPECTED`] version.
-pub fn check(launcher: &Launcher) -> Finding {
+pub fn check(launcher: &Launcher) -> CheckResult {
     let shown = &launcher.shown;
-    let fault = |text| Finding::fault("maelstrom", text, download());
+    let fault = |text| CheckResult::fault("maelstrom", text, download());
     let Some(jar) = launcher.jar() else {
         let text = format!(
             "{shown}; there is no lib/maelstrom.jar next to it, so its version is not known"
@@ -22,7 +22,7 @@ pub fn check(launcher: &Launcher) -> Finding {
     let name = jar.display();
     match locate::version(&jar) {
         Ok(Some(version)) if version == EXPECTED => {
-            Finding::fine("maelstrom", format!("v{version}, {shown}"))
+            CheckResult::fine("maelstrom", format!("v{version}, {shown}"))
         }
         Ok(Some(version)) => fault(format!(
             "v{version}, {shown}; bench-cli was validated against v{EXPECTED}"
@@ -37,7 +37,7 @@ pub fn check(launcher: &Launcher) -> Finding {
 ///
 /// Every version supports partitions; other faults must be listed in its help. If the help is unavailable,
 /// the faults are assumed to be supported.
-pub fn lacks(launcher: &Launcher, faults: Faults) -> Option<Finding> {
+pub fn lacks(launcher: &Launcher, faults: Faults) -> Option<CheckResult> {
     let others = faults.without(Fault::Partition);
     if others.is_empty() {
         return None;
@@ -54,7 +54,7 @@ pub fn lacks(launcher: &Launcher, faults: Faults) -> Option<Finding> {
     let lacked = Faults::of(others.kinds().filter(|fault| !known.contains(fault.name())));
     (!lacked.is_empty()).then(|| {
         let text = format!("{} has no --nemesis {lacked}", launcher.shown);
-        Finding::fault("maelstrom", text, "use --engine embedded or simulated")
+        CheckResult::fault("maelstrom", text, "use --engine embedded or simulated")
     })
 }
 
@@ -80,7 +80,7 @@ mod tests {
     use crate::preflight::Severity;
 
     /// Checks a Maelstrom installation whose jar contains `files`.
-    fn check_jar(files: &[(&str, &str)]) -> Finding {
+    fn check_jar(files: &[(&str, &str)]) -> CheckResult {
         with_jar(files, check_folder)
     }
 
@@ -98,7 +98,7 @@ mod tests {
         ask(folder.path())
     }
 
-    fn check_folder(folder: &Path) -> Finding {
+    fn check_folder(folder: &Path) -> CheckResult {
         check(&launcher(folder))
     }
 

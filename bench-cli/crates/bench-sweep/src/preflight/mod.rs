@@ -1,7 +1,7 @@
 //! Checks that run before a sweep, so that a problem costs seconds instead of a night of failed runs.
 //!
 //! [`node`] checks the node's program, [`maelstrom`] the Maelstrom installation, [`tools`] the programs that
-//! Maelstrom calls, and [`machine`] disk, cores and clocks. Each returns [`Finding`]s; the caller decides
+//! Maelstrom calls, and [`machine`] disk, cores and clocks. Each returns [`CheckResult`]s; the caller decides
 //! what to print and whether to continue.
 
 pub mod machine;
@@ -14,7 +14,7 @@ use std::fmt;
 
 /// The result of one check.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Finding {
+pub struct CheckResult {
     /// What was checked, such as `disk` or `java`.
     pub subject: String,
     /// Whether a sweep would work.
@@ -25,7 +25,7 @@ pub struct Finding {
     pub remedy: Option<String>,
 }
 
-/// How serious a [`Finding`] is.
+/// How serious a [`CheckResult`] is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Severity {
     /// The check passed.
@@ -36,10 +36,10 @@ pub enum Severity {
     Fault,
 }
 
-impl Finding {
+impl CheckResult {
     /// Creates a finding for a check that passed.
-    pub fn fine(subject: impl Into<String>, text: impl Into<String>) -> Finding {
-        Finding {
+    pub fn fine(subject: impl Into<String>, text: impl Into<String>) -> CheckResult {
+        CheckResult {
             subject: subject.into(),
             severity: Severity::Fine,
             text: text.into(),
@@ -52,8 +52,8 @@ impl Finding {
         subject: impl Into<String>,
         text: impl Into<String>,
         remedy: impl Into<String>,
-    ) -> Finding {
-        Finding {
+    ) -> CheckResult {
+        CheckResult {
             subject: subject.into(),
             severity: Severity::Fault,
             text: text.into(),
@@ -63,8 +63,8 @@ impl Finding {
 
     /// Lowers the severity to at most [`Severity::Note`].
     #[must_use]
-    pub(crate) fn softened(self) -> Finding {
-        Finding {
+    pub(crate) fn softened(self) -> CheckResult {
+        CheckResult {
             severity: self.severity.min(Severity::Note),
             ..self
         }
@@ -76,7 +76,7 @@ impl Finding {
     }
 }
 
-impl fmt::Display for Finding {
+impl fmt::Display for CheckResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let severity = match self.severity {
             Severity::Fine => "ok",

@@ -12,16 +12,16 @@ use bench_runner::options::shell;
 use bench_runner::options::usage::node_flags;
 use bench_runner::program::{self, Unrunnable};
 use bench_runner::runner::probe;
-use bench_runner::runner::probe::Refusal;
-use bench_runner::runner::short_run::Interrupted;
+use bench_runner::runner::probe::InitFailure;
+use bench_runner::runner::short_run::ShortRunInterrupted;
 use bench_runner::store::abort::on_one_line;
 
-use super::Finding;
+use super::CheckResult;
 use crate::engine::programs::Programs;
 
 /// Starts the first node of a run with `settings`, and sends it `init`. The finding has
 /// [`Severity::Fault`](super::Severity::Fault) only if no run could use the node.
-pub fn check(node: &NodeCommand, settings: &Settings) -> Result<Finding, Interrupted> {
+pub fn check(node: &NodeCommand, settings: &Settings) -> Result<CheckResult, ShortRunInterrupted> {
     Ok(match probe::probe(node, settings)? {
         Ok(took) => {
             let text = format!(
@@ -29,7 +29,7 @@ pub fn check(node: &NodeCommand, settings: &Settings) -> Result<Finding, Interru
                 name_of(node),
                 took.as_millis()
             );
-            Finding::fine("node", text)
+            CheckResult::fine("node", text)
         }
         Err(refusal) => failed_probe(node, settings, &refusal),
     })
@@ -38,10 +38,10 @@ pub fn check(node: &NodeCommand, settings: &Settings) -> Result<Finding, Interru
 /// After a failed [`check`], tries the node with its durations in another format, such as `50ms` instead of
 /// `50`. If the node then starts, changes the finding's advice to suggest that format.
 pub fn suggest_format(
-    finding: &mut Finding,
+    finding: &mut CheckResult,
     spec: &SweepSpec,
     programs: &Programs,
-) -> Result<(), Interrupted> {
+) -> Result<(), ShortRunInterrupted> {
     if !finding.is_fault() {
         return Ok(());
     }
@@ -133,7 +133,7 @@ pub fn check_workload(
     node: &NodeCommand,
     run: &Settings,
     workload: WorkloadKind,
-) -> Result<Vec<Finding>, Interrupted> {
+) -> Result<Vec<CheckResult>, ShortRunInterrupted> {
     // This is the run of `test_command`. Every workload can use its clients.
     let settings = Settings {
         workload,
@@ -145,7 +145,7 @@ pub fn check_workload(
     };
     Ok(match probe::try_workload(node, &settings) {
         Ok(faults) if faults.is_empty() => {
-            vec![Finding::fine(
+            vec![CheckResult::fine(
                 "requests",
                 format!("{} answers the requests of {workload}", name_of(node)),
             )]
@@ -154,7 +154,7 @@ pub fn check_workload(
             .iter()
             .map(|found| request_fault(node, workload, &found.what, found.remedy))
             .collect(),
-        Err(RunError::Interrupted(signal)) => return Err(Interrupted(signal)),
+        Err(RunError::Interrupted(signal)) => return Err(ShortRunInterrupted(signal)),
         Err(error) => {
             let remedy = if let RunError::SetUp { tail, .. } = &error {
                 tail.remedy()
@@ -180,18 +180,18 @@ fn request_fault(
     workload: WorkloadKind,
     problem: &str,
     remedy: Option<&str>,
-) -> Finding {
+) -> CheckResult {
     let text = format!("{} under {workload}: {problem}", name_of(node));
     let remedy = match remedy {
         Some(remedy) => remedy.to_owned(),
         None => format!("see how {workload} works in Maelstrom's doc/workloads.md"),
     };
-    Finding::fault("requests", text, remedy)
+    CheckResult::fault("requests", text, remedy)
 }
 
 /// Builds the finding for a node that failed to start or to answer `init`.
-fn failed_probe(node: &NodeCommand, settings: &Settings, refusal: &Refusal) -> Finding {
-    let Refusal {
+fn failed_probe(node: &NodeCommand, settings: &Settings, refusal: &InitFailure) -> CheckResult {
+    let InitFailure {
         error,
         warning,
         may_await_others,
@@ -205,7 +205,7 @@ fn failed_probe(node: &NodeCommand, settings: &Settings, refusal: &Refusal) -> F
     if let (RunError::Launch { .. } | RunError::Node { .. }, Some(problem)) =
         (error, Unrunnable::explain(&node.bin, launch_error))
     {
-        return Finding::fault("node", format!("{bin} {problem}"), problem.remedy);
+        return CheckResult::fault("node", format!("{bin} {problem}"), problem.remedy);
     }
     let mut text = format!("{bin} does not answer init: {}", with_stderr(error));
     let remedy = if let RunError::SetUp { tail, .. } = error {
@@ -222,7 +222,7 @@ fn failed_probe(node: &NodeCommand, settings: &Settings, refusal: &Refusal) -> F
     let remedy = remedy
         .map(str::to_owned)
         .or_else(|| error.missing_file_hint());
-    let finding = Finding::fault(
+    let finding = CheckResult::fault(
         "node",
         text,
         remedy.unwrap_or_else(|| manual_command(node, settings)),
@@ -290,7 +290,7 @@ mod tests {
         )
     }
 
-    fn check_among(node: &NodeCommand, node_count: usize) -> Finding {
+    fn check_among(node: &NodeCommand, node_count: usize) -> CheckResult {
         let settings = Settings {
             node_count,
             ..Settings::default()
@@ -299,7 +299,7 @@ mod tests {
     }
 
     /// Checks a node program whose file contains `text`.
-    fn found(text: &[u8], mode: u32) -> Finding {
+    fn found(text: &[u8], mode: u32) -> CheckResult {
         let (_folder, node) = node(text, mode);
         check_among(&node, 3)
     }
@@ -415,7 +415,7 @@ mod tests {
     }
 
     /// Runs the command that a finding suggests. Returns its exit status and output.
-    fn paste(finding: &Finding) -> (Option<i32>, String) {
+    fn paste(finding: &CheckResult) -> (Option<i32>, String) {
         let remedy = finding.remedy.as_deref().unwrap();
         let command = remedy.split_once("empty folder: ").unwrap().1;
         let temporary = tempfile::tempdir().unwrap();

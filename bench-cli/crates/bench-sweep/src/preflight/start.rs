@@ -4,11 +4,11 @@ use std::ffi::OsStr;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use bench_data::record::Outcome;
+use bench_data::record::RunOutcome;
 use bench_runner::options::jvm::OPTION_VARIABLES;
 
 use super::tools::install;
-use super::{Finding, maelstrom};
+use super::{CheckResult, maelstrom};
 use crate::engine::environment::Environment;
 use crate::engine::jvm;
 use crate::engine::locate::{Launcher, java_complaint};
@@ -68,16 +68,16 @@ impl StartCheck {
     }
 
     /// Waits until Maelstrom has printed its help. If it fails instead, finds out what is to blame.
-    pub(crate) fn run(&self) -> Finding {
+    pub(crate) fn run(&self) -> CheckResult {
         let Some(output) = output_if_failed(self.help()) else {
-            return Finding::fine("java", "starts Maelstrom");
+            return CheckResult::fine("java", "starts Maelstrom");
         };
 
         if !self.is_users_script() {
             return self.explain_help(&output);
         }
         self.fault_of_script(&output).unwrap_or_else(|| {
-            Finding::fine(
+            CheckResult::fine(
                 "java",
                 "your script has no `test --help`, so its first run is the check",
             )
@@ -85,7 +85,7 @@ impl StartCheck {
     }
 
     /// Finds out whether Java or its variables have made the engine fail in the `first` run.
-    pub(crate) fn after_failure(&self, first: &Outcome) -> Finding {
+    pub(crate) fn after_failure(&self, first: &RunOutcome) -> CheckResult {
         if !self.is_users_script() {
             return self.run();
         }
@@ -95,11 +95,11 @@ impl StartCheck {
         let fault = help
             .flatten()
             .and_then(|output| self.fault_of_script(&output));
-        fault.unwrap_or_else(|| Finding::fine("maelstrom", "starts"))
+        fault.unwrap_or_else(|| CheckResult::fine("maelstrom", "starts"))
     }
 
     /// Explains the `output` of a user's script whose `--help` has failed. Returns `None` if it may only lack that flag.
-    fn fault_of_script(&self, output: &str) -> Option<Finding> {
+    fn fault_of_script(&self, output: &str) -> Option<CheckResult> {
         if SIGNS_OF_BROKEN_SCRIPT
             .iter()
             .any(|sign| output.contains(sign))
@@ -112,7 +112,7 @@ impl StartCheck {
     }
 
     /// Finds out why Maelstrom has printed `output` in place of its help.
-    fn explain_help(&self, output: &str) -> Finding {
+    fn explain_help(&self, output: &str) -> CheckResult {
         let program = if self.launcher.is_java() {
             self.launcher.program.as_os_str()
         } else {
@@ -136,7 +136,7 @@ impl StartCheck {
             self.launcher.shown,
             java_complaint(output)
         );
-        Finding::fault("maelstrom", text, maelstrom::download())
+        CheckResult::fault("maelstrom", text, maelstrom::download())
     }
 
     fn help(&self) -> Command {
@@ -147,11 +147,11 @@ impl StartCheck {
 }
 
 /// Checks that Java, which is `program`, starts without Maelstrom.
-pub(super) fn check_java(program: &OsStr, environment: &Environment) -> Finding {
+pub(super) fn check_java(program: &OsStr, environment: &Environment) -> CheckResult {
     let version = || version_command(program, environment);
 
     match output_if_failed(version()) {
-        None => Finding::fine("java", "starts"),
+        None => CheckResult::fine("java", "starts"),
         Some(output) => {
             let remedy = correct_variables(version, environment);
             java_fault(&output, remedy.unwrap_or_else(|| install("java")))
@@ -167,8 +167,8 @@ fn version_command(java: &OsStr, environment: &Environment) -> Command {
     command
 }
 
-fn java_fault(output: &str, remedy: String) -> Finding {
-    Finding::fault(
+fn java_fault(output: &str, remedy: String) -> CheckResult {
+    CheckResult::fault(
         "java",
         format!("does not start: {}", java_complaint(output)),
         remedy,

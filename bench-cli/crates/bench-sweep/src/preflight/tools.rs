@@ -2,14 +2,14 @@
 
 use bench_runner::system::IS_LINUX;
 
-use super::Finding;
+use super::CheckResult;
 use super::start::{StartCheck, check_java};
 use crate::engine::environment::Environment;
 use crate::engine::jvm::is_users_script;
 use crate::engine::locate::Launcher;
 
 /// Checks that Java starts and that git, gnuplot and dot are on `PATH`. Only what every run needs is a fault.
-pub fn check(launcher: Option<&Launcher>) -> Vec<Finding> {
+pub fn check(launcher: Option<&Launcher>) -> Vec<CheckResult> {
     let environment = Environment::default();
     let java = match launcher {
         Some(launcher) => StartCheck::new(launcher, &environment).run(),
@@ -24,7 +24,10 @@ pub fn check(launcher: Option<&Launcher>) -> Vec<Finding> {
 }
 
 /// Checks that the programs which every run of Maelstrom calls are on the `PATH` of `environment`.
-pub(crate) fn check_path(launcher: Option<&Launcher>, environment: &Environment) -> [Finding; 2] {
+pub(crate) fn check_path(
+    launcher: Option<&Launcher>,
+    environment: &Environment,
+) -> [CheckResult; 2] {
     let findings = [
         require(
             "git",
@@ -38,16 +41,16 @@ pub(crate) fn check_path(launcher: Option<&Launcher>, environment: &Environment)
         ),
     ];
     if launcher.is_some_and(is_users_script) {
-        findings.map(Finding::softened)
+        findings.map(CheckResult::softened)
     } else {
         findings
     }
 }
 
-fn require(program: &str, consequence: &str, environment: &Environment) -> Finding {
+fn require(program: &str, consequence: &str, environment: &Environment) -> CheckResult {
     match environment.on_path(program) {
-        Some(path) => Finding::fine(program, path.display().to_string()),
-        None => Finding::fault(
+        Some(path) => CheckResult::fine(program, path.display().to_string()),
+        None => CheckResult::fault(
             program,
             format!("not on PATH; {consequence}"),
             install(program),

@@ -8,7 +8,7 @@ use bench_data::spec::file::SPEC_FILE;
 use bench_source::Source;
 
 use super::node_files::StoredList;
-use super::versions::History;
+use super::versions::VersionHistory;
 use super::versions::history::has_measured_source;
 use super::{Snapshot, todays_code, typed_here};
 
@@ -46,7 +46,7 @@ pub fn read_defaults(stored: &Snapshot) -> anyhow::Result<Option<StoredDefaults>
 pub fn compare_source(
     defaults: &StoredDefaults,
     stored: &Snapshot,
-    history: &History,
+    history: &VersionHistory,
     source: &mut Source,
 ) -> CodeChange {
     let table = defaults.description.build.source.as_ref();

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use anyhow::Context as _;
 use bench_data::record::RunRecord;
-use bench_data::record::all_runs::{self, ALL_RUNS_FILE, Entry};
+use bench_data::record::all_runs::{self, ALL_RUNS_FILE, AttemptRow};
 use bench_runner::errln;
 use bench_runner::listing::free_folder_beside;
 
@@ -17,7 +17,7 @@ use super::record::fingerprint;
 /// Writes `entries`, each with the user's fields for its run. `rows` are those of `sweep.csv`.
 pub(super) fn write_with_notes(
     root: &Path,
-    entries: &mut [Entry],
+    entries: &mut [AttemptRow],
     rows: &[RunRecord],
 ) -> anyhow::Result<()> {
     match all_runs::read(root) {
@@ -40,7 +40,7 @@ pub(super) fn write_with_notes(
 }
 
 /// Returns a key for an attempt. The key stays the same if a spreadsheet saves the file, or if the run is repeated.
-fn key(entry: &Entry) -> impl Ord + Hash + use<> {
+fn key(entry: &AttemptRow) -> impl Ord + Hash + use<> {
     let run = &entry.record.run;
     (
         fingerprint(&entry.record),
@@ -50,7 +50,7 @@ fn key(entry: &Entry) -> impl Ord + Hash + use<> {
     )
 }
 
-fn have_same_attempts(stored: &[Entry], entries: &[Entry]) -> bool {
+fn have_same_attempts(stored: &[AttemptRow], entries: &[AttemptRow]) -> bool {
     let [before, after] = [stored, entries].map(|entries| {
         let mut attempts: Vec<_> = entries
             .iter()
@@ -70,8 +70,8 @@ fn have_same_attempts(stored: &[Entry], entries: &[Entry]) -> bool {
     before == after
 }
 
-fn move_notes(stored: &mut [Entry], entries: &mut [Entry]) {
-    let mut annotated: HashMap<_, &mut Entry> = stored
+fn move_notes(stored: &mut [AttemptRow], entries: &mut [AttemptRow]) {
+    let mut annotated: HashMap<_, &mut AttemptRow> = stored
         .iter_mut()
         .filter(|entry| !entry.notes.is_empty())
         .map(|entry| ((key(entry), entry.record.run.configuration()), entry))

@@ -21,7 +21,7 @@ use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
 use bench_analysis::SweepRuns;
-use bench_analysis::advice::Verdict;
+use bench_analysis::advice::LimitVerdict;
 use bench_analysis::grid_plan::GridPlan;
 use bench_analysis::plan::tune::assess_check;
 use bench_analysis::runs::is_tried_with_partitions;
@@ -518,7 +518,7 @@ fn derive_from_checks(manifest: &mut Manifest, sweep: &SweepFolder<'_>, spec: &S
         };
 
         manifest.tuned = Some(limits.clone());
-        if assessed.verdict == Verdict::Pass {
+        if assessed.verdict == LimitVerdict::Pass {
             manifest.confirm(Confirmed {
                 check: check.into(),
                 scenario: String::new(),

@@ -6,7 +6,7 @@ use std::path::Path;
 use anyhow::ensure;
 use bench_analysis::SweepRuns;
 use bench_analysis::runs::{NodeVariant, Purpose};
-use bench_data::record::all_runs::{self, ALL_RUNS_FILE, Entry};
+use bench_data::record::all_runs::{self, ALL_RUNS_FILE, AttemptRow};
 use bench_data::record::attempts::is_same_attempt;
 use bench_data::record::{LATENCIES_FILE, Load, RunRecord, csv_file};
 use bench_data::spec::Node;
@@ -24,7 +24,7 @@ pub(super) struct Record {
     pub(crate) index: Index,
     /// The sweep's own spec, from which those of the parts differ.
     pub(crate) spec: Table,
-    entries: Vec<Entry>,
+    entries: Vec<AttemptRow>,
 }
 
 impl Record {
@@ -48,7 +48,7 @@ impl Record {
         }))
     }
 
-    pub(crate) fn entries_of(&self, part: &Path) -> impl Iterator<Item = &Entry> {
+    pub(crate) fn entries_of(&self, part: &Path) -> impl Iterator<Item = &AttemptRow> {
         self.entries
             .iter()
             .filter(move |entry| entry.stored_in.iter().any(|folder| folder == part))
@@ -81,9 +81,9 @@ pub(super) fn fingerprint(record: &RunRecord) -> String {
 }
 
 /// Hashes the entries, in whatever order they are.
-fn checksum(entries: &[Entry]) -> String {
+fn checksum(entries: &[AttemptRow]) -> String {
     let mut lines = Vec::new();
-    for Entry {
+    for AttemptRow {
         record,
         retried,
         stored_in,
@@ -172,7 +172,7 @@ pub(super) fn write(stored: Snapshot, sweep: &SweepRuns) -> anyhow::Result<Snaps
                 && is_same_attempt(&known.record, &attempt.record)
         });
         if !is_known && attempt.purpose != Purpose::Probe {
-            entries.push(Entry {
+            entries.push(AttemptRow {
                 record: attempt.record,
                 purpose: attempt.purpose.name().to_owned(),
                 forecast: attempt.variant.name().to_owned(),
@@ -194,7 +194,7 @@ fn entries_of(
     part: &SweepFolder<'_>,
     rows: Vec<RunRecord>,
     sweep: &SweepRuns,
-) -> anyhow::Result<Vec<Entry>> {
+) -> anyhow::Result<Vec<AttemptRow>> {
     let replaced = part
         .replaced()?
         .into_iter()
@@ -213,7 +213,7 @@ fn entries_of(
             }
             purpose => purpose,
         };
-        entries.push(Entry {
+        entries.push(AttemptRow {
             record,
             purpose: purpose.name().to_owned(),
             forecast: variant.name().to_owned(),

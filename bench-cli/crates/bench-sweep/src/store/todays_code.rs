@@ -6,7 +6,7 @@ use bench_analysis::SweepRuns;
 use bench_analysis::Today;
 use bench_data::spec::description::Build;
 use bench_data::spec::{Node, SweepSpec};
-use bench_source::{NodeFiles, NodeFolder, Profile, Purpose, Recipe, Source, Trust};
+use bench_source::{BuildProfile, NodeFiles, NodeFolder, Recipe, Source, Trust, WantedNode};
 
 use super::Snapshot;
 use super::code::{Code, Entry, Program, TodaysCode};
@@ -168,12 +168,18 @@ fn open_source(runs: &SweepRuns, folder: &Path, spec: &SweepSpec, build: &Build)
         command: build.command(),
         bin: bin.as_deref(),
     };
-    let purpose = Purpose {
+    let purpose = WantedNode {
         challenge: spec.limits.last().and_then(|limits| limits.challenge),
         workload: runs.grid().first().map(|row| row.settings().workload),
-        ..Purpose::default()
+        ..WantedNode::default()
     };
-    Source::open(recipe, purpose, Profile::Release, Trust::default(), true)
-        .inspect_err(|error| log::debug!("{} is not opened: {error:#}", program.display()))
-        .ok()
+    Source::open(
+        recipe,
+        purpose,
+        BuildProfile::Release,
+        Trust::default(),
+        true,
+    )
+    .inspect_err(|error| log::debug!("{} is not opened: {error:#}", program.display()))
+    .ok()
 }

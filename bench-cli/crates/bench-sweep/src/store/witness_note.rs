@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use bench_runner::runner::figures::Figures;
+use bench_runner::runner::figures::ShortRunTotals;
 use serde::{Deserialize, Serialize};
 
 use super::behaviour::{self, Behaviour, Sample};
@@ -17,11 +17,11 @@ pub(crate) struct WitnessNote {
     pub(crate) start_date: String,
     /// The value of each parameter, by its name.
     pub(crate) values: BTreeMap<String, String>,
-    pub(crate) outcomes: Vec<Figures>,
+    pub(crate) outcomes: Vec<ShortRunTotals>,
 }
 
-impl From<Figures> for Sample {
-    fn from(figures: Figures) -> Sample {
+impl From<ShortRunTotals> for Sample {
+    fn from(figures: ShortRunTotals) -> Sample {
         Sample {
             figures: figures.totals().map(|total| total as f64).into(),
             has_failed: figures.has_failed,
@@ -31,13 +31,13 @@ impl From<Figures> for Sample {
 
 impl WitnessNote {
     /// See [`behaviour::compare`].
-    pub(crate) fn compare(&self, today: impl Iterator<Item = Figures>) -> Behaviour {
+    pub(crate) fn compare(&self, today: impl Iterator<Item = ShortRunTotals>) -> Behaviour {
         let noted: Vec<Sample> = self.outcomes.iter().copied().map(Sample::from).collect();
         behaviour::compare(&noted, today.map(Sample::from))
     }
 
     /// Notes further outcomes of the same node.
-    pub(crate) fn add(&mut self, outcomes: impl IntoIterator<Item = Figures>) {
+    pub(crate) fn add(&mut self, outcomes: impl IntoIterator<Item = ShortRunTotals>) {
         for figures in outcomes {
             if self.outcomes.len() < MAX_OUTCOMES && !self.has(figures) {
                 self.outcomes.push(figures);
@@ -53,7 +53,7 @@ impl WitnessNote {
         }
     }
 
-    fn has(&self, figures: Figures) -> bool {
+    fn has(&self, figures: ShortRunTotals) -> bool {
         let sample = Sample::from(figures);
         self.outcomes
             .iter()

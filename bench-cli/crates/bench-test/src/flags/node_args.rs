@@ -12,7 +12,9 @@ use bench_runner::options::secrets;
 use bench_runner::options::setting_table::SettingDef;
 use bench_runner::options::template::{self, BATCH_TIMEOUT};
 use bench_runner::options::usage::{BATCH_TIMEOUT_VARIABLE, UsageError, ensure_one_timeout};
-use bench_source::{Conditions, Effort, Found, Profile, Purpose, Recipe, Source, Timer, Trust};
+use bench_source::{
+    BuildProfile, Effort, Found, Recipe, Source, TimeoutRole, TrialSettings, Trust, WantedNode,
+};
 use clap::{ArgGroup, Args};
 
 use super::shared::{BatcherArgs, BuildArgs, LaunchArgs, SourceArgs, variable};
@@ -110,7 +112,7 @@ impl NodeArgs {
         &self,
         node: &mut NodeCommand,
         build: &BuildArgs,
-        (settings, purpose): (&Settings, Purpose<'_>),
+        (settings, purpose): (&Settings, WantedNode<'_>),
         trailing: &[String],
         is_quiet: bool,
     ) -> anyhow::Result<()> {
@@ -137,7 +139,13 @@ impl NodeArgs {
         {
             bail!(UsageError::new(vary.without_values()));
         }
-        let mut source = Source::open(recipe, purpose, Profile::Debug, Trust::Trusted, is_quiet)?;
+        let mut source = Source::open(
+            recipe,
+            purpose,
+            BuildProfile::Debug,
+            Trust::Trusted,
+            is_quiet,
+        )?;
         source.select(&self.source.vary, &[])?;
         let LaunchArgs {
             node_args,
@@ -159,13 +167,13 @@ impl NodeArgs {
             .try_for_each(|name| source.vary_namesake(name))?;
         let mut found = Found::default();
         if unused.contains(&BATCH_TIMEOUT) && !batcher {
-            let conditions = Conditions {
+            let conditions = TrialSettings {
                 settings,
                 node,
                 values: &values,
             };
             found = source.find_timeout(&conditions, Effort::Experiment, &|_| ())?;
-            ensure!(found.timer != Timer::None, found.refusal());
+            ensure!(found.timer != TimeoutRole::None, found.refusal());
             if !source.varies(BATCH_TIMEOUT) {
                 ensure_one_timeout(&node.env)?;
             }

@@ -15,7 +15,7 @@ use bench_runner::options::size_limits::{MAX_JOBS, MAX_RUNS, MAX_SOAK_RUNS, coun
 use bench_runner::options::usage::UsageError;
 use bench_runner::options::value_list::ValueList;
 use bench_runner::parallel::cores;
-use bench_source::Purpose;
+use bench_source::WantedNode;
 use clap::{Arg, Args};
 
 use super::no_effect;
@@ -143,10 +143,10 @@ impl SearchArgs {
             &self.build,
             (
                 &search.settings,
-                Purpose {
+                WantedNode {
                     challenge: challenge.map(|challenge| challenge.name),
                     workload: Some(search.settings.workload),
-                    ..Purpose::default()
+                    ..WantedNode::default()
                 },
             ),
             &self.trailing_args,
@@ -259,7 +259,7 @@ mod tests {
     use clap::FromArgMatches as _;
 
     use super::*;
-    use crate::flags::test_args::Invocation;
+    use crate::flags::test_args::TestInvocation;
     use crate::search::Trial;
     use crate::suite::TestCase;
 
@@ -295,7 +295,7 @@ mod tests {
                     .render(Reader::Anyone);
                 let words = shlex::split(&command).expect("a command");
                 let words: Vec<_> = words[2..].iter().map(Into::into).collect();
-                let config = Invocation::parse(&words)
+                let config = TestInvocation::parse(&words)
                     .expect("flags")
                     .0
                     .suite

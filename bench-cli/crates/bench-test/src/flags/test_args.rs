@@ -10,7 +10,7 @@ use std::sync::Arc;
 use anyhow::{Context as _, bail, ensure};
 use bench_harness::results::Plots;
 use bench_harness::settings::{Noise, Settings, node_names};
-use bench_runner::challenge::{self, Challenge, RunLimits, Stage, maelstrom_defaults};
+use bench_runner::challenge::{self, Challenge, ChallengeStage, RunLimits, maelstrom_defaults};
 use bench_runner::config::{CrashPoint, TestConfig, Verbosity};
 use bench_runner::error::RunError;
 use bench_runner::options::command_line::CommandLine;
@@ -47,7 +47,7 @@ pub const BAD_ARGUMENTS_STATUS: u8 = 254;
 
 /// A parsed `test` command line: the tests to run, and how to report their results.
 #[derive(Debug)]
-pub struct Invocation {
+pub struct TestInvocation {
     pub suite: TestSuite,
     pub format: TestFormat,
     /// Whether a passing test prints only its verdict and warnings.
@@ -91,12 +91,12 @@ impl TestFormat {
     }
 }
 
-impl Invocation {
+impl TestInvocation {
     /// Runs `--build`, and then parses the arguments, which matches a plan against the node. Leaves out the challenges that
     /// have no program; the roster names them.
     ///
     /// Only a typed `--build` counts: a plan file cannot run commands.
-    pub fn prepare(arguments: &[OsString]) -> Result<(Invocation, Roster), EarlyExit> {
+    pub fn prepare(arguments: &[OsString]) -> Result<(TestInvocation, Roster), EarlyExit> {
         if split_flag(arguments, "--build").0.is_some() {
             let args = TestArgs::from_arg_matches(&matches(arguments)?)?;
             if args.node_flags.source.source.is_none() {
@@ -104,11 +104,11 @@ impl Invocation {
                     .map_err(|error| failed_build(error, arguments))?;
             }
         }
-        Invocation::parse(arguments)
+        TestInvocation::parse(arguments)
     }
 
     /// Parses the arguments that follow `test`.
-    pub(crate) fn parse(arguments: &[OsString]) -> Result<(Invocation, Roster), EarlyExit> {
+    pub(crate) fn parse(arguments: &[OsString]) -> Result<(TestInvocation, Roster), EarlyExit> {
         let typed = arguments;
         let (replay, _) = split_flag(arguments, "--replay");
         let replay = replay
@@ -158,7 +158,7 @@ impl Invocation {
             Programs::build(&args, &challenges).map_err(|error| failed_build(error, typed))?;
 
         let mut case = |node: &NodeCommand,
-                        challenge: Option<(&'static Challenge, &'static Stage)>|
+                        challenge: Option<(&'static Challenge, &'static ChallengeStage)>|
          -> Result<TestCase, EarlyExit> {
             let stage = challenge.map(|(_, stage)| stage);
             let config = TestConfig {
@@ -166,7 +166,7 @@ impl Invocation {
                 ..args.config(stage)?
             };
             let name = stage
-                .map(Stage::flags)
+                .map(ChallengeStage::flags)
                 .into_iter()
                 .chain(shown(&arguments))
                 .collect::<Vec<_>>()
@@ -220,7 +220,7 @@ impl Invocation {
             quiet: is_quiet,
             verbose: is_verbose,
         } = args.verbosity;
-        let invocation = Invocation {
+        let invocation = TestInvocation {
             suite,
             format: args.format,
             is_quiet,
@@ -233,8 +233,8 @@ impl Invocation {
 
 /// Fails if a challenge has no program, since a caller without the roster would take it for passed.
 pub(crate) fn ensure_complete(
-    (invocation, roster): (Invocation, Roster),
-) -> Result<Invocation, EarlyExit> {
+    (invocation, roster): (TestInvocation, Roster),
+) -> Result<TestInvocation, EarlyExit> {
     if roster.obstacles().next().is_some() {
         return Err(UsageError::new(roster.describe_obstacles()).into());
     }
@@ -494,14 +494,14 @@ fn ignored() -> impl Iterator<Item = Arg> {
 impl TestArgs {
     /// Builds the test configuration. Starts from the challenge's settings, or from Maelstrom's defaults if
     /// there is no challenge, and applies the flags on top.
-    fn config(&self, stage: Option<&Stage>) -> anyhow::Result<TestConfig> {
+    fn config(&self, stage: Option<&ChallengeStage>) -> anyhow::Result<TestConfig> {
         ensure!(
             stage.is_some() || self.settings.given.contains_key("workload"),
             challenge::nothing_to_test()
         );
         let settings = self
             .settings
-            .applied_to(stage.map_or_else(maelstrom_defaults, Stage::settings))?;
+            .applied_to(stage.map_or_else(maelstrom_defaults, ChallengeStage::settings))?;
         let is_counted =
             self.settings.given.contains_key("node_count") || stage.is_some() && !self.has_names();
         let names = if is_counted {

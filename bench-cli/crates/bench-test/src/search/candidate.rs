@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bench_harness::schedule::Plan;
 use bench_harness::settings::Settings;
-use bench_runner::challenge::{Challenge, Stage, maelstrom_defaults};
+use bench_runner::challenge::{Challenge, ChallengeStage, maelstrom_defaults};
 
 use super::Trial;
 use super::aimed::Probes;
@@ -19,7 +19,7 @@ pub(super) struct Candidate {
     /// Whether the run is long and mild enough to be judged as `bench-cli test` would judge it. Other runs
     /// are checked only for incorrect behaviour, such as anomalies and crashes.
     pub(super) is_full_test: bool,
-    pub(super) challenge: Option<(&'static Challenge, &'static Stage)>,
+    pub(super) challenge: Option<(&'static Challenge, &'static ChallengeStage)>,
     /// The requests to add for a second run, if this one passes.
     pub(super) probes: Option<Probes>,
     /// Whether this is such a second run.

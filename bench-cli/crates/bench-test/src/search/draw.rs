@@ -7,7 +7,7 @@ use bench_harness::schedule::Plan;
 use bench_harness::settings::{
     Faults, Latency, MessageFaults, Nemesis, Noise, Settings, WorkloadKind,
 };
-use bench_runner::challenge::{Challenge, Stage};
+use bench_runner::challenge::{Challenge, ChallengeStage};
 
 use super::Trial;
 use super::candidate::Candidate;
@@ -162,7 +162,7 @@ impl Explorer {
         }
     }
 
-    fn with_allowed_faults(&self, stage: &Stage) -> Settings {
+    fn with_allowed_faults(&self, stage: &ChallengeStage) -> Settings {
         let (official, allowed) = (stage.settings(), self.search.settings.nemesis.faults);
         let faults = Faults::of(
             official
@@ -261,7 +261,7 @@ mod tests {
                 Knowledge::default(),
             );
             let drawn = (0..).zip(explorer.draw(0..runs.unwrap_or(40), &known, false));
-            let (numbers, stages): (Vec<u64>, Vec<&Stage>) = drawn
+            let (numbers, stages): (Vec<u64>, Vec<&ChallengeStage>) = drawn
                 .filter_map(|(number, run)| Some((number, run.challenge?.1)))
                 .take(2)
                 .unzip();

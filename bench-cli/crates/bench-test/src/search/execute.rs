@@ -15,7 +15,7 @@ use super::FailedTrial;
 use super::candidate::Candidate;
 use super::exercised::Exercised;
 use super::explorer::Session;
-use super::failure::{self, Failure};
+use super::failure::{self, TrialFailure};
 use super::knowledge::Observation;
 use super::ledger::ScratchRun;
 use crate::suite::TestCase;
@@ -27,7 +27,7 @@ const STORM_WEIGHT: u64 = 250;
 pub(super) struct Checked {
     pub(super) candidate: Candidate,
     pub(super) judgement: Judgement,
-    pub(super) failure: Option<Failure>,
+    pub(super) failure: Option<TrialFailure>,
     /// The run itself, while searching, if it has any finding. Whoever wants its files takes it.
     pub(super) run: Option<ScratchRun>,
     /// `None` while shrinking, and for a run without results.
@@ -45,7 +45,7 @@ impl Session<'_> {
     pub(super) fn first_failing(
         &self,
         candidates: impl Iterator<Item = Candidate> + Send,
-        like: Option<&Failure>,
+        like: Option<&TrialFailure>,
         watch: &mut dyn FnMut(&mut Checked),
     ) -> Result<Option<FailedTrial>, RunError> {
         let mut first = Ok(None);
@@ -81,7 +81,7 @@ impl Session<'_> {
     fn check_with_follow_up(
         &self,
         candidate: &Candidate,
-        like: Option<&Failure>,
+        like: Option<&TrialFailure>,
     ) -> Vec<Result<Checked, RunError>> {
         let mut first = self.check(candidate, like);
         let follow_up = first
@@ -93,7 +93,11 @@ impl Session<'_> {
             .collect()
     }
 
-    fn check(&self, candidate: &Candidate, like: Option<&Failure>) -> Result<Checked, RunError> {
+    fn check(
+        &self,
+        candidate: &Candidate,
+        like: Option<&TrialFailure>,
+    ) -> Result<Checked, RunError> {
         let mut checked = self.execute(candidate, self.clock)?;
         checked
             .failure
@@ -111,7 +115,7 @@ impl Session<'_> {
     }
 
     /// Returns whether a second run of `candidate` fails in the same way, or `None` if that cannot be told.
-    pub(super) fn recurs(&self, candidate: &Candidate, failure: &Failure) -> Option<bool> {
+    pub(super) fn recurs(&self, candidate: &Candidate, failure: &TrialFailure) -> Option<bool> {
         let again = self
             .execute(candidate, ClockKind::Simulated)
             .inspect_err(|error| log::debug!("a failed run is not repeated: {}", error.headline()))
@@ -168,7 +172,7 @@ impl Session<'_> {
             ..TestCase::new(config)
         };
         let judgement = failure::judgement(self.search, candidate, &case, &run);
-        let failure = Failure::from_candidate(candidate, &run, &judgement);
+        let failure = TrialFailure::from_candidate(candidate, &run, &judgement);
         let weight = match &run.result {
             Ok(result) => 1 + (result.journal.messages().len() / self.messages_per_run) as u64,
             Err(RunError::Limit { .. }) if self.coverage.is_none() => STORM_WEIGHT,
@@ -195,7 +199,7 @@ impl Session<'_> {
             Err(error) if !is_about_node => return Err(error),
             _ => (is_searching && !(judgement.is_pass() && judgement.findings().is_empty())).then(
                 || {
-                    let strict = failure.as_ref().is_none_or(Failure::needs_strict);
+                    let strict = failure.as_ref().is_none_or(TrialFailure::needs_strict);
                     ScratchRun {
                         case: TestCase {
                             strict,

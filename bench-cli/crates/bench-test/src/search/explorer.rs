@@ -11,7 +11,7 @@ use bench_harness::settings::Fault;
 use bench_runner::challenge::Challenge;
 use bench_runner::error::RunError;
 use bench_runner::options::engine::ClockKind;
-use bench_runner::runner::Repetition;
+use bench_runner::runner::Reproducibility;
 use bench_runner::signals::CaughtSignals;
 use rustix::process::Signal;
 use simtime::Coverage;
@@ -20,7 +20,7 @@ use super::candidate::Candidate;
 use super::coverage::LineCoverage;
 use super::knowledge::Knowledge;
 use super::ledger::Ledger;
-use super::{FailedTrial, Failure, Search, SearchStage, ShrunkFailure};
+use super::{FailedTrial, Search, SearchStage, ShrunkFailure, TrialFailure};
 use crate::suite::RunReport;
 
 /// The number of runs before the full tests, since a challenge's own run can cost as much as a hundred others. Their
@@ -78,7 +78,7 @@ pub struct FirstFailure {
 }
 
 /// A progress update from a running [`Explorer`].
-pub enum Progress<'a> {
+pub enum SearchProgress<'a> {
     Stage(SearchStage<'a>),
     /// The search has fallen back from simulated to real time. Holds the reason.
     RealTime(&'a str),
@@ -139,7 +139,7 @@ impl Explorer {
     pub fn run(
         &self,
         directory: &Path,
-        watch: &mut dyn FnMut(Progress<'_>),
+        watch: &mut dyn FnMut(SearchProgress<'_>),
     ) -> Result<Exploration, RunError> {
         let (search, coverage) = (&self.search, Coverage::including(self.included.clone()));
         let mut session = Session {
@@ -176,12 +176,12 @@ impl Explorer {
                 knowledge.add(&checked.candidate, checked.observation.as_ref());
                 ledger.exercised.add(&checked.exercised);
                 ledger.add(&checked.judgement, &mut checked.run);
-                watch(Progress::Stage(SearchStage::Search));
+                watch(SearchProgress::Stage(SearchStage::Search));
                 if checked.failure.is_some()
                     && let Some(run) = checked.run.take()
                 {
                     let report = run.store(directory);
-                    watch(Progress::Failed(
+                    watch(SearchProgress::Failed(
                         ledger.runs(),
                         &report,
                         &checked.candidate.tactics,
@@ -191,7 +191,7 @@ impl Explorer {
             });
             match outcome {
                 Err(RunError::NotSimulated(reason)) if !is_real_time => {
-                    watch(Progress::RealTime(&reason));
+                    watch(SearchProgress::RealTime(&reason));
                     session.clock = ClockKind::Real;
                 }
                 outcome => failed = outcome?,
@@ -210,7 +210,7 @@ impl Explorer {
             Some((failed, (candidate, report))) => {
                 (session.deadline, session.coverage) = (None, None);
                 let (first, failed) = confirm(&session, failed, &candidate, report);
-                let mut watch = |stage: SearchStage<'_>| watch(Progress::Stage(stage));
+                let mut watch = |stage: SearchStage<'_>| watch(SearchProgress::Stage(stage));
                 let smallest = match first.has_recurred {
                     Some(true) => self.shrink(&mut session, &failed, &knowledge, &mut watch),
                     _ => failed.clone(),
@@ -302,7 +302,7 @@ impl Explorer {
             .map_or((runs, SHRINK_RESERVE), split_shrink_runs);
         session.messages_per_run = messages_per_run;
         session.budget = runs.into();
-        if Failure::can_shrink(&first.failure) {
+        if TrialFailure::can_shrink(&first.failure) {
             session.shrink(first, reserve, watch)
         } else {
             first.clone()
@@ -322,9 +322,9 @@ fn confirm(
         .then(|| session.recurs(candidate, &failed.failure))
         .flatten();
     report.repetition = Some(match has_recurred {
-        _ if is_real_time => Repetition::RealTime,
-        Some(false) => Repetition::Differs,
-        _ => Repetition::Unchecked,
+        _ if is_real_time => Reproducibility::RealTime,
+        Some(false) => Reproducibility::Differs,
+        _ => Reproducibility::Unchecked,
     });
     let report = Arc::new(report);
     failed.failure.report = is_real_time.then(|| Arc::clone(&report));

@@ -9,7 +9,7 @@ use bench_harness::nemesis::timeline;
 use bench_harness::network::Loss;
 use bench_harness::schedule::Plan;
 use bench_harness::settings::WorkloadKind;
-use bench_runner::challenge::{Challenge, Stage};
+use bench_runner::challenge::{Challenge, ChallengeStage};
 use bench_runner::judge::{Cause, Circumstance, Class, Judgement, Policy, judge};
 use bench_runner::runner::{ExecutedRun, TestResult};
 use bench_runner::store::journal::Message;
@@ -21,7 +21,7 @@ use crate::suite::{RunReport, TestCase};
 
 /// How a run failed.
 #[derive(Clone, Debug)]
-pub struct Failure {
+pub struct TrialFailure {
     /// The causes of the findings that fail the run. Shrinking preserves the first.
     pub(super) causes: Vec<Cause>,
     pub(super) is_of_register: bool,
@@ -37,7 +37,7 @@ pub struct Failure {
     /// For a run without a plan: `recorded`, with the latency of each message as a fault.
     pub(super) exact: Option<Arc<Plan>>,
     /// The challenge and stage, if the run had no anomaly but still failed the challenge.
-    pub(super) challenge: Option<(&'static Challenge, &'static Stage)>,
+    pub(super) challenge: Option<(&'static Challenge, &'static ChallengeStage)>,
     /// The run's report, which is kept only for real-time runs because they cannot be reproduced.
     pub(super) report: Option<Arc<RunReport>>,
 }
@@ -101,9 +101,9 @@ pub(super) fn judgement(
     judge(&evidence, Policy::SEARCH)
 }
 
-impl Failure {
-    pub(super) fn new(causes: Vec<Cause>) -> Failure {
-        Failure {
+impl TrialFailure {
+    pub(super) fn new(causes: Vec<Cause>) -> TrialFailure {
+        TrialFailure {
             causes,
             is_of_register: false,
             operations: 0,
@@ -118,7 +118,7 @@ impl Failure {
     }
 
     /// Returns the failure of a run that has failed, without its size and plans.
-    fn from_judgement(judgement: &Judgement) -> Option<Failure> {
+    fn from_judgement(judgement: &Judgement) -> Option<TrialFailure> {
         if judgement.failures().is_empty() || judgement.lead().is_none() {
             return None;
         }
@@ -126,7 +126,7 @@ impl Failure {
             .failures()
             .iter()
             .map(|finding| finding.cause.clone());
-        Some(Failure::new(causes.collect()))
+        Some(TrialFailure::new(causes.collect()))
     }
 
     /// Returns how a run of a search failed, if it did.
@@ -134,8 +134,8 @@ impl Failure {
         candidate: &Candidate,
         run: &ExecutedRun,
         judgement: &Judgement,
-    ) -> Option<Failure> {
-        let mut failure = Failure::from_judgement(judgement)?;
+    ) -> Option<TrialFailure> {
+        let mut failure = TrialFailure::from_judgement(judgement)?;
         failure.is_of_register = run.spec.settings.workload == WorkloadKind::LinKv;
         if let Some(history) = run.history()
             && !failure.is_crash()
@@ -148,7 +148,7 @@ impl Failure {
             failure.faults = timeline::periods(history).len();
         }
         if !failure.can_shrink() {
-            return Some(Failure {
+            return Some(TrialFailure {
                 challenge: candidate.challenge,
                 ..failure
             });
@@ -160,7 +160,7 @@ impl Failure {
                 .history()
                 .map(|history| Focus::new(plan, run, history, &failure.causes[0]))
                 .unwrap_or_default();
-            return Some(Failure {
+            return Some(TrialFailure {
                 plan: Some(Arc::clone(plan)),
                 focus: Arc::new(focus),
                 ..failure
@@ -173,7 +173,7 @@ impl Failure {
         let exact = seeded
             .and_then(|(plan, journal)| recorded::with_latencies(plan, journal))
             .map(Arc::new);
-        Some(Failure {
+        Some(TrialFailure {
             recorded: recorded.map(Arc::new),
             exact,
             ..failure
@@ -206,9 +206,9 @@ impl Failure {
     }
 
     /// Returns whether this failure has the first cause of `other`.
-    pub(super) fn is_like(&self, other: &Failure) -> bool {
+    pub(super) fn is_like(&self, other: &TrialFailure) -> bool {
         // A lost write shows as a missing key or as an old value, depending on what came before it.
-        let is_lost_write = |failure: &Failure| {
+        let is_lost_write = |failure: &TrialFailure| {
             failure.is_of_register
                 && matches!(
                     failure.causes.first(),

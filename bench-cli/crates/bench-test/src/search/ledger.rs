@@ -36,14 +36,14 @@ impl ScratchRun {
 
 /// Runs that have something in common, with the first of them.
 #[derive(Default)]
-pub struct Tally {
+pub struct RunGroup {
     pub runs: u64,
     first: Option<(Finding, Option<ScratchRun>)>,
     /// The stored report of the first run, once the search is over.
     pub report: Option<RunReport>,
 }
 
-impl Tally {
+impl RunGroup {
     fn add(&mut self, finding: &Finding, run: &mut Option<ScratchRun>) {
         self.runs += 1;
         self.first
@@ -59,13 +59,13 @@ impl Tally {
 pub struct Ledger {
     pub passed: u64,
     /// Those of the passed runs that have a warning about the node.
-    pub warned: Tally,
+    pub warned: RunGroup,
     /// Runs that were too small for some check, or in which a node's output was not read to the end.
-    pub partial: Tally,
+    pub partial: RunGroup,
     /// Runs with a finding that the search's own faults may explain.
-    pub doubted: Tally,
+    pub doubted: RunGroup,
     /// Runs in which the node may be at fault, or could not be tested as it was asked.
-    pub unresolved: Tally,
+    pub unresolved: RunGroup,
     pub(super) exercised: Exercised,
     /// Whether any run has checked something and passed, wholly or in part.
     has_pass: bool,
@@ -140,7 +140,7 @@ impl Ledger {
     pub fn answer(&self) -> SearchAnswer {
         let first = [&self.unresolved, &self.doubted, &self.partial]
             .into_iter()
-            .find_map(Tally::finding);
+            .find_map(RunGroup::finding);
         let why = first.map_or_else(|| "no run has ended".to_owned(), Finding::with_doubt);
         let decided = self.passed + self.partial.runs;
         match () {

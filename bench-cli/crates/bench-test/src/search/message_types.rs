@@ -261,7 +261,7 @@ impl MessageTypes {
 
 #[cfg(test)]
 mod tests {
-    use bench_harness::rng_streams::Purpose;
+    use bench_harness::rng_streams::StreamPurpose;
 
     use super::*;
 
@@ -279,7 +279,7 @@ mod tests {
         };
         let (types, mut rng) = (
             MessageTypes(types.iter().map(entry).collect()),
-            RngStream::new(1, Purpose::Soak),
+            RngStream::new(1, StreamPurpose::Soak),
         );
         let events = (0..2_000).filter_map(|_| types.draw_event(wanted, &mut rng));
         events.filter(|event| event.kind == kind).count() / 20

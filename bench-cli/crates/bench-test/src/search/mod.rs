@@ -40,9 +40,9 @@ use bench_runner::options::engine::ClockKind;
 use bench_runner::options::node::NodeCommand;
 
 pub use self::coverage::LineCoverage;
-pub use self::explorer::{Exploration, Explorer, FirstFailure, Progress};
-pub use self::failure::Failure;
-pub use self::ledger::{Ledger, SearchAnswer, Tally};
+pub use self::explorer::{Exploration, Explorer, FirstFailure, SearchProgress};
+pub use self::failure::TrialFailure;
+pub use self::ledger::{Ledger, RunGroup, SearchAnswer};
 pub(crate) use self::tactics::tactic_named;
 pub use self::trial::Trial;
 use crate::suite::{Keep, TestCase, TestSuite};
@@ -81,7 +81,7 @@ pub struct ShrunkFailure {
 #[derive(Clone, Debug)]
 pub struct FailedTrial {
     pub trial: Trial,
-    pub failure: Failure,
+    pub failure: TrialFailure,
 }
 
 /// The current stage of a search, for progress reports.

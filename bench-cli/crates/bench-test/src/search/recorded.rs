@@ -8,7 +8,7 @@ use bench_harness::history::{History, OpType, Process};
 use bench_harness::nemesis::timeline;
 use bench_harness::network::Loss;
 use bench_harness::schedule::{
-    DataLoss, FaultAction, Plan, PlannedFault, PlannedOperation, Target, Trigger,
+    DataLoss, FaultAction, FaultTarget, Plan, PlannedFault, PlannedOperation, Trigger,
 };
 use bench_harness::settings::Fault;
 use bench_runner::config::TestConfig;
@@ -54,7 +54,7 @@ pub(super) fn from_history(history: &History, config: &TestConfig) -> Plan {
     for period in timeline::periods(history) {
         let duration = Duration::from_nanos(period.ended.min(end).saturating_sub(period.began));
         let side: Vec<NodeId> = period.nodes.iter().filter_map(id).collect();
-        let targets = side.iter().map(|node| Target::Node(*node));
+        let targets = side.iter().map(|node| FaultTarget::Node(*node));
         let actions = match period.fault {
             Fault::Kill if config.output_kill.is_some() => Vec::new(),
             Fault::Kill => {
@@ -87,7 +87,7 @@ pub(super) fn from_history(history: &History, config: &TestConfig) -> Plan {
     }
     faults.extend(config.output_kill.as_ref().and_then(|kill| {
         let node = id(&kill.node)?;
-        let action = FaultAction::kill(Target::Node(node), CRASH_DOWNTIME);
+        let action = FaultAction::kill(FaultTarget::Node(node), CRASH_DOWNTIME);
         Some(PlannedFault::new(
             Trigger::Output {
                 node,
@@ -146,7 +146,7 @@ pub(super) fn with_latencies(plan: &Plan, journal: &Journal) -> Option<Plan> {
 /// Gives each message of a link a window of its own, from halfway after the one before to halfway before the next.
 fn link_faults((src, dest): (NodeId, NodeId), mut messages: Vec<&Message>) -> Vec<PlannedFault> {
     messages.dedup_by_key(|message| micros(message.sent));
-    let (src, dest) = (Target::Node(src), Target::Node(dest));
+    let (src, dest) = (FaultTarget::Node(src), FaultTarget::Node(dest));
     let (mut faults, mut from) = (Vec::<PlannedFault>::new(), Duration::ZERO);
     for (index, message) in messages.iter().enumerate() {
         let sent = micros(message.sent);

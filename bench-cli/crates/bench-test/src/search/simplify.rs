@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bench_harness::address::NodeId;
 use bench_harness::schedule::{
-    FaultAction, Plan, PlannedFault, PlannedOperation, PlannedStall, Target, Trigger,
+    FaultAction, FaultTarget, Plan, PlannedFault, PlannedOperation, PlannedStall, Trigger,
 };
 
 /// How many lines before and after a stall are tried in its place.
@@ -291,7 +291,7 @@ fn named_nodes(fault: &mut PlannedFault) -> Vec<&mut NodeId> {
         FaultAction::Delay(_) | FaultAction::Drop | FaultAction::Duplicate => Vec::new(),
     };
     named.extend(targets.into_iter().filter_map(|it| {
-        if let Target::Node(node) = it {
+        if let FaultTarget::Node(node) = it {
             Some(node)
         } else {
             None

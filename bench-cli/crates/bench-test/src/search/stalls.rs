@@ -6,7 +6,7 @@ use std::time::Duration;
 use bench_harness::address::NodeId;
 use bench_harness::edn::Value;
 use bench_harness::function::Function;
-use bench_harness::rng_streams::{Purpose, RngStream};
+use bench_harness::rng_streams::{RngStream, StreamPurpose};
 use bench_harness::schedule::{Plan, PlanOption, PlannedOperation, PlannedStall};
 use bench_harness::settings::{
     Concurrency, Latency, LatencyDistribution, MessageFaults, Nemesis, Noise, Settings, Topology,
@@ -36,7 +36,7 @@ impl Explorer {
     ) -> Candidate {
         let search = &self.search;
         let mut trial = search.draw(number);
-        let rng = &mut RngStream::new(!trial.seed, Purpose::Soak);
+        let rng = &mut RngStream::new(!trial.seed, StreamPurpose::Soak);
         let turn = early_turn(earlier, known);
         let early = turn.and_then(|turn| Some((turn, tactics.draw("early", 1.0)?)));
         let node_count = match () {

@@ -1,7 +1,7 @@
 //! The names of the tactics that draw a run. Each has its own random stream and can be switched off, so that
 //! `zoo/cost.py` can measure what it earns.
 
-use bench_harness::rng_streams::{Purpose, RngStream};
+use bench_harness::rng_streams::{RngStream, StreamPurpose};
 use bench_runner::options::usage::UsageError;
 
 use super::aimed;
@@ -61,7 +61,7 @@ impl<'a> Tactics<'a> {
         };
         let mut rng = RngStream::new(
             name.bytes().chain([turn]).fold(self.seed, mix),
-            Purpose::Soak,
+            StreamPurpose::Soak,
         );
         let is_used = rng.chance(probability) && !self.disabled.contains(&name);
         self.used.extend(is_used.then_some(name));

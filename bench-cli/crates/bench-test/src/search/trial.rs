@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bench_harness::rng_streams::{Purpose, RngStream};
+use bench_harness::rng_streams::{RngStream, StreamPurpose};
 use bench_harness::settings::{
     Concurrency, Fault, Faults, Latency, LatencyDistribution, MessageFaults, Nemesis, Noise,
     Settings, Topology, WorkloadKind, node_names,
@@ -43,7 +43,7 @@ impl Search {
         /// The number of intensity levels. Level 0 is the mildest.
         const LEVELS: u64 = 4;
         let seed = self.seed.wrapping_add(number);
-        let mut rng = RngStream::new(seed, Purpose::Soak);
+        let mut rng = RngStream::new(seed, StreamPurpose::Soak);
         let level = if number < LEVELS * TRIALS_PER_LEVEL {
             number / TRIALS_PER_LEVEL
         } else {
@@ -267,7 +267,7 @@ impl Trial {
     pub(super) fn variants(self, count: u64) -> impl Iterator<Item = Trial> {
         (0..count).map(move |number| {
             let seed = self.seed.wrapping_add(number);
-            let mut rng = RngStream::new(seed, Purpose::Soak);
+            let mut rng = RngStream::new(seed, StreamPurpose::Soak);
             // In a smaller run, the critical moment comes after fewer outputs, so try earlier crash points.
             let output_kill = self.output_kill.clone().map(|kill| match number {
                 0 => kill,
@@ -328,7 +328,7 @@ pub(super) mod tests {
     use bench_runner::options::node::NodeCommand;
 
     use super::*;
-    use crate::search::failure::Failure;
+    use crate::search::failure::TrialFailure;
 
     pub(in crate::search) fn search(workload: WorkloadKind, faults: &[Fault]) -> Search {
         let nemesis = Nemesis {
@@ -393,9 +393,9 @@ pub(super) mod tests {
             assert_eq!(trial.settings.node_count, MAX_NODES);
             let failing = FailedTrial {
                 trial,
-                failure: Failure {
+                failure: TrialFailure {
                     operations: 9,
-                    ..Failure::new(vec![kind])
+                    ..TrialFailure::new(vec![kind])
                 },
             };
             search
@@ -414,10 +414,10 @@ pub(super) mod tests {
     fn each_trial_becomes_the_smallest_in_few_steps() {
         let search = search(WorkloadKind::TxnListAppend, Fault::ALL);
         for number in 0..200 {
-            let failure = Failure {
+            let failure = TrialFailure {
                 operations: 1_000,
                 faults: 1,
-                ..Failure::new(vec![Cause::Availability])
+                ..TrialFailure::new(vec![Cause::Availability])
             };
             let mut failing = FailedTrial {
                 trial: search.draw(number),

@@ -7,7 +7,7 @@ use bench_harness::checker::Validity;
 use bench_harness::schedule::{FaultAction, Plan};
 use bench_harness::settings::{Fault, FaultKind, Faults, Settings, WorkloadKind, node_names};
 use bench_runner::challenge::{
-    Challenge, ChallengeVerdict, RunLimits, Stage, maelstrom_defaults, workload_settings,
+    Challenge, ChallengeStage, ChallengeVerdict, RunLimits, maelstrom_defaults, workload_settings,
 };
 use bench_runner::config::{DATA_VARIABLE, TestConfig, empty_data_folder};
 use bench_runner::judge::{Cause, Circumstance, Evidence, Finding, Policy, has_healthy_network};
@@ -26,7 +26,7 @@ use super::plan_file;
 pub struct TestCase {
     /// The flags that describe the case in JSON and JUnit reports.
     pub name: String,
-    pub challenge: Option<(&'static Challenge, &'static Stage)>,
+    pub challenge: Option<(&'static Challenge, &'static ChallengeStage)>,
     /// Limits that each run must meet, in place of the challenge's on the same metrics.
     pub(crate) limits: RunLimits,
     pub config: TestConfig,

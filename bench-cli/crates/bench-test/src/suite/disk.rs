@@ -9,7 +9,7 @@ use bench_runner::{errln, listing};
 use clap::ValueEnum;
 use indicatif::DecimalBytes;
 
-use super::{TestCase, TestSuite, Verdict};
+use super::{SuiteVerdict, TestCase, TestSuite};
 
 /// The runs whose folders stay in the store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -20,12 +20,12 @@ pub(crate) enum Keep {
 }
 
 impl Keep {
-    pub(super) fn keeps(self, verdict: Verdict) -> bool {
+    pub(super) fn keeps(self, verdict: SuiteVerdict) -> bool {
         match self {
             Keep::All => true,
-            Keep::Failed => verdict != Verdict::Passed,
+            Keep::Failed => verdict != SuiteVerdict::Passed,
             // Keep an interrupted run's files, because the caller still has to check its history.
-            Keep::None => verdict == Verdict::Interrupted,
+            Keep::None => verdict == SuiteVerdict::Interrupted,
         }
     }
 }

@@ -18,7 +18,7 @@ mod verdict;
 use std::time::Instant;
 
 use bench_runner::config::TestConfig;
-use bench_runner::runner::{self, ExecutedRun, Repetition, RunControl};
+use bench_runner::runner::{self, ExecutedRun, Reproducibility, RunControl};
 use bench_runner::store;
 
 pub use self::case::TestCase;
@@ -26,7 +26,7 @@ use self::disk::DiskWatch;
 pub(crate) use self::disk::Keep;
 pub use self::report::{RunReport, TestReport};
 pub(crate) use self::verdict::STALE_STATUS;
-pub use self::verdict::{CRASHED_STATUS, Verdict};
+pub use self::verdict::{CRASHED_STATUS, SuiteVerdict};
 
 /// The runs of one test command.
 #[derive(Clone, Debug)]
@@ -39,7 +39,7 @@ pub struct TestSuite {
 
 /// Receives progress callbacks while a suite runs. The methods are listed in the order in which they are
 /// called.
-pub trait Observer {
+pub trait SuiteObserver {
     fn case_started(&mut self, _index: usize, _case: &TestCase) {}
 
     fn run_started(&mut self, _config: &TestConfig) {}
@@ -55,15 +55,18 @@ pub trait Observer {
     fn run_finished(&mut self, _report: &RunReport) {}
 }
 
-impl Observer for () {}
+impl SuiteObserver for () {}
 
 impl TestSuite {
     /// Executes the runs in order. A failure skips the remaining runs of its challenge, but not other
     /// challenges.
-    pub fn run(&self, observer: &mut dyn Observer) -> TestReport {
+    pub fn run(&self, observer: &mut dyn SuiteObserver) -> TestReport {
         let (mut runs, mut disk) = (Vec::<RunReport>::new(), DiskWatch::default());
         for (index, case) in self.cases.iter().enumerate() {
-            if let Some(failed) = runs.last().filter(|run| run.verdict != Verdict::Passed) {
+            if let Some(failed) = runs
+                .last()
+                .filter(|run| run.verdict != SuiteVerdict::Passed)
+            {
                 let would_fail_again = !failed.verdict.blames_node()
                     && failed.case.config.node.bin == case.config.node.bin;
                 if failed.signal.is_some() {
@@ -81,7 +84,7 @@ impl TestSuite {
                 };
                 disk.check(self, index, done, last);
                 let report = self.run_one(case, &config, observer);
-                let has_failed = report.verdict != Verdict::Passed;
+                let has_failed = report.verdict != SuiteVerdict::Passed;
                 runs.push(report);
                 if has_failed {
                     break;
@@ -95,7 +98,7 @@ impl TestSuite {
         &self,
         case: &TestCase,
         config: &TestConfig,
-        observer: &mut dyn Observer,
+        observer: &mut dyn SuiteObserver,
     ) -> RunReport {
         observer.run_started(config);
         let started = Instant::now();
@@ -115,14 +118,14 @@ impl TestSuite {
         };
         report.write_files(
             &run,
-            report.verdict != Verdict::Passed || self.pages_for_passing_runs,
+            report.verdict != SuiteVerdict::Passed || self.pages_for_passing_runs,
         );
         report.elapsed = started.elapsed();
         observer.run_judged(&report, &run);
         if report.verdict.blames_node() {
             report.repetition = Some(run.check_repetition());
         }
-        if let Some(Repetition::Interrupted(signal)) = report.repetition {
+        if let Some(Reproducibility::Interrupted(signal)) = report.repetition {
             report.signal = Some(signal);
         }
         if let Some(Err(error)) = discarded.as_deref().map(store::remove_run) {

@@ -2,8 +2,8 @@
 
 use bench_harness::checker::Validity;
 use bench_harness::settings::Settings;
-use bench_runner::causes::Miss;
-use bench_runner::challenge::{ChallengeOutcome, ChallengeVerdict, EfficiencyLimits, RunLimits};
+use bench_runner::causes::RunProblems;
+use bench_runner::challenge::{ChallengeVerdict, EfficiencyLimits, RunLimits, StageVerdict};
 use bench_runner::routes::{self, Routes, RoutesResult};
 use bench_runner::runner::Measurements;
 
@@ -39,8 +39,8 @@ pub(super) fn describe(
         "{messages:.2} msgs/op, median {} ms, max {} ms",
         ms.median, ms.max
     );
-    let is_said = verdict
-        .is_some_and(|verdict| matches!(verdict.outcome, ChallengeOutcome::Efficiency { .. }));
+    let is_said =
+        verdict.is_some_and(|verdict| matches!(verdict.outcome, StageVerdict::Efficiency { .. }));
     if is_missed {
         format!(
             "{figures}\n{}",
@@ -55,10 +55,10 @@ pub(super) fn describe(
     }
 }
 
-pub(super) fn miss(limits: RunLimits, measured: &Measurements, validity: Validity) -> Miss {
+pub(super) fn miss(limits: RunLimits, measured: &Measurements, validity: Validity) -> RunProblems {
     let latencies = measured.stable_latencies.into_iter();
     let mut latencies = latencies.flat_map(|ms| [(ms.median, limits.median), (ms.max, limits.max)]);
-    Miss {
+    RunProblems {
         has_failed: validity == Validity::Invalid,
         load_of_messages: measured
             .msgs_per_op()

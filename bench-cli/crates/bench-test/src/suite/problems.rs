@@ -14,7 +14,7 @@ use bench_runner::config::TestConfig;
 use bench_runner::explain::{self, performer};
 use bench_runner::judge::{Cause, Class, Judgement};
 use bench_runner::output::wrap;
-use bench_runner::page::{self, Highlights, RunPage, Traffic};
+use bench_runner::page::{self, Highlights, RunPage, SentMessages};
 use bench_runner::runner::{ExecutedRun, Measurements, TestResult, message_storm};
 
 /// Words that mark a line of a node's stderr as a likely error.
@@ -231,7 +231,7 @@ pub(crate) fn write_page(
             &result.stories,
             Some(&result.journal),
         ),
-        sent: Some(&Traffic::of(&result.history, &result.journal)),
+        sent: Some(&SentMessages::of(&result.history, &result.journal)),
         problems: &problems,
     };
     for (name, content) in page.files(heading, highlights) {

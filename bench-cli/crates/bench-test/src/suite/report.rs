@@ -6,21 +6,21 @@ use std::time::Duration;
 use bench_harness::checker::Validity;
 use bench_harness::checker::counterexample::WitnessOp;
 use bench_harness::history::History;
-use bench_runner::causes::{CAUSES_FILE, Causes, Miss};
-use bench_runner::challenge::{ChallengeOutcome, ChallengeVerdict};
+use bench_runner::causes::{CAUSES_FILE, Causes, RunProblems};
+use bench_runner::challenge::{ChallengeVerdict, StageVerdict};
 use bench_runner::error::RunError;
 use bench_runner::explain;
 use bench_runner::judge::{Cause, Finding, Judgement, judge};
 use bench_runner::options::command_line::{CommandLine, Reader};
 use bench_runner::page::{self, Highlights};
 use bench_runner::routes::{self, ROUTES_FILE, RoutesResult};
-use bench_runner::runner::{ExecutedRun, PLAN_FILE, Repetition, TestResult};
+use bench_runner::runner::{ExecutedRun, PLAN_FILE, Reproducibility, TestResult};
 use bench_runner::store::verdict::{self, StoredVerdict};
 use rustix::process::Signal;
 use serde::Serialize;
 
 use super::anchor::Anchor;
-use super::{TestCase, Verdict, idle_entries, injections, performance, problems};
+use super::{SuiteVerdict, TestCase, idle_entries, injections, performance, problems};
 
 /// The reports of the runs that a suite executed. A challenge stops at its first failure, so only its last run
 /// can have failed.
@@ -31,7 +31,9 @@ pub struct TestReport {
 
 impl TestReport {
     pub fn failure(&self) -> Option<&RunReport> {
-        self.runs.iter().find(|run| run.verdict != Verdict::Passed)
+        self.runs
+            .iter()
+            .find(|run| run.verdict != SuiteVerdict::Passed)
     }
 
     pub(crate) fn exit_status(&self) -> u8 {
@@ -48,7 +50,7 @@ pub struct RunReport {
     /// The test case, with the seed and the clock that this run actually used.
     pub case: TestCase,
     pub judgement: Judgement,
-    pub verdict: Verdict,
+    pub verdict: SuiteVerdict,
     /// The checker's verdict, if the run has results.
     pub validity: Option<Validity>,
     /// Whether the run passed its challenge. `None` if there is no challenge, or the run is not valid.
@@ -72,12 +74,12 @@ pub struct RunReport {
     performance: String,
     routes: Option<RoutesResult>,
     causes: Causes,
-    miss: Miss,
+    miss: RunProblems,
     /// The file with the run's plan, if it followed one.
     plan_file: Option<PathBuf>,
     anchors: Vec<Anchor>,
     /// For a failed run, whether a second run with the same seed reproduced it.
-    pub repetition: Option<Repetition>,
+    pub repetition: Option<Reproducibility>,
     /// The signal that interrupted either the run or the second run that tried to reproduce it.
     pub signal: Option<Signal>,
     pub elapsed: Duration,
@@ -123,7 +125,7 @@ impl RunReport {
                 count: 1,
                 ..case.clone()
             },
-            verdict: Verdict::new(&judgement, evidence.validity),
+            verdict: SuiteVerdict::new(&judgement, evidence.validity),
             judgement,
             validity: evidence.validity,
             challenge: case.challenge_verdict(run),
@@ -138,7 +140,7 @@ impl RunReport {
             performance: String::new(),
             routes: None,
             causes: Causes::default(),
-            miss: Miss::default(),
+            miss: RunProblems::default(),
             plan_file: None,
             anchors: Anchor::of_stalls(
                 run.injections.stalls.iter().map(|(_, stall)| stall),
@@ -163,7 +165,7 @@ impl RunReport {
 
     /// Sets the headline, and makes the explanation fit the verdict.
     fn explain_verdict(&mut self) {
-        let missed_demand = if self.verdict == Verdict::ChallengeFailed {
+        let missed_demand = if self.verdict == SuiteVerdict::ChallengeFailed {
             self.judgement.failures().first()
         } else {
             None
@@ -175,7 +177,7 @@ impl RunReport {
             }
             return;
         };
-        self.headline = if self.verdict == Verdict::Unknown {
+        self.headline = if self.verdict == SuiteVerdict::Unknown {
             lead.with_doubt()
         } else {
             lead.headline()
@@ -183,12 +185,12 @@ impl RunReport {
         self.challenge.take_if(|own| {
             lead.cause != Cause::Limits
                 || own.is_passed()
-                || own.outcome == ChallengeOutcome::TooShort
+                || own.outcome == StageVerdict::TooShort
                 || lead.doubt.is_some()
         });
-        if self.verdict == Verdict::Stale {
+        if self.verdict == SuiteVerdict::Stale {
             self.explanation = format!("{}.\n{}", self.headline, self.case.search_advice());
-        } else if self.explanation.is_empty() && self.verdict != Verdict::ChallengeFailed {
+        } else if self.explanation.is_empty() && self.verdict != SuiteVerdict::ChallengeFailed {
             self.explanation.clone_from(&lead.evidence);
         }
     }
@@ -260,7 +262,7 @@ impl RunReport {
 
         let has_failed =
             self.miss.has_failed || self.judgement.findings().has(&Cause::MissingValues);
-        let lead = self.causes.lead(Miss {
+        let lead = self.causes.lead(RunProblems {
             has_failed,
             ..self.miss
         })?;
@@ -293,7 +295,7 @@ impl RunReport {
         )
         .trim()
         .to_owned();
-        if self.verdict != Verdict::Passed && !self.injections.is_empty() {
+        if self.verdict != SuiteVerdict::Passed && !self.injections.is_empty() {
             self.explanation = format!("{}\n\n{}", self.explanation, self.injections);
         }
     }
@@ -437,7 +439,7 @@ impl RunReport {
 
     /// Adds to the sentence on a failure that Maelstrom would not have noticed it, if that is so.
     pub fn with_maelstroms_verdict(&self, sentence: String) -> String {
-        if self.verdict == Verdict::Invalid && self.validity == Some(Validity::Valid) {
+        if self.verdict == SuiteVerdict::Invalid && self.validity == Some(Validity::Valid) {
             format!(
                 "{}. Maelstrom would have accepted this run.",
                 sentence.trim_end_matches('.')
@@ -485,19 +487,21 @@ impl RunReport {
         let subject = name.map_or_else(|| "Test".to_owned(), |name| format!("Challenge {name}"));
         let headline = &self.headline;
         match (self.verdict, &self.challenge, self.case.stage_number()) {
-            (Verdict::Passed, _, Some((stage, stages))) if stage < stages => {
+            (SuiteVerdict::Passed, _, Some((stage, stages))) if stage < stages => {
                 format!("{subject}: stage {stage} of {stages} is valid.")
             }
             (_, Some(challenge), _) if !challenge.is_passed() => {
                 format!("{challenge}{}", self.deviation())
             }
             (_, Some(challenge), _) => challenge.to_string(),
-            (Verdict::Passed, ..) if self.warnings.is_empty() || self.reservation().is_some() => {
+            (SuiteVerdict::Passed, ..)
+                if self.warnings.is_empty() || self.reservation().is_some() =>
+            {
                 "Test passed.".to_owned()
             }
-            (Verdict::Passed, ..) => "Test passed, with warnings.".to_owned(),
+            (SuiteVerdict::Passed, ..) => "Test passed, with warnings.".to_owned(),
             // The run missed a limit of the user's, not one of the challenge.
-            (Verdict::ChallengeFailed, ..)
+            (SuiteVerdict::ChallengeFailed, ..)
                 if self
                     .judgement
                     .lead()
@@ -505,15 +509,15 @@ impl RunReport {
             {
                 format!("Test failed: {headline}.")
             }
-            (Verdict::ChallengeFailed, ..) => format!("{subject} failed: {headline}."),
-            (Verdict::Invalid | Verdict::Crashed, ..) => {
+            (SuiteVerdict::ChallengeFailed, ..) => format!("{subject} failed: {headline}."),
+            (SuiteVerdict::Invalid | SuiteVerdict::Crashed, ..) => {
                 format!("{subject} failed: {headline}")
             }
-            (Verdict::Unknown, ..) => format!("{subject} is undecided: {headline}"),
-            (Verdict::NotStarted | Verdict::RunnerFailed | Verdict::Stale, ..) => {
+            (SuiteVerdict::Unknown, ..) => format!("{subject} is undecided: {headline}"),
+            (SuiteVerdict::NotStarted | SuiteVerdict::RunnerFailed | SuiteVerdict::Stale, ..) => {
                 format!("{subject} has no result: {headline}")
             }
-            (Verdict::Interrupted, ..) => format!("{subject} was interrupted."),
+            (SuiteVerdict::Interrupted, ..) => format!("{subject} was interrupted."),
         }
     }
 
@@ -549,7 +553,7 @@ impl RunReport {
         let command = self.command().render(Reader::Anyone);
         match self.repetition_caveat() {
             Some(caveat) => format!("{caveat}\nTo run this test again: {command}"),
-            None if self.repetition == Some(Repetition::Exact) => {
+            None if self.repetition == Some(Reproducibility::Exact) => {
                 format!("To repeat this run: {command}")
             }
             None => format!("To run this test again: {command}"),
@@ -559,14 +563,16 @@ impl RunReport {
     /// Says why the same command may give another run, if that is known.
     pub fn repetition_caveat(&self) -> Option<&'static str> {
         match self.repetition? {
-            Repetition::Differs => Some(
+            Reproducibility::Differs => Some(
                 "WARN This run does not repeat: a second run with the same seed had another history. Likely \
                  causes are rdrand, files or caches on disk, and address randomisation.",
             ),
-            Repetition::RealTime => {
+            Reproducibility::RealTime => {
                 Some("A run in real time does not repeat exactly, even with the same seed.")
             }
-            Repetition::Exact | Repetition::Unchecked | Repetition::Interrupted(_) => None,
+            Reproducibility::Exact
+            | Reproducibility::Unchecked
+            | Reproducibility::Interrupted(_) => None,
         }
     }
 }

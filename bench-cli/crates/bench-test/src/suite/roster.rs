@@ -3,22 +3,22 @@
 use std::fmt;
 use std::path::PathBuf;
 
-use super::{TestReport, Verdict};
+use super::{SuiteVerdict, TestReport};
 
 /// One entry for each challenge. Empty for a test of a single challenge, or of a program that is already built.
 #[derive(Debug, Default)]
-pub struct Roster(pub Vec<Entry>);
+pub struct Roster(pub Vec<RosterEntry>);
 
 #[derive(Debug)]
-pub struct Entry {
+pub struct RosterEntry {
     pub challenge: &'static str,
     pub program: Option<PathBuf>,
     /// Why the challenge is not tested, if it is not.
-    pub obstacle: Option<Obstacle>,
+    pub obstacle: Option<ProgramObstacle>,
 }
 
 #[derive(Debug)]
-pub enum Obstacle {
+pub enum ProgramObstacle {
     NoProgram,
     /// These programs fit equally well.
     SeveralPrograms(Vec<PathBuf>),
@@ -28,7 +28,7 @@ pub enum Obstacle {
 
 impl Roster {
     /// Iterates over the challenges that are not tested.
-    pub fn obstacles(&self) -> impl Iterator<Item = (&'static str, &Obstacle)> {
+    pub fn obstacles(&self) -> impl Iterator<Item = (&'static str, &ProgramObstacle)> {
         self.0
             .iter()
             .filter_map(|entry| Some((entry.challenge, entry.obstacle.as_ref()?)))
@@ -56,11 +56,13 @@ impl Roster {
     }
 }
 
-impl Obstacle {
+impl ProgramObstacle {
     pub fn exit_status(&self) -> u8 {
         match self {
-            Obstacle::NoProgram | Obstacle::SeveralPrograms(_) => Verdict::Unknown.exit_status(),
-            Obstacle::BuildFailed(_) => Verdict::NotStarted.exit_status(),
+            ProgramObstacle::NoProgram | ProgramObstacle::SeveralPrograms(_) => {
+                SuiteVerdict::Unknown.exit_status()
+            }
+            ProgramObstacle::BuildFailed(_) => SuiteVerdict::NotStarted.exit_status(),
         }
     }
 
@@ -69,13 +71,13 @@ impl Obstacle {
     }
 }
 
-impl fmt::Display for Obstacle {
+impl fmt::Display for ProgramObstacle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Obstacle::NoProgram => {
+            ProgramObstacle::NoProgram => {
                 f.write_str("no program fits it. If there is one, name it with --source.")
             }
-            Obstacle::SeveralPrograms(programs) => {
+            ProgramObstacle::SeveralPrograms(programs) => {
                 let names: Vec<_> = programs
                     .iter()
                     .map(|program| program.to_string_lossy())
@@ -86,7 +88,7 @@ impl fmt::Display for Obstacle {
                     names.join(", ")
                 )
             }
-            Obstacle::BuildFailed(error) => f.write_str(error),
+            ProgramObstacle::BuildFailed(error) => f.write_str(error),
         }
     }
 }

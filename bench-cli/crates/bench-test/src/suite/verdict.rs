@@ -11,7 +11,7 @@ pub const CRASHED_STATUS: u8 = 255;
 pub(crate) const STALE_STATUS: u8 = 3;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum SuiteVerdict {
     Passed,
     /// The history is valid, but the run misses a requirement of its challenge.
     ChallengeFailed,
@@ -29,30 +29,30 @@ pub enum Verdict {
     Stale,
 }
 
-impl Verdict {
+impl SuiteVerdict {
     /// `validity` is that of Maelstrom's checkers, if the run has results.
-    pub(super) fn new(judgement: &Judgement, validity: Option<Validity>) -> Verdict {
+    pub(super) fn new(judgement: &Judgement, validity: Option<Validity>) -> SuiteVerdict {
         let has = |cause| judgement.findings().has(&cause);
         match judgement.answer() {
-            Answer::Pass(_) => Verdict::Passed,
-            _ if has(Cause::Interrupted) => Verdict::Interrupted,
-            Answer::Fail(_) if has(Cause::Crash) || has(Cause::SetUp) => Verdict::Crashed,
+            Answer::Pass(_) => SuiteVerdict::Passed,
+            _ if has(Cause::Interrupted) => SuiteVerdict::Interrupted,
+            Answer::Fail(_) if has(Cause::Crash) || has(Cause::SetUp) => SuiteVerdict::Crashed,
             Answer::Fail(failures) => {
                 let is_challenge = failures
                     .iter()
                     .all(|finding| finding.class == Class::Challenge);
                 if is_challenge && validity == Some(Validity::Valid) {
-                    Verdict::ChallengeFailed
+                    SuiteVerdict::ChallengeFailed
                 } else {
-                    Verdict::Invalid
+                    SuiteVerdict::Invalid
                 }
             }
-            Answer::Undecided(_) if has(Cause::NotStarted) => Verdict::NotStarted,
+            Answer::Undecided(_) if has(Cause::NotStarted) => SuiteVerdict::NotStarted,
             Answer::Undecided(doubt) if validity.is_none() && doubt.doubt.is_none() => {
-                Verdict::RunnerFailed
+                SuiteVerdict::RunnerFailed
             }
-            Answer::Undecided(_) if has(Cause::StalePlan) => Verdict::Stale,
-            Answer::Undecided(_) => Verdict::Unknown,
+            Answer::Undecided(_) if has(Cause::StalePlan) => SuiteVerdict::Stale,
+            Answer::Undecided(_) => SuiteVerdict::Unknown,
         }
     }
 
@@ -60,18 +60,23 @@ impl Verdict {
     pub fn blames_node(self) -> bool {
         matches!(
             self,
-            Verdict::ChallengeFailed | Verdict::Invalid | Verdict::Unknown | Verdict::Crashed
+            SuiteVerdict::ChallengeFailed
+                | SuiteVerdict::Invalid
+                | SuiteVerdict::Unknown
+                | SuiteVerdict::Crashed
         )
     }
 
     pub(super) fn exit_status(self) -> u8 {
         match self {
-            Verdict::Passed => 0,
-            Verdict::ChallengeFailed | Verdict::Invalid => Validity::Invalid.exit_status(),
-            Verdict::Unknown => Validity::Unknown.exit_status(),
-            Verdict::Crashed | Verdict::NotStarted => CRASHED_STATUS,
-            Verdict::Stale => STALE_STATUS,
-            Verdict::RunnerFailed | Verdict::Interrupted => FAILED_STATUS,
+            SuiteVerdict::Passed => 0,
+            SuiteVerdict::ChallengeFailed | SuiteVerdict::Invalid => {
+                Validity::Invalid.exit_status()
+            }
+            SuiteVerdict::Unknown => Validity::Unknown.exit_status(),
+            SuiteVerdict::Crashed | SuiteVerdict::NotStarted => CRASHED_STATUS,
+            SuiteVerdict::Stale => STALE_STATUS,
+            SuiteVerdict::RunnerFailed | SuiteVerdict::Interrupted => FAILED_STATUS,
         }
     }
 }

@@ -69,13 +69,13 @@ pub fn errno(error: rustix::io::Errno) -> Errno {
 
 /// A descriptor that a thread waits for.
 #[derive(Debug)]
-pub struct Watch {
+pub struct WatchedDescriptor {
     pub file: Rc<OwnedFd>,
     /// The events that end the wait, including `POLLERR` and `POLLHUP` if they do.
     pub events: PollFlags,
 }
 
-impl Watch {
+impl WatchedDescriptor {
     pub fn request(&self) -> (BorrowedFd<'_>, PollFlags) {
         (self.file.as_fd(), self.events)
     }

@@ -9,7 +9,7 @@ use nix::libc::{
 
 use super::arch::AUDIT_ARCH;
 use super::memory::{Memory, Ptr};
-use super::syscall::table::{self, Pass, Profile};
+use super::syscall::table::{self, Profile, Untraced};
 
 /// `struct sock_filter`.
 #[repr(C)]
@@ -82,7 +82,7 @@ fn program(profile: Profile) -> &'static [Instruction] {
         .get_or_init(|| compile(profile))
 }
 
-/// Generates the BPF program: one block for each range of system call numbers with the same [`Pass`] rule, in
+/// Generates the BPF program: one block for each range of system call numbers with the same [`Untraced`] rule, in
 /// ascending order.
 fn compile(profile: Profile) -> Vec<Instruction> {
     let mut program = vec![
@@ -91,16 +91,16 @@ fn compile(profile: Profile) -> Vec<Instruction> {
         TRACE,
         load(NUMBER),
     ];
-    let rules: Vec<Pass> = table::pass_rules(profile).collect();
+    let rules: Vec<Untraced> = table::pass_rules(profile).collect();
     let mut end = 0;
     for range in rules.chunk_by(|a, b| a == b) {
         // Arguments are compared by their low 32 bits, as the kernel reads an `int`.
         let argument = |index: u8| load(ARGUMENTS + 8 * u32::from(index));
         let block = match range[0] {
-            Pass::Always => vec![ALLOW],
-            Pass::Never => vec![TRACE],
-            Pass::IfEqual(index, value) => vec![argument(index), if_equal(value), ALLOW, TRACE],
-            Pass::UnlessEither(index, [first, second]) => {
+            Untraced::Always => vec![ALLOW],
+            Untraced::Never => vec![TRACE],
+            Untraced::IfEqual(index, value) => vec![argument(index), if_equal(value), ALLOW, TRACE],
+            Untraced::UnlessEither(index, [first, second]) => {
                 vec![
                     argument(index),
                     if_equal(first),
@@ -110,7 +110,7 @@ fn compile(profile: Profile) -> Vec<Instruction> {
                     ALLOW,
                 ]
             }
-            Pass::UnlessSet(index, bits) => {
+            Untraced::UnlessSet(index, bits) => {
                 vec![
                     argument(index),
                     instruction(BPF_JMP | BPF_JSET | BPF_K, bits, 0, 1),
@@ -118,7 +118,9 @@ fn compile(profile: Profile) -> Vec<Instruction> {
                     ALLOW,
                 ]
             }
-            Pass::IfBelow(index, limit) => vec![argument(index), if_below(limit, 1), ALLOW, TRACE],
+            Untraced::IfBelow(index, limit) => {
+                vec![argument(index), if_below(limit, 1), ALLOW, TRACE]
+            }
         };
         end += range.len() as u32;
         program.push(if_below(end, block.len()));

@@ -30,7 +30,10 @@ use std::process::{Command, ExitStatus};
 use nix::sys::personality::{self, Persona};
 
 use self::kernel::Kernel;
-use crate::{Error, Input, Lookahead, Options, Output, Progress, Stack, Stall, StallEvent};
+use crate::{
+    Input, LaunchOptions, Lookahead, LookaheadProgress, Output, SimulationError, Stack, Stall,
+    StallEvent,
+};
 
 /// A program under a simulated clock. Dropping it kills it.
 ///
@@ -41,7 +44,7 @@ pub struct Program(Box<Kernel>);
 ///
 /// # Errors
 /// Fails if this system does not allow tracing.
-pub fn check() -> Result<(), Error> {
+pub fn check() -> Result<(), SimulationError> {
     let mut shell = Command::new("/bin/sh");
     shell.args(["-c", "read line"]);
     let mut program = Program::start(shell, 0, 0, false)?;
@@ -50,7 +53,7 @@ pub fn check() -> Result<(), Error> {
     program.run(0)?;
     match program.status() {
         Some(_) => Ok(()),
-        None => Err(Error::NotSimulated(
+        None => Err(SimulationError::NotSimulated(
             "a traced shell did not exit".to_owned(),
         )),
     }
@@ -66,7 +69,7 @@ pub fn has_fixed_addresses() -> bool {
 }
 
 impl Program {
-    /// Starts a program on a machine of its own. [`Options`] describes the arguments.
+    /// Starts a program on a machine of its own. [`LaunchOptions`] describes the arguments.
     ///
     /// # Errors
     /// If the program cannot be run, or this system does not allow tracing it.
@@ -75,14 +78,14 @@ impl Program {
         now: u64,
         seed: u64,
         counts_outputs: bool,
-    ) -> Result<Program, Error> {
+    ) -> Result<Program, SimulationError> {
         Program::with_options(
             command,
-            Options {
+            LaunchOptions {
                 now,
                 seed,
                 counts_outputs,
-                ..Options::default()
+                ..LaunchOptions::default()
             },
         )
     }
@@ -91,7 +94,10 @@ impl Program {
     ///
     /// # Errors
     /// If the program cannot be run, or this system does not allow tracing it.
-    pub fn with_options(command: Command, options: Options) -> Result<Program, Error> {
+    pub fn with_options(
+        command: Command,
+        options: LaunchOptions,
+    ) -> Result<Program, SimulationError> {
         Kernel::start(command, options).map(|kernel| Program(Box::new(kernel)))
     }
 
@@ -114,7 +120,7 @@ impl Program {
     ///
     /// # Errors
     /// If the program does something that is not simulated, or its machine is cancelled.
-    pub fn run(&mut self, now: u64) -> Result<Vec<Output>, Error> {
+    pub fn run(&mut self, now: u64) -> Result<Vec<Output>, SimulationError> {
         self.0.run(now)?;
         Ok(self.0.stdio.take_output())
     }
@@ -130,7 +136,7 @@ impl Program {
         &mut self,
         now: u64,
         ahead: Lookahead<'_, impl Iterator<Item = Input<'a>>>,
-    ) -> Result<Progress, Error> {
+    ) -> Result<LookaheadProgress, SimulationError> {
         self.0.run_ahead(now, ahead)
     }
 
@@ -150,7 +156,7 @@ impl Program {
         self.0.stacks()
     }
 
-    /// Queues a stall, which needs [`Options::has_stalls`]. `index` identifies it in its [`StallEvent`].
+    /// Queues a stall, which needs [`LaunchOptions::has_stalls`]. `index` identifies it in its [`StallEvent`].
     ///
     /// Stalls at one location begin in the order of their start times. Threads are stalled for at most half of
     /// any second in total; further stalls are postponed.

@@ -12,7 +12,7 @@ use rustix::fs::{Stat, fstat, stat};
 use rustix::io::{Errno, ioctl_fionbio, ioctl_fionread, read, write};
 
 use super::{descriptor, procfs};
-use crate::{Error, Output, Stream};
+use crate::{Output, SimulationError, Stream};
 
 /// The most bytes that a program may write at one simulated time.
 const MAX_OUTPUT: usize = 16 << 20;
@@ -181,7 +181,7 @@ impl Stdio {
     ///
     /// # Errors
     /// As for [`Stdio::drain`].
-    pub fn spill(&mut self) -> Result<bool, Error> {
+    pub fn spill(&mut self) -> Result<bool, SimulationError> {
         let mut total = 0;
         for (pipe, spilled) in self.readers.iter().zip(&mut self.spilled) {
             while spilled.len() <= MAX_OUTPUT {
@@ -200,7 +200,7 @@ impl Stdio {
     ///
     /// # Errors
     /// Fails if the program has written more than `MAX_OUTPUT` bytes that have not been taken.
-    pub fn drain(&mut self, selected: [bool; 2], now: u64) -> Result<usize, Error> {
+    pub fn drain(&mut self, selected: [bool; 2], now: u64) -> Result<usize, SimulationError> {
         self.drain_captured(now);
         let (mut total, mut buffer) = (0, std::mem::take(&mut self.buffer));
         for stream in [Stream::Stdout, Stream::Stderr] {
@@ -241,10 +241,10 @@ impl Stdio {
     }
 }
 
-fn ensure_within_limit(bytes: usize) -> Result<(), Error> {
+fn ensure_within_limit(bytes: usize) -> Result<(), SimulationError> {
     if bytes > MAX_OUTPUT {
         let limit = MAX_OUTPUT >> 20;
-        return Err(Error::NotSimulated(format!(
+        return Err(SimulationError::NotSimulated(format!(
             "it writes more than {limit} MiB without waiting"
         )));
     }

@@ -25,7 +25,7 @@ pub const MAX_SLEEP: Duration = Duration::from_millis(500);
 
 /// A state change of a thread, as `waitpid` reports it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Stop {
+pub enum WaitEvent {
     /// The entry of a call that the filter traces.
     Seccomp,
     /// The entry or exit of a call, after `PTRACE_SYSCALL`.
@@ -41,18 +41,18 @@ pub enum Stop {
     Vanished,
 }
 
-impl From<WaitStatus> for Stop {
-    fn from(status: WaitStatus) -> Stop {
+impl From<WaitStatus> for WaitEvent {
+    fn from(status: WaitStatus) -> WaitEvent {
         let Some(signal) = status.stopping_signal() else {
-            return Stop::Exited(status.as_raw());
+            return WaitEvent::Exited(status.as_raw());
         };
         match status.as_raw() >> 16 {
-            libc::PTRACE_EVENT_SECCOMP => Stop::Seccomp,
-            libc::PTRACE_EVENT_CLONE | libc::PTRACE_EVENT_FORK => Stop::Clone,
-            libc::PTRACE_EVENT_VFORK => Stop::Vfork,
-            libc::PTRACE_EVENT_EXEC => Stop::Exec,
-            _ if signal == libc::SIGTRAP | 0x80 => Stop::Syscall,
-            _ => Stop::Signal(signal),
+            libc::PTRACE_EVENT_SECCOMP => WaitEvent::Seccomp,
+            libc::PTRACE_EVENT_CLONE | libc::PTRACE_EVENT_FORK => WaitEvent::Clone,
+            libc::PTRACE_EVENT_VFORK => WaitEvent::Vfork,
+            libc::PTRACE_EVENT_EXEC => WaitEvent::Exec,
+            _ if signal == libc::SIGTRAP | 0x80 => WaitEvent::Syscall,
+            _ => WaitEvent::Signal(signal),
         }
     }
 }
@@ -92,31 +92,31 @@ pub fn call_name(number: i64) -> String {
 }
 
 /// Waits for a thread's next stop. Returns `None` if the watchdog interrupted the wait.
-pub fn wait(tid: Pid) -> Option<Stop> {
+pub fn wait(tid: Pid) -> Option<WaitEvent> {
     wait_with(tid, WaitOptions::empty())
 }
 
-pub fn try_wait(tid: Pid) -> Option<Stop> {
+pub fn try_wait(tid: Pid) -> Option<WaitEvent> {
     wait_with(tid, WaitOptions::NOHANG)
 }
 
-fn wait_with(tid: Pid, options: WaitOptions) -> Option<Stop> {
+fn wait_with(tid: Pid, options: WaitOptions) -> Option<WaitEvent> {
     let options = options | WaitOptions::from_bits_retain(libc::__WALL as u32);
     match waitpid(rustix::process::Pid::from_raw(tid.as_raw()), options) {
         Ok(changed) => changed.map(|(_, status)| status.into()),
         Err(rustix::io::Errno::INTR) => None,
-        Err(_) => Some(Stop::Vanished),
+        Err(_) => Some(WaitEvent::Vanished),
     }
 }
 
 /// Waits for a ptrace-stop that the thread reaches without help from other threads. Fails if the thread dies
 /// or blocks instead.
-pub fn expect_stop(tid: Pid) -> Result<Stop, TraceError> {
+pub fn expect_stop(tid: Pid) -> Result<WaitEvent, TraceError> {
     let mut asleep_since = None;
     loop {
         match wait(tid) {
-            Some(Stop::Exited(status)) => return Err(TraceError::Killed(Some(status))),
-            Some(Stop::Vanished) => return Err(TraceError::Killed(None)),
+            Some(WaitEvent::Exited(status)) => return Err(TraceError::Killed(Some(status))),
+            Some(WaitEvent::Vanished) => return Err(TraceError::Killed(None)),
             Some(stop) => return Ok(stop),
             None => match procfs::activity(tid) {
                 // A dead main thread: `waitpid` would not report it until all other threads are reaped.
@@ -137,8 +137,8 @@ pub fn step_syscall(tid: Pid) -> Result<(), TraceError> {
     loop {
         ptrace::syscall(tid, None)?;
         match expect_stop(tid)? {
-            Stop::Syscall => return Ok(()),
-            Stop::Seccomp => {}
+            WaitEvent::Syscall => return Ok(()),
+            WaitEvent::Seccomp => {}
             stop => return Err(unexpected(stop)),
         }
     }
@@ -156,7 +156,7 @@ pub fn step_until<T>(
         loop {
             ptrace::step(tid, None)?;
             match expect_stop(tid)? {
-                Stop::Signal(libc::SIGTRAP) => {}
+                WaitEvent::Signal(libc::SIGTRAP) => {}
                 stop => return Err(unexpected(stop)),
             }
             if let Some(value) = outcome()? {
@@ -166,7 +166,7 @@ pub fn step_until<T>(
     })
 }
 
-fn unexpected(stop: Stop) -> TraceError {
+fn unexpected(stop: WaitEvent) -> TraceError {
     TraceError::Unsupported(format!("it was stopped from outside ({stop:?})"))
 }
 
@@ -237,9 +237,9 @@ impl Tracee {
             loop {
                 sys::resume(self.tid, 0)?;
                 match expect_stop(self.tid)? {
-                    Stop::Seccomp => break,
+                    WaitEvent::Seccomp => break,
                     // SIGSTOP cannot be blocked, so it is discarded here and sent again later.
-                    Stop::Signal(libc::SIGSTOP) => has_stop_signal = true,
+                    WaitEvent::Signal(libc::SIGSTOP) => has_stop_signal = true,
                     stop => return Err(unexpected(stop)),
                 }
             }

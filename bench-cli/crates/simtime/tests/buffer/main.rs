@@ -8,7 +8,9 @@ use std::process::Command;
 
 use chacha20::ChaCha8Rng;
 use chacha20::rand_core::{Rng as _, SeedableRng as _};
-use simtime::{Input, Lookahead, Machine, Options, Output, Program, Progress, Shortcut};
+use simtime::{
+    Input, LaunchOptions, Lookahead, LookaheadProgress, Machine, Output, Program, Shortcut,
+};
 
 use self::common::{Built, GO_PIE, has};
 
@@ -62,10 +64,10 @@ fn run(
 ) -> (Vec<Output>, usize) {
     let machine = Machine::default();
     machine.disable(disabled.iter().copied());
-    let options = Options {
+    let options = LaunchOptions {
         seed: 1,
         machine,
-        ..Options::default()
+        ..LaunchOptions::default()
     };
     let mut command = Command::new(built.with("")[0]);
     command.env_clear();
@@ -96,7 +98,7 @@ fn run(
                     .next()
                     .filter(|input| input.at <= now)
                     .inspect(|input| program.write(input.bytes));
-                program.run(now).map(|outputs| Progress {
+                program.run(now).map(|outputs| LookaheadProgress {
                     now,
                     inputs: usize::from(due.is_some()),
                     timers: 0,

@@ -8,7 +8,7 @@ use std::collections::HashSet;
 use std::path::Path;
 use std::process::Command;
 
-use simtime::{Coverage, Location, Machine, Options, Program, Stall, StallEvent};
+use simtime::{Coverage, LaunchOptions, Location, Machine, Program, Stall, StallEvent};
 
 use self::common::{Built, GO_PIE, has};
 
@@ -85,12 +85,12 @@ fn run(words: &[&str], stalls: &[Stall], coverage: Option<&Coverage>) -> Run {
     let mut command = Command::new(words[0]);
     command.args(&words[1..]).env_clear().current_dir(SOURCES);
     let (machine, coverage) = (Machine::default(), coverage.cloned());
-    let options = Options {
+    let options = LaunchOptions {
         seed: 1,
         has_stalls: true,
         coverage,
         machine: machine.clone(),
-        ..Options::default()
+        ..LaunchOptions::default()
     };
     let mut program = Program::with_options(command, options).expect("a simulated program");
     stalls

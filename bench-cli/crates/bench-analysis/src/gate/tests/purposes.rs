@@ -2,7 +2,7 @@
 
 use bench_data::examples::failed;
 use bench_data::record::attempts::{Replaced, RetryReason};
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 
 use super::*;
 use crate::runs::{Check, PatchBase, Purpose};
@@ -15,7 +15,7 @@ fn correct(sweep: &StoredSweep) -> SweepRuns {
     let mut runs = SweepRuns::from_rows(&sweep.records);
     runs.notes_mut().source_values = vec![(
         "batch_timeout".to_owned(),
-        Value::Duration(Duration::from_millis(SOURCE_TIMEOUT_MS)),
+        ParameterValue::Duration(Duration::from_millis(SOURCE_TIMEOUT_MS)),
     )];
     runs.notes_mut().patch_base = Some(PatchBase {
         source: ".".into(),

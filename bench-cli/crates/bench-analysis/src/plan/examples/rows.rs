@@ -7,11 +7,11 @@ use bench_data::spec::RunSpec;
 use bench_data::spec::file::{DEFAULT_BATCH_TIMEOUTS, SpecFile};
 use bench_data::spec::parameter::BATCH_TIMEOUT;
 use bench_runner::options::engine::EngineKind;
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 use bench_runner::options::value_list::ValueList;
 
 use super::models::LIMITS;
-use crate::plan::{Batch, NextSteps, PlanningOptions, SkipReason, SweepRequest, plan};
+use crate::plan::{NextSteps, PlanningOptions, RunBatch, SkipReason, SweepRequest, plan};
 use crate::runs::{Check, Length, NodeVariant, PatchBase, Purpose, Searcher};
 use crate::{SweepRuns, View, conclude};
 
@@ -19,7 +19,7 @@ pub type Measure<'a> = &'a dyn Fn(RunSpec) -> RunRecord;
 
 /// A sweep of `--source . --challenge 3e`.
 #[derive(Clone)]
-pub struct Sweep {
+pub struct ExampleSweep {
     pub request: SweepRequest,
     pub attempts: SweepRuns,
     /// The runs of each wave so far, in words.
@@ -29,13 +29,13 @@ pub struct Sweep {
     pub skip_reason: Option<SkipReason>,
 }
 
-impl Sweep {
+impl ExampleSweep {
     /// The source has a timer of `own_ms`.
-    pub fn with_timer(own_ms: u64, seed: u64) -> Sweep {
-        Sweep::new(Some(own_ms), seed, EngineKind::Simulated)
+    pub fn with_timer(own_ms: u64, seed: u64) -> ExampleSweep {
+        ExampleSweep::new(Some(own_ms), seed, EngineKind::Simulated)
     }
 
-    pub fn new(own_ms: Option<u64>, seed: u64, engine: EngineKind) -> Sweep {
+    pub fn new(own_ms: Option<u64>, seed: u64, engine: EngineKind) -> ExampleSweep {
         let mut file = SpecFile {
             limits: vec![LIMITS.clone()],
             ..SpecFile::default()
@@ -63,7 +63,7 @@ impl Sweep {
         let written = own_ms.map(|ms| {
             (
                 BATCH_TIMEOUT.to_owned(),
-                Value::Duration(Duration::from_millis(ms)),
+                ParameterValue::Duration(Duration::from_millis(ms)),
             )
         });
         let mut attempts = SweepRuns::default();
@@ -98,7 +98,7 @@ impl Sweep {
             trial: None,
             spec,
         };
-        Sweep {
+        ExampleSweep {
             request,
             attempts,
             waves: Vec::new(),
@@ -108,20 +108,20 @@ impl Sweep {
     }
 
     /// Adds `--answer-only`.
-    pub fn answer_only(mut self) -> Sweep {
+    pub fn answer_only(mut self) -> ExampleSweep {
         self.request.planning.answer_only = true;
         self
     }
 
-    pub fn finished(mut self, measure: Measure<'_>) -> Sweep {
+    pub fn finished(mut self, measure: Measure<'_>) -> ExampleSweep {
         while self.step(usize::MAX, measure) {
             assert!(self.waves.len() < 200, "{:#?}", self.waves);
         }
         self
     }
 
-    /// Like [`Sweep::finished`], but marks the search as running, since only a running search gets all its control runs.
-    pub fn searched(mut self, measure: Measure<'_>) -> Sweep {
+    /// Like [`ExampleSweep::finished`], but marks the search as running, since only a running search gets all its control runs.
+    pub fn searched(mut self, measure: Measure<'_>) -> ExampleSweep {
         self.attempts.missing_data_mut().unfinished_search = Some(Searcher::Sweep);
         let mut sweep = self.finished(measure);
         sweep.attempts.missing_data_mut().unfinished_search = None;
@@ -153,7 +153,7 @@ impl Sweep {
         true
     }
 
-    fn store(&mut self, batch: &Batch, record: RunRecord) {
+    fn store(&mut self, batch: &RunBatch, record: RunRecord) {
         let full = Length::of(&self.request.spec.first_run().unwrap().settings);
         let owner = if batch.is_short() {
             NodeVariant {
@@ -222,7 +222,7 @@ fn of_variant(sweep: &mut SweepRuns, variant: NodeVariant) -> &mut SweepRuns {
     of_variant(sweep.forecast_mut(index), variant)
 }
 
-fn in_words(batch: &Batch) -> String {
+fn in_words(batch: &RunBatch) -> String {
     format!(
         "{} {:?}{}",
         batch.runs.len(),

@@ -1,4 +1,4 @@
-//! Makes the runs that a timeout needs beside its check: below a [rare delay](crate::proof::Delays), or to predict the next.
+//! Makes the runs that a timeout needs beside its check: below a [rare delay](crate::proof::LateValues), or to predict the next.
 
 use bench_data::spec::SweepSpec;
 use bench_runner::options::engine::EngineKind;
@@ -8,7 +8,7 @@ use crate::check::{FRESH_RUNS, MAX_FRESH_RUNS};
 use crate::decision::{Decision, Decisions};
 use crate::plan::line::{Line, Sample};
 use crate::plan::wave::at_timeouts;
-use crate::plan::{Batch, Halt};
+use crate::plan::{Halt, RunBatch};
 use crate::proof::{CLEAN_RUNS, CleanRuns};
 use crate::runs::{NodeVariant, Purpose};
 
@@ -81,7 +81,7 @@ impl Search<'_> {
         }
         Halt::run(
             note,
-            Batch::like(self.variant, Purpose::Control, &spec, runs)?,
+            RunBatch::like(self.variant, Purpose::Control, &spec, runs)?,
         )
     }
 }

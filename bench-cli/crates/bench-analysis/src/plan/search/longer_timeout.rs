@@ -10,7 +10,7 @@ use crate::plan::Halt;
 use crate::plan::line::{Sample, rounded};
 use crate::plan::wave::at_timeouts;
 use crate::proof::CLEAR_MISS;
-use crate::proof::{Cause, Delays, Overload};
+use crate::proof::{Cause, LateValues, Overload};
 use crate::runs::Purpose;
 
 /// The factor from the longest timeout so far to the next.
@@ -182,7 +182,7 @@ impl<'a> Search<'a> {
     pub(super) fn repeat_single_slow_runs(&self, ms: u64) -> Result<(), Halt> {
         let simulated = self.sweep.simulated();
         let simulated =
-            simulated.map(|sweep| Delays::new(Proof::new(sweep), self.variant, &self.limits));
+            simulated.map(|sweep| LateValues::new(Proof::new(sweep), self.variant, &self.limits));
         for slow in self.delays.in_one_run() {
             let (run, slow_ms) = (
                 &slow.record.run,

@@ -20,10 +20,10 @@ use bench_data::record::RunRecord;
 use bench_data::spec::{Limits, RunSpec, SweepSpec};
 
 use super::line::{Aim, Line, Sample};
-use super::{Batch, Halt, proposal};
+use super::{Halt, RunBatch, proposal};
 use crate::Proof;
 use crate::SweepRuns;
-use crate::proof::Delays;
+use crate::proof::LateValues;
 use crate::runs::{NodeVariant, Purpose};
 
 /// The runs of one variant that differ only in their timeout, and the limits within which the best is wanted.
@@ -45,7 +45,7 @@ pub(super) struct Search<'a> {
     pub(crate) proposed_ms: Option<u64>,
     /// The listed timeouts, if the search must stay between them.
     pub(crate) range_ms: Option<(u64, u64)>,
-    pub(crate) delays: Delays<'a>,
+    pub(crate) delays: LateValues<'a>,
 }
 
 /// How a search has ended.
@@ -77,7 +77,7 @@ impl<'a> Search<'a> {
             earlier_ms: None,
             proposed_ms,
             range_ms: None,
-            delays: Delays::new(proof, variant, limits),
+            delays: LateValues::new(proof, variant, limits),
         })
     }
 
@@ -173,7 +173,7 @@ impl<'a> Search<'a> {
         }
         Halt::run(
             note,
-            Batch::new(self.variant, purpose, spec.clone(), missing),
+            RunBatch::new(self.variant, purpose, spec.clone(), missing),
         )
     }
 }

@@ -8,7 +8,7 @@ use crate::plan::line::{Aim, Line, Sample, rounded};
 use crate::plan::loss::loses_at_any_timeout;
 use crate::plan::short_runs::{FAR_OFF, ShortRun, max_messages, saves_time};
 use crate::plan::wave::at_timeouts;
-use crate::plan::{Batch, Halt};
+use crate::plan::{Halt, RunBatch};
 use crate::runs::{NodeVariant, Purpose};
 
 const MAX_PROBE_WAVES: usize = 3;
@@ -114,10 +114,10 @@ impl<'a> Search<'a> {
             .iter()
             .map(|short| max_messages(short, &self.run, std::slice::from_ref(&self.limits)))
             .max();
-        let batch = Batch::like(self.variant, Purpose::Probe, &self.spec, missing)?;
+        let batch = RunBatch::like(self.variant, Purpose::Probe, &self.spec, missing)?;
         Halt::run(
             note,
-            Batch {
+            RunBatch {
                 max_messages,
                 ..batch
             },

@@ -4,13 +4,13 @@ use bench_data::spec::RunSpec;
 use bench_runner::runner::budget::MessageCount;
 
 use crate::plan::examples::models::{LIMITS, Model, go_node, in_groups, measure, normal, spread};
-use crate::plan::examples::rows::{Measure, Sweep};
+use crate::plan::examples::rows::{ExampleSweep, Measure};
 use crate::plan::wave::at_timeouts;
 use crate::runs::PartitionKind;
 
 /// Returns the final answer, and the number of runs beside the listed ones.
 fn follow(own_ms: u64, seed: u64, measure: Measure<'_>) -> (Option<u64>, usize) {
-    let sweep = Sweep::with_timer(own_ms, seed).finished(measure);
+    let sweep = ExampleSweep::with_timer(own_ms, seed).finished(measure);
     (
         sweep.answer_ms(),
         sweep.run_count() - sweep.attempts.grid().len(),
@@ -26,7 +26,7 @@ fn assert_answers_pass(seeds: u64, answer_only: bool) {
         let mut runs = Vec::new();
         let mut regret = Vec::new();
         for seed in 0..seeds {
-            let mut sweep = Sweep::with_timer(120, 1000 * seed);
+            let mut sweep = ExampleSweep::with_timer(120, 1000 * seed);
             sweep.request.planning.answer_only = answer_only;
             let sweep = sweep.finished(&|run| in_groups(run, noise, fast));
             let timeout = sweep.answer_ms().unwrap();
@@ -128,7 +128,7 @@ fn noisy_messages_do_not_shorten_the_timeout_of_the_source() {
 
 #[test]
 fn no_timeout_is_checked_that_has_too_many_messages() {
-    let sweep = Sweep::with_timer(120, 1)
+    let sweep = ExampleSweep::with_timer(120, 1)
         .finished(&|run| measure(run, |ms| (500.0 / ms, 1010.0 + 2.0 * ms), 0.01));
     assert!(
         sweep.answer_ms().is_none() && sweep.attempts.checks().is_empty(),
@@ -140,7 +140,7 @@ fn no_timeout_is_checked_that_has_too_many_messages() {
 /// Under Maelstrom, a short run is expected to read too many messages. Those of this node grow with the run instead.
 #[test]
 fn no_shorter_timeout_is_checked_after_one_with_too_many_messages() {
-    let sweep = Sweep::new(
+    let sweep = ExampleSweep::new(
         Some(100),
         1,
         bench_runner::options::engine::EngineKind::Maelstrom,
@@ -157,7 +157,7 @@ fn no_shorter_timeout_is_checked_after_one_with_too_many_messages() {
 
 #[test]
 fn the_timeout_of_the_source_is_not_checked_after_a_longer_one_has_too_many_messages() {
-    let sweep = Sweep::with_timer(100, 1).finished(&|run| {
+    let sweep = ExampleSweep::with_timer(100, 1).finished(&|run| {
         // Most messages are retries in the recovery, so a longer run seems to need fewer for each operation.
         let message_count = MessageCount {
             messages: 1000,

@@ -10,7 +10,7 @@ use crate::Proof;
 use crate::check::MAX_CHECKS;
 use crate::conclusions::Grade;
 use crate::plan::examples::models::{go_node, measure, normal, with_lost_values};
-use crate::plan::examples::rows::Sweep;
+use crate::plan::examples::rows::ExampleSweep;
 use crate::proof::{Blame, CLEAN_RUNS};
 use crate::runs::Purpose;
 use crate::{View, conclude};
@@ -44,7 +44,7 @@ fn gossip(run: RunSpec) -> RunRecord {
     with_max(measure(run, |ms| (260.0 / ms, 1.2 * ms), 0.02), max_ms)
 }
 
-fn shortest_delayed_ms(sweep: &Sweep) -> Option<u64> {
+fn shortest_delayed_ms(sweep: &ExampleSweep) -> Option<u64> {
     let mut attempts = sweep.attempts.attempts();
     attempts.retain(|attempt| {
         attempt.length.is_none()
@@ -62,7 +62,7 @@ fn slow_a_rare_delay_is_not_taken_for_one_that_a_longer_timeout_cures() {
     let mut delayed = 0;
     let mut passed_above = 0;
     for seed in 0..SEEDS {
-        let sweep = Sweep::with_timer(200, 1000 * seed).answer_only();
+        let sweep = ExampleSweep::with_timer(200, 1000 * seed).answer_only();
         let sweep = sweep.searched(&rarely_late);
         if let Some(delayed_ms) = shortest_delayed_ms(&sweep) {
             delayed += 1;
@@ -77,7 +77,7 @@ fn slow_a_rare_delay_is_not_taken_for_one_that_a_longer_timeout_cures() {
 
 #[test]
 fn a_node_whose_own_timer_is_10_ms_gets_a_longer_one() {
-    let sweep = Sweep::with_timer(10, 1).searched(&|run| measure(run, go_node, 0.003));
+    let sweep = ExampleSweep::with_timer(10, 1).searched(&|run| measure(run, go_node, 0.003));
     assert!(sweep.answer_ms().is_some_and(|ms| ms > 500));
 }
 
@@ -85,7 +85,7 @@ fn a_node_whose_own_timer_is_10_ms_gets_a_longer_one() {
 fn slow_gossip_with_messages_to_spare_gets_a_timeout_that_is_short_enough() {
     let without_answer: Vec<u64> = (0..SEEDS)
         .filter(|seed| {
-            let sweep = Sweep::with_timer(1000, 1000 * seed).answer_only();
+            let sweep = ExampleSweep::with_timer(1000, 1000 * seed).answer_only();
             sweep.searched(&gossip).answer_ms().is_none()
         })
         .collect();
@@ -96,7 +96,7 @@ fn slow_gossip_with_messages_to_spare_gets_a_timeout_that_is_short_enough() {
 fn slow_no_patch_needs_more_messages_than_code_that_passes() {
     let mut kept = 0;
     for seed in 0..SEEDS {
-        let sweep = Sweep::with_timer(400, 1000 * seed).answer_only();
+        let sweep = ExampleSweep::with_timer(400, 1000 * seed).answer_only();
         let sweep = sweep.searched(&gossip);
         let conclusions = conclude(&sweep.attempts, View::new(&sweep.request.limits));
         let answer = &conclusions.answers()[0];
@@ -133,7 +133,7 @@ fn queued(run: RunSpec, period_ms: f64) -> RunRecord {
     }
 }
 
-fn grade(sweep: &Sweep) -> Grade {
+fn grade(sweep: &ExampleSweep) -> Grade {
     let conclusions = conclude(&sweep.attempts, View::new(&sweep.request.limits));
     conclusions.answers()[0].outcome.grade()
 }
@@ -150,7 +150,7 @@ fn slow_an_overloaded_node_gets_a_longer_timeout() {
             period_ms * 5 / 8,
             period_ms * 7 / 8,
         ] {
-            let sweep = Sweep::with_timer(own_ms, seed).answer_only();
+            let sweep = ExampleSweep::with_timer(own_ms, seed).answer_only();
             let sweep = sweep.searched(&|run| queued(run, period_ms as f64));
             let conclusions = conclude(&sweep.attempts, View::new(&sweep.request.limits));
             let answer = &conclusions.answers()[0];
@@ -177,7 +177,9 @@ fn checks_that_were_spent_below_an_overload_leave_some_for_a_longer_timeout() {
             (false, false) => measure(run, |ms| (300.0 / ms, ms / 2.0), 0.003),
         }
     };
-    let sweep = Sweep::with_timer(100, 1).answer_only().searched(&misleads);
+    let sweep = ExampleSweep::with_timer(100, 1)
+        .answer_only()
+        .searched(&misleads);
     assert!(
         sweep.attempts.checks().len() > MAX_CHECKS,
         "{:#?}",
@@ -202,7 +204,7 @@ fn keeps_up_at_first(run: RunSpec, has_bug: bool) -> RunRecord {
 fn a_replay_that_is_overloaded_too_does_not_blame_the_node() {
     for (has_bug, expected) in [(false, Grade::Passed), (true, Grade::Failed)] {
         // The first short run passes, so a loss at 60 ms is replayed at the code's own 50 ms.
-        let sweep = Sweep::with_timer(50, 1).answer_only();
+        let sweep = ExampleSweep::with_timer(50, 1).answer_only();
         let sweep = sweep.searched(&|run| keeps_up_at_first(run, has_bug));
 
         assert_eq!(grade(&sweep), expected, "{:#?}", sweep.waves);
@@ -225,7 +227,9 @@ fn a_high_median_in_one_run_gets_a_second_run_before_it_counts_as_an_overload() 
                 record
             }
         };
-        let sweep = Sweep::with_timer(50, 1).answer_only().searched(&pauses);
+        let sweep = ExampleSweep::with_timer(50, 1)
+            .answer_only()
+            .searched(&pauses);
         assert_eq!(grade(&sweep), expected, "{:#?}", sweep.waves);
     }
 }
@@ -242,7 +246,7 @@ fn a_longer_timeout_that_is_only_lucky_does_not_clear_a_slow_node_that_loses_val
         }
     };
 
-    let sweep = Sweep::with_timer(50, 1)
+    let sweep = ExampleSweep::with_timer(50, 1)
         .answer_only()
         .searched(&loses_per_tick);
     let attempts = sweep.attempts.attempts();
@@ -262,7 +266,9 @@ fn a_crash_in_a_control_run_for_a_loss_is_judged_like_any_other() {
             let record = queued(run, 200.0);
             if is_crash { crashed(record) } else { record }
         };
-        Sweep::with_timer(50, 1).answer_only().searched(&node)
+        ExampleSweep::with_timer(50, 1)
+            .answer_only()
+            .searched(&node)
     };
 
     assert_eq!(grade(&sweep_crashing(&|_| false)), Grade::Passed);
@@ -300,7 +306,7 @@ fn a_rare_pause_that_only_a_short_timeout_meets_is_no_overload() {
         }
     };
 
-    let sweep = Sweep::with_timer(50, 1)
+    let sweep = ExampleSweep::with_timer(50, 1)
         .answer_only()
         .searched(&holds_rarely);
     let conclusions = conclude(&sweep.attempts, View::new(&sweep.request.limits));
@@ -310,7 +316,9 @@ fn a_rare_pause_that_only_a_short_timeout_meets_is_no_overload() {
 #[test]
 fn a_delay_in_a_short_run_asks_for_clean_runs_below_it() {
     let runs_at_answer = |node: &dyn Fn(RunSpec) -> RunRecord| {
-        let sweep = Sweep::with_timer(100, 1).answer_only().searched(node);
+        let sweep = ExampleSweep::with_timer(100, 1)
+            .answer_only()
+            .searched(node);
         let conclusions = conclude(&sweep.attempts, View::new(&sweep.request.limits));
         let answer = &conclusions.answers()[0];
         let is_named = answer.decision.unwrap().delay_by_chance().is_some();

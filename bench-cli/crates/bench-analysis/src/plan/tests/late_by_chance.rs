@@ -6,7 +6,7 @@ use bench_runner::options::engine::EngineKind;
 
 use crate::conclusions::Grade;
 use crate::plan::examples::models::{LIMITS, LateNode};
-use crate::plan::examples::rows::Sweep;
+use crate::plan::examples::rows::ExampleSweep;
 use crate::{View, conclude};
 
 /// A pass is false if its timeout misses the limits more often.
@@ -32,7 +32,11 @@ fn miss_rate(node: LateNode, ms: u64) -> f64 {
         },
         node => node,
     };
-    let mut run = Sweep::with_timer(ms, 0).request.spec.first_run().unwrap();
+    let mut run = ExampleSweep::with_timer(ms, 0)
+        .request
+        .spec
+        .first_run()
+        .unwrap();
     run.batch_timeout = Some(Duration::from_millis(ms));
     let misses = (0..RUNS).filter(|seed| {
         run.seed = Some(*seed);
@@ -52,7 +56,7 @@ fn tally(node: LateNode, searches: u64) -> Tally {
 
     let mut tally = Tally::default();
     for (seed, own_ms) in (0..searches).zip([50, 300, 1000].into_iter().cycle()) {
-        let sweep = Sweep::new(Some(own_ms), 1000 * seed, engine).answer_only();
+        let sweep = ExampleSweep::new(Some(own_ms), 1000 * seed, engine).answer_only();
         let sweep = sweep.searched(&|run| node.measure(run));
         let conclusions = conclude(&sweep.attempts, View::new(&sweep.request.limits));
         match conclusions.answers()[0].outcome.grade() {

@@ -13,8 +13,8 @@ use bench_runner::causes::{Causes, Defect, Explanation};
 use bench_runner::options::engine::EngineKind;
 
 use super::examples::models::{Model, go_node, measure, with_lost_values};
-use super::examples::rows::{Measure, Sweep};
-use super::{Missing, SkipReason, plan};
+use super::examples::rows::{ExampleSweep, Measure};
+use super::{SkipReason, UnfinishedStep, plan};
 use crate::Proof;
 use crate::SweepRuns;
 use crate::check::FRESH_RUNS;
@@ -43,7 +43,7 @@ fn unbatched(run: RunSpec) -> RunRecord {
 
 #[test]
 fn the_answer_comes_before_the_listed_values() {
-    let sweep = Sweep::with_timer(120, 1).finished(&quiet(go_node));
+    let sweep = ExampleSweep::with_timer(120, 1).finished(&quiet(go_node));
     assert_eq!(
         sweep.waves,
         [
@@ -64,7 +64,7 @@ fn the_answer_comes_before_the_listed_values() {
 
 #[test]
 fn under_maelstrom_the_answer_takes_at_most_ten_runs_and_two_of_the_unmodified_code() {
-    let sweep = Sweep::new(Some(200), 1, EngineKind::Maelstrom).finished(&quiet(go_node));
+    let sweep = ExampleSweep::new(Some(200), 1, EngineKind::Maelstrom).finished(&quiet(go_node));
     assert!(
         sweep
             .first_answer
@@ -76,7 +76,7 @@ fn under_maelstrom_the_answer_takes_at_most_ten_runs_and_two_of_the_unmodified_c
 
 #[test]
 fn the_listed_values_can_be_skipped_and_made_later() {
-    let sweep = Sweep::with_timer(120, 1).answer_only();
+    let sweep = ExampleSweep::with_timer(120, 1).answer_only();
     let mut sweep = sweep.finished(&quiet(go_node));
     assert_eq!(
         (sweep.run_count(), sweep.skip_reason),
@@ -88,7 +88,7 @@ fn the_listed_values_can_be_skipped_and_made_later() {
 
 #[test]
 fn given_timeouts_keep_their_full_product_and_come_first() {
-    let mut sweep = Sweep::with_timer(120, 1);
+    let mut sweep = ExampleSweep::with_timer(120, 1);
     sweep.request.planning.may_choose_timeouts = false;
     let sweep = sweep.finished(&quiet(go_node));
     assert_eq!(
@@ -103,7 +103,7 @@ fn given_timeouts_keep_their_full_product_and_come_first() {
 
 #[test]
 fn a_forecast_repeats_no_run_that_has_lost() {
-    let sweep = Sweep::new(None, 1, EngineKind::Simulated).finished(&unbatched);
+    let sweep = ExampleSweep::new(None, 1, EngineKind::Simulated).finished(&unbatched);
     let probe = "1 Probe with a batcher";
     let check =
         "4 Check with a batcher + 1 Partitions with a batcher + 1 Partitions with a batcher";
@@ -129,7 +129,7 @@ fn a_forecast_repeats_no_run_that_has_lost() {
 #[test]
 fn a_defect_that_would_spoil_the_forecast_ends_the_sweep_with_the_rows_as_written() {
     for (defect, messages) in [(Defect::ForwardsKnown, 400.0), (Defect::ClientWaits, 56.0)] {
-        let sweep = Sweep::new(None, 1, EngineKind::Simulated).finished(&|run| {
+        let sweep = ExampleSweep::new(None, 1, EngineKind::Simulated).finished(&|run| {
             unbatched(run).with(|record| {
                 record.metrics_mut().msgs_per_op = Some(messages);
                 let causes = Causes(vec![Explanation {
@@ -161,7 +161,7 @@ fn a_node_that_fails_every_fresh_run_gets_two_checks() {
             unbatched(run)
         }
     };
-    let sweep = Sweep::new(None, 1, EngineKind::Simulated).finished(&fails);
+    let sweep = ExampleSweep::new(None, 1, EngineKind::Simulated).finished(&fails);
     assert_eq!(sweep.attempts.forecasts()[0].checks().len(), 2);
     assert!(
         sweep.attempts.forecasts()[0].grid().is_empty(),
@@ -171,7 +171,7 @@ fn a_node_that_fails_every_fresh_run_gets_two_checks() {
 }
 
 /// Forecasts [`unbatched`], whose whole runs behind a batcher are those of `whole_run`.
-fn forecast_with_whole_runs(whole_run: Measure<'_>) -> Sweep {
+fn forecast_with_whole_runs(whole_run: Measure<'_>) -> ExampleSweep {
     let measure = |run: RunSpec| {
         let is_fresh = run.has_batcher() && run.settings.time_limit.as_secs() == 20;
         if is_fresh {
@@ -180,7 +180,7 @@ fn forecast_with_whole_runs(whole_run: Measure<'_>) -> Sweep {
             unbatched(run)
         }
     };
-    let mut sweep = Sweep::new(None, 1, EngineKind::Simulated);
+    let mut sweep = ExampleSweep::new(None, 1, EngineKind::Simulated);
     // As in a real sweep, a check that misses ends before its runs with partitions.
     while sweep.step(FRESH_RUNS as usize, &measure) {}
     sweep
@@ -239,7 +239,7 @@ fn close_to_the_limit(run: RunSpec) -> RunRecord {
 
 #[test]
 fn after_a_rejected_check_only_the_answer_is_tested_with_partitions() {
-    let sweep = Sweep::with_timer(120, 1).answer_only();
+    let sweep = ExampleSweep::with_timer(120, 1).answer_only();
     let sweep = sweep.finished(&close_to_the_limit);
 
     let checks = sweep.attempts.checks();
@@ -257,19 +257,22 @@ fn after_a_rejected_check_only_the_answer_is_tested_with_partitions() {
 
 #[test]
 fn postponed_partitions_count_among_the_remaining_runs() {
-    let mut sweep = Sweep::with_timer(120, 1).answer_only();
+    let mut sweep = ExampleSweep::with_timer(120, 1).answer_only();
     while sweep.attempts.checks().is_empty() {
         assert!(sweep.step(usize::MAX, &close_to_the_limit));
     }
 
     let next = plan(&sweep.request, &sweep.attempts).unwrap();
-    assert_eq!(next.missing, [Missing::Search, Missing::Partitions]);
+    assert_eq!(
+        next.missing,
+        [UnfinishedStep::Search, UnfinishedStep::Partitions]
+    );
     assert_eq!(next.runs_after, 2);
 }
 
 #[test]
 fn a_timeout_that_fails_its_postponed_partitions_is_not_the_answer() {
-    let sweep = Sweep::with_timer(120, 1).answer_only();
+    let sweep = ExampleSweep::with_timer(120, 1).answer_only();
     let lossy_ms = sweep.clone().finished(&close_to_the_limit).answer_ms();
 
     let sweep = sweep.finished(&|run| {
@@ -289,13 +292,14 @@ fn a_timeout_that_fails_its_postponed_partitions_is_not_the_answer() {
 
 #[test]
 fn a_node_that_passes_as_it_is_written_gets_no_forecast() {
-    let sweep = Sweep::new(None, 1, EngineKind::Simulated).finished(&quiet(|_| (12.0, 300.0)));
+    let sweep =
+        ExampleSweep::new(None, 1, EngineKind::Simulated).finished(&quiet(|_| (12.0, 300.0)));
     assert_eq!(sweep.waves, ["1 Probe", PARTITIONS_AND_ROW, "2 Grid"]);
 }
 
 #[test]
 fn an_initial_run_that_fails_again_at_full_length_ends_the_sweep() {
-    let sweep = Sweep::new(None, 1, EngineKind::Simulated)
+    let sweep = ExampleSweep::new(None, 1, EngineKind::Simulated)
         .finished(&|run| with_lost_values(unbatched(run)));
     assert_eq!(
         (sweep.run_count(), sweep.skip_reason),
@@ -306,7 +310,7 @@ fn an_initial_run_that_fails_again_at_full_length_ends_the_sweep() {
 #[test]
 fn a_loss_is_searched_unless_its_cause_is_fatal() {
     for defect in [Defect::Hangs, Defect::Crashes, Defect::SendsNothing] {
-        let sweep = Sweep::with_timer(60_000, 1).finished(&|run| {
+        let sweep = ExampleSweep::with_timer(60_000, 1).finished(&|run| {
             let mut record = quiet(go_node)(run);
             if record.batch_timeout_ms() != Some(60_000) {
                 return record;
@@ -332,7 +336,7 @@ fn a_loss_is_searched_unless_its_cause_is_fatal() {
 
 #[test]
 fn a_failure_under_both_engines_is_fatal() {
-    let mut sweep = Sweep::new(Some(200), 1, EngineKind::Maelstrom);
+    let mut sweep = ExampleSweep::new(Some(200), 1, EngineKind::Maelstrom);
     let mut simulated = SweepRuns::default();
     simulated.missing_data_mut().skip_reason = Some(SkipReason::Fails);
     sweep.attempts.set_simulated(Some(simulated));
@@ -344,7 +348,7 @@ fn a_failure_under_both_engines_is_fatal() {
 
 #[test]
 fn a_value_that_only_a_short_run_loses_is_a_failure() {
-    let sweep = Sweep::with_timer(120, 1).finished(&|run| {
+    let sweep = ExampleSweep::with_timer(120, 1).finished(&|run| {
         assert!(run.settings.recovery.as_secs() >= 10);
         let is_initial_run = run.settings.time_limit.as_secs() == 3;
         let record = quiet(go_node)(run);
@@ -366,17 +370,19 @@ fn a_value_that_only_a_short_run_loses_is_a_failure() {
 #[test]
 fn a_loss_at_long_timeouts_gets_an_answer_whether_or_not_a_longer_recovery_cures_it() {
     for is_cured in [true, false] {
-        let sweep = Sweep::with_timer(50, 1).answer_only().finished(&|run| {
-            let is_affected =
-                run.settings.time_limit.as_secs() == 20 && run.batch_timeout_ms() > Some(300);
-            let has_arrived = is_cured && run.settings.recovery.as_secs() > 10;
-            let record = quiet(go_node)(run);
-            if is_affected && !has_arrived {
-                with_lost_values(record)
-            } else {
-                record
-            }
-        });
+        let sweep = ExampleSweep::with_timer(50, 1)
+            .answer_only()
+            .finished(&|run| {
+                let is_affected =
+                    run.settings.time_limit.as_secs() == 20 && run.batch_timeout_ms() > Some(300);
+                let has_arrived = is_cured && run.settings.recovery.as_secs() > 10;
+                let record = quiet(go_node)(run);
+                if is_affected && !has_arrived {
+                    with_lost_values(record)
+                } else {
+                    record
+                }
+            });
         assert!(
             sweep.answer_ms().is_some_and(|ms| (51..=300).contains(&ms)),
             "{:?}",
@@ -387,7 +393,7 @@ fn a_loss_at_long_timeouts_gets_an_answer_whether_or_not_a_longer_recovery_cures
 
 #[test]
 fn a_later_run_that_loses_values_withdraws_the_answer() {
-    let mut sweep = Sweep::with_timer(120, 1);
+    let mut sweep = ExampleSweep::with_timer(120, 1);
     while sweep.first_answer.is_none() {
         sweep.step(usize::MAX, &quiet(go_node));
     }
@@ -409,7 +415,7 @@ fn retries(run: RunSpec) -> RunRecord {
 
 #[test]
 fn a_sweep_that_was_stopped_in_its_forecast_does_not_lack_the_runs_that_it_skips() {
-    let mut sweep = Sweep::with_timer(100, 1).answer_only();
+    let mut sweep = ExampleSweep::with_timer(100, 1).answer_only();
     while sweep.attempts.forecasts().is_empty() {
         assert!(sweep.step(usize::MAX, &retries));
     }
@@ -422,14 +428,14 @@ fn a_sweep_that_was_stopped_in_its_forecast_does_not_lack_the_runs_that_it_skips
         planned: 18,
     });
     assert_eq!(
-        Missing::all(&stored, &sweep.request.limits),
-        [Missing::Rest]
+        UnfinishedStep::all(&stored, &sweep.request.limits),
+        [UnfinishedStep::Rest]
     );
 }
 
 #[test]
 fn a_timer_that_cannot_reach_the_limits_gets_a_batcher() {
-    let sweep = Sweep::with_timer(100, 1).finished(&retries);
+    let sweep = ExampleSweep::with_timer(100, 1).finished(&retries);
     assert_eq!(
         sweep.skip_reason,
         Some(SkipReason::NoBatchTimeout),
@@ -449,7 +455,7 @@ fn a_long_retry_timer_is_only_measured_as_it_is_written() {
         Some(_) => unbatched(run),
         None => measure(run, |ms| (24.0 + 4800.0 / ms, 80.0), 0.003),
     };
-    let sweep = Sweep::with_timer(1000, 1).finished(&retries);
+    let sweep = ExampleSweep::with_timer(1000, 1).finished(&retries);
     assert_eq!(
         (sweep.skip_reason, sweep.attempts.grid().len()),
         (Some(SkipReason::NoBatchTimeout), 3)
@@ -472,7 +478,7 @@ fn a_timer_that_sends_values_one_by_one_gets_a_batcher_also_with_given_timeouts(
         })
     };
     for (own_ms, is_open) in [(120, true), (700, true), (120, false)] {
-        let mut sweep = Sweep::with_timer(own_ms, 1);
+        let mut sweep = ExampleSweep::with_timer(own_ms, 1);
         sweep.request.planning.may_choose_timeouts = is_open;
         let sweep = sweep.finished(&one_by_one);
         assert!(
@@ -485,7 +491,8 @@ fn a_timer_that_sends_values_one_by_one_gets_a_batcher_also_with_given_timeouts(
 
 #[test]
 fn a_timer_that_delays_nothing_is_followed_while_messages_fall() {
-    let sweep = Sweep::with_timer(100, 1).finished(&quiet(|ms| (12.0 + 12_000.0 / ms, 450.0)));
+    let sweep =
+        ExampleSweep::with_timer(100, 1).finished(&quiet(|ms| (12.0 + 12_000.0 / ms, 450.0)));
     assert!(
         sweep.answer_ms() > Some(1500),
         "{:?} {:?}",
@@ -499,7 +506,7 @@ fn a_sweep_that_is_stopped_after_each_run_ends_with_the_same_answer() {
     let timer = quiet(go_node);
     let cases: [(Option<u64>, Measure<'_>); 2] = [(Some(120), &timer), (None, &unbatched)];
     for (own_ms, measure) in cases {
-        let mut stopped = Sweep::new(own_ms, 1, EngineKind::Simulated);
+        let mut stopped = ExampleSweep::new(own_ms, 1, EngineKind::Simulated);
         let whole = stopped.clone().finished(measure);
         while stopped.step(1, measure) {
             let next = plan(&stopped.request, &stopped.attempts).unwrap();
@@ -514,7 +521,7 @@ fn a_sweep_that_is_stopped_after_each_run_ends_with_the_same_answer() {
 
 #[test]
 fn a_sweep_that_is_stopped_before_its_last_run_expects_no_further_search() {
-    let mut sweep = Sweep::with_timer(120, 1).answer_only();
+    let mut sweep = ExampleSweep::with_timer(120, 1).answer_only();
     let total = sweep.clone().finished(&quiet(go_node)).run_count();
     while sweep.run_count() + 1 < total {
         assert!(sweep.step(1, &quiet(go_node)));
@@ -528,7 +535,7 @@ fn a_sweep_that_is_stopped_before_its_last_run_expects_no_further_search() {
 
 #[test]
 fn the_first_wave_knows_the_size_of_the_plan_within_a_factor_of_two() {
-    let sweep = Sweep::with_timer(120, 1);
+    let sweep = ExampleSweep::with_timer(120, 1);
     let first = plan(&sweep.request, &sweep.attempts).unwrap();
     let made = sweep.finished(&quiet(go_node)).run_count();
     assert!(
@@ -537,7 +544,10 @@ fn the_first_wave_knows_the_size_of_the_plan_within_a_factor_of_two() {
         first.runs_after
     );
     assert!(
-        matches!(first.missing[..], [Missing::Search, Missing::Listed(_)]),
+        matches!(
+            first.missing[..],
+            [UnfinishedStep::Search, UnfinishedStep::Listed(_)]
+        ),
         "{:?}",
         first.missing
     );
@@ -545,11 +555,11 @@ fn the_first_wave_knows_the_size_of_the_plan_within_a_factor_of_two() {
 
 #[test]
 fn three_fanouts_cost_less_than_three_sweeps_and_the_best_one_is_proven() {
-    let plain = Sweep::with_timer(120, 1)
+    let plain = ExampleSweep::with_timer(120, 1)
         .answer_only()
         .finished(&quiet(go_node));
     for (loses_at_24, winner) in [(false, "24"), (true, "5")] {
-        let mut sweep = Sweep::with_timer(120, 1).answer_only();
+        let mut sweep = ExampleSweep::with_timer(120, 1).answer_only();
         sweep.request.spec_with_batcher = None;
         sweep.request.spec.env.push("K={fanout}".parse().unwrap());
         sweep.request.spec.grid.give("fanout", "2,24,5").unwrap();

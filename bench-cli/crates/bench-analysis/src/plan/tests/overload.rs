@@ -7,7 +7,7 @@ use bench_data::spec::RunSpec;
 
 use crate::conclusions::Grade;
 use crate::plan::examples::models::{measure, uniform, with_lost_values};
-use crate::plan::examples::rows::Sweep;
+use crate::plan::examples::rows::ExampleSweep;
 use crate::proof::CLEAN_RUNS;
 use crate::{View, conclude};
 
@@ -97,18 +97,18 @@ fn run_node(run: RunSpec, node: Node) -> RunRecord {
 }
 
 /// Sweeps `node` with several seeds, from each of three timers that are too short for a queue.
-fn sweeps(node: Node) -> Vec<Sweep> {
+fn sweeps(node: Node) -> Vec<ExampleSweep> {
     let mut sweeps = Vec::new();
     for own_ms in [20, 50, 150] {
         for seed in 0..SEEDS {
-            let sweep = Sweep::with_timer(own_ms, 1000 * seed).answer_only();
+            let sweep = ExampleSweep::with_timer(own_ms, 1000 * seed).answer_only();
             sweeps.push(sweep.searched(&|run| run_node(run, node)));
         }
     }
     sweeps
 }
 
-fn has_passed(sweep: &Sweep) -> bool {
+fn has_passed(sweep: &ExampleSweep) -> bool {
     let conclusions = conclude(&sweep.attempts, View::new(&sweep.request.limits));
     conclusions.answers()[0].outcome.grade() == Grade::Passed
 }

@@ -8,7 +8,7 @@ use bench_data::spec::RunSpec;
 use crate::check::{FRESH_RUNS, MAX_FRESH_RUNS};
 use crate::conclusions::Grade;
 use crate::plan::examples::models::{go_node, measure};
-use crate::plan::examples::rows::Sweep;
+use crate::plan::examples::rows::ExampleSweep;
 use crate::{View, conclude};
 
 /// The longest timeout at which [`go_node`] meets the limits with room to spare.
@@ -28,7 +28,7 @@ fn scattered(run: RunSpec, own_ms: u64, maxima: [u64; 2]) -> RunRecord {
 
 /// Returns the grade of the code as it is, and the number of runs on which it rests.
 fn as_written(own_ms: u64, maxima: [u64; 2]) -> (Grade, usize) {
-    let sweep = Sweep::with_timer(own_ms, 1).answer_only();
+    let sweep = ExampleSweep::with_timer(own_ms, 1).answer_only();
     let sweep = sweep.finished(&|run| scattered(run, own_ms, maxima));
     let conclusions = conclude(&sweep.attempts, View::new(&sweep.request.limits));
     let answer = &conclusions.answers()[0];

@@ -5,7 +5,7 @@ use bench_data::spec::RunSpec;
 
 use crate::conclusions::Reason;
 use crate::plan::examples::models::{go_node, measure, normal};
-use crate::plan::examples::rows::Sweep;
+use crate::plan::examples::rows::ExampleSweep;
 use crate::{View, conclude};
 
 /// Measures [`go_node`]. `service` maps a timeout to the shares of the operations that clients make, and that fail.
@@ -22,7 +22,7 @@ fn serving(service: fn(f64) -> (f64, f64)) -> impl Fn(RunSpec) -> RunRecord {
     }
 }
 
-fn reason(sweep: &Sweep) -> Reason {
+fn reason(sweep: &ExampleSweep) -> Reason {
     conclude(&sweep.attempts, View::new(&sweep.request.limits)).answers()[0].reason()
 }
 
@@ -33,8 +33,8 @@ fn the_search_stays_below_timeouts_that_refuse_clients_or_keep_them_waiting() {
 
     for seed in 1..=5 {
         for sweep in [
-            Sweep::with_timer(120, seed),
-            Sweep::with_timer(120, seed).answer_only(),
+            ExampleSweep::with_timer(120, seed),
+            ExampleSweep::with_timer(120, seed).answer_only(),
         ] {
             for node in [&refuses, &holds_up] {
                 let sweep = sweep.clone().finished(node);
@@ -49,7 +49,7 @@ fn the_search_stays_below_timeouts_that_refuse_clients_or_keep_them_waiting() {
 #[test]
 fn poor_service_at_every_timeout_changes_neither_the_answer_nor_the_runs() {
     for seed in 1..=10 {
-        let sweep = Sweep::with_timer(120, seed).answer_only();
+        let sweep = ExampleSweep::with_timer(120, seed).answer_only();
         let flawless = sweep.clone().finished(&serving(|_| (1.0, 0.0)));
         let poor = sweep.finished(&serving(|_| (0.5, 0.12)));
 
@@ -65,14 +65,16 @@ fn poor_service_at_every_timeout_changes_neither_the_answer_nor_the_runs() {
 #[test]
 fn the_code_stays_if_every_longer_timeout_serves_less() {
     let node = serving(|ms| (1.0, if ms > 120.0 { 0.2 } else { 0.0 }));
-    let sweep = Sweep::with_timer(120, 1).answer_only().finished(&node);
+    let sweep = ExampleSweep::with_timer(120, 1)
+        .answer_only()
+        .finished(&node);
     assert_eq!(sweep.answer_ms(), Some(120), "{:?}", sweep.waves);
 }
 
 #[test]
 fn a_node_that_meets_the_limits_only_by_serving_less_is_undecided() {
     let node = serving(|ms| (1.0, if ms > 5.0 { 0.2 } else { 0.0 }));
-    let sweep = Sweep::with_timer(5, 1).finished(&node);
+    let sweep = ExampleSweep::with_timer(5, 1).finished(&node);
 
     let conclusions = conclude(&sweep.attempts, View::new(&sweep.request.limits));
     let answer = &conclusions.answers()[0];
@@ -82,7 +84,7 @@ fn a_node_that_meets_the_limits_only_by_serving_less_is_undecided() {
 
 #[test]
 fn a_listed_timeout_that_serves_less_is_not_recommended() {
-    let mut sweep = Sweep::with_timer(120, 1);
+    let mut sweep = ExampleSweep::with_timer(120, 1);
     sweep.request.planning.may_choose_timeouts = false;
     let sweep = sweep.finished(&serving(|ms| (1.0, ms / 4000.0)));
     assert_eq!(sweep.answer_ms(), Some(300));
@@ -90,7 +92,7 @@ fn a_listed_timeout_that_serves_less_is_not_recommended() {
 
 /// Returns, for each step at which a patch is recommended, whether its gain is known.
 fn known_gains(own_ms: u64) -> Vec<bool> {
-    let mut sweep = Sweep::with_timer(own_ms, 1).answer_only();
+    let mut sweep = ExampleSweep::with_timer(own_ms, 1).answer_only();
     let mut gains = Vec::new();
     while sweep.step(usize::MAX, &serving(|_| (1.0, 0.0))) {
         let mut attempts = sweep.clone();

@@ -17,7 +17,7 @@ pub enum Budget {
 
 /// What turns a [`Budget::Time`] into runs.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Clock {
+pub struct TimeBudget {
     /// The unused part of that budget.
     pub time_left: Duration,
     /// How many runs execute in parallel.
@@ -40,7 +40,7 @@ impl Budget {
 
 impl Tuner {
     /// Returns how many more runs the budget allows, after at most half of it is set aside for so many `checks`.
-    pub(super) fn runs_left(&self, checks: usize, clock: Clock) -> usize {
+    pub(super) fn runs_left(&self, checks: usize, clock: TimeBudget) -> usize {
         match self.tuning.budget {
             None => usize::MAX,
             Some(Budget::Runs(runs)) => {
@@ -59,7 +59,7 @@ impl Tuner {
     }
 
     /// Returns the time within which a run must start, so that a time budget still has room for so many `checks`.
-    pub(super) fn time_to_start(&self, checks: usize, clock: Clock) -> Option<Duration> {
+    pub(super) fn time_to_start(&self, checks: usize, clock: TimeBudget) -> Option<Duration> {
         let Some(Budget::Time(total)) = self.tuning.budget else {
             return None;
         };
@@ -68,7 +68,7 @@ impl Tuner {
     }
 
     /// Returns what is left of the `total` time without that for the `checks`, and the mean duration of a run.
-    fn time_left(&self, total: Duration, checks: usize, clock: Clock) -> (Duration, Duration) {
+    fn time_left(&self, total: Duration, checks: usize, clock: TimeBudget) -> (Duration, Duration) {
         let made: Vec<&RunRecord> = (self.race.records())
             .chain(self.checks.iter().flatten())
             .collect();

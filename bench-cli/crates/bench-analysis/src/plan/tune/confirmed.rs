@@ -6,10 +6,10 @@
 use bench_data::record::RunRecord;
 
 use super::proposal::{Proven, assess_check, checks_of_tune};
-use super::{Ending, Recommendation, Step, Tuner};
+use super::{SearchEnd, Step, TunedConfiguration, Tuner};
 use crate::Proof;
 use crate::SweepRuns;
-use crate::advice::Verdict;
+use crate::advice::LimitVerdict;
 use crate::check::Room;
 use crate::passing::NextRun;
 use crate::plan::Halt;
@@ -45,12 +45,12 @@ impl Tuner {
             return stored.has_confirmed(NodeVariant::ORIGINAL, check);
         }
         assess_check(&check.runs, std::iter::empty(), limits)
-            .is_some_and(|assessed| assessed.verdict == Verdict::Pass)
+            .is_some_and(|assessed| assessed.verdict == LimitVerdict::Pass)
     }
 
     /// Returns whether `leader` may be better than what is confirmed, or is that configuration itself.
     pub(super) fn is_worth_a_check(&self, leader: usize) -> bool {
-        let Some(Recommendation { configuration, .. }) = self.still_confirmed() else {
+        let Some(TunedConfiguration { configuration, .. }) = self.still_confirmed() else {
             return true;
         };
         let confirmed = configuration
@@ -81,21 +81,21 @@ impl Tuner {
     }
 
     /// Recommends what was confirmed before, if it is still proven. Halts for the runs that explain the failures.
-    pub(super) fn fall_back(&mut self, ending: Ending, proof: Proof<'_>) -> Result<Step, Halt> {
+    pub(super) fn fall_back(&mut self, ending: SearchEnd, proof: Proof<'_>) -> Result<Step, Halt> {
         Planner::new(&self.request, proof).explain_failures(true)?;
 
         if let Some(earlier) = self.still_confirmed() {
             match self.prove_or_rule_out(earlier.sweep.first_run()?, proof)? {
                 Proven::Yes => self.recommended = Some(earlier),
                 Proven::No => {}
-                Proven::Never => return Ok(Step::Ended(Ending::Settled)),
+                Proven::Never => return Ok(Step::Ended(SearchEnd::Settled)),
             }
         }
         Ok(Step::Ended(ending))
     }
 
     /// Returns what was confirmed before, unless a run of this search contradicts it.
-    fn still_confirmed(&self) -> Option<Recommendation> {
+    fn still_confirmed(&self) -> Option<TunedConfiguration> {
         let check = self.confirmed_before.as_ref()?;
         let searched = self
             .confirmed_index()

@@ -33,15 +33,15 @@ use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{Grid, Limits, RunSpec, SweepSpec};
 use bench_harness::plural::count;
 use bench_runner::options::engine::EngineKind;
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 
-pub use self::budget::{Budget, Clock};
+pub use self::budget::{Budget, TimeBudget};
 pub use self::proposal::assess_check;
 use self::proposal::{Proposal, RuledOut};
 use self::race::{Cost, Next, Race};
 pub use self::space::Space;
 use super::steps::Planner;
-use super::{Batch, Halt, NextSteps, PlanningOptions, SweepRequest, varies_only_timeout};
+use super::{Halt, NextSteps, PlanningOptions, RunBatch, SweepRequest, varies_only_timeout};
 use crate::Proof;
 use crate::advice::Assessed;
 use crate::advice::describe::describe;
@@ -60,7 +60,7 @@ pub struct Tuning {
     /// The values of all searches that share the folder.
     pub whole: Grid,
     /// The values of the varied constants in the node's source.
-    pub source_values: Vec<(String, Value)>,
+    pub source_values: Vec<(String, ParameterValue)>,
     pub check_engine: EngineKind,
     pub limits: Limits,
     pub minimize: Metric,
@@ -71,7 +71,7 @@ pub struct Tuning {
 
 /// Why a search ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Ending {
+pub enum SearchEnd {
     /// Further runs are unlikely to confirm a better configuration.
     Settled,
     /// The budget is used up.
@@ -82,7 +82,7 @@ pub enum Ending {
 
 /// A configuration that meets the limits.
 #[derive(Clone, Debug)]
-pub struct Recommendation {
+pub struct TunedConfiguration {
     /// The configuration, with the predictions from the runs that confirmed it.
     pub configuration: Assessed,
     /// A sweep that runs only this configuration.
@@ -108,8 +108,8 @@ enum Step {
     Check(Proposal),
     Proof(Proposal),
     /// Nothing new is confirmed, so the search falls back on an earlier result.
-    Fallback(Ending),
-    Ended(Ending),
+    Fallback(SearchEnd),
+    Ended(SearchEnd),
 }
 
 /// A search in progress.
@@ -123,7 +123,7 @@ pub struct Tuner {
     checks: Vec<Vec<RunRecord>>,
     ruled_out: Vec<RuledOut>,
     confirmed_before: Option<Check>,
-    pub recommended: Option<Recommendation>,
+    pub recommended: Option<TunedConfiguration>,
     notes: Vec<String>,
     warnings: Vec<Warning>,
 }
@@ -177,7 +177,7 @@ impl Tuner {
     }
 
     /// Returns `None` while the search goes on.
-    pub fn ending(&self) -> Option<Ending> {
+    pub fn ending(&self) -> Option<SearchEnd> {
         match self.step {
             Step::Ended(ending) => Some(ending),
             _ => None,
@@ -211,7 +211,7 @@ impl Tuner {
     ///
     /// # Errors
     /// If the runs say nothing about the node, or its arguments cannot be built for a run.
-    pub fn plan(&mut self, proof: Proof<'_>, clock: Clock) -> anyhow::Result<NextSteps> {
+    pub fn plan(&mut self, proof: Proof<'_>, clock: TimeBudget) -> anyhow::Result<NextSteps> {
         self.update_spec(proof);
         self.update_judge(proof);
 
@@ -241,7 +241,7 @@ impl Tuner {
         })
     }
 
-    fn walk(&mut self, proof: Proof<'_>, clock: Clock) -> Result<(), Halt> {
+    fn walk(&mut self, proof: Proof<'_>, clock: TimeBudget) -> Result<(), Halt> {
         loop {
             self.step = match self.step.clone() {
                 Step::Round { is_first } => self.begin_round(is_first, proof, clock)?,
@@ -263,7 +263,7 @@ impl Tuner {
         &mut self,
         is_first: bool,
         proof: Proof<'_>,
-        clock: Clock,
+        clock: TimeBudget,
     ) -> Result<Step, Halt> {
         let left = self.runs_left(RESERVED_CHECKS, clock);
         let next = if is_first {
@@ -279,11 +279,11 @@ impl Tuner {
             return Ok(Step::Round { is_first: false });
         }
         if runs.is_empty() {
-            return self.propose(self.race.leader(), Ending::Settled, proof, clock);
+            return self.propose(self.race.leader(), SearchEnd::Settled, proof, clock);
         }
         if left == 0 {
             // A small budget may end the race before any candidate has a verdict. The check then gives one.
-            return self.propose(self.race.best_so_far(), Ending::Budget, proof, clock);
+            return self.propose(self.race.best_so_far(), SearchEnd::Budget, proof, clock);
         }
 
         runs.truncate(left);
@@ -293,9 +293,9 @@ impl Tuner {
             is_first,
         };
         let spec = self.request.spec.clone();
-        let batch = Batch {
+        let batch = RunBatch {
             folder: PathBuf::new(),
-            ..Batch::new(NodeVariant::ORIGINAL, Purpose::Search, spec, runs)
+            ..RunBatch::new(NodeVariant::ORIGINAL, Purpose::Search, spec, runs)
         };
         Halt::run(note, batch)
     }
@@ -347,7 +347,7 @@ impl Tuner {
     fn blame(&mut self, is_first: bool, proof: Proof<'_>) -> Result<Step, Halt> {
         Planner::new(&self.request, proof).explain_failures(true)?;
         if self.is_incurable(proof) {
-            return Ok(Step::Fallback(Ending::Settled));
+            return Ok(Step::Fallback(SearchEnd::Settled));
         }
 
         self.drop_ruled_out();

@@ -5,10 +5,10 @@ use std::ops::RangeInclusive;
 use bench_data::record::RunRecord;
 use bench_data::spec::{Limits, Names, RunSpec};
 
-use super::{Clock, Ending, Recommendation, Step, Tuner, ensure_results, is_spoiled};
+use super::{SearchEnd, Step, TimeBudget, TunedConfiguration, Tuner, ensure_results, is_spoiled};
 use crate::Proof;
 use crate::advice::describe::describe;
-use crate::advice::{Assessed, Verdict};
+use crate::advice::{Assessed, LimitVerdict};
 use crate::check::{MAX_CHECKS, Room};
 use crate::passing::ConfigurationVerdict;
 use crate::plan::checker::{Checker, Outcome, Size};
@@ -23,7 +23,7 @@ use crate::{Advice, Series, SweepRuns, Warning};
 pub(super) struct Proposal {
     leader: usize,
     /// Why the race has ended.
-    ending: Ending,
+    ending: SearchEnd,
     /// Its check, with the runs that it had at the last step.
     check: Check,
     room: Room,
@@ -48,9 +48,9 @@ impl Tuner {
     pub(super) fn propose(
         &mut self,
         leader: Option<usize>,
-        ending: Ending,
+        ending: SearchEnd,
         proof: Proof<'_>,
-        clock: Clock,
+        clock: TimeBudget,
     ) -> Result<Step, Halt> {
         let Some(leader) = leader.filter(|leader| self.is_worth_a_check(*leader)) else {
             return Ok(Step::Fallback(ending));
@@ -59,7 +59,7 @@ impl Tuner {
             return Ok(Step::Fallback(ending));
         }
         if self.runs_left(0, clock) == 0 {
-            return Ok(Step::Fallback(Ending::Budget));
+            return Ok(Step::Fallback(SearchEnd::Budget));
         }
 
         self.report(0, Some(leader));
@@ -90,7 +90,7 @@ impl Tuner {
         Err(Halt::Run(wave))
     }
 
-    fn check_size(&self, clock: Clock) -> Size {
+    fn check_size(&self, clock: TimeBudget) -> Size {
         Size {
             min: self.tuning.spec.grid.repetitions,
             max: self.runs_left(0, clock).try_into().unwrap_or(u32::MAX),
@@ -131,7 +131,7 @@ impl Tuner {
         &mut self,
         mut proposal: Proposal,
         proof: Proof<'_>,
-        clock: Clock,
+        clock: TimeBudget,
     ) -> Result<Step, Halt> {
         let Proposal {
             leader,
@@ -149,7 +149,7 @@ impl Tuner {
             check.runs.clone_from(&stored.runs);
         }
         if check.runs.is_empty() {
-            return Ok(Step::Fallback(Ending::Budget));
+            return Ok(Step::Fallback(SearchEnd::Budget));
         }
 
         let reached = self.reached(proof, check);
@@ -182,23 +182,27 @@ impl Tuner {
         match self.prove_or_rule_out(check.planned()?, proof)? {
             Proven::Yes => {}
             Proven::No => return Ok(self.after_refutation(proposal.leader)),
-            Proven::Never => return Ok(Step::Fallback(Ending::Settled)),
+            Proven::Never => return Ok(Step::Fallback(SearchEnd::Settled)),
         }
         // A run beside the race may speak against it, such as the first one of the code as it is written.
         if let Some(step) = self.objection(proposal, proof)? {
             return Ok(step);
         }
 
-        self.recommended = self.recommend(check, Verdict::Pass);
+        self.recommended = self.recommend(check, LimitVerdict::Pass);
         Ok(Step::Ended(proposal.ending))
     }
 
-    pub(super) fn recommend(&self, check: &Check, verdict: Verdict) -> Option<Recommendation> {
+    pub(super) fn recommend(
+        &self,
+        check: &Check,
+        verdict: LimitVerdict,
+    ) -> Option<TunedConfiguration> {
         let assessed = assess_check(&check.runs, self.race.records(), &self.tuning.limits)?;
         let mut sweep = check.spec.clone();
         sweep.limits = vec![self.tuning.limits.clone()];
         sweep.grid.repetitions = u32::try_from(assessed.runs).unwrap_or(u32::MAX);
-        Some(Recommendation {
+        Some(TunedConfiguration {
             configuration: Assessed {
                 verdict,
                 ..assessed
@@ -230,7 +234,7 @@ impl Tuner {
                 if verdict.is_within_limits()
                     && (!check.is_complete() || matches!(outcome, Outcome::TooFewCleanRuns)) =>
             {
-                return Ok(Some(Step::Fallback(Ending::Budget)));
+                return Ok(Some(Step::Fallback(SearchEnd::Budget)));
             }
             ConfigurationVerdict::Failed | ConfigurationVerdict::Flaky => "a run failed",
             ConfigurationVerdict::ServesLess => "it serves clients less than your code does",

@@ -7,7 +7,7 @@ use bench_data::spec::sample::{coordinates, sample};
 use bench_data::spec::{Parameter, RunSpec, SweepSpec};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::list::Choice;
-use bench_runner::options::value::{Number, Value};
+use bench_runner::options::value::{Number, ParameterValue};
 use bench_runner::spacing::evenly_spaced;
 
 use crate::plan::timeout_step;
@@ -37,7 +37,7 @@ pub struct Space {
     sweep: SweepSpec,
     axes: Vec<Dimension>,
     /// The values that the node's source has. They may lie outside the given range.
-    own: Vec<(String, Value)>,
+    own: Vec<(String, ParameterValue)>,
 }
 
 impl Dimension {
@@ -88,7 +88,7 @@ impl Dimension {
     fn towards(&self, from: &Choice, to: &Choice, fraction: f64) -> Option<Choice> {
         let (start, end) = (from.value.size()?, to.value.size()?);
         let mut wanted = start + fraction * (end - start);
-        if let Value::Duration(_) = from.value {
+        if let ParameterValue::Duration(_) = from.value {
             wanted = round_timeout(wanted, start);
             if wanted == start {
                 return None;
@@ -112,10 +112,10 @@ impl Dimension {
     /// Converts the number `size` to a rounded value of this parameter's type, such as a duration.
     fn interpolated(&self, size: f64) -> Option<Choice> {
         Some(match self.values[0].value {
-            Value::Duration(_) => {
+            ParameterValue::Duration(_) => {
                 let ms = size.floor() as u64;
                 Choice {
-                    value: Value::Duration(Duration::from_millis(ms)),
+                    value: ParameterValue::Duration(Duration::from_millis(ms)),
                     text: format!("{ms}ms"),
                 }
             }
@@ -131,7 +131,7 @@ impl Dimension {
                     rounded(size)
                 })?;
                 Choice {
-                    value: Value::Number(value),
+                    value: ParameterValue::Number(value),
                     text: value.to_string(),
                 }
             }
@@ -157,7 +157,7 @@ fn rounded(value: f64) -> f64 {
 impl Space {
     /// Creates a space from the parameters of `sweep` that have several values.
     /// `own` are the values of the node's source, if it has one.
-    pub fn new(sweep: &SweepSpec, own: &[(String, Value)]) -> Space {
+    pub fn new(sweep: &SweepSpec, own: &[(String, ParameterValue)]) -> Space {
         let several = sweep.grid.axes.iter().filter(|(parameter, values)| {
             values.len() > 1
                 || own

@@ -6,7 +6,7 @@ use super::*;
 use crate::plan::examples::models::{
     LIMITS, LateNode, go_node, in_groups, measure, with_lost_values, with_outliers,
 };
-use crate::plan::examples::rows::{Measure, Sweep};
+use crate::plan::examples::rows::{ExampleSweep, Measure};
 
 /// The folder of `tune --source . --challenge 3e`, for a source with a timer of 120 ms.
 #[derive(Clone)]
@@ -19,9 +19,9 @@ struct Folder {
 
 impl Folder {
     fn new(seed: u64) -> Folder {
-        let Sweep {
+        let ExampleSweep {
             request, attempts, ..
-        } = Sweep::with_timer(120, seed);
+        } = ExampleSweep::with_timer(120, seed);
         let mut spec = request.spec;
         spec.grid.repetitions = 4;
 
@@ -46,7 +46,7 @@ impl Folder {
     fn tune(&mut self, max_runs: usize, measure: Measure<'_>) -> Option<u64> {
         let mut tuner = Tuner::new(self.tuning.clone(), &self.attempts);
         while let Some(wave) = tuner
-            .plan(Proof::new(&self.attempts), Clock::default())
+            .plan(Proof::new(&self.attempts), TimeBudget::default())
             .unwrap()
             .wave
         {
@@ -77,7 +77,7 @@ impl Folder {
             .collect()
     }
 
-    fn store(&mut self, batch: &Batch, record: RunRecord) {
+    fn store(&mut self, batch: &RunBatch, record: RunRecord) {
         match batch.purpose {
             Purpose::Search => self.attempts.add_row(record),
             Purpose::Check => {
@@ -220,7 +220,11 @@ fn no_timeout_above_one_with_a_far_too_late_value_is_recommended() {
 fn the_checks_of_a_sweep_in_the_same_folder_take_no_number() {
     let model: Measure<'_> = &|run| measure(run, go_node, 0.01);
     let mut folder = Folder::new(1000);
-    for check in Sweep::with_timer(120, 7).finished(model).attempts.checks() {
+    for check in ExampleSweep::with_timer(120, 7)
+        .finished(model)
+        .attempts
+        .checks()
+    {
         folder.attempts.add_check(check.clone());
     }
     let of_sweep = folder.attempts.checks().len();

@@ -10,7 +10,7 @@ use bench_data::record::RunRecord;
 use bench_data::spec::RunSpec;
 use bench_runner::judge::has_healthy_network;
 
-use super::{Cause, Delays, has_longer_timeout};
+use super::{Cause, LateValues, has_longer_timeout};
 use crate::lateness::{MachineEffect, machine_effect};
 use crate::proof::controls::{MIN_FURTHER_TICKS, SLOW};
 use crate::proof::{Blame, Failure, Overload, Proof};
@@ -28,7 +28,7 @@ pub enum CleanRuns {
     Refuted,
 }
 
-impl<'a> Delays<'a> {
+impl<'a> LateValues<'a> {
     /// Iterates over the runs in which a value was late, so that other timeouts need clean runs.
     pub fn rarely_late(&self) -> impl Iterator<Item = &'a RunRecord> {
         self.late_by_chance().chain(self.partial_overloads())

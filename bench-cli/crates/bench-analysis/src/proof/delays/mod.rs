@@ -6,7 +6,7 @@
 //! | the worst run of a timeout misses the limit on the max | [`Cause`] | what follows |
 //! |---|---|---|
 //! | with values that queue, as [`Overload`] shows | `Overload` | No shorter timeout is proposed, and a longer one may pass. |
-//! | far above what the other runs lead us to expect | `Chance` | No longer timeout passes, and a shorter one needs [clean runs](Delays::clean_runs). |
+//! | far above what the other runs lead us to expect | `Chance` | No longer timeout passes, and a shorter one needs [clean runs](LateValues::clean_runs). |
 //! | the same, but narrowly, in real time, and only once in the series | `Unconfirmed` | The run is repeated, since the machine may have stalled. |
 //! | by a quarter or more, as expected | `Timeout` | No longer timeout passes. |
 //!
@@ -72,7 +72,7 @@ impl Delay<'_> {
 
 /// The late values of one variant, within one set of limits.
 #[derive(Clone, Debug)]
-pub struct Delays<'a> {
+pub struct LateValues<'a> {
     proof: Proof<'a>,
     variant: NodeVariant,
     limits: Limits,
@@ -82,8 +82,8 @@ pub struct Delays<'a> {
     far_too_late: Vec<&'a RunRecord>,
 }
 
-impl<'a> Delays<'a> {
-    pub fn new(proof: Proof<'a>, variant: NodeVariant, limits: &Limits) -> Delays<'a> {
+impl<'a> LateValues<'a> {
+    pub fn new(proof: Proof<'a>, variant: NodeVariant, limits: &Limits) -> LateValues<'a> {
         let mut delays = Vec::new();
         if let Some(limit_ms) = limits.bound(Metric::Max) {
             let mut attempts = proof.runs.attempts();
@@ -98,7 +98,7 @@ impl<'a> Delays<'a> {
             failure.attempt.variant == variant
                 && clean_runs::has_far_too_late_values(proof, failure)
         });
-        Delays {
+        LateValues {
             proof,
             variant,
             limits: limits.clone(),
@@ -364,8 +364,8 @@ mod tests {
         })
     }
 
-    fn delays_in(sweep: &SweepRuns) -> Delays<'_> {
-        Delays::new(Proof::new(sweep), sweep.variant(), &Limits::of_3e())
+    fn delays_in(sweep: &SweepRuns) -> LateValues<'_> {
+        LateValues::new(Proof::new(sweep), sweep.variant(), &Limits::of_3e())
     }
 
     /// Lists the timeouts with an incurable delay among `rows`, within the limits of 3e.

@@ -10,7 +10,7 @@ use std::sync::LazyLock;
 use bench_harness::settings::Settings;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::setting_table::{SettingDef, ValueKind};
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 
 use super::cell::number;
 pub use super::cell::{Cell, seconds, to_the_second};
@@ -133,15 +133,15 @@ fn setting_cell(setting: &SettingDef, settings: &Settings) -> Cell {
     }
 
     match value {
-        Value::Number(number) if setting.kind == ValueKind::Count => {
+        ParameterValue::Number(number) if setting.kind == ValueKind::Count => {
             Cell::Count(number.get() as u64)
         }
-        Value::Number(number) => Cell::Number(number.get()),
-        Value::Duration(duration) if setting.kind == ValueKind::Seconds => {
+        ParameterValue::Number(number) => Cell::Number(number.get()),
+        ParameterValue::Duration(duration) if setting.kind == ValueKind::Seconds => {
             Cell::Number(bench_runner::options::durations::seconds(duration))
         }
-        Value::Duration(duration) => Cell::Count(duration.as_millis() as u64),
-        Value::Word(word) => Cell::Text(word),
+        ParameterValue::Duration(duration) => Cell::Count(duration.as_millis() as u64),
+        ParameterValue::Word(word) => Cell::Text(word),
     }
 }
 

@@ -1,6 +1,6 @@
 use std::fs;
 
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 use jiff::Timestamp;
 
 use super::*;
@@ -123,8 +123,8 @@ fn a_file_means_the_same_whoever_saved_it() {
         record.measured.figures = None;
     });
     let parameters = vec![
-        ("push".to_owned(), Value::word("true")),
-        ("share".to_owned(), Value::number(0.5)),
+        ("push".to_owned(), ParameterValue::word("true")),
+        ("share".to_owned(), ParameterValue::number(0.5)),
     ];
     // Only the second date reveals the order of day and month.
     let rows = [

@@ -4,13 +4,13 @@
 
 use anyhow::{bail, ensure};
 
-use super::Content;
+use super::SavedContent;
 use super::fragment::{self, Fragment};
 use super::lines::LineNumbers;
 use crate::record::{Metrics, Validity};
 
 pub(super) struct Excerpt {
-    pub(super) content: Content,
+    pub(super) content: SavedContent,
     /// Why a verdict nearby was not taken.
     pub(super) warning: Option<String>,
 }
@@ -115,9 +115,9 @@ impl Group<'_> {
         let may_have_failed = nearby.is_some_and(|(verdict, _)| verdict != Validity::Valid);
         Ok(Excerpt {
             content: if verdict.is_some() || may_have_failed {
-                Content::Results(metrics)
+                SavedContent::Results(metrics)
             } else {
-                Content::WithoutVerdict(metrics)
+                SavedContent::WithoutVerdict(metrics)
             },
             warning: nearby.map(|nearby| self.describe_doubt(nearby)),
         })

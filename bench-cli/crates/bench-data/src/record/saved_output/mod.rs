@@ -15,7 +15,7 @@ use std::path::Path;
 
 use anyhow::{Context as _, ensure};
 use bench_harness::settings::WorkloadKind;
-use bench_runner::store::invocation::{COMMAND_HEADING, Invocation};
+use bench_runner::store::invocation::{COMMAND_HEADING, StoredCommand};
 use bench_runner::store::maelstrom_log;
 use bench_runner::text;
 
@@ -33,9 +33,9 @@ const MAX_RESULTS: usize = 1000;
 #[derive(Clone, Debug)]
 pub struct SavedRun {
     /// Empty unless the output has the run's command line.
-    pub invocation: Invocation,
+    pub invocation: StoredCommand,
     pub workload: WorkloadKind,
-    pub content: Content,
+    pub content: SavedContent,
     /// Present if the output has all operations of a broadcast run, and so can be judged as its store is.
     pub store: Option<StoreFiles>,
     /// Why an excerpt did not get a verdict that stands near it.
@@ -43,7 +43,7 @@ pub struct SavedRun {
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub enum Content {
+pub enum SavedContent {
     Results(Metrics),
     /// Figures of which nothing says whether their run was correct.
     WithoutVerdict(Metrics),
@@ -97,10 +97,10 @@ pub fn objection_in(text: &str) -> Option<Validity> {
 
 /// Reads a part of `file` that has at most one command line, at its start.
 fn runs_of_log(log: &str, file: &LineNumbers<'_>) -> anyhow::Result<Vec<SavedRun>> {
-    let invocation = Invocation::from_log(log);
+    let invocation = StoredCommand::from_log(log);
     let logged_workload = invocation.flag("workload");
     let run = |content| SavedRun {
-        invocation: Invocation::default(),
+        invocation: StoredCommand::default(),
         workload: logged_workload.unwrap_or_default(),
         content,
         store: None,
@@ -127,9 +127,11 @@ fn runs_of_log(log: &str, file: &LineNumbers<'_>) -> anyhow::Result<Vec<SavedRun
     let until_results = log.split(START_OF_RESULTS).next().unwrap_or_default();
     match maelstrom_log::crash_in_text(until_results) {
         Some(reason) if logged_workload.is_some() || runs.is_empty() => {
-            runs.insert(0, run(Content::Crash(reason)))
+            runs.insert(0, run(SavedContent::Crash(reason)))
         }
-        None if logged_workload.is_some() && runs.is_empty() => runs.push(run(Content::Unfinished)),
+        None if logged_workload.is_some() && runs.is_empty() => {
+            runs.push(run(SavedContent::Unfinished))
+        }
         _ => {}
     }
 
@@ -167,9 +169,9 @@ fn finished_run<'a>(
         None
     };
     let run = SavedRun {
-        invocation: Invocation::default(),
+        invocation: StoredCommand::default(),
         workload,
-        content: Content::Results(metrics),
+        content: SavedContent::Results(metrics),
         store,
         warning: None,
     };

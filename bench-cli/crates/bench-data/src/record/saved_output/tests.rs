@@ -9,7 +9,7 @@ use crate::record::Validity;
 const SERVERS: &str = ":servers {:send-count 6400,\n ...\n :msgs-per-op 3.25},\n :valid? true},\n";
 const LATENCIES: &str = ":stable-latencies {0 0,\n 0.5 840, <- below 1000\n 1 1300},\n";
 
-fn contents(text: &str) -> Vec<Content> {
+fn contents(text: &str) -> Vec<SavedContent> {
     parse(text)
         .unwrap()
         .into_iter()
@@ -21,7 +21,7 @@ fn verdicts(text: &str) -> Vec<Option<Validity>> {
     contents(text)
         .iter()
         .map(|content| match content {
-            Content::Results(metrics) => Some(metrics.validity),
+            SavedContent::Results(metrics) => Some(metrics.validity),
             _ => None,
         })
         .collect()
@@ -37,7 +37,7 @@ fn an_excerpt_has_only_the_figures_that_it_shows() {
         plain.replace("3.25},\n :valid? true},", "3.25"),
         plain,
     ] {
-        let [Content::WithoutVerdict(metrics)] = &contents(&text)[..] else {
+        let [SavedContent::WithoutVerdict(metrics)] = &contents(&text)[..] else {
             panic!("{text}")
         };
         let stable = metrics.stable.unwrap();
@@ -106,7 +106,7 @@ fn a_text_that_is_cut_off_never_gives_a_shorter_number() {
     let text = format!("{SERVERS}{LATENCIES}");
     for end in 0..text.len() {
         for run in parse(&text[..end]).unwrap_or_default() {
-            let Content::WithoutVerdict(metrics) = run.content else {
+            let SavedContent::WithoutVerdict(metrics) = run.content else {
                 panic!("{end}")
             };
             assert!(metrics.msgs_per_op.is_none_or(|ratio| ratio == 3.25));
@@ -307,7 +307,8 @@ fn slow_each_of_several_outputs_keeps_its_figures_and_borrows_no_verdict() {
         let runs = parse(&text).unwrap_or_else(|error| panic!("{error:#} in\n{text}"));
         assert_eq!(runs.len(), expected.len(), "{text}");
         for (run, (id, lost, has_last_line)) in runs.iter().zip(expected) {
-            let (Content::Results(metrics) | Content::WithoutVerdict(metrics)) = &run.content
+            let (SavedContent::Results(metrics) | SavedContent::WithoutVerdict(metrics)) =
+                &run.content
             else {
                 panic!("{text}")
             };

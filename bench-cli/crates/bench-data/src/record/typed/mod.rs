@@ -27,7 +27,7 @@ use std::path::Path;
 
 use anyhow::{Context as _, bail, ensure};
 use bench_harness::plural::count;
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 use bench_runner::text;
 
 use self::columns::{Chosen, Column};
@@ -489,7 +489,7 @@ fn short_title(text: &str) -> Option<String> {
 /// Builds the record of a row, or says why the row is left out.
 fn record<'a>(
     row: &Row,
-    cells: impl Iterator<Item = (&'a Column, &'a Option<Value>)>,
+    cells: impl Iterator<Item = (&'a Column, &'a Option<ParameterValue>)>,
     name: &Path,
 ) -> Result<RunRecord, String> {
     let mut run = RunSpec::without_settings(Node::Program(name.into()));
@@ -511,7 +511,7 @@ fn record<'a>(
     {
         let (cell, duration) = (
             row.cell(*index),
-            value.as_ref().and_then(Value::as_duration),
+            value.as_ref().and_then(ParameterValue::as_duration),
         );
         let quotation = || format!("the table says {cell:?} under {:?}", heading.text);
         match values::correctness(*role, cell) {

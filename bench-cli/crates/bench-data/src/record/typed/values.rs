@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bench_runner::options::durations::milliseconds;
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 
 use super::columns::Column;
 use super::grid::Row;
@@ -108,7 +108,7 @@ pub(super) fn read(
     columns: &[Column],
     rows: &[Row],
     problems: &mut Vec<String>,
-) -> Vec<Vec<Option<Value>>> {
+) -> Vec<Vec<Option<ParameterValue>>> {
     let cells = rows
         .iter()
         .flat_map(|row| columns.iter().map(|column| row.cell(column.index)));
@@ -147,7 +147,7 @@ fn of_column(
     rows: &[Row],
     table_mark: Option<char>,
     problems: &mut Vec<String>,
-) -> Vec<Option<Value>> {
+) -> Vec<Option<ParameterValue>> {
     let Column {
         index,
         heading: Heading {
@@ -161,7 +161,7 @@ fn of_column(
         || *role == Role::Other && !column.is_numeric(rows)
     {
         return cells()
-            .map(|cell| (!cell.is_empty()).then(|| Value::word(cell)))
+            .map(|cell| (!cell.is_empty()).then(|| ParameterValue::word(cell)))
             .collect();
     }
     let quantities: Vec<Option<Quantity>> = cells().map(Quantity::parse).collect();
@@ -219,9 +219,9 @@ fn of_column(
             ));
         }
         values.push(Some(if is_time {
-            Value::Duration(time)
+            ParameterValue::Duration(time)
         } else {
-            Value::number(number)
+            ParameterValue::number(number)
         }));
     }
     let is_fractional = bare.iter().any(|number| number.fract() != 0.0);
@@ -239,7 +239,7 @@ fn of_column(
 }
 
 /// Describes a quantile of `row` that is below a lower one, which a wrong unit or a misplaced cell can cause.
-fn disorder(columns: &[Column], row: &Row, values: &[Option<Value>]) -> Option<String> {
+fn disorder(columns: &[Column], row: &Row, values: &[Option<ParameterValue>]) -> Option<String> {
     let latency = |quantile: Quantile| {
         let at = columns
             .iter()

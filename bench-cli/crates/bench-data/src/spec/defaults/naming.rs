@@ -4,7 +4,7 @@
 //! node's arguments and environment, and the words that fill their placeholders) is kept only if it has been typed on this machine.
 
 use bench_runner::options::shell;
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 use bench_runner::options::value_list::ValueList;
 
 use super::stored_flag::{StoredFlag, is_passed_to};
@@ -157,11 +157,11 @@ impl StoredDefaults {
 }
 
 /// Returns the values in the `list` of a `--param` that are neither numbers nor durations.
-fn words(parameter: &str, list: &ValueList) -> Vec<Value> {
+fn words(parameter: &str, list: &ValueList) -> Vec<ParameterValue> {
     let choices = read_values(&Parameter::User(parameter.to_owned()), &list.0);
     let values = choices.into_iter().map(|choice| choice.value);
     values
-        .filter(|value| matches!(value, Value::Word(_)))
+        .filter(|value| matches!(value, ParameterValue::Word(_)))
         .collect()
 }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
 use crate::address::{Address, NodeId};
-use crate::schedule::{DataLoss, Direction, FaultAction, Flag, PlannedFault, Target, Trigger};
+use crate::schedule::{DataLoss, Direction, FaultAction, FaultTarget, Flag, PlannedFault, Trigger};
 
 /// How long the main phase keeps waiting for faults whose triggering message or output has not occurred, once
 /// the rest of the plan has finished.
@@ -23,7 +23,9 @@ impl Peers {
     fn of(action: &FaultAction) -> Peers {
         match action {
             FaultAction::Delay(_) => Peers::Servers,
-            _ if action.is_on_message() || action.targets().contains(&Target::Peer) => Peers::Nodes,
+            _ if action.is_on_message() || action.targets().contains(&FaultTarget::Peer) => {
+                Peers::Nodes
+            }
             _ => Peers::All,
         }
     }

@@ -12,7 +12,9 @@ use crate::network::planned::Fate;
 use crate::payload::Payload;
 use crate::run::Run;
 use crate::run::faults::Effect;
-use crate::schedule::{DataLoss, Direction, FaultAction, FiredFault, Flag, PlannedFault, Target};
+use crate::schedule::{
+    DataLoss, Direction, FaultAction, FaultTarget, FiredFault, Flag, PlannedFault,
+};
 
 /// How long a node may keep running after receiving a message that triggers a kill or a pause. This gives it
 /// time to handle the message.
@@ -223,16 +225,16 @@ impl<P: Payload> Run<P> {
             };
         }
         let resolve = |target| match (target, message) {
-            (Target::Node(node), _) => (node.index() < self.names.len()).then_some(node),
-            (Target::Subject, Some(message)) => Some(message.subject),
+            (FaultTarget::Node(node), _) => (node.index() < self.names.len()).then_some(node),
+            (FaultTarget::Subject, Some(message)) => Some(message.subject),
             (
-                Target::Peer,
+                FaultTarget::Peer,
                 Some(&Sighting {
                     peer: Address::Node(peer),
                     ..
                 }),
             ) => Some(peer),
-            (Target::Subject | Target::Peer, _) => None,
+            (FaultTarget::Subject | FaultTarget::Peer, _) => None,
         };
         action.targets().into_iter().map(resolve).collect()
     }

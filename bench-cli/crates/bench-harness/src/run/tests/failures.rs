@@ -6,7 +6,7 @@ use super::{Behaviour, Message, check, ms, run, settings, two_good_nodes};
 use crate::address::{Address, NodeId};
 use crate::checker::Validity;
 use crate::history::{Function, OpType, Process};
-use crate::payload::{Call, Payload as _, Reply};
+use crate::payload::{Call, Payload as _, WorkloadReply};
 use crate::run::clients::Owner;
 use crate::run::{RunPhase, SetupError, Undeliverable};
 
@@ -126,7 +126,7 @@ fn an_answer_is_late_if_its_client_has_left_after_the_time_out() {
     let mut answer = |to| {
         let answer = Message::Answer {
             to,
-            reply: Reply::Done(None),
+            reply: WorkloadReply::Done(None),
         };
         run.handle_message(
             now + ms(6_000),

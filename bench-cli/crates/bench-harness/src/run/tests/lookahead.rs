@@ -7,7 +7,7 @@ use proptest::prelude::*;
 
 use super::{Behaviour, Message, edn, ms, react, settings};
 use crate::address::{Address, NodeId};
-use crate::rng_streams::{Purpose, RngStream};
+use crate::rng_streams::{RngStream, StreamPurpose};
 use crate::run::Run;
 use crate::settings::{
     Faults, Latency, LatencyDistribution, MessageFaults, Nemesis, Settings, WorkloadKind,
@@ -34,7 +34,10 @@ fn trace(settings: &Settings, seed: u64, slowest_ms: u64, looks_ahead: bool) -> 
     run.enable_lookahead();
     let nodes = || (0..count as u32).map(NodeId);
     nodes().for_each(|node| run.handle_started(Time::ZERO, node));
-    let (mut trace, mut rng) = (Trace::default(), RngStream::new(seed, Purpose::Stdout));
+    let (mut trace, mut rng) = (
+        Trace::default(),
+        RngStream::new(seed, StreamPurpose::Stdout),
+    );
     let (mut seen, mut outputs) = (
         vec![Vec::new(); count],
         Vec::<(Time, NodeId, Address, Message)>::new(),

@@ -15,7 +15,7 @@ use serde_json::{Value as Json, json};
 use crate::address::{Address, NodeId};
 use crate::history::{Function, History, Op, OpType};
 use crate::json::Object;
-use crate::payload::{Call, Payload, Reply};
+use crate::payload::{Call, Payload, WorkloadReply};
 use crate::run::Run;
 use crate::settings::{Latency, LatencyDistribution, Settings};
 use crate::{checker, verdict};
@@ -30,7 +30,7 @@ enum Message {
     },
     Answer {
         to: u64,
-        reply: Reply,
+        reply: WorkloadReply,
     },
     Gossip(u32),
     Timestamp,
@@ -63,7 +63,7 @@ impl Payload for Message {
         }
     }
 
-    fn reply(self) -> Reply {
+    fn reply(self) -> WorkloadReply {
         let Message::Answer { reply, .. } = self else {
             panic!("only answers are asked for their content")
         };
@@ -171,7 +171,7 @@ fn run(settings: Settings, behaviour: Behaviour) -> Outcome {
                 delivery.payload,
             ) {
                 let is_late = behaviour == Behaviour::Late
-                    && matches!(&message, Message::Answer { reply: Reply::Body(body), .. } if body.len() > 1);
+                    && matches!(&message, Message::Answer { reply: WorkloadReply::Body(body), .. } if body.len() > 1);
                 if is_late {
                     late.push((now + ms(6_000), me, dest, message));
                 } else {
@@ -228,7 +228,7 @@ fn react(
         | ("broadcast", Behaviour::NoAck) => {
             return out;
         }
-        ("broadcast", Behaviour::Error(code)) => Reply::Error {
+        ("broadcast", Behaviour::Error(code)) => WorkloadReply::Error {
             code: Some(code),
             text: crate::edn::Value::Str("no".into()),
         },
@@ -239,11 +239,11 @@ fn react(
     out
 }
 
-fn body(body: Json) -> Reply {
+fn body(body: Json) -> WorkloadReply {
     let Json::Object(body) = body else {
         panic!("{body} is not an object")
     };
-    Reply::Body(body)
+    WorkloadReply::Body(body)
 }
 
 /// Formats the history as `history.edn`.

@@ -7,7 +7,7 @@ use super::{Caller, Function, Invocation, Kafka, Malformed, Settings, Workload a
 use crate::checker::{Validity, WorkloadResult};
 use crate::edn::Value;
 use crate::history;
-use crate::rng_streams::{Purpose, RngStream};
+use crate::rng_streams::{RngStream, StreamPurpose};
 use crate::settings::WorkloadKind;
 
 /// A bug in the model server. It strikes each operation with probability 1/10.
@@ -32,7 +32,7 @@ enum Bug {
 /// effect when they complete. Offsets have gaps, and are as large as timestamps in nanoseconds.
 fn history(bug: Bug, seed: u64) -> String {
     const FIRST: i64 = 1_700_000_000_000_000_000;
-    let mut rng = RngStream::new(seed, Purpose::Generator);
+    let mut rng = RngStream::new(seed, StreamPurpose::Generator);
     let (mut text, mut index) = (String::new(), 0);
     let mut line = |kind: &str, process: usize, operation: &str| {
         let _ = writeln!(

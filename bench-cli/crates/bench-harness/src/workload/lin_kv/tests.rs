@@ -1,5 +1,5 @@
 use super::register::{Budget, NotLinearized, RegisterAction, RegisterOp, RegisterValue, check};
-use crate::rng_streams::{Purpose, RngStream};
+use crate::rng_streams::{RngStream, StreamPurpose};
 
 /// Draws a random read, compare-and-set or write over three values.
 fn action(rng: &mut RngStream) -> RegisterAction {
@@ -36,7 +36,7 @@ fn is_possible(ops: &[RegisterOp], value: RegisterValue) -> bool {
 
 #[test]
 fn small_histories_get_the_verdict_of_trying_all_orders() {
-    let mut rng = RngStream::new(1, Purpose::Generator);
+    let mut rng = RngStream::new(1, StreamPurpose::Generator);
     let mut possible = 0;
     const CASES: usize = 4_000;
     for _ in 0..CASES {
@@ -107,7 +107,7 @@ fn register(
 
 #[test]
 fn a_real_register_is_linearizable_until_a_read_is_wrong() {
-    let mut rng = RngStream::new(2, Purpose::Generator);
+    let mut rng = RngStream::new(2, StreamPurpose::Generator);
     for unanswered in [0, 8] {
         let mut ops = register(&mut rng, 6, 1_000, unanswered);
         assert_eq!(check(&ops, &mut Budget::new()), Ok(()));

@@ -71,12 +71,12 @@ mod tests {
     use std::collections::{BTreeMap, HashSet};
 
     use super::*;
-    use crate::rng_streams::Purpose;
+    use crate::rng_streams::StreamPurpose;
 
     fn generate(settings: &Settings, count: usize) -> Vec<Vec<MicroOperation>> {
         let (mut generator, mut rng) = (
             TxnGenerator::new(settings),
-            RngStream::new(5, Purpose::Generator),
+            RngStream::new(5, StreamPurpose::Generator),
         );
         (0..count)
             .map(|_| generator.transaction(&mut rng))

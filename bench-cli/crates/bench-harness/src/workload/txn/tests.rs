@@ -6,7 +6,7 @@ use super::{ConsistencyModels, KeyType, MicroOperation, TxnGenerator, check};
 use crate::checker::{Validity, WorkloadResult};
 use crate::edn::Value;
 use crate::history::{Function, History, Op, OpType, Process};
-use crate::rng_streams::{Purpose, RngStream};
+use crate::rng_streams::{RngStream, StreamPurpose};
 use crate::settings::Settings;
 
 /// The values written to each key so far. A register exposes only the last.
@@ -118,7 +118,7 @@ type Running = (u32, Vec<MicroOperation>, Option<Value>);
 fn history(store: KeyType, seed: u64, bug: Option<Bug>) -> History {
     const CLIENTS: usize = 5;
     const STEPS: usize = 300;
-    let mut rng = RngStream::new(seed, Purpose::Generator);
+    let mut rng = RngStream::new(seed, StreamPurpose::Generator);
     let mut generator = TxnGenerator::new(&Settings {
         key_count: 3,
         max_writes_per_key: 6,
@@ -218,7 +218,7 @@ type Completed = (u32, u32, Vec<MicroOperation>, Value);
 
 /// Generates a short history of a store that often serves stale states. The last transaction reads every key.
 fn small_history(store: KeyType, seed: u64) -> (History, Vec<Completed>) {
-    let mut rng = RngStream::new(seed, Purpose::Generator);
+    let mut rng = RngStream::new(seed, StreamPurpose::Generator);
     let mut generator = TxnGenerator::new(&Settings {
         key_count: 2,
         max_txn_length: 3,
@@ -409,7 +409,7 @@ fn reads_that_never_find_anything_are_mentioned() {
 #[test]
 fn any_history_gets_a_verdict() {
     for (store, seed) in stores_and_seeds(200) {
-        let mut rng = RngStream::new(seed, Purpose::Generator);
+        let mut rng = RngStream::new(seed, StreamPurpose::Generator);
         let (mut recorder, mut invocations) = (Recorder::new(), [None; 3]);
         for value in 0..40 {
             let process = rng.index(3);

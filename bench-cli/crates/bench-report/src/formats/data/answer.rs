@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use bench_analysis::conclusions::{Candidate, ChallengeResult, Grade, Reason};
 use bench_data::record::Metric;
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 use serde::Serialize;
 
 /// Tells our file from one that a user's script has written, which may have the same keys.
@@ -73,7 +73,7 @@ fn key(metric: Metric) -> &'static str {
 }
 
 /// Keeps a number a number. A duration has its unit, and so is text, as a word is.
-fn to_json(value: &Value) -> serde_json::Value {
+fn to_json(value: &ParameterValue) -> serde_json::Value {
     let text = value.to_string();
     match text.parse::<serde_json::Number>() {
         Ok(number) if value.as_word().is_none() => number.into(),

@@ -130,7 +130,7 @@ mod tests {
     use bench_analysis::{View, conclude};
     use bench_data::examples::{example, failed};
     use bench_data::record::Status;
-    use bench_runner::options::value::Value;
+    use bench_runner::options::value::ParameterValue;
 
     use super::*;
 
@@ -175,7 +175,7 @@ mod tests {
     fn names_are_unique_and_do_not_depend_on_other_runs() {
         let run = |fanout, node_count| {
             example(100, 1).with(|record| {
-                record.run.parameters = vec![("fanout".to_owned(), Value::count(fanout))];
+                record.run.parameters = vec![("fanout".to_owned(), ParameterValue::count(fanout))];
                 record.run.settings.node_count = node_count;
             })
         };

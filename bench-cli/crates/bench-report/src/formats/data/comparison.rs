@@ -2,7 +2,7 @@
 
 use anyhow::Context as _;
 use bench_analysis::advice::Assessed;
-use bench_analysis::compare::{BytesChange, Difference, Standing, VerdictChange};
+use bench_analysis::compare::{BytesChange, ComparedResults, Difference, VerdictChange};
 use bench_data::record::{Metric, stored_label};
 use bench_data::spec::Limits;
 use serde_json::{Value, json};
@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::plot::Selection;
 use crate::sentences::differences::{conclusion_in_words, verdict};
 use crate::sentences::equation;
-use crate::sentences::standings::{Overview, Unfinished};
+use crate::sentences::standings::{Overview, UnfinishedSweep};
 use crate::tables::comparison::Comparison;
 
 /// Converts a comparison. Latencies are in milliseconds; `change` and `interval` are fractions of the baseline. In a
@@ -51,7 +51,7 @@ impl Overview<'_> {
     ) -> anyhow::Result<String> {
         let mut all = Vec::new();
         for (comparison, standings) in self.comparisons.iter().zip(self.standings) {
-            let best = standings.iter().map(|Standing { limits, settings, best, .. }| {
+            let best = standings.iter().map(|ComparedResults { limits, settings, best, .. }| {
                 let [first, other] = best.each_ref().map(|best| best.as_ref().map(configuration));
                 json!({ "limits": key(limits), "label": stored_label(limits), "settings": settings, "first": first, "other": other })
             });
@@ -72,7 +72,7 @@ impl Overview<'_> {
                     },
                 )
             });
-            let is_own = |one: &&Unfinished| {
+            let is_own = |one: &&UnfinishedSweep| {
                 [comparison.first, comparison.other].contains(&one.sweep.as_str())
             };
             let unfinished = self.unfinished.iter().filter(is_own);

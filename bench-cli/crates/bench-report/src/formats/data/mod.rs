@@ -178,7 +178,7 @@ pub(super) fn csv<N: AsRef<[u8]>>(
 mod tests {
     use bench_data::examples::{example, failed};
     use bench_data::record::Status;
-    use bench_runner::options::value::Value;
+    use bench_runner::options::value::ParameterValue;
 
     use super::*;
     use crate::testing::summary_csv as summary;
@@ -222,7 +222,7 @@ mod tests {
     fn a_setting_has_its_parameters_medians_and_front() {
         let with = |fanout, repetition| {
             example(100, repetition).with(|record| {
-                record.run.parameters = vec![("fanout".to_owned(), Value::count(fanout))]
+                record.run.parameters = vec![("fanout".to_owned(), ParameterValue::count(fanout))]
             })
         };
         let broken = failed(200, 1, Status::Crashed)

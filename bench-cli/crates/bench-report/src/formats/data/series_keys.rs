@@ -76,7 +76,7 @@ mod tests {
 
     use bench_data::examples::example;
     use bench_data::spec::Parameter;
-    use bench_runner::options::value::Value;
+    use bench_runner::options::value::ParameterValue;
 
     use super::*;
 
@@ -87,7 +87,8 @@ mod tests {
                 records.extend([100, 200].map(|timeout_ms| {
                     example(timeout_ms, 1).with(|record| {
                         record.run.settings.latency.mean = Duration::from_millis(latency_ms);
-                        record.run.parameters = vec![("fanout".to_owned(), Value::count(fanout))];
+                        record.run.parameters =
+                            vec![("fanout".to_owned(), ParameterValue::count(fanout))];
                     })
                 }));
             }

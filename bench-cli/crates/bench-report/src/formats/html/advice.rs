@@ -10,7 +10,7 @@ use maud::{Html, html};
 
 use super::location::{Location, where_to_run};
 use crate::SweepReport;
-use crate::sentences::findings::{self, Answer};
+use crate::sentences::findings::{self, RecommendationText};
 use crate::sentences::next_steps::Described;
 
 /// Renders the sweep's findings. Returns `None` if there is no advice.
@@ -28,7 +28,7 @@ pub(super) fn render(report: &SweepReport<'_>, conclusions: &Conclusions<'_>) ->
     }
 
     Some(html! {
-        @for Answer { question, findings, next, .. } in &answers {
+        @for RecommendationText { question, findings, next, .. } in &answers {
             h3 { (prose(question)) }
             (html::list(findings))
             @for (aim, command) in next {

@@ -4,7 +4,7 @@ use bench_analysis::SweepRuns;
 use bench_analysis::plan::{RunsLeft, Tally};
 use bench_harness::plural::count;
 use bench_runner::output::html;
-use bench_runner::store::verdict::{Outcome, StoredVerdict};
+use bench_runner::store::verdict::{StoredOutcome, StoredVerdict};
 use jiff::civil::DateTime;
 use maud::{Html, html};
 
@@ -147,7 +147,7 @@ fn test_row(
                 time { (start_time(started).map_or(started.clone(), |start| start.strftime("%F %T").to_string())) }
             }
             td class="text" { (workload) }
-            td.text.prose.bad[verdict.outcome != Outcome::Passed] {
+            td.text.prose.bad[verdict.outcome != StoredOutcome::Passed] {
                 (link(files.first().copied().unwrap_or_default(), &verdict.sentence))
             }
             td class="text" { (html::join(links, " · ")) }

@@ -9,7 +9,7 @@ use super::figure;
 use super::plots::Plots;
 use crate::SweepReport;
 use crate::block::Step;
-use crate::block::{Ending, Part};
+use crate::block::{BlockPart, Ending};
 use crate::formats::terminal::fits;
 use crate::plot::selection::has_named_limits;
 use crate::plot::{Selection, is_about_slopes};
@@ -148,14 +148,14 @@ fn table_of_fits(conclusions: &Conclusions<'_>) -> Html {
     }
 }
 
-fn render_part(part: &Part, conclusions: &Conclusions<'_>) -> Html {
+fn render_part(part: &BlockPart, conclusions: &Conclusions<'_>) -> Html {
     match part {
-        Part::Text(text) | Part::Cause(text) => html! { p { (prose(text)) } },
-        Part::Step(step) => html! {
+        BlockPart::Text(text) | BlockPart::Cause(text) => html! { p { (prose(text)) } },
+        BlockPart::Step(step) => html! {
             p.step.resume[matches!(step, Step::Resume(_))] { span { (step.label()) ":" } " " code { (step.in_report(conclusions)) } }
         },
-        Part::Table(sheet) => html::sheet("Best timeouts", sheet),
-        Part::Figures(sheet) => html! {
+        BlockPart::Table(sheet) => html::sheet("Best timeouts", sheet),
+        BlockPart::Figures(sheet) => html! {
             table class="figures" {
                 thead { tr { td {} @for title in &sheet.header[1..] { th scope="col" { (prose(title)) } } } }
                 tbody {

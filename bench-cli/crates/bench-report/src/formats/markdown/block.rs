@@ -3,7 +3,7 @@
 use bench_analysis::Conclusions;
 
 use super::{escape, table};
-use crate::block::{Ending, Part};
+use crate::block::{BlockPart, Ending};
 
 pub(super) fn render(conclusions: &Conclusions<'_>, change: Option<&str>) -> String {
     let ending = Ending::in_full(conclusions, usize::MAX).with_change(change);
@@ -26,11 +26,11 @@ pub(super) fn render(conclusions: &Conclusions<'_>, change: Option<&str>) -> Str
     text
 }
 
-fn render_part(part: &Part, conclusions: &Conclusions<'_>) -> String {
+fn render_part(part: &BlockPart, conclusions: &Conclusions<'_>) -> String {
     match part {
-        Part::Text(prose) | Part::Cause(prose) => format!("{}\n\n", escape(prose)),
-        Part::Figures(sheet) | Part::Table(sheet) => format!("{}\n", table(sheet)),
-        Part::Step(step) => format!(
+        BlockPart::Text(prose) | BlockPart::Cause(prose) => format!("{}\n\n", escape(prose)),
+        BlockPart::Figures(sheet) | BlockPart::Table(sheet) => format!("{}\n", table(sheet)),
+        BlockPart::Step(step) => format!(
             "{}:\n\n    {}\n\n",
             step.label(),
             step.in_report(conclusions).replace('\n', "\n    ")

@@ -10,7 +10,7 @@ use bench_runner::output::html;
 use super::{escape, list, table};
 use crate::formats::html::runs;
 use crate::sentences::failures::{self, FailureGroup, Section};
-use crate::sentences::findings::{self, Answer};
+use crate::sentences::findings::{self, RecommendationText};
 use crate::sentences::heading::engine_and_version;
 use crate::sentences::slope_remark::SlopeRemark;
 use crate::tables::{self, Part};
@@ -45,7 +45,7 @@ pub fn render(conclusions: &Conclusions<'_>, change: Option<&str>) -> String {
     if !answers.is_empty() {
         text.push_str("## All configurations\n\n");
     }
-    for Answer {
+    for RecommendationText {
         question, findings, ..
     } in answers
     {

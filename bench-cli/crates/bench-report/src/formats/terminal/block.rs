@@ -6,7 +6,7 @@ use bench_runner::output::sheet::Sheet;
 use bench_runner::output::terminal::plain;
 use bench_runner::output::wrap;
 
-use crate::block::{Ending, Part, Step};
+use crate::block::{BlockPart, Ending, Step};
 
 const INDENT: &str = "  ";
 const COLUMN_GAP: &str = "   ";
@@ -50,25 +50,25 @@ pub fn render(ending: &Ending, style: &Style<'_>) -> String {
 }
 
 /// Puts an empty line before each part, except between two steps.
-fn add_parts(text: &mut String, parts: &[Part], follows_step: &mut bool, style: &Style<'_>) {
+fn add_parts(text: &mut String, parts: &[BlockPart], follows_step: &mut bool, style: &Style<'_>) {
     for part in parts {
-        let is_step = matches!(part, Part::Step(_));
+        let is_step = matches!(part, BlockPart::Step(_));
         if !(is_step && *follows_step) {
             text.push('\n');
         }
         *follows_step = is_step;
 
         let lines = match part {
-            Part::Text(prose) | Part::Cause(prose) => {
+            BlockPart::Text(prose) | BlockPart::Cause(prose) => {
                 wrap::to_width(prose, style.width.saturating_sub(INDENT.len()))
             }
-            Part::Figures(sheet) => aligned(sheet),
-            Part::Table(sheet) => {
+            BlockPart::Figures(sheet) => aligned(sheet),
+            BlockPart::Table(sheet) => {
                 let table = sheet.text(0, style.width.min(WIDEST).saturating_sub(INDENT.len()));
                 table.lines().map(str::to_owned).collect()
             }
             // A command stays on one line, so that it can be pasted.
-            Part::Step(step) => vec![labelled(step.label(), &(style.command)(step))],
+            BlockPart::Step(step) => vec![labelled(step.label(), &(style.command)(step))],
         };
         text.extend(
             lines

@@ -2,7 +2,7 @@
 
 use bench_runner::output::sheet::Sheet;
 
-use crate::plot::Metrics;
+use crate::plot::MetricSelection;
 use crate::tables::medians::{CORRECT, TOP_NODE_SHARE};
 
 /// Removes the columns that no challenge asks for, where a long answer follows the table.
@@ -25,7 +25,7 @@ pub(super) fn has_one_series(sheet: &Sheet) -> bool {
 }
 
 /// Removes the least important columns until the table fits in `width` characters.
-pub(crate) fn narrow(sheet: &mut Sheet, metrics: Metrics, width: usize) {
+pub(crate) fn narrow(sheet: &mut Sheet, metrics: MetricSelection, width: usize) {
     for title in ["p99", TOP_NODE_SHARE, "p95", "series", "bytes/op"] {
         // One node needs no name.
         if title == "series" && !has_one_series(sheet) {

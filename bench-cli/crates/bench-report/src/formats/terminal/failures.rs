@@ -13,7 +13,7 @@ use crate::sentences::failures::{self, Section};
 
 /// How much is shown of each section of failures.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Detail {
+pub enum FailureDetail {
     /// The first reasons that the result does not give, without logs.
     Short,
     Full,
@@ -26,7 +26,7 @@ pub fn render(
     conclusions: &Conclusions<'_>,
     directory: &Path,
     width: usize,
-    detail: Detail,
+    detail: FailureDetail,
 ) -> String {
     let mut text = String::new();
     for problem in failures::unreadable(conclusions) {
@@ -34,12 +34,12 @@ pub fn render(
     }
 
     match detail {
-        Detail::Short => text.extend(
+        FailureDetail::Short => text.extend(
             failures::in_brief(conclusions)
                 .iter()
                 .map(|section| without_logs(section, &verbose_form(conclusions, directory), width)),
         ),
-        Detail::Full => text.extend(
+        FailureDetail::Full => text.extend(
             failures::sections(conclusions)
                 .iter()
                 .map(|section| with_logs(section, directory, width)),

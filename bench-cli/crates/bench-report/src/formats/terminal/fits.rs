@@ -11,7 +11,7 @@ use bench_runner::output::wrap::wrapped;
 
 use super::columns;
 use crate::plot::selection::ShownSeries;
-use crate::plot::{Metrics, Selection};
+use crate::plot::{MetricSelection, Selection};
 use crate::sentences::slope_remark::SlopeRemark;
 use crate::sentences::{equation, fitted_lines};
 use crate::tables::fits::{HOPS, hops_cell};
@@ -73,7 +73,7 @@ pub fn slope_remark(remark: &SlopeRemark, width: usize) -> String {
 }
 
 /// Formats the equations of one series, aligned at their equals signs.
-fn equations(curve: &Curve<'_>, metrics: Metrics, width: usize) -> String {
+fn equations(curve: &Curve<'_>, metrics: MetricSelection, width: usize) -> String {
     let series = curve.series();
     let lines = equation::labelled_lines(curve, &metrics.latencies(curve));
     let terms: Vec<String> = lines
@@ -250,7 +250,7 @@ fn missing_lines(selection: &Selection<'_>) -> Vec<String> {
 }
 
 /// Says why a line of `curve` is missing. Unless the screen `has_lines`, a warning says that.
-fn in_place_of_lines(curve: &Curve<'_>, metrics: Metrics, has_lines: bool) -> Vec<String> {
+fn in_place_of_lines(curve: &Curve<'_>, metrics: MetricSelection, has_lines: bool) -> Vec<String> {
     let series = curve.series();
     let latencies = metrics.latencies(curve);
     if latencies.is_empty() {

@@ -5,7 +5,7 @@ use std::path::Path;
 use bench_analysis::Conclusions;
 use bench_runner::output::wrap::wrapped;
 
-use super::failures::{self, Detail};
+use super::failures::{self, FailureDetail};
 use crate::tables::{self, Part};
 
 /// Formats the tables, warnings and failed runs of a sweep for a terminal of `width` columns. Log paths are
@@ -29,5 +29,5 @@ pub fn render(conclusions: &Conclusions<'_>, directory: &Path, width: usize) -> 
         );
         text.push('\n');
     }
-    text + &failures::render(conclusions, directory, width, Detail::Full)
+    text + &failures::render(conclusions, directory, width, FailureDetail::Full)
 }

@@ -5,14 +5,14 @@ use std::path::Path;
 
 use bench_analysis::cause::cause_of_miss;
 use bench_analysis::conclusions::best_timeouts::BestTimeouts;
-use bench_analysis::conclusions::{Basis, ChallengeOutcome, Curve, Row};
+use bench_analysis::conclusions::{ChallengeOutcome, Curve, Row, SupportingRuns};
 use bench_analysis::warning::Subject;
 use bench_analysis::{Conclusions, Warning};
 use bench_data::spec::SweepSpec;
 use bench_data::stats::median::Spread;
 use bench_runner::output::wrap::wrapped;
 
-use super::failures::{self, Detail};
+use super::failures::{self, FailureDetail};
 use super::fits;
 use super::{WIDEST, columns};
 use crate::plot::Selection;
@@ -28,7 +28,7 @@ const MAX_EXPLAINED_SERIES: usize = 3;
 
 /// What a short summary shows before its warnings and failures.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Content {
+pub enum SummaryContent {
     Fits,
     /// The fits, after those rows of the table in which a run has failed.
     FailedRowsAndFits,
@@ -47,7 +47,7 @@ pub fn render(conclusions: &Conclusions<'_>, directory: &Path, width: usize) -> 
         &selection,
         directory,
         width,
-        Content::Explained,
+        SummaryContent::Explained,
     );
     text.extend(
         SlopeRemark::in_report(conclusions).map(|remark| fits::slope_remark(&remark, width)),
@@ -61,7 +61,7 @@ pub fn measurements(
     selection: &Selection<'_>,
     directory: &Path,
     width: usize,
-    content: Content,
+    content: SummaryContent,
 ) -> String {
     let mut text = String::new();
     if needs_table(conclusions) {
@@ -74,21 +74,21 @@ pub fn measurements(
             .iter()
             .map(|line| wrapped(line, width)),
     );
-    text + &failures::render(conclusions, directory, width, Detail::Short)
+    text + &failures::render(conclusions, directory, width, FailureDetail::Short)
 }
 
 fn table_and_fits(
     conclusions: &Conclusions<'_>,
     selection: &Selection<'_>,
     width: usize,
-    content: Content,
+    content: SummaryContent,
 ) -> String {
     let total = selection.shown.len();
     let selection = &within_row_limit(selection, content);
     let shown = selection.shown.len();
 
     let mut paragraphs = Vec::new();
-    if content != Content::Fits {
+    if content != SummaryContent::Fits {
         paragraphs.push(table(conclusions, selection, width.min(WIDEST), content));
     }
     paragraphs.push(fits::render(selection, width));
@@ -100,7 +100,7 @@ fn table_and_fits(
     }
     // The equations of a single series come with their cause.
     let has_cause = shown == 1 && selection.has_lines() && selection.metrics().has_latency();
-    if content == Content::Explained && shown <= MAX_EXPLAINED_SERIES && !has_cause {
+    if content == SummaryContent::Explained && shown <= MAX_EXPLAINED_SERIES && !has_cause {
         text.extend(causes(selection).iter().map(|cause| wrapped(cause, width)));
     }
     if shown < total {
@@ -146,10 +146,10 @@ fn table(
     conclusions: &Conclusions<'_>,
     selection: &Selection<'_>,
     width: usize,
-    content: Content,
+    content: SummaryContent,
 ) -> String {
     let mut sheet = medians::of_selection(selection, cells::median);
-    if content == Content::FailedRowsAndFits {
+    if content == SummaryContent::FailedRowsAndFits {
         let mut rows = (selection.shown.iter()).flat_map(|shown| shown.curve.table_rows());
         sheet
             .rows
@@ -181,7 +181,7 @@ fn table(
     {
         caption = format!("{caption} {marks}");
     }
-    if content == Content::FailedRowsAndFits {
+    if content == SummaryContent::FailedRowsAndFits {
         caption =
             "These rows have failed runs; times in ms. -v and the report show all rows.".to_owned();
     }
@@ -189,7 +189,7 @@ fn table(
 }
 
 /// Keeps whole series: those with a recommended row, and then others up to [`MAX_ROWS`].
-fn within_row_limit<'a>(selection: &Selection<'a>, content: Content) -> Selection<'a> {
+fn within_row_limit<'a>(selection: &Selection<'a>, content: SummaryContent) -> Selection<'a> {
     let table_rows = |index: usize| selection.shown[index].curve.table_rows();
     let mut by_importance: Vec<usize> = (0..selection.shown.len()).collect();
     by_importance.sort_by_key(|&index| !table_rows(index).any(Row::is_recommended));
@@ -201,8 +201,8 @@ fn within_row_limit<'a>(selection: &Selection<'a>, content: Content) -> Selectio
             break;
         }
         rows += match content {
-            Content::Fits | Content::FailedRowsAndFits => 1,
-            Content::TableAndFits | Content::Explained => table_rows(index).count(),
+            SummaryContent::Fits | SummaryContent::FailedRowsAndFits => 1,
+            SummaryContent::TableAndFits | SummaryContent::Explained => table_rows(index).count(),
         };
         kept.insert(index);
     }
@@ -237,7 +237,7 @@ fn warnings(conclusions: &Conclusions<'_>) -> Vec<String> {
 
     for answer in conclusions.answers() {
         match (&answer.outcome, answer.basis) {
-            (_, Basis::Unchecked(_)) => others.clear(),
+            (_, SupportingRuns::Unchecked(_)) => others.clear(),
             (ChallengeOutcome::Incorrect { failure, .. }, _)
                 if cause_of_miss(&answer.limits, failure).is_some() =>
             {
@@ -264,7 +264,7 @@ mod tests {
     use bench_data::examples::{example, failed as failed_run, late, of_strategy, with_nodes};
     use bench_data::record::{RunRecord, Status};
     use bench_data::spec::Limits;
-    use bench_runner::options::value::Value;
+    use bench_runner::options::value::ParameterValue;
     use node::StrategyKind;
 
     use super::*;
@@ -315,7 +315,7 @@ mod tests {
     fn a_parameter_is_a_column() {
         let run = |fanout| {
             example(50, 1).with(|record| {
-                record.run.parameters = vec![("fanout".into(), Value::count(fanout))]
+                record.run.parameters = vec![("fanout".into(), ParameterValue::count(fanout))]
             })
         };
         let longer = run(2).with(|record| {

@@ -11,7 +11,7 @@ use super::{LatencyPanel, Scales};
 use crate::plot::canvas::Canvas;
 use crate::plot::layout::{self, Layout};
 use crate::plot::page::Page;
-use crate::plot::{Content, runs};
+use crate::plot::{PlotInput, runs};
 
 /// Pixels above the middle of the footer's first line. The room below a chart or a caption already separates the two.
 const FOOTER_GAP: i32 = 12;
@@ -24,12 +24,12 @@ pub(in crate::plot) struct Frame {
 
 impl Frame {
     pub(crate) fn new(
-        content: Content<'_>,
+        content: PlotInput<'_>,
         title: String,
         panels: &[LatencyPanel<'_>],
         scales: &Scales,
     ) -> Frame {
-        let Content { series, page, .. } = content;
+        let PlotInput { series, page, .. } = content;
         let sizes = panels.iter().map(|panel| panel.records().count());
         let thinning = runs::thinning_notice(sizes, scales.max_points).trim_end_matches('.');
 
@@ -82,7 +82,7 @@ fn method(panels: &[LatencyPanel<'_>], page: Page) -> &'static str {
 /// Says in a few words why slopes of the median cannot be quoted, as the screen does. Each reason names its series.
 pub(in crate::plot) fn slope_doubts<'c>(
     drawn: impl Iterator<Item = (&'c Series<'c>, &'c Curve<'c>)>,
-    content: Content<'_>,
+    content: PlotInput<'_>,
 ) -> Vec<String> {
     if !content.page.metrics.has_median() {
         return Vec::new();

@@ -17,9 +17,9 @@ pub(super) use self::panel::{LatencyPanel, Markers, OpenMarker};
 pub(super) use self::scales::Scales;
 use super::levels::Levels;
 use super::palette::Palette;
-use super::{Content, Recommended};
+use super::{PlotInput, Recommended};
 
-/// What a figure with fitted lines shows beyond its [`Content`].
+/// What a figure with fitted lines shows beyond its [`PlotInput`].
 #[derive(Clone, Copy)]
 pub(crate) struct Lines<'a> {
     /// The fitted lines of each series.
@@ -31,7 +31,7 @@ pub(crate) struct Lines<'a> {
 /// Creates a panel for each series, and the scales that they share. The panels keep only the stars of the limits
 /// that are drawn. `content` must have a series.
 pub(super) fn prepare<'a>(
-    content: Content<'a>,
+    content: PlotInput<'a>,
     lines: Lines<'a>,
 ) -> (Vec<LatencyPanel<'a>>, Scales) {
     let mut panels = LatencyPanel::all(content, lines.curves);

@@ -8,7 +8,7 @@ use bench_harness::plural::count;
 
 use super::caption::Equation;
 use super::{Scales, line};
-use crate::plot::Content;
+use crate::plot::PlotInput;
 use crate::plot::axes::Axes;
 use crate::plot::canvas::Note;
 use crate::plot::chart::Chart;
@@ -95,7 +95,7 @@ pub(in crate::plot) struct LatencyPanel<'a> {
 
 impl<'a> LatencyPanel<'a> {
     /// Creates a panel for each series of `content`, whose lines are in `curves`.
-    pub(super) fn all(content: Content<'a>, curves: &'a [Curve<'a>]) -> Vec<LatencyPanel<'a>> {
+    pub(super) fn all(content: PlotInput<'a>, curves: &'a [Curve<'a>]) -> Vec<LatencyPanel<'a>> {
         let mut panels = Vec::new();
         for (series, curve) in content.series.iter().zip(curves) {
             let latencies = content.page.latencies(curve);

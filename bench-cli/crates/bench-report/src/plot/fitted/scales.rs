@@ -11,7 +11,7 @@ use crate::plot::levels::Levels;
 use crate::plot::limits::{self, LimitLine};
 use crate::plot::page::Page;
 use crate::plot::shapes::Point;
-use crate::plot::{Content, runs, style};
+use crate::plot::{PlotInput, runs, style};
 
 /// A limit that exceeds the highest latency by more than this factor is only named above the chart,
 /// because extending the axis that far would flatten the lines.
@@ -48,7 +48,7 @@ impl Scales {
     /// Creates axes that cover 0, the fitted lines, and every run but the outliers. `content` must have a series.
     pub(super) fn new(
         panels: &[LatencyPanel<'_>],
-        content: Content<'_>,
+        content: PlotInput<'_>,
         levels: &Levels<'_>,
     ) -> Scales {
         let page = content.page;

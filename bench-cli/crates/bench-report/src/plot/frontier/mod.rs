@@ -13,7 +13,7 @@ use bench_data::spec::limits::Limits;
 use bench_data::spec::names::distinct;
 
 use self::curves::FrontierCurve;
-use super::Content;
+use super::PlotInput;
 use super::axes::{self, Axes, Axis};
 use super::canvas::Note;
 use super::chart::Chart;
@@ -40,8 +40,8 @@ const UNNAMED_CLEARANCE: f64 = 14.0;
 ///
 /// # Errors
 /// If no run is ok.
-pub(crate) fn draw(content: Content<'_>) -> anyhow::Result<String> {
-    let Content { series, page, .. } = content;
+pub(crate) fn draw(content: PlotInput<'_>) -> anyhow::Result<String> {
+    let PlotInput { series, page, .. } = content;
     let scene = Scene::new(content)?;
     let latency = Series::latency_name(series);
     // Count the groups of points. In each of up to two charts, every curve has two groups (runs and medians),
@@ -159,8 +159,8 @@ struct Scene<'a> {
 }
 
 impl<'a> Scene<'a> {
-    fn new(content: Content<'a>) -> anyhow::Result<Scene<'a>> {
-        let Content {
+    fn new(content: PlotInput<'a>) -> anyhow::Result<Scene<'a>> {
+        let PlotInput {
             series,
             limits,
             recommended,
@@ -451,16 +451,16 @@ mod tests {
     use bench_runner::challenge::RunLimits;
 
     use super::*;
-    use crate::plot::Metrics;
+    use crate::plot::MetricSelection;
     use crate::plot::canvas::{Canvas, regular, text_width};
 
     /// Draws the plot with the default limits, those of the challenges.
     fn draw(series: &[Series<'_>], page: Page) -> anyhow::Result<String> {
         let limits: Vec<Limits> = Series::challenges(series).to_vec();
-        super::draw(Content {
+        super::draw(PlotInput {
             limits: &limits,
             page,
-            ..Content::of(series)
+            ..PlotInput::of(series)
         })
     }
 
@@ -502,9 +502,9 @@ mod tests {
             max: Some(std::time::Duration::from_millis(150)),
             ..RunLimits::default()
         });
-        let svg = super::draw(Content {
+        let svg = super::draw(PlotInput {
             limits: std::slice::from_ref(&limits),
-            ..Content::of(&Series::group(&records))
+            ..PlotInput::of(&Series::group(&records))
         })
         .unwrap();
         // Only the chart of the maximum latency shows this limit.
@@ -580,9 +580,9 @@ mod tests {
         }
         let series = Series::group(&records);
         let page = Page::SCREEN.without_others();
-        let scene = Scene::new(Content {
+        let scene = Scene::new(PlotInput {
             page,
-            ..Content::of(&series)
+            ..PlotInput::of(&series)
         })
         .unwrap();
         assert_eq!(scene.front(Metric::Max), [(700.0, 3.0)]);
@@ -596,7 +596,9 @@ mod tests {
         };
         let rings = |records: &[RunRecord]| {
             let series = Series::group(records);
-            let front = Scene::new(Content::of(&series)).unwrap().front(Metric::Max);
+            let front = Scene::new(PlotInput::of(&series))
+                .unwrap()
+                .front(Metric::Max);
             Vec::from_iter(front.into_iter().map(|(_, messages)| messages))
         };
         assert_eq!(
@@ -615,7 +617,11 @@ mod tests {
             (Metric::P50, "median"),
             (Metric::P95, "p95"),
         ] {
-            let svg = draw(&series, Page::SCREEN.with_metrics(Metrics::new(&[chosen]))).unwrap();
+            let svg = draw(
+                &series,
+                Page::SCREEN.with_metrics(MetricSelection::new(&[chosen])),
+            )
+            .unwrap();
             assert_eq!(svg.matches(" latency (ms), log scale<").count(), 1);
             assert!(
                 svg.contains(&format!(">{title} latency (ms)")) && !svg.contains("both charts")

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bench_analysis::conclusions::combined::{Combined, Part};
+use bench_analysis::conclusions::combined::{Combined, CombinedSweep};
 use bench_analysis::{SweepRuns, View};
 use bench_data::examples::with_bytes;
 use bench_data::record::{Metric, RunRecord, StableLatencies};
@@ -16,7 +16,7 @@ use crate::plot::canvas::{Canvas, regular};
 use crate::plot::chart::Chart;
 use crate::plot::page::{Height, Page};
 use crate::plot::style::{INK, Look};
-use crate::plot::{Choices, Figures, Metrics, Selection};
+use crate::plot::{Choices, MetricSelection, Selection, SelectionPlots};
 
 fn write_at(places: &[(i32, i32)]) -> String {
     Canvas::draw(Page::SCREEN, (200, 60), |canvas| {
@@ -172,9 +172,9 @@ fn draw(designs: &[Design], limits: &[Limits], page: Page) -> String {
             )
         })
         .collect();
-    let parts: Vec<Part<'_>> = sweeps
+    let parts: Vec<CombinedSweep<'_>> = sweeps
         .iter()
-        .map(|(label, runs)| Part {
+        .map(|(label, runs)| CombinedSweep {
             today: bench_analysis::Today::UNCHANGED,
             label,
             runs,
@@ -188,7 +188,7 @@ fn draw(designs: &[Design], limits: &[Limits], page: Page) -> String {
         ..Choices::ALL
     };
     let selection = Selection::from_combined(&combined, choices).unwrap();
-    let figures = Figures::new(&selection);
+    let figures = SelectionPlots::new(&selection);
     assert!(!figures.draw_all(|_, _| {}).is_empty());
     figures.draw_comparison().unwrap()
 }
@@ -244,7 +244,7 @@ fn a_limit_without_room_for_its_label_gets_a_short_one_or_is_named_below_the_cha
         designs.map(|(base_ms, slope)| design(&format!("from {base_ms}"), base_ms, slope));
     // Metrics that the user has named keep their linear axis.
     let mut page = Page::SCREEN;
-    page.metrics = Metrics::new(&[Metric::P50, Metric::Max, Metric::MsgsPerOp]);
+    page.metrics = MetricSelection::new(&[Metric::P50, Metric::Max, Metric::MsgsPerOp]);
     let svg = draw(&designs, &[Limits::of_3e()], page);
     let label = ">3e: median &lt; 1000 ms<";
     assert_eq!(svg.matches(label).count(), 1);
@@ -260,7 +260,7 @@ fn the_title_of_a_short_axis_stays_below_that_of_the_figure() {
         slope: 1,
         messages: 1.0,
     };
-    let page = Page::SCREEN.with_metrics(Metrics::new(&[Metric::Max]));
+    let page = Page::SCREEN.with_metrics(MetricSelection::new(&[Metric::Max]));
     draw(&[design], &[], page.with_log_y(true).with_chart_height(80));
 }
 
@@ -286,7 +286,7 @@ proptest! {
         extra_height in proptest::option::of(0..200),
     ) {
         let page = if is_on_paper { Page::paper(84.0, None, true).unwrap() } else { Page::SCREEN };
-        let page = page.with_metrics(Metrics::new(&metrics)).with_log_x(has_log_x).with_log_y(has_log_y);
+        let page = page.with_metrics(MetricSelection::new(&metrics)).with_log_x(has_log_x).with_log_y(has_log_y);
         let height = extra_height.map(|extra| match is_on_paper {
             true => Height::Millimetres(f64::from(260 + extra)),
             false => Height::Pixels(800 + extra),

@@ -10,7 +10,7 @@ use bench_data::spec::names::distinct;
 use crate::further::SlopeAxis;
 use crate::further::{FurtherParameters, count_values, run_of};
 use crate::plot::style::{self, Look, MARKERS};
-use crate::plot::{Content, axes};
+use crate::plot::{PlotInput, axes};
 use crate::sentences::equation;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -112,7 +112,7 @@ struct Fitted<'f> {
 impl Estimates {
     /// Collects the lines of `curves` for the charts of these `latencies`.
     pub(super) fn new(
-        content: Content<'_>,
+        content: PlotInput<'_>,
         curves: &[Curve<'_>],
         latencies: &[Metric],
     ) -> Estimates {
@@ -239,7 +239,7 @@ fn points(
 
 /// Returns a look for each of `series`. If several nodes each have a few variants, the colour shows the node, and the
 /// marker its variant.
-fn looks(content: Content<'_>, series: &[&Series<'_>], on_axis: Option<&Parameter>) -> Vec<Look> {
+fn looks(content: PlotInput<'_>, series: &[&Series<'_>], on_axis: Option<&Parameter>) -> Vec<Look> {
     let further = content.further;
     let variant_of = |series: &Series<'_>| -> Vec<String> {
         let others = further

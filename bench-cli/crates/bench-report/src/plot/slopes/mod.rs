@@ -12,7 +12,7 @@ use bench_data::spec::names::first_names;
 use bench_runner::options::usage::UsageError;
 
 use self::estimates::{Coefficient, Estimate, Estimates};
-use super::Content;
+use super::PlotInput;
 use super::axes::{self, Axes, Axis};
 use super::canvas::{Canvas, Note, regular, text_width};
 use super::chart::Chart;
@@ -34,7 +34,7 @@ const UNLABELLED_GAP: i32 = 20;
 const BAR_SPACING: f64 = 4.0;
 
 /// Draws the plot as SVG, with lines through all runs.
-pub(super) fn draw(content: Content<'_>) -> anyhow::Result<String> {
+pub(super) fn draw(content: PlotInput<'_>) -> anyhow::Result<String> {
     render(content, content.conclusions().curves(), WIDE)
 }
 
@@ -43,7 +43,7 @@ pub(super) fn draw(content: Content<'_>) -> anyhow::Result<String> {
 /// # Errors
 /// If no series has a line, or if the lines are fitted against different parameters.
 pub(super) fn render(
-    content: Content<'_>,
+    content: PlotInput<'_>,
     curves: &[Curve<'_>],
     screen_width: i32,
 ) -> anyhow::Result<String> {
@@ -51,7 +51,7 @@ pub(super) fn render(
     if !content.page.has_all_quantiles {
         content.page.metrics = content.page.metrics.or_one_slope(curves);
     }
-    let Content { series, page, .. } = content;
+    let PlotInput { series, page, .. } = content;
     let latencies = chart_latencies(page, curves);
     let estimates = Estimates::new(content, curves, &latencies);
     ensure!(
@@ -110,7 +110,7 @@ fn title(latencies: &[Metric]) -> String {
     }
 }
 
-fn footer(content: Content<'_>, curves: &[Curve<'_>], estimates: &Estimates) -> String {
+fn footer(content: PlotInput<'_>, curves: &[Curve<'_>], estimates: &Estimates) -> String {
     let mut parts = vec![
         layout::settings(content.series)
             .trim_end_matches('.')

@@ -7,12 +7,12 @@ use node::StrategyKind::{Direct, Hub, Tree};
 use super::*;
 use crate::formats::data;
 use crate::further::FurtherParameters;
-use crate::plot::{Figures, Metrics, SLOPES};
+use crate::plot::{MetricSelection, SLOPES, SelectionPlots};
 use crate::testing::{grid, with_selection};
 
 fn draw_slopes(records: &[RunRecord], page: Page) -> String {
     with_selection(records, page, |selection| {
-        Figures::new(selection).draw(SLOPES).unwrap()
+        SelectionPlots::new(selection).draw(SLOPES).unwrap()
     })
 }
 
@@ -26,9 +26,9 @@ fn every_number_is_that_of_fits_csv() {
         .map(Result::unwrap)
         .collect();
 
-    let content = Content {
+    let content = PlotInput {
         further: &FurtherParameters::of_sweep(conclusions.series()),
-        ..Content::of(conclusions.series())
+        ..PlotInput::of(conclusions.series())
     };
     let estimates = Estimates::new(content, conclusions.curves(), &[Metric::P50, Metric::Max]);
     let mut compared = 0;
@@ -98,7 +98,7 @@ fn without_a_numeric_parameter_the_series_stand_side_by_side() {
 
 #[test]
 fn each_chosen_latency_gets_its_charts() {
-    let page = Page::SCREEN.with_metrics(Metrics::new(&[Metric::SteadyP50, Metric::Max]));
+    let page = Page::SCREEN.with_metrics(MetricSelection::new(&[Metric::SteadyP50, Metric::Max]));
     let svg = draw_slopes(&grid(&[Tree], &[5, 25], &[100]), page);
     assert!(
         svg.contains("\nsteady-state median = ")

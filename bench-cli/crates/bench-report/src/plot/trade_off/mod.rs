@@ -23,7 +23,7 @@ use super::layout::capitalized;
 use super::levels::Levels;
 use super::page::Page;
 use super::palette::Palette;
-use super::{Content, axes, side_by_side};
+use super::{PlotInput, axes, side_by_side};
 
 /// The width of the contents in pixels, at which a README shows the plot unscaled.
 pub(super) const WIDE: i32 = 784;
@@ -67,7 +67,7 @@ fn has_trade_off(series: &Series<'_>) -> bool {
     has_latency && xs.iter().any(|x| *x != xs[0])
 }
 
-pub(super) fn draw(content: Content<'_>) -> anyhow::Result<String> {
+pub(super) fn draw(content: PlotInput<'_>) -> anyhow::Result<String> {
     let conclusions = content.conclusions();
     let lines = Lines {
         curves: conclusions.curves(),
@@ -82,7 +82,7 @@ pub(super) fn draw(content: Content<'_>) -> anyhow::Result<String> {
 /// # Errors
 /// If the plot does not [apply](applies).
 pub(super) fn render(
-    content: Content<'_>,
+    content: PlotInput<'_>,
     lines: Lines<'_>,
     screen_width: i32,
 ) -> anyhow::Result<String> {
@@ -98,7 +98,7 @@ pub(super) fn render(
 /// # Errors
 /// If no run is ok.
 pub(super) fn render_charts(
-    content: Content<'_>,
+    content: PlotInput<'_>,
     lines: Lines<'_>,
     charts: Charts,
     screen_width: i32,

@@ -11,7 +11,7 @@ use super::group::Group;
 use super::notes::SharedNotes;
 use super::scale::MetricScale;
 use super::{Charts, facet_figure, facet_layout, title};
-use crate::plot::Content;
+use crate::plot::PlotInput;
 use crate::plot::axes::Axes;
 use crate::plot::canvas::{Canvas, bold};
 use crate::plot::chart::Chart;
@@ -36,12 +36,12 @@ const GROUP_HEADING: i32 = 44;
 /// # Errors
 /// If no run is ok.
 pub(in crate::plot) fn render(
-    content: Content<'_>,
+    content: PlotInput<'_>,
     lines: Lines<'_>,
     charts: Charts,
     screen_width: i32,
 ) -> anyhow::Result<String> {
-    let Content { series, page, .. } = content;
+    let PlotInput { series, page, .. } = content;
     ensure!(!series.is_empty(), nothing_to_draw(series));
 
     let (mut panels, mut scales) = fitted::prepare(content, lines);

@@ -6,7 +6,7 @@ use bench_data::record::Metric;
 
 use super::scale::MetricScale;
 use super::{Charts, LONE_CHART_HEIGHT, MIN_SIDE_BY_SIDE, title};
-use crate::plot::Content;
+use crate::plot::PlotInput;
 use crate::plot::axes::{self, Axes, Axis};
 use crate::plot::chart::Chart;
 use crate::plot::fitted::{
@@ -31,12 +31,12 @@ const SIDE_BY_SIDE_HEIGHT: i32 = 380;
 /// # Errors
 /// If no run is ok.
 pub(super) fn render(
-    content: Content<'_>,
+    content: PlotInput<'_>,
     lines: Lines<'_>,
     charts: Charts,
     screen_width: i32,
 ) -> anyhow::Result<String> {
-    let Content { series, page, .. } = content;
+    let PlotInput { series, page, .. } = content;
     let (panels, scales) = fitted::prepare(content, lines);
     let panel = &panels[0];
     ensure!(panel.has_runs(), nothing_to_draw(series));

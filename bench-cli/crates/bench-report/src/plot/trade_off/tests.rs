@@ -7,7 +7,7 @@ use node::StrategyKind;
 use super::*;
 use crate::plot::page::Page;
 use crate::plot::style::{BLUE, MUTED};
-use crate::plot::{Choices, Figures, Recommended, Selection, TRADE_OFF};
+use crate::plot::{Choices, Recommended, Selection, SelectionPlots, TRADE_OFF};
 
 /// Returns `count` series, which differ in their number of nodes.
 fn grid(count: usize) -> Vec<RunRecord> {
@@ -20,12 +20,12 @@ fn grid(count: usize) -> Vec<RunRecord> {
 fn drawn(records: &[RunRecord], limits: &[Limits], page: Page) -> String {
     let series = Series::group(records);
     let recommended = Recommended::all(&series, limits);
-    draw(Content {
+    draw(PlotInput {
         series: &series,
         limits,
         recommended: &recommended,
         page,
-        ..Content::of(&series)
+        ..PlotInput::of(&series)
     })
     .unwrap()
 }
@@ -34,7 +34,7 @@ fn drawn(records: &[RunRecord], limits: &[Limits], page: Page) -> String {
 fn one_timeout_is_no_trade_off() {
     let records = [example(100, 1), example(100, 2), example(200, 1)];
     assert!(applies(&Series::group(&records)));
-    assert!(draw(Content::of(&Series::group(&records[..2]))).is_err());
+    assert!(draw(PlotInput::of(&Series::group(&records[..2]))).is_err());
 }
 
 #[test]
@@ -182,7 +182,7 @@ fn unasked_limits_are_those_of_3e_unless_only_3d_is_passed() {
             ..Choices::ALL
         };
         let selection = Selection::new(&conclusions, choices).unwrap();
-        let figures = Figures::new(&selection);
+        let figures = SelectionPlots::new(&selection);
 
         for svg in [
             figures.draw(TRADE_OFF).unwrap(),

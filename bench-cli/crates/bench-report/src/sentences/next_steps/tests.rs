@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bench_analysis::conclusions::Grade;
 use bench_analysis::plan::examples::models::{LateNode, Model, go_node, measure, uniform};
-use bench_analysis::plan::examples::rows::Sweep;
+use bench_analysis::plan::examples::rows::ExampleSweep;
 use bench_analysis::{SweepRuns, View, conclude};
 use bench_data::record::Metric;
 use bench_runner::options::command_line::Reader;
@@ -56,7 +56,7 @@ impl Node {
     }
 
     fn spec(&self) -> SweepSpec {
-        Sweep::with_timer(100, self.seed).request.spec
+        ExampleSweep::with_timer(100, self.seed).request.spec
     }
 
     /// Returns the grade after the last command, and whether an undecided configuration is near a limit.
@@ -174,7 +174,8 @@ fn slow_an_undecided_search_has_a_command_that_needs_no_runs_for_plots() {
         .into_iter()
         .flat_map(|node| (0..12).map(move |seed| (node, seed)))
     {
-        let sweep = Sweep::with_timer([50, 300, 1000][seed % 3], 1000 * seed as u64).answer_only();
+        let sweep =
+            ExampleSweep::with_timer([50, 300, 1000][seed % 3], 1000 * seed as u64).answer_only();
         let mut sweep = sweep.searched(&|run| node.measure(run));
         sweep.attempts.missing_data_mut().skip_reason = sweep.skip_reason;
         let conclusions = conclude(&sweep.attempts, View::new(&sweep.request.limits));

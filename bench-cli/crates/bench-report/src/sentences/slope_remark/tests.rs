@@ -6,7 +6,7 @@ use bench_data::record::{Metric, RunRecord};
 use node::StrategyKind::{self, Direct, Hub, Tree};
 
 use super::*;
-use crate::plot::{Choices, Metrics};
+use crate::plot::{Choices, MetricSelection};
 
 const STRAIGHT: [(u64, u64); 3] = [(500, 2000), (1000, 4000), (2000, 8000)];
 const BENDS_EARLY: [(u64, u64); 5] = [
@@ -111,7 +111,9 @@ fn short_runs_need_no_remark_if_every_fitted_run_has_a_steady_state() {
 #[test]
 fn the_remark_is_left_out_with_the_median() {
     let mut choices = Choices::ALL;
-    choices.page = choices.page.with_metrics(Metrics::new(&[Metric::Max]));
+    choices.page = choices
+        .page
+        .with_metrics(MetricSelection::new(&[Metric::Max]));
     assert_eq!(remark_with(&runs(Tree, &STRAIGHT, 20), None, choices), None);
 }
 

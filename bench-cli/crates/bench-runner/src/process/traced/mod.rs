@@ -15,7 +15,7 @@ use std::process::{Command, ExitStatus};
 use node::Time;
 use rustix::process::Signal;
 pub use simtime::ensure_valid_environment;
-use simtime::{Error, Stack, Stall, Stream};
+use simtime::{SimulationError, Stack, Stall, Stream};
 
 use self::timed_program::{Activity, Event, TimedProgram};
 pub(crate) use self::timed_program::{StallLog, Start};
@@ -55,7 +55,7 @@ impl SimulatedProcess {
         workers: &mut Workers,
         command: Command,
         start: Start,
-    ) -> Result<SimulatedProcess, Error> {
+    ) -> Result<SimulatedProcess, SimulationError> {
         Ok(SimulatedProcess {
             next_wake: start.at,
             worker: workers.start(command, start)?,
@@ -79,7 +79,7 @@ impl SimulatedProcess {
     fn act(
         &mut self,
         first: Time,
-        action: impl FnOnce(&mut TimedProgram) -> Result<(), Error> + Send + 'static,
+        action: impl FnOnce(&mut TimedProgram) -> Result<(), SimulationError> + Send + 'static,
     ) {
         // While replies are outstanding, only the program knows how much output they hold.
         let held_bytes = self.worker.is_idle().then_some(self.in_transit.output);
@@ -158,7 +158,7 @@ impl SimulatedProcess {
     }
 
     /// Runs the program up to `now`. Returns whether it has written output, consumed input or exited.
-    pub(crate) fn run(&mut self, now: Time) -> Result<bool, Error> {
+    pub(crate) fn run(&mut self, now: Time) -> Result<bool, SimulationError> {
         if self.next_wake <= now {
             self.collect()?;
             if self.next_wake <= now {
@@ -210,7 +210,7 @@ impl SimulatedProcess {
     }
 
     /// Blocks until the worker thread has finished all queued actions, and records their results.
-    fn collect(&mut self) -> Result<(), Error> {
+    fn collect(&mut self) -> Result<(), SimulationError> {
         while let Some(reply) = self.worker.next_reply() {
             let Activity {
                 events,
@@ -247,13 +247,16 @@ impl SimulatedProcess {
 
     /// Arranges to kill the program after `outputs` more outputs, just before the next one. `None` cancels
     /// this.
-    pub(crate) fn kill_after(&mut self, outputs: Option<u64>) -> Result<(), Error> {
+    pub(crate) fn kill_after(&mut self, outputs: Option<u64>) -> Result<(), SimulationError> {
         self.act(self.next_wake, move |program| program.kill_after(outputs));
         self.collect()
     }
 
     /// Queues stalls, each with its index in the plan.
-    pub(crate) fn add_stalls(&mut self, stalls: Vec<(usize, Stall)>) -> Result<(), Error> {
+    pub(crate) fn add_stalls(
+        &mut self,
+        stalls: Vec<(usize, Stall)>,
+    ) -> Result<(), SimulationError> {
         self.act(self.next_wake, move |program| {
             program.add_stalls(stalls);
             Ok(())
@@ -262,7 +265,7 @@ impl SimulatedProcess {
     }
 
     /// Returns where the threads of a native program wait.
-    pub(crate) fn stacks(&mut self) -> Result<Vec<Stack>, Error> {
+    pub(crate) fn stacks(&mut self) -> Result<Vec<Stack>, SimulationError> {
         let (sender, stacks) = std::sync::mpsc::channel();
         self.act(self.next_wake, move |program| {
             let _ = sender.send(program.stacks());
@@ -272,7 +275,11 @@ impl SimulatedProcess {
         Ok(stacks.try_recv().unwrap_or_default())
     }
 
-    pub(crate) fn set_wall_clock_offset(&mut self, now: Time, nanos: i64) -> Result<(), Error> {
+    pub(crate) fn set_wall_clock_offset(
+        &mut self,
+        now: Time,
+        nanos: i64,
+    ) -> Result<(), SimulationError> {
         self.act(now, move |program| {
             program.set_wall_clock_offset(now, nanos)
         });
@@ -281,7 +288,7 @@ impl SimulatedProcess {
 
     /// Pauses the program on SIGSTOP, and resumes it on SIGCONT. SIGQUIT requests a thread dump. Ignores
     /// other signals; drop the handle to kill.
-    pub(crate) fn signal(&mut self, now: Time, signal: Signal) -> Result<(), Error> {
+    pub(crate) fn signal(&mut self, now: Time, signal: Signal) -> Result<(), SimulationError> {
         let is_paused = signal == Signal::STOP;
         if is_paused || signal == Signal::CONT {
             self.act(now, move |program| program.pause(now, is_paused));

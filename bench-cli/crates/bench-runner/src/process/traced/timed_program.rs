@@ -12,12 +12,12 @@ use std::time::Duration;
 
 use bench_harness::address::NodeId;
 use bench_harness::network::delays::{HostDelays, RecentDeliveries, StageDelays};
-use bench_harness::rng_streams::{Purpose, RngStream};
+use bench_harness::rng_streams::{RngStream, StreamPurpose};
 use bench_harness::settings::Noise;
 use node::Time;
 use simtime::{
-    Coverage, Error, Input, Lookahead, Machine, Options, Output, Program, Progress, Stack, Stall,
-    StallEvent,
+    Coverage, Input, LaunchOptions, Lookahead, LookaheadProgress, Machine, Output, Program,
+    SimulationError, Stack, Stall, StallEvent,
 };
 
 use crate::process::startup;
@@ -147,7 +147,7 @@ pub(super) struct Activity {
 }
 
 impl TimedProgram {
-    pub(super) fn start(command: Command, start: Start) -> Result<TimedProgram, Error> {
+    pub(super) fn start(command: Command, start: Start) -> Result<TimedProgram, SimulationError> {
         let Start {
             node,
             machine,
@@ -167,7 +167,7 @@ impl TimedProgram {
         });
         let (now, index) = (at.as_nanos(), node.index());
         let startup_time = Some(startup_time as _);
-        let options = Options {
+        let options = LaunchOptions {
             now,
             seed: seed ^ variation.rotate_right(16),
             counts_outputs,
@@ -196,9 +196,9 @@ impl TimedProgram {
             reported_unread: 0,
             delays,
             stages: delays.stages(Time::ZERO, &RecentDeliveries::default()),
-            input_rng: RngStream::new(seed, Purpose::Stdin),
-            output_rng: RngStream::new(seed, Purpose::Stdout),
-            timer_rng: RngStream::new(seed, Purpose::Overshoot),
+            input_rng: RngStream::new(seed, StreamPurpose::Stdin),
+            output_rng: RngStream::new(seed, StreamPurpose::Stdout),
+            timer_rng: RngStream::new(seed, StreamPurpose::Overshoot),
             timer_delays: Vec::new(),
             node,
             stall_log,
@@ -223,7 +223,7 @@ impl TimedProgram {
     }
 
     /// Runs the program through all messages and timers that are due by `until`, in order. Stops early if its output grows large.
-    pub(super) fn advance(&mut self, until: Time) -> Result<(), Error> {
+    pub(super) fn advance(&mut self, until: Time) -> Result<(), SimulationError> {
         while self.next_wake() <= until && self.output_bytes < MAX_BYTES_HELD {
             self.wake(until)?;
         }
@@ -232,7 +232,7 @@ impl TimedProgram {
 
     /// Runs the program through all its messages, and the timers that are due by then or by `until`. Stops early if
     /// it writes much.
-    pub(super) fn run_ahead(&mut self, until: Time) -> Result<(), Error> {
+    pub(super) fn run_ahead(&mut self, until: Time) -> Result<(), SimulationError> {
         let until = self.inbox.back().map_or(until, |(at, _)| until.max(*at));
         while self.next_wake() <= until
             && self.output_bytes < MAX_BYTES_AHEAD
@@ -275,20 +275,20 @@ impl TimedProgram {
 
     /// Pauses or resumes the program at `at`. A resumed program sees the clock jump, and finds its queued
     /// messages.
-    pub(super) fn pause(&mut self, at: Time, is_paused: bool) -> Result<(), Error> {
+    pub(super) fn pause(&mut self, at: Time, is_paused: bool) -> Result<(), SimulationError> {
         self.is_paused = is_paused;
         self.now = self.now.max(at);
         self.advance(self.now)
     }
 
     /// Arranges to kill the program after `outputs` more outputs. `None` cancels this.
-    pub(super) fn kill_after(&mut self, outputs: Option<u64>) -> Result<(), Error> {
+    pub(super) fn kill_after(&mut self, outputs: Option<u64>) -> Result<(), SimulationError> {
         self.program.kill_after(outputs);
         self.advance(self.now)
     }
 
     /// Makes the program print the stacks of its threads at `at`, if its runtime can.
-    pub(super) fn request_thread_dump(&mut self, at: Time) -> Result<(), Error> {
+    pub(super) fn request_thread_dump(&mut self, at: Time) -> Result<(), SimulationError> {
         self.program.request_thread_dump();
         self.timer = Some((at, at));
         self.advance(at)
@@ -305,7 +305,11 @@ impl TimedProgram {
     }
 
     /// Offsets the wall clock at `at`, and wakes the program, since its timers may have moved.
-    pub(super) fn set_wall_clock_offset(&mut self, at: Time, nanos: i64) -> Result<(), Error> {
+    pub(super) fn set_wall_clock_offset(
+        &mut self,
+        at: Time,
+        nanos: i64,
+    ) -> Result<(), SimulationError> {
         self.program.set_wall_clock_offset(nanos);
         self.timer = Some((at, at));
         self.advance(at)
@@ -320,7 +324,7 @@ impl TimedProgram {
     }
 
     /// Runs the program at [`TimedProgram::next_wake`]. It may go on with what is due by `until`.
-    fn wake(&mut self, until: Time) -> Result<(), Error> {
+    fn wake(&mut self, until: Time) -> Result<(), SimulationError> {
         self.now = self.now.max(self.next_wake());
         self.use_timer_delays(usize::from(
             self.timer.is_some_and(|(deadline, _)| deadline <= self.now),
@@ -339,7 +343,7 @@ impl TimedProgram {
             until: if is_overdue { 0 } else { until.as_nanos() },
             timer_delays: &self.timer_delays,
         };
-        let Progress {
+        let LookaheadProgress {
             now: last_wake,
             inputs,
             timers,

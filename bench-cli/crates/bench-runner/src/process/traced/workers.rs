@@ -15,7 +15,7 @@ use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 use std::thread::JoinHandle;
 
 use rustc_hash::FxBuildHasher;
-use simtime::{Error, Schedule};
+use simtime::{Schedule, SimulationError};
 
 use super::affinity::{self, Core, Pinned};
 use super::timed_program::{Activity, Start, TimedProgram};
@@ -27,8 +27,8 @@ use crate::process::orphans;
 const DRIVER_SHARE: usize = 2;
 const THREAD_SHARE: usize = 3;
 
-type Reply = Result<Activity, Error>;
-type Action = Box<dyn FnOnce(&mut TimedProgram) -> Result<(), Error> + Send>;
+type Reply = Result<Activity, SimulationError>;
+type Action = Box<dyn FnOnce(&mut TimedProgram) -> Result<(), SimulationError> + Send>;
 
 enum Job {
     Start(Box<(Command, Start)>, Sender<Reply>),
@@ -106,7 +106,11 @@ impl Workers {
     }
 
     /// Starts a program on one of the threads.
-    pub(super) fn start(&mut self, command: Command, start: Start) -> Result<Worker, Error> {
+    pub(super) fn start(
+        &mut self,
+        command: Command,
+        start: Start,
+    ) -> Result<Worker, SimulationError> {
         if self.pinned.is_none() {
             let has_siblings =
                 orphans::is_marked() && !self.is_alone || parallel::is_worker_thread();
@@ -140,7 +144,7 @@ impl Workers {
     }
 
     /// Chooses the thread that will execute program `id`. Returns `None` for the driver's own thread.
-    fn assign(&mut self, id: usize) -> Result<Option<Remote>, Error> {
+    fn assign(&mut self, id: usize) -> Result<Option<Remote>, SimulationError> {
         let others = self.remotes.len() + self.spare_cores.len();
         // A sweep's lone runs are mostly short ones, in which starting the programs costs far more than the harness.
         let driver_share = if self.is_alone {
@@ -158,7 +162,7 @@ impl Workers {
         };
         if index == self.remotes.len() {
             self.remotes
-                .push(spawn(self.spare_cores.pop()).map_err(Error::Start)?);
+                .push(spawn(self.spare_cores.pop()).map_err(SimulationError::Start)?);
         }
         Ok(Some(self.remotes[index].0.clone()))
     }
@@ -216,7 +220,7 @@ impl Worker {
     /// Queues `action`. [`Worker::next_reply`] returns its result.
     pub(super) fn act(
         &mut self,
-        action: impl FnOnce(&mut TimedProgram) -> Result<(), Error> + Send + 'static,
+        action: impl FnOnce(&mut TimedProgram) -> Result<(), SimulationError> + Send + 'static,
     ) {
         self.pending += 1;
         self.submit(Job::Act(Box::new(action)));
@@ -230,7 +234,7 @@ impl Worker {
     pub(super) fn next_reply(&mut self) -> Option<Reply> {
         self.pending = self.pending.checked_sub(1)?;
         let ended = || {
-            Err(Error::NotSimulated(
+            Err(SimulationError::NotSimulated(
                 "the thread that executes it has ended".to_owned(),
             ))
         };

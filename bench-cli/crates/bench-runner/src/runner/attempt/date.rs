@@ -8,14 +8,14 @@ use crate::error::RunError;
 use crate::options::engine::ClockKind;
 use crate::options::start_date::StartDate;
 use crate::runner::RunControl;
-use crate::runner::short_run::{EarlyEnd, Interrupted, ShortRun};
+use crate::runner::short_run::{EarlyEnd, ShortRun, ShortRunInterrupted};
 
 /// Adds the date to the `error` of `run`, if that is a crash which the date has caused. Returns the date that works.
 pub(in crate::runner) fn blame(
     run: &TestConfig,
     history: &History,
     error: &mut RunError,
-) -> Result<Option<StartDate>, Interrupted> {
+) -> Result<Option<StartDate>, ShortRunInterrupted> {
     let RunError::Node { what, .. } = error else {
         return Ok(None);
     };
@@ -41,7 +41,7 @@ pub(in crate::runner) fn blame(
     Ok(working)
 }
 
-fn find_working_date(run: &TestConfig) -> Result<Option<StartDate>, Interrupted> {
+fn find_working_date(run: &TestConfig) -> Result<Option<StartDate>, ShortRunInterrupted> {
     // An epoch of today may lie after today's midnight.
     for date in [StartDate::today(), StartDate::tomorrow()] {
         if date != run.start_date() && starts_on(run, date)? {
@@ -53,7 +53,7 @@ fn find_working_date(run: &TestConfig) -> Result<Option<StartDate>, Interrupted>
     Ok(None)
 }
 
-fn starts_on(run: &TestConfig, date: StartDate) -> Result<bool, Interrupted> {
+fn starts_on(run: &TestConfig, date: StartDate) -> Result<bool, ShortRunInterrupted> {
     let start = ShortRun::from_run(run, &RunControl::default()).on_date(date);
     let outcome = start.without_faults().until(EarlyEnd::AllInits).start()?;
     Ok(outcome.error.is_none())

@@ -16,7 +16,7 @@ use crate::options::node::NodeCommand;
 use crate::process::orphans;
 use crate::program::{is_native, on_path};
 use crate::runner::RunControl;
-use crate::runner::short_run::{EarlyEnd, Interrupted, ShortRun};
+use crate::runner::short_run::{EarlyEnd, ShortRun, ShortRunInterrupted};
 
 /// How the first start of a wrapper has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,7 +42,7 @@ impl FirstStarts {
 pub(in crate::runner) fn start_once(
     run: &TestConfig,
     control: &RunControl,
-) -> Result<(), Interrupted> {
+) -> Result<(), ShortRunInterrupted> {
     // A sweep has done this before it starts its runs.
     if run.clock == ClockKind::Real || orphans::is_marked() || !may_be_wrapper(&run.node) {
         return Ok(());

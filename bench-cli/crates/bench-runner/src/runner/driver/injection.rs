@@ -137,7 +137,7 @@ impl Driver<'_> {
     fn with_simulated(
         &mut self,
         node: NodeId,
-        action: impl FnOnce(&mut SimulatedProcess) -> Result<(), simtime::Error>,
+        action: impl FnOnce(&mut SimulatedProcess) -> Result<(), simtime::SimulationError>,
     ) -> Result<(), RunError> {
         let Some(process) = self.nodes.simulated(node) else {
             return Ok(());

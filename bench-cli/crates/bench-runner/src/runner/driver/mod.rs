@@ -36,7 +36,7 @@ pub use self::early_end::EarlyEnd;
 pub(super) use self::liveness::Liveness;
 pub(super) use self::power::PowerLog;
 use super::attempt::Testbed;
-use super::budget::{self, Ending, MessageCount};
+use super::budget::{self, MessageCount, RunEnd};
 use super::clock::Clock;
 use super::control::{Recording, RunControl};
 use super::early_count;
@@ -446,7 +446,7 @@ impl<'a> Driver<'a> {
             self.log.heartbeat(self.now());
         }
         self.ensure_no_storm()
-            .inspect_err(|_| self.message_count.ending = Ending::Storm)?;
+            .inspect_err(|_| self.message_count.ending = RunEnd::Storm)?;
         self.flood.count_held(self.nodes.take_output_growth());
         self.check_memory()?;
         for &node in &ready {

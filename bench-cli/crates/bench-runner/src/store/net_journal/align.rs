@@ -13,7 +13,7 @@ use bench_harness::settings::Fault;
 use rustc_hash::FxHashMap;
 use serde::Deserialize;
 
-use super::{Error, FOLDER, Recording};
+use super::{FOLDER, JournalError, Recording};
 use crate::store::journal::{Journal, Message};
 use crate::wire::breach::{self, Breach};
 
@@ -107,8 +107,8 @@ impl Recording {
         Some((nodes, addresses))
     }
 
-    pub(super) fn into_journal(self, history: &mut History) -> Result<Journal, Error> {
-        let damaged = || Error::Unknown(FOLDER.to_owned());
+    pub(super) fn into_journal(self, history: &mut History) -> Result<Journal, JournalError> {
+        let damaged = || JournalError::Unknown(FOLDER.to_owned());
         let (nodes, addresses) = self.addresses().ok_or_else(damaged)?;
         let origin = self.origin(&addresses, history);
         let relative = |time: i64| u64::try_from(time.saturating_sub(origin)).unwrap_or(0);
@@ -153,7 +153,7 @@ impl Recording {
         add_losses(&mut messages, history, end);
         Some(Journal::from_messages(messages))
             .filter(Journal::is_complete)
-            .ok_or(Error::TooLarge)
+            .ok_or(JournalError::TooLarge)
     }
 
     /// Returns the time at which the history's clock began, which is stored nowhere.

@@ -24,7 +24,7 @@ pub(super) const FOLDER: &str = "net-journal";
 
 /// Why a run has no journal. The text is a clause that can follow "since".
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Error {
+pub enum JournalError {
     #[error("Maelstrom stored no {FOLDER}")]
     Missing,
     #[error("{FOLDER} is empty")]
@@ -43,7 +43,7 @@ pub enum Error {
 ///
 /// # Errors
 /// Unless all messages can be read: a part of them would suggest that the others were never sent.
-pub fn read(folder: &Path, history: &mut History) -> Result<Journal, Error> {
+pub fn read(folder: &Path, history: &mut History) -> Result<Journal, JournalError> {
     let mut journal = Recording::read(folder)?.into_journal(history)?;
     if !maelstrom_log::refusals(folder, history).is_empty() {
         journal.stop_reading();
@@ -55,7 +55,7 @@ pub fn read(folder: &Path, history: &mut History) -> Result<Journal, Error> {
 ///
 /// # Errors
 /// As for [`read`].
-pub fn decode(files: &[&[u8]], history: &mut History) -> Result<Journal, Error> {
+pub fn decode(files: &[&[u8]], history: &mut History) -> Result<Journal, JournalError> {
     Recording::from_files(files.iter().map(|&file| (FOLDER.to_owned(), Ok(file))))?
         .into_journal(history)
 }
@@ -79,10 +79,10 @@ pub(super) struct Recording {
 }
 
 impl Recording {
-    pub(super) fn read(run: &Path) -> Result<Recording, Error> {
+    pub(super) fn read(run: &Path) -> Result<Recording, JournalError> {
         let folder = run.join(FOLDER);
         if !folder.is_dir() {
-            return Err(Error::Missing);
+            return Err(JournalError::Missing);
         }
         let mut paths = listing::paths(&folder);
         paths
@@ -94,7 +94,7 @@ impl Recording {
             .map(|file| file.len())
             .sum();
         if size > MAX_BYTES as u64 {
-            return Err(Error::TooLarge);
+            return Err(JournalError::TooLarge);
         }
         let name = |path: &Path| path.strip_prefix(run).unwrap_or(path).display().to_string();
         let files = paths
@@ -104,7 +104,7 @@ impl Recording {
         // The ids of the events do not show whether the last ones are missing.
         if sent_according_to_results(run).is_some_and(|sent| sent > recording.messages.len() as i64)
         {
-            return Err(Error::Incomplete);
+            return Err(JournalError::Incomplete);
         }
         Ok(recording)
     }
@@ -116,7 +116,7 @@ impl Recording {
 
     fn from_files<R: BufRead>(
         files: impl Iterator<Item = (String, io::Result<R>)>,
-    ) -> Result<Recording, Error> {
+    ) -> Result<Recording, JournalError> {
         let mut events = Events::default();
         // Both events of a message hold its body.
         let mut room = 2 * MAX_BYTES;
@@ -125,10 +125,10 @@ impl Recording {
                 .map_err(Into::into)
                 .and_then(|file| events.add(Decoder::new(file, &mut room)));
             added.map_err(|error| match error {
-                fressian::Error::Cut => Error::Incomplete,
-                fressian::Error::TooLarge => Error::TooLarge,
-                fressian::Error::Unknown => Error::Unknown(name),
-                fressian::Error::Io(error) => Error::Unreadable(name, error.kind()),
+                fressian::Error::Cut => JournalError::Incomplete,
+                fressian::Error::TooLarge => JournalError::TooLarge,
+                fressian::Error::Unknown => JournalError::Unknown(name),
+                fressian::Error::Io(error) => JournalError::Unreadable(name, error.kind()),
             })?;
         }
         events.join()
@@ -183,7 +183,7 @@ impl Events {
             .unwrap_or_else(|| *self.names.entry(name.to_owned()).or_insert(next))
     }
 
-    fn join(self) -> Result<Recording, Error> {
+    fn join(self) -> Result<Recording, JournalError> {
         let Events {
             names: indices,
             sends: mut messages,
@@ -191,14 +191,14 @@ impl Events {
             last_id,
         } = self;
         match messages.len() + receipts.len() {
-            0 => return Err(Error::Empty),
-            count if count as i64 <= last_id => return Err(Error::Incomplete),
+            0 => return Err(JournalError::Empty),
+            count if count as i64 <= last_id => return Err(JournalError::Incomplete),
             _ => {}
         }
         messages.sort_unstable_by_key(|message| message.id);
         for (id, time) in receipts {
             let index = messages.binary_search_by_key(&id, |message| message.id);
-            messages[index.map_err(|_| Error::Incomplete)?].received = Some(time);
+            messages[index.map_err(|_| JournalError::Incomplete)?].received = Some(time);
         }
         messages.sort_unstable_by_key(|message| (message.sent, message.id));
         let mut names = vec![String::new(); indices.len()];

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bench_harness::rng_streams::{Purpose, RngStream};
+use bench_harness::rng_streams::{RngStream, StreamPurpose};
 use bench_harness::run::SetupError;
 use bench_harness::settings::{
     Concurrency, Fault, Faults, Latency, LatencyDistribution, MessageFaults, Nemesis, Noise,
@@ -12,7 +12,7 @@ use bench_runner::options::command_line::CommandLine;
 use bench_runner::options::usage::setting_flags;
 use node::StrategyKind;
 
-use crate::engine::in_process::{SimulatedRun, Simulation, Storage};
+use crate::engine::in_process::{InProcessRun, SimulatedRun, Storage};
 
 /// Everything needed to reproduce one simulated run of the bundled node.
 #[derive(Clone, Debug, PartialEq)]
@@ -31,7 +31,7 @@ pub struct Case {
 impl Case {
     /// Generates a random case that uses one of `strategies`. `number` is the seed.
     pub fn draw(number: u64, strategies: &[StrategyKind]) -> Case {
-        let mut rng = RngStream::new(number, Purpose::Soak);
+        let mut rng = RngStream::new(number, StreamPurpose::Soak);
         let strategy = strategies[rng.index(strategies.len())];
         let batch_timeout =
             Duration::from_millis(one_of(&mut rng, &[0, 1, 10, 50, 100, 200, 450, 1_000]));
@@ -94,8 +94,8 @@ impl Case {
     }
 
     /// Sets up the simulation without starting it.
-    pub(super) fn simulation(&self) -> Simulation {
-        Simulation::new(&self.settings, self.config, self.seed).with_storage(self.storage)
+    pub(super) fn simulation(&self) -> InProcessRun {
+        InProcessRun::new(&self.settings, self.config, self.seed).with_storage(self.storage)
     }
 
     /// Returns variants of this case with one setting simplified, biggest simplification first.

@@ -13,7 +13,7 @@ use rustc_hash::FxHashSet;
 
 use super::Case;
 use crate::engine::in_process::panic_message;
-use crate::engine::in_process::{SimulatedRun, Simulation};
+use crate::engine::in_process::{InProcessRun, SimulatedRun};
 
 /// How long nodes may keep sending after the last final read, in simulated time. Standalone acknowledgements
 /// are delayed by several seconds, and lost messages are retransmitted a few times.
@@ -165,7 +165,7 @@ impl Case {
     }
 }
 
-fn ensure_converged(simulation: &Simulation) -> Result<(), CaseFailure> {
+fn ensure_converged(simulation: &InProcessRun) -> Result<(), CaseFailure> {
     let on_nodes = simulation
         .nodes()
         .flat_map(|node| node.values().as_slice())

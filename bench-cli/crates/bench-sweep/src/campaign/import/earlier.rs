@@ -10,7 +10,7 @@ use crate::campaign::sweep::{CSV_FILE, StoredSweep};
 use crate::store::Snapshot;
 use crate::store::folder::RUNS_FOLDER;
 use crate::store::versions::relocation::ensure_movable;
-use crate::store::versions::{History, IsReport};
+use crate::store::versions::{IsReport, VersionHistory};
 
 /// Returns whether `folder` is known to hold an import, and no run that bench-cli has measured.
 pub fn is_import(folder: &Path) -> bool {
@@ -33,7 +33,7 @@ pub fn is_import(folder: &Path) -> bool {
 pub fn keep_as_version(folder: &Path, is_report: IsReport) -> anyhow::Result<PathBuf> {
     ensure_movable(folder, is_report)?;
 
-    let history = History::read(&Snapshot::read(folder)?, true, None);
+    let history = VersionHistory::read(&Snapshot::read(folder)?, true, None);
     let version = history.next_folder();
     history.archival(is_report).execute(&history.latest)?;
     Ok(version)

@@ -13,9 +13,9 @@ use anyhow::{Context as _, ensure};
 use bench_data::record::csv_file::CsvFile;
 use bench_data::record::details::SideTables;
 use bench_data::record::parameter_columns::ParameterColumns;
-use bench_data::record::saved_output::{self, Content, SavedRun, StoreFiles};
+use bench_data::record::saved_output::{self, SavedContent, SavedRun, StoreFiles};
 use bench_data::record::{
-    Measured, Outcome, RunRecord, Status, Validity, number_repetitions, results, results_edn,
+    Measured, RunOutcome, RunRecord, Status, Validity, number_repetitions, results, results_edn,
 };
 use bench_data::spec::{Node, RunSpec};
 use bench_harness::history;
@@ -24,7 +24,7 @@ use bench_runner::listing;
 use bench_runner::options::batcher;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::output::private::for_sharing;
-use bench_runner::store::invocation::Invocation;
+use bench_runner::store::invocation::StoredCommand;
 use jiff::Timestamp;
 
 pub use self::arguments::logged_timeouts;
@@ -142,12 +142,12 @@ impl StoredRun {
     /// Reads the engine, the node and the settings, as far as the run recorded them.
     pub fn spec(&self) -> anyhow::Result<RunSpec> {
         let invocation = match &self.saved {
-            None => self.folder().map(Invocation::read).unwrap_or_default(),
+            None => self.folder().map(StoredCommand::read).unwrap_or_default(),
             // A row with settings counts as checked.
             Some(SavedRun {
-                content: Content::WithoutVerdict(_),
+                content: SavedContent::WithoutVerdict(_),
                 ..
-            }) => Invocation::default(),
+            }) => StoredCommand::default(),
             Some(saved) => saved.invocation.clone(),
         };
         let (bin, args, batcher_timeout) = invocation.node();
@@ -278,7 +278,7 @@ impl StoredRun {
         self.saved.as_ref().is_some_and(|saved| {
             saved.workload == WorkloadKind::Broadcast
                 && saved.store.is_none()
-                && matches!(&saved.content, Content::Results(metrics) if metrics.validity == Validity::Valid)
+                && matches!(&saved.content, SavedContent::Results(metrics) if metrics.validity == Validity::Valid)
         })
     }
 
@@ -308,7 +308,9 @@ impl StoredRun {
 
         let runs = saved_output::read(&path)?;
         let is_edn = path.extension().is_some_and(|extension| extension == "edn");
-        let has_results = runs.iter().any(|run| run.content != Content::Unfinished);
+        let has_results = runs
+            .iter()
+            .any(|run| run.content != SavedContent::Unfinished);
         // The reader of `results.edn` says best what is wrong with such a file.
         if !has_results && (is_edn || has_log) {
             return Ok(vec![self]);
@@ -356,27 +358,27 @@ fn measure_restored(run: &RunSpec, files: &StoreFiles) -> anyhow::Result<Measure
     Ok(measured)
 }
 
-fn measure_saved(content: &Content) -> Measured {
+fn measure_saved(content: &SavedContent) -> Measured {
     match content.clone() {
         // Only a history could show that a slow value was lost.
-        Content::Results(metrics) => {
-            measured_from(&Outcome::of(metrics, Duration::MAX, || Some(0)))
+        SavedContent::Results(metrics) => {
+            measured_from(&RunOutcome::of(metrics, Duration::MAX, || Some(0)))
         }
-        Content::WithoutVerdict(metrics) => Measured {
+        SavedContent::WithoutVerdict(metrics) => Measured {
             status: Status::Ok,
             reason: "the excerpt has no verdict".to_owned(),
             figures: Some(metrics),
             ..Measured::default()
         },
-        Content::Crash(reason) => measured_from(&Outcome::failed(Status::Crashed, reason)),
-        Content::Unfinished => measured_from(&Outcome::failed(
+        SavedContent::Crash(reason) => measured_from(&RunOutcome::failed(Status::Crashed, reason)),
+        SavedContent::Unfinished => measured_from(&RunOutcome::failed(
             Status::Unreadable,
             "the log has no results; was it interrupted?",
         )),
     }
 }
 
-fn measured_from(outcome: &Outcome) -> Measured {
+fn measured_from(outcome: &RunOutcome) -> Measured {
     Measured {
         status: outcome.status(),
         reason: for_sharing(outcome.reason()),

@@ -33,7 +33,7 @@ pub use self::job::{SlurmJobs, SlurmPaths};
 use self::rows::ShardRows;
 use self::script::Scripts;
 use super::sweep;
-use super::sweep::{CSV_FILE, Event, Existing, Observer, Options, Plan, ended_runs};
+use super::sweep::{CSV_FILE, Event, Existing, Observer, Options, PlannedWork, ended_runs};
 use crate::engine::Engine;
 use crate::store::Snapshot;
 use crate::store::attempts_table::AttemptsTable;
@@ -206,7 +206,7 @@ impl<'a> ClusterSweep<'a> {
         let each = options.jobs_of(&engine, &self.spec.node).most;
         let tasks = NonZeroUsize::new(self.remaining.len()).unwrap_or(NonZeroUsize::MIN);
         let runs = self.remaining.iter().map(|(_, left)| left).sum();
-        observer.on(Event::Planned(&Plan {
+        observer.on(Event::Planned(&PlannedWork {
             directory: self.folder,
             runs,
             done: self.spec.run_count() - runs,

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use bench_data::spec::SweepSpec;
-use bench_runner::runner::short_run::Interrupted;
+use bench_runner::runner::short_run::ShortRunInterrupted;
 
 use super::Options;
 use super::stored_run::StoredRun;
@@ -17,7 +17,7 @@ use crate::store::witness_note::WitnessNote;
 pub(super) struct Repetitions {
     pub(super) witnesses: WitnessRuns,
     stored_runs: Arc<Mutex<Vec<(StoredRun, Behaviour)>>>,
-    interruption: Arc<OnceLock<Interrupted>>,
+    interruption: Arc<OnceLock<ShortRunInterrupted>>,
 }
 
 /// The sweep whose node is compared with today's.
@@ -57,7 +57,7 @@ impl Repetitions {
     }
 
     /// Fails if a signal has ended a comparison, since its sweep must then neither count nor get a new note.
-    pub(super) fn ensure_complete(&self) -> Result<(), Interrupted> {
+    pub(super) fn ensure_complete(&self) -> Result<(), ShortRunInterrupted> {
         self.interruption
             .get()
             .map_or(Ok(()), |interrupted| Err(*interrupted))
@@ -68,7 +68,7 @@ impl Repetitions {
         folder: &Snapshot,
         spec: &SweepSpec,
         options: &Options,
-    ) -> Result<Behaviour, Interrupted> {
+    ) -> Result<Behaviour, ShortRunInterrupted> {
         let stored = match StoredRun::find(folder, spec, options) {
             Ok(Some(stored)) => stored,
             Ok(None) => return Ok(Behaviour::Unknown),

@@ -15,7 +15,7 @@ use crate::engine::environment::Environment;
 use crate::engine::{Backend, Engine};
 use crate::preflight;
 use crate::preflight::start::StartCheck;
-use crate::preflight::{Finding, Severity, machine, maelstrom, tools};
+use crate::preflight::{CheckResult, Severity, machine, maelstrom, tools};
 use crate::store::folder;
 use crate::supervise::stop::Stop;
 
@@ -26,15 +26,15 @@ const OTHER_ENGINES: &str =
 #[derive(Debug, thiserror::Error)]
 #[error("{}\n{others}--skip-preflight starts the runs anyway", shown(.faults))]
 pub(crate) struct PreflightError {
-    faults: Vec<Finding>,
+    faults: Vec<CheckResult>,
     /// A hint about an engine that avoids the problems, or `""`.
     others: &'static str,
 }
 
-fn shown(faults: &[Finding]) -> String {
+fn shown(faults: &[CheckResult]) -> String {
     match faults {
         [
-            Finding {
+            CheckResult {
                 subject,
                 text,
                 remedy: Some(remedy),
@@ -49,7 +49,7 @@ fn shown(faults: &[Finding]) -> String {
             format!("{lead}{text}\n      to fix it: {remedy}")
         }
         _ => {
-            let lines: Vec<String> = faults.iter().map(Finding::to_string).collect();
+            let lines: Vec<String> = faults.iter().map(CheckResult::to_string).collect();
             format!("every run would fail:\n{}", lines.join("\n"))
         }
     }
@@ -75,13 +75,13 @@ pub fn ensure_runnable(spec: &SweepSpec) -> anyhow::Result<()> {
 
 /// Returns a note for the user if a `--param` list mixes durations with other text. All values in such a list
 /// are treated as plain text.
-fn mixed((parameter, values): &(Parameter, Vec<Choice>)) -> Option<Finding> {
+fn mixed((parameter, values): &(Parameter, Vec<Choice>)) -> Option<CheckResult> {
     let duration = values.iter().find(|choice| {
         let is_duration = parse_duration(&choice.text, DefaultUnit::Milliseconds).is_ok();
         choice.value.as_word().is_some() && is_duration
     })?;
     let (name, text) = (parameter.name(), &duration.text);
-    Some(Finding {
+    Some(CheckResult {
         subject: format!("--param {name}"),
         severity: Severity::Note,
         text: format!("its list has words, so {text} is a word, too, and {name} cannot be an axis"),
@@ -95,7 +95,7 @@ fn mixed((parameter, values): &(Parameter, Vec<Choice>)) -> Option<Finding> {
 #[derive(Default)]
 pub(super) struct Passed {
     /// The findings that are only informational.
-    pub(crate) notes: Vec<Finding>,
+    pub(crate) notes: Vec<CheckResult>,
     /// The check that has not waited for Maelstrom to load. The first run completes it.
     pub(crate) unfinished: Option<StartCheck>,
 }
@@ -113,11 +113,11 @@ pub(super) async fn check(
     let refused = runs
         .iter()
         .find_map(|run| ensure_valid_settings(&run.settings).err());
-    let refused =
-        refused.map(|error| Finding::fault("--concurrency", error.to_string(), "--concurrency 2n"));
+    let refused = refused
+        .map(|error| CheckResult::fault("--concurrency", error.to_string(), "--concurrency 2n"));
     let mut others = "";
     let mut unfinished = None;
-    let mut findings: Vec<Finding> = refused
+    let mut findings: Vec<CheckResult> = refused
         .into_iter()
         .chain(spec.grid.users().filter_map(mixed))
         .collect();
@@ -128,7 +128,7 @@ pub(super) async fn check(
             .any(|run| run.settings.nemesis.faults.has_power_loss())
     {
         let problem = "power loss needs a program in simulated time".to_owned();
-        findings.push(Finding::fault(
+        findings.push(CheckResult::fault(
             "--nemesis power",
             problem,
             "on Linux, --engine simulated --bin YOUR_NODE",
@@ -149,7 +149,7 @@ pub(super) async fn check(
                 .flat_map(|run| run.settings.nemesis.faults.kinds()),
         );
         findings.extend(maelstrom::lacks(&launcher, faults));
-        if findings[own..].iter().any(Finding::is_fault) {
+        if findings[own..].iter().any(CheckResult::is_fault) {
             others = OTHER_ENGINES;
         }
         findings.push(machine::disk(&options.directory, kept));
@@ -163,14 +163,14 @@ pub(super) async fn check(
             findings.push(check_start(spec, run, options)?);
         }
     }
-    let (faults, mut notes): (Vec<Finding>, Vec<Finding>) =
-        findings.into_iter().partition(Finding::is_fault);
+    let (faults, mut notes): (Vec<CheckResult>, Vec<CheckResult>) =
+        findings.into_iter().partition(CheckResult::is_fault);
     ensure!(faults.is_empty(), PreflightError { faults, others });
     notes.retain(|finding| finding.severity == Severity::Note);
     Ok(Passed { notes, unfinished })
 }
 
-fn check_start(spec: &SweepSpec, run: &RunSpec, options: &Options) -> anyhow::Result<Finding> {
+fn check_start(spec: &SweepSpec, run: &RunSpec, options: &Options) -> anyhow::Result<CheckResult> {
     let mut started = preflight::node::check(&options.node_command(run)?, &run.settings)?;
     preflight::node::suggest_format(&mut started, spec, &options.programs)?;
     Ok(started)
@@ -198,13 +198,13 @@ pub(super) fn ensure_node_starts(spec: &SweepSpec, options: &Options) -> anyhow:
 async fn check_installation(
     run: &RunSpec,
     options: &Options,
-    findings: &mut Vec<Finding>,
+    findings: &mut Vec<CheckResult>,
 ) -> anyhow::Result<Option<StartCheck>> {
     let environment = Environment::from_node(&options.node_command(run)?);
     let launcher = options.programs.maelstrom()?;
     let start = StartCheck::new(&launcher, &environment);
     let mut tools = tools::check_path(Some(&launcher), &environment).to_vec();
-    tools.retain(Finding::is_fault);
+    tools.retain(CheckResult::is_fault);
 
     // A sweep that cannot start must not remove the one that it replaces.
     let removes_rows =
@@ -243,10 +243,10 @@ pub(crate) fn ensure_maelstrom_works(spec: &SweepSpec, options: &Options) -> any
 
 /// Fails with a [`PreflightError`] if one of the `findings` on Maelstrom is a fault.
 pub(super) fn ensure_no_fault_of_maelstrom(
-    mut findings: Vec<Finding>,
+    mut findings: Vec<CheckResult>,
     options: &Options,
 ) -> anyhow::Result<()> {
-    findings.retain(Finding::is_fault);
+    findings.retain(CheckResult::is_fault);
     // Ctrl-C also kills the Java that is being checked.
     ensure!(
         findings.is_empty() || options.stop.current() != Stop::No,

@@ -11,9 +11,9 @@ use bench_data::spec::{FitRange, Node, RunSpec, SweepSpec};
 use bench_harness::settings::WorkloadKind;
 use bench_runner::options::node::NodeCommand;
 use bench_runner::options::start_date::StartDate;
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 use bench_runner::options::value_list::ValueList;
-use bench_source::{Profile, Purpose, Source, Trust};
+use bench_source::{BuildProfile, Source, Trust, WantedNode};
 
 use super::observed_node::Observed;
 use crate::engine::programs::Programs;
@@ -58,8 +58,8 @@ impl KeptNode {
         // A stored command is shown before it runs.
         let mut source = Source::open(
             recipe,
-            Purpose::default(),
-            Profile::Release,
+            WantedNode::default(),
+            BuildProfile::Release,
             trust,
             recipe.command.is_none(),
         )?;
@@ -145,7 +145,7 @@ impl KeptNode {
     }
 
     /// Returns the values that `run` gives the varied constants.
-    fn values_of(&self, run: &RunSpec) -> Vec<(String, Value)> {
+    fn values_of(&self, run: &RunSpec) -> Vec<(String, ParameterValue)> {
         if !self.is_behind_batcher {
             return run.values();
         }
@@ -156,7 +156,7 @@ impl KeptNode {
     }
 
     /// Returns the values that the varied constants have in the node's source, or none if they are no configuration.
-    pub(crate) fn source_values(&self) -> Vec<(String, Value)> {
+    pub(crate) fn source_values(&self) -> Vec<(String, ParameterValue)> {
         self.build
             .as_ref()
             .map(Build::source_values)

@@ -40,13 +40,13 @@ use bench_runner::options::start_date::StartDate;
 pub use self::checks::ensure_runnable;
 pub(crate) use self::checks::{PreflightError, ensure_maelstrom_works};
 pub use self::kept_node::KeptNode;
-pub use self::observed_node::Obstacle;
+pub use self::observed_node::SimulationObstacle;
 pub use self::options::{Existing, Keep, MeasuredJobs, Options};
 pub use self::pending_runs::pending_runs;
 use self::scheduler::Job;
 pub use self::scheduler::{Jobs, Pace};
 pub use self::space::{disk_warning, ensure_room, size_note};
-pub use self::stopping::{EarlyStop, IgnoredParameter, Watch};
+pub use self::stopping::{EarlyStop, EarlyStopWatch, IgnoredParameter};
 pub(crate) use self::stopping::{Mismatch, Script};
 use self::wave_folders::{FolderRuns, Preflight, Role, WaveFolders};
 use crate::engine::{Engine, Execute as _, Phase};
@@ -58,7 +58,7 @@ use crate::store::{Session, Snapshot, attempts_table, resume};
 
 /// The work that a sweep is about to do.
 #[derive(Clone, Copy, Debug)]
-pub struct Plan<'a> {
+pub struct PlannedWork<'a> {
     /// The output folder.
     pub directory: &'a Path,
     /// How many runs to execute.
@@ -73,7 +73,7 @@ pub struct Plan<'a> {
     pub replaced: bool,
 }
 
-impl Plan<'_> {
+impl PlannedWork<'_> {
     /// Estimates the total duration of the pending runs.
     pub fn duration(&self) -> Duration {
         self.jobs.duration(self.runs, self.expected)
@@ -88,7 +88,7 @@ pub enum Event<'a> {
     /// A warning for the user.
     Warned(&'a str),
     /// The sweep is ready to start. The observer can prevent the start by returning an error.
-    Planned(&'a Plan<'a>),
+    Planned(&'a PlannedWork<'a>),
     /// The run with this index and name has started.
     Started(usize, &'a str),
     /// A run has entered a phase.

@@ -37,7 +37,7 @@ pub(super) struct Observed {
 
 /// Why a node cannot run in simulated time.
 #[derive(Debug)]
-pub struct Obstacle {
+pub struct SimulationObstacle {
     pub reason: String,
     /// Whether the node's wrapper was blocked in real time too, so that the reason may be gone in a moment.
     pub is_blocked: bool,
@@ -346,12 +346,12 @@ impl KeptNode {
         programs: &Programs,
         spec: &SweepSpec,
         stored: Option<&Snapshot>,
-    ) -> anyhow::Result<Option<Obstacle>> {
+    ) -> anyhow::Result<Option<SimulationObstacle>> {
         signals::interruptible(|| {
             let witness = Witness::new(self, programs, spec, stored)?;
             let simulated = self.observed.repetitions.witnesses.get(&witness, 0)?;
             ensure_date_works(&simulated)?;
-            Ok(simulated.err().map(|reason| Obstacle {
+            Ok(simulated.err().map(|reason| SimulationObstacle {
                 reason,
                 is_blocked: probe::first_start_was(&witness.node, FirstStart::Blocked),
             }))

@@ -8,7 +8,7 @@ use anyhow::Context as _;
 use bench_data::record::attempts::{Replaced, RetryReason};
 use bench_data::record::csv_file::CsvFile;
 use bench_data::record::details::SideTables;
-use bench_data::record::{Measured, Outcome, RunRecord, Status, with_node_revision};
+use bench_data::record::{Measured, RunOutcome, RunRecord, Status, with_node_revision};
 use bench_data::spec::Node;
 use bench_harness::{history, verdict};
 use bench_runner::explain::{EXPLANATION_FILE, early_end};
@@ -17,7 +17,7 @@ use bench_runner::options::node::NodeCommand;
 use bench_runner::output::private::for_sharing;
 use bench_runner::page::{self, RunPage};
 use bench_runner::store::node_logs;
-use bench_runner::store::verdict::{Outcome as RunOutcome, StoredVerdict};
+use bench_runner::store::verdict::{StoredOutcome as RunOutcome, StoredVerdict};
 
 use super::scheduler::{Completed, Job};
 use super::stopping::{EarlyStop, StoppingRule};
@@ -286,7 +286,7 @@ impl<O: Observer> Recorder<'_, O> {
 
         Measured {
             status: outcome.status(),
-            reason: for_sharing(Outcome::reason(outcome)),
+            reason: for_sharing(RunOutcome::reason(outcome)),
             figures: outcome.metrics().cloned(),
             load: *load,
             details,

@@ -11,14 +11,14 @@ use bench_runner::store::space;
 use super::{Keep, Options};
 use crate::engine::Backend;
 use crate::store::Snapshot;
-use crate::store::versions::History;
+use crate::store::versions::VersionHistory;
 
 /// Names the size of a sweep's folder and the flag that keeps less, if the files of its runs are large.
 pub fn size_note(stored: &Snapshot, records: &[RunRecord], options: &Options) -> Option<String> {
     const MIN_BYTES: u64 = 200_000_000;
     // Runs in this process have no files, so that `--keep` would not help.
     let kept = || records.iter().filter(|run| !run.measured.log.is_empty());
-    let mut earlier = History::read(stored, true, None).earlier;
+    let mut earlier = VersionHistory::read(stored, true, None).earlier;
     earlier.retain(|member| member.is_moved_aside);
     let of_earlier: u64 = earlier.iter().map(|member| size_of(&member.folder)).sum();
     let bytes = if kept().next().is_some() || of_earlier > 0 {

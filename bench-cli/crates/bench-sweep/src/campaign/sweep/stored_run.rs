@@ -7,7 +7,7 @@ use bench_runner::error::RunError;
 use bench_runner::options::engine::ClockKind;
 use bench_runner::options::node::NodeCommand;
 use bench_runner::runner::SIMULATOR_REVISION;
-use bench_runner::runner::short_run::{Interrupted, ShortRun};
+use bench_runner::runner::short_run::{ShortRun, ShortRunInterrupted};
 
 use super::Options;
 use crate::store::Snapshot;
@@ -70,7 +70,7 @@ impl StoredRun {
     }
 
     /// Repeats the run, and makes as many variations of it as the comparison takes.
-    pub(super) fn compare(&self) -> Result<Behaviour, Interrupted> {
+    pub(super) fn compare(&self) -> Result<Behaviour, ShortRunInterrupted> {
         let mut interrupted = None;
         let today = (0..).map_while(|variation| {
             self.repeat(variation).unwrap_or_else(|signal| {
@@ -83,7 +83,7 @@ impl StoredRun {
     }
 
     /// Returns `None` if the runner, and not the node, has kept the run from ending.
-    fn repeat(&self, variation: u64) -> Result<Option<Sample>, Interrupted> {
+    fn repeat(&self, variation: u64) -> Result<Option<Sample>, ShortRunInterrupted> {
         let run = ShortRun::new(&self.node, &self.run.settings, ClockKind::Simulated);
         let outcome = run
             .with_seed(self.seed)

@@ -15,7 +15,7 @@ use crate::store::maelstrom_file::script_in;
 use crate::store::sameness::Sameness;
 use crate::store::versions::history::{is_varied_by_only_one, settings_that_differ};
 use crate::store::versions::relocation::{discard, ensure_movable};
-use crate::store::versions::{Flaw, History, IsReport, Lock, Member, Relocation, Version};
+use crate::store::versions::{Flaw, IsReport, Lock, Member, Relocation, Version, VersionHistory};
 use crate::store::{Snapshot, attempts_table, read_defaults};
 
 /// The runs that a command wants to make. They decide which version of a sweep it can resume.
@@ -31,7 +31,7 @@ pub struct WantedRuns<'a> {
 
 /// Why a sweep cannot go on.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Reason {
+pub enum ArchiveReason {
     /// The node has changed, or may have.
     Node(Sameness),
     Engine,
@@ -49,7 +49,7 @@ pub enum Reason {
 /// The moves after which a command can resume its folder, or begin there.
 #[derive(Clone, Debug)]
 pub struct Succession<'h> {
-    history: &'h History,
+    history: &'h VersionHistory,
     /// Present if the sweep in the folder is archived as an earlier version.
     pub archival: Option<Archival>,
     /// The earlier version that is copied into the folder, for the command to resume.
@@ -65,13 +65,16 @@ pub struct Succession<'h> {
 /// Why a sweep becomes an earlier version, and where it goes.
 #[derive(Clone, Debug)]
 pub struct Archival {
-    pub reason: Reason,
+    pub reason: ArchiveReason,
     pub folder: PathBuf,
 }
 
 impl<'h> Succession<'h> {
     /// Plans no move if the settings differ for no known reason. The sweep then refuses to resume.
-    pub fn new(history: &'h History, wanted: WantedRuns<'_>) -> anyhow::Result<Succession<'h>> {
+    pub fn new(
+        history: &'h VersionHistory,
+        wanted: WantedRuns<'_>,
+    ) -> anyhow::Result<Succession<'h>> {
         let latest = &*history.stored;
         let mut succession = Succession {
             history,
@@ -96,9 +99,9 @@ impl<'h> Succession<'h> {
 
         let has_flaw = flaw.is_some();
         if let Some(flaw) = flaw {
-            succession.archive(Reason::Flaw(flaw));
+            succession.archive(ArchiveReason::Flaw(flaw));
         } else if has_only_csv {
-            succession.archive(Reason::Node(Sameness::Unknown));
+            succession.archive(ArchiveReason::Node(Sameness::Unknown));
         } else if let Some(stored) = stored {
             match wanted.reason_for_new_version(latest, stored)? {
                 None => return Ok(succession),
@@ -115,7 +118,7 @@ impl<'h> Succession<'h> {
             .archival
             .as_ref()
             .map(|archival| &archival.reason);
-        let needs_witness = reason == Some(&Reason::Node(Sameness::OtherBehaviour));
+        let needs_witness = reason == Some(&ArchiveReason::Node(Sameness::OtherBehaviour));
         succession.restored = history.moved_aside().find(|member| {
             let has_limits = stored.is_some() || member.spec.limits == wanted.spec.limits;
             has_limits
@@ -133,7 +136,7 @@ impl<'h> Succession<'h> {
         Ok(succession)
     }
 
-    fn archive(&mut self, reason: Reason) {
+    fn archive(&mut self, reason: ArchiveReason) {
         self.archival = Some(Archival {
             reason,
             folder: self.history.next_folder(),
@@ -175,10 +178,10 @@ impl<'h> Succession<'h> {
                 wanted.options,
                 &latest.runs().unwrap_or_default(),
             ) {
-                self.archive(Reason::Launch);
+                self.archive(ArchiveReason::Launch);
             }
         } else if stopping::has_gained_effect(stored, &parameter, wanted.options, records)? {
-            self.archive(Reason::Node(Sameness::OtherFiles(Vec::new())));
+            self.archive(ArchiveReason::Node(Sameness::OtherFiles(Vec::new())));
         }
         Ok(())
     }
@@ -193,7 +196,7 @@ impl<'h> Succession<'h> {
 
     /// Lists the moves, in order.
     pub fn relocations(&self, is_report: IsReport) -> Vec<Relocation> {
-        let History { latest, series, .. } = self.history;
+        let VersionHistory { latest, series, .. } = self.history;
         let mut relocations = Vec::new();
         if self.archival.is_some() {
             relocations.push(
@@ -299,9 +302,9 @@ impl WantedRuns<'_> {
         &self,
         folder: &Snapshot,
         stored: &SweepSpec,
-    ) -> anyhow::Result<Option<Reason>> {
+    ) -> anyhow::Result<Option<ArchiveReason>> {
         if self.replaces_lossy_script(folder, stored) {
-            return Ok(Some(Reason::Launch));
+            return Ok(Some(ArchiveReason::Launch));
         }
 
         let Some(sameness) = self.compare(folder, stored)? else {
@@ -312,7 +315,7 @@ impl WantedRuns<'_> {
         if let Some(parameter) = ignored_parameter(folder)
             && (!differing.is_empty() || self.spec.grid.values(&parameter).is_empty())
         {
-            return Ok(Some(Reason::Ignored(parameter)));
+            return Ok(Some(ArchiveReason::Ignored(parameter)));
         }
 
         let stored_challenge = Version::challenge_in(folder);
@@ -321,14 +324,14 @@ impl WantedRuns<'_> {
             .zip(stored_challenge)
             .is_some_and(|(now, before)| now != before);
         if is_next_challenge && !differing.is_empty() {
-            return Ok(Some(Reason::Challenge));
+            return Ok(Some(ArchiveReason::Challenge));
         }
         if !differing.is_empty()
             && differing
                 .iter()
                 .all(|name| is_varied_by_only_one(name, stored, self.spec))
         {
-            return Ok(Some(Reason::Constants));
+            return Ok(Some(ArchiveReason::Constants));
         }
         let is_renamed =
             matches!(&stored.node, Node::Program(path) if stored.has_source() && !path.exists());
@@ -348,13 +351,13 @@ impl WantedRuns<'_> {
         Ok(if differing.iter().any(|name| name != "engine") {
             None
         } else if !is_same_code {
-            Some(Reason::Node(sameness))
+            Some(ArchiveReason::Node(sameness))
         } else if is_renamed {
-            Some(Reason::Node(Sameness::OtherFiles(Vec::new())))
+            Some(ArchiveReason::Node(Sameness::OtherFiles(Vec::new())))
         } else if !differing.is_empty() {
-            Some(Reason::Engine)
+            Some(ArchiveReason::Engine)
         } else {
-            changes_launch.then_some(Reason::Launch)
+            changes_launch.then_some(ArchiveReason::Launch)
         })
     }
 

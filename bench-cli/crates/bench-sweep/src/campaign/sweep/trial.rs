@@ -3,9 +3,9 @@
 use std::fs;
 use std::time::Duration;
 
-use bench_data::record::{Outcome, Status, max_operations, results};
+use bench_data::record::{RunOutcome, Status, max_operations, results};
 use bench_runner::options::engine::EngineKind;
-use bench_runner::runner::budget::Ending;
+use bench_runner::runner::budget::RunEnd;
 use bench_source::{CorrectTrial, StoppedTrial};
 
 use super::Event;
@@ -51,7 +51,7 @@ fn from_correct(trial: &CorrectTrial, job: &Job) -> Option<Adopted> {
     }
 
     let metrics = results::metrics(&trial.results, trial.settings.workload).ok()?;
-    let outcome = Outcome::of(metrics, trial.settings.recovery, || Some(0));
+    let outcome = RunOutcome::of(metrics, trial.settings.recovery, || Some(0));
     let mut result = EngineResult::from(outcome)
         .with_traffic(Some(trial.traffic))
         .with_causes(trial.causes.clone())
@@ -81,14 +81,17 @@ fn from_stopped(trial: &StoppedTrial, job: &Job, folder_runs: &FolderRuns) -> Op
                 .is_some_and(|limit| messages >= limit * operations)
         });
     let is_decisive =
-        trial.message_count.ending == Ending::Storm || would_be_stopped && proves_miss;
+        trial.message_count.ending == RunEnd::Storm || would_be_stopped && proves_miss;
     if run.settings.time_limit != trial.settings.time_limit || !is_decisive {
         return None;
     }
 
-    let result = EngineResult::from(Outcome::failed(Status::RunnerFailed, trial.reason.clone()))
-        .with_causes(trial.causes.clone())
-        .with_message_count(Some(trial.message_count));
+    let result = EngineResult::from(RunOutcome::failed(
+        Status::RunnerFailed,
+        trial.reason.clone(),
+    ))
+    .with_causes(trial.causes.clone())
+    .with_message_count(Some(trial.message_count));
     Some(Adopted {
         result,
         seed: trial.seed,

@@ -10,9 +10,9 @@ use bench_data::spec::{Parameter, RunSpec, SweepSpec};
 use bench_runner::options::engine::ClockKind;
 use bench_runner::options::node::NodeCommand;
 use bench_runner::options::start_date::StartDate;
-use bench_runner::runner::figures::Figures;
+use bench_runner::runner::figures::ShortRunTotals;
 use bench_runner::runner::probe::{MIN_SIMULATED_TIME, Observation, Simulated};
-use bench_runner::runner::short_run::{EarlyEnd, Interrupted, ShortRun};
+use bench_runner::runner::short_run::{EarlyEnd, ShortRun, ShortRunInterrupted};
 use siphasher::sip::SipHasher13;
 
 use super::KeptNode;
@@ -194,7 +194,7 @@ impl Witness {
         }
     }
 
-    fn simulate(&self, variation: u64) -> Result<Simulated, Interrupted> {
+    fn simulate(&self, variation: u64) -> Result<Simulated, ShortRunInterrupted> {
         #[cfg(any(test, feature = "test-support"))]
         if crate::engine::stand_in::is_active() {
             return Ok(Err("the engine is a stand-in".to_owned()));
@@ -222,7 +222,11 @@ impl Witness {
 
 impl WitnessRuns {
     /// Returns this `variation` of `witness`, and makes it unless this command has done so.
-    pub(super) fn get(&self, witness: &Witness, variation: u64) -> Result<Simulated, Interrupted> {
+    pub(super) fn get(
+        &self,
+        witness: &Witness,
+        variation: u64,
+    ) -> Result<Simulated, ShortRunInterrupted> {
         if let Some(known) = self.made(witness, variation) {
             return Ok(known);
         }
@@ -237,7 +241,7 @@ impl WitnessRuns {
     }
 
     /// Returns the figures of `witness` itself, if this command has made it and its nodes have started.
-    pub(super) fn figures(&self, witness: &Witness) -> Option<Figures> {
+    pub(super) fn figures(&self, witness: &Witness) -> Option<ShortRunTotals> {
         self.made(witness, 0)?.ok()?.figures.ok()
     }
 
@@ -246,7 +250,7 @@ impl WitnessRuns {
         &self,
         witness: &Witness,
         note: &WitnessNote,
-    ) -> Result<Behaviour, Interrupted> {
+    ) -> Result<Behaviour, ShortRunInterrupted> {
         let mut interrupted = None;
         let today = (0..).map_while(|variation| match self.get(witness, variation) {
             Ok(simulated) => simulated.ok()?.figures.ok(),

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bench_data::spec::Parameter;
 use bench_runner::options::list::Choice;
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 
 use super::TuneSpec;
 
@@ -58,8 +58,10 @@ impl Edge {
         let is_whole = sizes.iter().all(|size| size.fract() == 0.0);
         let next = Some(if is_whole { next.ceil() } else { next }).filter(|next| *next != size)?;
         let next = match best.value {
-            Value::Duration(_) => Value::Duration(Duration::from_millis(next as u64)),
-            _ => Value::number(next),
+            ParameterValue::Duration(_) => {
+                ParameterValue::Duration(Duration::from_millis(next as u64))
+            }
+            _ => ParameterValue::number(next),
         };
         Some(Edge {
             side,

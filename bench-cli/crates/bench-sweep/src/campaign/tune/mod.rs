@@ -25,8 +25,8 @@ use bench_analysis::Proof;
 use bench_analysis::SweepRuns;
 use bench_analysis::advice::PROOF;
 use bench_analysis::check::FRESH_RUNS;
-pub use bench_analysis::plan::tune::{Budget, Ending, Recommendation};
-use bench_analysis::plan::tune::{Clock, Space, Tuner, Tuning};
+pub use bench_analysis::plan::tune::{Budget, SearchEnd, TunedConfiguration};
+use bench_analysis::plan::tune::{Space, TimeBudget, Tuner, Tuning};
 use bench_analysis::plan::{NextSteps, SweepRequest};
 use bench_analysis::runs::Searcher;
 use bench_data::record::Metric;
@@ -38,7 +38,7 @@ use bench_runner::parallel::cores;
 
 pub use self::edge::Edge;
 use self::progress::{Progress, time_spent};
-pub use self::scenarios::{Scenario, Searches, run_each};
+pub use self::scenarios::{ScenarioSearch, Searches, run_each};
 use super::sweep::{self, EarlyStop, End, Existing, Observer, Options, StoredSweep, SweepResult};
 use super::waves::attempts_so_far;
 use super::waves::plan_loop::{self, Planning};
@@ -66,8 +66,8 @@ pub struct TuneSpec {
 #[derive(Clone, Debug)]
 pub struct TuneResult {
     /// The best configuration that passed its check, if any did.
-    pub recommended: Option<Recommendation>,
-    pub ending: Ending,
+    pub recommended: Option<TunedConfiguration>,
+    pub ending: SearchEnd,
     /// How many configurations were tried.
     pub tried: usize,
     /// The results of the search in the form of a sweep, with every value tried and all runs except checks.
@@ -198,8 +198,8 @@ fn search(
     let tuner = &search.tuner;
     let ending = match tuner.ending() {
         Some(ending) => ending,
-        None if search.is_stopped() => Ending::Interrupted,
-        None => Ending::Settled,
+        None if search.is_stopped() => SearchEnd::Interrupted,
+        None => SearchEnd::Settled,
     };
     let result = TuneResult {
         recommended: tuner.recommended.clone(),
@@ -210,7 +210,7 @@ fn search(
             spec: tuner.request().spec.clone(),
             planned: ended.sweep.records.len(),
             records: ended.sweep.records,
-            stopped: ending == Ending::Interrupted,
+            stopped: ending == SearchEnd::Interrupted,
         },
     };
     Ok((result, stored))
@@ -286,7 +286,7 @@ impl Planning for Search {
 
         let pacing = self.options.measured_jobs.get();
         let jobs = pacing.and_then(|pacing| pacing.jobs.now);
-        let clock = Clock {
+        let clock = TimeBudget {
             time_left: self.ends.saturating_duration_since(Instant::now()),
             jobs: jobs.map_or(self.outlook.jobs, NonZeroUsize::get),
             expected: self.outlook.each,

@@ -4,7 +4,7 @@
 use bench_data::spec::{Parameter, RunSpec};
 use bench_runner::options::list::Choice;
 
-use super::{Budget, Ending, TuneResult, TuneSpec, search};
+use super::{Budget, SearchEnd, TuneResult, TuneSpec, search};
 use crate::campaign::sweep::{Existing, Observer, Options, StoredSweep, SweepResult, in_session};
 use crate::store::Snapshot;
 
@@ -15,23 +15,23 @@ fn is_given(parameter: &Parameter) -> bool {
 
 /// The search of one scenario.
 #[derive(Clone, Debug)]
-pub struct Scenario {
+pub struct ScenarioSearch {
     /// The flags that tell it from the other scenarios; empty if there are none.
     pub flags: String,
     pub spec: TuneSpec,
 }
 
-impl Scenario {
+impl ScenarioSearch {
     /// Narrows the scenario to one `value` of `parameter`.
-    fn with_value(&self, parameter: &Parameter, value: &Choice) -> Scenario {
-        let Scenario { flags, mut spec } = self.clone();
+    fn with_value(&self, parameter: &Parameter, value: &Choice) -> ScenarioSearch {
+        let ScenarioSearch { flags, mut spec } = self.clone();
         spec.sweep.grid.set(parameter.clone(), vec![value.clone()]);
         let flags = format!(
             "{flags} --{} {}",
             parameter.name().replace('_', "-"),
             value.text
         );
-        Scenario {
+        ScenarioSearch {
             flags: flags.trim_start().to_owned(),
             spec,
         }
@@ -45,15 +45,15 @@ const MAX_SCENARIOS: usize = 32;
 #[derive(Clone, Debug)]
 pub struct Searches {
     /// Each result has only the runs of its scenario. The list ends early if a search was interrupted.
-    pub found: Vec<(Scenario, TuneResult)>,
+    pub found: Vec<(ScenarioSearch, TuneResult)>,
     /// All runs except checks.
     pub searched: SweepResult,
 }
 
 impl TuneSpec {
     /// Splits the search into one for each scenario, with equal shares of the budget.
-    pub fn scenarios(&self) -> Vec<Scenario> {
-        let mut scenarios = vec![Scenario {
+    pub fn scenarios(&self) -> Vec<ScenarioSearch> {
+        let mut scenarios = vec![ScenarioSearch {
             flags: String::new(),
             spec: self.clone(),
         }];
@@ -145,7 +145,7 @@ pub fn run_each(
             .searched
             .records
             .retain(|record| scenario.spec.has_scenario_of(&record.run));
-        let is_interrupted = result.ending == Ending::Interrupted;
+        let is_interrupted = result.ending == SearchEnd::Interrupted;
         found.push((scenario, result));
         if is_interrupted {
             break;

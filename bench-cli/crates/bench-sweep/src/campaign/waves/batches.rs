@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::path::PathBuf;
 
 use bench_analysis::SweepRuns;
-use bench_analysis::plan::{Batch, SweepRequest, Wave};
+use bench_analysis::plan::{RunBatch, SweepRequest, Wave};
 use bench_analysis::runs::{NodeVariant, PartitionKind, Purpose};
 use bench_data::spec::RunSpec;
 
@@ -19,8 +19,8 @@ pub(super) struct SweepWave<'a> {
     request: &'a SweepRequest,
     options: &'a Options,
     /// The rows of `sweep.csv`.
-    grid: Batch,
-    in_subfolders: Vec<Batch>,
+    grid: RunBatch,
+    in_subfolders: Vec<RunBatch>,
 }
 
 impl<'a> SweepWave<'a> {
@@ -37,9 +37,9 @@ impl<'a> SweepWave<'a> {
         let mut sweep_wave = SweepWave {
             request,
             options,
-            grid: Batch {
+            grid: RunBatch {
                 folder: PathBuf::new(),
-                ..Batch::new(
+                ..RunBatch::new(
                     NodeVariant::ORIGINAL,
                     purpose,
                     request.spec.clone(),
@@ -187,7 +187,7 @@ enum Place {
 }
 
 impl Place {
-    fn of(batch: &Batch) -> Place {
+    fn of(batch: &RunBatch) -> Place {
         if batch.folder.as_os_str().is_empty() {
             Place::Top
         } else if batch.folder.starts_with(super::manifest::FOLDER) {
@@ -198,7 +198,7 @@ impl Place {
     }
 }
 
-fn folder_runs(batch: &Batch, of_sweep: &Options) -> anyhow::Result<FolderRuns> {
+fn folder_runs(batch: &RunBatch, of_sweep: &Options) -> anyhow::Result<FolderRuns> {
     let place = Place::of(batch);
     let options = options_for(batch, place, of_sweep);
     let is_whole_grid =
@@ -231,7 +231,7 @@ fn folder_runs(batch: &Batch, of_sweep: &Options) -> anyhow::Result<FolderRuns> 
     })
 }
 
-fn role(batch: &Batch) -> Role {
+fn role(batch: &RunBatch) -> Role {
     match (batch.purpose, batch.partition_kind) {
         (_, Some(partition_kind)) => Role::Partitions(partition_kind),
         (Purpose::Probe, _) => Role::Short {
@@ -246,7 +246,7 @@ fn role(batch: &Batch) -> Role {
     }
 }
 
-fn options_for(batch: &Batch, place: Place, of_sweep: &Options) -> Options {
+fn options_for(batch: &RunBatch, place: Place, of_sweep: &Options) -> Options {
     let mut options = of_sweep.clone();
     if place != Place::Top {
         options.directory.push(&batch.folder);
@@ -272,7 +272,7 @@ fn options_for(batch: &Batch, place: Place, of_sweep: &Options) -> Options {
 }
 
 /// Returns the runs in a subfolder of the answer that resuming repeats, if it has any.
-fn retries_in(part: &SweepFolder<'_>, retries_failed: bool) -> anyhow::Result<Option<Batch>> {
+fn retries_in(part: &SweepFolder<'_>, retries_failed: bool) -> anyhow::Result<Option<RunBatch>> {
     let subfolder = part.subfolder().to_owned();
     let is_probe = Purpose::of_folder(&subfolder) == Purpose::Probe;
     // A read error is ignored here, because the reports warn about a damaged folder.
@@ -291,9 +291,9 @@ fn retries_in(part: &SweepFolder<'_>, retries_failed: bool) -> anyhow::Result<Op
     } else {
         Purpose::Search
     };
-    Ok(part.spec()?.map(|spec| Batch {
+    Ok(part.spec()?.map(|spec| RunBatch {
         partition_kind: PartitionKind::of_folder(&subfolder),
         folder: subfolder,
-        ..Batch::new(variant, purpose, spec, runs)
+        ..RunBatch::new(variant, purpose, spec, runs)
     }))
 }

@@ -24,7 +24,7 @@ use bench_runner::options::engine::EngineKind;
 use bench_source::{Source, relative};
 
 pub use self::patches::PatchState;
-use self::simulation::Simulation;
+use self::simulation::SimulatedSearch;
 use super::sweep::{Ended, Existing, Observer, Options, SweepResult};
 use super::tune::{Searches, TuneSpec};
 use crate::campaign::sweep::in_session;
@@ -34,7 +34,7 @@ use crate::store::{Session, Snapshot, attempts_table, reader};
 /// An observer that also hears what the planner has decided.
 pub trait Narrator: Observer {
     /// Announces the start of a stage. Only sweeps on the Maelstrom engine have stages.
-    fn begins(&mut self, _stage: Stage<'_>) -> anyhow::Result<()> {
+    fn begins(&mut self, _stage: SweepStage<'_>) -> anyhow::Result<()> {
         Ok(())
     }
 
@@ -61,7 +61,7 @@ pub struct LastWave {
 
 /// The parts of a sweep under Maelstrom.
 #[derive(Clone, Copy, Debug)]
-pub enum Stage<'a> {
+pub enum SweepStage<'a> {
     /// The search in simulated time. The sweep's folder exists by now.
     Simulation,
     /// Maelstrom's check of the simulated result.
@@ -155,14 +155,14 @@ fn run_on_engines(
     }
 
     let mut obstacle = None;
-    if let Some(simulation) = Simulation::before(&stored, request, options)? {
+    if let Some(simulation) = SimulatedSearch::before(&stored, request, options)? {
         match simulation.find_obstacle(&stored)? {
             None => return simulation.run_before_maelstrom(stored, request, options, narrator),
             found => obstacle = found,
         }
     }
 
-    narrator.begins(Stage::OnlyMaelstrom {
+    narrator.begins(SweepStage::OnlyMaelstrom {
         obstacle: obstacle.as_deref(),
     })?;
     plan_loop::run(stored, request, options, narrator)

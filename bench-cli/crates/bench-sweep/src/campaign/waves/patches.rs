@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use bench_analysis::runs::{NodeVariant, patch_file};
 use bench_data::record::RunRecord;
-use bench_source::{ChangedFile, Source, relative};
+use bench_source::{EditedFile, Source, relative};
 
 use crate::store::folder::read_optional;
 
@@ -72,9 +72,9 @@ pub(super) fn write_patches<'a>(
 }
 
 /// Formats a patch for `git apply` in the folder `base`.
-fn unified_diff(files: &[ChangedFile<'_>], base: &Path) -> std::io::Result<Vec<u8>> {
+fn unified_diff(files: &[EditedFile<'_>], base: &Path) -> std::io::Result<Vec<u8>> {
     let mut patch = Vec::new();
-    for ChangedFile { path, old, new } in files {
+    for EditedFile { path, old, new } in files {
         patch.extend(header(&relative(path, base), &path_in_repository(base)).bytes());
         let diff = similar::TextDiff::from_lines(*old, &new[..]);
         // Only a single hunk is written as it is. A whole diff would replace what is not UTF-8.
@@ -138,7 +138,7 @@ mod tests {
 
     #[test]
     fn a_patch_keeps_the_bytes_of_latin_1() {
-        let file = ChangedFile {
+        let file = EditedFile {
             path: Path::new("/none/node.py"),
             old: b"# caf\xe9\nMS = 1\n",
             new: b"# caf\xe9\nMS = 2\n".to_vec(),

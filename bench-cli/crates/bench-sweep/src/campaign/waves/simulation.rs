@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use bench_analysis::check::FRESH_RUNS;
-use bench_analysis::conclusions::Basis;
+use bench_analysis::conclusions::SupportingRuns;
 use bench_analysis::plan::{NextSteps, PlanningOptions, SkipReason, SweepRequest, plan};
 use bench_analysis::runs::{NodeVariant, Purpose};
 use bench_analysis::{SweepRuns, View, conclude};
@@ -14,7 +14,7 @@ use bench_data::spec::backend::Backend;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::runner::probe;
 
-use super::{LastWave, Narrator, Stage, attempts_so_far, batches, plan_loop, store};
+use super::{LastWave, Narrator, SweepStage, attempts_so_far, batches, plan_loop, store};
 use crate::campaign::sweep::wave_folders::Preflight;
 use crate::campaign::sweep::{
     End, Existing, MeasuredJobs, Options, PreflightError, expected_duration,
@@ -26,18 +26,18 @@ use crate::store::folder;
 use crate::store::manifest::{self, Manifest};
 use crate::supervise::stop::Stop;
 
-pub struct Simulation {
+pub struct SimulatedSearch {
     request: SweepRequest,
     options: Options,
 }
 
-impl Simulation {
+impl SimulatedSearch {
     /// Returns `None` unless Maelstrom is about to search for the answer to `request`, or to go on checking it.
     pub fn before(
         stored: &Snapshot,
         request: &SweepRequest,
         options: &Options,
-    ) -> anyhow::Result<Option<Simulation>> {
+    ) -> anyhow::Result<Option<SimulatedSearch>> {
         let spec = SweepSpec {
             engine: EngineKind::Simulated,
             ..request.spec.clone()
@@ -67,7 +67,7 @@ impl Simulation {
             simulated.earlier_answer_ms = request.earlier_answer_ms;
         }
 
-        Ok(Some(Simulation {
+        Ok(Some(SimulatedSearch {
             request: simulated,
             options: after_opening(&options),
         }))
@@ -132,7 +132,7 @@ impl Simulation {
         Manifest::update(&options.directory, |_| ())?;
         let stored = store_progress(stored, request, options)?;
 
-        narrator.begins(Stage::Simulation)?;
+        narrator.begins(SweepStage::Simulation)?;
         let part = Snapshot::read(&self.options.directory)?;
         let (simulated, _) = plan_loop::run(part, &self.request, &self.options, narrator)?;
         if matches!(simulated.ended.end, End::Interrupted) {
@@ -154,7 +154,7 @@ impl Simulation {
                 .context(UNCHECKED)?;
         }
         let (runs, duration) = cost_of_check(request, &attempts, options)?;
-        narrator.begins(Stage::Check {
+        narrator.begins(SweepStage::Check {
             attempts: &attempts,
             runs,
             duration,
@@ -243,7 +243,10 @@ fn cost_of_check(
     let conclusions = conclude(attempts, View::new(&request.limits));
     let mut unchecked = conclusions.answers();
     unchecked.retain(|answer| {
-        let is_open = matches!(answer.basis, Basis::AwaitsMaelstrom | Basis::Unchecked(_));
+        let is_open = matches!(
+            answer.basis,
+            SupportingRuns::AwaitsMaelstrom | SupportingRuns::Unchecked(_)
+        );
         is_open
             && answer
                 .value()

@@ -9,7 +9,9 @@ use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
 use std::time::Duration;
 
-use bench_data::record::{Distribution, Metrics, Outcome, Status, Validity, results, results_edn};
+use bench_data::record::{
+    Distribution, Metrics, RunOutcome, Status, Validity, results, results_edn,
+};
 use bench_data::spec::RunSpec;
 use bench_harness::checker::{Outcomes, Stats, set_full};
 use bench_harness::history::History;
@@ -233,16 +235,21 @@ fn as_in_whole_run(finding: &Finding, settings: &Settings) -> Finding {
 }
 
 /// Classifies a run whose process exited before its deadline. `log` is the tail of its output.
-pub(super) fn classify(status: ExitStatus, files: &RunFiles, log: &str, run: &RunSpec) -> Outcome {
+pub(super) fn classify(
+    status: ExitStatus,
+    files: &RunFiles,
+    log: &str,
+    run: &RunSpec,
+) -> RunOutcome {
     let settings = &run.settings;
     let lacks_memory = OUT_OF_MEMORY_MESSAGES.iter().any(|text| log.contains(text));
     let expected = status.code().and_then(Validity::of_exit_status);
     let expected = match (expected, status.code()) {
         (Some(expected), _) => expected,
         // These exit statuses mean that the run wrote no results, so take the reason from elsewhere.
-        (None, Some(254)) => return Outcome::failed(Status::BadArguments, files.reason(log)),
+        (None, Some(254)) => return RunOutcome::failed(Status::BadArguments, files.reason(log)),
         (None, Some(code)) if code == i32::from(FAILED_STATUS) => {
-            return Outcome::failed(Status::RunnerFailed, files.reason(log));
+            return RunOutcome::failed(Status::RunnerFailed, files.reason(log));
         }
         (None, Some(code)) => {
             let crash = classify_abort(code, files, log);
@@ -257,7 +264,7 @@ pub(super) fn classify(status: ExitStatus, files: &RunFiles, log: &str, run: &Ru
         // Killed by a signal that we did not send: the JVM crashed, or the machine ran out of memory.
         (None, None) => {
             let signal = status.signal().unwrap_or_default();
-            return Outcome::failed(Status::Crashed, format!("killed by signal {signal}"))
+            return RunOutcome::failed(Status::Crashed, format!("killed by signal {signal}"))
                 .transient();
         }
     };
@@ -269,7 +276,7 @@ pub(super) fn classify(status: ExitStatus, files: &RunFiles, log: &str, run: &Ru
                 && expected != Validity::Valid
                 && files.metrics().is_none() =>
         {
-            Outcome::failed(
+            RunOutcome::failed(
                 Status::Unreadable,
                 format!("exit status and results.edn contradict each other: {expected:?}, Valid"),
             )
@@ -278,7 +285,7 @@ pub(super) fn classify(status: ExitStatus, files: &RunFiles, log: &str, run: &Ru
         Ok(metrics) => excusing_plots(metrics, |metrics| from_metrics(metrics, files, run)),
         // If a checker throws an exception, Maelstrom may write a results file that is not valid EDN.
         Err(error) if expected == Validity::Unknown && files.results_path().exists() => {
-            let outcome = Outcome::failed(Status::Unknown, error.to_string());
+            let outcome = RunOutcome::failed(Status::Unknown, error.to_string());
             with_details(outcome, files, settings)
         }
         Err(error) => {
@@ -302,7 +309,10 @@ pub(super) fn classify(status: ExitStatus, files: &RunFiles, log: &str, run: &Ru
 
 /// Judges `metrics` with `judge`. If Maelstrom could only not draw its plots, the node is blamed for nothing else than
 /// what the rest of the results shows.
-pub(super) fn excusing_plots(metrics: Metrics, judge: impl Fn(Metrics) -> Outcome) -> Outcome {
+pub(super) fn excusing_plots(
+    metrics: Metrics,
+    judge: impl Fn(Metrics) -> RunOutcome,
+) -> RunOutcome {
     if !metrics.lacks_only_plots() {
         return judge(metrics);
     }
@@ -313,7 +323,7 @@ pub(super) fn excusing_plots(metrics: Metrics, judge: impl Fn(Metrics) -> Outcom
         ..metrics
     });
     match outcome.status() {
-        Status::Ok => Outcome::failed(
+        Status::Ok => RunOutcome::failed(
             Status::RunnerFailed,
             "Maelstrom gave no verdict, because it could not draw its plots; install gnuplot where Maelstrom runs",
         ),
@@ -322,9 +332,9 @@ pub(super) fn excusing_plots(metrics: Metrics, judge: impl Fn(Metrics) -> Outcom
 }
 
 /// Tells the crash of a node from an engine that exited with `code` before it had launched one, or could not launch it.
-fn classify_abort(code: i32, files: &RunFiles, log: &str) -> Outcome {
+fn classify_abort(code: i32, files: &RunFiles, log: &str) -> RunOutcome {
     if let Some(failure) = launch_failure(log, &files.store) {
-        return Outcome::failed(Status::RunnerFailed, describe_launch(&failure));
+        return RunOutcome::failed(Status::RunnerFailed, describe_launch(&failure));
     }
 
     let reason = format!("exit status {code}: {}", files.reason(log));
@@ -332,13 +342,13 @@ fn classify_abort(code: i32, files: &RunFiles, log: &str) -> Outcome {
     // Maelstrom has the same exit status for a node's crash as for an exception of its own.
     let may_be_engine = code != CRASHED_STATUS || exception_in(log).is_some();
     if may_be_engine && !files.has_reached_nodes(log) {
-        Outcome::failed(
+        RunOutcome::failed(
             Status::RunnerFailed,
             format!("no node was launched: {reason}"),
         )
         .before_start()
     } else {
-        Outcome::failed(Status::Crashed, reason)
+        RunOutcome::failed(Status::Crashed, reason)
     }
 }
 
@@ -371,7 +381,7 @@ fn describe_launch(failure: &LaunchFailure) -> String {
 }
 
 /// Classifies a run by its results, and completes them from its history.
-pub(super) fn from_metrics(mut metrics: Metrics, files: &RunFiles, run: &RunSpec) -> Outcome {
+pub(super) fn from_metrics(mut metrics: Metrics, files: &RunFiles, run: &RunSpec) -> RunOutcome {
     let settings = &run.settings;
     add_history(&mut metrics, files, run);
     let lacks_counts = matches!(metrics.operations, None | Some(0));
@@ -388,7 +398,7 @@ pub(super) fn from_metrics(mut metrics: Metrics, files: &RunFiles, run: &RunSpec
     // With a history, missing values are a finding.
     let missed = || files.history().map(|_| 0);
     with_details(
-        Outcome::of(metrics, settings.recovery, missed),
+        RunOutcome::of(metrics, settings.recovery, missed),
         files,
         settings,
     )
@@ -406,7 +416,7 @@ pub(super) fn add_history(metrics: &mut Metrics, files: &RunFiles, run: &RunSpec
 }
 
 /// Adds to a failed outcome which values are missing, why the checker cannot decide, or else how the nodes answered what never succeeded.
-fn with_details(outcome: Outcome, files: &RunFiles, settings: &Settings) -> Outcome {
+fn with_details(outcome: RunOutcome, files: &RunFiles, settings: &Settings) -> RunOutcome {
     if outcome.status() == Status::Ok {
         return outcome;
     }
@@ -432,7 +442,7 @@ fn first_checker_note(history: &History, settings: &Settings) -> Option<String> 
 }
 
 /// Computes the distribution of stable latencies, for an ok run of a set workload that has a history.
-pub(super) fn distribution(outcome: &Outcome, files: &RunFiles) -> Option<Distribution> {
+pub(super) fn distribution(outcome: &RunOutcome, files: &RunFiles) -> Option<Distribution> {
     if outcome.status() != Status::Ok {
         return None;
     }
@@ -443,7 +453,7 @@ pub(super) fn distribution(outcome: &Outcome, files: &RunFiles) -> Option<Distri
 }
 
 /// Prepends the reason for a failure to the run's log, where a reader looks first.
-pub(super) fn prepend_reason(log: &Path, outcome: &Outcome) -> io::Result<()> {
+pub(super) fn prepend_reason(log: &Path, outcome: &RunOutcome) -> io::Result<()> {
     let temporary = log.with_extension("txt.new");
     let mut file = File::create(&temporary)?;
     writeln!(

@@ -1,13 +1,13 @@
 //! Compares the settings in a run's own log with those of its row, since a user's script may replace its arguments.
 
-use bench_data::record::{Outcome, Status};
+use bench_data::record::{RunOutcome, Status};
 use bench_harness::settings::Settings;
 use bench_runner::options::setting_table::SettingDef;
-use bench_runner::store::invocation::Invocation;
+use bench_runner::store::invocation::StoredCommand;
 
 /// Returns the outcome of a run whose log shows other settings than the `wanted` ones. A log that shows none is no
 /// evidence. The node's path is not compared, since a script may map paths.
-pub(super) fn mismatch(logged: &Invocation, wanted: &Settings) -> Option<Outcome> {
+pub(super) fn mismatch(logged: &StoredCommand, wanted: &Settings) -> Option<RunOutcome> {
     let differences = match logged.settings() {
         Ok(logged) => differences(&logged?, wanted),
         // We pass only values that we can read.
@@ -23,7 +23,7 @@ pub(super) fn mismatch(logged: &Invocation, wanted: &Settings) -> Option<Outcome
         "Maelstrom's log shows {}. The script must pass on all its arguments, as \"$@\", and change none",
         differences.join(", ")
     );
-    Some(Outcome::failed(Status::RunnerFailed, reason))
+    Some(RunOutcome::failed(Status::RunnerFailed, reason))
 }
 
 fn differences(logged: &Settings, wanted: &Settings) -> Vec<String> {
@@ -65,7 +65,7 @@ mod tests {
             .map(|word| format!("\"{}\"", word.display())))
         .collect();
         let log = format!("Command line:\nlein run {} {flags}\n", words.join(" "));
-        mismatch(&Invocation::from_log(&log), wanted).map(|outcome| outcome.reason().to_owned())
+        mismatch(&StoredCommand::from_log(&log), wanted).map(|outcome| outcome.reason().to_owned())
     }
 
     #[test]
@@ -95,7 +95,7 @@ mod tests {
         ] {
             assert_eq!(complaint(&Settings::default(), flags), None, "{flags}");
         }
-        assert!(mismatch(&Invocation::from_log("no command"), &Settings::default()).is_none());
+        assert!(mismatch(&StoredCommand::from_log("no command"), &Settings::default()).is_none());
     }
 
     #[test]
@@ -118,7 +118,7 @@ mod tests {
     #[test]
     fn a_flag_that_the_script_leaves_out_has_maelstroms_default() {
         let logged =
-            Invocation::from_log("Command line:\nlein run test -w broadcast --node-count 25\n");
+            StoredCommand::from_log("Command line:\nlein run test -w broadcast --node-count 25\n");
         let outcome = mismatch(&logged, &Settings::default()).unwrap();
         assert!(outcome.reason().contains("--latency 0ms instead of 100ms"));
     }

@@ -26,7 +26,7 @@ pub(super) struct MessageFigures {
 /// The history and the messages of a run of Maelstrom.
 pub(super) struct Recording {
     pub(super) history: History,
-    journal: Result<Journal, net_journal::Error>,
+    journal: Result<Journal, net_journal::JournalError>,
 }
 
 impl Recording {
@@ -93,7 +93,7 @@ pub(super) fn traffic(store: &Path, mut history: History) -> Option<Traffic> {
     Some(journal.traffic(history.nodes()))
 }
 
-fn read_journal(store: &Path, history: &mut History) -> Result<Journal, net_journal::Error> {
+fn read_journal(store: &Path, history: &mut History) -> Result<Journal, net_journal::JournalError> {
     net_journal::read(store, history)
         .inspect_err(|error| log::debug!("{} has no journal, since {error}", store.display()))
 }

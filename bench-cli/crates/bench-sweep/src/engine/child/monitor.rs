@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use bench_data::record::{Outcome, Status};
+use bench_data::record::{RunOutcome, Status};
 use bench_runner::options::engine::ClockKind;
 use bench_runner::process::orphans;
 use tokio::process::Command;
@@ -140,7 +140,7 @@ impl<'a> Monitor<'a> {
         if self.waits_for_terminal {
             let reason = "it wants to read from the terminal, as for a password, which a run in the background cannot. \
                           If it calls sudo, run sudo -v in this terminal first";
-            return Outcome::failed(Status::RunnerFailed, reason).into();
+            return RunOutcome::failed(Status::RunnerFailed, reason).into();
         }
         if self.deadline.is_loading() {
             return timeout_on_busy_machine(
@@ -161,7 +161,7 @@ impl<'a> Monitor<'a> {
             limit.as_secs()
         );
         let files = RunFiles::new(latest_store(&self.request.directory));
-        let mut outcome = Outcome::failed(Status::TimedOut, reason);
+        let mut outcome = RunOutcome::failed(Status::TimedOut, reason);
         if self.backend == Backend::Maelstrom && !self.deadline.has_launched() {
             outcome = outcome.before_start();
         }
@@ -200,6 +200,6 @@ fn timeout_on_busy_machine(limit: Duration, moment: &str) -> EngineResult {
     );
     EngineResult {
         is_slow_start: true,
-        ..Outcome::failed(Status::TimedOut, reason).into()
+        ..RunOutcome::failed(Status::TimedOut, reason).into()
     }
 }

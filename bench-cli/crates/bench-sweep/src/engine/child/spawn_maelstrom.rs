@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
-use bench_data::record::{Details, Load, Outcome, Status};
+use bench_data::record::{Details, Load, RunOutcome, Status};
 use bench_data::spec::RunSpec;
 use bench_harness::settings::{Fault, Settings};
 use bench_runner::causes::Causes;
@@ -21,7 +21,7 @@ use bench_runner::process::orphans;
 use bench_runner::program::PATH_WITHOUT_PYENV;
 use bench_runner::runner::PLAN_FILE;
 use bench_runner::runner::budget::MessageCount;
-use bench_runner::store::invocation::Invocation;
+use bench_runner::store::invocation::StoredCommand;
 use bench_runner::store::maelstrom_log;
 use tokio::process::Command;
 
@@ -32,7 +32,7 @@ use super::{DATA_FOLDER, LOG_FILE, current_store, latest_store, logged_settings,
 use crate::engine::environment::Environment;
 use crate::engine::locate::Launcher;
 use crate::engine::{
-    Backend, Engine, EngineResult, Interrupted, Progress, RunRequest, StopSignal, jvm,
+    Backend, Engine, EngineResult, Progress, RunInterrupted, RunRequest, StopSignal, jvm,
 };
 use crate::supervise::process::Exit;
 use crate::supervise::stop::is_job_being_cancelled;
@@ -160,13 +160,13 @@ impl Engine {
         request: RunRequest,
         progress: Progress,
         stop: StopSignal,
-    ) -> Result<EngineResult, Interrupted> {
+    ) -> Result<EngineResult, RunInterrupted> {
         match self.outcome(&request, progress, stop).await {
             Ok(result) => Ok(result),
-            Err(NoResult::Interrupted) => Err(Interrupted),
+            Err(NoResult::Interrupted) => Err(RunInterrupted),
             Err(NoResult::Io(error)) => {
                 let reason = format!("cannot run {}: {error}", self.launcher.program.display());
-                Ok(Outcome::failed(Status::RunnerFailed, reason)
+                Ok(RunOutcome::failed(Status::RunnerFailed, reason)
                     .before_start()
                     .into())
             }
@@ -261,19 +261,19 @@ impl Engine {
     fn mismatch_of_script(
         &self,
         RunRequest { run, directory, .. }: &RunRequest,
-    ) -> Option<Outcome> {
+    ) -> Option<RunOutcome> {
         if self.backend(run) != Backend::Maelstrom || !jvm::is_users_script(&self.launcher) {
             return None;
         }
 
         let stores = [latest_store(directory), current_store(directory)];
         (stores.iter()).find_map(|store| {
-            logged_settings::mismatch(&Invocation::read_log(store), &run.settings)
+            logged_settings::mismatch(&StoredCommand::read_log(store), &run.settings)
         })
     }
 
     /// Attributes a failed run to Maelstrom if Maelstrom lost the nodes' replies.
-    fn blame_maelstrom(&self, outcome: Outcome, files: &RunFiles, run: &RunSpec) -> Outcome {
+    fn blame_maelstrom(&self, outcome: RunOutcome, files: &RunFiles, run: &RunSpec) -> RunOutcome {
         if self.backend(run) != Backend::Maelstrom
             || outcome.status() == Status::Ok
             || outcome.metrics().is_none()

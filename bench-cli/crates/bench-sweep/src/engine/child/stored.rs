@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::bail;
 use bench_data::record::results::Metrics;
-use bench_data::record::{Details, Outcome, Status, results};
+use bench_data::record::{Details, RunOutcome, Status, results};
 use bench_data::spec::RunSpec;
 use bench_harness::checker::missing_values;
 use bench_harness::history::file::read_edn;
@@ -34,8 +34,8 @@ pub(crate) fn measure(
         && !results.exists()
     {
         let outcome = match recorded::crash(folder) {
-            Some(reason) => Outcome::failed(Status::Crashed, reason),
-            None => Outcome::failed(
+            Some(reason) => RunOutcome::failed(Status::Crashed, reason),
+            None => RunOutcome::failed(
                 Status::Unreadable,
                 "it has no results.edn; was it interrupted?",
             ),
@@ -45,12 +45,12 @@ pub(crate) fn measure(
     let mut metrics = match results::read(results, settings.workload) {
         Ok(metrics) => metrics,
         Err(error) if run.has_settings() => {
-            return Ok(Outcome::failed(Status::Unreadable, error.to_string()).into());
+            return Ok(RunOutcome::failed(Status::Unreadable, error.to_string()).into());
         }
         Err(error) => return Err(error),
     };
     // Under faults, a value may take longer than the recovery. Only a history shows that one was lost.
-    let as_stored = |metrics| Outcome::of(metrics, settings.recovery, || Some(0));
+    let as_stored = |metrics| RunOutcome::of(metrics, settings.recovery, || Some(0));
     let Some(folder) = folder else {
         return Ok(as_stored(metrics).into());
     };
@@ -72,7 +72,7 @@ pub(crate) fn measure(
         // Only `broadcast` marks its final reads. Each client's stands for a node.
         let is_broadcast = history.workload() == WorkloadKind::Broadcast;
         let has_loss = || is_broadcast && missing_values(history, usize::MAX, usize::MAX).is_some();
-        let outcome = Outcome::of(metrics, settings.recovery, || (!has_loss()).then_some(0));
+        let outcome = RunOutcome::of(metrics, settings.recovery, || (!has_loss()).then_some(0));
         let distribution = exit_outcome::distribution(&outcome, &files);
         let traffic = messages::traffic(folder, history.clone());
         return Ok(EngineResult {

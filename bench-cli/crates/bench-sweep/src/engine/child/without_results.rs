@@ -3,8 +3,8 @@
 //! People start Maelstrom through scripts, which may change the working directory or lose the exit status. Such a run
 //! says nothing about the node, unless the log or what there is of the results shows a failure.
 
-use bench_data::record::saved_output::{self, Content};
-use bench_data::record::{Outcome, Status, Validity};
+use bench_data::record::saved_output::{self, SavedContent};
+use bench_data::record::{RunOutcome, Status, Validity};
 use bench_harness::settings::Settings;
 
 use super::exit_outcome::{RunFiles, excusing_plots};
@@ -18,9 +18,9 @@ pub(super) fn classify(
     files: &RunFiles,
     log: &str,
     settings: &Settings,
-) -> Outcome {
+) -> RunOutcome {
     if expected != Validity::Valid && files.has_store() {
-        return Outcome::failed(Status::Unreadable, error.to_string());
+        return RunOutcome::failed(Status::Unreadable, error.to_string());
     }
 
     let results = files.text("results.edn").unwrap_or_default();
@@ -39,14 +39,14 @@ pub(super) fn classify(
             "Maelstrom exited with 0, but {}",
             whereabouts(error, files, log)
         );
-        Outcome::failed(Status::RunnerFailed, reason)
+        RunOutcome::failed(Status::RunnerFailed, reason)
     } else {
         // Java has the same exit statuses as Maelstrom's verdicts.
         let reason = format!(
             "Maelstrom did not start: {}",
             java_complaint(complaint.unwrap_or(log))
         );
-        Outcome::failed(Status::RunnerFailed, reason).before_start()
+        RunOutcome::failed(Status::RunnerFailed, reason).before_start()
     }
 }
 
@@ -70,25 +70,25 @@ fn complaint_in(log: &str) -> Option<&str> {
 }
 
 /// Returns the failure that Maelstrom's `output`, or a part of its results, shows.
-fn failure_in(output: &str, settings: &Settings) -> Option<Outcome> {
+fn failure_in(output: &str, settings: &Settings) -> Option<RunOutcome> {
     let last_run = saved_output::parse(output)
         .ok()
         .and_then(|mut runs| runs.pop());
-    if let Some(Content::Results(metrics)) = last_run.map(|run| run.content) {
+    if let Some(SavedContent::Results(metrics)) = last_run.map(|run| run.content) {
         // Under faults, a value may take longer than the recovery without being lost.
         let missed = || (!settings.nemesis.faults.is_empty()).then_some(0);
         let outcome = excusing_plots(metrics, |metrics| {
-            Outcome::of(metrics, settings.recovery, missed)
+            RunOutcome::of(metrics, settings.recovery, missed)
         });
         return (outcome.status() != Status::Ok).then_some(outcome);
     }
 
     match saved_output::objection_in(output)? {
-        Validity::Invalid => Some(Outcome::failed(
+        Validity::Invalid => Some(RunOutcome::failed(
             Status::Invalid,
             "Maelstrom found the run invalid",
         )),
-        _ => Some(Outcome::failed(
+        _ => Some(RunOutcome::failed(
             Status::Unknown,
             "Maelstrom could not check the run",
         )),

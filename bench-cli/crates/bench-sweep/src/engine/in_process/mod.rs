@@ -6,15 +6,15 @@ use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::thread;
 
-use bench_data::record::{Details, Distribution, Outcome, Status};
+use bench_data::record::{Details, Distribution, RunOutcome, Status};
 use bench_data::spec::RunSpec;
 use bench_harness::checker;
 use bench_runner::explain::early_end;
 use bench_runner::judge::Findings;
 use tokio::sync::oneshot;
 
-pub use self::simulation::{SimulatedRun, Simulation, Storage, run};
-use super::{EngineResult, Interrupted, Phase, Progress, RunRequest};
+pub use self::simulation::{InProcessRun, SimulatedRun, Storage, run};
+use super::{EngineResult, Phase, Progress, RunInterrupted, RunRequest};
 use crate::supervise::stop::{Stop, StopSignal};
 
 /// Executes a run of the bundled node on a thread of its own.
@@ -25,13 +25,13 @@ pub(super) async fn execute(
     request: RunRequest,
     progress: Progress,
     mut stop: StopSignal,
-) -> Result<EngineResult, Interrupted> {
+) -> Result<EngineResult, RunInterrupted> {
     if stop.current() != Stop::No {
-        return Err(Interrupted);
+        return Err(RunInterrupted);
     }
     let Some(config) = request.run.config() else {
         let reason = "only the bundled node runs inside bench-cli";
-        return Ok(Outcome::failed(Status::BadArguments, reason).into());
+        return Ok(RunOutcome::failed(Status::BadArguments, reason).into());
     };
     progress.enter(Phase::Operations);
 
@@ -44,20 +44,20 @@ pub(super) async fn execute(
     });
     if let Err(error) = spawned {
         let reason = format!("cannot start a thread for the simulation: {error}");
-        return Ok(Outcome::failed(Status::RunnerFailed, reason).into());
+        return Ok(RunOutcome::failed(Status::RunnerFailed, reason).into());
     }
 
     tokio::select! {
         biased;
-        result = receiver => result.map_err(|_| Interrupted),
-        () = stop.at_least(Stop::Now) => Err(Interrupted),
+        result = receiver => result.map_err(|_| RunInterrupted),
+        () = stop.at_least(Stop::Now) => Err(RunInterrupted),
     }
 }
 
 fn crashed(panic: &(dyn Any + Send)) -> EngineResult {
     let message = panic_message(panic).unwrap_or("it panicked");
     let reason = format!("the simulation failed: {message}");
-    Outcome::failed(Status::Crashed, reason).into()
+    RunOutcome::failed(Status::Crashed, reason).into()
 }
 
 /// Returns the text with which a simulation has panicked.
@@ -72,17 +72,17 @@ fn record(spec: &RunSpec, config: node::Config) -> EngineResult {
     let mut cluster =
         bench_in_process::Simulation::new(settings, config, seed.unwrap_or_default()).with_routes();
     if let Err(error) = cluster.run_to_end() {
-        return Outcome::failed(Status::Crashed, error.to_string()).into();
+        return RunOutcome::failed(Status::Crashed, error.to_string()).into();
     }
     let routes = cluster.take_routes();
     let traffic = cluster.traffic();
-    let finished = Simulation { cluster }.finish(settings);
+    let finished = InProcessRun { cluster }.finish(settings);
     let SimulatedRun {
         history, report, ..
     } = &finished;
     let anomalies = early_end::anomalies(history, report, None);
     let findings = Findings::from_history(history, settings, report, &anomalies, None);
-    let outcome = Outcome::of(
+    let outcome = RunOutcome::of(
         finished.metrics(settings, spec.batch_timeout),
         settings.recovery,
         || Some(0),
@@ -139,7 +139,7 @@ mod tests {
         settings.message_faults.loss = 0.1;
         for strategy in StrategyKind::ALL {
             let config = config(strategy, 100);
-            let mut simulation = Simulation::new(&settings, config, 1).with_journal();
+            let mut simulation = InProcessRun::new(&settings, config, 1).with_journal();
             simulation.run_to_end().unwrap();
             let traffic = simulation.cluster.traffic();
             let SimulatedRun {
@@ -161,7 +161,7 @@ mod tests {
     fn every_strategy_passes_the_challenge_run_and_becomes_idle() {
         for strategy in StrategyKind::ALL {
             let settings = Settings::default();
-            let mut simulation = Simulation::new(&settings, config(strategy, 200), 1);
+            let mut simulation = InProcessRun::new(&settings, config(strategy, 200), 1);
             simulation.run_to_end().unwrap();
             assert!(
                 simulation.settle(Duration::from_secs(20)),

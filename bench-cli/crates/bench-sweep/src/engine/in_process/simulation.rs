@@ -23,7 +23,7 @@ pub struct SimulatedRun {
     pub counts: MessageCounts,
     /// The checkers' report.
     pub report: Report,
-    /// All messages, if [`Simulation::with_journal`] was used.
+    /// All messages, if [`InProcessRun::with_journal`] was used.
     pub journal: Option<Journal>,
 }
 
@@ -58,7 +58,7 @@ pub fn run(
     config: node::Config,
     seed: u64,
 ) -> Result<SimulatedRun, SetupError> {
-    let mut simulation = Simulation::new(settings, config, seed);
+    let mut simulation = InProcessRun::new(settings, config, seed);
     simulation.run_to_end()?;
     Ok(simulation.finish(settings))
 }
@@ -75,32 +75,32 @@ pub enum Storage {
 
 /// A run in simulated time.
 #[derive(Debug)]
-pub struct Simulation {
+pub struct InProcessRun {
     pub(super) cluster: bench_in_process::Simulation,
 }
 
-impl Simulation {
+impl InProcessRun {
     /// Creates a simulation at time zero, with no node launched yet.
-    pub(crate) fn new(settings: &Settings, config: node::Config, seed: u64) -> Simulation {
-        Simulation {
+    pub(crate) fn new(settings: &Settings, config: node::Config, seed: u64) -> InProcessRun {
+        InProcessRun {
             cluster: bench_in_process::Simulation::new(settings, config, seed),
         }
     }
 
     /// Records every message in a journal.
     #[must_use]
-    pub(crate) fn with_journal(self) -> Simulation {
-        Simulation {
+    pub(crate) fn with_journal(self) -> InProcessRun {
+        InProcessRun {
             cluster: self.cluster.with_journal(),
         }
     }
 
     /// Selects whether the nodes' values survive a kill.
     #[must_use]
-    pub(crate) fn with_storage(self, storage: Storage) -> Simulation {
+    pub(crate) fn with_storage(self, storage: Storage) -> InProcessRun {
         match storage {
             Storage::Log => self,
-            Storage::Memory => Simulation {
+            Storage::Memory => InProcessRun {
                 cluster: self.cluster.without_logs(),
             },
         }

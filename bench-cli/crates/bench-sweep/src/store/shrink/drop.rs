@@ -11,7 +11,7 @@ use bench_analysis::conclusions::ChallengeOutcome;
 use bench_analysis::conclusions::default_limits_at;
 use bench_analysis::grid_plan::GridPlan;
 use bench_analysis::proof::Blame;
-use bench_analysis::proof::{CleanRuns, Delays};
+use bench_analysis::proof::{CleanRuns, LateValues};
 use bench_analysis::runs::{Attempt, Purpose};
 use bench_analysis::{SweepRuns, View, conclude};
 use bench_data::record::RunRecord;
@@ -30,7 +30,7 @@ use bench_runner::options::value_list::ValueList;
 use super::{has_shards, has_timeout, retain_timeouts, store_smaller_plan, timeouts};
 use crate::store::folder::{self, CSV_FILE, RUNS_FOLDER};
 use crate::store::versions::relocation::ensure_movable;
-use crate::store::versions::{History, IsReport};
+use crate::store::versions::{IsReport, VersionHistory};
 use crate::store::{Session, Snapshot, attempts_table, receipts, removal};
 
 /// The value of `--drop-timeout`. Unlike in `--batch-timeout`, a range without a step stands for every timeout in it.
@@ -234,7 +234,7 @@ impl DroppedTimeouts {
             &stored.limits
         };
         limits.iter().any(|limits| {
-            let delays = Delays::new(Proof::new(sweep), sweep.variant(), limits);
+            let delays = LateValues::new(Proof::new(sweep), sweep.variant(), limits);
             let mut kept = sweep.grid().iter().filter(|row| !self.includes(row));
             delays.rarely_late().any(|run| self.includes(run))
                 && kept.any(|row| delays.clean_runs(&row.run) == CleanRuns::TooFew)
@@ -271,7 +271,7 @@ impl DroppedTimeouts {
     pub fn execute(
         &self,
         stored: Snapshot,
-        history: &History,
+        history: &VersionHistory,
         is_report: IsReport,
     ) -> anyhow::Result<(Snapshot, PathBuf)> {
         ensure_movable(&history.latest, is_report)?;
@@ -357,7 +357,7 @@ impl DroppedTimeouts {
 }
 
 /// Returns an archive with the spec and all runs of the latest sweep. A drop that was killed has left one already.
-fn ensure_archived(history: &History, is_report: IsReport) -> anyhow::Result<PathBuf> {
+fn ensure_archived(history: &VersionHistory, is_report: IsReport) -> anyhow::Result<PathBuf> {
     let latest = &history.latest;
     if let Some(archive) = history.archives.last()
         && history.stored.spec()? == Some(&archive.spec)

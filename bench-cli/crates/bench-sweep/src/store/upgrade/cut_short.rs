@@ -1,7 +1,7 @@
 //! Rows that have figures, although the clients of their run were stopped early.
 
 use bench_data::record::{RunRecord, Status};
-use bench_runner::runner::budget::{Ending, MessageCount};
+use bench_runner::runner::budget::{MessageCount, RunEnd};
 
 use crate::store::Snapshot;
 
@@ -21,7 +21,7 @@ pub(super) fn convert(row: &mut RunRecord) -> bool {
         .metrics()
         .and_then(|metrics| Some(metrics.msgs_per_op? * metrics.operations? as f64));
     row.measured.details.message_count = messages.map(|messages| MessageCount {
-        ending: Ending::OverBudget,
+        ending: RunEnd::OverBudget,
         messages: messages.round() as u64,
         messages_before_recovery: 0,
         elapsed_ms: (1e3 * seconds) as u64,

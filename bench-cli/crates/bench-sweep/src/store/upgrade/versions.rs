@@ -6,11 +6,11 @@ use bench_data::spec::SweepSpec;
 
 use crate::store::folder::read_optional_text;
 use crate::store::versions::history::{file_name, settings_that_differ};
-use crate::store::versions::{History, Member, Version};
+use crate::store::versions::{Member, Version, VersionHistory};
 
 /// Returns `sibling` if it is a version of this sweep in the format `NAME.vN` without `version.toml`.
 pub(in crate::store) fn unmarked_member(
-    history: &History,
+    history: &VersionHistory,
     sibling: &Path,
     latest: Option<&SweepSpec>,
 ) -> Option<Member> {

@@ -16,7 +16,7 @@ use crate::store::{Snapshot, folder, upgrade};
 
 /// A sweep's folder, and the versions before it.
 #[derive(Clone, Debug)]
-pub struct History {
+pub struct VersionHistory {
     /// If the user's path is a symbolic link, this is its target, so that all versions stay on one disk.
     pub latest: PathBuf,
     /// What that folder held when the versions were read.
@@ -55,10 +55,10 @@ impl Member {
     }
 }
 
-impl History {
+impl VersionHistory {
     /// Reads the versions before the `stored` sweep, which need not exist. `is_named` is false for a new folder
     /// that the user has not named, and then `wanted` tells whose sweep it will be.
-    pub fn read(stored: &Snapshot, is_named: bool, wanted: Option<&SweepSpec>) -> History {
+    pub fn read(stored: &Snapshot, is_named: bool, wanted: Option<&SweepSpec>) -> VersionHistory {
         let latest = resolved(stored.path());
         let version = Version::read(&latest);
         let name = file_name(&latest);
@@ -73,7 +73,7 @@ impl History {
             _ => Some(name),
         };
         let spec = stored.intact_spec().or(wanted);
-        let mut history = History {
+        let mut history = VersionHistory {
             stored: stored.share_as(&latest),
             latest,
             series,
@@ -198,12 +198,12 @@ impl History {
         self.folder_with(self.next_number())
     }
 
-    /// Plans the move of the latest sweep to the [next folder](History::next_folder).
+    /// Plans the move of the latest sweep to the [next folder](VersionHistory::next_folder).
     pub(crate) fn archival(&self, is_report: IsReport) -> Relocation {
         self.to_next_folder(false, is_report)
     }
 
-    /// Plans a copy of the latest sweep in the [next folder](History::next_folder), as an archive.
+    /// Plans a copy of the latest sweep in the [next folder](VersionHistory::next_folder), as an archive.
     pub(crate) fn copy_as_archive(&self, is_report: IsReport) -> Relocation {
         self.to_next_folder(true, is_report).into_copy()
     }
@@ -451,7 +451,7 @@ mod tests {
     }
 
     fn members(directory: &Path) -> Vec<(String, bool)> {
-        let earlier = History::read(&Snapshot::read(directory).unwrap(), true, None).earlier;
+        let earlier = VersionHistory::read(&Snapshot::read(directory).unwrap(), true, None).earlier;
         earlier
             .iter()
             .map(|member| (file_name(&member.folder), member.is_moved_aside))
@@ -474,7 +474,7 @@ mod tests {
             [("a.b.v2".to_owned(), true), ("a.b.v10".to_owned(), true)]
         );
         assert_eq!(
-            History::read(&Snapshot::read(&directory).unwrap(), true, None).next_number(),
+            VersionHistory::read(&Snapshot::read(&directory).unwrap(), true, None).next_number(),
             12
         );
         assert_eq!(members(&results.path().join("a.b.v10")), []);

@@ -18,7 +18,7 @@ mod names;
 pub(crate) mod relocation;
 mod version;
 
-pub use self::history::{History, Member, differ_only_in_length};
+pub use self::history::{Member, VersionHistory, differ_only_in_length};
 pub use self::lock::Lock;
 pub use self::names::{read_named, read_named_with_paths};
 pub use self::relocation::{IsReport, Relocation};

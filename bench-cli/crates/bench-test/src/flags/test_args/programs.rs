@@ -10,11 +10,11 @@ use bench_runner::options::engine::ClockKind;
 use bench_runner::options::node::NodeCommand;
 use bench_runner::options::usage::UsageError;
 use bench_runner::runner::probe;
-use bench_source::{Purpose, Repository, Trust};
+use bench_source::{Repository, Trust, WantedNode};
 
 use super::TestArgs;
 use crate::flags::node_args::NodeArgs;
-use crate::suite::roster::{Entry, Obstacle, Roster};
+use crate::suite::roster::{ProgramObstacle, Roster, RosterEntry};
 
 /// The built nodes of a test.
 #[derive(Default)]
@@ -53,7 +53,7 @@ impl Programs {
         let has_one_workload = challenges
             .iter()
             .all(|challenge| purpose_of(challenge).workload == Some(workload));
-        let purpose = Purpose {
+        let purpose = WantedNode {
             measured: &[],
             challenge: if let [only] = challenges {
                 Some(only.name)
@@ -89,9 +89,9 @@ impl Programs {
             let fitting = repository.programs_for(purpose_of(challenge));
             let [path] = &fitting[..] else {
                 let obstacle = if fitting.is_empty() {
-                    Obstacle::NoProgram
+                    ProgramObstacle::NoProgram
                 } else {
-                    Obstacle::SeveralPrograms(fitting)
+                    ProgramObstacle::SeveralPrograms(fitting)
                 };
                 programs.enter(challenge, None, Some(obstacle));
                 continue;
@@ -99,7 +99,7 @@ impl Programs {
 
             if !builds.contains_key(path) {
                 let flags = args.node_flags.with_source(path);
-                let built = match build_node(args, &flags, Some(challenge), Purpose::default()) {
+                let built = match build_node(args, &flags, Some(challenge), WantedNode::default()) {
                     Err(error) if ends_whole_test(&error) => return Err(error),
                     built => built.map_err(|error| format!("{error:#}")),
                 };
@@ -108,7 +108,7 @@ impl Programs {
             if let Ok(node) = &builds[path] {
                 programs.nodes.push((Some(challenge), node.clone()));
             }
-            let obstacle = builds[path].clone().err().map(Obstacle::BuildFailed);
+            let obstacle = builds[path].clone().err().map(ProgramObstacle::BuildFailed);
             programs.enter(challenge, Some(path), obstacle);
         }
 
@@ -122,8 +122,13 @@ impl Programs {
         Ok(programs)
     }
 
-    fn enter(&mut self, challenge: &Challenge, program: Option<&Path>, obstacle: Option<Obstacle>) {
-        self.roster.0.push(Entry {
+    fn enter(
+        &mut self,
+        challenge: &Challenge,
+        program: Option<&Path>,
+        obstacle: Option<ProgramObstacle>,
+    ) {
+        self.roster.0.push(RosterEntry {
             challenge: challenge.name,
             program: program.map(Path::to_owned),
             obstacle,
@@ -131,11 +136,11 @@ impl Programs {
     }
 }
 
-fn purpose_of(challenge: &Challenge) -> Purpose<'static> {
-    Purpose {
+fn purpose_of(challenge: &Challenge) -> WantedNode<'static> {
+    WantedNode {
         challenge: Some(challenge.name),
         workload: Some(challenge.stages[0].settings().workload),
-        ..Purpose::default()
+        ..WantedNode::default()
     }
 }
 
@@ -147,7 +152,7 @@ fn build_node(
     args: &TestArgs,
     flags: &NodeArgs,
     challenge: Option<&Challenge>,
-    purpose: Purpose<'_>,
+    purpose: WantedNode<'_>,
 ) -> anyhow::Result<NodeCommand> {
     let config = args.config(challenge.map(|challenge| &challenge.stages[0]))?;
     let mut node = config.node;

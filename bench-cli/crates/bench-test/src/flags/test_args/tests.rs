@@ -8,8 +8,8 @@ use bench_runner::options::command_line::Reader;
 
 use super::*;
 
-fn parse(line: &str) -> Result<Invocation, EarlyExit> {
-    Invocation::parse(
+fn parse(line: &str) -> Result<TestInvocation, EarlyExit> {
+    TestInvocation::parse(
         &line
             .split_whitespace()
             .map(OsString::from)

@@ -16,7 +16,7 @@ mod tests;
 
 use std::time::Duration;
 
-use bench_harness::rng_streams::{Purpose, RngStream};
+use bench_harness::rng_streams::{RngStream, StreamPurpose};
 use bench_harness::schedule::{FaultAction, Plan, PlanOption, PlannedFault};
 use bench_harness::settings::{Concurrency, Fault, MessageFaults, Nemesis, Settings, WorkloadKind};
 
@@ -47,7 +47,7 @@ impl Explorer {
     ) -> Candidate {
         let search = &self.search;
         let mut trial = search.draw(number);
-        let rng = &mut RngStream::new(!trial.seed, Purpose::Soak);
+        let rng = &mut RngStream::new(!trial.seed, StreamPurpose::Soak);
         let (design, allowed) = (self.design(known), search.settings.nemesis.faults);
         let quorums = design == Design::Quorum && allowed.contains(Fault::Partition);
         let quorums = quorums.then(|| tactics.draw("quorums", 0.6)).flatten();

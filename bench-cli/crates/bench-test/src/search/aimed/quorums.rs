@@ -9,7 +9,9 @@ use bench_harness::address::NodeId;
 use bench_harness::edn::Value;
 use bench_harness::function::Function;
 use bench_harness::rng_streams::RngStream;
-use bench_harness::schedule::{FaultAction, Plan, PlannedFault, PlannedOperation, Target, Trigger};
+use bench_harness::schedule::{
+    FaultAction, FaultTarget, Plan, PlannedFault, PlannedOperation, Trigger,
+};
 use bench_harness::settings::{Fault, Latency, LatencyDistribution};
 
 use super::design::Shape;
@@ -73,7 +75,7 @@ pub(super) fn plan(clients: usize, scale: Scale, rng: &mut RngStream) -> Plan {
                 }
             }
             if let (Some(voter), 2 | 3) = (voter, turn) {
-                let kill = FaultAction::kill(Target::Node(voter), quick_restart(rng));
+                let kill = FaultAction::kill(FaultTarget::Node(voter), quick_restart(rng));
                 plan.faults
                     .push(PlannedFault::new(Trigger::At(at + round * 3 / 5), kill));
             }
@@ -107,7 +109,7 @@ fn bare_quorum(
     scale: Scale,
     rng: &mut RngStream,
 ) -> Vec<PlannedFault> {
-    let (src, duration) = (Target::Node(proposer), scale.round_trip);
+    let (src, duration) = (FaultTarget::Node(proposer), scale.round_trip);
     let peers = scale
         .shuffled_nodes(rng)
         .into_iter()
@@ -131,7 +133,7 @@ fn bare_quorum(
     };
     peers
         .take((scale.nodes - 1) / 2)
-        .map(Target::Node)
+        .map(FaultTarget::Node)
         .map(hinder)
         .collect()
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bench_harness::address::NodeId;
 use bench_harness::rng_streams::RngStream;
-use bench_harness::schedule::{DataLoss, FaultAction, PlannedFault, Target, Trigger};
+use bench_harness::schedule::{DataLoss, FaultAction, FaultTarget, PlannedFault, Trigger};
 use bench_harness::settings::{Fault, FaultKind};
 
 use super::scale::Scale;
@@ -112,8 +112,8 @@ impl Rule {
                 [] if self.tactic.aim != Aim::Window => break,
                 [] => (
                     Trigger::At(from),
-                    Target::Node(nodes[0]),
-                    Target::Node(nodes[1 % nodes.len()]),
+                    FaultTarget::Node(nodes[0]),
+                    FaultTarget::Node(nodes[1 % nodes.len()]),
                 ),
                 events => {
                     let Event {
@@ -136,7 +136,7 @@ impl Rule {
                         kind,
                         flag,
                     };
-                    (trigger, Target::Subject, Target::Peer)
+                    (trigger, FaultTarget::Subject, FaultTarget::Peer)
                 }
             };
             let actions = self.actions((node, peer), width, scale, rng).into_iter();
@@ -152,7 +152,7 @@ impl Rule {
     /// Returns the actions for one window, each with its time after the trigger.
     fn actions(
         &self,
-        (node, peer): (Target, Target),
+        (node, peer): (FaultTarget, FaultTarget),
         width: Duration,
         scale: Scale,
         rng: &mut RngStream,
@@ -233,7 +233,7 @@ impl Rule {
         let &[one, other, voter, ..] = nodes.as_slice() else {
             return self.in_windows(scale, rng);
         };
-        let [one, other] = [one, other].map(Target::Node);
+        let [one, other] = [one, other].map(FaultTarget::Node);
         let can_kill = scale.allowed.contains(Fault::Kill);
         let has_blackouts = can_kill && rng.chance(0.8);
         let timed = |at, action| PlannedFault::new(Trigger::At(at), action);
@@ -248,7 +248,7 @@ impl Rule {
             ));
             let delay = scale.pace / 2 + up_to(scale.pace / 2, rng);
             let mute = |dest| FaultAction::Slow {
-                src: Target::Node(voter),
+                src: FaultTarget::Node(voter),
                 dest,
                 delay,
                 duration: delay,
@@ -335,7 +335,7 @@ fn crash_points(scale: Scale, rng: &mut RngStream) -> Vec<PlannedFault> {
                 DataLoss::None
             };
             let kill = FaultAction::Kill {
-                node: Target::Node(node),
+                node: FaultTarget::Node(node),
                 downtime: quick_restart(rng),
                 loss,
             };
@@ -345,7 +345,7 @@ fn crash_points(scale: Scale, rng: &mut RngStream) -> Vec<PlannedFault> {
     faults
 }
 
-fn cut_both(one: Target, other: Target, duration: Duration) -> [FaultAction; 2] {
+fn cut_both(one: FaultTarget, other: FaultTarget, duration: Duration) -> [FaultAction; 2] {
     [(one, other), (other, one)].map(|(src, dest)| FaultAction::Cut {
         src,
         dest,

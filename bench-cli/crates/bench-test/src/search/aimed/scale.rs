@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bench_harness::address::NodeId;
 use bench_harness::rng_streams::RngStream;
-use bench_harness::schedule::Target;
+use bench_harness::schedule::FaultTarget;
 use bench_harness::settings::{Faults, Settings};
 
 use crate::search::knowledge::Knowledge;
@@ -43,8 +43,8 @@ impl Scale {
         }
     }
 
-    pub(super) fn targets(self) -> impl Iterator<Item = Target> {
-        (0..self.nodes as u32).map(NodeId).map(Target::Node)
+    pub(super) fn targets(self) -> impl Iterator<Item = FaultTarget> {
+        (0..self.nodes as u32).map(NodeId).map(FaultTarget::Node)
     }
 
     pub(super) fn shuffled_nodes(self, rng: &mut RngStream) -> Vec<NodeId> {

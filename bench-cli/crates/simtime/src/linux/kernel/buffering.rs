@@ -19,7 +19,7 @@ use crate::platform::clock::NEVER;
 use crate::platform::runtimes::go_hooks;
 use crate::platform::syscall::format;
 use crate::platform::syscall_buffer::{Record, SyscallBuffer};
-use crate::{Error, Input, Lookahead, Progress, Shortcut};
+use crate::{Input, Lookahead, LookaheadProgress, Shortcut, SimulationError};
 
 /// The state of the buffering during one call of [`Kernel::run_ahead`].
 #[derive(Default)]
@@ -44,7 +44,7 @@ impl Kernel {
             until,
             timer_delays,
         }: Lookahead<'_, impl Iterator<Item = Input<'a>>>,
-    ) -> Result<Progress, Error> {
+    ) -> Result<LookaheadProgress, SimulationError> {
         let mut inputs = inputs.peekable();
         let due = inputs.next_if(|input| input.at <= now);
         if self
@@ -66,7 +66,7 @@ impl Kernel {
         self.end_buffering();
         let Buffering { inputs, timers, .. } = std::mem::take(&mut self.buffering);
         let inputs = inputs + usize::from(due.is_some());
-        result.map(|()| Progress {
+        result.map(|()| LookaheadProgress {
             now: self.now,
             inputs,
             timers,

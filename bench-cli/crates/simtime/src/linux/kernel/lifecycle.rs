@@ -24,11 +24,11 @@ use crate::platform::procfs::{self, Activity};
 use crate::platform::runtimes::GoRuntime;
 use crate::platform::syscall::table::Profile;
 use crate::platform::syscall::types::Sigaction;
-use crate::platform::tracee::{self, Stop, TraceError};
+use crate::platform::tracee::{self, TraceError, WaitEvent};
 use crate::platform::{image, sys};
 
 /// A process of the program.
-pub struct Process {
+pub struct TracedProcess {
     pub pid: Pid,
     pub parent: Option<Pid>,
     /// The address of the tracer's machine code in this process; see [`Tracee::code`](tracee::Tracee::code).
@@ -51,7 +51,7 @@ pub struct Process {
     pub breakpoints: Option<Rc<RefCell<Breakpoints>>>,
 }
 
-impl Process {
+impl TracedProcess {
     /// Returns the saved disposition of SIGSEGV or SIGTRAP.
     pub fn fault_action(&mut self, signal: i32) -> &mut Option<Sigaction> {
         if signal == libc::SIGTRAP {
@@ -61,8 +61,8 @@ impl Process {
         }
     }
 
-    pub fn new(pid: Pid) -> Process {
-        Process {
+    pub fn new(pid: Pid) -> TracedProcess {
+        TracedProcess {
             pid,
             parent: None,
             code: 0,
@@ -82,7 +82,7 @@ impl Process {
 }
 
 impl Kernel {
-    pub(super) fn add_process(&mut self, process: Process) -> i32 {
+    pub(super) fn add_process(&mut self, process: TracedProcess) -> i32 {
         let id = self.ids.allocate(process.pid);
         self.options.machine.set_owner(id, Some(self.options.index));
         self.processes.push(process);
@@ -112,7 +112,7 @@ impl Kernel {
                 .for_each(|go| go.on_new_thread(child));
             return Ok(Next::Resume(0));
         }
-        let Process {
+        let TracedProcess {
             code,
             segv_action,
             trap_action,
@@ -126,14 +126,14 @@ impl Kernel {
                 Rc::new(RefCell::clone(parent))
             }
         });
-        let id = self.add_process(Process {
+        let id = self.add_process(TracedProcess {
             breakpoints,
             parent: Some(pid),
             code,
             segv_action,
             trap_action,
             descriptors,
-            ..Process::new(child)
+            ..TracedProcess::new(child)
         });
         self.add_thread(Thread {
             affinity,
@@ -235,7 +235,7 @@ impl Kernel {
     /// process's exit completes until the tracer has reaped them.
     pub(super) fn collect_killed_siblings(&mut self, pid: Pid, running: Pid) {
         for tid in self.siblings(pid) {
-            if tid != running && matches!(tracee::try_wait(tid), Some(Stop::Exited(_))) {
+            if tid != running && matches!(tracee::try_wait(tid), Some(WaitEvent::Exited(_))) {
                 self.refusal
                     .iter_mut()
                     .filter(|refusal| refusal.tid == tid)
@@ -384,8 +384,8 @@ impl Kernel {
 fn wait_for_exit(tid: Pid, on_tick: impl Fn()) -> i32 {
     loop {
         match tracee::wait(tid) {
-            Some(Stop::Exited(status)) => return status,
-            Some(Stop::Vanished) => return libc::SIGKILL,
+            Some(WaitEvent::Exited(status)) => return status,
+            Some(WaitEvent::Vanished) => return libc::SIGKILL,
             Some(_) => drop(sys::resume(tid, 0)),
             None => on_tick(),
         }

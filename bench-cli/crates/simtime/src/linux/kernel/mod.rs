@@ -34,12 +34,12 @@ use syscalls::Sysno;
 
 use self::buffering::Buffering;
 use self::ids::Ids;
-pub use self::lifecycle::Process;
+pub use self::lifecycle::TracedProcess;
 use self::progress::BusyPeriod;
 use self::stall_queue::StallQueue;
 pub use self::stops::Next;
 use self::thread::Thread;
-use self::timers::Timer;
+use self::timers::ProcessTimer;
 use self::trace::Trace;
 use self::waking::Waking;
 use super::clock::{Clock, SECOND};
@@ -50,17 +50,17 @@ use super::tracee::{self, TraceError, Tracee};
 use super::watchdog::Watchdog;
 use super::{descriptor, obstacle, runtimes, scm_rights, sys};
 use crate::disk::FileId;
-use crate::{Error, Options, Shortcut, StallEvent, shortcut, trace_folder};
+use crate::{LaunchOptions, Shortcut, SimulationError, StallEvent, shortcut, trace_folder};
 
 /// The simulated kernel of one program.
 pub struct Kernel {
-    pub options: Options,
+    pub options: LaunchOptions,
     pub clock: Clock,
     pub stdio: Stdio,
     /// All threads in order of creation, so a process's main thread comes before its other threads.
     pub threads: Vec<Thread>,
-    pub processes: Vec<Process>,
-    pub timers: Vec<Timer>,
+    pub processes: Vec<TracedProcess>,
+    pub timers: Vec<ProcessTimer>,
     pub ids: Ids,
     /// The source of the program's random bytes. Scheduling decisions do not draw from it.
     pub random: ChaCha8Rng,
@@ -79,7 +79,7 @@ pub struct Kernel {
     pub has_spliced: bool,
     /// How many more stdout writes and file changes the program may make before it is killed.
     pub outputs_left: Option<u64>,
-    pub refusal: Option<Refusal>,
+    pub refusal: Option<RefusedCall>,
     pub stalls: StallQueue,
     pub stall_events: Vec<StallEvent>,
     /// The exit status of the first process.
@@ -114,7 +114,7 @@ pub struct Kernel {
 /// A call that the tracer failed with `ENOSYS` although the real kernel has it. Most programs have a
 /// fallback.
 #[derive(Clone, Copy, Debug)]
-pub struct Refusal {
+pub struct RefusedCall {
     pub call: Sysno,
     pub tid: Pid,
     /// Whether the program has written to stdout since the call failed.
@@ -123,22 +123,23 @@ pub struct Refusal {
 
 impl Kernel {
     /// Starts a program, and holds it before its first instruction.
-    pub fn start(mut command: Command, options: Options) -> Result<Kernel, Error> {
+    pub fn start(mut command: Command, options: LaunchOptions) -> Result<Kernel, SimulationError> {
         crate::ensure_valid_environment()
-            .map_err(|reason| Error::Start(io::Error::other(reason)))?;
+            .map_err(|reason| SimulationError::Start(io::Error::other(reason)))?;
         let trace = options
             .machine
             .open_trace(options.index)
-            .map_err(Error::Start)?
+            .map_err(SimulationError::Start)?
             .map(Trace::new);
         // The size of the environment affects a program's addresses, and so could change the run under inspection.
         command
             .env_remove(shortcut::VARIABLE)
             .env_remove(trace_folder::VARIABLE);
-        obstacle::check_kernel().map_err(Error::NotSimulated)?;
-        let watchdog = Watchdog::current().map_err(|error| Error::Start(error.into()))?;
-        let clock = Clock::new(options.now, options.machine.start_date()).map_err(Error::Start)?;
-        let stdio = Stdio::new(&mut command).map_err(Error::Start)?;
+        obstacle::check_kernel().map_err(SimulationError::NotSimulated)?;
+        let watchdog = Watchdog::current().map_err(|error| SimulationError::Start(error.into()))?;
+        let clock = Clock::new(options.now, options.machine.start_date())
+            .map_err(SimulationError::Start)?;
+        let stdio = Stdio::new(&mut command).map_err(SimulationError::Start)?;
         let is_go = options.machine.allows(Shortcut::GoStdin)
             && runtimes::is_known_go(options.machine.behind_relay(command.get_program().as_ref()));
         let tracks_disk = options.machine.disk().is_some();
@@ -201,9 +202,9 @@ impl Kernel {
         stop.and_then(|_| kernel.attach(profile)).map_err(|error| {
             kernel.kill_process(root);
             match error {
-                TraceError::Unsupported(reason) => Error::NotSimulated(reason),
+                TraceError::Unsupported(reason) => SimulationError::NotSimulated(reason),
                 TraceError::Killed(_) => {
-                    Error::Start(io::Error::other("it was killed as it started"))
+                    SimulationError::Start(io::Error::other("it was killed as it started"))
                 }
             }
         })?;
@@ -221,7 +222,7 @@ impl Kernel {
             self.root,
             events | O::PTRACE_O_TRACESECCOMP | O::PTRACE_O_TRACESYSGOOD | O::PTRACE_O_EXITKILL,
         )?;
-        self.add_process(Process::new(self.root));
+        self.add_process(TracedProcess::new(self.root));
         self.add_thread(Thread::new(self.root, self.root));
         self.load_image(self.root, Some(profile))
     }
@@ -241,11 +242,11 @@ impl Kernel {
         self.find_thread(tid).expect("a live thread")
     }
 
-    pub fn find_process(&mut self, pid: Pid) -> Option<&mut Process> {
+    pub fn find_process(&mut self, pid: Pid) -> Option<&mut TracedProcess> {
         self.processes.iter_mut().find(|process| process.pid == pid)
     }
 
-    pub fn process(&mut self, pid: Pid) -> &mut Process {
+    pub fn process(&mut self, pid: Pid) -> &mut TracedProcess {
         self.find_process(pid).expect("a live process")
     }
 
@@ -306,10 +307,10 @@ impl Drop for Kernel {
     }
 }
 
-fn spawn_error(error: io::Error) -> Error {
+fn spawn_error(error: io::Error) -> SimulationError {
     match error.raw_os_error().map(Errno::from_raw) {
-        Some(sys::PTRACE_REFUSED) => Error::NotSimulated(obstacle::to_ptrace()),
-        Some(sys::PTRACE_MISSING) => Error::NotSimulated(obstacle::EMULATION.to_owned()),
-        _ => Error::Start(error),
+        Some(sys::PTRACE_REFUSED) => SimulationError::NotSimulated(obstacle::to_ptrace()),
+        Some(sys::PTRACE_MISSING) => SimulationError::NotSimulated(obstacle::EMULATION.to_owned()),
+        _ => SimulationError::Start(error),
     }
 }

@@ -8,11 +8,11 @@ use super::thread::{Resume, State, Thread, Wait};
 use super::trace::Trace;
 use crate::mix;
 use crate::platform::clock::NEVER;
-use crate::platform::descriptor::{self, Watch};
+use crate::platform::descriptor::{self, WatchedDescriptor};
 use crate::platform::runtimes;
 use crate::platform::stdio::PIPE_CAPACITY;
 use crate::platform::tracee::TraceError;
-use crate::{Error, Schedule};
+use crate::{Schedule, SimulationError};
 
 /// One in this many decisions picks a random runnable thread instead of the first, as a multicore machine
 /// might.
@@ -24,7 +24,7 @@ const OUTPUT_RESOLUTION: u64 = 16_000;
 
 impl Kernel {
     /// Runs threads, one at a time, until none is runnable and nothing more is due at `now`.
-    pub fn run(&mut self, now: u64) -> Result<(), Error> {
+    pub fn run(&mut self, now: u64) -> Result<(), SimulationError> {
         if let Err(error) = self.run_until_idle(now) {
             self.trace_event(self.root, format_args!("--- not simulated: {error}"));
             return Err(error);
@@ -32,10 +32,10 @@ impl Kernel {
         self.trace
             .as_ref()
             .map_or(Ok(()), Trace::ensure_written)
-            .map_err(Error::Start)
+            .map_err(SimulationError::Start)
     }
 
-    fn run_until_idle(&mut self, now: u64) -> Result<(), Error> {
+    fn run_until_idle(&mut self, now: u64) -> Result<(), SimulationError> {
         if now > self.now {
             (self.now, self.decisions) = (now, 0);
         }
@@ -45,14 +45,17 @@ impl Kernel {
         }
         if self.has_urgent_thread() && self.busy.is_long() {
             // Threads that keep each other busy must not starve timers and input.
-            self.poll_descriptors().map_err(Error::NotSimulated)?;
+            self.poll_descriptors()
+                .map_err(SimulationError::NotSimulated)?;
             while self.expire_next() {}
         }
         loop {
-            self.ensure_progress().map_err(Error::NotSimulated)?;
+            self.ensure_progress()
+                .map_err(SimulationError::NotSimulated)?;
             self.dispatch_signals();
             if !self.has_urgent_thread() {
-                self.poll_descriptors().map_err(Error::NotSimulated)?;
+                self.poll_descriptors()
+                    .map_err(SimulationError::NotSimulated)?;
                 self.retry_waiters();
                 if !self.has_urgent_thread() && self.expire_next() {
                     continue;
@@ -60,7 +63,9 @@ impl Kernel {
             }
             if self.is_preempted() {
                 // Collect the output before pausing the program, since its threads will not block.
-                return self.poll_descriptors().map_err(Error::NotSimulated);
+                return self
+                    .poll_descriptors()
+                    .map_err(SimulationError::NotSimulated);
             }
             let Some(tid) = self.pick() else { break };
             let pid = self.thread(tid).pid;
@@ -69,7 +74,9 @@ impl Kernel {
             match result {
                 Ok(()) => {}
                 Err(TraceError::Killed(status)) => self.on_killed(pid, tid, status),
-                Err(TraceError::Unsupported(reason)) => return Err(Error::NotSimulated(reason)),
+                Err(TraceError::Unsupported(reason)) => {
+                    return Err(SimulationError::NotSimulated(reason));
+                }
             }
         }
         self.on_idle();
@@ -217,7 +224,7 @@ impl Kernel {
                 .threads
                 .iter()
                 .flat_map(Thread::watches)
-                .map(Watch::request);
+                .map(WatchedDescriptor::request);
             if self.has_only_buffered() {
                 results.clear();
                 results.resize(pipes.len() + watches.count(), false);

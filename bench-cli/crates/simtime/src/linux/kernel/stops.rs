@@ -16,7 +16,7 @@ use crate::platform::procfs::{self, Activity};
 use crate::platform::slowdown::scaled;
 use crate::platform::syscall::types::{RESTART_CODES, Siginfo};
 use crate::platform::syscall::{self, table};
-use crate::platform::tracee::{self, MAX_SLEEP, Stop, TraceError};
+use crate::platform::tracee::{self, MAX_SLEEP, TraceError, WaitEvent};
 use crate::platform::{runtimes, sys};
 
 /// How many watchdog ticks come early for a thread that is about to block.
@@ -54,7 +54,7 @@ impl Kernel {
                 .and_then(|()| self.wait_for_stop(pid, tid));
             self.catch_up_with_wakes(tid);
             let mut stop = stop?;
-            while stop == Some(Stop::Signal(libc::SIGTRAP)) {
+            while stop == Some(WaitEvent::Signal(libc::SIGTRAP)) {
                 match self.on_trap(tid)? {
                     Trap::Foreign => break,
                     Trap::Stalled => {
@@ -67,7 +67,7 @@ impl Kernel {
                 stop = self.wait_for_stop(pid, tid)?;
             }
             self.end_buffering();
-            if stop == Some(Stop::Vanished) && tid != pid {
+            if stop == Some(WaitEvent::Vanished) && tid != pid {
                 stop = Some(tracee::expect_stop(pid)?);
                 self.become_leader(tid);
                 tid = pid;
@@ -102,32 +102,32 @@ impl Kernel {
         Ok(Next::Resume(0))
     }
 
-    fn on_stop(&mut self, tid: Pid, stop: Stop) -> Result<Next, TraceError> {
+    fn on_stop(&mut self, tid: Pid, stop: WaitEvent) -> Result<Next, TraceError> {
         self.count_stop();
         match stop {
-            Stop::Seccomp => {
+            WaitEvent::Seccomp => {
                 self.thread(tid).call = Some(PendingCall::new(Registers::get(tid)?));
                 syscall::handle(self, tid)
             }
-            Stop::Clone | Stop::Vfork => self.on_clone(tid, stop == Stop::Vfork),
-            Stop::Exec => self.on_exec(tid),
-            Stop::Signal(libc::SIGSTOP) if self.thread(tid).interrupted_call.is_some() => {
+            WaitEvent::Clone | WaitEvent::Vfork => self.on_clone(tid, stop == WaitEvent::Vfork),
+            WaitEvent::Exec => self.on_exec(tid),
+            WaitEvent::Signal(libc::SIGSTOP) if self.thread(tid).interrupted_call.is_some() => {
                 self.take_over_call(tid)
             }
-            Stop::Signal(signal) => self.on_signal(tid, signal),
-            Stop::Exited(status) => {
+            WaitEvent::Signal(signal) => self.on_signal(tid, signal),
+            WaitEvent::Exited(status) => {
                 self.on_thread_exit(tid, status);
                 Ok(Next::Schedule)
             }
-            Stop::Vanished => Err(TraceError::Killed(None)),
-            Stop::Syscall => Ok(Next::Resume(0)),
+            WaitEvent::Vanished => Err(TraceError::Killed(None)),
+            WaitEvent::Syscall => Ok(Next::Resume(0)),
         }
     }
 
     /// Waits for the running thread's next ptrace-stop. At each watchdog tick, checks whether the thread
     /// hangs. Returns `None` if it is a main thread that exited before the others, which `waitpid` does not
     /// report.
-    fn wait_for_stop(&mut self, pid: Pid, tid: Pid) -> Result<Option<Stop>, TraceError> {
+    fn wait_for_stop(&mut self, pid: Pid, tid: Pid) -> Result<Option<WaitEvent>, TraceError> {
         let (mut computing_since, mut asleep_since) = (None::<Duration>, None::<Instant>);
         let mut hurries = if runtimes::is_about_to_block(self, pid) {
             MAX_HURRIES

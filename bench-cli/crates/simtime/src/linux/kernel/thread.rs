@@ -6,7 +6,7 @@ use super::polling::PollCount;
 use crate::disk::FileId;
 use crate::platform::arch::Registers;
 use crate::platform::clock::NEVER;
-use crate::platform::descriptor::Watch;
+use crate::platform::descriptor::WatchedDescriptor;
 use crate::platform::syscall::types::Sigset;
 
 /// The affinity mask of the simulated machine's two CPUs. With only one, many runtimes would start a single
@@ -84,7 +84,7 @@ pub enum Resume {
 pub enum Wait {
     Nothing,
     Futex(FutexWait),
-    Descriptors(Vec<Watch>),
+    Descriptors(Vec<WatchedDescriptor>),
     /// A state change of a child process.
     Child,
     /// One of these signals becomes pending, even if it is blocked.
@@ -187,7 +187,7 @@ impl Thread {
         matches!(self.state, State::Runnable(_))
     }
 
-    pub fn watches(&self) -> &[Watch] {
+    pub fn watches(&self) -> &[WatchedDescriptor] {
         match &self.state {
             State::Blocked(Wait::Descriptors(watches)) => watches,
             _ => &[],

@@ -11,7 +11,7 @@ use rustix::time::{Itimerspec, TimerfdTimerFlags, Timespec, timerfd_gettime, tim
 
 use super::Kernel;
 use crate::platform::clock::NEVER;
-use crate::platform::syscall::types::{Clock, Siginfo};
+use crate::platform::syscall::types::{ClockSource, Siginfo};
 use crate::platform::{descriptor, procfs, sys};
 
 /// How long a POSIX timer's next expiration may be postponed while its signal is pending, in nanoseconds.
@@ -19,9 +19,9 @@ use crate::platform::{descriptor, procfs, sys};
 const MAX_DEFERRAL: u64 = 10_000_000;
 
 #[derive(Debug)]
-pub struct Timer {
+pub struct ProcessTimer {
     pub pid: Pid,
-    pub clock: Clock,
+    pub clock: ClockSource,
     pub notification: Notification,
     /// The simulated time of the next expiration, or [`NEVER`] while the timer is disarmed.
     pub expires: u64,
@@ -64,9 +64,9 @@ pub struct PosixTimer {
     pub last_overrun: u32,
 }
 
-impl Timer {
-    pub fn new(pid: Pid, clock: Clock, notification: Notification) -> Timer {
-        Timer {
+impl ProcessTimer {
+    pub fn new(pid: Pid, clock: ClockSource, notification: Notification) -> ProcessTimer {
+        ProcessTimer {
             pid,
             clock,
             notification,
@@ -162,7 +162,7 @@ impl Kernel {
 
     /// Returns a copy of a timerfd, unless all its descriptors have been closed.
     fn timerfd(&mut self, index: usize) -> Option<Rc<OwnedFd>> {
-        let Timer {
+        let ProcessTimer {
             pid,
             notification: Notification::File { id, fd },
             ..
@@ -193,13 +193,13 @@ impl Kernel {
     pub fn add_timerfd(
         &mut self,
         pid: Pid,
-        clock: Clock,
+        clock: ClockSource,
         fd: i32,
         file: &OwnedFd,
     ) -> nix::Result<()> {
         // If this file descriptor belonged to a timerfd that has since been closed, forget that timer. A
         // disarmed timer never expires, so nothing else would remove it.
-        let is_replaced = |timer: &Timer| {
+        let is_replaced = |timer: &ProcessTimer| {
             timer.pid == pid
                 && matches!(timer.notification, Notification::File { fd: old, .. } if old == fd)
         };
@@ -224,7 +224,7 @@ impl Kernel {
         };
         timerfd_settime(file, TimerfdTimerFlags::empty(), &setting).map_err(descriptor::errno)?;
         self.timers
-            .push(Timer::new(pid, clock, Notification::File { id, fd }));
+            .push(ProcessTimer::new(pid, clock, Notification::File { id, fd }));
         Ok(())
     }
 
@@ -315,10 +315,14 @@ mod tests {
 
     #[test]
     fn a_periodic_timer_counts_missed_expirations_and_keeps_its_phase() {
-        let mut timer = Timer {
+        let mut timer = ProcessTimer {
             expires: 100,
             interval: 30,
-            ..Timer::new(Pid::from_raw(1), Clock::Monotonic, Notification::Alarm)
+            ..ProcessTimer::new(
+                Pid::from_raw(1),
+                ClockSource::Monotonic,
+                Notification::Alarm,
+            )
         };
         assert_eq!((timer.forward(100), timer.expires), (1, 130));
         assert_eq!((timer.forward(225), timer.setting(225)), (4, (30, 25)));

@@ -16,7 +16,7 @@ use crate::platform::arch::Registers;
 use crate::platform::memory::Memory;
 use crate::platform::sys;
 use crate::platform::syscall::format;
-use crate::platform::tracee::{self, Stop};
+use crate::platform::tracee::{self, WaitEvent};
 
 /// The event messages of the two kinds of syscall-stop, since Linux 5.3.
 const SYSCALL_ENTRY: i64 = 1;
@@ -77,10 +77,10 @@ impl Kernel {
     }
 
     /// Like [`tracee::wait`], but records and skips the stops that only the trace needs.
-    pub(super) fn wait_and_trace(&mut self, tid: Pid) -> Option<Stop> {
+    pub(super) fn wait_and_trace(&mut self, tid: Pid) -> Option<WaitEvent> {
         loop {
             let stop = tracee::wait(tid);
-            if stop != Some(Stop::Syscall) || self.trace.is_none() {
+            if stop != Some(WaitEvent::Syscall) || self.trace.is_none() {
                 return stop;
             }
             // If a request fails, the thread has been killed, which the next wait reports.

@@ -8,7 +8,7 @@ use std::ops::Range;
 
 use object::{Object as _, ObjectSection as _, ReadCache};
 
-use super::pclntab::{Function, Pclntab};
+use super::pclntab::{GoFunction, Pclntab};
 
 /// Where `moduledata` may be, depending on the version of Go.
 const MODULE_SECTIONS: [&str; 2] = [".go.module", ".noptrdata"];
@@ -128,7 +128,7 @@ impl<'a> InlineTrees<'a> {
     fn field(
         &self,
         table: &Pclntab,
-        function: &Function,
+        function: &GoFunction,
         index: i32,
         offset: usize,
     ) -> Option<u32> {
@@ -139,7 +139,7 @@ impl<'a> InlineTrees<'a> {
     }
 
     /// Returns the address of an instruction whose source position is that of an inlined call.
-    pub fn call_site(&self, table: &Pclntab, function: &Function, index: i32) -> Option<u64> {
+    pub fn call_site(&self, table: &Pclntab, function: &GoFunction, index: i32) -> Option<u64> {
         let parent = self.field(table, function, index, self.layout.parent_pc)?;
         Some(function.range.start + u64::from(parent))
             .filter(|address| function.range.contains(address))

@@ -39,8 +39,8 @@ use super::kernel::thread::{State, Thread, Wait};
 use super::memory::{Memory, PAGE_SIZE, Ptr};
 use super::procfs;
 use super::syscall::table::Profile;
-use super::syscall::{Call, SyscallError};
-use crate::{Machine, Options, Shortcut};
+use super::syscall::{SyscallError, SystemCall};
+use crate::{LaunchOptions, Machine, Shortcut};
 
 /// How many stack frames of a system call are searched for a known function of the Go runtime.
 const MAX_FRAMES: usize = 6;
@@ -58,7 +58,7 @@ const ENVIRONMENT: [(&str, &str); 3] = [
 ];
 
 /// Adds the variables of [`ENVIRONMENT`], and `GODEBUG` for [`STACK_SIZE`], unless the user has set them.
-pub fn set_environment(command: &mut Command, options: &Options) {
+pub fn set_environment(command: &mut Command, options: &LaunchOptions) {
     let executable = options.machine.behind_relay(command.get_program().as_ref());
     // Each garbage collection would otherwise replace `STACK_SIZE`.
     let has_stack_size = options.machine.allows(Shortcut::GoStack)
@@ -200,7 +200,7 @@ pub fn is_about_to_block(kernel: &mut Kernel, pid: Pid) -> bool {
 }
 
 /// Remembers the epoll file descriptor of Go's network poller, if this `epoll_wait` comes from that poller.
-pub fn on_epoll_wait(call: &mut Call) {
+pub fn on_epoll_wait(call: &mut SystemCall) {
     let (registers, memory) = (call.registers, Memory(call.tid));
     if let Some(go) = call
         .process()
@@ -216,7 +216,7 @@ pub fn on_epoll_wait(call: &mut Call) {
 }
 
 /// Notes that a call closes or replaces descriptor `fd` and perhaps later ones, or changes its flags.
-pub fn on_descriptor_change(call: &mut Call, fd: u32) {
+pub fn on_descriptor_change(call: &mut SystemCall, fd: u32) {
     if let Some(go) = &mut call.process().go
         && fd <= 2
     {
@@ -226,7 +226,7 @@ pub fn on_descriptor_change(call: &mut Call, fd: u32) {
 
 /// Notes that a call reads or sets the status flags of `fd`. The `os` package does so for descriptor 0, and then
 /// for 1. Any later call for descriptor 0 is the program's own, as in `os.NewFile` or `syscall.SetNonblock`.
-pub fn on_status_flags(call: &mut Call, fd: i32) {
+pub fn on_status_flags(call: &mut SystemCall, fd: i32) {
     let Some(go) = &mut call.process().go else {
         return;
     };
@@ -238,7 +238,7 @@ pub fn on_status_flags(call: &mut Call, fd: i32) {
 
 /// Returns the flags to add to the result of `fcntl(fd, F_GETFL)`. A Go program's first query about stdin
 /// comes from its `os` package, and gets `O_NONBLOCK` so that Go waits for stdin with epoll.
-pub fn extra_status_flags(call: &mut Call, fd: i32) -> i32 {
+pub fn extra_status_flags(call: &mut SystemCall, fd: i32) -> i32 {
     match &mut call.process().go {
         Some(go) if fd == 0 && go.stdin == Stdin::Untouched => {
             go.stdin = Stdin::Registered;
@@ -249,7 +249,7 @@ pub fn extra_status_flags(call: &mut Call, fd: i32) -> i32 {
 }
 
 /// Handles a read of standard input that is about to block. Returns whether the descriptor is non-blocking now.
-pub fn on_blocking_stdin_read(call: &mut Call) -> Result<bool, SyscallError> {
+pub fn on_blocking_stdin_read(call: &mut SystemCall) -> Result<bool, SyscallError> {
     let (registers, memory) = (call.registers, Memory(call.tid));
     if let Some(go) = call
         .process()
@@ -277,7 +277,7 @@ pub fn on_blocking_stdin_read(call: &mut Call) -> Result<bool, SyscallError> {
 
 /// Adds the seccomp filter for non-Go programs, which traces reads of stdin. Otherwise each blocking read
 /// would go unnoticed until the next watchdog tick.
-fn trace_stdin_reads(call: &mut Call) -> Result<(), SyscallError> {
+fn trace_stdin_reads(call: &mut SystemCall) -> Result<(), SyscallError> {
     let address = call.tracee.scratch::<u8>(&[])?.0;
     let arguments = filter::write(
         Profile {

@@ -128,7 +128,7 @@ pub struct Pclntab<'a> {
     entries: usize,
 }
 
-pub struct Function<'a> {
+pub struct GoFunction<'a> {
     pub name: &'a [u8],
     pub range: Range<u64>,
     /// The offset of the runtime's `_func`.
@@ -190,7 +190,7 @@ impl<'a> Pclntab<'a> {
             .map(CStr::to_bytes)
     }
 
-    pub fn functions(&self) -> impl Iterator<Item = Function<'a>> {
+    pub fn functions(&self) -> impl Iterator<Item = GoFunction<'a>> {
         (self.entries..)
             .step_by(8)
             .take(self.count)
@@ -198,7 +198,7 @@ impl<'a> Pclntab<'a> {
                 let record = self.entries + self.word(entry + 4)?;
                 let range =
                     self.text + self.word(entry)? as u64..self.text + self.word(entry + 8)? as u64;
-                Some(Function {
+                Some(GoFunction {
                     name: self.string(self.names + self.word(record + NAME)?)?,
                     range,
                     record,
@@ -207,7 +207,7 @@ impl<'a> Pclntab<'a> {
     }
 
     /// Returns the source file of each stretch of a function. Inlined code has its own file.
-    pub fn files(&self, function: &Function) -> Vec<(Range<u64>, &'a [u8])> {
+    pub fn files(&self, function: &GoFunction) -> Vec<(Range<u64>, &'a [u8])> {
         let file = |(range, index)| {
             let index = self.word(function.record + UNIT)? + usize::try_from(index).ok()?;
             Some((
@@ -222,12 +222,12 @@ impl<'a> Pclntab<'a> {
             .collect()
     }
 
-    pub fn lines(&self, function: &Function) -> Vec<(Range<u64>, i32)> {
+    pub fn lines(&self, function: &GoFunction) -> Vec<(Range<u64>, i32)> {
         self.decode(function, PCLN).unwrap_or_default()
     }
 
     /// Returns the index of the inlined call to which each stretch belongs, or -1.
-    pub fn inlined_calls(&self, function: &Function) -> Vec<(Range<u64>, i32)> {
+    pub fn inlined_calls(&self, function: &GoFunction) -> Vec<(Range<u64>, i32)> {
         let has_table = self.word(function.record + PCDATA_COUNT) > Some(PCDATA_INLINE_INDEX);
         let field = self.record_size() + 4 * PCDATA_INLINE_INDEX;
         has_table
@@ -237,7 +237,7 @@ impl<'a> Pclntab<'a> {
     }
 
     /// Returns the offset of a function's inlined calls from `moduledata.gofunc`.
-    pub fn inline_tree(&self, function: &Function) -> Option<usize> {
+    pub fn inline_tree(&self, function: &GoFunction) -> Option<usize> {
         let end = function.record + self.record_size();
         self.bytes
             .get(end - 1)
@@ -261,7 +261,7 @@ impl<'a> Pclntab<'a> {
     }
 
     /// Decodes pairs of varints: a zigzag-encoded change of the value, and the length of its stretch.
-    fn decode(&self, function: &Function, field: usize) -> Option<Vec<(Range<u64>, i32)>> {
+    fn decode(&self, function: &GoFunction, field: usize) -> Option<Vec<(Range<u64>, i32)>> {
         let offset = self
             .word(function.record + field)
             .filter(|offset| *offset != 0)?;

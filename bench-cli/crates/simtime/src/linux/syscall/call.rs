@@ -12,9 +12,9 @@ use super::types::{Pollfd, Sigset};
 use super::{Action, SyscallError, SyscallResult, unsupported};
 use crate::platform::arch::Registers;
 use crate::platform::clock::NEVER;
-use crate::platform::descriptor::{self, Watch};
+use crate::platform::descriptor::{self, WatchedDescriptor};
 use crate::platform::kernel::thread::{PendingCall, State, Thread, Wait};
-use crate::platform::kernel::{Kernel, Process};
+use crate::platform::kernel::{Kernel, TracedProcess};
 use crate::platform::memory::{Memory, Ptr};
 use crate::platform::tracee::{Tracee, call_name};
 
@@ -22,7 +22,7 @@ use crate::platform::tracee::{Tracee, call_name};
 const MAX_ERRNO: i64 = 4095;
 
 /// The system call that the running thread is making.
-pub struct Call<'a> {
+pub struct SystemCall<'a> {
     pub kernel: &'a mut Kernel,
     pub tid: Pid,
     pub pid: Pid,
@@ -42,8 +42,8 @@ pub enum Wakeup {
 /// A descriptor, and the events that end a wait for it.
 pub type Interest = (i32, PollFlags);
 
-impl<'a> Call<'a> {
-    pub fn new(kernel: &'a mut Kernel, tid: Pid) -> Call<'a> {
+impl<'a> SystemCall<'a> {
+    pub fn new(kernel: &'a mut Kernel, tid: Pid) -> SystemCall<'a> {
         let tracee = kernel.tracee(tid);
         let thread = kernel.thread(tid);
         let call = thread.call.as_mut().expect("a pending call");
@@ -54,7 +54,7 @@ impl<'a> Call<'a> {
         {
             call.deadline = Some(deadline);
         }
-        Call {
+        SystemCall {
             pid: thread.pid,
             kernel,
             tid,
@@ -76,7 +76,7 @@ impl<'a> Call<'a> {
         self.kernel.thread(self.tid)
     }
 
-    pub fn process(&mut self) -> &mut Process {
+    pub fn process(&mut self) -> &mut TracedProcess {
         self.kernel.process(self.pid)
     }
 
@@ -183,7 +183,7 @@ impl<'a> Call<'a> {
         self.wait_until(deadline, deadline, condition)
     }
 
-    /// Like [`Call::wait`], but also wakes the thread at `retry_at` to try the system call again.
+    /// Like [`SystemCall::wait`], but also wakes the thread at `retry_at` to try the system call again.
     pub fn wait_until(
         &mut self,
         deadline: u64,
@@ -221,11 +221,11 @@ impl<'a> Call<'a> {
         self.copy_all(interests).map(Wait::Descriptors)
     }
 
-    fn copy_all(&mut self, interests: &[Interest]) -> Result<Vec<Watch>, SyscallError> {
+    fn copy_all(&mut self, interests: &[Interest]) -> Result<Vec<WatchedDescriptor>, SyscallError> {
         interests
             .iter()
             .map(|&(fd, events)| {
-                Ok(Watch {
+                Ok(WatchedDescriptor {
                     file: self.descriptor(fd)?,
                     events,
                 })
@@ -243,9 +243,9 @@ impl<'a> Call<'a> {
             return self.poll_in_tracee(interests);
         }
         match self.copy_all(interests) {
-            Ok(watches) => {
-                Ok(descriptor::ready(watches.iter().map(Watch::request)).contains(&true))
-            }
+            Ok(watches) => Ok(
+                descriptor::ready(watches.iter().map(WatchedDescriptor::request)).contains(&true),
+            ),
             Err(SyscallError::Failed(_)) => Ok(true),
             Err(error) => Err(error),
         }

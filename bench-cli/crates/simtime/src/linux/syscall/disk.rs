@@ -9,14 +9,17 @@ use nix::libc;
 use syscalls::Sysno;
 
 use super::file::{count_output, resolve};
-use super::{Action, Call, SyscallResult};
+use super::{Action, SyscallResult, SystemCall};
 use crate::disk::FileId;
 use crate::disk::{Disk, Edit};
 use crate::platform::memory::Ptr;
 use crate::platform::procfs;
 
 /// Calls `action` with the disk and the index of the calling program.
-pub(super) fn with_disk<T>(call: &Call, action: impl FnOnce(&mut Disk, usize) -> T) -> Option<T> {
+pub(super) fn with_disk<T>(
+    call: &SystemCall,
+    action: impl FnOnce(&mut Disk, usize) -> T,
+) -> Option<T> {
     let options = &call.kernel.options;
     options
         .machine
@@ -25,18 +28,18 @@ pub(super) fn with_disk<T>(call: &Call, action: impl FnOnce(&mut Disk, usize) ->
 }
 
 /// Executes the call, and `action` if it succeeds.
-fn on_success(call: &mut Call, action: impl FnOnce(&mut Disk, usize, u64)) -> SyscallResult {
+fn on_success(call: &mut SystemCall, action: impl FnOnce(&mut Disk, usize, u64)) -> SyscallResult {
     let result = call.execute()?;
     with_disk(call, |disk, program| action(disk, program, call.now()));
     Ok(Action::Return(result))
 }
 
-pub(super) fn awaits_tear(call: &Call) -> bool {
+pub(super) fn awaits_tear(call: &SystemCall) -> bool {
     with_disk(call, |disk, program| disk.awaits_tear(program)) == Some(true)
 }
 
 /// Kills the program if its crash point waits for a write that can tear, and `tears` finds one.
-fn is_torn(call: &mut Call, tears: impl FnOnce(&mut Disk) -> bool) -> bool {
+fn is_torn(call: &mut SystemCall, tears: impl FnOnce(&mut Disk) -> bool) -> bool {
     let is_due = call.kernel.outputs_left == Some(0) && awaits_tear(call);
     let is_torn = is_due && with_disk(call, |disk, _| tears(disk)) == Some(true);
     if is_torn {
@@ -46,24 +49,24 @@ fn is_torn(call: &mut Call, tears: impl FnOnce(&mut Disk) -> bool) -> bool {
     is_torn
 }
 
-pub(super) fn watch(call: &Call, path: &Path) -> Option<FileId> {
+pub(super) fn watch(call: &SystemCall, path: &Path) -> Option<FileId> {
     with_disk(call, |disk, program| disk.watch(program, path))?
 }
 
-pub(super) fn record(call: &Call, file: FileId, edit: Edit) {
+pub(super) fn record(call: &SystemCall, file: FileId, edit: Edit) {
     with_disk(call, |disk, program| {
         disk.edit(program, file, call.now(), edit)
     });
 }
 
-pub(super) fn read(call: &Call, fd: i32) {
+pub(super) fn read(call: &SystemCall, fd: i32) {
     with_disk(call, |disk, _| {
         disk.read(|| procfs::descriptor_path(call.tid, fd), false)
     });
 }
 
 /// Prepares for writes to `fd` that the model does not see, or whose range it does not know.
-pub(super) fn expose(call: &Call, fd: i32) {
+pub(super) fn expose(call: &SystemCall, fd: i32) {
     with_disk(call, |disk, program| {
         let (path, (_, flags)) = (
             procfs::descriptor_path(call.tid, fd),
@@ -79,7 +82,7 @@ pub(super) fn expose(call: &Call, fd: i32) {
 }
 
 /// Executes a call that changes the file behind `fd`. The model notices by itself if it has missed a change.
-pub(super) fn modify(call: &mut Call, fd: i32) -> SyscallResult {
+pub(super) fn modify(call: &mut SystemCall, fd: i32) -> SyscallResult {
     let (path, arguments) = (
         procfs::descriptor_path(call.tid, fd),
         call.registers.arguments(),
@@ -129,7 +132,7 @@ pub(super) fn modify(call: &mut Call, fd: i32) -> SyscallResult {
     Ok(Action::Return(count))
 }
 
-fn resize(call: &mut Call, file: FileId, path: &Path) -> SyscallResult {
+fn resize(call: &mut SystemCall, file: FileId, path: &Path) -> SyscallResult {
     on_success(call, |disk, program, now| {
         if let Ok(metadata) = path.metadata() {
             disk.edit(program, file, now, Edit::Resize(metadata.len() as usize));
@@ -137,7 +140,7 @@ fn resize(call: &mut Call, file: FileId, path: &Path) -> SyscallResult {
     })
 }
 
-pub fn fallocate(call: &mut Call, fd: i32, mode: i32) -> SyscallResult {
+pub fn fallocate(call: &mut SystemCall, fd: i32, mode: i32) -> SyscallResult {
     let path = procfs::descriptor_path(call.tid, fd);
     let Some(file) = watch(call, &path) else {
         return Ok(Action::Native);
@@ -152,7 +155,7 @@ pub fn fallocate(call: &mut Call, fd: i32, mode: i32) -> SyscallResult {
     resize(call, file, &path)
 }
 
-pub fn truncate(call: &mut Call, pathname: Ptr<u8>) -> SyscallResult {
+pub fn truncate(call: &mut SystemCall, pathname: Ptr<u8>) -> SyscallResult {
     if let Action::Gone = count_output(call)? {
         return Ok(Action::Gone);
     }
@@ -162,7 +165,7 @@ pub fn truncate(call: &mut Call, pathname: Ptr<u8>) -> SyscallResult {
 
 /// Handles an `mmap` with `MAP_SHARED`.
 pub fn mmap(
-    call: &mut Call,
+    call: &mut SystemCall,
     _addr: u64,
     _length: u64,
     prot: i32,
@@ -193,7 +196,7 @@ pub fn mmap(
     Ok(Action::Native)
 }
 
-pub fn msync(call: &mut Call, addr: u64, length: u64, flags: i32) -> SyscallResult {
+pub fn msync(call: &mut SystemCall, addr: u64, length: u64, flags: i32) -> SyscallResult {
     if flags & libc::MS_SYNC == 0 {
         return Ok(Action::Native);
     }
@@ -217,7 +220,7 @@ pub fn msync(call: &mut Call, addr: u64, length: u64, flags: i32) -> SyscallResu
 }
 
 /// Handles `fsync` and `fdatasync`. They count as outputs, so that the power can fail between a write and its sync.
-pub fn fsync(call: &mut Call, fd: i32) -> SyscallResult {
+pub fn fsync(call: &mut SystemCall, fd: i32) -> SyscallResult {
     if let Action::Gone = count_output(call)? {
         return Ok(Action::Gone);
     }
@@ -225,12 +228,12 @@ pub fn fsync(call: &mut Call, fd: i32) -> SyscallResult {
     on_success(call, |disk, program, _| disk.sync(program, &path))
 }
 
-pub fn sync(call: &mut Call) -> SyscallResult {
+pub fn sync(call: &mut SystemCall) -> SyscallResult {
     with_disk(call, |disk, program| disk.sync_device(program, None));
     Ok(Action::Native)
 }
 
-pub fn syncfs(call: &mut Call, fd: i32) -> SyscallResult {
+pub fn syncfs(call: &mut SystemCall, fd: i32) -> SyscallResult {
     let Ok(file) = procfs::descriptor_path(call.tid, fd).metadata() else {
         return Ok(Action::Native);
     };
@@ -240,14 +243,14 @@ pub fn syncfs(call: &mut Call, fd: i32) -> SyscallResult {
 }
 
 /// Returns the canonical path of a directory entry, if the machine can lose power.
-fn entry(call: &Call, dirfd: i32, pathname: Ptr<u8>) -> Option<PathBuf> {
+fn entry(call: &SystemCall, dirfd: i32, pathname: Ptr<u8>) -> Option<PathBuf> {
     with_disk(call, |_, _| ())?;
     let path = resolve(call, dirfd, &call.memory().read_path(pathname).ok()?);
     Some(path.parent()?.canonicalize().ok()?.join(path.file_name()?))
 }
 
 /// Records a new directory.
-pub(super) fn on_mkdir(call: &Call, dirfd: i32, pathname: Ptr<u8>) {
+pub(super) fn on_mkdir(call: &SystemCall, dirfd: i32, pathname: Ptr<u8>) {
     let Some(path) = entry(call, dirfd, pathname) else {
         return;
     };
@@ -258,7 +261,12 @@ pub(super) fn on_mkdir(call: &Call, dirfd: i32, pathname: Ptr<u8>) {
     });
 }
 
-pub fn symlinkat(call: &mut Call, _target: u64, newdirfd: i32, linkpath: Ptr<u8>) -> SyscallResult {
+pub fn symlinkat(
+    call: &mut SystemCall,
+    _target: u64,
+    newdirfd: i32,
+    linkpath: Ptr<u8>,
+) -> SyscallResult {
     let Some(path) = entry(call, newdirfd, linkpath) else {
         return Ok(Action::Native);
     };
@@ -268,7 +276,7 @@ pub fn symlinkat(call: &mut Call, _target: u64, newdirfd: i32, linkpath: Ptr<u8>
 }
 
 pub fn linkat(
-    call: &mut Call,
+    call: &mut SystemCall,
     _olddirfd: i32,
     oldpath: u64,
     newdirfd: i32,
@@ -279,11 +287,11 @@ pub fn linkat(
 
 /// Handles `link` and `symlink`.
 #[cfg(target_arch = "x86_64")]
-pub fn link(call: &mut Call, oldpath: u64, newpath: Ptr<u8>) -> SyscallResult {
+pub fn link(call: &mut SystemCall, oldpath: u64, newpath: Ptr<u8>) -> SyscallResult {
     symlinkat(call, oldpath, libc::AT_FDCWD, newpath)
 }
 
-fn remove(call: &mut Call, dirfd: i32, pathname: Ptr<u8>) -> SyscallResult {
+fn remove(call: &mut SystemCall, dirfd: i32, pathname: Ptr<u8>) -> SyscallResult {
     super::file::record_move(call, dirfd, pathname);
     let Some(path) = entry(call, dirfd, pathname) else {
         return Ok(Action::Native);
@@ -297,7 +305,7 @@ fn remove(call: &mut Call, dirfd: i32, pathname: Ptr<u8>) -> SyscallResult {
     })
 }
 
-pub fn unlinkat(call: &mut Call, dirfd: i32, pathname: Ptr<u8>) -> SyscallResult {
+pub fn unlinkat(call: &mut SystemCall, dirfd: i32, pathname: Ptr<u8>) -> SyscallResult {
     match count_output(call)? {
         Action::Native => remove(call, dirfd, pathname),
         gone => Ok(gone),
@@ -305,17 +313,17 @@ pub fn unlinkat(call: &mut Call, dirfd: i32, pathname: Ptr<u8>) -> SyscallResult
 }
 
 #[cfg(target_arch = "x86_64")]
-pub fn unlink(call: &mut Call, pathname: Ptr<u8>) -> SyscallResult {
+pub fn unlink(call: &mut SystemCall, pathname: Ptr<u8>) -> SyscallResult {
     unlinkat(call, libc::AT_FDCWD, pathname)
 }
 
 #[cfg(target_arch = "x86_64")]
-pub fn rmdir(call: &mut Call, pathname: Ptr<u8>) -> SyscallResult {
+pub fn rmdir(call: &mut SystemCall, pathname: Ptr<u8>) -> SyscallResult {
     remove(call, libc::AT_FDCWD, pathname)
 }
 
 pub fn renameat(
-    call: &mut Call,
+    call: &mut SystemCall,
     olddirfd: i32,
     oldpath: Ptr<u8>,
     newdirfd: i32,
@@ -346,6 +354,6 @@ pub fn renameat(
 }
 
 #[cfg(target_arch = "x86_64")]
-pub fn rename(call: &mut Call, oldpath: Ptr<u8>, newpath: Ptr<u8>) -> SyscallResult {
+pub fn rename(call: &mut SystemCall, oldpath: Ptr<u8>, newpath: Ptr<u8>) -> SyscallResult {
     renameat(call, libc::AT_FDCWD, oldpath, libc::AT_FDCWD, newpath, 0)
 }

@@ -8,14 +8,14 @@ use rustix::event::PollFlags;
 use rustix::fs::{OFlags, fcntl_getfl, fcntl_setfl};
 use syscalls::Sysno;
 
-use super::{Action, Call, Restart, SyscallError, SyscallResult, unsupported};
+use super::{Action, Restart, SyscallError, SyscallResult, SystemCall, unsupported};
 use crate::disk::FileId;
 use crate::platform::clock::NEVER;
 use crate::platform::descriptor::{self, errno};
 use crate::platform::kernel::thread::Wait;
 
 /// Emulates opening a named pipe. `index` is the position of `flags` among the system call's arguments.
-pub fn open(call: &mut Call, fifo: FileId, index: usize, flags: i32) -> SyscallResult {
+pub fn open(call: &mut SystemCall, fifo: FileId, index: usize, flags: i32) -> SyscallResult {
     if !call
         .kernel
         .options
@@ -65,7 +65,7 @@ pub fn open(call: &mut Call, fifo: FileId, index: usize, flags: i32) -> SyscallR
     Ok(Action::Return(fd))
 }
 
-fn wait_for_peer(call: &mut Call) -> SyscallResult {
+fn wait_for_peer(call: &mut SystemCall) -> SyscallResult {
     call.wait(NEVER, |_| Ok(Wait::Activity))?;
     Ok(Restart::IfRequested.into())
 }

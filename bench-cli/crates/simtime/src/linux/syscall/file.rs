@@ -12,7 +12,7 @@ use nix::unistd::Pid;
 use syscalls::Sysno;
 
 use super::types::{Flock, Stat, Statx, Timespec};
-use super::{Action, Call, Restart, SyscallError, SyscallResult, disk, fifo, unsupported};
+use super::{Action, Restart, SyscallError, SyscallResult, SystemCall, disk, fifo, unsupported};
 use crate::disk::Edit;
 use crate::disk::FileId;
 use crate::machine::Access;
@@ -30,7 +30,7 @@ const CLOCK_FILES: [&[u8]; 2] = [b"/proc/uptime", b"/dev/rtc"];
 /// Counts a write to stdout or a file change against the limit of
 /// [`Program::kill_after`](crate::Program::kill_after). If the limit is used up, kills the program instead of
 /// executing the call.
-pub fn count_output(call: &mut Call) -> SyscallResult {
+pub fn count_output(call: &mut SystemCall) -> SyscallResult {
     let Some(left) = call.kernel.outputs_left else {
         return Ok(Action::Native);
     };
@@ -46,7 +46,7 @@ pub fn count_output(call: &mut Call) -> SyscallResult {
 }
 
 /// Handles a call that changes the file behind `fd`.
-pub fn modify(call: &mut Call, fd: i32) -> SyscallResult {
+pub fn modify(call: &mut SystemCall, fd: i32) -> SyscallResult {
     let Some(file) = procfs::regular_file(call.tid, fd) else {
         return Ok(Action::Native);
     };
@@ -57,11 +57,16 @@ pub fn modify(call: &mut Call, fd: i32) -> SyscallResult {
     }
 }
 
-pub fn copy_file_range(call: &mut Call, _fd_in: i32, _off_in: u64, fd_out: i32) -> SyscallResult {
+pub fn copy_file_range(
+    call: &mut SystemCall,
+    _fd_in: i32,
+    _off_in: u64,
+    fd_out: i32,
+) -> SyscallResult {
     modify(call, fd_out)
 }
 
-fn ensure_exclusive(call: &Call, file: FileId, access: Access) -> Result<(), SyscallError> {
+fn ensure_exclusive(call: &SystemCall, file: FileId, access: Access) -> Result<(), SyscallError> {
     if call
         .kernel
         .options
@@ -76,7 +81,7 @@ fn ensure_exclusive(call: &Call, file: FileId, access: Access) -> Result<(), Sys
 }
 
 /// Translates the virtual process IDs in a path below `/proc`. Returns `None` if it has none.
-fn real_path(call: &Call, path: &[u8]) -> Result<Option<Vec<u8>>, SyscallError> {
+fn real_path(call: &SystemCall, path: &[u8]) -> Result<Option<Vec<u8>>, SyscallError> {
     if !path.starts_with(b"/proc/") {
         return Ok(None);
     }
@@ -93,7 +98,7 @@ fn real_path(call: &Call, path: &[u8]) -> Result<Option<Vec<u8>>, SyscallError> 
 }
 
 /// Executes the system call with real instead of virtual process IDs in the path at argument `index`.
-fn execute_with_path(call: &mut Call, index: usize) -> Result<i64, SyscallError> {
+fn execute_with_path(call: &mut SystemCall, index: usize) -> Result<i64, SyscallError> {
     let path = call
         .memory()
         .read_path(Ptr::new(call.registers.arguments()[index]))
@@ -107,7 +112,7 @@ fn execute_with_path(call: &mut Call, index: usize) -> Result<i64, SyscallError>
 
 /// Handles a system call such as `readlink`, whose argument `INDEX` is a path. If the path is below `/proc`,
 /// replaces its virtual process IDs with real ones.
-pub fn with_path<const INDEX: usize>(call: &mut Call) -> SyscallResult {
+pub fn with_path<const INDEX: usize>(call: &mut SystemCall) -> SyscallResult {
     let path = call
         .memory()
         .read_path(Ptr::new(call.registers.arguments()[INDEX]))
@@ -135,7 +140,7 @@ fn is_virtual(path: &[u8]) -> bool {
 }
 
 /// Returns the path by which the tracer reaches a file of the process.
-pub(super) fn resolve(call: &Call, dirfd: i32, path: &[u8]) -> PathBuf {
+pub(super) fn resolve(call: &SystemCall, dirfd: i32, path: &[u8]) -> PathBuf {
     let directory = match dirfd {
         libc::AT_FDCWD => format!("/proc/{}/cwd", call.tid).into(),
         _ => procfs::descriptor_path(call.tid, dirfd),
@@ -148,7 +153,7 @@ pub(super) fn resolve(call: &Call, dirfd: i32, path: &[u8]) -> PathBuf {
 }
 
 /// Returns whether a file has changed since the simulation began.
-fn is_new(call: &Call, file: &Metadata) -> bool {
+fn is_new(call: &SystemCall, file: &Metadata) -> bool {
     let changed = i128::from(file.ctime()) * i128::from(SECOND) + i128::from(file.ctime_nsec());
     call.kernel
         .options
@@ -159,7 +164,7 @@ fn is_new(call: &Call, file: &Metadata) -> bool {
 /// Records a call for [`Machine::used_paths`](crate::Machine::used_paths), and returns the absolute path. `existing`
 /// is the file there.
 fn record_path(
-    call: &Call,
+    call: &SystemCall,
     dirfd: i32,
     path: &[u8],
     existing: Option<&Metadata>,
@@ -185,7 +190,7 @@ fn record_path(
 }
 
 /// Records a call that renames, replaces or removes the file at `pathname`.
-pub(super) fn record_move(call: &Call, dirfd: i32, pathname: Ptr<u8>) {
+pub(super) fn record_move(call: &SystemCall, dirfd: i32, pathname: Ptr<u8>) {
     let path = call.memory().read_path(pathname).unwrap_or_default();
     let file = std::fs::metadata(resolve(call, dirfd, &path)).ok();
     if !is_virtual(&path) && file.as_ref().is_none_or(Metadata::is_file) {
@@ -194,7 +199,7 @@ pub(super) fn record_move(call: &Call, dirfd: i32, pathname: Ptr<u8>) {
 }
 
 /// Records the first read of a file that was opened for reading and writing.
-pub(super) fn record_read(call: &mut Call, fd: i32) {
+pub(super) fn record_read(call: &mut SystemCall, fd: i32) {
     if !call.kernel.unread_files.is_empty()
         && let Some(file) = procfs::regular_file(call.tid, fd)
         && let Some(path) = call.kernel.unread_files.remove(&file)
@@ -208,7 +213,7 @@ pub(super) fn record_read(call: &mut Call, fd: i32) {
 
 /// Counts `fstat` as a read, since it precedes `mmap`, which is not traced. That excepts a file that is appended to:
 /// Python, Java and C call `fstat` on each file that they open.
-fn record_fstat(call: &mut Call, fd: i32) {
+fn record_fstat(call: &mut SystemCall, fd: i32) {
     if !call.kernel.unread_files.is_empty()
         && procfs::position_and_flags(call.tid, fd).1 & libc::O_APPEND == 0
     {
@@ -217,12 +222,12 @@ fn record_fstat(call: &mut Call, fd: i32) {
 }
 
 #[cfg(target_arch = "x86_64")]
-pub fn open(call: &mut Call, pathname: Ptr<u8>, flags: i32) -> SyscallResult {
+pub fn open(call: &mut SystemCall, pathname: Ptr<u8>, flags: i32) -> SyscallResult {
     open_file(call, libc::AT_FDCWD, (0, pathname), flags)
 }
 
 #[cfg(target_arch = "x86_64")]
-pub fn creat(call: &mut Call, pathname: Ptr<u8>) -> SyscallResult {
+pub fn creat(call: &mut SystemCall, pathname: Ptr<u8>) -> SyscallResult {
     open(
         call,
         pathname,
@@ -230,17 +235,22 @@ pub fn creat(call: &mut Call, pathname: Ptr<u8>) -> SyscallResult {
     )
 }
 
-pub fn openat(call: &mut Call, dirfd: i32, pathname: Ptr<u8>, flags: i32) -> SyscallResult {
+pub fn openat(call: &mut SystemCall, dirfd: i32, pathname: Ptr<u8>, flags: i32) -> SyscallResult {
     open_file(call, dirfd, (1, pathname), flags)
 }
 
 /// Handles `openat2` like `openat`. `how` points to a `struct open_how`, whose first field holds the flags.
-pub fn openat2(call: &mut Call, dirfd: i32, pathname: Ptr<u8>, how: Ptr<u64>) -> SyscallResult {
+pub fn openat2(
+    call: &mut SystemCall,
+    dirfd: i32,
+    pathname: Ptr<u8>,
+    how: Ptr<u64>,
+) -> SyscallResult {
     openat(call, dirfd, pathname, call.memory().read(how)? as i32)
 }
 
 fn open_file(
-    call: &mut Call,
+    call: &mut SystemCall,
     dirfd: i32,
     (index, pathname): (usize, Ptr<u8>),
     flags: i32,
@@ -356,7 +366,7 @@ fn open_file(
 }
 
 /// Executes a call that sets the timestamps of a file, and records the simulated time as its modification time.
-pub fn utimensat(call: &mut Call, dirfd: i32, pathname: Ptr<u8>) -> SyscallResult {
+pub fn utimensat(call: &mut SystemCall, dirfd: i32, pathname: Ptr<u8>) -> SyscallResult {
     let result = call.execute()?;
     let path = if pathname.is_null() {
         Vec::new()
@@ -373,16 +383,16 @@ pub fn utimensat(call: &mut Call, dirfd: i32, pathname: Ptr<u8>) -> SyscallResul
 }
 
 #[cfg(target_arch = "x86_64")]
-pub fn mkdir(call: &mut Call, pathname: Ptr<u8>) -> SyscallResult {
+pub fn mkdir(call: &mut SystemCall, pathname: Ptr<u8>) -> SyscallResult {
     mkdirat(call, libc::AT_FDCWD, pathname)
 }
 
 #[cfg(target_arch = "x86_64")]
-pub fn utimes(call: &mut Call, filename: Ptr<u8>) -> SyscallResult {
+pub fn utimes(call: &mut SystemCall, filename: Ptr<u8>) -> SyscallResult {
     utimensat(call, libc::AT_FDCWD, filename)
 }
 
-pub fn mkdirat(call: &mut Call, dirfd: i32, pathname: Ptr<u8>) -> SyscallResult {
+pub fn mkdirat(call: &mut SystemCall, dirfd: i32, pathname: Ptr<u8>) -> SyscallResult {
     let path = call.memory().read_path(pathname).unwrap_or_default();
     let resolved = resolve(call, dirfd, &path);
     // `mkdir -p` tries to create every ancestor. An empty directory that a program tries to create again
@@ -411,7 +421,12 @@ pub fn mkdirat(call: &mut Call, dirfd: i32, pathname: Ptr<u8>) -> SyscallResult 
 /// Rewrites a file's `stat` timestamps so that the program does not see the real clock: each of `times` that
 /// lies after the simulation's real start becomes the simulated time of the file's last modification. Returns
 /// whether any timestamp was rewritten.
-fn correct_times(call: &Call, file: FileId, modified: Timespec, times: &mut [Timespec]) -> bool {
+fn correct_times(
+    call: &SystemCall,
+    file: FileId,
+    modified: Timespec,
+    times: &mut [Timespec],
+) -> bool {
     let machine = &call.kernel.options.machine;
     let real = |time: Timespec| i128::from(time.to_nanos().unwrap_or_default());
     let mut is_any = false;
@@ -434,7 +449,7 @@ fn real_time() -> i128 {
         .as_nanos() as i128
 }
 
-fn correct_stat(call: &mut Call, statbuf: Ptr<Stat>) -> SyscallResult {
+fn correct_stat(call: &mut SystemCall, statbuf: Ptr<Stat>) -> SyscallResult {
     let mut stat = call.memory().read(statbuf)?;
     if correct_times(call, (stat.dev, stat.ino), stat.times[1], &mut stat.times) {
         call.memory().write(statbuf, &stat)?;
@@ -444,7 +459,7 @@ fn correct_stat(call: &mut Call, statbuf: Ptr<Stat>) -> SyscallResult {
 
 /// Returns whether a file is missing or older than the simulation, so that its timestamps need no rewriting
 /// and `stat` can run natively. Interpreters call `stat` on hundreds of such files as they start.
-fn is_unchanged(call: &mut Call, dirfd: i32, pathname: Ptr<u8>) -> bool {
+fn is_unchanged(call: &mut SystemCall, dirfd: i32, pathname: Ptr<u8>) -> bool {
     let path = call.memory().read_path(pathname).unwrap_or_default();
     if is_virtual(&path) {
         return false;
@@ -465,7 +480,7 @@ fn is_unchanged(call: &mut Call, dirfd: i32, pathname: Ptr<u8>) -> bool {
 
 /// Handles `stat` and `lstat`, replacing recent real timestamps with simulated ones.
 #[cfg(target_arch = "x86_64")]
-pub fn stat(call: &mut Call, pathname: Ptr<u8>, statbuf: Ptr<Stat>) -> SyscallResult {
+pub fn stat(call: &mut SystemCall, pathname: Ptr<u8>, statbuf: Ptr<Stat>) -> SyscallResult {
     if is_unchanged(call, libc::AT_FDCWD, pathname) {
         return Ok(Action::Native);
     }
@@ -473,7 +488,7 @@ pub fn stat(call: &mut Call, pathname: Ptr<u8>, statbuf: Ptr<Stat>) -> SyscallRe
     correct_stat(call, statbuf)
 }
 
-pub fn fstat(call: &mut Call, fd: i32, statbuf: Ptr<Stat>) -> SyscallResult {
+pub fn fstat(call: &mut SystemCall, fd: i32, statbuf: Ptr<Stat>) -> SyscallResult {
     if is_unchanged(call, fd, Ptr::new(0)) {
         return Ok(Action::Native);
     }
@@ -482,7 +497,7 @@ pub fn fstat(call: &mut Call, fd: i32, statbuf: Ptr<Stat>) -> SyscallResult {
 }
 
 pub fn fstatat(
-    call: &mut Call,
+    call: &mut SystemCall,
     dirfd: i32,
     pathname: Ptr<u8>,
     statbuf: Ptr<Stat>,
@@ -495,7 +510,7 @@ pub fn fstatat(
 }
 
 pub fn statx(
-    call: &mut Call,
+    call: &mut SystemCall,
     dirfd: i32,
     pathname: Ptr<u8>,
     _flags: i32,
@@ -516,7 +531,7 @@ pub fn statx(
 
 /// Takes a file lock without blocking in the real kernel. `attempt` is the non-blocking form of the `flock`
 /// or `fcntl` operation. If the lock is held and `waits` is set, the thread retries until it gets the lock.
-fn lock(call: &mut Call, fd: i32, attempt: i32, waits: bool) -> SyscallResult {
+fn lock(call: &mut SystemCall, fd: i32, attempt: i32, waits: bool) -> SyscallResult {
     let Ok(metadata) = std::fs::metadata(procfs::descriptor_path(call.tid, fd)) else {
         return Ok(Action::Native);
     };
@@ -556,7 +571,7 @@ fn lock(call: &mut Call, fd: i32, attempt: i32, waits: bool) -> SyscallResult {
 }
 
 /// Fails with `EDEADLK` if the holder of a record lock waits for the caller, directly or through others.
-fn ensure_no_deadlock(call: &mut Call, fd: i32) -> Result<(), SyscallError> {
+fn ensure_no_deadlock(call: &mut SystemCall, fd: i32) -> Result<(), SyscallError> {
     let wanted: Flock = call
         .memory()
         .read(Ptr::new(call.registers.arguments()[2]))?;
@@ -583,11 +598,11 @@ fn ensure_no_deadlock(call: &mut Call, fd: i32) -> Result<(), SyscallError> {
     Ok(())
 }
 
-pub fn flock(call: &mut Call, fd: i32, op: i32) -> SyscallResult {
+pub fn flock(call: &mut SystemCall, fd: i32, op: i32) -> SyscallResult {
     lock(call, fd, op | libc::LOCK_NB, op & libc::LOCK_NB == 0)
 }
 
-pub fn fcntl(call: &mut Call, fd: i32, op: i32, arg: u64) -> SyscallResult {
+pub fn fcntl(call: &mut SystemCall, fd: i32, op: i32, arg: u64) -> SyscallResult {
     if matches!(op, libc::F_GETFL | libc::F_SETFL) {
         runtimes::on_status_flags(call, fd);
     }

@@ -4,8 +4,8 @@ use nix::errno::Errno;
 use nix::libc;
 use nix::unistd::Pid;
 
-use super::types::{Clock, Timespec};
-use super::{Action, Call, Restart, SyscallError, SyscallResult, Wakeup, time, unsupported};
+use super::types::{ClockSource, Timespec};
+use super::{Action, Restart, SyscallError, SyscallResult, SystemCall, Wakeup, time, unsupported};
 use crate::platform::clock::NEVER;
 use crate::platform::kernel::thread::{FutexKey, FutexWait, Resume, State, Wait};
 use crate::platform::memory::Ptr;
@@ -22,7 +22,7 @@ struct Word {
 }
 
 impl Word {
-    fn key(self, call: &mut Call) -> Result<FutexKey, SyscallError> {
+    fn key(self, call: &mut SystemCall) -> Result<FutexKey, SyscallError> {
         if !self.address.0.is_multiple_of(4) {
             return Err(Errno::EINVAL.into());
         }
@@ -47,7 +47,7 @@ impl Word {
 
 /// Emulates `futex`. Operations on two futexes use the `timeout` argument as a count, `val2` in futex(2).
 pub fn futex(
-    call: &mut Call,
+    call: &mut SystemCall,
     uaddr: Ptr<u32>,
     futex_op: i32,
     val: u32,
@@ -68,9 +68,9 @@ pub fn futex(
     );
     let (command, val2) = (futex_op & libc::FUTEX_CMD_MASK, timeout.0 as i32);
     let clock = if futex_op & libc::FUTEX_CLOCK_REALTIME != 0 {
-        Clock::Realtime
+        ClockSource::Realtime
     } else {
-        Clock::Monotonic
+        ClockSource::Monotonic
     };
     match command {
         libc::FUTEX_WAIT_BITSET => {
@@ -81,7 +81,7 @@ pub fn futex(
         libc::FUTEX_WAIT_REQUEUE_PI | libc::FUTEX_CMP_REQUEUE_PI => Err(unsupported(
             "calls futex to requeue with priority inheritance",
         )),
-        _ if clock == Clock::Realtime => Err(Errno::ENOSYS.into()),
+        _ if clock == ClockSource::Realtime => Err(Errno::ENOSYS.into()),
         libc::FUTEX_WAIT => {
             let deadline = deadline(call, timeout, clock, false)?;
             wait(call, word, val, ANY_BITS, deadline)
@@ -94,16 +94,16 @@ pub fn futex(
         libc::FUTEX_REQUEUE => requeue(call, word, word2, val as i32, val2, None),
         libc::FUTEX_CMP_REQUEUE => requeue(call, word, word2, val as i32, val2, Some(val3)),
         libc::FUTEX_WAKE_OP => wake_op(call, word, word2, val as i32, val2, val3),
-        libc::FUTEX_LOCK_PI => lock_pi(call, futex_op, timeout, Clock::Realtime),
+        libc::FUTEX_LOCK_PI => lock_pi(call, futex_op, timeout, ClockSource::Realtime),
         libc::FUTEX_TRYLOCK_PI | libc::FUTEX_UNLOCK_PI => Ok(Action::Native),
         _ => Err(Errno::ENOSYS.into()),
     }
 }
 
 fn deadline(
-    call: &mut Call,
+    call: &mut SystemCall,
     timeout: Ptr<Timespec>,
-    clock: Clock,
+    clock: ClockSource,
     is_absolute: bool,
 ) -> Result<u64, SyscallError> {
     if let Some(deadline) = call.pending().deadline {
@@ -118,11 +118,17 @@ fn deadline(
 
 /// Emulates `FUTEX_WAIT`: blocks the thread if the futex word equals `value`. `FUTEX_WAKE` completes the call
 /// directly, so this handler runs a second time only after a timeout or a signal.
-fn wait(call: &mut Call, word: Word, value: u32, bitset: u32, deadline: u64) -> SyscallResult {
+fn wait(
+    call: &mut SystemCall,
+    word: Word,
+    value: u32,
+    bitset: u32,
+    deadline: u64,
+) -> SyscallResult {
     if bitset == 0 {
         return Err(Errno::EINVAL.into());
     }
-    let enter_queue = |call: &mut Call| {
+    let enter_queue = |call: &mut SystemCall| {
         let key = word.key(call)?;
         if call.memory().read(word.address)? != value {
             return Err(SyscallError::from(Errno::EAGAIN));
@@ -146,7 +152,7 @@ fn wait(call: &mut Call, word: Word, value: u32, bitset: u32, deadline: u64) -> 
 }
 
 /// Returns the threads that wait for a futex, in the order of their arrival.
-fn waiters(call: &Call, key: FutexKey, bitset: u32) -> Vec<Pid> {
+fn waiters(call: &SystemCall, key: FutexKey, bitset: u32) -> Vec<Pid> {
     let threads = call.kernel.threads.iter();
     let mut queue: Vec<_> = threads
         .filter(|thread| {
@@ -159,7 +165,7 @@ fn waiters(call: &Call, key: FutexKey, bitset: u32) -> Vec<Pid> {
     queue.iter().map(|thread| thread.tid).collect()
 }
 
-fn wake(call: &mut Call, word: Word, count: i32, bitset: u32) -> Result<i64, SyscallError> {
+fn wake(call: &mut SystemCall, word: Word, count: i32, bitset: u32) -> Result<i64, SyscallError> {
     if bitset == 0 {
         return Err(Errno::EINVAL.into());
     }
@@ -174,7 +180,7 @@ fn wake(call: &mut Call, word: Word, count: i32, bitset: u32) -> Result<i64, Sys
 }
 
 fn requeue(
-    call: &mut Call,
+    call: &mut SystemCall,
     from: Word,
     to: Word,
     wake_count: i32,
@@ -203,7 +209,7 @@ fn requeue(
 }
 
 fn wake_op(
-    call: &mut Call,
+    call: &mut SystemCall,
     first: Word,
     second: Word,
     count: i32,
@@ -235,7 +241,12 @@ fn wake_op(
 }
 
 /// Tries to take a priority-inheritance futex whenever another thread has run.
-fn lock_pi(call: &mut Call, futex_op: i32, timeout: Ptr<Timespec>, clock: Clock) -> SyscallResult {
+fn lock_pi(
+    call: &mut SystemCall,
+    futex_op: i32,
+    timeout: Ptr<Timespec>,
+    clock: ClockSource,
+) -> SyscallResult {
     let deadline = deadline(call, timeout, clock, true)?;
     let owner = call
         .memory()

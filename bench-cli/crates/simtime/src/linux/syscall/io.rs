@@ -13,7 +13,7 @@ use syscalls::Sysno;
 
 use super::types::Iovec;
 use super::{
-    Action, Call, Restart, SyscallError, SyscallResult, Wakeup, disk, file, random, signal,
+    Action, Restart, SyscallError, SyscallResult, SystemCall, Wakeup, disk, file, random, signal,
     unsupported,
 };
 use crate::platform::clock::NEVER;
@@ -35,7 +35,7 @@ pub enum Buffers {
 }
 
 impl Buffers {
-    fn read(self, call: &Call) -> nix::Result<Vec<Iovec>> {
+    fn read(self, call: &SystemCall) -> nix::Result<Vec<Iovec>> {
         match self {
             Buffers::Single(base, len) => Ok(vec![Iovec { base, len }]),
             Buffers::Vector(iov, iovcnt @ ..=IOV_MAX) => {
@@ -69,7 +69,7 @@ pub(super) struct OpenFile {
 
 impl OpenFile {
     /// Returns `None` for a file on disk, which never blocks, and so is not worth a copy.
-    pub fn new(call: &mut Call, fd: i32) -> Result<Option<OpenFile>, SyscallError> {
+    pub fn new(call: &mut SystemCall, fd: i32) -> Result<Option<OpenFile>, SyscallError> {
         let is_on_disk = |stat: &Stat| {
             let kind = FileType::from_raw_mode(stat.st_mode);
             matches!(
@@ -113,12 +113,12 @@ impl OpenFile {
     }
 }
 
-pub fn close(call: &mut Call, fd: u32) -> SyscallResult {
+pub fn close(call: &mut SystemCall, fd: u32) -> SyscallResult {
     close_range(call, fd, fd, 0)
 }
 
 /// Drops the tracer's copies, which would keep the files open.
-pub fn close_range(call: &mut Call, first: u32, last: u32, flags: u32) -> SyscallResult {
+pub fn close_range(call: &mut SystemCall, first: u32, last: u32, flags: u32) -> SyscallResult {
     if flags & libc::CLOSE_RANGE_CLOEXEC == 0 {
         call.process().descriptors.remove(first..=last);
         runtimes::on_descriptor_change(call, first);
@@ -127,7 +127,7 @@ pub fn close_range(call: &mut Call, first: u32, last: u32, flags: u32) -> Syscal
 }
 
 /// Handles `dup2` and `dup3`, which close `newfd`.
-pub fn dup3(call: &mut Call, oldfd: i32, newfd: u32) -> SyscallResult {
+pub fn dup3(call: &mut SystemCall, oldfd: i32, newfd: u32) -> SyscallResult {
     // Writes to the standard streams are not traced, and shells redirect them to files.
     if newfd <= 2 {
         disk::expose(call, oldfd);
@@ -144,20 +144,20 @@ fn to_msg_flags(flags: i32) -> i32 {
     }
 }
 
-pub fn read(call: &mut Call, fd: i32, buf: u64, count: u64) -> SyscallResult {
+pub fn read(call: &mut SystemCall, fd: i32, buf: u64, count: u64) -> SyscallResult {
     receive(call, fd, Buffers::Single(buf, count), 0)
 }
 
-pub fn readv(call: &mut Call, fd: i32, iov: Ptr<Iovec>, iovcnt: u64) -> SyscallResult {
+pub fn readv(call: &mut SystemCall, fd: i32, iov: Ptr<Iovec>, iovcnt: u64) -> SyscallResult {
     receive(call, fd, Buffers::Vector(iov, iovcnt), 0)
 }
 
-pub fn pread64(call: &mut Call, fd: i32, buf: u64, count: u64, offset: i64) -> SyscallResult {
+pub fn pread64(call: &mut SystemCall, fd: i32, buf: u64, count: u64, offset: i64) -> SyscallResult {
     read_at(call, fd, Buffers::Single(buf, count), offset)
 }
 
 pub fn preadv(
-    call: &mut Call,
+    call: &mut SystemCall,
     fd: i32,
     iov: Ptr<Iovec>,
     iovcnt: u64,
@@ -167,7 +167,7 @@ pub fn preadv(
 }
 
 pub fn preadv2(
-    call: &mut Call,
+    call: &mut SystemCall,
     fd: i32,
     iov: Ptr<Iovec>,
     iovcnt: u64,
@@ -183,7 +183,7 @@ pub fn preadv2(
 
 /// Handles a read at an offset. Only random devices need emulation: the call cannot block, since pipes and
 /// sockets do not support offsets.
-fn read_at(call: &mut Call, fd: i32, buffers: Buffers, offset: i64) -> SyscallResult {
+fn read_at(call: &mut SystemCall, fd: i32, buffers: Buffers, offset: i64) -> SyscallResult {
     disk::read(call, fd);
     file::record_read(call, fd);
     if offset >= 0
@@ -195,7 +195,7 @@ fn read_at(call: &mut Call, fd: i32, buffers: Buffers, offset: i64) -> SyscallRe
 }
 
 /// Handles any call that reads or accepts from a descriptor. `msg_flags` are those of `recv`.
-pub fn receive(call: &mut Call, fd: i32, buffers: Buffers, msg_flags: i32) -> SyscallResult {
+pub fn receive(call: &mut SystemCall, fd: i32, buffers: Buffers, msg_flags: i32) -> SyscallResult {
     let interest = [(fd, READABLE)];
     if call.pending().is_reading_pipe && call.is_ready(&interest)? {
         return Ok(Action::Native);
@@ -229,16 +229,16 @@ pub fn receive(call: &mut Call, fd: i32, buffers: Buffers, msg_flags: i32) -> Sy
     Ok(Restart::IfRequested.into())
 }
 
-pub fn write(call: &mut Call, fd: i32, buf: u64, count: u64) -> SyscallResult {
+pub fn write(call: &mut SystemCall, fd: i32, buf: u64, count: u64) -> SyscallResult {
     send(call, fd, Buffers::Single(buf, count), 0)
 }
 
-pub fn writev(call: &mut Call, fd: i32, iov: Ptr<Iovec>, iovcnt: u64) -> SyscallResult {
+pub fn writev(call: &mut SystemCall, fd: i32, iov: Ptr<Iovec>, iovcnt: u64) -> SyscallResult {
     send(call, fd, Buffers::Vector(iov, iovcnt), 0)
 }
 
 pub fn pwritev2(
-    call: &mut Call,
+    call: &mut SystemCall,
     fd: i32,
     iov: Ptr<Iovec>,
     iovcnt: u64,
@@ -253,7 +253,7 @@ pub fn pwritev2(
 }
 
 /// Handles any call that writes to a descriptor. `msg_flags` are those of `send`.
-pub fn send(call: &mut Call, fd: i32, buffers: Buffers, msg_flags: i32) -> SyscallResult {
+pub fn send(call: &mut SystemCall, fd: i32, buffers: Buffers, msg_flags: i32) -> SyscallResult {
     let is_new = call.is_first_attempt() && !call.pending().has_slept;
     if is_new && (0..=2).contains(&fd) {
         // Run the call natively, as if the filter had passed it. If it blocks, the watchdog interrupts it.
@@ -274,7 +274,7 @@ pub fn send(call: &mut Call, fd: i32, buffers: Buffers, msg_flags: i32) -> Sysca
 
 /// Attempts a call without blocking, and waits for `events` while it fails with `EAGAIN`.
 fn transfer(
-    call: &mut Call,
+    call: &mut SystemCall,
     file: &OpenFile,
     buffers: Buffers,
     msg_flags: i32,
@@ -342,7 +342,7 @@ fn transfer(
 
 /// Blocks until one of `events` occurs. A signal ends the call, and so does the timeout `option` of a socket.
 pub(super) fn wait_for(
-    call: &mut Call,
+    call: &mut SystemCall,
     file: &OpenFile,
     events: PollFlags,
     option: Timeout,
@@ -365,7 +365,7 @@ pub(super) fn wait_for(
 }
 
 fn finish_transfer(
-    call: &mut Call,
+    call: &mut SystemCall,
     file: &OpenFile,
     buffers: Buffers,
     transferred: u64,

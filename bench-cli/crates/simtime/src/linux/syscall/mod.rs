@@ -1,6 +1,6 @@
 //! Traced system calls: [`table`] classifies them, and a module for each family has their handlers.
 //!
-//! A handler has the arguments of its man page. If the call must wait, [`Call::wait`] fails with
+//! A handler has the arguments of its man page. If the call must wait, [`SystemCall::wait`] fails with
 //! [`SyscallError::Blocked`], and the handler runs again from the start when the thread wakes. Wherever it can,
 //! a handler lets the real kernel do the work, in a form that cannot block.
 
@@ -26,7 +26,7 @@ use nix::errno::Errno;
 use nix::unistd::Pid;
 use syscalls::Sysno;
 
-pub use self::call::Call;
+pub use self::call::SystemCall;
 use self::call::Wakeup;
 use super::kernel::thread::Resume;
 use super::kernel::{Kernel, Next};
@@ -99,7 +99,7 @@ fn unsupported(what: impl std::fmt::Display) -> SyscallError {
 
 /// Runs the handler of the running thread's pending call.
 pub fn handle(kernel: &mut Kernel, tid: Pid) -> Result<Next, TraceError> {
-    let mut call = Call::new(kernel, tid);
+    let mut call = SystemCall::new(kernel, tid);
     let resume = match table::dispatch(&mut call) {
         Ok(Action::Native) => Resume::Continue,
         Ok(Action::Return(result)) => Resume::Return(result),
@@ -128,7 +128,7 @@ pub fn handle(kernel: &mut Kernel, tid: Pid) -> Result<Next, TraceError> {
 
 /// Interrupts a blocked call for a pending signal. The real kernel then delivers the signal, and either
 /// restarts the call or fails it with `EINTR`, as `restart` specifies.
-fn interrupt(call: Call, restart: Restart, sigmask: u64) -> Result<Next, TraceError> {
+fn interrupt(call: SystemCall, restart: Restart, sigmask: u64) -> Result<Next, TraceError> {
     // Replace the call with a `ppoll` that returns at once. Interrupted by the pending signal, `ppoll` keeps
     // `sigmask` in effect until the signal has been delivered, as the original call would.
     // It ignores its first argument, which must stay: aarch64 may restart the call with this value.

@@ -5,8 +5,8 @@ use rustix::event::PollFlags;
 use rustix::process::{Resource, getrlimit};
 
 use super::call::Interest;
-use super::types::{Pollfd, Sigset, Time, Timespec};
-use super::{Action, Call, Restart, SyscallError, SyscallResult, Wakeup};
+use super::types::{KernelTime, Pollfd, Sigset, Timespec};
+use super::{Action, Restart, SyscallError, SyscallResult, SystemCall, Wakeup};
 use crate::platform::memory::Ptr;
 use crate::platform::{procfs, runtimes};
 
@@ -23,7 +23,7 @@ enum Outcome {
 }
 
 fn wait_for_any(
-    call: &mut Call,
+    call: &mut SystemCall,
     interests: &[Interest],
     deadline: u64,
 ) -> Result<Outcome, SyscallError> {
@@ -54,18 +54,18 @@ fn from_millis(timeout: i32) -> Option<u64> {
 struct Timeout<const UNIT: u64> {
     nanos: Option<u64>,
     /// Where to write the remaining time when the call returns. May be null.
-    pointer: Ptr<Time<UNIT>>,
+    pointer: Ptr<KernelTime<UNIT>>,
 }
 
 impl<const UNIT: u64> Timeout<UNIT> {
-    fn read(call: &Call, pointer: Ptr<Time<UNIT>>) -> nix::Result<Self> {
+    fn read(call: &SystemCall, pointer: Ptr<KernelTime<UNIT>>) -> nix::Result<Self> {
         // `select` accepts a `tv_usec` of a second or more, whereas a `tv_nsec` that large is invalid.
         let time = call
             .memory()
             .read_optional(pointer)?
             .map(|time| if UNIT == 1 { time } else { time.normalized() });
         Ok(Timeout {
-            nanos: time.map(Time::to_nanos).transpose()?,
+            nanos: time.map(KernelTime::to_nanos).transpose()?,
             pointer,
         })
     }
@@ -74,7 +74,7 @@ impl<const UNIT: u64> Timeout<UNIT> {
 /// Waits for readiness, then lets the kernel write the results. `immediate` holds the replacement arguments
 /// that make the call return at once, without a signal mask.
 fn complete<const UNIT: u64>(
-    call: &mut Call,
+    call: &mut SystemCall,
     interests: &[Interest],
     timeout: Timeout<UNIT>,
     sigmask: Ptr<Sigset>,
@@ -95,13 +95,13 @@ fn complete<const UNIT: u64>(
     // Ignore a failure to write the remaining time, as Linux does if the timeout is in read-only memory.
     let _ = call.memory().write_optional(
         timeout.pointer,
-        &Time::from_nanos(deadline.saturating_sub(call.now())),
+        &KernelTime::from_nanos(deadline.saturating_sub(call.now())),
     );
     Ok(action)
 }
 
 #[cfg(target_arch = "x86_64")]
-pub fn poll(call: &mut Call, fds: Ptr<Pollfd>, nfds: u32, timeout: i32) -> SyscallResult {
+pub fn poll(call: &mut SystemCall, fds: Ptr<Pollfd>, nfds: u32, timeout: i32) -> SyscallResult {
     let timeout = Timeout {
         nanos: from_millis(timeout),
         pointer: Ptr::new(0),
@@ -110,7 +110,7 @@ pub fn poll(call: &mut Call, fds: Ptr<Pollfd>, nfds: u32, timeout: i32) -> Sysca
 }
 
 pub fn ppoll(
-    call: &mut Call,
+    call: &mut SystemCall,
     fds: Ptr<Pollfd>,
     nfds: u32,
     tmo_p: Ptr<Timespec>,
@@ -130,7 +130,7 @@ pub fn ppoll(
 }
 
 fn poll_array(
-    call: &mut Call,
+    call: &mut SystemCall,
     fds: Ptr<Pollfd>,
     nfds: u32,
     timeout: Timeout<1>,
@@ -176,7 +176,7 @@ type FdSet = Ptr<u64>;
 
 #[cfg(target_arch = "x86_64")]
 pub fn select(
-    call: &mut Call,
+    call: &mut SystemCall,
     nfds: i32,
     readfds: FdSet,
     writefds: FdSet,
@@ -195,7 +195,7 @@ pub fn select(
 
 /// Emulates `pselect6`. `sigmask` points to a pair: the address of the signal mask, and its size.
 pub fn pselect6(
-    call: &mut Call,
+    call: &mut SystemCall,
     nfds: i32,
     readfds: FdSet,
     writefds: FdSet,
@@ -216,7 +216,7 @@ pub fn pselect6(
 }
 
 fn select_sets<const UNIT: u64>(
-    call: &mut Call,
+    call: &mut SystemCall,
     nfds: i32,
     sets: [FdSet; 3],
     timeout: Timeout<UNIT>,
@@ -263,7 +263,7 @@ fn select_sets<const UNIT: u64>(
 
 #[cfg(target_arch = "x86_64")]
 pub fn epoll_wait(
-    call: &mut Call,
+    call: &mut SystemCall,
     epfd: i32,
     _events: u64,
     maxevents: i32,
@@ -273,7 +273,7 @@ pub fn epoll_wait(
 }
 
 pub fn epoll_pwait(
-    call: &mut Call,
+    call: &mut SystemCall,
     epfd: i32,
     _events: u64,
     maxevents: i32,
@@ -286,7 +286,7 @@ pub fn epoll_pwait(
 }
 
 pub fn epoll_pwait2(
-    call: &mut Call,
+    call: &mut SystemCall,
     epfd: i32,
     _events: u64,
     maxevents: i32,
@@ -300,7 +300,7 @@ pub fn epoll_pwait2(
 }
 
 fn wait_for_epoll(
-    call: &mut Call,
+    call: &mut SystemCall,
     epfd: i32,
     maxevents: i32,
     timeout: Option<u64>,
@@ -328,7 +328,7 @@ fn wait_for_epoll(
 }
 
 /// Returns whether a descriptor is an epoll instance. Cached, since an event loop always passes the same one.
-fn is_epoll(call: &mut Call, epfd: i32) -> bool {
+fn is_epoll(call: &mut SystemCall, epfd: i32) -> bool {
     let is_epoll = call.thread().last_epoll_fd == Some(epfd)
         || procfs::is_anonymous(call.tid, epfd, "[eventpoll]");
     call.thread().last_epoll_fd = is_epoll.then_some(epfd);

@@ -5,35 +5,35 @@ use nix::libc;
 use nix::unistd::Pid;
 
 use super::types::{Rusage, Siginfo};
-use super::{Action, Call, Restart, SyscallError, SyscallResult, time, unsupported};
+use super::{Action, Restart, SyscallError, SyscallResult, SystemCall, time, unsupported};
 use crate::platform::clock::NEVER;
-use crate::platform::kernel::Refusal;
+use crate::platform::kernel::RefusedCall;
 use crate::platform::kernel::thread::{ALL_CPUS, Thread, Wait};
 use crate::platform::memory::Ptr;
 use crate::platform::sys;
 use crate::platform::tracee::TraceError;
 
 /// Handles the calls whose result is a process or thread ID, such as `getpid`.
-pub fn get_id(call: &mut Call) -> SyscallResult {
+pub fn get_id(call: &mut SystemCall) -> SyscallResult {
     let real = call.execute()?;
     Ok(Action::Return(call.virtual_id(real)))
 }
 
-pub fn getpid(call: &mut Call) -> SyscallResult {
+pub fn getpid(call: &mut SystemCall) -> SyscallResult {
     Ok(Action::Return(call.virtual_id(call.pid.as_raw().into())))
 }
 
-pub fn gettid(call: &mut Call) -> SyscallResult {
+pub fn gettid(call: &mut SystemCall) -> SyscallResult {
     Ok(Action::Return(call.virtual_id(call.tid.as_raw().into())))
 }
 
 /// Handles `getpgid` and `getsid`, translating between virtual and real process IDs.
-pub fn getpgid(call: &mut Call, pid: i32) -> SyscallResult {
+pub fn getpgid(call: &mut SystemCall, pid: i32) -> SyscallResult {
     let real = call.execute_with(&[(0, call.real_id(pid)? as u64)])?;
     Ok(Action::Return(call.virtual_id(real)))
 }
 
-pub fn setpgid(call: &mut Call, pid: i32, pgid: i32) -> SyscallResult {
+pub fn setpgid(call: &mut SystemCall, pid: i32, pgid: i32) -> SyscallResult {
     call.execute_with(&[
         (0, call.real_id(pid)? as u64),
         (1, call.real_id(pgid)? as u64),
@@ -42,20 +42,20 @@ pub fn setpgid(call: &mut Call, pid: i32, pgid: i32) -> SyscallResult {
 }
 
 /// Executes a system call after replacing the virtual process ID in its first argument with the real one.
-pub fn with_pid(call: &mut Call, pid: i32) -> SyscallResult {
+pub fn with_pid(call: &mut SystemCall, pid: i32) -> SyscallResult {
     call.execute_with(&[(0, call.real_id(pid)? as u64)])
         .map(Action::Return)
 }
 
 /// Handles `getpriority`, `ioprio_get` and their setters, translating `who` if it is a virtual process ID. A
 /// user ID is passed on unchanged.
-pub fn with_who(call: &mut Call, _which: i32, who: i32) -> SyscallResult {
+pub fn with_who(call: &mut SystemCall, _which: i32, who: i32) -> SyscallResult {
     call.execute_with(&[(1, call.real_id(who)? as u64)])
         .map(Action::Return)
 }
 
 /// Handles `capget` and `capset`, translating the virtual process ID in the header `[version, pid]`.
-pub fn capget(call: &mut Call, hdrp: Ptr<[i32; 2]>) -> SyscallResult {
+pub fn capget(call: &mut SystemCall, hdrp: Ptr<[i32; 2]>) -> SyscallResult {
     let [version, pid] = call.memory().read(hdrp)?;
     if pid == 0 {
         return Ok(Action::Native);
@@ -66,7 +66,7 @@ pub fn capget(call: &mut Call, hdrp: Ptr<[i32; 2]>) -> SyscallResult {
 
 /// Lets the real kernel execute `clone`, unless its flags are unsupported. A ptrace event then reports the
 /// new process or thread.
-pub fn clone(call: &mut Call, flags: u64) -> SyscallResult {
+pub fn clone(call: &mut SystemCall, flags: u64) -> SyscallResult {
     const NAMESPACES: i32 = libc::CLONE_NEWPID | libc::CLONE_NEWNS | libc::CLONE_NEWUSER;
     let flags = flags as i32;
     // The tracer's copies of descriptors belong to a process.
@@ -83,20 +83,20 @@ pub fn clone(call: &mut Call, flags: u64) -> SyscallResult {
 
 /// Handles `clone3` like `clone`. `cl_args` points to a `struct clone_args`, whose first field holds the
 /// flags.
-pub fn clone3(call: &mut Call, cl_args: Ptr<u64>) -> SyscallResult {
+pub fn clone3(call: &mut SystemCall, cl_args: Ptr<u64>) -> SyscallResult {
     call.memory()
         .read(cl_args)
         .map_or(Ok(Action::Native), |flags| clone(call, flags))
 }
 
-pub fn exit_group(call: &mut Call) -> SyscallResult {
+pub fn exit_group(call: &mut SystemCall) -> SyscallResult {
     sys::resume(call.tid, 0).map_err(TraceError::from)?;
     call.kernel.reap(call.pid);
     Ok(Action::Gone)
 }
 
 /// Waits for a child unless `WNOHANG` is set.
-fn wait_for_child(call: &mut Call, options: i32) -> SyscallResult {
+fn wait_for_child(call: &mut SystemCall, options: i32) -> SyscallResult {
     if options & libc::WNOHANG != 0 {
         call.is_poll = true;
         return Ok(Action::Return(0));
@@ -106,7 +106,7 @@ fn wait_for_child(call: &mut Call, options: i32) -> SyscallResult {
 }
 
 pub fn wait4(
-    call: &mut Call,
+    call: &mut SystemCall,
     pid: i32,
     _wstatus: Ptr<i32>,
     options: i32,
@@ -125,7 +125,7 @@ pub fn wait4(
 }
 
 pub fn waitid(
-    call: &mut Call,
+    call: &mut SystemCall,
     idtype: u32,
     id: i32,
     infop: Ptr<Siginfo>,
@@ -162,13 +162,13 @@ pub fn waitid(
     wait_for_child(call, options)
 }
 
-pub fn sched_yield(call: &mut Call) -> SyscallResult {
+pub fn sched_yield(call: &mut SystemCall) -> SyscallResult {
     call.is_poll = true;
     Ok(Action::Return(0))
 }
 
 /// Returns the thread whose CPU affinity `pid` refers to. IDs outside the program stand for the caller.
-fn affinity_owner<'a>(call: &'a mut Call, pid: i32) -> Result<&'a mut Thread, SyscallError> {
+fn affinity_owner<'a>(call: &'a mut SystemCall, pid: i32) -> Result<&'a mut Thread, SyscallError> {
     let tid = Pid::from_raw(call.real_id(pid)?);
     if call.kernel.find_thread(tid).is_some() {
         return Ok(call.kernel.thread(tid));
@@ -180,7 +180,7 @@ fn affinity_owner<'a>(call: &'a mut Call, pid: i32) -> Result<&'a mut Thread, Sy
 }
 
 pub fn sched_getaffinity(
-    call: &mut Call,
+    call: &mut SystemCall,
     pid: i32,
     cpusetsize: u32,
     mask: Ptr<u64>,
@@ -194,7 +194,7 @@ pub fn sched_getaffinity(
 }
 
 pub fn sched_setaffinity(
-    call: &mut Call,
+    call: &mut SystemCall,
     pid: i32,
     cpusetsize: u32,
     mask: Ptr<u8>,
@@ -213,7 +213,7 @@ pub fn sched_setaffinity(
     Ok(Action::Return(0))
 }
 
-pub fn getcpu(call: &mut Call, cpu: Ptr<u32>, node: Ptr<u32>) -> SyscallResult {
+pub fn getcpu(call: &mut SystemCall, cpu: Ptr<u32>, node: Ptr<u32>) -> SyscallResult {
     call.memory()
         .write_optional(cpu, &call.thread().affinity.trailing_zeros())?;
     call.memory().write_optional(node, &0)?;
@@ -222,14 +222,14 @@ pub fn getcpu(call: &mut Call, cpu: Ptr<u32>, node: Ptr<u32>) -> SyscallResult {
 
 /// Fails `rseq` with `ENOSYS`, so that glibc gets the CPU number from the patched vDSO. Programs must cope
 /// with that anyway, since older kernels lack `rseq`.
-pub fn rseq(_: &mut Call) -> SyscallResult {
+pub fn rseq(_: &mut SystemCall) -> SyscallResult {
     Err(Errno::ENOSYS.into())
 }
 
 /// Fails a system call with `ENOSYS`, as an older kernel would. If the program turns out to have no fallback
 /// and exits, the simulation ends with an error that names the call.
-pub fn refuse(call: &mut Call) -> SyscallResult {
-    call.kernel.refusal = Some(Refusal {
+pub fn refuse(call: &mut SystemCall) -> SyscallResult {
+    call.kernel.refusal = Some(RefusedCall {
         call: call.number(),
         tid: call.tid,
         is_answering: false,
@@ -237,7 +237,7 @@ pub fn refuse(call: &mut Call) -> SyscallResult {
     Err(Errno::ENOSYS.into())
 }
 
-pub fn prctl(call: &mut Call, op: i32, arg2: u64) -> SyscallResult {
+pub fn prctl(call: &mut SystemCall, op: i32, arg2: u64) -> SyscallResult {
     const PR_SET_SYSCALL_USER_DISPATCH: i32 = 59;
     match op {
         libc::PR_SET_TSC | libc::PR_SET_SECCOMP | PR_SET_SYSCALL_USER_DISPATCH => {

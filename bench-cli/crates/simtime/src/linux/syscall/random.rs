@@ -6,7 +6,7 @@ use nix::libc;
 use rustix::fs::{FileType, Stat, makedev};
 
 use super::types::Iovec;
-use super::{Action, Call, SyscallResult};
+use super::{Action, SyscallResult, SystemCall};
 use crate::platform::memory::Ptr;
 
 /// Random bytes are generated in pieces of this size, so that a huge buffer needs little memory here.
@@ -18,7 +18,7 @@ pub fn is_random_device(stat: &Stat) -> bool {
         && [makedev(1, 8), makedev(1, 9)].contains(&stat.st_rdev)
 }
 
-pub fn getrandom(call: &mut Call, buf: u64, buflen: u64, flags: u32) -> SyscallResult {
+pub fn getrandom(call: &mut SystemCall, buf: u64, buflen: u64, flags: u32) -> SyscallResult {
     const CONTRADICTORY: u32 = libc::GRND_RANDOM | libc::GRND_INSECURE;
     if flags & !(libc::GRND_NONBLOCK | CONTRADICTORY) != 0 || flags & CONTRADICTORY == CONTRADICTORY
     {
@@ -34,7 +34,7 @@ pub fn getrandom(call: &mut Call, buf: u64, buflen: u64, flags: u32) -> SyscallR
 }
 
 /// Fills the program's buffers with seeded random bytes, stopping at the first invalid address.
-pub fn fill(call: &mut Call, buffers: &[Iovec]) -> SyscallResult {
+pub fn fill(call: &mut SystemCall, buffers: &[Iovec]) -> SyscallResult {
     let chunks = buffers.iter().flat_map(|buffer| {
         (0..buffer.len).step_by(CHUNK as usize).map(|offset| {
             (

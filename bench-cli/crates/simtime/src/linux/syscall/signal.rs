@@ -5,13 +5,13 @@ use nix::libc;
 use nix::unistd::Pid;
 
 use super::types::{Sigaction, Siginfo, SignalfdSiginfo, Sigset, Timespec};
-use super::{Action, Call, Restart, SyscallError, SyscallResult, Wakeup};
+use super::{Action, Restart, SyscallError, SyscallResult, SystemCall, Wakeup};
 use crate::platform::clock::NEVER;
 use crate::platform::kernel::thread::{State, Wait};
 use crate::platform::memory::Ptr;
 
 /// Executes a call that may have sent a signal to any process.
-fn send_to_processes(call: &mut Call, replaced: &[(usize, u64)]) -> SyscallResult {
+fn send_to_processes(call: &mut SystemCall, replaced: &[(usize, u64)]) -> SyscallResult {
     call.kernel
         .processes
         .iter_mut()
@@ -19,7 +19,12 @@ fn send_to_processes(call: &mut Call, replaced: &[(usize, u64)]) -> SyscallResul
     call.execute_with(replaced).map(Action::Return)
 }
 
-fn send_to_thread(call: &mut Call, tid: i32, sig: i32, replaced: &[(usize, u64)]) -> SyscallResult {
+fn send_to_thread(
+    call: &mut SystemCall,
+    tid: i32,
+    sig: i32,
+    replaced: &[(usize, u64)],
+) -> SyscallResult {
     let result = call.execute_with(replaced)?;
     let tid = Pid::from_raw(tid);
     match call.kernel.find_thread(tid).map(|thread| thread.pid) {
@@ -31,7 +36,7 @@ fn send_to_thread(call: &mut Call, tid: i32, sig: i32, replaced: &[(usize, u64)]
     Ok(Action::Return(result))
 }
 
-pub fn kill(call: &mut Call, pid: i32, sig: i32) -> SyscallResult {
+pub fn kill(call: &mut SystemCall, pid: i32, sig: i32) -> SyscallResult {
     // Signal 0 only tests whether a process exists. Answer for the processes of other nodes too, whose IDs a
     // node may have read from a shared PID file.
     if sig == 0 && call.kernel.options.machine.has_process(pid) {
@@ -54,7 +59,7 @@ pub fn kill(call: &mut Call, pid: i32, sig: i32) -> SyscallResult {
 }
 
 pub fn rt_sigqueueinfo(
-    call: &mut Call,
+    call: &mut SystemCall,
     tgid: i32,
     _sig: i32,
     _info: Ptr<Siginfo>,
@@ -62,23 +67,23 @@ pub fn rt_sigqueueinfo(
     send_to_processes(call, &[(0, call.real_id(tgid)? as u64)])
 }
 
-pub fn pidfd_send_signal(call: &mut Call) -> SyscallResult {
+pub fn pidfd_send_signal(call: &mut SystemCall) -> SyscallResult {
     send_to_processes(call, &[])
 }
 
-pub fn tkill(call: &mut Call, tid: i32, sig: i32) -> SyscallResult {
+pub fn tkill(call: &mut SystemCall, tid: i32, sig: i32) -> SyscallResult {
     let tid = call.real_id(tid)?;
     send_to_thread(call, tid, sig, &[(0, tid as u64)])
 }
 
 /// Handles `tgkill` and `rt_tgsigqueueinfo`, which send a signal to one thread.
-pub fn tgkill(call: &mut Call, tgid: i32, tid: i32, sig: i32) -> SyscallResult {
+pub fn tgkill(call: &mut SystemCall, tgid: i32, tid: i32, sig: i32) -> SyscallResult {
     let (tgid, tid) = (call.real_id(tgid)?, call.real_id(tid)?);
     send_to_thread(call, tid, sig, &[(0, tgid as u64), (1, tid as u64)])
 }
 
 /// Traced only for SIGSEGV and SIGTRAP, whose dispositions the tracer may have to restore.
-pub fn rt_sigaction(call: &mut Call, signum: i32, act: Ptr<Sigaction>) -> SyscallResult {
+pub fn rt_sigaction(call: &mut SystemCall, signum: i32, act: Ptr<Sigaction>) -> SyscallResult {
     if let (libc::SIGSEGV | libc::SIGTRAP, Ok(Some(action))) =
         (signum, call.memory().read_optional(act))
     {
@@ -90,12 +95,12 @@ pub fn rt_sigaction(call: &mut Call, signum: i32, act: Ptr<Sigaction>) -> Syscal
 }
 
 #[cfg(target_arch = "x86_64")]
-pub fn pause(call: &mut Call) -> SyscallResult {
+pub fn pause(call: &mut SystemCall) -> SyscallResult {
     call.wait(NEVER, |_| Ok(Wait::Nothing))?;
     Ok(Restart::WithoutHandler.into())
 }
 
-pub fn rt_sigsuspend(call: &mut Call, mask: Ptr<Sigset>, sigsetsize: u64) -> SyscallResult {
+pub fn rt_sigsuspend(call: &mut SystemCall, mask: Ptr<Sigset>, sigsetsize: u64) -> SyscallResult {
     if mask.is_null() {
         return Ok(Action::Native);
     }
@@ -108,7 +113,7 @@ pub fn rt_sigsuspend(call: &mut Call, mask: Ptr<Sigset>, sigsetsize: u64) -> Sys
 }
 
 pub fn rt_sigtimedwait(
-    call: &mut Call,
+    call: &mut SystemCall,
     set: Ptr<Sigset>,
     info: Ptr<Siginfo>,
     timeout: Ptr<Timespec>,
@@ -140,7 +145,7 @@ pub fn rt_sigtimedwait(
 
 /// Handles `signalfd`. From now on, threads poll their own file descriptors, since a signalfd polled by the
 /// tracer would show the tracer's signals.
-pub fn signalfd(call: &mut Call) -> SyscallResult {
+pub fn signalfd(call: &mut SystemCall) -> SyscallResult {
     call.kernel.has_signalfd = true;
     call.kernel
         .unblock_all(|thread| matches!(thread.state, State::Blocked(Wait::Descriptors(_))));
@@ -148,7 +153,11 @@ pub fn signalfd(call: &mut Call) -> SyscallResult {
 }
 
 /// Puts virtual process IDs and simulated timer overruns into the records that were read from a signalfd.
-pub fn on_signalfd_read(call: &mut Call, buf: Ptr<SignalfdSiginfo>, len: usize) -> nix::Result<()> {
+pub fn on_signalfd_read(
+    call: &mut SystemCall,
+    buf: Ptr<SignalfdSiginfo>,
+    len: usize,
+) -> nix::Result<()> {
     let mut records = call
         .memory()
         .read_slice(buf, len / size_of::<SignalfdSiginfo>())?;

@@ -14,7 +14,7 @@ use nix::libc;
 
 use super::io::{self, Buffers};
 use super::types::Msghdr;
-use super::{Action, Call, SyscallError, SyscallResult, unsupported};
+use super::{Action, SyscallError, SyscallResult, SystemCall, unsupported};
 use crate::platform::memory::Ptr;
 
 /// The socket of the name service cache daemon. Connecting to it fails with `ENOENT`, which makes glibc read
@@ -30,7 +30,7 @@ enum Address {
     Other(i32),
 }
 
-fn read_address(call: &Call, addr: Ptr<u8>, addrlen: u32) -> nix::Result<Address> {
+fn read_address(call: &SystemCall, addr: Ptr<u8>, addrlen: u32) -> nix::Result<Address> {
     if addr.is_null() || !(2..=size_of::<libc::sockaddr_storage>()).contains(&(addrlen as usize)) {
         return Ok(Address::Kernel);
     }
@@ -65,7 +65,7 @@ fn read_address(call: &Call, addr: Ptr<u8>, addrlen: u32) -> nix::Result<Address
 }
 
 /// Fails as unsupported if `addr` is the address of a socket outside the simulated program.
-fn ensure_own_peer(call: &Call, addr: Ptr<u8>, addrlen: u32) -> Result<(), SyscallError> {
+fn ensure_own_peer(call: &SystemCall, addr: Ptr<u8>, addrlen: u32) -> Result<(), SyscallError> {
     let peer = match read_address(call, addr, addrlen)? {
         Address::Kernel => return Ok(()),
         Address::Unix(name) if name == NSCD_SOCKET => return Err(Errno::ENOENT.into()),
@@ -90,7 +90,7 @@ fn ensure_own_peer(call: &Call, addr: Ptr<u8>, addrlen: u32) -> Result<(), Sysca
     )))
 }
 
-pub fn bind(call: &mut Call, _sockfd: i32, addr: Ptr<u8>, addrlen: u32) -> SyscallResult {
+pub fn bind(call: &mut SystemCall, _sockfd: i32, addr: Ptr<u8>, addrlen: u32) -> SyscallResult {
     call.execute()?;
     if let Address::Unix(name) = read_address(call, addr, addrlen)? {
         call.kernel.bound_addresses.push(name);
@@ -98,20 +98,26 @@ pub fn bind(call: &mut Call, _sockfd: i32, addr: Ptr<u8>, addrlen: u32) -> Sysca
     Ok(Action::Return(0))
 }
 
-pub fn connect(call: &mut Call, _sockfd: i32, addr: Ptr<u8>, addrlen: u32) -> SyscallResult {
+pub fn connect(call: &mut SystemCall, _sockfd: i32, addr: Ptr<u8>, addrlen: u32) -> SyscallResult {
     ensure_own_peer(call, addr, addrlen).map(|()| Action::Native)
 }
 
 /// Handles `accept` and `accept4`, which wait until the listening socket is readable.
-pub fn accept(call: &mut Call, sockfd: i32) -> SyscallResult {
+pub fn accept(call: &mut SystemCall, sockfd: i32) -> SyscallResult {
     io::receive(call, sockfd, Buffers::None, 0)
 }
 
-pub fn recvfrom(call: &mut Call, sockfd: i32, buf: u64, len: u64, flags: i32) -> SyscallResult {
+pub fn recvfrom(
+    call: &mut SystemCall,
+    sockfd: i32,
+    buf: u64,
+    len: u64,
+    flags: i32,
+) -> SyscallResult {
     io::receive(call, sockfd, Buffers::Single(buf, len), flags)
 }
 
-pub fn recvmsg(call: &mut Call, sockfd: i32, msg: Ptr<Msghdr>, flags: i32) -> SyscallResult {
+pub fn recvmsg(call: &mut SystemCall, sockfd: i32, msg: Ptr<Msghdr>, flags: i32) -> SyscallResult {
     let msg = call.memory().read(msg)?;
     io::receive(
         call,
@@ -122,7 +128,7 @@ pub fn recvmsg(call: &mut Call, sockfd: i32, msg: Ptr<Msghdr>, flags: i32) -> Sy
 }
 
 pub fn sendto(
-    call: &mut Call,
+    call: &mut SystemCall,
     sockfd: i32,
     buf: u64,
     len: u64,
@@ -134,7 +140,7 @@ pub fn sendto(
     io::send(call, sockfd, Buffers::Single(buf, len), flags)
 }
 
-pub fn sendmsg(call: &mut Call, sockfd: i32, msg: Ptr<Msghdr>, flags: i32) -> SyscallResult {
+pub fn sendmsg(call: &mut SystemCall, sockfd: i32, msg: Ptr<Msghdr>, flags: i32) -> SyscallResult {
     let msg = call.memory().read(msg)?;
     ensure_own_peer(call, Ptr::new(msg.name), msg.namelen)?;
     io::send(
@@ -147,7 +153,7 @@ pub fn sendmsg(call: &mut Call, sockfd: i32, msg: Ptr<Msghdr>, flags: i32) -> Sy
 
 /// Handles `getsockopt`. For `SO_PEERCRED`, replaces the peer's real process ID with its virtual one.
 pub fn getsockopt(
-    call: &mut Call,
+    call: &mut SystemCall,
     _sockfd: i32,
     level: i32,
     optname: i32,

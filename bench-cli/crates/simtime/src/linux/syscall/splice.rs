@@ -8,7 +8,7 @@ use rustix::fs::{FileType, OFlags};
 use rustix::net::sockopt::Timeout;
 
 use super::io::{self, OpenFile, READABLE, WRITABLE};
-use super::{Action, Call, SyscallError, SyscallResult, file, random};
+use super::{Action, SyscallError, SyscallResult, SystemCall, file, random};
 
 /// The descriptors of a call, and the positions of its other arguments.
 struct Transfer {
@@ -21,7 +21,7 @@ struct Transfer {
 }
 
 pub fn splice(
-    call: &mut Call,
+    call: &mut SystemCall,
     fd_in: i32,
     _off_in: u64,
     fd_out: i32,
@@ -41,7 +41,7 @@ pub fn splice(
     )
 }
 
-pub fn tee(call: &mut Call, fd_in: i32, fd_out: i32, len: u64, flags: u32) -> SyscallResult {
+pub fn tee(call: &mut SystemCall, fd_in: i32, fd_out: i32, len: u64, flags: u32) -> SyscallResult {
     let (fd_in, fd_out) = (Some(fd_in), Some(fd_out));
     transfer(
         call,
@@ -55,7 +55,7 @@ pub fn tee(call: &mut Call, fd_in: i32, fd_out: i32, len: u64, flags: u32) -> Sy
 }
 
 pub fn sendfile(
-    call: &mut Call,
+    call: &mut SystemCall,
     out_fd: i32,
     in_fd: i32,
     _offset: u64,
@@ -73,7 +73,13 @@ pub fn sendfile(
 }
 
 /// Handles `vmsplice`, whose direction follows from the end of the pipe that `fd` is.
-pub fn vmsplice(call: &mut Call, fd: i32, _iov: u64, _nr_segs: u64, flags: u32) -> SyscallResult {
+pub fn vmsplice(
+    call: &mut SystemCall,
+    fd: i32,
+    _iov: u64,
+    _nr_segs: u64,
+    flags: u32,
+) -> SyscallResult {
     let is_write = open(call, Some(fd))?
         .is_some_and(|file| file.flags.intersects(OFlags::WRONLY | OFlags::RDWR));
     let (fd_in, fd_out) = if is_write {
@@ -93,7 +99,7 @@ pub fn vmsplice(call: &mut Call, fd: i32, _iov: u64, _nr_segs: u64, flags: u32) 
 }
 
 /// Returns `None` for a descriptor that cannot block. That includes an invalid one, which the kernel reports.
-fn open(call: &mut Call, fd: Option<i32>) -> Result<Option<OpenFile>, SyscallError> {
+fn open(call: &mut SystemCall, fd: Option<i32>) -> Result<Option<OpenFile>, SyscallError> {
     match fd.map(|fd| OpenFile::new(call, fd)) {
         None | Some(Err(SyscallError::Failed(_))) => Ok(None),
         Some(file) => file,
@@ -101,7 +107,7 @@ fn open(call: &mut Call, fd: Option<i32>) -> Result<Option<OpenFile>, SyscallErr
 }
 
 /// Attempts the call without blocking, and waits for the side that is not ready while it fails with `EAGAIN`.
-fn transfer(call: &mut Call, transfer: Transfer) -> SyscallResult {
+fn transfer(call: &mut SystemCall, transfer: Transfer) -> SyscallResult {
     let (input, output) = (open(call, transfer.fd_in)?, open(call, transfer.fd_out)?);
     if input
         .as_ref()
@@ -194,7 +200,7 @@ fn transfer(call: &mut Call, transfer: Transfer) -> SyscallResult {
 
 /// Executes the rest of the call in a form that cannot block.
 fn attempt(
-    call: &mut Call,
+    call: &mut SystemCall,
     transfer: &Transfer,
     input: Option<&OpenFile>,
     output: Option<&OpenFile>,

@@ -6,8 +6,8 @@ use nix::libc;
 use syscalls::Sysno::{self, *};
 
 use super::{
-    Call, SyscallResult, disk, file, futex, io, poll, process, random, signal, socket, splice,
-    time, timer, unsupported,
+    SyscallResult, SystemCall, disk, file, futex, io, poll, process, random, signal, socket,
+    splice, time, timer, unsupported,
 };
 use crate::platform::memory::Ptr;
 
@@ -24,7 +24,7 @@ pub struct Profile {
 /// When the seccomp filter lets a system call run untraced. A condition holds the index of an argument, and
 /// the value to compare it with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Pass {
+pub enum Untraced {
     Always,
     Never,
     IfEqual(u8, u32),
@@ -33,13 +33,13 @@ pub enum Pass {
     UnlessSet(u8, u32),
 }
 
-type Handler = Box<dyn Fn(&mut Call) -> SyscallResult + Send + Sync>;
+type Handler = Box<dyn Fn(&mut SystemCall) -> SyscallResult + Send + Sync>;
 
 enum Entry {
     /// The call runs untraced, since it involves neither time, waiting, randomness nor process IDs.
     Passed,
     /// The call has a handler. The rule lists the cases that the filter may pass through untraced.
-    Emulated(Handler, fn(Profile) -> Pass),
+    Emulated(Handler, fn(Profile) -> Untraced),
     Unsupported,
 }
 
@@ -59,56 +59,56 @@ static TABLE: LazyLock<Table> = LazyLock::new(|| {
 
 /// Lets writes to the standard streams run untraced, since they are frequent; the watchdog detects those that
 /// block. If outputs are counted, only writes to stderr run untraced.
-fn standard_output(profile: Profile) -> Pass {
+fn standard_output(profile: Profile) -> Untraced {
     if profile.counts_outputs {
-        Pass::IfEqual(0, 2)
+        Untraced::IfEqual(0, 2)
     } else {
-        Pass::IfBelow(0, 3)
+        Untraced::IfBelow(0, 3)
     }
 }
 
-fn unless_counted(profile: Profile) -> Pass {
+fn unless_counted(profile: Profile) -> Untraced {
     if profile.counts_outputs {
-        Pass::Never
+        Untraced::Never
     } else {
         unless_tracked(profile)
     }
 }
 
-fn unless_tracked(profile: Profile) -> Pass {
+fn unless_tracked(profile: Profile) -> Untraced {
     if profile.tracks_disk {
-        Pass::Never
+        Untraced::Never
     } else {
-        Pass::Always
+        Untraced::Always
     }
 }
 
-fn private_mapping(_: Profile) -> Pass {
-    Pass::UnlessSet(3, libc::MAP_SHARED as u32)
+fn private_mapping(_: Profile) -> Untraced {
+    Untraced::UnlessSet(3, libc::MAP_SHARED as u32)
 }
 
 /// Lets a Go program read stdin untraced, since its stdin is made non-blocking; see
 /// [`runtimes`](crate::platform::runtimes).
-fn go_stdin(profile: Profile) -> Pass {
+fn go_stdin(profile: Profile) -> Untraced {
     if profile.is_go {
-        Pass::IfEqual(0, 0)
+        Untraced::IfEqual(0, 0)
     } else {
-        Pass::Never
+        Untraced::Never
     }
 }
 
 /// Lets a Go program's `epoll_wait` run untraced if its timeout is zero. Go's scheduler reads the clock
 /// between such calls, which is enough to advance simulated time.
-fn go_netpoll(profile: Profile) -> Pass {
+fn go_netpoll(profile: Profile) -> Untraced {
     if profile.is_go {
-        Pass::IfEqual(3, 0)
+        Untraced::IfEqual(3, 0)
     } else {
-        Pass::Never
+        Untraced::Never
     }
 }
 
-fn own_process(_: Profile) -> Pass {
-    Pass::IfEqual(0, 0)
+fn own_process(_: Profile) -> Untraced {
+    Untraced::IfEqual(0, 0)
 }
 
 impl Table {
@@ -150,7 +150,7 @@ impl Table {
         self.emulate(&[tgkill, rt_tgsigqueueinfo], signal::tgkill);
         self.emulate(&[rt_sigqueueinfo], signal::rt_sigqueueinfo);
         self.emulate(&[pidfd_send_signal], signal::pidfd_send_signal);
-        self.emulate_unless(&[rt_sigaction], signal::rt_sigaction, |_| Pass::UnlessEither(0, [libc::SIGSEGV as u32, libc::SIGTRAP as u32]));
+        self.emulate_unless(&[rt_sigaction], signal::rt_sigaction, |_| Untraced::UnlessEither(0, [libc::SIGSEGV as u32, libc::SIGTRAP as u32]));
         self.emulate(&[rt_sigsuspend], signal::rt_sigsuspend);
         self.emulate(&[rt_sigtimedwait], signal::rt_sigtimedwait);
         self.emulate(&[signalfd4], signal::signalfd);
@@ -300,14 +300,14 @@ impl Table {
     }
 
     fn emulate<A>(&mut self, calls: &[Sysno], handler: impl IntoHandler<A>) {
-        self.emulate_unless(calls, handler, |_| Pass::Never);
+        self.emulate_unless(calls, handler, |_| Untraced::Never);
     }
 
     fn emulate_unless<A>(
         &mut self,
         calls: &[Sysno],
         handler: impl IntoHandler<A>,
-        pass: fn(Profile) -> Pass,
+        pass: fn(Profile) -> Untraced,
     ) {
         calls
             .iter()
@@ -324,11 +324,11 @@ impl Table {
 }
 
 /// Returns the rule of the filter for each call, in the order of their numbers.
-pub fn pass_rules(profile: Profile) -> impl Iterator<Item = Pass> {
+pub fn pass_rules(profile: Profile) -> impl Iterator<Item = Untraced> {
     TABLE.0.iter().map(move |entry| match entry {
-        Entry::Passed => Pass::Always,
+        Entry::Passed => Untraced::Always,
         Entry::Emulated(_, pass) => pass(profile),
-        Entry::Unsupported => Pass::Never,
+        Entry::Unsupported => Untraced::Never,
     })
 }
 
@@ -340,7 +340,7 @@ pub fn can_take_over(number: i64) -> bool {
     )
 }
 
-pub(super) fn dispatch(call: &mut Call) -> SyscallResult {
+pub(super) fn dispatch(call: &mut SystemCall) -> SyscallResult {
     match TABLE.0.get(call.registers.number() as usize) {
         Some(Entry::Emulated(handler, _)) => handler(call),
         Some(Entry::Passed) => Ok(super::Action::Native),
@@ -372,7 +372,7 @@ macro_rules! integer_arguments {
 }
 integer_arguments!(i32, u32, i64, u64);
 
-/// A function that takes a [`Call`] and the first arguments of the system call. `A` is the tuple of their types.
+/// A function that takes a [`SystemCall`] and the first arguments of the system call. `A` is the tuple of their types.
 trait IntoHandler<A>: Copy {
     fn into_handler(self) -> Handler;
 }
@@ -381,7 +381,7 @@ macro_rules! handler_with {
     ($($argument:ident $index:tt),*) => {
         impl<Function, $($argument: FromRegister),*> IntoHandler<($($argument,)*)> for Function
         where
-            Function: Fn(&mut Call, $($argument),*) -> SyscallResult + Copy + Send + Sync + 'static,
+            Function: Fn(&mut SystemCall, $($argument),*) -> SyscallResult + Copy + Send + Sync + 'static,
         {
             fn into_handler(self) -> Handler {
                 Box::new(move |call| self(call, $($argument::from_register(call.registers.arguments()[$index])),*))

@@ -8,19 +8,19 @@ use nix::errno::Errno;
 use nix::libc;
 use nix::unistd::Pid;
 
-use super::types::{Clock, Itimerspec, Itimerval, Sigevent, Timespec, Timeval};
-use super::{Action, Call, SyscallError, SyscallResult, time, unsupported};
+use super::types::{ClockSource, Itimerspec, Itimerval, Sigevent, Timespec, Timeval};
+use super::{Action, SyscallError, SyscallResult, SystemCall, time, unsupported};
 use crate::platform::clock::NEVER;
 #[cfg(target_arch = "x86_64")]
 use crate::platform::clock::SECOND;
-use crate::platform::kernel::timers::{Notification, PosixTimer, Timer, take_ticks};
+use crate::platform::kernel::timers::{Notification, PosixTimer, ProcessTimer, take_ticks};
 use crate::platform::memory::Ptr;
 
 const MAX_SIGNAL: i32 = 64;
 
 /// Arms or disarms a timer. Returns its previous interval and remaining time.
 fn set(
-    call: &mut Call,
+    call: &mut SystemCall,
     index: usize,
     [interval, value]: [u64; 2],
     is_absolute: bool,
@@ -39,7 +39,7 @@ fn set(
         timer.missed,
         timer.deferred_until,
     ) = (expires, interval, 0, 0);
-    timer.follows_wall_clock = is_absolute && clock == Clock::Realtime;
+    timer.follows_wall_clock = is_absolute && clock == ClockSource::Realtime;
     // If a periodic timer's absolute start lies before simulated time 0, count the expirations up to time 0
     // as missed, and schedule the next one in the same phase.
     let before_start = clock
@@ -55,11 +55,11 @@ fn set(
     Ok(old)
 }
 
-fn get(call: &Call, index: usize) -> [u64; 2] {
+fn get(call: &SystemCall, index: usize) -> [u64; 2] {
     call.kernel.timers[index].setting(call.now()).into()
 }
 
-fn read_itimerspec(call: &Call, value: Ptr<Itimerspec>) -> nix::Result<[u64; 2]> {
+fn read_itimerspec(call: &SystemCall, value: Ptr<Itimerspec>) -> nix::Result<[u64; 2]> {
     let [interval, value] = call.memory().read(value)?;
     Ok([interval.to_nanos()?, value.to_nanos()?])
 }
@@ -70,14 +70,18 @@ fn without_idle_interval([interval, value]: [u64; 2]) -> [u64; 2] {
 }
 
 /// Returns the index of the process's `ITIMER_REAL`.
-fn real_itimer(call: &mut Call) -> usize {
+fn real_itimer(call: &mut SystemCall) -> usize {
     call.kernel.expire_timers();
     let (pid, timers) = (call.pid, &mut call.kernel.timers);
     let existing = timers
         .iter()
         .position(|timer| timer.pid == pid && matches!(timer.notification, Notification::Alarm));
     existing.unwrap_or_else(|| {
-        timers.push(Timer::new(pid, Clock::Monotonic, Notification::Alarm));
+        timers.push(ProcessTimer::new(
+            pid,
+            ClockSource::Monotonic,
+            Notification::Alarm,
+        ));
         timers.len() - 1
     })
 }
@@ -88,14 +92,14 @@ fn to_itimerval(setting: [u64; 2]) -> Itimerval {
 }
 
 #[cfg(target_arch = "x86_64")]
-pub fn alarm(call: &mut Call, seconds: u32) -> SyscallResult {
+pub fn alarm(call: &mut SystemCall, seconds: u32) -> SyscallResult {
     let index = real_itimer(call);
     let [_, remaining] = set(call, index, [0, u64::from(seconds) * SECOND], false)?;
     let rounded = ((remaining + SECOND / 2) / SECOND).max(u64::from(remaining > 0));
     Ok(Action::Return(rounded as i64))
 }
 
-pub fn getitimer(call: &mut Call, which: i32, curr_value: Ptr<Itimerval>) -> SyscallResult {
+pub fn getitimer(call: &mut SystemCall, which: i32, curr_value: Ptr<Itimerval>) -> SyscallResult {
     if which != libc::ITIMER_REAL {
         return Ok(Action::Native);
     }
@@ -106,7 +110,7 @@ pub fn getitimer(call: &mut Call, which: i32, curr_value: Ptr<Itimerval>) -> Sys
 }
 
 pub fn setitimer(
-    call: &mut Call,
+    call: &mut SystemCall,
     which: i32,
     new_value: Ptr<Itimerval>,
     old_value: Ptr<Itimerval>,
@@ -128,7 +132,7 @@ pub fn setitimer(
 }
 
 pub fn timer_create(
-    call: &mut Call,
+    call: &mut SystemCall,
     clockid: i32,
     sevp: Ptr<Sigevent>,
     timerid: Ptr<i32>,
@@ -171,13 +175,18 @@ pub fn timer_create(
         pending_overrun: None,
         last_overrun: 0,
     };
-    call.kernel
-        .timers
-        .push(Timer::new(call.pid, clock, Notification::Posix(posix)));
+    call.kernel.timers.push(ProcessTimer::new(
+        call.pid,
+        clock,
+        Notification::Posix(posix),
+    ));
     Ok(Action::Return(0))
 }
 
-fn posix_timer<'a>(call: &'a mut Call, timerid: i32) -> nix::Result<(usize, &'a mut PosixTimer)> {
+fn posix_timer<'a>(
+    call: &'a mut SystemCall,
+    timerid: i32,
+) -> nix::Result<(usize, &'a mut PosixTimer)> {
     call.kernel.expire_timers();
     call.kernel
         .posix_timer(call.pid, timerid)
@@ -185,7 +194,7 @@ fn posix_timer<'a>(call: &'a mut Call, timerid: i32) -> nix::Result<(usize, &'a 
 }
 
 pub fn timer_settime(
-    call: &mut Call,
+    call: &mut SystemCall,
     timerid: i32,
     flags: i32,
     new_value: Ptr<Itimerspec>,
@@ -203,7 +212,11 @@ pub fn timer_settime(
     Ok(Action::Return(0))
 }
 
-pub fn timer_gettime(call: &mut Call, timerid: i32, curr_value: Ptr<Itimerspec>) -> SyscallResult {
+pub fn timer_gettime(
+    call: &mut SystemCall,
+    timerid: i32,
+    curr_value: Ptr<Itimerspec>,
+) -> SyscallResult {
     let (index, _) = posix_timer(call, timerid)?;
     call.memory()
         .write(curr_value, &get(call, index).map(Timespec::from_nanos))?;
@@ -211,19 +224,19 @@ pub fn timer_gettime(call: &mut Call, timerid: i32, curr_value: Ptr<Itimerspec>)
     Ok(Action::Return(0))
 }
 
-pub fn timer_getoverrun(call: &mut Call, timerid: i32) -> SyscallResult {
+pub fn timer_getoverrun(call: &mut SystemCall, timerid: i32) -> SyscallResult {
     Ok(Action::Return(
         posix_timer(call, timerid)?.1.last_overrun.into(),
     ))
 }
 
-pub fn timer_delete(call: &mut Call, timerid: i32) -> SyscallResult {
+pub fn timer_delete(call: &mut SystemCall, timerid: i32) -> SyscallResult {
     let (index, _) = posix_timer(call, timerid)?;
     call.kernel.timers.remove(index);
     Ok(Action::Return(0))
 }
 
-pub fn timerfd_create(call: &mut Call, clockid: i32, _flags: i32) -> SyscallResult {
+pub fn timerfd_create(call: &mut SystemCall, clockid: i32, _flags: i32) -> SyscallResult {
     let fd = call.execute()? as i32;
     let (clock, file) = (time::timer_clock(call, clockid)?, call.descriptor(fd)?);
     call.kernel
@@ -232,7 +245,7 @@ pub fn timerfd_create(call: &mut Call, clockid: i32, _flags: i32) -> SyscallResu
     Ok(Action::Return(fd.into()))
 }
 
-fn timerfd(call: &mut Call, fd: i32) -> Result<(usize, Rc<OwnedFd>), SyscallError> {
+fn timerfd(call: &mut SystemCall, fd: i32) -> Result<(usize, Rc<OwnedFd>), SyscallError> {
     call.kernel.expire_timers();
     let file = call.descriptor(fd)?;
     Ok((call.kernel.find_timerfd(&file).ok_or(Errno::EINVAL)?, file))
@@ -240,7 +253,7 @@ fn timerfd(call: &mut Call, fd: i32) -> Result<(usize, Rc<OwnedFd>), SyscallErro
 
 /// Ignores `TFD_TIMER_CANCEL_ON_SET`: a jump of the wall clock only moves the timer.
 pub fn timerfd_settime(
-    call: &mut Call,
+    call: &mut SystemCall,
     fd: i32,
     flags: i32,
     new_value: Ptr<Itimerspec>,
@@ -259,7 +272,11 @@ pub fn timerfd_settime(
     Ok(Action::Return(0))
 }
 
-pub fn timerfd_gettime(call: &mut Call, fd: i32, curr_value: Ptr<Itimerspec>) -> SyscallResult {
+pub fn timerfd_gettime(
+    call: &mut SystemCall,
+    fd: i32,
+    curr_value: Ptr<Itimerspec>,
+) -> SyscallResult {
     let (index, _) = timerfd(call, fd)?;
     call.memory()
         .write(curr_value, &get(call, index).map(Timespec::from_nanos))?;

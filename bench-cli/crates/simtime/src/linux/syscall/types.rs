@@ -15,17 +15,17 @@ pub const RESTART_CODES: RangeInclusive<i64> = 512..=516;
 /// A `timespec` or `timeval`: whole seconds, and a fraction counted in units of `UNIT` nanoseconds.
 #[repr(transparent)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Pod, Zeroable)]
-pub struct Time<const UNIT: u64>([i64; 2]);
+pub struct KernelTime<const UNIT: u64>([i64; 2]);
 
-pub type Timespec = Time<1>;
-pub type Timeval = Time<1_000>;
+pub type Timespec = KernelTime<1>;
+pub type Timeval = KernelTime<1_000>;
 /// The interval and the value of a timer.
 pub type Itimerspec = [Timespec; 2];
 pub type Itimerval = [Timeval; 2];
 
-impl<const UNIT: u64> Time<UNIT> {
+impl<const UNIT: u64> KernelTime<UNIT> {
     pub fn from_nanos(nanos: u64) -> Self {
-        Time([(nanos / SECOND) as i64, (nanos % SECOND / UNIT) as i64])
+        KernelTime([(nanos / SECOND) as i64, (nanos % SECOND / UNIT) as i64])
     }
 
     /// Converts to nanoseconds, or fails with `EINVAL` if a field is out of range. Like the kernel's
@@ -43,7 +43,7 @@ impl<const UNIT: u64> Time<UNIT> {
     /// Moves whole seconds out of the fraction.
     pub fn normalized(self) -> Self {
         let ([seconds, fraction], per_second) = (self.0, (SECOND / UNIT) as i64);
-        Time([
+        KernelTime([
             seconds.saturating_add(fraction / per_second),
             fraction % per_second,
         ])
@@ -52,20 +52,20 @@ impl<const UNIT: u64> Time<UNIT> {
 
 /// The kind of time that a clock ID measures.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Clock {
+pub enum ClockSource {
     Realtime,
     Monotonic,
     ProcessCpu(Pid),
     ThreadCpu(Pid),
 }
 
-impl Clock {
+impl ClockSource {
     /// Returns the clock's value at simulated time 0, or `None` for a CPU-time clock.
     pub fn offset(self, simulated: &clock::Clock) -> Option<u64> {
         match self {
-            Clock::Realtime => Some(simulated.realtime_offset()),
-            Clock::Monotonic => Some(MONOTONIC_OFFSET),
-            Clock::ProcessCpu(_) | Clock::ThreadCpu(_) => None,
+            ClockSource::Realtime => Some(simulated.realtime_offset()),
+            ClockSource::Monotonic => Some(MONOTONIC_OFFSET),
+            ClockSource::ProcessCpu(_) | ClockSource::ThreadCpu(_) => None,
         }
     }
 }
@@ -305,12 +305,18 @@ mod tests {
             Timeval::from_nanos(2_000_003_999).to_nanos(),
             Ok(2_000_003_000)
         );
-        assert_eq!(Time::<1>([i64::MAX, 5]).to_nanos(), Ok(i64::MAX as u64));
-        assert_eq!(Time::<1_000>([0, 1_000_000]).to_nanos(), Err(Errno::EINVAL));
         assert_eq!(
-            Time::<1_000>([0, 1_000_000]).normalized().to_nanos(),
+            KernelTime::<1>([i64::MAX, 5]).to_nanos(),
+            Ok(i64::MAX as u64)
+        );
+        assert_eq!(
+            KernelTime::<1_000>([0, 1_000_000]).to_nanos(),
+            Err(Errno::EINVAL)
+        );
+        assert_eq!(
+            KernelTime::<1_000>([0, 1_000_000]).normalized().to_nanos(),
             Ok(SECOND)
         );
-        assert_eq!(Time::<1>([-1, 0]).to_nanos(), Err(Errno::EINVAL));
+        assert_eq!(KernelTime::<1>([-1, 0]).to_nanos(), Err(Errno::EINVAL));
     }
 }

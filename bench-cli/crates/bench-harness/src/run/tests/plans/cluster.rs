@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 use crate::address::{Address, NodeId, Service};
 use crate::json::Object;
 use crate::network::Delivery;
-use crate::payload::{Call, Payload, Reply};
+use crate::payload::{Call, Payload, WorkloadReply};
 use crate::run::{ProcessAction, Run};
 use crate::schedule::Plan;
 use crate::settings::{Settings, WorkloadKind, node_names};
@@ -28,10 +28,10 @@ impl Payload for Json {
         self["in_reply_to"].as_u64()
     }
 
-    fn reply(self) -> Reply {
+    fn reply(self) -> WorkloadReply {
         match self["code"].as_i64() {
-            None => Reply::Body(self.body()),
-            code => Reply::Error {
+            None => WorkloadReply::Body(self.body()),
+            code => WorkloadReply::Error {
                 code,
                 text: crate::edn::Value::Nil,
             },

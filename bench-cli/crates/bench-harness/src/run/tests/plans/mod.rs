@@ -8,7 +8,7 @@ use crate::address::NodeId;
 use crate::checker::Validity;
 use crate::history::{OpType, Process};
 use crate::nemesis::timeline;
-use crate::rng_streams::{Purpose, RngStream};
+use crate::rng_streams::{RngStream, StreamPurpose};
 use crate::run::ProcessAction::{Kill, Pause, Resume, Start};
 use crate::schedule::Plan;
 use crate::settings::{
@@ -376,7 +376,7 @@ fn a_correct_node_has_no_anomaly_in_any_subset() {
         "100ms kill n0 for 300ms; 200ms pause n1 for 6s; 300ms isolate n2 for 1s; 1s kill n1 for 1ms;
                   when n2 receives txn kill it for 1ms; when n2 receives poll kill it for 1ms;
                   when n0 sends init_ok pause it for 50ms; when n2 reaches output 9 kill it for 1ms";
-    let mut rng = RngStream::new(1, Purpose::Soak);
+    let mut rng = RngStream::new(1, StreamPurpose::Soak);
     for &workload in WorkloadKind::ALL {
         let concurrency = Concurrency::PerNode(2);
         let settings = Settings {

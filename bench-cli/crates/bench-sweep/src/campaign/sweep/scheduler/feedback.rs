@@ -1,6 +1,6 @@
 //! What the scheduler learns from a run: its CPU and memory cost, and whether concurrent runs have disturbed it.
 
-use bench_data::record::{Outcome, Status};
+use bench_data::record::{RunOutcome, Status};
 use bench_harness::settings::Settings;
 use bench_runner::options::engine::EngineKind;
 
@@ -43,7 +43,7 @@ impl<E: Execute> Scheduler<'_, E> {
     pub(super) fn count_operations(
         &mut self,
         job: &Job,
-        outcome: &Outcome,
+        outcome: &RunOutcome,
         run: &Started,
     ) -> Option<Operations> {
         if self.engine.kind() != EngineKind::Maelstrom || outcome.status() != Status::Ok {

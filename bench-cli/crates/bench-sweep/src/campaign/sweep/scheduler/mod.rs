@@ -40,7 +40,7 @@ use self::pacing::{Active, Disturbance};
 pub(crate) use self::pacing::{Pacing, Start};
 use super::Event;
 use crate::engine::child::footprint::Footprint;
-use crate::engine::{EngineResult, Execute, Interrupted, Phase, Progress};
+use crate::engine::{EngineResult, Execute, Phase, Progress, RunInterrupted};
 use crate::supervise::process::children_cpu;
 use crate::supervise::stop::{Stop, StopSignal};
 
@@ -209,7 +209,7 @@ struct Scheduler<'a, E> {
     schedule: &'a Schedule,
     stop: StopSignal,
     phases: mpsc::UnboundedSender<(usize, Phase)>,
-    tasks: JoinSet<Result<EngineResult, Interrupted>>,
+    tasks: JoinSet<Result<EngineResult, RunInterrupted>>,
     running: HashMap<Id, Started>,
     pacing: Pacing,
     groups: LaunchGroups<'a>,
@@ -395,7 +395,7 @@ impl<E: Execute> Scheduler<'_, E> {
         let own = progress.clone();
         let task = self.tasks.spawn(async move {
             if !delay.is_zero() && timeout(delay, stop.at_least(Stop::Soon)).await.is_ok() {
-                return Err(Interrupted);
+                return Err(RunInterrupted);
             }
             engine.run(request, own, stop).await
         });

@@ -3,7 +3,7 @@
 use std::num::NonZeroUsize;
 use std::sync::Mutex;
 
-use bench_data::record::Outcome;
+use bench_data::record::RunOutcome;
 use bench_runner::options::engine::EngineKind;
 
 use super::*;
@@ -98,7 +98,7 @@ impl Execute for Machine {
         request: RunRequest,
         progress: Progress,
         _: StopSignal,
-    ) -> Result<EngineResult, Interrupted> {
+    ) -> Result<EngineResult, RunInterrupted> {
         let mut metrics = bench_data::examples::example(10, 1)
             .measured
             .figures
@@ -122,7 +122,7 @@ impl Execute for Machine {
                 fixed_resource: self.fixed_resource.clone(),
             });
         }
-        Ok(Outcome::of(metrics, Duration::MAX, || None).into())
+        Ok(RunOutcome::of(metrics, Duration::MAX, || None).into())
     }
 }
 

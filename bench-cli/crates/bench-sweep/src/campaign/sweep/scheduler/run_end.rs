@@ -3,17 +3,17 @@
 use anyhow::bail;
 use bench_data::record::attempts::RetryReason;
 use bench_data::record::lateness::is_late;
-use bench_data::record::{Outcome, Status};
+use bench_data::record::{RunOutcome, Status};
 use bench_runner::runner::budget;
 use bench_runner::store::space;
 use tokio::task::{Id, JoinError};
 
 use super::pacing::Disturbance;
 use super::{Completed, Event, Events, Job, LOG_TARGET, MAX_ATTEMPTS, Scheduler, Started};
-use crate::engine::{Backend, EngineResult, Execute, Interrupted};
+use crate::engine::{Backend, EngineResult, Execute, RunInterrupted};
 
 /// The id of a run's task with the run's result, or the error of a task that has panicked.
-type EndedTask = Result<(Id, Result<EngineResult, Interrupted>), JoinError>;
+type EndedTask = Result<(Id, Result<EngineResult, RunInterrupted>), JoinError>;
 
 impl<E: Execute> Scheduler<'_, E> {
     /// Handles a run whose task has ended: records its result, or queues it for another attempt.
@@ -142,7 +142,7 @@ impl<E: Execute> Scheduler<'_, E> {
 
 /// Turns a panic in bench-cli into one failed run, so that it does not abort a long sweep.
 fn failed_by_panic(panic: &JoinError) -> EngineResult {
-    Outcome::failed(Status::Crashed, format!("bench-cli itself failed: {panic}")).into()
+    RunOutcome::failed(Status::Crashed, format!("bench-cli itself failed: {panic}")).into()
 }
 
 /// Reports an interrupted run, with its numbers of messages and operations if the runner has saved them.

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use bench_data::record::{Outcome, Status};
+use bench_data::record::{RunOutcome, Status};
 use bench_data::spec::SweepSpec;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::parallel::cores;
@@ -39,7 +39,7 @@ impl Execute for Mock {
         request: RunRequest,
         progress: Progress,
         mut stop: StopSignal,
-    ) -> Result<EngineResult, Interrupted> {
+    ) -> Result<EngineResult, RunInterrupted> {
         {
             let mut running = self.running.lock().unwrap();
             running.0 += 1;
@@ -66,8 +66,8 @@ impl Execute for Mock {
             fs::write(request.directory.join("left"), "").unwrap();
             assert_eq!(fs::read_dir(&request.directory).unwrap().count(), 1);
             return Ok(match (ms, tries) {
-                (17, 2) => Outcome::failed(Status::Invalid, "the node's fault"),
-                _ => Outcome::failed(Status::Crashed, "the harness's fault").transient(),
+                (17, 2) => RunOutcome::failed(Status::Invalid, "the node's fault"),
+                _ => RunOutcome::failed(Status::Crashed, "the harness's fault").transient(),
             }
             .into());
         }
@@ -83,10 +83,10 @@ impl Execute for Mock {
                 .unwrap();
             let outcome = match ms {
                 69 if running.0 > 0 => {
-                    Outcome::failed(Status::LostValues, "another cluster has emptied the file")
+                    RunOutcome::failed(Status::LostValues, "another cluster has emptied the file")
                 }
-                79 => Outcome::failed(Status::LostValues, "in time or not"),
-                _ => Outcome::of(metrics, Duration::MAX, || None),
+                79 => RunOutcome::failed(Status::LostValues, "in time or not"),
+                _ => RunOutcome::of(metrics, Duration::MAX, || None),
             };
             return Ok(EngineResult {
                 timer_p99: Some(late),
@@ -98,9 +98,9 @@ impl Execute for Mock {
             progress.enter(Phase::Recovery);
         }
         let ended = tokio::select! {
-            () = stop.at_least(Stop::Soon) => Err(Interrupted),
+            () = stop.at_least(Stop::Soon) => Err(RunInterrupted),
             () = tokio::time::sleep(Duration::from_millis(ms)) => {
-                Ok(Outcome::failed(Status::Invalid, format!("seed {:?}", request.run.seed)).into())
+                Ok(RunOutcome::failed(Status::Invalid, format!("seed {:?}", request.run.seed)).into())
             }
         };
         self.running.lock().unwrap().0 -= 1;

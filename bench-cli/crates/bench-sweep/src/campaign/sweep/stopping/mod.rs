@@ -206,16 +206,20 @@ impl<'a> StoppingRule<'a> {
 
 /// Forwards events to another observer, and fails with [`IgnoredParameter`] once runs show that the node ignores a
 /// parameter. It can span several sweeps, such as the rounds of a search.
-pub struct Watch<'a, O> {
+pub struct EarlyStopWatch<'a, O> {
     rule: StoppingRule<'a>,
     observer: &'a mut O,
     records: Vec<RunRecord>,
 }
 
-impl<'a, O: Observer> Watch<'a, O> {
+impl<'a, O: Observer> EarlyStopWatch<'a, O> {
     /// Watches a sweep of a user's node, unless it is a shard or its preflight checks are skipped.
-    pub fn new(spec: &'a SweepSpec, options: &'a Options, observer: &'a mut O) -> Watch<'a, O> {
-        Watch {
+    pub fn new(
+        spec: &'a SweepSpec,
+        options: &'a Options,
+        observer: &'a mut O,
+    ) -> EarlyStopWatch<'a, O> {
+        EarlyStopWatch {
             rule: StoppingRule::new(spec, options),
             observer,
             records: Vec::new(),
@@ -256,7 +260,7 @@ impl<'a, O: Observer> Watch<'a, O> {
     }
 }
 
-impl<O: Observer> Observer for Watch<'_, O> {
+impl<O: Observer> Observer for EarlyStopWatch<'_, O> {
     fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
         let Event::Completed(_, record) = event else {
             return self.observer.on(event);

@@ -3,7 +3,7 @@
 use std::cell::OnceCell;
 use std::path::{Path, PathBuf};
 
-use bench_data::record::{Outcome, Status};
+use bench_data::record::{RunOutcome, Status};
 use bench_data::spec::backend::Backend;
 use bench_runner::runner::probe;
 use bench_runner::store::maelstrom_log::SilentExit;
@@ -15,7 +15,7 @@ use crate::campaign::sweep::scheduler::Job;
 use crate::engine::child::{LOG_FILE, silent_exit_in};
 use crate::engine::jvm;
 use crate::engine::locate::Launcher;
-use crate::preflight::Finding;
+use crate::preflight::CheckResult;
 use crate::preflight::start::StartCheck;
 use crate::store::Snapshot;
 use crate::store::folder::MAELSTROM_FILE;
@@ -54,9 +54,9 @@ impl FirstRun {
     pub(crate) fn examine(
         &mut self,
         job: &Job,
-        outcome: Outcome,
+        outcome: RunOutcome,
         options: &Options,
-    ) -> anyhow::Result<Outcome> {
+    ) -> anyhow::Result<RunOutcome> {
         let outcome = match self.exit_only_behind_script(job, &outcome) {
             None if self.hangs_before_any_node(&outcome) => self.blame_script_for_hang(&outcome),
             None => outcome,
@@ -78,7 +78,7 @@ impl FirstRun {
         }
 
         if !outcome.is_transient() && !self.had_worked() {
-            let fault = Finding::fault(
+            let fault = CheckResult::fault(
                 "maelstrom",
                 format!(
                     "{} failed in the first run: {}",
@@ -97,7 +97,7 @@ impl FirstRun {
 
     /// Finds a node that has exited before any message, behind a user's script that has never worked, although the
     /// same command starts here.
-    fn exit_only_behind_script(&self, job: &Job, outcome: &Outcome) -> Option<SilentExit> {
+    fn exit_only_behind_script(&self, job: &Job, outcome: &RunOutcome) -> Option<SilentExit> {
         if outcome.status() != Status::Crashed
             || !jvm::is_users_script(&self.launcher)
             || self.had_worked()
@@ -113,7 +113,7 @@ impl FirstRun {
     }
 
     /// Returns whether a user's script has timed out before launching a node, and has never produced a result.
-    fn hangs_before_any_node(&self, outcome: &Outcome) -> bool {
+    fn hangs_before_any_node(&self, outcome: &RunOutcome) -> bool {
         outcome.status() == Status::TimedOut
             && outcome.is_before_start()
             && jvm::is_users_script(&self.launcher)
@@ -121,12 +121,12 @@ impl FirstRun {
     }
 
     /// A script may be slow only at its first start, so it takes a second hang to end the sweep.
-    fn blame_script_for_hang(&mut self, killed: &Outcome) -> Outcome {
+    fn blame_script_for_hang(&mut self, killed: &RunOutcome) -> RunOutcome {
         let reason = format!(
             "it printed nothing, launched no node, and was {}",
             killed.reason()
         );
-        let outcome = Outcome::failed(Status::RunnerFailed, reason);
+        let outcome = RunOutcome::failed(Status::RunnerFailed, reason);
         if std::mem::replace(&mut self.has_hung, true) {
             outcome
         } else {
@@ -168,13 +168,13 @@ fn blame_script(
         stderr,
         ..
     }: &SilentExit,
-) -> Outcome {
+) -> RunOutcome {
     let stderr = stderr.trim_end_matches('.');
     let reason = format!(
         "{node} exited with {status} before any node had sent a message, and printed: {stderr}. The node does start \
          outside the script, so compare its variables, arguments, interpreter, libraries and files where Maelstrom runs"
     );
-    Outcome::failed(Status::RunnerFailed, reason)
+    RunOutcome::failed(Status::RunnerFailed, reason)
 }
 
 fn second_of_last_change(file: &Path) -> Option<i64> {

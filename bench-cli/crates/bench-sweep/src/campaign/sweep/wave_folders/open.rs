@@ -17,7 +17,7 @@ use crate::campaign::sweep::recorder::Recorder;
 use crate::campaign::sweep::scheduler::{self, Events, Job, Schedule};
 use crate::campaign::sweep::stopping::StoppingRule;
 use crate::campaign::sweep::{
-    EarlyStop, End, Ended, Event, Existing, Observer, Plan, SweepResult, disk_warning,
+    EarlyStop, End, Ended, Event, Existing, Observer, PlannedWork, SweepResult, disk_warning,
     measured_duration, trial,
 };
 use crate::engine::{Engine, Execute as _};
@@ -131,7 +131,7 @@ impl<'p> OpenWave<'p> {
 
         options.recall_cost(engine, spec, &runs);
         let each = measured_duration(engine, &runs, &self.main.folder.records);
-        observer.on(Event::Planned(&Plan {
+        observer.on(Event::Planned(&PlannedWork {
             directory: &options.directory,
             runs: runs.len(),
             done: self.main.folder.pending.remaining.done,

@@ -5,14 +5,14 @@ use std::time::Duration;
 use bench_data::record::{Metric, RunRecord};
 use bench_data::spec::{RunSpec, SweepSpec};
 use bench_runner::options::engine::EngineKind;
-use bench_runner::options::value::Value;
+use bench_runner::options::value::ParameterValue;
 use node::StrategyKind;
 
 use super::*;
 use crate::plan::examples::models::{
     LIMITS, Model, go_node, in_groups, measure, spread, with_outliers,
 };
-use crate::plan::examples::rows::Sweep;
+use crate::plan::examples::rows::ExampleSweep;
 use crate::plan::room_for_maelstrom;
 use crate::plan::tune::race::Cost;
 use crate::plan::tune::space::Space;
@@ -40,7 +40,7 @@ fn race(timeouts: &[u64], own: Option<u64>, seed: u64) -> Race {
     let own = own.map(|ms| {
         (
             "batch_timeout".to_owned(),
-            Value::Duration(Duration::from_millis(ms)),
+            ParameterValue::Duration(Duration::from_millis(ms)),
         )
     });
     Race::new(
@@ -197,7 +197,7 @@ fn agreement(seeds: u64, measure: &dyn Fn(RunSpec) -> RunRecord) -> (u64, u64) {
         let from_scratch = race(&[25, 50, 100, 200, 400, 800, 1600, 1937], Some(120), seed);
         let first = Next::Try(from_scratch.space.coarse(100));
         let (tuned, _, tune) = search(from_scratch, first, measure);
-        let sweep = Sweep::with_timer(120, seed + 1).finished(measure);
+        let sweep = ExampleSweep::with_timer(120, seed + 1).finished(measure);
         let swept = sweep.answer_ms().map(|ms| ms as f64);
         let [tuned, swept] = [tuned, swept].map(|timeout| go_node(timeout.unwrap()).0);
         let has_rejected_check = if tuned > swept {
