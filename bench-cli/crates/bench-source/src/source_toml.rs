@@ -48,7 +48,7 @@ impl SourceToml {
         }
     }
 
-    /// Returns the word by which `sweep.toml` and the receipts name this file.
+    /// Returns the word by which `sweep.toml` and the row digests name this file.
     pub fn key(&self) -> String {
         let others = self
             .others

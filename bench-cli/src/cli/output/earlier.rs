@@ -12,7 +12,7 @@ use bench_data::spec::{Limits, SweepSpec};
 use bench_report::block::{BlockPart, Ending, Step};
 use bench_report::sentences::{answer, change};
 use bench_runner::options::command_line::{CommandLine, Reader};
-use bench_sweep::campaign::sweep::succession::WantedRuns;
+use bench_sweep::campaign::sweep::version_switch::WantedRuns;
 use bench_sweep::store::versions::{Flaw, Member, VersionHistory};
 
 use super::progress::Screen;

@@ -16,7 +16,7 @@ use bench_runner::options::engine::EngineKind;
 use bench_runner::options::shell;
 use bench_runner::options::usage::random_seed;
 use bench_runner::output::terminal;
-use bench_sweep::campaign::sweep::succession::ignored_parameter;
+use bench_sweep::campaign::sweep::version_switch::ignored_parameter;
 use bench_sweep::campaign::sweep::{self, Existing, Options, SweepResult};
 use bench_sweep::campaign::waves::{self, LastWave};
 use bench_sweep::store::shrink::{DroppedTimeouts, note_addition};

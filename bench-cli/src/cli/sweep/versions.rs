@@ -7,8 +7,9 @@ use bench_runner::errln;
 use bench_runner::options::engine::EngineKind;
 use bench_source::Source;
 use bench_source::go_stamp::has_go_stamp;
-use bench_sweep::campaign::sweep::succession::{
-    Archival, ArchiveReason, Succession, WantedRuns, has_script_lost_parameter, ignored_parameter,
+use bench_sweep::campaign::sweep::version_switch::{
+    Archival, ArchiveReason, VersionSwitch, WantedRuns, has_script_lost_parameter,
+    ignored_parameter,
 };
 use bench_sweep::campaign::sweep::{Existing, Options};
 use bench_sweep::store::folder;
@@ -60,10 +61,10 @@ pub(super) fn make_way(
 ) -> anyhow::Result<bool> {
     let description = &args.description;
     let wanted = wanted_runs(args, spec, options);
-    let mut succession = Succession::new(history, wanted)?;
+    let mut switch = VersionSwitch::new(history, wanted)?;
     let is_lost = has_script_lost_parameter(&history.stored);
     // Every change of a source is noticed without a run.
-    if succession.is_empty()
+    if switch.is_empty()
         && !args.dry_run
         && (is_lost || !spec.has_source())
         && spec.node != Node::Bundled
@@ -78,13 +79,13 @@ pub(super) fn make_way(
             "checking whether {doubt} the {}",
             parameter.words()
         ));
-        succession.notice_indirect_change(wanted)?;
+        switch.notice_indirect_change(wanted)?;
     }
-    if succession.is_empty() {
+    if switch.is_empty() {
         return Ok(false);
     }
-    if let Some(member) = succession.restored
-        && succession.entries_from_git.is_empty()
+    if let Some(member) = switch.restored
+        && switch.entries_from_git.is_empty()
     {
         spec.seed = member.spec.seed;
         if description.label().is_none() {
@@ -92,11 +93,11 @@ pub(super) fn make_way(
         }
     }
     if args.dry_run {
-        pretend(&succession, options);
+        pretend(&switch, options);
         return Ok(true);
     }
     // A sweep that cannot start must not move the one before.
-    if succession.restored.is_none() && spec.engine == EngineKind::Maelstrom {
+    if switch.restored.is_none() && spec.engine == EngineKind::Maelstrom {
         options.programs.maelstrom()?;
     }
     // An edit that does not compile is no version.
@@ -105,9 +106,9 @@ pub(super) fn make_way(
         .source()
         .map_or(Ok(()), |source| source.build(&[]))?;
 
-    succession.successor = version(history, args, options);
-    succession.execute(artifacts::is_own)?;
-    if let Some(Archival { reason, folder }) = &succession.archival {
+    switch.successor = version(history, args, options);
+    switch.execute(artifacts::is_own)?;
+    if let Some(Archival { reason, folder }) = &switch.archival {
         errln!("{}", describe(reason, folder));
         if let ArchiveReason::Node(bench_sweep::store::Sameness::OtherFiles(files)) = reason
             && files
@@ -122,7 +123,7 @@ pub(super) fn make_way(
             rewrite_reports(folder, &options.directory);
         }
     }
-    if let Some(member) = succession.restored {
+    if let Some(member) = switch.restored {
         errln!(
             "This code was measured before; reusing its results ({} is copied to {}).",
             member.folder.display(),
@@ -131,7 +132,7 @@ pub(super) fn make_way(
     }
     // The user's files must not look like a folder that no sweep has claimed.
     if !folder::files_in(&options.directory).is_empty() {
-        succession.successor.store_as_latest(&options.directory)?;
+        switch.successor.store_as_latest(&options.directory)?;
     }
     Ok(true)
 }
@@ -148,16 +149,16 @@ pub(super) fn rewrite_reports(folder: &Path, latest: &Path) {
 }
 
 /// Says what would move, and lets a dry run read the sweep that it would resume.
-fn pretend(succession: &Succession<'_>, options: &mut Options) {
-    if let Some(archival) = &succession.archival {
+fn pretend(switch: &VersionSwitch<'_>, options: &mut Options) {
+    if let Some(archival) = &switch.archival {
         errln!(
             "{} would move to {}",
             options.directory.display(),
             archival.folder.display()
         );
     }
-    match succession.restored {
-        Some(member) if succession.entries_from_git.is_empty() => {
+    match switch.restored {
+        Some(member) if switch.entries_from_git.is_empty() => {
             errln!(
                 "{} would be copied to {}",
                 member.folder.display(),

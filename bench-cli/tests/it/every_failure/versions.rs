@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use bench_sweep::campaign::sweep::Existing;
-use bench_sweep::campaign::sweep::succession::{Succession, WantedRuns};
+use bench_sweep::campaign::sweep::version_switch::{VersionSwitch, WantedRuns};
 use bench_sweep::store::Snapshot;
 use bench_sweep::store::versions::{Relocation, VersionHistory};
 
@@ -21,7 +21,7 @@ fn make_way(project: &Project, folder: &Path, mut files: usize) -> bool {
         challenge: None,
         has_seed: false,
     };
-    for relocation in Succession::new(&history, wanted)
+    for relocation in VersionSwitch::new(&history, wanted)
         .unwrap()
         .relocations(|_| false)
     {

@@ -18,7 +18,7 @@ use bench_data::spec::shard::Shard;
 use bench_runner::{listing, text};
 use serde::de::DeserializeOwned;
 
-use super::receipts::RECEIPTS_FILE;
+use super::row_digests::ROW_DIGESTS_FILE;
 use super::upgrade::extension::EXTENSION_FILE;
 use super::versions::{IsReport, VERSION_FILE};
 use super::{SESSION_FILE, Snapshot, add_recorded_figures, removal};
@@ -143,7 +143,7 @@ pub fn is_named_like_ours(file: &Path) -> bool {
         super::local_list::FOLDER,
         ALL_RUNS_FILE,
         SESSION_FILE,
-        RECEIPTS_FILE,
+        ROW_DIGESTS_FILE,
         VERSION_FILE,
         CSV_FILE,
         ATTEMPTS_FILE,
@@ -178,7 +178,7 @@ pub fn files_in(folder: &Path) -> Vec<PathBuf> {
 
 /// Returns whether `folder` has one of the files that describe a sweep.
 pub(crate) fn is_described(folder: &Path) -> bool {
-    [SPEC_FILE, ORIGIN_FILE, RECEIPTS_FILE]
+    [SPEC_FILE, ORIGIN_FILE, ROW_DIGESTS_FILE]
         .iter()
         .any(|name| folder.join(name).exists())
 }

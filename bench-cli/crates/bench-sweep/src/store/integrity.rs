@@ -8,7 +8,7 @@ use bench_data::spec::file::SPEC_FILE;
 
 use super::code::Code;
 use super::folder::{CSV_FILE, ORIGIN_FILE, RUNS_FOLDER, SHARDS_FOLDER, files_in};
-use super::receipts::{self, RECEIPTS_FILE};
+use super::row_digests::{self, ROW_DIGESTS_FILE};
 use super::sweep_folder::parts_on_disk;
 use super::{Snapshot, manifest, upgrade};
 use crate::engine::child::LOG_FILE;
@@ -73,9 +73,9 @@ impl Flaw {
 }
 
 /// Lists the entries of `committed` that make the sweep `rest` whole again, after git has taken them from it.
-/// Returns `None` unless the receipts in `rest` vouch for them.
+/// Returns `None` unless the row digests in `rest` vouch for them.
 pub(crate) fn entries_that_complete(rest: &Snapshot, committed: &Snapshot) -> Option<Vec<PathBuf>> {
-    let is_vouched_for = rest.path().join(RECEIPTS_FILE).exists()
+    let is_vouched_for = rest.path().join(ROW_DIGESTS_FILE).exists()
         && committed.digest_in_spec().is_some()
         && committed.has_rows()
         && replaced_file(rest, committed).is_none();
@@ -134,14 +134,14 @@ fn replaced_file(folder: &Snapshot, committed: &Snapshot) -> Option<&'static str
         return Some(SPEC_FILE);
     }
 
-    // Receipts are optional, since users need not commit them.
-    let known = receipts::read(folder.path(), &claimed)?;
+    // Row digests are optional, since users need not commit them.
+    let known = row_digests::read(folder.path(), &claimed)?;
     let rows = csv_file::read(&committed.path().join(CSV_FILE))
-        .inspect_err(|error| log::debug!("the receipts are not checked: {error:#}"))
+        .inspect_err(|error| log::debug!("the row_digests are not checked: {error:#}"))
         .ok()?
         .records;
     rows.iter()
-        .any(|row| !known.contains(&receipts::fingerprint(row)))
+        .any(|row| !known.contains(&row_digests::fingerprint(row)))
         .then_some(CSV_FILE)
 }
 
@@ -152,12 +152,12 @@ fn missing_file(stored: &Snapshot) -> Option<PathBuf> {
     }
 
     let has_origin = matches!(stored.origin(), Ok(Some(origin)) if origin.is_whole);
-    let has_receipts = sweep.join(RECEIPTS_FILE).exists();
+    let has_row_digests = sweep.join(ROW_DIGESTS_FILE).exists();
     let mut required = Vec::new();
-    if has_origin || has_receipts || has_run_logs(sweep) {
+    if has_origin || has_row_digests || has_run_logs(sweep) {
         required.push(sweep.join(CSV_FILE));
     }
-    if has_receipts {
+    if has_row_digests {
         required.push(sweep.join(SPEC_FILE));
     }
     for part in parts(sweep).iter().filter(|part| has_run_logs(part)) {

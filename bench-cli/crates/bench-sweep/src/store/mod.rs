@@ -20,7 +20,7 @@
 //! | `attempts.csv` | `replaced` |
 //! | `origin.toml` | `origin` |
 //! | `[node_files]` in `sweep.toml`, `.node-files/` | `node_files`, `local_list` |
-//! | `.measured` | `receipts` |
+//! | `.measured` | `row_digests` |
 //! | `.measuring`, `.leftovers/` | `session`; `.leftovers/removed/` belongs to `removal` |
 //! | `.gitignore` | `ignore` |
 //! | `version.toml`, the lock, the folders `NAME.vN` | `versions` |
@@ -61,11 +61,11 @@ pub(crate) mod node_files;
 pub mod origin;
 mod own_columns;
 pub(crate) mod reader;
-pub(crate) mod receipts;
 mod record;
 pub(crate) mod removal;
 pub(crate) mod replaced;
 pub(crate) mod resume;
+pub(crate) mod row_digests;
 pub(crate) mod sameness;
 pub(crate) mod series_names;
 mod session;

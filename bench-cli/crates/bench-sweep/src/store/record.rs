@@ -16,7 +16,9 @@ use bench_harness::settings::Topology;
 use super::document::Table;
 use super::folder::{CONFIRM_FOLDER, CSV_FILE};
 use super::index::spec_table;
-use super::{Index, Snapshot, SweepFolder, attempts_table, checks, own_columns, receipts, upgrade};
+use super::{
+    Index, Snapshot, SweepFolder, attempts_table, checks, own_columns, row_digests, upgrade,
+};
 
 /// An `all-runs.csv` that belongs to the `sweep.toml` beside it. The default has no parts.
 #[derive(Debug, Default)]
@@ -76,7 +78,7 @@ pub(super) fn fingerprint(record: &RunRecord) -> String {
     format!(
         "{} {}",
         record.measured.status,
-        receipts::fingerprint(record)
+        row_digests::fingerprint(record)
     )
 }
 

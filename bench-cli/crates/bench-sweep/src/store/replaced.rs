@@ -29,10 +29,10 @@ pub(crate) fn store(folder: &Path, replaced: Vec<Replaced>) -> anyhow::Result<()
     replace_file(&folder.join(ATTEMPTS_FILE), &attempts::to_csv(&stored))
 }
 
-/// Forgets the attempts and the receipts of a sweep whose runs are replaced.
+/// Forgets the attempts and the row digests of a sweep whose runs are replaced.
 pub(crate) fn remove(folder: &Path) -> anyhow::Result<()> {
     // Most folders have none.
-    try_remove_file(&folder.join(super::receipts::RECEIPTS_FILE));
+    try_remove_file(&folder.join(super::row_digests::ROW_DIGESTS_FILE));
 
     if !all_runs::is_foreign(folder) {
         try_remove_file(&folder.join(ALL_RUNS_FILE));

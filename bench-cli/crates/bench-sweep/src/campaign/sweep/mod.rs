@@ -22,8 +22,8 @@ mod siblings;
 mod space;
 mod stopping;
 mod stored_run;
-pub mod succession;
 mod trial;
+pub mod version_switch;
 pub(crate) mod wave_folders;
 mod witness;
 

@@ -22,7 +22,8 @@ use super::{CSV_FILE, Existing, Options, RUNS_FOLDER, Runs, SHARDS_FOLDER};
 use crate::store::attempts_table::{self, AttemptsTable};
 use crate::store::spec_file::{Extras, SpecToStore};
 use crate::store::{
-    Snapshot, folder, hide_from_git, receipts, removal, replaced, series_names, typed_here, upgrade,
+    Snapshot, folder, hide_from_git, removal, replaced, row_digests, series_names, typed_here,
+    upgrade,
 };
 
 /// The folder of a sweep, locked against other writers and ready to take new rows.
@@ -35,7 +36,7 @@ pub(super) struct OpenFolder {
     pub(crate) dates: ClockDates,
     /// What an earlier command has found out about a parameter.
     pub(crate) ignored: Option<IgnoredFinding>,
-    /// What the receipts of its rows name.
+    /// What the row digests of its rows name.
     pub(crate) node_digest: Option<String>,
     /// Warnings about the state of the folder, to show before the first run.
     pub(crate) warnings: Vec<String>,
@@ -176,9 +177,9 @@ impl OpenFolder {
         };
         let stored = options.join_node_files(stored, &self.pending.spec, list, has_runs)?;
 
-        // A receipt takes the node's key from the files above. Rows that were committed without theirs get them here.
+        // A row digest takes the node's key from the files above. Rows that were committed without theirs get them here.
         self.node_digest = stored.node_digest()?;
-        receipts::add_rows(directory, self.node_digest.as_deref(), &self.records)
+        row_digests::add_rows(directory, self.node_digest.as_deref(), &self.records)
     }
 
     /// Replaces `sweep.toml`, and carries over what the old file says about the build and about earlier attempts.

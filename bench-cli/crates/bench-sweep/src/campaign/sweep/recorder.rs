@@ -24,7 +24,7 @@ use super::stopping::{EarlyStop, StoppingRule};
 use super::{Event, Observer, Options, space};
 use crate::engine::EngineResult;
 use crate::engine::child::{LOG_FILE, latest_store};
-use crate::store::{VERSION, receipts, removal, replaced};
+use crate::store::{VERSION, removal, replaced, row_digests};
 
 /// Writes records, and reports them to the observer.
 pub(super) struct Recorder<'a, O> {
@@ -33,7 +33,7 @@ pub(super) struct Recorder<'a, O> {
     pub(crate) csv: &'a mut CsvFile,
     pub(crate) options: &'a Options,
     pub(crate) keeps_node_logs: bool,
-    /// What the receipts of the rows name.
+    /// What the row digests of the rows name.
     pub(crate) node_digest: Option<&'a str>,
     /// Whether another node has made the rows that this command replaces.
     pub(crate) is_rebuilt: bool,
@@ -158,7 +158,7 @@ impl<O: Observer> Recorder<'_, O> {
         }
         if job.run.node != Node::Bundled {
             self.options.update_node_files()?;
-            receipts::add_rows(
+            row_digests::add_rows(
                 &self.options.directory,
                 self.node_digest,
                 std::slice::from_ref(&record),

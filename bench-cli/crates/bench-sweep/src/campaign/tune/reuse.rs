@@ -18,7 +18,7 @@ use crate::store::code::Code;
 use crate::store::folder::relocate_log;
 use crate::store::integrity::Flaw;
 use crate::store::sameness::Sameness;
-use crate::store::{Snapshot, attempts_table, receipts};
+use crate::store::{Snapshot, attempts_table, row_digests};
 
 impl Search {
     /// Adds the runs of the earlier sweep `given` to the search, if they lie in the search space and used the
@@ -65,7 +65,7 @@ impl Search {
         for record in &mut records {
             relocate_log(record, &folder, &self.options.directory);
         }
-        receipts::add_rows(stored.path(), stored.node_digest()?.as_deref(), &records)?;
+        row_digests::add_rows(stored.path(), stored.node_digest()?.as_deref(), &records)?;
         let (records, stored) = self.copy(stored, records)?;
         let stored = attempts_table::inherit(stored, &given.runs().0, &folder)?;
 

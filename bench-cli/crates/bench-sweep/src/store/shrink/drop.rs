@@ -31,7 +31,7 @@ use super::{has_shards, has_timeout, retain_timeouts, store_smaller_plan, timeou
 use crate::store::folder::{self, CSV_FILE, RUNS_FOLDER};
 use crate::store::versions::relocation::ensure_movable;
 use crate::store::versions::{IsReport, VersionHistory};
-use crate::store::{Session, Snapshot, attempts_table, receipts, removal};
+use crate::store::{Session, Snapshot, attempts_table, removal, row_digests};
 
 /// The value of `--drop-timeout`. Unlike in `--batch-timeout`, a range without a step stands for every timeout in it.
 #[derive(Clone, Debug, Default)]
@@ -379,7 +379,7 @@ fn run_keys(folder: &Snapshot) -> anyhow::Result<HashSet<impl Eq + Hash + use<>>
     Ok(rows
         .map(|row| {
             (
-                receipts::fingerprint(row),
+                row_digests::fingerprint(row),
                 row.run.seed,
                 row.measured.started_at,
             )

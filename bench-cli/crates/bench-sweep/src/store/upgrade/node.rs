@@ -8,7 +8,7 @@ use serde::Deserialize;
 
 use crate::store::folder::{SHARDS_FOLDER, SOURCE_FILE, files_in, read_toml};
 use crate::store::origin::Origin;
-use crate::store::receipts;
+use crate::store::row_digests;
 
 /// All forms of the file. In some, the key is in up to four parts, which `sweep.toml` has as one word.
 #[derive(Deserialize)]
@@ -86,10 +86,10 @@ pub(in crate::store) fn remove_source_toml(folder: &Path) -> std::io::Result<()>
 /// that of its shards.
 fn source_toml(folder: &Path, origin: &Origin) -> Option<SourceToml> {
     let source = read_source_toml(folder).or_else(|| source_toml_of_shards(folder, origin))?;
-    let receipts = origin
+    let row_digests = origin
         .node_digest()
-        .and_then(|key| receipts::read(folder, &key));
-    receipts
+        .and_then(|key| row_digests::read(folder, &key));
+    row_digests
         .is_none_or(|known| known.contains(&source.key()))
         .then_some(source)
 }

@@ -1,6 +1,6 @@
 //! The file `.measured`, which records the code that made each row of the `sweep.csv` beside it.
 //!
-//! Each line is a *receipt*: the digest of the node, and the fingerprint of a row. A receipt is
+//! Each line is a *row digest*: the digest of the node, and the fingerprint of a row. A row digest is
 //! true in any folder, so git cannot make this file vouch for the rows of other code.
 
 use std::collections::HashSet;
@@ -15,11 +15,11 @@ use siphasher::sip::SipHasher13;
 
 use super::folder::read_optional_text;
 
-pub(crate) const RECEIPTS_FILE: &str = ".measured";
+pub(crate) const ROW_DIGESTS_FILE: &str = ".measured";
 
-/// Returns the fingerprints that `folder` has for `node_digest`, or `None` if it has no receipts at all.
+/// Returns the fingerprints that `folder` has for `node_digest`, or `None` if it has no row digests at all.
 pub(crate) fn read(folder: &Path, node_digest: &str) -> Option<HashSet<String>> {
-    let text = read_optional_text(&folder.join(RECEIPTS_FILE))?;
+    let text = read_optional_text(&folder.join(ROW_DIGESTS_FILE))?;
     let fingerprints = text
         .lines()
         .filter_map(|line| line.strip_prefix(node_digest));
@@ -27,7 +27,7 @@ pub(crate) fn read(folder: &Path, node_digest: &str) -> Option<HashSet<String>> 
 }
 
 /// Records that the node with `node_digest` has made `rows` in `folder`. Call this before the rows are written. Shards and
-/// sweeps of the bundled node have no digest, and get no receipts.
+/// sweeps of the bundled node have no digest, and get no row digests.
 pub(crate) fn add_rows(
     folder: &Path,
     node_digest: Option<&str>,
@@ -47,7 +47,7 @@ pub(crate) fn add_rows(
         return Ok(());
     }
 
-    let path = folder.join(RECEIPTS_FILE);
+    let path = folder.join(ROW_DIGESTS_FILE);
     let file = File::options().create(true).append(true).open(&path);
     file.and_then(|mut file| {
         file.write_all(lines.as_bytes())?;

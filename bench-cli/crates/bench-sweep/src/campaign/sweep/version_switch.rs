@@ -48,7 +48,7 @@ pub enum ArchiveReason {
 
 /// The moves after which a command can resume its folder, or begin there.
 #[derive(Clone, Debug)]
-pub struct Succession<'h> {
+pub struct VersionSwitch<'h> {
     history: &'h VersionHistory,
     /// Present if the sweep in the folder is archived as an earlier version.
     pub archival: Option<Archival>,
@@ -69,14 +69,14 @@ pub struct Archival {
     pub folder: PathBuf,
 }
 
-impl<'h> Succession<'h> {
+impl<'h> VersionSwitch<'h> {
     /// Plans no move if the settings differ for no known reason. The sweep then refuses to resume.
     pub fn new(
         history: &'h VersionHistory,
         wanted: WantedRuns<'_>,
-    ) -> anyhow::Result<Succession<'h>> {
+    ) -> anyhow::Result<VersionSwitch<'h>> {
         let latest = &*history.stored;
-        let mut succession = Succession {
+        let mut switch = VersionSwitch {
             history,
             archival: None,
             restored: None,
@@ -89,24 +89,24 @@ impl<'h> Succession<'h> {
         };
         // Resuming reports a damaged `sweep.toml`.
         let Ok(stored) = latest.spec() else {
-            return Ok(succession);
+            return Ok(switch);
         };
         let flaw = Flaw::find(latest);
         let has_only_csv = flaw.is_none() && stored.is_none() && latest.has_runs();
         if wanted.works_in(latest.path()) || has_only_csv && !history.lacks_list() {
-            return Ok(succession);
+            return Ok(switch);
         }
 
         let has_flaw = flaw.is_some();
         if let Some(flaw) = flaw {
-            succession.archive(ArchiveReason::Flaw(flaw));
+            switch.archive(ArchiveReason::Flaw(flaw));
         } else if has_only_csv {
-            succession.archive(ArchiveReason::Node(Sameness::Unknown));
+            switch.archive(ArchiveReason::Node(Sameness::Unknown));
         } else if let Some(stored) = stored {
             match wanted.reason_for_new_version(latest, stored)? {
-                None => return Ok(succession),
-                Some(reason) if latest.has_runs() => succession.archive(reason),
-                Some(_) => succession.removes_empty_sweep = true,
+                None => return Ok(switch),
+                Some(reason) if latest.has_runs() => switch.archive(reason),
+                Some(_) => switch.removes_empty_sweep = true,
             }
         }
 
@@ -114,12 +114,9 @@ impl<'h> Succession<'h> {
         // and without other timeouts.
         let inherits_timeouts = stored.is_some() || history.version_being_replaced().is_some();
         // If the files do not tell this node from the last one, they do not tell it from an earlier one either.
-        let reason = succession
-            .archival
-            .as_ref()
-            .map(|archival| &archival.reason);
+        let reason = switch.archival.as_ref().map(|archival| &archival.reason);
         let needs_witness = reason == Some(&ArchiveReason::Node(Sameness::OtherBehaviour));
-        succession.restored = history.moved_aside().find(|member| {
+        switch.restored = history.moved_aside().find(|member| {
             let has_limits = stored.is_some() || member.spec.limits == wanted.spec.limits;
             has_limits
                 && (!needs_witness || wanted.behaves_like(member))
@@ -128,12 +125,12 @@ impl<'h> Succession<'h> {
                 && (inherits_timeouts || wanted.has_all_timeouts_of(member))
         });
         if has_flaw
-            && succession.restored.is_none()
+            && switch.restored.is_none()
             && let Some(stored) = stored
         {
-            succession.find_rest_of_committed_sweep(wanted, stored);
+            switch.find_rest_of_committed_sweep(wanted, stored);
         }
-        Ok(succession)
+        Ok(switch)
     }
 
     fn archive(&mut self, reason: ArchiveReason) {
