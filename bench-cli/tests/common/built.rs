@@ -1,10 +1,12 @@
 //! Programs in Go that several tests share.
 
+use test_helpers::once::built_once;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use super::once::built_once;
+
 
 /// Returns the program of a Go file, and builds it unless a test has done so.
 pub fn go_program(source: &Path) -> PathBuf {
@@ -19,7 +21,7 @@ pub fn edited_go_program(source: &Path, edits: &[(&str, &str)]) -> PathBuf {
         code = code.replace(old, new);
     }
     let version = Command::new("go").arg("version").output().unwrap().stdout;
-    built_once(
+    built_once(env!("CARGO_TARGET_TMPDIR"),
         source.file_stem().unwrap().to_str().unwrap(),
         (&code, version),
         |program| {

@@ -3,10 +3,10 @@
 pub mod browser;
 pub mod built;
 pub mod disk;
-mod once;
+
 pub mod printed;
 pub mod scripts;
-mod skip;
+
 pub mod tool;
 
 use std::ffi::{OsStr, OsString};

@@ -1,8 +1,10 @@
 //! Tools and privileges that some tests need.
 
+use test_helpers::skip::require;
+
 use std::process::{Command, Stdio};
 
-use super::skip::require;
+
 
 #[derive(Clone, Copy, Debug)]
 pub enum Tool {

@@ -9,8 +9,7 @@
 
 #[path = "../common/mod.rs"]
 mod common;
-#[path = "../../../node/tests/it/props.rs"]
-mod props;
+
 
 mod agreement;
 mod answer;

@@ -16,7 +16,7 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use crate::common::{Place, bench, cat, fixtures, program, stderr, stdout, tools};
-use crate::props;
+use test_helpers::props;
 
 fn recording(name: &str) -> PathBuf {
     fixtures().join("net-journal").join(name)

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use ::bench_harness;
+use test_helpers::props;
 use bench_analysis::{SweepRuns, View, conclude};
 use bench_data::record::csv_file;
 use bench_data::spec::names::plain_name;
@@ -16,7 +17,7 @@ use bench_runner::options::list;
 use bench_runner::options::value::ParameterValue;
 use proptest::prelude::*;
 
-use crate::{common, props};
+use crate::common;
 
 fn fixture(name: &str) -> String {
     std::fs::read_to_string(common::recorded().join(name)).expect("a recorded file")

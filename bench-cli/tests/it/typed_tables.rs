@@ -144,7 +144,7 @@ fn designs() -> impl Strategy<Value = Vec<Figures>> {
 }
 
 proptest! {
-    #![proptest_config(crate::props::config(600))]
+    #![proptest_config(test_helpers::props::config(600))]
 
     #[test]
     fn slow_a_table_is_read_exactly_or_refused_with_its_cause(

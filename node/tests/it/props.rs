@@ -1,4 +1,4 @@
-//! How property tests draw their cases. Shared by both crates: bench-cli includes this file by its path.
+//! How property tests draw their cases. bench-cli's tests share this file.
 
 use proptest::test_runner::{Config, RngSeed};
 

@@ -335,7 +335,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(crate::props::config(256))]
+        #![proptest_config(test_helpers::props::config(256))]
 
         #[test]
         fn renaming_a_node_changes_no_figure(maxima in prop::collection::vec(100..2000_u64, 4..=18)) {

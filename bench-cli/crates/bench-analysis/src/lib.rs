@@ -80,6 +80,4 @@ pub use threshold::Threshold;
 pub use today::Today;
 pub use warning::Warning;
 
-#[cfg(test)]
-#[path = "../../../../node/tests/it/props.rs"]
-mod props;
+

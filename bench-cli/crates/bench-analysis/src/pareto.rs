@@ -396,7 +396,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(crate::props::config(256))]
+        #![proptest_config(test_helpers::props::config(256))]
 
         #[test]
         fn the_front_is_that_of_comparing_every_pair(

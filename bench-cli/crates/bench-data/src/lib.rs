@@ -16,6 +16,4 @@ pub mod record;
 pub mod spec;
 pub mod stats;
 
-#[cfg(test)]
-#[path = "../../../../node/tests/it/props.rs"]
-mod props;
+

@@ -287,7 +287,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(crate::props::config(256))]
+        #![proptest_config(test_helpers::props::config(256))]
 
         #[test]
         fn any_text_is_read_or_refused(text in r#"([\[\]{}":,0-9a\\ \t-]|null|\PC){0,40}"#) {

@@ -47,6 +47,4 @@ pub mod settings;
 pub mod verdict;
 pub mod workload;
 
-#[cfg(test)]
-#[path = "../../../../node/tests/it/props.rs"]
-mod props;
+

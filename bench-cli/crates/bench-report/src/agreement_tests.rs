@@ -188,7 +188,7 @@ fn assert_agreement(runs: &SweepRuns) {
 }
 
 proptest! {
-    #![proptest_config(crate::props::config(64))]
+    #![proptest_config(test_helpers::props::config(64))]
 
     #[test]
     fn all_readers_give_each_configuration_the_same_result(

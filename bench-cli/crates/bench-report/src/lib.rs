@@ -19,9 +19,7 @@ pub mod block;
 pub mod formats;
 mod further;
 pub mod plot;
-#[cfg(test)]
-#[path = "../../../../node/tests/it/props.rs"]
-mod props;
+
 pub mod sentences;
 pub mod tables;
 #[cfg(test)]

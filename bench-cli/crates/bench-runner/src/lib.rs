@@ -45,9 +45,7 @@ pub mod page;
 pub mod parallel;
 pub mod process;
 pub mod program;
-#[cfg(test)]
-#[path = "../../../../node/tests/it/props.rs"]
-mod props;
+
 pub mod quote;
 pub mod routes;
 pub mod runner;

@@ -1,8 +1,7 @@
 //! Programs that wait in all the ways that there are.
 #![cfg(simulated)]
 
-#[path = "../../../tests/common/once.rs"]
-mod once;
+
 
 use std::os::unix::process::ExitStatusExt as _;
 use std::path::PathBuf;
@@ -15,7 +14,7 @@ const MS: u64 = 1_000_000;
 
 /// The program of `waits.c`.
 static WAITS: LazyLock<PathBuf> = LazyLock::new(|| {
-    once::built_once("waits", include_str!("waits.c"), |program| {
+    test_helpers::once::built_once(env!("CARGO_TARGET_TMPDIR"), "waits", include_str!("waits.c"), |program| {
         let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/waits.c");
         let built = Command::new("cc")
             .args(["-O2", "-pthread", source, "-o"])

@@ -28,7 +28,7 @@ fn live(morning: Morning, steps: &[Step]) {
 
 proptest! {
     // Each attempt to shrink would take seconds.
-    #![proptest_config(ProptestConfig { max_shrink_iters: 0, ..crate::props::config(4) })]
+    #![proptest_config(ProptestConfig { max_shrink_iters: 0, ..test_helpers::props::config(4) })]
 
     #[test]
     fn slow_no_day_loses_a_run_or_misleads(morning in steps::morning(), steps in steps::day()) {

@@ -179,7 +179,7 @@ fn rows_with_different_series_are_different_curves() {
 }
 
 proptest! {
-    #![proptest_config(crate::props::config(32))]
+    #![proptest_config(test_helpers::props::config(32))]
 
     /// So the table, the headline and the gate cannot disagree, and no easier scenario can mend a miss.
     #[test]

@@ -528,7 +528,7 @@ fn spoil(records: &mut Vec<RunRecord>, (index, how): (prop::sample::Index, u8)) 
 }
 
 proptest! {
-    #![proptest_config(crate::props::config(150))]
+    #![proptest_config(test_helpers::props::config(150))]
 
     #[test]
     fn slow_deleting_or_spoiling_rows_never_turns_a_failure_into_a_pass(

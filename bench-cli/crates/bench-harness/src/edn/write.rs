@@ -1,5 +1,7 @@
 //! Prints EDN as Maelstrom does: on one line for histories and wrapped for results.
 
+use core::fmt::NumBuffer;
+
 use std::fmt;
 
 use super::Value;
@@ -47,7 +49,7 @@ impl Value {
         match self {
             Value::Nil => out.write_str("nil"),
             Value::Bool(value) => write!(out, "{value}"),
-            Value::Int(value) => out.write_str(itoa::Buffer::new().format(*value)),
+            Value::Int(value) => out.write_str(value.format_into(&mut NumBuffer::new())),
             Value::Float(value) => write_float(out, *value),
             Value::Str(text) => write_string(out, text),
             Value::Keyword(name) => write!(out, ":{name}"),

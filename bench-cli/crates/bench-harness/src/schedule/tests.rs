@@ -286,7 +286,7 @@ fn stall() -> impl Strategy<Value = PlannedStall> {
 }
 
 proptest! {
-    #![proptest_config(crate::props::config(256))]
+    #![proptest_config(test_helpers::props::config(256))]
 
     #[test]
     fn a_plan_reads_back(

@@ -165,7 +165,7 @@ fn pages() -> impl Strategy<Value = Page> {
 }
 
 proptest! {
-    #![proptest_config(crate::props::config(24))]
+    #![proptest_config(test_helpers::props::config(24))]
 
     #[test]
     fn no_text_overlaps_for_any_parameters_page_and_ranges(

@@ -347,7 +347,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(crate::props::config(2000))]
+        #![proptest_config(test_helpers::props::config(2000))]
 
         #[test]
         fn more_faults_never_give_a_better_judgement(

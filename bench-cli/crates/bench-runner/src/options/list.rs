@@ -512,7 +512,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(crate::props::config(256))]
+        #![proptest_config(test_helpers::props::config(256))]
 
         #[test]
         fn no_text_panics(text in "[0-9.,=:a-zµ -]{0,24}") {

@@ -96,7 +96,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(crate::props::config(256))]
+        #![proptest_config(test_helpers::props::config(256))]
 
         #[test]
         fn lines_do_not_depend_on_the_pieces(bytes in "[ab\r\n]{0,30}", size in 1..8_usize) {

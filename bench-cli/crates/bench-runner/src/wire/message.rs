@@ -8,6 +8,7 @@ use std::fmt::Write as _;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::Arc;
 
+use core::fmt::NumBuffer;
 use bench_harness::address::NodeId;
 use bench_harness::edn::Value;
 use bench_harness::history::Element;
@@ -143,7 +144,7 @@ fn from_fields(mut message: Object) -> Result<NodeMessage<'static>, BadLine> {
 /// Formats a message for a node's stdin, including the newline.
 pub(crate) fn line(id: u64, src: &str, dest: &str, body: &Body) -> String {
     let mut line = String::with_capacity(64 + body.0.len());
-    line.extend([r#"{"id":"#, itoa::Buffer::new().format(id)]);
+    line.extend([r#"{"id":"#, id.format_into(&mut NumBuffer::new())]);
     for (key, name) in [(r#","src":"#, src), (r#","dest":"#, dest)] {
         if name.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
             line.extend([key, "\"", name, "\""]);
@@ -488,7 +489,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(crate::props::config(1024))]
+        #![proptest_config(test_helpers::props::config(1024))]
 
         /// Parsing never panics, and the fast path agrees with the slow path.
         #[test]

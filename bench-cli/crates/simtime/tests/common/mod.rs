@@ -1,7 +1,6 @@
 //! Builds the programs that tests run.
 
-#[path = "../../../../tests/common/skip.rs"]
-mod skip;
+
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -14,7 +13,7 @@ pub fn has(tool: &str) -> bool {
         "python3" => "Python (apt install python3)",
         other => other,
     };
-    skip::require(needs, Command::new(tool).arg("--version").output().is_ok())
+    test_helpers::skip::require(needs, Command::new(tool).arg("--version").output().is_ok())
 }
 
 /// Builds a position-independent Go executable. On x86-64 the linker alone can do that, whereas `go build

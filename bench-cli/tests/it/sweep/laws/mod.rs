@@ -35,7 +35,7 @@ fn live_with_seed(node: Node, steps: &[Step], seed: u32) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { max_shrink_iters: 0, ..crate::props::config(12) })]
+    #![proptest_config(ProptestConfig { max_shrink_iters: 0, ..test_helpers::props::config(12) })]
 
     #[test]
     fn slow_every_sequence_of_commands_obeys_the_laws(node in steps::node(), steps in steps::sequence(), seed in any::<u32>()) {
@@ -44,7 +44,7 @@ proptest! {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { max_shrink_iters: 0, ..crate::props::config(400) })]
+    #![proptest_config(ProptestConfig { max_shrink_iters: 0, ..test_helpers::props::config(400) })]
 
     #[test]
     #[ignore = "statistical"]

@@ -219,7 +219,7 @@ fn matches_oracle(value: &Value, oracle: &Oracle) -> bool {
 }
 
 proptest! {
-    #![proptest_config(crate::props::config(2000))]
+    #![proptest_config(test_helpers::props::config(2000))]
 
     #[test]
     fn slow_documents_give_the_values_of_clojure_reader(text in documents()) {

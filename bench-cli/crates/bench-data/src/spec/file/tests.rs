@@ -324,7 +324,7 @@ fn sorted(mut spec: SweepSpec) -> SweepSpec {
 }
 
 proptest::proptest! {
-    #![proptest_config(crate::props::config(256))]
+    #![proptest_config(test_helpers::props::config(256))]
 
     /// A folder's spec is widened by each batch of runs. Those with added faults join only runs without any.
     #[test]

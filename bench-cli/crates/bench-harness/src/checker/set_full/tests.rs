@@ -189,7 +189,7 @@ fn read_value(
 }
 
 proptest! {
-    #![proptest_config(crate::props::config(1_000))]
+    #![proptest_config(test_helpers::props::config(1_000))]
 
     #[test]
     fn slow_the_fast_checker_agrees_with_the_plain_one(

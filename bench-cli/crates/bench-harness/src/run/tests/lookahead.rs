@@ -123,7 +123,7 @@ fn a_node_learns_of_several_messages_at_once() {
 }
 
 proptest! {
-    #![proptest_config(crate::props::config(200))]
+    #![proptest_config(test_helpers::props::config(200))]
 
     #[test]
     fn a_run_is_the_same_with_and_without_looking_ahead(

@@ -265,7 +265,7 @@ fn the_title_of_a_short_axis_stays_below_that_of_the_figure() {
 }
 
 proptest! {
-    #![proptest_config(crate::props::config(24))]
+    #![proptest_config(test_helpers::props::config(24))]
 
     #[test]
     fn slow_no_label_covers_another_or_a_line_or_a_run_for_any_designs_limits_and_levels(

@@ -110,7 +110,7 @@ fn limits(msgs_per_op: f64) -> Limits {
 }
 
 proptest! {
-    #![proptest_config(crate::props::config(256))]
+    #![proptest_config(test_helpers::props::config(256))]
 
     #[test]
     fn slow_the_printed_commands_end_in_a_verdict(

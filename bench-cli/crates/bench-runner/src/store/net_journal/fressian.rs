@@ -4,6 +4,8 @@
 //! A file is a sequence of structs, `ev(id, time, send or recv, msg(id, src, dest, body))`, without header or footer.
 //! Values are written straight to JSON text, which is how the journal holds them.
 
+use core::fmt::NumBuffer;
+
 use std::io::{self, BufRead, Read as _};
 
 use crate::store::journal::{MAX_BYTES, OVERHEAD};
@@ -226,7 +228,7 @@ impl<'a, R: BufRead> Decoder<'a, R> {
     }
 
     fn scalar(&mut self, code: u8) -> Result<()> {
-        let mut digits = itoa::Buffer::new();
+        let mut digits = NumBuffer::new();
         let text = match code {
             0xDA..=STRING => return self.string(code),
             BIG_INTEGER => return self.big_integer(),
@@ -239,7 +241,7 @@ impl<'a, R: BufRead> Decoder<'a, R> {
             0xF7 => "null",
             0xFB => "0.0",
             0xFC => "1.0",
-            _ => digits.format(self.integer_after(code)?),
+            _ => self.integer_after(code)?.format_into(&mut digits),
         };
         self.json.extend_from_slice(text.as_bytes());
         Ok(())

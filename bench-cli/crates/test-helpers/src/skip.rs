@@ -1,4 +1,4 @@
-//! Reports a test that cannot run on this machine. `simtime`'s tests include this file too.
+//! Reports a test that cannot run on this machine.
 
 use std::io::Write as _;
 
